@@ -16,7 +16,7 @@ from ppcfetch.archive.ports import RateLimiter
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.content.request import PREVIEWS, queue_previews
 from ppcfetch.content.store import Reading, picture_at, store_readings
-from ppcfetch.content.window import DueAd, due_ads, forget_others
+from ppcfetch.content.window import DueAd, due_ads
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotYet, PreviewGone, PreviewUnreadable, Retryable
 from ppcfetch.pool import Pool
@@ -129,8 +129,7 @@ def _save(run: Run, domain: str, readings: Sequence[Reading], *, steps: Steps) -
 
 
 def _finish(connection: Connection, domain: str, window: int) -> None:
-    """Forget what has left the window. If a walk has ended meanwhile, it relied on this job."""
-    forget_others(connection, domain, window)
+    """Queue what is due by now: a walk that has ended meanwhile relied on this job."""
     queue_previews(connection, domain, window)
 
 

@@ -1,4 +1,4 @@
-"""The ads of a domain whose previews are kept: the most recently shown ones."""
+"""The ads of a domain whose previews are read: the most recently shown ones."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -57,15 +57,6 @@ ORDER BY last_shown DESC NULLS LAST, newest.advertiser_id, newest.creative_id
 LIMIT :count
 """)  # noqa: S608 -- our own names
 
-_FORGET = text(f"""
-WITH newest AS MATERIALIZED ({NEWEST})
-DELETE FROM ad_content AS held
-WHERE domain = :domain AND NOT EXISTS (
-    SELECT FROM newest
-    WHERE newest.advertiser_id = held.advertiser_id AND newest.creative_id = held.creative_id
-)
-""")  # noqa: S608 -- our own names
-
 
 # Only a picture that was deleted leaves its look behind.
 _WANT_PICTURES_AGAIN = text("""
@@ -103,8 +94,7 @@ def want_pictures_again(connection: Connection, domain: str) -> None:
 
 
 def forget_others(connection: Connection, domain: str, window: int) -> None:
-    """Delete what is stored of ads that have left the window."""
-    connection.execute(_FORGET, window_of(domain, window))
+    """Do nothing, for programs that call this: what was read of an ad is kept for good."""
 
 
 def window_of(domain: str, window: int) -> dict[str, object]:

@@ -204,12 +204,14 @@ def test_ads_of_a_walk_that_ends_meanwhile_get_a_job_of_their_own(content: Conte
     assert content.stored()["2"]["headline"] == "Offer II"
 
 
-def test_ads_that_have_left_the_window_are_forgotten(postgres: RealRig) -> None:
+def test_ads_that_have_left_the_window_keep_their_words(postgres: RealRig) -> None:
     content = Content(postgres, window=2)
     content.walked(text_ad(2), text_ad(3))
     content.read()
 
+    before = content.stored()["3"]
     content.walked(text_ad(1))
     content.read()
 
-    assert content.stored().keys() == {"1", "2"}
+    assert content.stored().keys() == {"1", "2", "3"}
+    assert content.stored()["3"] == before
