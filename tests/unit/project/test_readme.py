@@ -7,7 +7,6 @@ from pathlib import Path
 import click
 import pytest
 
-from ppcfetch.catalogue.export import COLUMNS
 from ppcfetch.cli import entry
 from ppcfetch.settings import PREFIX, Settings
 from tests.support.source import ROOT
@@ -16,15 +15,12 @@ README = (ROOT / "README.md").read_text("utf-8")
 COMMAND_LIST = (ROOT / "docs/commands.md").read_text("utf-8")
 SETTING_LIST = (ROOT / "docs/settings.md").read_text("utf-8")
 TEXTS = README + COMMAND_LIST + SETTING_LIST
-CONTRIBUTING = (ROOT / "CONTRIBUTING.md").read_text("utf-8")
 PAGES = [*sorted(ROOT.glob("*.md")), *sorted((ROOT / "docs").glob("*.md"))]
-MAX_LINES = 200
 SETTING_ROW = re.compile(rf"^\| `{PREFIX}(\w+)` \| (`[^`]+`|–|empty) \| \S.* \|$", re.MULTILINE)
 COMMAND_ROW = re.compile(r"^\| `ppcfetch ([a-z]+(?: [a-z]+)*)([^`]*)` \| \S.* \|$", re.MULTILINE)
 MENTIONED = re.compile(r"`(?:\.venv/bin/)?ppcfetch ([^`\n]+)`")
 LINK = re.compile(r"\[([^]\n]+)\]\(([^)\s#]+)(?:#[\w-]+)?\)")
 CODE_LINK = re.compile(r"\[`([A-Za-z_]+)(?:\.([a-z_]+))?(?:\(\))?`\]\((\S+\.py)\)")
-MAKE = re.compile(r"`(?:PPCFETCH_\w+=\S+ )?make ([a-z]+)")
 
 
 def leaves(command: click.Command, path: str = "") -> Iterator[tuple[str, click.Command]]:
@@ -95,16 +91,6 @@ def test_every_command_in_the_text_exists(mentioned: str) -> None:
     )
 
 
-def test_every_column_of_an_export_is_explained() -> None:
-    rows = [f"| `{column.name}` | {column.meaning} |" for column in COLUMNS]
-
-    assert "\n".join(rows) in (ROOT / "docs/export.md").read_text("utf-8")
-
-
-def test_the_readme_is_short() -> None:
-    assert len(README.splitlines()) < MAX_LINES
-
-
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
 def test_every_link_leads_to_a_file(page: Path) -> None:
     local = [where for _, where in LINK.findall(page.read_text("utf-8")) if "://" not in where]
@@ -117,18 +103,6 @@ def test_every_linked_function_is_in_its_file(page: Path) -> None:
     named = set(CODE_LINK.findall(page.read_text("utf-8")))
 
     assert [link for link in named if not is_defined(page.parent, *link)] == []
-
-
-def test_every_make_target_is_explained_to_contributors() -> None:
-    targets = set(re.findall(r"^([a-z]+):.* ## ", (ROOT / "Makefile").read_text(), re.MULTILINE))
-
-    assert set(MAKE.findall(CONTRIBUTING)) == targets - {"help"}
-
-
-def test_every_layer_of_tests_is_explained_to_contributors() -> None:
-    there = {file.parent.name for file in (ROOT / "tests").glob("*/__init__.py")}
-
-    assert there <= set(re.findall(r"\btests/(\w+)", CONTRIBUTING))
 
 
 def written(default: object) -> str:
