@@ -174,8 +174,9 @@ def install(app: Flask) -> None:
             return response
         else:
             response.headers["Cache-Control"] = "public, max-age=0, must-revalidate"
-            response.add_etag(weak=True)
-            response.make_conditional(request)
+            if not response.is_streamed:  # a checksum would need all of it in memory
+                response.add_etag(weak=True)
+                response.make_conditional(request)
         response.vary.add("Cookie")
         return response
 
