@@ -1,9 +1,4 @@
-"""HTTP to the archive, directly or through a proxy, with one deadline for a whole exchange.
-
-libcurl does the work: its timeout covers name lookup, proxy, TLS, headers and body together. Most
-HTTP libraries start a new timeout for each read, so a server that sends a byte now and then could
-hold a worker forever.
-"""
+"""HTTP to the archive, directly or through a proxy, with one deadline for a whole exchange."""
 
 import zlib
 from collections.abc import Iterator
@@ -14,8 +9,8 @@ from http import HTTPStatus
 from urllib.parse import urlsplit
 
 import certifi
-import pycurl
 
+from ppcfetch import http
 from ppcfetch.archive.egress import Proxy
 from ppcfetch.errors import ArchiveUnavailable, ArchiveUnreadable, ProxyFailed
 
@@ -30,11 +25,6 @@ FORM_HEADERS = [
     "user-agent: ppcfetch",
     "x-same-domain: 1",
 ]
-_MAX_PROXY_CONNECT_MS = 10_000
-"""A proxy that does not answer is left early, because another one may be free."""
-# Options that pycurl does not name:
-_QUICK_EXIT = 322  # do not wait for a name lookup that timed out
-_SUPPRESS_CONNECT_HEADERS = 265  # show only the archive's headers, not those of a tunnel
 _READ = frozenset({HTTPStatus.OK, HTTPStatus.BAD_REQUEST, HTTPStatus.INTERNAL_SERVER_ERROR})
 _GZIP = 31  # zlib's number for: gzip with its header, largest window
 
@@ -64,32 +54,6 @@ class Reply:
     """Empty for a status whose body is never needed."""
 
 
-@dataclass(slots=True)
-class _Received:
-    """Collects an answer while it arrives; a method that returns 0 ends the exchange."""
-
-    max_bytes: int
-    status: int = 0
-    headers: dict[str, str] = field(default_factory=dict)
-    has_all_headers: bool = False
-    body: bytearray = field(default_factory=bytearray)
-
-    def read_header(self, line: bytes) -> int:
-        if line.startswith(b"HTTP/"):  # "100 Continue" can come before the answer
-            self.status, self.headers = int(line.split()[1]), {}
-        elif line.strip():
-            name, _, value = line.decode("latin-1").partition(":")
-            self.headers[name.strip().lower()] = value.strip()
-        elif self.status >= HTTPStatus.OK:
-            self.has_all_headers = True
-            return len(line) if self.status in _READ else 0
-        return len(line)
-
-    def read_body(self, data: bytes) -> int:
-        self.body.extend(data)
-        return len(data) if len(self.body) <= self.max_bytes else 0
-
-
 class Transport:
     """Sends requests over one egress; threads can share it.
 
@@ -98,23 +62,9 @@ class Transport:
     """
 
     def __init__(self, proxy: Proxy | None = None, *, certificates: str = certifi.where()) -> None:
-        self._is_proxied = proxy is not None
-        self._idle: list[pycurl.Curl] = []
-        self._options: dict[int, object] = {
-            pycurl.HTTP_VERSION: pycurl.CURL_HTTP_VERSION_1_1,
-            pycurl.CAINFO: certificates,
-            pycurl.PROXY_CAINFO: certificates,
-            pycurl.PROXY: proxy.url if proxy else "",
-            pycurl.NOPROXY: "",
-            pycurl.NOSIGNAL: 1,
-            _QUICK_EXIT: 1,
-            _SUPPRESS_CONNECT_HEADERS: 1,
-        }
-        if proxy:
-            self._options[pycurl.CONNECTTIMEOUT_MS] = _MAX_PROXY_CONNECT_MS
-        if proxy and proxy.credentials:
-            user, password = proxy.credentials
-            self._options |= {pycurl.PROXYUSERNAME: user, pycurl.PROXYPASSWORD: password}
+        self._proxy = proxy
+        self._certificates = certificates
+        self._idle: list[http.Client] = []
 
     @contextmanager
     def exchange(self, request: Request, *, within: timedelta) -> Iterator[Reply]:
@@ -125,60 +75,50 @@ class Transport:
         Raises: ProxyFailed if the proxy did not let us through; ArchiveUnavailable if the exchange
         failed; ArchiveUnreadable for a body that is too large or in an unknown encoding.
         """
-        curl = self._connection()
+        client = self._client()
         try:
-            yield self._exchange(curl, request, within)
+            yield self._exchange(client, request, within)
         except BaseException:
-            curl.close()
+            client.close()
             raise
-        self._idle.append(curl)
+        self._idle.append(client)
 
     def close(self) -> None:
         """Close the idle connections."""
         while self._idle:
             self._idle.pop().close()
 
-    def _connection(self) -> pycurl.Curl:
+    def _client(self) -> http.Client:
         with suppress(IndexError):
             return self._idle.pop()
-        curl = pycurl.Curl()
-        for option, value in self._options.items():
-            curl.setopt(option, value)
-        return curl
+        if proxy := self._proxy:
+            return http.Client(proxy.url, proxy.credentials, certificates=self._certificates)
+        return http.Client(certificates=self._certificates)
 
-    def _exchange(self, curl: pycurl.Curl, request: Request, within: timedelta) -> Reply:
-        received = _Received(request.max_bytes)
-        curl.setopt(pycurl.URL, request.url)
-        if request.form is None:
-            curl.setopt(pycurl.HTTPGET, 1)
-        else:
-            curl.setopt(pycurl.POSTFIELDS, request.form)
-        curl.setopt(pycurl.HTTPHEADER, HEADERS if request.form is None else FORM_HEADERS)
-        curl.setopt(pycurl.TIMEOUT_MS, max(round(within / timedelta(milliseconds=1)), 1))
-        curl.setopt(pycurl.HEADERFUNCTION, received.read_header)
-        curl.setopt(pycurl.WRITEFUNCTION, received.read_body)
+    def _exchange(self, client: http.Client, request: Request, within: timedelta) -> Reply:
+        lines = HEADERS if request.form is None else FORM_HEADERS
+        sent = dict(line.split(": ") for line in lines)
         try:
-            curl.perform()
-        except pycurl.error as exc:
-            if exc.args[0] != pycurl.E_WRITE_ERROR:
-                raise self._failure(curl, request.host, *exc.args) from None
-        status, headers = received.status, received.headers
-        if not received.has_all_headers:
-            raise ArchiveUnavailable(f"the archive at {request.host} hung up in its headers")
-        if self._is_proxied and status == HTTPStatus.PROXY_AUTHENTICATION_REQUIRED:
+            response = client.send(
+                http.Request(request.url, sent, request.form, request.max_bytes, read=_READ),
+                within=within,
+            )
+        except http.RequestFailed as failure:
+            raise self._error_for(failure, request.host) from None
+        status, headers = response.status, response.headers
+        if self._proxy and status == HTTPStatus.PROXY_AUTHENTICATION_REQUIRED:
             raise ProxyFailed(f"the proxy refuses us with status {status}")
         if status not in _READ:
             return Reply(status, headers)
         encoding = headers.get("content-encoding", "")
-        return Reply(status, headers, decompress(bytes(received.body), encoding, request.max_bytes))
+        return Reply(status, headers, decompress(response.body, encoding, request.max_bytes))
 
-    def _failure(self, curl: pycurl.Curl, host: str, code: int, reason: str) -> Exception:
-        """Return the error of an exchange that failed; `reason` never contains credentials."""
-        if self._is_proxied and not curl.getinfo(pycurl.PRETRANSFER_TIME):
-            return ProxyFailed(f"the proxy gives no connection: {reason}")
-        if code == pycurl.E_OPERATION_TIMEDOUT:
+    def _error_for(self, failure: http.RequestFailed, host: str) -> Exception:
+        if self._proxy and not failure.connected:
+            return ProxyFailed(f"the proxy gives no connection: {failure}")
+        if failure.timed_out:
             return ArchiveUnavailable(f"the archive at {host} did not answer in time")
-        return ArchiveUnavailable(f"the connection to the archive at {host} failed: {reason}")
+        return ArchiveUnavailable(f"the connection to the archive at {host} failed: {failure}")
 
 
 def decompress(body: bytes, encoding: str, max_bytes: int = MAX_BODY_BYTES) -> bytes:

@@ -5,20 +5,16 @@ Signatures follow https://www.standardwebhooks.com, so receivers can check them 
 
 import hmac
 import secrets
-import socket
 import time
 from base64 import b64decode, b64encode
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import timedelta
 from http import HTTPStatus
-from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address
-from typing import Any
+from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network
 from urllib.parse import urlsplit
 
-import certifi
-import pycurl
-
+from ppcfetch import http
 from ppcfetch.errors import MessageNotSent, MessageRefused
 
 DEADLINE = timedelta(seconds=15)
@@ -60,6 +56,12 @@ class Webhook:
     def host(self) -> str:
         """The name of the server."""
         return urlsplit(self.url).hostname or ""
+
+    def may_reach(self, address: IPv4Address | IPv6Address) -> bool:
+        """Return whether an address of that server may be connected."""
+        return any(address in network for network in self.networks) or (
+            self.url.lower().startswith("https:") and is_public(address)
+        )
 
 
 def new_secret() -> str:
@@ -106,40 +108,22 @@ def post(webhook: Webhook, body: bytes, *, message_id: str, within: timedelta = 
     Raises: MessageRefused if trying again does not help; MessageNotSent if it may.
     """
     timestamp = int(time.time())
-    guard = _Guard(webhook)
-    curl = pycurl.Curl()
+    headers = {
+        "content-type": "application/json",
+        "webhook-id": message_id,
+        "webhook-timestamp": str(timestamp),
+        "webhook-signature": sign(webhook.secret, message_id, timestamp, body),
+    }
+    request = http.Request(webhook.url, headers, body, MAX_ANSWER_BYTES, allow=webhook.may_reach)
     try:
-        curl.setopt(pycurl.URL, webhook.url)
-        curl.setopt(pycurl.PROTOCOLS, pycurl.PROTO_HTTP | pycurl.PROTO_HTTPS)
-        curl.setopt(pycurl.POSTFIELDS, body)
-        curl.setopt(
-            pycurl.HTTPHEADER,
-            [
-                "content-type: application/json",
-                "user-agent: ppcfetch",
-                "expect:",
-                f"webhook-id: {message_id}",
-                f"webhook-timestamp: {timestamp}",
-                f"webhook-signature: {sign(webhook.secret, message_id, timestamp, body)}",
-            ],
-        )
-        curl.setopt(pycurl.OPENSOCKETFUNCTION, guard.open)
-        curl.setopt(pycurl.TIMEOUT_MS, max(round(within / timedelta(milliseconds=1)), 1))
-        curl.setopt(pycurl.CAINFO, certifi.where())
-        curl.setopt(pycurl.PROXY, "")
-        curl.setopt(pycurl.NOSIGNAL, 1)
-        curl.setopt(pycurl.WRITEFUNCTION, _up_to(MAX_ANSWER_BYTES))
-        curl.perform()
-        status = curl.getinfo(pycurl.RESPONSE_CODE)
-    except pycurl.error as error:
-        # An answer that is too long has a status all the same.
-        status = curl.getinfo(pycurl.RESPONSE_CODE) if error.args[0] == pycurl.E_WRITE_ERROR else 0
-        if not status:
-            raise guard.refusal or MessageNotSent(f"{webhook.host}: {error.args[-1]}") from None
-    finally:
-        curl.close()
-        guard.close()
-    _judge(webhook.host, status)
+        response = http.send(request, within=within)
+    except http.AddressRefused:
+        raise MessageRefused(
+            f"{webhook.host} is not a public https:// address, so nothing is sent there"
+        ) from None
+    except http.RequestFailed as failure:
+        raise MessageNotSent(f"{webhook.host}: {failure}") from None
+    _judge(webhook.host, response.status)
 
 
 def _judge(host: str, status: int) -> None:
@@ -153,44 +137,3 @@ def _judge(host: str, status: int) -> None:
     problem = f"{host} answered with status {status}"
     is_final = status < HTTPStatus.INTERNAL_SERVER_ERROR and status not in _PASSING
     raise MessageRefused(problem) if is_final else MessageNotSent(problem)
-
-
-class _Guard:
-    """Opens connections only to allowed addresses, after the name has been looked up."""
-
-    def __init__(self, webhook: Webhook) -> None:
-        self._webhook = webhook
-        self.refusal: MessageRefused | None = None
-        self._opened: list[socket.socket] = []
-
-    def open(self, _purpose: int, place: Any) -> socket.socket | int:
-        """Return a socket for the address that curl is about to connect to, or refuse."""
-        if place.family in {socket.AF_INET, socket.AF_INET6}:
-            address = ip_address(place.addr[0].partition("%")[0])
-            if any(address in network for network in self._webhook.networks) or (
-                self._webhook.url.lower().startswith("https:") and is_public(address)
-            ):
-                opened = socket.socket(place.family, place.socktype, place.protocol)
-                self._opened.append(opened)
-                return opened
-        self.refusal = MessageRefused(
-            f"{self._webhook.host} is not a public https:// address, so nothing is sent there"
-        )
-        return pycurl.SOCKET_BAD
-
-    def close(self) -> None:
-        """Close the sockets; curl has worked on copies."""
-        for opened in self._opened:
-            opened.close()
-
-
-def _up_to(limit: int) -> Callable[[bytes], int]:
-    """Return what drops an answer and ends the exchange after this many bytes."""
-    left = limit
-
-    def drop(data: bytes) -> int:
-        nonlocal left
-        left -= len(data)
-        return len(data) if left >= 0 else 0
-
-    return drop

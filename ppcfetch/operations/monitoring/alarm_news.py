@@ -6,10 +6,9 @@ from datetime import UTC, datetime, timedelta
 from http import HTTPStatus
 from urllib.parse import urlsplit
 
-import certifi
-import pycurl
 import structlog
 
+from ppcfetch import http
 from ppcfetch.errors import MessageNotSent, MessageRefused
 from ppcfetch.mail import Mail, MailServer, send
 
@@ -71,25 +70,14 @@ def post(address: str, news: Mapping[str, object], *, within: timedelta = POST_D
     The deadline is for connecting, sending and the answer together. The address may contain
     credentials anywhere, so only its host is ever logged.
     """
-    curl = pycurl.Curl()
+    request = http.Request(address, {"content-type": "application/json"}, json.dumps(news).encode())
     error = ""
     try:
-        curl.setopt(pycurl.URL, address)
-        curl.setopt(pycurl.POSTFIELDS, json.dumps(news))
-        curl.setopt(pycurl.HTTPHEADER, ["content-type: application/json", "user-agent: ppcfetch"])
-        curl.setopt(pycurl.TIMEOUT_MS, max(round(within / timedelta(milliseconds=1)), 1))
-        curl.setopt(pycurl.CAINFO, certifi.where())
-        curl.setopt(pycurl.PROXY, "")
-        curl.setopt(pycurl.NOSIGNAL, 1)
-        curl.setopt(pycurl.WRITEFUNCTION, len)
-        curl.perform()
-        status = curl.getinfo(pycurl.RESPONSE_CODE)
+        status = http.send(request, within=within).status
         if not HTTPStatus.OK <= status < HTTPStatus.MULTIPLE_CHOICES:
             error = f"it answered with status {status}"
-    except pycurl.error as exc:
-        error = str(exc.args[-1])
-    finally:
-        curl.close()
+    except http.RequestFailed as failure:
+        error = str(failure)
     if error:
         host = urlsplit(address).hostname
         structlog.get_logger().warning("alarm.not_posted", host=host, error=error)

@@ -135,7 +135,7 @@ def test_a_walk_continues_over_the_good_proxies_and_leaves_the_bad_ones_alone(
     }
     assert "status 407" in rows[refusing.name]["why"]
     assert "429" in rows[throttled.name]["why"]
-    assert "Could not connect" in rows[closed]["why"]
+    assert "could not connect" in rows[closed]["why"]
     assert refusing.name in printed
     stored = [(key, redis.rest.dump(key)) for key in redis.rest.scan_iter("*pace*")]
     everything = f"{printed}{log.getvalue()}{stored}{rows}"
@@ -153,9 +153,9 @@ def silent(_proxy: Proxy, client: socket.socket) -> None:
     ("scheme", "speak", "why"),
     [
         pytest.param("http", refuse, "status 407", id="407"),
-        pytest.param("socks5", socks, "rejected by the SOCKS5 server", id="wrong password"),
-        pytest.param("socks5", babble, "invalid version", id="not SOCKS"),
-        pytest.param("socks5", hang_up, "proxy closed connection", id="hangs up"),
+        pytest.param("socks5", socks, "Invalid username/password", id="wrong password"),
+        pytest.param("socks5", babble, "does not speak SOCKS5", id="not SOCKS"),
+        pytest.param("socks5", hang_up, "hung up|was lost", id="hangs up"),
         pytest.param("socks5", silent, "timed out", id="never answers"),
     ],
 )
@@ -172,6 +172,42 @@ def test_an_error_of_the_proxy_is_not_taken_for_one_of_the_archive(
             archive.page(BUSY, None)
 
     assert PASSWORD not in str(failed.value) + repr(failed.value.__cause__)
+
+
+@pytest.mark.parametrize(("speak", "why"), [(refuse, "status 407"), (silent, "timed out")])
+def test_a_tunnel_that_does_not_open_is_an_error_of_the_proxy(emulator, speak, why):
+    soon = timedelta(seconds=0.3 if speak is silent else 30)
+    address = emulator.url.replace("http:", "https:")
+    with (
+        running(speak) as (proxy,),
+        ArchiveClient(address, proxies=parse_proxies(proxy.address()), deadline=soon) as archive,
+        pytest.raises(ProxyFailed, match=why) as failed,
+    ):
+        archive.page(BUSY, None)
+
+    assert PASSWORD not in str(failed.value)
+
+
+def test_a_proxy_can_be_reached_over_tls(emulator):
+    server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    server.load_cert_chain(CERTIFICATE)
+    trusting = partial(Transport, certificates=str(CERTIFICATE))
+
+    def encrypted(proxy, client):
+        with server.wrap_socket(client, server_side=True) as inside:
+            forward(proxy, inside)
+
+    with running(encrypted) as (proxy,):
+        parsed = parse_proxies(proxy.address("https").replace("127.0.0.1", "localhost"))
+        with ArchiveClient(
+            emulator.url, proxies=parsed, connect=trusting, now=lambda: NOW
+        ) as archive:
+            assert len(archive.page(BUSY, None).ads) == 100
+        with (
+            ArchiveClient(emulator.url, proxies=parsed) as doubting,
+            pytest.raises(ProxyFailed, match="certificate"),
+        ):
+            doubting.page(BUSY, None)
 
 
 @pytest.mark.parametrize(("speak", "scheme"), [(forward, "http"), (socks, "socks5")])

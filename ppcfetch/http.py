@@ -1,0 +1,281 @@
+"""Send HTTP requests with httpx: one deadline for a whole exchange, and a limit for its body.
+
+The timeouts of httpx start again with each read, so a server that sends a byte now and then could
+hold a thread forever. Cancellation has no such gap: exchanges run on one event loop in the
+background, and callers wait for them.
+"""
+
+import asyncio
+import logging
+import os
+import socket
+import ssl
+import threading
+from collections.abc import Callable, Container, Coroutine, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import dataclass, field
+from datetime import timedelta
+from functools import cache
+from ipaddress import IPv4Address, IPv6Address, ip_address
+from typing import Any, TypeVar
+
+import anyio
+import certifi
+import httpx
+from socksio import SOCKSError
+
+MAX_CONNECT_SECONDS = 10
+"""Where there may be another way: through another proxy, or to another address of the name."""
+KEEP_ALIVE_SECONDS = 60
+MAX_PORT = 65_535
+NAME_LOOKUPS = 64
+"""At once. One that is given up holds its thread until the resolver gives up too."""
+
+T = TypeVar("T")
+
+# At the level DEBUG it writes the passwords of proxies.
+logging.getLogger("httpcore").setLevel(logging.WARNING)
+
+
+class RequestFailed(Exception):
+    """No complete response came. The message contains neither path nor credentials."""
+
+    def __init__(self, reason: str, *, connected: bool = False, timed_out: bool = False) -> None:
+        super().__init__(reason)
+        self.connected = connected
+        """Whether the way to the server was open, proxy and TLS included."""
+        self.timed_out = timed_out
+
+
+class AddressRefused(RequestFailed):
+    """The name leads to no address that the caller allows; nothing was connected."""
+
+
+@dataclass(frozen=True, slots=True)
+class Request:
+    """A POST, or a GET if it has no body."""
+
+    url: str = field(repr=False)
+    headers: Mapping[str, str] = field(default_factory=dict)
+    body: bytes | None = None
+    max_bytes: int = 64 * 1024
+    """A longer body of the response is cut one byte after this."""
+    read: Container[int] = range(1000)
+    """The statuses whose body is needed."""
+    allow: Callable[[IPv4Address | IPv6Address], bool] | None = None
+    """Decides which addresses may be connected, after the name has been looked up."""
+
+
+@dataclass(frozen=True, slots=True)
+class Response:
+    """A status, headers by lower-case name, and the body as it was sent: not decompressed."""
+
+    status: int
+    headers: dict[str, str]
+    body: bytes
+
+
+class Client:
+    """Sends one request at a time and keeps its connections. Close it after a failure.
+
+    It sends no cookies, follows no redirects and takes neither proxies nor certificates from the
+    environment.
+    """
+
+    def __init__(
+        self,
+        proxy: str | None = None,
+        credentials: tuple[bytes, bytes] | None = None,
+        *,
+        certificates: str = certifi.where(),
+    ) -> None:
+        trusted = _trusting(certificates)
+        self._is_proxied = proxy is not None
+        self._transport = httpx.AsyncHTTPTransport(
+            verify=trusted,
+            limits=httpx.Limits(keepalive_expiry=KEEP_ALIVE_SECONDS),
+            proxy=_Proxy(proxy, credentials, trusted) if proxy else None,
+        )
+
+    def send(self, request: Request, *, within: timedelta) -> Response:
+        """Return the response; `within` covers everything from name lookup to the last byte.
+
+        Raises: RequestFailed.
+        """
+        return _wait_for(self._send(request, within.total_seconds()))
+
+    def close(self) -> None:
+        """Close the connections."""
+        _wait_for(self._transport.aclose())
+
+    async def _send(self, request: Request, seconds: float) -> Response:
+        deadline = anyio.current_time() + seconds
+        try:
+            with anyio.fail_after(seconds):
+                addresses = await _allowed_addresses(request)
+        except (OSError, ValueError, httpx.InvalidURL) as error:
+            raise _failure(error, connected=False) from None
+        while True:
+            patience = (deadline - anyio.current_time()) / min(len(addresses), 2)
+            if self._is_proxied or len(addresses) > 1:
+                patience = min(patience, MAX_CONNECT_SECONDS)
+            attempt = _Attempt(self._transport, deadline, connect_seconds=patience)
+            try:
+                return await attempt.run(request, addresses[0])
+            except RequestFailed as failure:
+                if attempt.met_closed_connection and not failure.timed_out:
+                    continue
+                del addresses[0]
+                if failure.connected or not addresses:
+                    raise
+
+
+def send(request: Request, *, within: timedelta) -> Response:
+    """Send one request over a connection of its own. Raises: RequestFailed."""
+    client = Client()
+    try:
+        return client.send(request, within=within)
+    finally:
+        client.close()
+
+
+class _Attempt:
+    """One exchange with one address, which follows how far httpx has come."""
+
+    def __init__(
+        self, transport: httpx.AsyncHTTPTransport, deadline: float, *, connect_seconds: float
+    ) -> None:
+        self._transport = transport
+        self._deadline = deadline
+        self._scope = anyio.CancelScope(deadline=anyio.current_time() + connect_seconds)
+        self._opened: Any = None
+        self._connected = self._answered = False
+
+    @property
+    def met_closed_connection(self) -> bool:
+        """Whether it failed on a kept connection, which a server may close at any moment."""
+        return self._connected and self._opened is None and not self._answered
+
+    async def run(self, request: Request, address: str | None) -> Response:
+        cause: Exception = TimeoutError()
+        try:
+            with self._scope:
+                return await self._exchange(request, address)
+        except (httpx.TransportError, httpx.InvalidURL, SOCKSError, OSError, ValueError) as error:
+            cause = error
+        if self._opened is not None:  # httpx leaves it open if a handshake does not end
+            with suppress(OSError):
+                await self._opened.aclose()
+        raise _failure(cause, connected=self._connected)
+
+    async def _exchange(self, request: Request, address: str | None) -> Response:
+        prepared = _prepared(request, address)
+        prepared.extensions["trace"] = self._follow
+        response = await self._transport.handle_async_request(prepared)
+        self._answered = True
+        body = bytearray()
+        try:
+            if response.status_code in request.read:
+                async for chunk in response.aiter_raw():
+                    body += chunk
+                    if len(body) > request.max_bytes:
+                        break
+        finally:
+            await response.aclose()
+        headers = dict(response.headers.multi_items())
+        return Response(response.status_code, headers, bytes(body[: request.max_bytes + 1]))
+
+    async def _follow(self, event: str, about: Mapping[str, Any]) -> None:
+        if event.endswith(".connect_tcp.complete"):
+            self._opened = about["return_value"]
+        if event == "http11.send_request_headers.started" and about["request"].method != b"CONNECT":
+            self._connected = True
+            self._scope.deadline = self._deadline
+
+
+class _Proxy(httpx.Proxy):
+    """A proxy whose credentials are any bytes, not only UTF-8."""
+
+    def __init__(
+        self, url: str, credentials: tuple[bytes, bytes] | None, trusted: ssl.SSLContext
+    ) -> None:
+        super().__init__(url, ssl_context=trusted if url.startswith("https:") else None)
+        self._credentials = credentials
+
+    @property
+    def raw_auth(self) -> tuple[bytes, bytes] | None:
+        return self._credentials
+
+
+async def _allowed_addresses(request: Request) -> list[str | None]:
+    """Return the addresses to try in turn; None leaves the choice to httpx or the proxy."""
+    if request.allow is None:
+        return [None]
+    found = await anyio.getaddrinfo(httpx.URL(request.url).raw_host, None, type=socket.SOCK_STREAM)
+    addresses = dict.fromkeys(ip_address(place[0].partition("%")[0]) for *_, place in found)
+    if allowed := [str(address) for address in addresses if request.allow(address)]:
+        return [*allowed]
+    raise AddressRefused("its address is not allowed")
+
+
+def _prepared(request: Request, address: str | None) -> httpx.Request:
+    method = "GET" if request.body is None else "POST"
+    headers = {"accept": "*/*", "user-agent": "ppcfetch", **request.headers}
+    prepared = httpx.Request(method, request.url, headers=headers, content=request.body)
+    url = prepared.url
+    if not 0 <= (url.port or 0) <= MAX_PORT:
+        raise httpx.InvalidURL("no such port")
+    if url.userinfo:
+        prepared = next(httpx.BasicAuth(url.username, url.password).auth_flow(prepared))
+    if address is not None:
+        # A second lookup could give another address. Host and certificate keep the name.
+        prepared.url = url.copy_with(host=address)
+        prepared.extensions["sni_hostname"] = url.raw_host.decode()
+    return prepared
+
+
+def _failure(error: Exception, *, connected: bool) -> RequestFailed:
+    timed_out = isinstance(error, TimeoutError | httpx.TimeoutException)
+    match error:
+        case _ if timed_out:
+            reason = "timed out"
+        case httpx.ConnectError() | socket.gaierror():
+            reason = f"could not connect ({str(error) or 'closed during the handshake'})"
+        case httpx.ProxyError() if str(error)[:3].isdigit():
+            reason = f"refused with status {str(error)[:3]}"  # the rest can repeat our password
+        case httpx.ProxyError():
+            reason = f"refused ({error})"
+        case SOCKSError():
+            reason = "it hung up or does not speak SOCKS5"
+        # The texts of the following errors can quote the request, or a server's echo of it.
+        case httpx.RemoteProtocolError():
+            reason = "the response is incomplete or not HTTP"
+        case httpx.NetworkError() | OSError():
+            reason = "the connection was lost"
+        case _:
+            reason = "the address is not valid"
+    return RequestFailed(reason, connected=connected, timed_out=timed_out)
+
+
+@cache
+def _trusting(certificates: str) -> ssl.SSLContext:
+    return ssl.create_default_context(cafile=certificates)
+
+
+def _wait_for(work: Coroutine[Any, Any, T]) -> T:
+    with _STARTING:
+        loop = _loop_of(os.getpid())
+    return asyncio.run_coroutine_threadsafe(work, loop).result()
+
+
+_STARTING = threading.Lock()
+
+
+@cache
+def _loop_of(_process: int) -> asyncio.AbstractEventLoop:
+    """Start the event loop of a process; the thread of its parent's does not survive a fork."""
+    loop = asyncio.new_event_loop()
+    loop.set_default_executor(ThreadPoolExecutor(NAME_LOOKUPS, "name-lookup"))
+    threading.Thread(target=loop.run_forever, name="http", daemon=True).start()
+    return loop
