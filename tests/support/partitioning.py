@@ -1,4 +1,4 @@
-"""Split the ads into partitions with the statements in `docs/scale.md`."""
+"""Split the ads into partitions with the statements in `docs/partitions.md`."""
 
 import re
 from contextlib import suppress
@@ -8,7 +8,7 @@ import psycopg
 
 from tests.support.servers.embedded import libpq
 
-PAGE = Path(__file__).parents[2] / "docs" / "scale.md"
+PAGE = Path(__file__).parents[2] / "docs" / "partitions.md"
 STEPS = ("prepare", "copy", "swap", "analyze")
 TRIES = 20
 """A step that waited too long for a lock is repeated, as the page says."""
