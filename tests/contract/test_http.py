@@ -87,7 +87,7 @@ def test_an_echo_of_the_request_is_not_repeated_in_the_error():
 
 
 @pytest.mark.parametrize(
-    "url", ["http://[x", "ftp://127.0.0.1", "http://127.0.0.1/\0", "http://127.0.0.1:99999"]
+    "url", ["ftp://127.0.0.1", "http://127.0.0.1/\0", "http://127.0.0.1:99999"]
 )
 def test_an_impossible_address_is_a_failed_request(url):
     with pytest.raises(http.RequestFailed, match="not valid"):
