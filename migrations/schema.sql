@@ -149,7 +149,7 @@ COMMENT ON TABLE ad_days IS 'a domain''s ads by advertiser, format and day';
 
 COMMENT ON COLUMN ad_days.advertiser_id IS 'empty in rows that count the ads of all advertisers';
 
-COMMENT ON COLUMN ad_days.day IS 'in UTC; -infinity for ads whose date is unknown';
+COMMENT ON COLUMN ad_days.day IS 'in Pacific time; -infinity for ads whose date is unknown';
 
 COMMENT ON COLUMN ad_days.started IS 'ads that were first shown on this day';
 

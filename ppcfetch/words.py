@@ -16,6 +16,8 @@ from babel.messages.pofile import read_po
 from babel.numbers import format_decimal
 from babel.support import Translations
 
+from ppcfetch.days import RECORDS_BEGIN, archive_day
+
 CATALOGUE = Path(__file__).parent / "locale/en/LC_MESSAGES/messages.po"
 LOCALE = Locale("en", "GB")
 UNKNOWN = "–"
@@ -77,6 +79,12 @@ def day(when: date | None) -> str:
     if when is None:
         return _("unknown")
     return _write_date(when.astimezone(UTC).date() if isinstance(when, datetime) else when)
+
+
+def shown_day(when: datetime | None) -> str:
+    """Return the archive's day on which an ad was shown, such as 12 Nov 2026."""
+    written = day(when and archive_day(when))
+    return _("{} or earlier").format(written) if when == RECORDS_BEGIN else written
 
 
 def moment(when: datetime) -> str:

@@ -5,7 +5,7 @@ So two million ads cost as much as a few hundred.
 
 from collections.abc import Sequence
 from dataclasses import replace
-from datetime import UTC, date
+from datetime import date
 
 from sqlalchemy import Connection, text
 
@@ -20,6 +20,7 @@ from ppcfetch.catalogue.figures import (
 from ppcfetch.catalogue.payers import count_active_payers, read_payers
 from ppcfetch.catalogue.views import AdQuery, AdSort, DomainPage, DomainQuery
 from ppcfetch.catalogue.window import FEW_PAYERS, PAYERS, read_choice
+from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
 
 NEWEST = 60
@@ -65,7 +66,7 @@ def as_of_page(page: DomainPage, on: date | None = None) -> AsOf:
     if on is not None:
         return AsOf.past(on)
     checked = page.complete.finished_at if page.complete else None
-    return AsOf((checked or page.now).astimezone(UTC).date())
+    return AsOf(archive_day(checked or page.now))
 
 
 def largest_advertisers(

@@ -18,6 +18,7 @@ from ppcfetch.catalogue.figures import Bounds
 from ppcfetch.database.driver import driver
 from ppcfetch.database.snapshot import snapshot
 from ppcfetch.database.spool import spooled
+from ppcfetch.days import archive_day_sql
 from ppcfetch.domain_name import DomainName
 
 LINES = 100
@@ -61,7 +62,7 @@ _FORMULA = r"(?:^|(?<=;))(?=[=+@\t\r-])"
 
 Where a comma separates decimals, a semicolon begins a new cell.
 """
-_DAY = "CAST(ads.{} AT TIME ZONE 'UTC' AS date)"
+_DAY = archive_day_sql("ads.{}")
 
 
 def _safe(source: str) -> str:
@@ -80,8 +81,8 @@ COLUMNS = (
         + " ".join(f"WHEN {code} THEN '{name.value}'" for name, code in FORMAT_CODES.items())
         + " END",
     ),
-    Column("first_shown", "first day it was shown, in UTC", _DAY.format("first_shown")),
-    Column("last_shown", "last day it was shown, in UTC", _DAY.format("last_shown")),
+    Column("first_shown", "first day it was shown, in Pacific time", _DAY.format("first_shown")),
+    Column("last_shown", "last day it was shown, in Pacific time", _DAY.format("last_shown")),
     Column("days_shown", "number of days on which it was shown", "ads.days_shown"),
     Column("headline", "headline of the ad", "said.headline", _safe("said.headline")),
     Column("description", "its other words", "said.description", _safe("said.description")),

@@ -7,7 +7,7 @@ it stopped being active within the last 7. So these numbers always add up.
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from datetime import UTC, date, datetime, time, timedelta
+from datetime import date, datetime, timedelta
 from enum import StrEnum
 from functools import cached_property
 
@@ -15,6 +15,8 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.ad import Ad, AdFormat
 from ppcfetch.archive.ad_codes import FORMATS
+from ppcfetch.days import archive_day
+from ppcfetch.days import end_of as end_of  # noqa: PLC0414 - also imported from here
 from ppcfetch.domain_name import DomainName
 
 ACTIVE = timedelta(days=30)
@@ -117,11 +119,6 @@ class Bounds:
     """Ads without a date count as earlier."""
 
 
-def end_of(day: date) -> datetime | None:
-    """Return the last moment of a day, None for the end of time."""
-    return None if day == date.max else datetime.combine(day, time.max, UTC)
-
-
 @dataclass(frozen=True)
 class AsOf:
     """The day that numbers are about, and the last one that counts at all."""
@@ -152,8 +149,8 @@ class AsOf:
 
     def kinds(self, ad: Ad) -> Sequence[Shown]:
         """Return among which ads an ad is counted."""
-        first = ad.first_shown.date() if ad.first_shown else None
-        last = ad.last_shown.date() if ad.last_shown else date.min
+        first = archive_day(ad.first_shown) if ad.first_shown else None
+        last = archive_day(ad.last_shown) if ad.last_shown else date.min
         if first is not None and first > self.until:
             return ()
         if last <= self.quieter:
@@ -178,7 +175,7 @@ class AsOf:
 
     def is_new(self, first_shown: datetime | None) -> bool:
         """Return whether ads are new of which the first was shown then."""
-        return first_shown is not None and first_shown.date() > self.recent
+        return first_shown is not None and archive_day(first_shown) > self.recent
 
     @property
     def values(self) -> dict[str, date]:
@@ -196,7 +193,7 @@ _NEW = (Shown.NEW, *_ACTIVE)
 def read_as_of(connection: Connection, domain: DomainName) -> AsOf:
     """Return the day that a domain's numbers are about: that of its last complete check."""
     checked: datetime = connection.execute(_CHECKED, {"domain": domain.name}).scalar_one()
-    return AsOf(checked.astimezone(UTC).date())
+    return AsOf(archive_day(checked))
 
 
 def read_figures(

@@ -9,7 +9,7 @@ shown long before.
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import UTC, date, datetime
+from datetime import datetime
 from typing import Any
 
 from sqlalchemy import Connection, Row, text
@@ -20,6 +20,7 @@ from ppcfetch.catalogue.figures import ACTIVE, RECENT, AsOf
 from ppcfetch.catalogue.payers import Payer, read_payers
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds, predecessor, wordings
+from ppcfetch.days import archive_day, archive_day_sql
 from ppcfetch.domain_name import DomainName
 from ppcfetch.verdicts import Verdict
 
@@ -143,8 +144,8 @@ FROM unnest(CAST(:domains AS text[]), CAST(:then AS date[]), CAST(:now AS date[]
 CROSS JOIN LATERAL (
     SELECT advertiser_id FROM domain_advertisers
     WHERE domain = asked.domain
-        AND CAST(last_shown AT TIME ZONE 'UTC' AS date) > "then" - {ACTIVE.days}
-        AND CAST(last_shown AT TIME ZONE 'UTC' AS date) <= now - {ACTIVE.days}
+        AND {archive_day_sql("last_shown")} > "then" - {ACTIVE.days}
+        AND {archive_day_sql("last_shown")} <= now - {ACTIVE.days}
     ORDER BY ads DESC, advertiser_id LIMIT :count
 ) gone
 """)  # noqa: S608 -- our own numbers
@@ -239,8 +240,8 @@ class _Reader:
         self._window = window
         days = {
             "domains": [row.domain for row in checks],
-            "then": [_day(row.compared) for row in checks],
-            "now": [_day(row.checked_at) for row in checks],
+            "then": [archive_day(row.compared) for row in checks],
+            "now": [archive_day(row.checked_at) for row in checks],
         }
         self._figures = {row.domain: row for row in connection.execute(_FIGURES, days)}
         self._gone = _by_domain(connection.execute(_GONE, {**days, "count": GONE}))
@@ -303,16 +304,12 @@ class _Reader:
         gone = {row.advertiser_id for row in self._gone[check.domain]}
         if not new and not gone:
             return (), ()
-        domain, as_of = DomainName(check.domain), AsOf(_day(check.checked_at))
+        domain, as_of = DomainName(check.domain), AsOf(archive_day(check.checked_at))
         payers = read_payers(self._connection, domain, as_of, count=0, also=new | gone)
         came = [one for one in payers if one.advertiser_id in new and one.figures.active]
         came = [one for one in came if not one.may_be_earlier]
         came.sort(key=lambda one: _WEIGHTS[one.verdict])
         return came, [one for one in payers if one.advertiser_id in gone]
-
-
-def _day(when: datetime) -> date:
-    return when.astimezone(UTC).date()
 
 
 def _by_domain(rows: Iterable[Row[Any]]) -> Mapping[str, Sequence[Row[Any]]]:

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime, timedelta, tzinfo
 
 from babel.dates import format_date
 
@@ -10,6 +10,7 @@ from ppcfetch.catalogue.news import DomainNews, Wording
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.wordings import SameAds, wordings
 from ppcfetch.catalogue.words import count_ads
+from ppcfetch.days import PACIFIC
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import LOCALE, _, plain, plural
 
@@ -60,9 +61,9 @@ def lines(news: DomainNews, now: datetime) -> Sequence[Line]:
     return found
 
 
-def since(when: datetime, now: datetime) -> str:
-    """Return a day in UTC as one says it: Thursday, or 10 December."""
-    when, now = when.astimezone(UTC), now.astimezone(UTC)
+def since(when: datetime, now: datetime, zone: tzinfo = UTC) -> str:
+    """Return a day as one says it: Thursday, or 10 December."""
+    when, now = when.astimezone(zone), now.astimezone(zone)
     age = now.date() - when.date()
     if not age:
         return _("today")
@@ -88,7 +89,7 @@ def _newcomer(payer: Payer, now: datetime) -> Line:
     return Line(
         event,
         _name(payer),
-        rest.format(ads, since(payer.first_shown or now, now)),
+        rest.format(ads, since(payer.first_shown or now, now, PACIFIC)),
         advertiser_id=payer.advertiser_id,
         is_warning=payer.verdict is Verdict.OTHER,
     )

@@ -8,14 +8,16 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.several import figures_of_all
+from ppcfetch.days import archive_day_sql
 from ppcfetch.domain_name import DomainName
 
 BATCH = 500
 """Domains that are read at once."""
 
-_ROWS = text("""
+_ROWS = text(f"""
 SELECT date_trunc('second', domains.checked_at) AS checked_at, domains.ads, domains.advertisers,
-    CAST(range.first_shown AS date) AS first_shown, CAST(range.last_shown AS date) AS last_shown,
+    {archive_day_sql("range.first_shown")} AS first_shown,
+    {archive_day_sql("range.last_shown")} AS last_shown,
     coalesce(advertisers.name, summary.advertiser_id, largest.advertiser) AS advertiser
 FROM unnest(CAST(:domains AS text[])) WITH ORDINALITY AS asked (domain, place)
 LEFT JOIN domains ON domains.domain = asked.domain
@@ -32,7 +34,7 @@ LEFT JOIN LATERAL (
     WHERE domain = asked.domain AND ads > 0 ORDER BY ads DESC, advertiser_id LIMIT 1
 ) largest ON true
 ORDER BY asked.place
-""")
+""")  # noqa: S608 -- our own text
 
 _AFTER = text("""
 SELECT domain FROM domains WHERE domain > :after AND checked_at IS NOT NULL

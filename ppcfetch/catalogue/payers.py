@@ -15,6 +15,7 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.catalogue.figures import HELD, SUMS, AsOf, Figures
+from ppcfetch.days import start_of_sql
 from ppcfetch.domain_name import DomainName
 from ppcfetch.folding import fold
 from ppcfetch.verdicts import Verdict
@@ -62,12 +63,12 @@ ORDER BY active DESC, listed.last_shown DESC NULLS LAST, listed.ads DESC, listed
 """  # noqa: S608 -- our own names
 _ALL_BUT_LATER = "listed.ads - coalesce(sum(started) FILTER (WHERE day > :until), 0)"
 
-_ACTIVE = text("""
+_ACTIVE = text(f"""
 SELECT count(*) FROM domain_advertisers
-WHERE domain = :domain AND last_shown >= CAST(:since AS date)
-    AND (first_shown IS NULL OR first_shown < CAST(:until AS date) + 1)
+WHERE domain = :domain AND last_shown >= {start_of_sql("CAST(:since AS date)")}
+    AND (first_shown IS NULL OR first_shown < {start_of_sql("CAST(:until AS date) + 1")})
     AND advertiser_id <> ALL(:counted)
-""")
+""")  # noqa: S608 -- our own text
 
 
 class Evidence(StrEnum):

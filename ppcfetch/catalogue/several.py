@@ -5,7 +5,7 @@ All numbers of a domain are about the day of its own last check.
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime
+from datetime import datetime
 
 from sqlalchemy import Connection, TextClause, text
 
@@ -13,6 +13,7 @@ from ppcfetch.catalogue.ads import newest_ads
 from ppcfetch.catalogue.figures import ACTIVE, ALL_ADVERTISERS, RECENT, SUMS, AsOf, Figures, Shown
 from ppcfetch.catalogue.views import AdQuery, AdSort
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
+from ppcfetch.days import archive_day, archive_day_sql
 from ppcfetch.domain_name import DomainName
 
 CHECKS_LOOKED_AT = 200
@@ -22,9 +23,7 @@ MOST = 8
 NEWEST = 30
 """The newest ads of a domain among which the largest group of equal ones is looked for."""
 
-CHECKED_ON = """
-CAST(coalesce(domains.checked_at, clock_timestamp()) AT TIME ZONE 'UTC' AS date)
-"""
+CHECKED_ON = archive_day_sql("coalesce(domains.checked_at, clock_timestamp())")
 IS_RECENT = f"""
 domains.checked_at > clock_timestamp() - interval '{RECENT.days} days' AS is_recent
 """
@@ -140,7 +139,7 @@ def _changed(
 
 
 def _with_newest(connection: Connection, checked: CheckedDomain) -> CheckedDomain:
-    as_of = AsOf(checked.checked_at.astimezone(UTC).date())
+    as_of = AsOf(archive_day(checked.checked_at))
     query = AdQuery(checked.domain, sort=AdSort.FIRST_SHOWN)
     ads = newest_ads(connection, query, NEWEST) if checked.figures.new else ()
     new = fold_ads(stored for stored in ads if Shown.NEW in as_of.kinds(stored.ad))

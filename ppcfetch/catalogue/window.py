@@ -21,6 +21,7 @@ from ppcfetch.catalogue.views import (
     StoredAd,
 )
 from ppcfetch.catalogue.wordings import landing_page
+from ppcfetch.days import archive_day
 
 PAYERS = 50
 FEW_PAYERS = 15
@@ -29,7 +30,7 @@ FEW_PAYERS = 15
 
 def read_choice(connection: Connection, page: DomainPage, query: DomainQuery, count: int) -> Choice:
     """Return the newest ads that match, at most `count`, with the numbers beside the filters."""
-    as_of = page.as_of or AsOf(page.now.date())
+    as_of = page.as_of or AsOf(archive_day(page.now))
     if page.ads <= count:
         every = newest_ads(connection, AdQuery(page.domain), count)
         chosen = choose(every, query, as_of)

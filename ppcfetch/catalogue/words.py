@@ -5,7 +5,7 @@ import re
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.errors import UNEXPECTED
 from ppcfetch.refresh.fetch import Fetch, FetchState
-from ppcfetch.words import _, day, number, plural
+from ppcfetch.words import _, number, plural, shown_day
 
 FORMATS = {
     AdFormat.TEXT: _("text"),
@@ -54,7 +54,7 @@ def describe_state(fetch: Fetch) -> str:
 def describe_scope(fetch: Fetch) -> str:
     """Return how much of the archive's list a fetch reads."""
     if fetch.is_refresh:
-        return _("ads shown since {}").format(day(fetch.until))
+        return _("ads shown since {}").format(shown_day(fetch.until))
     if fetch.in_order:
         return _("all ads")
     return _("all ads, because the archive’s list was not in order")

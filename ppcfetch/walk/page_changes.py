@@ -7,6 +7,7 @@ from datetime import date, datetime
 from typing import TypeVar
 
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
+from ppcfetch.days import archive_day
 
 AdKey = tuple[str, str]
 """Advertiser ID and creative ID; with the domain they identify a stored ad."""
@@ -79,7 +80,7 @@ class PageChanges:
     days: dict[tuple[str, AdFormat, date | None], DayChange] = field(
         default_factory=lambda: defaultdict(DayChange)
     )
-    """By advertiser, format and day in UTC; None stands for ads whose date is unknown."""
+    """By advertiser, format and Pacific day; None stands for ads whose date is unknown."""
     advertisers: dict[str, AdvertiserChange] = field(default_factory=dict)
     new_advertisers: int = 0
     """Advertisers that were not known in this domain."""
@@ -101,7 +102,7 @@ class PageChanges:
 
     def _count(self, ad: Ad, by: int) -> None:
         self.formats[ad.format] += by
-        first, last = (shown and shown.date() for shown in (ad.first_shown, ad.last_shown))
+        first, last = (shown and archive_day(shown) for shown in (ad.first_shown, ad.last_shown))
         for advertiser in (ad.advertiser_id, ALL_ADVERTISERS):
             self.days[advertiser, ad.format, first].started += by
             self.days[advertiser, ad.format, last].ended += by

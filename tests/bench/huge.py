@@ -64,7 +64,7 @@ WHERE domain = %(domain)s GROUP BY 1, 2;
 INSERT INTO ad_days (domain, advertiser_id, format, day, started, ended)
 SELECT domain, coalesce(advertiser_id, ''), format, day, count(first), count(last) FROM ads
 CROSS JOIN LATERAL (VALUES (first_shown, 1, NULL), (last_shown, NULL, 1)) shown (at, first, last)
-CROSS JOIN LATERAL coalesce((at AT TIME ZONE 'UTC')::date) day
+CROSS JOIN LATERAL coalesce((at AT TIME ZONE 'America/Los_Angeles')::date) day
 WHERE domain = %(domain)s
 GROUP BY GROUPING SETS ((domain, format, day, advertiser_id), (domain, format, day));
 UPDATE domains SET ads = counted.ads, text_ads = counted.text, image_ads = counted.image,

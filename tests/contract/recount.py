@@ -40,7 +40,8 @@ _COUNTED = {
     # Advertisers one by one, and all of them together.
     "ad_days": """
         SELECT domain, counted.advertiser_id, format,
-            CAST(coalesce(CAST(at AT TIME ZONE 'UTC' AS date), '-infinity') AS text) AS day,
+            CAST(coalesce((at AT TIME ZONE 'America/Los_Angeles')::date, '-infinity') AS text)
+                AS day,
             count(first) AS started, count(last) AS ended
         FROM ads
         CROSS JOIN LATERAL (VALUES (first_shown, 1, NULL), (last_shown, NULL, 1))

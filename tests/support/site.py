@@ -59,7 +59,7 @@ FROM (
     FROM generate_series(1, :others) n
 ) ad
 CROSS JOIN LATERAL (VALUES (first_shown, 1, NULL), (last_shown, NULL, 1)) AS shown (at, first, last)
-CROSS JOIN LATERAL coalesce(CAST(at AT TIME ZONE 'UTC' AS date), '-infinity') AS day
+CROSS JOIN LATERAL coalesce(CAST(at AT TIME ZONE 'America/Los_Angeles' AS date), '-infinity') AS day
 GROUP BY GROUPING SETS ((format, day, advertiser_id), (format, day))
 """
 """Ads that are counted without being stored ran for 30 days each, spread over a year."""

@@ -1,6 +1,6 @@
-"""What the API answers, by the names of the export: days and times are in UTC."""
+"""What the API answers, by the names of the export: times are in UTC, days in Pacific time."""
 
-from datetime import UTC, date, datetime
+from datetime import date, datetime
 from enum import StrEnum
 from typing import Annotated
 
@@ -12,6 +12,7 @@ from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds, landing_page
 from ppcfetch.catalogue.words import public_error
+from ppcfetch.days import archive_day
 from ppcfetch.refresh.fetch import Fetch, FetchState
 from ppcfetch.verdicts import Verdict
 
@@ -275,5 +276,5 @@ def numbers_of(figures: Figures) -> dict[str, int]:
 
 
 def day_of(when: datetime | None) -> date | None:
-    """Return the day of a moment in UTC."""
-    return when and when.astimezone(UTC).date()
+    """Return the archive's day of a moment."""
+    return when and archive_day(when)

@@ -19,6 +19,7 @@ REFERENCE = "#/components/schemas/{model}"
 DESCRIPTION = """\
 Everything that the pages show. Where pages are public, reading needs no key. Send a key as
 `Authorization: Bearer KEY`; you create keys on your account page. All times are in UTC.
+The days on which ads were shown are in Pacific time, as in the archive.
 """
 PROBLEMS = {
     HTTPStatus.BAD_REQUEST: "That is not a domain.",

@@ -1,7 +1,6 @@
 """The ads of a domain as a file."""
 
 from contextlib import ExitStack
-from datetime import UTC, datetime
 from itertools import chain
 from threading import BoundedSemaphore
 
@@ -9,6 +8,7 @@ from flask import Response, request
 
 from ppcfetch.catalogue.export import FileFormat, Selection
 from ppcfetch.catalogue.figures import Shown
+from ppcfetch.days import archive_today
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import _
@@ -26,7 +26,7 @@ _free = BoundedSemaphore(2)
 
 def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
     """Return the ads that the query string chooses as a file. Raises: NotAllowedNow."""
-    chosen = selection_from(domain, {"shown": Shown.ALL, **request.args}, datetime.now(UTC).date())
+    chosen = selection_from(domain, {"shown": Shown.ALL, **request.args}, archive_today())
     query, ads = chosen.query, None
     if query.country or query.place:  # only known of the ads that the page looks at
         found = services().catalogue.domain_page(query).choice.ads

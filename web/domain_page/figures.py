@@ -5,6 +5,7 @@ from datetime import date, timedelta
 
 from ppcfetch.catalogue.figures import AsOf, Figures, Shown
 from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.days import archive_day
 from ppcfetch.words import _, day, number
 from web.domain_page.selection import Selection
 from web.rendering.formatting import plain
@@ -72,7 +73,7 @@ def is_known(page: DomainPage, since: date) -> bool:
 
 def _period(as_of: AsOf, days: int, page: DomainPage) -> str:
     """Return the days that a figure is about, as the end of its name."""
-    if page.now.date() - as_of.day <= timedelta(days=1):
+    if archive_day(page.now) - as_of.day <= timedelta(days=1):
         return _("in the last {} days").format(days)
     return _("in the {} days to {}").format(days, day(as_of.day))
 

@@ -9,6 +9,7 @@ from ppcfetch.catalogue.figures import ACTIVE
 from ppcfetch.catalogue.views import DomainPage, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.catalogue.words import STATES, count_ads
+from ppcfetch.days import archive_day
 from ppcfetch.refresh.fetch import Fetch, FetchState
 from ppcfetch.words import _, plural
 from web.rendering.formatting import ad_text, plain
@@ -77,12 +78,12 @@ def _events(fetch: Fetch, before: Fetch | None, ads: Iterable[StoredAd]) -> Sequ
     """Return what became new and quiet between two complete checks, as far as it can be named."""
     if before is None or before.finished_at is None or fetch.finished_at is None:
         return ()
-    first, last = (one.date() - ACTIVE for one in (before.finished_at, fetch.finished_at))
+    first, last = (archive_day(one) - ACTIVE for one in (before.finished_at, fetch.finished_at))
     new, quiet = [], []
     for stored in ads:
         if stored.first_fetch_id == fetch.id:
             new.append(stored)
-        elif stored.ad.last_shown and first < stored.ad.last_shown.date() <= last:
+        elif stored.ad.last_shown and first < archive_day(stored.ad.last_shown) <= last:
             quiet.append(stored)
     return [*_named(_("New"), new), *_named(_("Gone quiet"), quiet)]
 

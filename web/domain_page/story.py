@@ -11,8 +11,9 @@ from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.catalogue.words import count_ads
+from ppcfetch.days import archive_day
 from ppcfetch.verdicts import Verdict
-from ppcfetch.words import LOCALE, _, day, number, plural
+from ppcfetch.words import LOCALE, _, day, number, plural, shown_day
 from web.domain_page.figures import is_known
 from web.domain_page.selection import Selection
 from web.rendering.formatting import plain
@@ -42,7 +43,7 @@ def story_of(page: DomainPage, selection: Selection) -> Story:
     if as_of is None or not is_known(page, as_of.quiet):
         return Story(ads=_beside(page))
     total = sum(page.figures.values(), Figures())
-    if selection.query.on is not None or page.now.date() - as_of.day > RECENT:
+    if selection.query.on is not None or archive_day(page.now) - as_of.day > RECENT:
         payers = plural(page.active_payers, "{} advertiser", "{} advertisers")
         ads = plural(total.active, "{} active ad", "{} active ads")
         words = _("On {}, {} had {} for this domain.").format(day(as_of.day), payers, ads)
@@ -59,7 +60,7 @@ def _quiet(page: DomainPage, selection: Selection) -> Story:
     last = max((payer.last_shown for payer in page.payers if payer.last_shown), default=None)
     words = _("No ads at the moment.")
     if last is not None:
-        words = _("No ads at the moment. The last one was shown on {}.").format(day(last))
+        words = _("No ads at the moment. The last one was shown on {}.").format(shown_day(last))
     return Story(
         words, _("See earlier ads"), selection.link(shown=Shown.EARLIER), ads=_beside(page)
     )
@@ -77,7 +78,7 @@ def _newcomer(page: DomainPage) -> Payer | None:
         and not payer.may_be_earlier
         and payer.figures.active
         and payer.verdict not in {Verdict.OWN, Verdict.PARTNER}
-        and as_of.day - payer.first_shown.date() < NEWS
+        and as_of.day - archive_day(payer.first_shown) < NEWS
     ]
     return max(strangers, key=lambda one: one[0], default=(None, None))[1]
 
@@ -120,8 +121,8 @@ def _usual(page: DomainPage, total: Figures, selection: Selection) -> Story:
 
 def _since(when: datetime, now: datetime) -> str:
     """Return a day as one says it: Thursday, or 10 December."""
-    pattern = "EEEE" if now.date() - when.date() <= WEEKDAY else "d MMMM"
-    return format_date(when, pattern, locale=LOCALE)
+    pattern = "EEEE" if archive_day(now) - archive_day(when) <= WEEKDAY else "d MMMM"
+    return format_date(archive_day(when), pattern, locale=LOCALE)
 
 
 def _beside(page: DomainPage, advertiser_id: str | None = None) -> Sequence[SameAds]:

@@ -1,7 +1,6 @@
 """The domain page and its forms: check the domain now, stop that, watch it, say who pays."""
 
 from contextlib import suppress
-from datetime import UTC, datetime
 from http import HTTPStatus
 
 from flask import (
@@ -20,6 +19,7 @@ from ppcfetch.catalogue.export import FileFormat
 from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.payers import read_payers
 from ppcfetch.catalogue.views import ContentState, DomainPage
+from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.pool import Pool
@@ -61,7 +61,7 @@ def show(domain: str) -> Answer:
     if name.name != domain:
         canonical = with_query(url_for("domains.show", domain=name.name))
         return redirect(canonical, HTTPStatus.MOVED_PERMANENTLY)
-    selection = selection_from(name, request.args, datetime.now(UTC).date())
+    selection = selection_from(name, request.args, archive_today())
     page = read_domain(selection.query)
     status = HTTPStatus.OK if page.known else HTTPStatus.NOT_FOUND
     return make_response(_render(page, selection), status)
@@ -78,7 +78,7 @@ def progress(domain: str) -> Answer:
     page = shared(name)
     shown, seen = (request.args.get(key, 0, type=int) for key in ("shown", "seen"))
     if shown == 0 < page.ads:
-        selection = selection_from(name, {}, page.now.date())
+        selection = selection_from(name, {}, archive_day(page.now))
         whole = read_domain(selection.query)
         return make_response(_render(whole, selection), HTTPStatus.OK, FILLS)
     every = _interval(page)
@@ -142,7 +142,7 @@ def stop(domain: str) -> Answer:
 @blueprint.get("/domains/<domain>/verdicts/<advertiser_id>")
 def ask_verdict(domain: str, advertiser_id: str) -> Answer:
     """Ask whose account an advertiser is, for people who come from a message."""
-    name, today = DomainName.parse(domain), AsOf(datetime.now(UTC).date())
+    name, today = DomainName.parse(domain), AsOf(archive_today())
     chosen = [advertiser_id[:MAX_ID_LENGTH].replace("\0", "")]
     found = services().catalogue.read(read_payers, name, today, count=0, also=chosen)
     if not found:

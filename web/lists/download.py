@@ -10,6 +10,7 @@ from flask import Response
 
 from ppcfetch.catalogue.export import FileFormat, harmless
 from ppcfetch.catalogue.lists.rows import ListedDomain, with_countries
+from ppcfetch.days import archive_day
 from web.domain_page.download import BYTE_ORDER_MARK, TYPES
 from web.http.visitor import services
 
@@ -65,4 +66,4 @@ def _line(row: ListedDomain) -> Mapping[str, str | int | None]:
 
 
 def _day(when: datetime | None) -> str | None:
-    return f"{when.astimezone(UTC):%Y-%m-%d}" if when else None
+    return archive_day(when).isoformat() if when else None

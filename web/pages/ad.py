@@ -12,7 +12,7 @@ from ppcfetch.archive.details import AdDetails, Criterion, Exposure, Impressions
 from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import KINDS
-from ppcfetch.words import UNKNOWN, _, country, day, moment, number
+from ppcfetch.words import UNKNOWN, _, country, moment, number, shown_day
 from web.http.visitor import may_browse, require_user, services
 from web.rendering.formatting import ad_text, archive_ad, plain
 from web.rendering.template_globals import archive_name
@@ -109,7 +109,7 @@ def citation_of(page: AdPage) -> str:
 def _shown(ad: Ad) -> str:
     if not (ad.first_shown and ad.last_shown):
         return ""
-    first, last = day(ad.first_shown), day(ad.last_shown)
+    first, last = shown_day(ad.first_shown), shown_day(ad.last_shown)
     if first == last:
         return _("Shown on {}.").format(first)
     return _("Shown between {} and {}.").format(first, last)

@@ -10,7 +10,7 @@ from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.catalogue.words import SHRUNK, count_ads, count_pages
 from ppcfetch.domain_name import DomainName
 from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState
-from ppcfetch.words import _, day, duration, plural
+from ppcfetch.words import _, day, duration, plural, shown_day
 from web.domain_page.freshness import describe_total
 from web.http.visitor import current_user, services
 
@@ -92,7 +92,9 @@ def _read(fetch: Fetch) -> str:
         return _("nothing")
     read = _("{} on {} of the archive").format(count_ads(fetch.found), count_pages(fetch.pages))
     if fetch.is_refresh and fetch.in_order:
-        read = _("{}, back to {}; older ones were already known").format(read, day(fetch.until))
+        read = _("{}, back to {}; older ones were already known").format(
+            read, shown_day(fetch.until)
+        )
     if fetch.started_at and fetch.finished_at:
         took = duration(fetch.finished_at - fetch.started_at)
         read = _("{}, in {}").format(read, took)

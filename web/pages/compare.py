@@ -4,7 +4,6 @@ import re
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
 
 from flask import render_template, request, url_for
 
@@ -14,6 +13,7 @@ from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.catalogue.words import FORMATS
+from ppcfetch.days import archive_today
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.words import _, number
@@ -95,7 +95,7 @@ def _address(domains: Sequence[DomainName]) -> str:
 
 
 def _column(domain: DomainName, domains: Sequence[DomainName]) -> Column:
-    selection = selection_from(domain, {}, datetime.now(UTC).date())
+    selection = selection_from(domain, {}, archive_today())
     page = read_domain(selection.query)
     visible = [one for one in page.newest if one.content.picture or one.content.wording]
     return Column(

@@ -8,7 +8,8 @@ from urllib.parse import quote
 
 from markupsafe import Markup, escape
 
-from ppcfetch.words import _, day, moment
+from ppcfetch.days import RECORDS_BEGIN
+from ppcfetch.words import _, day, moment, shown_day
 from ppcfetch.words import plain as plain  # noqa: PLC0414 - pages import it from here
 from web.http.visitor import site
 
@@ -51,6 +52,11 @@ def time_tag(when: datetime | None, words: str | None = None) -> Markup:
     )
 
 
+def shown_tag(when: datetime | None) -> Markup:
+    """Return a ``<time>`` element with the archive's day on which an ad was shown."""
+    return time_tag(when, shown_day(when))
+
+
 class Started(Protocol):
     """Ads that began at some time, of which some may have no date."""
 
@@ -65,8 +71,8 @@ class Started(Protocol):
 
 def start_tag(ads: Started) -> Markup:
     """Return a ``<time>`` element that shows since when there are such ads."""
-    found = time_tag(ads.first_shown)
-    if ads.first_shown is None or not ads.may_be_earlier:
+    found = shown_tag(ads.first_shown)
+    if ads.first_shown in {None, RECORDS_BEGIN} or not ads.may_be_earlier:
         return found
     return Markup(_("{} or earlier")).format(found)  # noqa: S704 - our own words
 

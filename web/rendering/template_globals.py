@@ -3,6 +3,7 @@
 from flask import Flask, current_app, request
 
 from ppcfetch.catalogue.words import FORMATS, KINDS, count_ads, public_error
+from ppcfetch.days import archive_day
 from ppcfetch.words import CATALOGUED, _, ago, country, day, duration, number, plural
 from web.http.forms import form_token
 from web.http.notes import take_note
@@ -16,6 +17,7 @@ from web.rendering.formatting import (
     language_tag,
     name_or,
     plain,
+    shown_tag,
     start_tag,
     time_tag,
     video_address,
@@ -36,6 +38,7 @@ def install(app: Flask) -> None:
         ad_text=ad_text,
         ago=ago,
         archive_ad=archive_ad,
+        archive_day=archive_day,
         csrf_token=form_token,
         count_ads=count_ads,
         day=day,
@@ -50,6 +53,7 @@ def install(app: Flask) -> None:
         plain=plain,
         plural=plural,
         public_error=public_error,
+        shown_tag=shown_tag,
         start_tag=start_tag,
         static=static,
         take_note=take_note,

@@ -14,10 +14,11 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.catalogue.figures import ACTIVE, ALL_ADVERTISERS
 from ppcfetch.catalogue.payers import has_name_of
 from ppcfetch.catalogue.several import CHECKED_ON
+from ppcfetch.days import archive_day_sql
 from ppcfetch.domain_name import DomainName
 
 IS_ACTIVE = f"""
-coalesce(CAST(held.last_shown AT TIME ZONE 'UTC' AS date) > {CHECKED_ON} - {ACTIVE.days}, false)
+coalesce({archive_day_sql("held.last_shown")} > {CHECKED_ON} - {ACTIVE.days}, false)
 """
 """Whether a row of `domain_advertisers` has ads that were active at the domain's last check."""
 

@@ -14,6 +14,7 @@ from ppcfetch.catalogue.payers import has_name_of
 from ppcfetch.catalogue.search.names import AdvertiserHit, find_advertisers
 from ppcfetch.catalogue.several import CHECKED_ON, figures_of_all
 from ppcfetch.catalogue.views import AdQuery, AdSort, StoredAd
+from ppcfetch.days import archive_day_sql
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.folding import fold
@@ -30,7 +31,7 @@ _ADVERTISER = text(f"""
 SELECT of_all.advertiser_id, of_all.name, CAST(coalesce(sum(held.ads), 0) AS bigint) AS ads,
     count(held.domain) AS domains,
     count(held.domain) FILTER (
-        WHERE CAST(held.last_shown AT TIME ZONE 'UTC' AS date) > {CHECKED_ON} - {ACTIVE.days}
+        WHERE {archive_day_sql("held.last_shown")} > {CHECKED_ON} - {ACTIVE.days}
     ) AS active_domains,
     clock_timestamp() AS now
 FROM advertisers of_all

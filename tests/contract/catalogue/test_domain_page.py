@@ -14,6 +14,7 @@ from ppcfetch.catalogue.figures import AsOf, Figures, Shown
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.views import DomainQuery, DomainSummary, Facet
 from ppcfetch.database.engine import make_engine
+from ppcfetch.days import PACIFIC, archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.refresh.fetch import FetchState
@@ -110,15 +111,15 @@ def some_ads(today: datetime) -> Sequence[Ad]:
 def test_counters_agree_with_the_ads_on_every_day(
     engine: Engine, catalogue: Catalogue, on: int | None
 ) -> None:
-    today = row(engine, "SELECT now() AS now")["now"].replace(hour=12)
+    today = row(engine, "SELECT now() AS now")["now"].astimezone(PACIFIC).replace(hour=12)
     ads = some_ads(today)
     fetched(engine, *ads)
-    day = None if on is None else (today - on * DAY).date()
+    day = None if on is None else archive_day(today) - on * DAY
 
     found = catalogue.domain_page(DomainQuery(SHOES, on=day))
 
     as_of = found.as_of
-    assert as_of == (AsOf(today.date()) if day is None else AsOf.past(day))
+    assert as_of == (AsOf(archive_day(today)) if day is None else AsOf.past(day))
     total = sum(found.figures.values(), Figures())
     by_rows = Counter(kind for one in ads for kind in as_of.kinds(one))
     assert {kind: total.of(kind) for kind in Shown if total.of(kind)} == by_rows
@@ -146,7 +147,7 @@ def test_a_large_domain_has_the_same_numbers_beside_its_filters_as_a_small_one(
     engine: Engine, catalogue: Catalogue, chosen: dict[str, Any]
 ) -> None:
     """The numbers of a large domain come from counters, those of a small one from its ads."""
-    today = row(engine, "SELECT now() AS now")["now"].replace(hour=12)
+    today = row(engine, "SELECT now() AS now")["now"].astimezone(PACIFIC).replace(hour=12)
     fetched(engine, *some_ads(today))
     query = DomainQuery(SHOES, **chosen)
 

@@ -1,7 +1,7 @@
 """What is new on domains, on the real database."""
 
 from collections.abc import Sequence
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from typing import Any
 
 from sqlalchemy import Engine, text
@@ -10,6 +10,7 @@ from ppcfetch.archive.ad import Ad
 from ppcfetch.catalogue.news import DomainNews, Window, read_news
 from ppcfetch.catalogue.news_words import headline, is_warning
 from ppcfetch.catalogue.reader import Catalogue
+from ppcfetch.days import PACIFIC
 from ppcfetch.domain_name import DomainName
 from ppcfetch.folding import wording_key
 from ppcfetch.queue.job import JobState
@@ -18,7 +19,7 @@ from tests.contract.pages_rig import ad, fetched, lease_of, page, rows, walk
 DAY = timedelta(days=1)
 SHOES = DomainName("shoes.example")
 HATS = DomainName("hats.example")
-TODAY = datetime.now(UTC)
+TODAY = datetime.now(PACIFIC)
 
 
 def ago(days: float) -> datetime:

@@ -11,6 +11,7 @@ import pytest
 
 from ppcfetch.archive.ad import Ad, AdFormat
 from ppcfetch.catalogue.words import HIDDEN
+from ppcfetch.days import archive_today
 from ppcfetch.domain_name import DomainName
 from ppcfetch.refresh.fetch import Fetch, FetchKind, FetchState
 from ppcfetch.words import day
@@ -210,7 +211,7 @@ def test_a_past_day_shows_what_was_active_then(site: Site) -> None:
         an_ad(95, first_shown=NOW - 99 * day),
     ]
     site.store(a_fetch(), ads=ads, count=4)
-    on = (datetime.now(UTC) - 60 * day).date()
+    on = archive_today() - 60 * day
 
     page = site.visitor().get(f"{ADDRESS}?on={on}").text
 

@@ -16,6 +16,7 @@ from fixtures.emulator.companies import COMPANIES
 from fixtures.emulator.portfolio import DAY_US, Ad
 from fixtures.emulator.questions.regions import REGIONS
 from fixtures.emulator.wordings import Wording, wordings_of
+from ppcfetch.days import PACIFIC
 
 BLUEBIRD, MANY = "bluebird-outdoor.example", "ads-950.example"
 
@@ -58,7 +59,7 @@ def last_day(ad: Ad, calls: Calls) -> date:
     last_us = ad.last_us or next(
         portfolio.last_us(ad.index) for portfolio in [calls.archive.portfolio(MANY)] if portfolio
     )
-    return datetime.fromtimestamp(last_us // 10**6, UTC).date()
+    return datetime.fromtimestamp(last_us // 10**6, PACIFIC).date()
 
 
 @pytest.mark.parametrize("domain", [BLUEBIRD, MANY])
@@ -79,7 +80,7 @@ def test_a_format_and_a_period_find_exactly_their_ads(calls: Calls) -> None:
     assert [row["2"] for row in found["1"]] == [
         ad.creative
         for ad in calls.archive.all_ads(MANY)
-        if ad.format == 2 and date(2026, 11, 1) <= last_day(ad, calls) <= date(2026, 11, 9)
+        if ad.format == 2 and date(2026, 11, 1) <= last_day(ad, calls) < date(2026, 11, 9)
     ]
 
 
