@@ -1,0 +1,55 @@
+"""Disk space per ad, by table: for what the archive lists, and for what previews add."""
+
+import psycopg
+from psycopg import sql
+
+from tests.bench.huge import FEW, TABLES, load
+from tests.e2e.plant import Plant
+from tests.support.servers.embedded import libpq
+from tests.support.waiting import wait_until
+
+LISTED = 200_000
+READ = 300
+
+
+def test_bytes_per_listed_ad(database_url):
+    loaded = load(database_url, LISTED)
+
+    print(f"\n{LISTED:,} listed ads; loading wrote {loaded.wal / LISTED:,.0f} bytes of WAL per ad")
+    rows = print_sizes(database_url, (*TABLES, "advertisers"), LISTED + FEW)
+    assert rows["ads"] == LISTED + FEW
+
+
+def test_bytes_per_ad_whose_preview_was_read(database_url, redis_url, tmp_path):
+    plant = Plant(tmp_path, database_url, redis_url)
+    plant.settings |= {"PPCFETCH_PREVIEWS": str(READ), "PPCFETCH_LEASE_SECONDS": "60"}
+    read = "SELECT count(*) FROM ad_content WHERE state <> 'waiting'"
+    try:
+        plant.start_archive()
+        plant.start_worker()
+        plant.start_worker("bulk")
+        plant.ask("bluebird-outdoor.example")
+        wait_until(lambda: plant.one(read) >= READ, describe="the previews are read", timeout=600)
+    finally:
+        plant.stop()
+
+    ads = plant.one(read)
+    print(f"\n{ads:,} ads whose previews were read")
+    rows = print_sizes(database_url, ("ad_content", "pictures"), ads)
+    assert rows["pictures"] > 0
+
+
+def print_sizes(url, tables, ads):
+    """Print the bytes per ad of each table and of its indexes; return the numbers of rows."""
+    rows = {}
+    print(f"{'bytes per ad':<20}{'table':>8}{'indexes':>9}{'rows':>10}")
+    with psycopg.connect(libpq(url)) as connection:
+        for table in tables:
+            rows[table], data, indexes = connection.execute(
+                sql.SQL(
+                    "SELECT count(*), pg_table_size(%(name)s), pg_indexes_size(%(name)s) FROM {}"
+                ).format(sql.Identifier(table)),
+                {"name": table},
+            ).fetchone()
+            print(f"{table:<20}{data / ads:>8,.0f}{indexes / ads:>9,.0f}{rows[table]:>10,}")
+    return rows
