@@ -71,14 +71,11 @@ ROWS: dict[str, tuple[tuple[str, str], ...]] = {
 
 
 def table(run: str, figures: Mapping[str, Any]) -> str:
-    """Return the table of one run, and of its faults by kind if it had any."""
+    """Return the table of one run."""
     lines = ["| Figure | Value |", "| --- | ---: |"]
     lines += [
         f"| {words} | {_shown(figures[name])} |" for words, name in ROWS[run] if name in figures
     ]
-    if faults := figures.get("faults"):
-        lines += ["", "| Fault | Times |", "| --- | ---: |"]
-        lines += [f"| {kind} | {_shown(faults[kind])} |" for kind in sorted(faults)]
     return "\n".join(lines)
 
 
