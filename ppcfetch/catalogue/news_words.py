@@ -11,7 +11,7 @@ from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.wordings import SameAds, wordings
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import PACIFIC
-from ppcfetch.verdicts import Verdict
+from ppcfetch.following.verdicts import Verdict
 from ppcfetch.words import LOCALE, _, plain, plural
 
 WEEKDAY = timedelta(days=6)

@@ -18,7 +18,7 @@ from ppcfetch.catalogue.figures import HELD, SUMS, AsOf, Figures
 from ppcfetch.days import start_of_sql
 from ppcfetch.domain_name import DomainName
 from ppcfetch.folding import fold
-from ppcfetch.verdicts import Verdict
+from ppcfetch.following.verdicts import Verdict
 
 DAY = timedelta(days=1)
 ELSEWHERE = 20

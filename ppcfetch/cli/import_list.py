@@ -14,12 +14,12 @@ from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.cli.terminal import json_option, naming, print_json, progress_bar
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, PpcFetchError, Unavailable
+from ppcfetch.following.lists import requester_of
 from ppcfetch.refresh.domain_list import DomainList, UnknownColumn
 from ppcfetch.refresh.fetch import FetchReason
 from ppcfetch.refresh.import_domains import Report, import_domains
 from ppcfetch.refresh.list_text import NotText
 from ppcfetch.refresh.postgres.bulk_request import BulkRequest
-from ppcfetch.refresh.postgres.lists import requester_of
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.commands import CommandServices, open_commands
 

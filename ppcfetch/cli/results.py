@@ -10,12 +10,12 @@ from pathlib import Path
 import click
 
 from ppcfetch.catalogue.export import FileFormat, Selection, harmless
-from ppcfetch.catalogue.lists.rows import domains_of_list
 from ppcfetch.catalogue.overview import BATCH, DomainRow, checked_domains, read_rows
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.cli.import_list import reading
 from ppcfetch.cli.terminal import json_option, print_json, print_rows
 from ppcfetch.domain_name import DomainName
+from ppcfetch.following.rows import domains_of_list
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.commands import open_commands
 

@@ -4,8 +4,8 @@ from dataclasses import asdict
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.lists.summary import summarise
 from ppcfetch.content.request import queue_content
+from ppcfetch.following.summary import summarise
 
 _STORE = text("""
 INSERT INTO domain_summaries

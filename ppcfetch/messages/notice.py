@@ -17,7 +17,7 @@ from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import Change, changes, landing_page
 from ppcfetch.catalogue.words import count_ads
-from ppcfetch.verdicts import Verdict
+from ppcfetch.following.verdicts import Verdict
 from ppcfetch.words import _, number, plain, plural
 
 MAX_DOMAINS = 50

@@ -10,6 +10,7 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import StreamUnavailable
+from ppcfetch.following.watches import PostgresWatches
 from ppcfetch.operations.stream_inspector import PoolCounts, RedisInspector
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
@@ -17,7 +18,6 @@ from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.redis.keys import Keys
 from ppcfetch.refresh.fetch import Fetch
 from ppcfetch.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of
-from ppcfetch.refresh.postgres.watches import PostgresWatches
 
 MAX_FETCHES = 50
 RECENT = timedelta(days=7)

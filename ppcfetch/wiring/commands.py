@@ -10,6 +10,7 @@ from ppcfetch.accounts.users import Users
 from ppcfetch.audit import PostgresAudit
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.database.engine import Engine
+from ppcfetch.following.lists import PostgresLists
 from ppcfetch.operations.alarms import Alarms
 from ppcfetch.operations.jobs import JobViews
 from ppcfetch.operations.ledger import Books, read_books
@@ -24,7 +25,6 @@ from ppcfetch.queue.redis.stream import RedisPublisher
 from ppcfetch.redis.keys import Keys
 from ppcfetch.refresh.postgres.bulk_request import PostgresImports
 from ppcfetch.refresh.postgres.fetches import PostgresFetches
-from ppcfetch.refresh.postgres.lists import PostgresLists
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis

@@ -14,9 +14,12 @@ from ppcfetch.accounts.own_data import read_own_data
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.sessions import Sessions
 from ppcfetch.accounts.users import EmailAddress, Users
-from ppcfetch.accounts.visits import Visits
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.content.request import ContentRequests
+from ppcfetch.following.lists import PostgresLists
+from ppcfetch.following.verdicts import PostgresVerdicts
+from ppcfetch.following.visits import Visits
+from ppcfetch.following.watches import PostgresWatches
 from ppcfetch.mail import Mail, send
 from ppcfetch.messages.subscriptions import Subscriptions
 from ppcfetch.operations.monitoring.metrics import Metrics
@@ -25,11 +28,8 @@ from ppcfetch.queue.redis.stream import RedisPublisher
 from ppcfetch.redis.keys import Keys
 from ppcfetch.refresh.postgres.bulk_request import PostgresImports
 from ppcfetch.refresh.postgres.fetches import PostgresFetches
-from ppcfetch.refresh.postgres.lists import PostgresLists
 from ppcfetch.refresh.postgres.requesters import PostgresRequesters
-from ppcfetch.refresh.postgres.watches import PostgresWatches
 from ppcfetch.settings import Settings
-from ppcfetch.verdicts import PostgresVerdicts
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis
 

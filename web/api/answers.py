@@ -13,8 +13,8 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds, landing_page
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.days import archive_day
+from ppcfetch.following.verdicts import Verdict
 from ppcfetch.refresh.fetch import Fetch, FetchState
-from ppcfetch.verdicts import Verdict
 
 
 class Answer(BaseModel):

@@ -7,13 +7,13 @@ from http import HTTPStatus
 from flask import url_for
 from pydantic import Field
 
-from ppcfetch.catalogue.following.watch_list import read_watch_list
-from ppcfetch.catalogue.lists.rows import Standing, read_list_rows
 from ppcfetch.catalogue.news_words import lines
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotFound
-from ppcfetch.refresh.postgres.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
-from ppcfetch.verdicts import Verdict
+from ppcfetch.following.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
+from ppcfetch.following.rows import Standing, read_list_rows
+from ppcfetch.following.verdicts import Verdict
+from ppcfetch.following.watch_list import read_watch_list
 from web.api.answers import Answer, day_of
 from web.api.operations import Reply
 from web.api.questions import Question

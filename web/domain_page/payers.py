@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from ppcfetch.catalogue.payers import ELSEWHERE, Evidence, Payer
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.verdicts import Verdict
+from ppcfetch.following.verdicts import Verdict
 from ppcfetch.words import _, day, number
 from web.domain_page.selection import Section, Selection
 from web.http.visitor import may_browse

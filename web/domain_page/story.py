@@ -12,7 +12,7 @@ from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
-from ppcfetch.verdicts import Verdict
+from ppcfetch.following.verdicts import Verdict
 from ppcfetch.words import LOCALE, _, day, number, plural, shown_day
 from web.domain_page.figures import is_known
 from web.domain_page.selection import Selection

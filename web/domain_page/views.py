@@ -22,10 +22,10 @@ from ppcfetch.catalogue.views import ContentState, DomainPage
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.following.verdicts import Verdict
 from ppcfetch.pool import Pool
 from ppcfetch.refresh.fetch import FetchState
 from ppcfetch.refresh.request import AlreadyFresh
-from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _, plain
 from web.domain_page import every_ad
 from web.domain_page.chart import chart_of

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from math import ceil
 
-from ppcfetch.catalogue.lists.rows import ListRows, Standing
+from ppcfetch.following.rows import ListRows, Standing
 from ppcfetch.words import _, ago, number, plural
 
 PACE_OF = timedelta(minutes=10)

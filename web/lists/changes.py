@@ -7,13 +7,13 @@ from http import HTTPStatus
 from flask import redirect, request, url_for
 from werkzeug.wrappers import Response as Answer
 
-from ppcfetch.catalogue.lists.rows import Standing, read_list_rows
 from ppcfetch.domain_name import DomainName
+from ppcfetch.following.lists import requester_of
+from ppcfetch.following.rows import Standing, read_list_rows
 from ppcfetch.refresh.fetch import FetchReason
 from ppcfetch.refresh.import_domains import request_domains
 from ppcfetch.refresh.postgres.budget import BudgetUsed
 from ppcfetch.refresh.postgres.bulk_request import BulkRequest
-from ppcfetch.refresh.postgres.lists import requester_of
 from ppcfetch.words import _, plural
 from web.http.notes import Note, leave_note
 from web.http.visitor import require_user, services, site

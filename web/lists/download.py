@@ -9,8 +9,8 @@ from io import StringIO
 from flask import Response
 
 from ppcfetch.catalogue.export import FileFormat, harmless
-from ppcfetch.catalogue.lists.rows import ListedDomain, with_countries
 from ppcfetch.days import archive_day
+from ppcfetch.following.rows import ListedDomain, with_countries
 from web.domain_page.download import BYTE_ORDER_MARK, TYPES
 from web.http.visitor import services
 

@@ -9,9 +9,9 @@ from flask import request
 
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.following.lists import MAX_DOMAINS
 from ppcfetch.refresh.domain_list import DomainList, Entry
 from ppcfetch.refresh.list_text import NotText
-from ppcfetch.refresh.postgres.lists import MAX_DOMAINS
 from ppcfetch.words import _, number
 
 MAX_ENTRIES = 3 * MAX_DOMAINS

@@ -7,7 +7,7 @@ from flask import make_response, redirect, render_template, request, url_for
 from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.refresh.postgres.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
+from ppcfetch.following.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
 from ppcfetch.words import plural
 from web.http.notes import Note, leave_note
 from web.http.visitor import require_user, services, site

@@ -6,8 +6,8 @@ from flask import make_response, render_template, request, url_for
 from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.catalogue.export import FileFormat
-from ppcfetch.catalogue.lists.rows import ListRows, read_list_rows
-from ppcfetch.refresh.postgres.lists import KeptList
+from ppcfetch.following.lists import KeptList
+from ppcfetch.following.rows import ListRows, read_list_rows
 from web.domain_page.payers import VERDICTS
 from web.domain_page.views import FILLS
 from web.http.visitor import require_user, services, site

@@ -10,14 +10,14 @@ from typing import Any
 from flask import url_for
 
 from ppcfetch.catalogue.figures import RECENT
-from ppcfetch.catalogue.lists.rows import (
+from ppcfetch.following.rows import (
     ListedDomain,
     ListRows,
     Standing,
     domains_shown_in,
     with_countries,
 )
-from ppcfetch.verdicts import Verdict
+from ppcfetch.following.verdicts import Verdict
 from ppcfetch.words import LOCALE, _, number, plural
 from web.domain_page.selection import one_of
 from web.http.visitor import services

@@ -10,12 +10,12 @@ from xml.etree import ElementTree as ET
 
 from flask import Response, render_template, request, url_for
 
-from ppcfetch.catalogue.following.feed import Entry, read_feed
-from ppcfetch.catalogue.following.watch_list import watched_by
 from ppcfetch.catalogue.news_words import headline, lines
 from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
+from ppcfetch.following.feed import Entry, read_feed
+from ppcfetch.following.watch_list import watched_by
 from ppcfetch.words import _
 from web.http.visitor import keep_private, services
 

@@ -15,13 +15,13 @@ from io import StringIO
 from flask import Blueprint, Response, redirect, render_template, request, url_for
 from werkzeug.wrappers import Response as Answer
 
-from ppcfetch.accounts.visits import Visit
 from ppcfetch.catalogue.export import harmless
-from ppcfetch.catalogue.following.watch_list import read_watch_list
 from ppcfetch.catalogue.news_words import headline, lines
 from ppcfetch.catalogue.wordings import changes
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotAllowedNow
+from ppcfetch.following.visits import Visit
+from ppcfetch.following.watch_list import read_watch_list
 from ppcfetch.refresh.fetch import FetchReason
 from ppcfetch.refresh.request import AlreadyFresh, Request, TooManyActive, request_refresh
 from ppcfetch.words import _, number

@@ -6,12 +6,12 @@ from functools import partial
 import pytest
 from sqlalchemy import Engine, event, text
 
-from ppcfetch.catalogue.lists.rows import ListedDomain, Standing, read_list_rows
 from ppcfetch.catalogue.overview import read_rows
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.content.summary import finish_walk
 from ppcfetch.domain_name import DomainName
-from ppcfetch.verdicts import Verdict
+from ppcfetch.following.rows import ListedDomain, Standing, read_list_rows
+from ppcfetch.following.verdicts import Verdict
 from ppcfetch.walk.postgres.page_write import PostgresPages
 from tests.contract.pages_rig import NOON, ad, lease_of, page, rows, write
 

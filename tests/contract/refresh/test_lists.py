@@ -7,10 +7,10 @@ import pytest
 
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound, PpcFetchError
+from ppcfetch.following.lists import MAX_DOMAINS, PostgresLists, requester_of
 from ppcfetch.queue.outcome import Done
 from ppcfetch.refresh.fetch import FetchReason
 from ppcfetch.refresh.postgres.bulk_request import BulkRequest
-from ppcfetch.refresh.postgres.lists import MAX_DOMAINS, PostgresLists, requester_of
 from tests.contract.database_rig import RealRig
 
 DAY = timedelta(days=1)

@@ -4,9 +4,9 @@ from datetime import timedelta
 
 from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.domain_name import DomainName
+from ppcfetch.following.schedule import MAX_PER_ROUND, schedule
 from ppcfetch.pool import Pool
 from ppcfetch.refresh.fetch import WalkScope
-from ppcfetch.refresh.schedule import MAX_PER_ROUND, schedule
 from tests.contract.database_rig import RealRig
 from tests.support.fakes.redis import FakeRedis
 

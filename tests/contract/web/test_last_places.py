@@ -8,9 +8,9 @@ import pytest
 from ppcfetch.accounts.keys import MAX_KEYS
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.following.lists import MAX_LISTS
+from ppcfetch.following.watches import MAX_WATCHES
 from ppcfetch.messages.subscriptions import MAX_SUBSCRIPTIONS, Choice
-from ppcfetch.refresh.postgres.lists import MAX_LISTS
-from ppcfetch.refresh.postgres.watches import MAX_WATCHES
 from ppcfetch.wiring.site import Services
 from tests.support.site import ADA, Site
 

@@ -5,9 +5,9 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.accounts.visits import Visits
 from ppcfetch.database.engine import make_engine
 from ppcfetch.domain_name import DomainName
+from ppcfetch.following.visits import Visits
 from ppcfetch.refresh.fetch import FetchState
 from tests.support.site import ADDRESS, BOB, DOMAIN, NOW, Site, a_fetch, an_ad, send
 

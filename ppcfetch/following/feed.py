@@ -1,0 +1,94 @@
+"""What is new on domains as entries of a feed: one for each check that found something new.
+
+An entry keeps its check's address as its ID, so that readers show it once.
+"""
+
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.catalogue.news import DomainNews, read_news
+from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.domain_name import DomainName
+
+MOST = 50
+"""Entries of a feed."""
+
+_CHECKS = text("""
+SELECT domain, id, finished_at, new FROM fetches
+WHERE domain = ANY(CAST(:domains AS text[])) AND state = 'done' AND NOT shrunk
+    AND finished_at > :since
+ORDER BY id
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class Entry:
+    """What one check has found."""
+
+    fetch_id: int
+    checked_at: datetime
+    news: DomainNews
+    """Only what is new since the check before."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Check:
+    id: int
+    finished_at: datetime
+    new: int
+
+
+def read_feed(
+    connection: Connection, domains: Sequence[DomainName], since: datetime
+) -> Sequence[Entry]:
+    """Return the newest entries, the latest first."""
+    checks: dict[str, list[_Check]] = defaultdict(list)
+    values = {"domains": [domain.name for domain in domains], "since": since}
+    for row in connection.execute(_CHECKS, values):
+        checks[row.domain].append(_Check(row.id, row.finished_at, row.new))
+    checked = [domain for domain in domains if domain.name in checks]
+    entries = [
+        entry
+        for news in read_news(connection, checked, since)
+        for entry in _entries(news, checks[news.domain.name])
+    ]
+    return sorted(entries, key=lambda entry: entry.checked_at, reverse=True)[:MOST]
+
+
+def _entries(news: DomainNews, checks: Sequence[_Check]) -> Iterator[Entry]:
+    """Yield an entry for each complete check with new ads.
+
+    What a check has found that failed belongs to the next complete one.
+    """
+    ids = [check.id for check in checks[:-1]]
+
+    def found_by(ads: Iterable[StoredAd]) -> int:
+        return min(bisect_left(ids, stored.first_fetch_id) for stored in ads)
+
+    groups: dict[int, list[StoredAd]] = defaultdict(list)
+    payers: dict[str, int] = {}
+    for stored in news.ads:
+        place = found_by([stored])
+        groups[place].append(stored)
+        payers[stored.ad.advertiser_id] = min(place, payers.get(stored.ad.advertiser_id, place))
+    for place, ads in groups.items():
+        check = checks[place]
+        yield Entry(
+            check.id,
+            check.finished_at,
+            replace(
+                news,
+                checked_at=check.finished_at,
+                new=len(ads) if news.new == len(news.ads) else max(len(ads), check.new),
+                newcomers=[one for one in news.newcomers if payers[one.advertiser_id] == place],
+                wordings=[one for one in news.wordings if found_by(one.same.ads) == place],
+                gone=(),
+                failing_since=None,
+                ads=ads,
+            ),
+        )

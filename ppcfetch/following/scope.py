@@ -1,0 +1,44 @@
+"""Which lists a person sees and which domains people want, as SQL for any statement.
+
+Arguments are SQL as well: a column or a parameter, never a value.
+"""
+
+
+def visible_to(person: str) -> str:
+    """Return a query of the lists that a person sees. Any other is like one that does not exist."""
+    return f"SELECT * FROM lists WHERE lists.user_id = {person} OR lists.shared"
+
+
+WATCHED = f"""
+SELECT user_id, domain, created_at AS since FROM watches
+UNION ALL
+SELECT list_watches.user_id, domain, NULL
+FROM list_watches
+JOIN LATERAL ({visible_to("list_watches.user_id")}) seen ON seen.id = list_watches.list_id
+JOIN list_domains USING (list_id)
+"""
+"""Who watches which domain since when: once by itself, and once for each watched list it is in."""
+
+WANTED = f"""
+SELECT wishes.* FROM (
+    SELECT user_id, domain, since, CAST(NULL AS interval) AS every FROM ({WATCHED}) watched
+    UNION ALL
+    SELECT user_id, domain, created_at, refresh_every
+    FROM lists JOIN list_domains ON list_id = lists.id WHERE refresh_every IS NOT NULL
+) wishes JOIN users ON users.id = wishes.user_id AND users.disabled_at IS NULL
+"""
+"""Who wants which domain kept up to date: they watch it, or have its list refreshed `every` so
+often. A disabled account wants nothing."""
+
+
+def is_wanted(domain: str) -> str:
+    """Return the condition that anybody wants a domain."""
+    return f"EXISTS (SELECT FROM ({WANTED}) wanted_by WHERE wanted_by.domain = {domain})"
+
+
+def is_kept(domain: str) -> str:
+    """Return the condition that a domain is in any list or watchlist, wanted or not."""
+    return f"""(
+        EXISTS (SELECT FROM watches WHERE watches.domain = {domain})
+        OR EXISTS (SELECT FROM list_domains WHERE list_domains.domain = {domain})
+    )"""
