@@ -12,7 +12,7 @@ import click
 
 from ppcfetch.cli.terminal import json_option, naming, print_json
 from ppcfetch.database import migrate
-from ppcfetch.database.backup import back_up
+from ppcfetch.database.backup import back_up, verify
 from ppcfetch.database.backup import restore as restore_from
 from ppcfetch.database.grants import Part, grant
 from ppcfetch.settings import load_settings
@@ -87,17 +87,24 @@ def backup(file: Path, *, as_json: bool) -> None:
 
 @click.command()
 @click.argument("file", type=FILE)
+@click.option("--check", is_flag=True, help="Only verify FILE; this needs no database.")
 @json_option
-def restore(file: Path, *, as_json: bool) -> None:
+def restore(file: Path, *, check: bool = False, as_json: bool) -> None:
     """Fill an empty database from FILE, and update its schema to this release.
 
     If anything goes wrong, the database stays empty. Workers publish waiting jobs to Redis
     afterwards, whatever it holds.
     """
-    with running_database(load_settings()) as url, naming(file), file.open("rb") as source:
-        made = restore_from(url, source)
+    if check:
+        with naming(file), file.open("rb") as source:
+            made = verify(source)
+    else:
+        with running_database(load_settings()) as url, naming(file), file.open("rb") as source:
+            made = restore_from(url, source)
     if as_json:
         print_json({"file": str(file), **asdict(made)})
+    elif check:
+        click.echo(f"The backup is intact: {made.rows:,} rows as they were at {made.made_at}.")
     else:
         click.echo(f"Restored {made.rows:,} rows as they were at {made.made_at}.")
 

@@ -9,14 +9,15 @@ them as they were, and then bring them to the newest schema.
 import gzip
 import json
 import zlib
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
 from importlib.metadata import version
 from typing import IO, Any
 
-from sqlalchemy import Connection, NullPool, create_engine, text
+from sqlalchemy import Connection, NullPool, Row, create_engine, exc, text
 
 from ppcfetch.database import migrate
 from ppcfetch.database.driver import driver
@@ -28,6 +29,7 @@ END = b"\\.\n"
 QUICK = 1
 """The compression: a tenth larger than the best, and several times as fast."""
 WRITE_BYTES = 1 << 18
+DAMAGED = "the backup is incomplete or damaged: use another one"
 
 _PLAIN = """
 SET client_encoding = 'UTF8'; SET datestyle = 'ISO'; SET intervalstyle = 'postgres';
@@ -106,20 +108,30 @@ def restore(url: str, file: IO[bytes]) -> Backup:
     Raises: DatabaseUnavailable; ConfigurationError if the database is not empty; PpcFetchError if
     the file is no backup, damaged or of a newer release.
     """
-    with _connected(url) as connection, _read(file) as lines:
-        head = _header(lines.readline(WRITE_BYTES))
+    with _connected(url) as connection:
         if (found := connection.scalar(_ANYTHING)) is not None:
             raise ConfigurationError(
                 f"the database is not empty, it has {found}: create another one to restore into"
             )
-        migrate.upgrade_within(connection, to=head.revision)
-        names = {row.name: row.quoted for row in connection.execute(_TABLES)}
-        with _without_checks(connection, names.values()):
-            rows = _copy_all(connection, lines, names)
+        with _read(file) as lines:
+            head = _header(lines.readline(WRITE_BYTES))
+            migrate.upgrade_within(connection, to=head.revision)
+            rows = _copy_all(connection, lines)
         connection.execute(_NEW_EPOCH)
         migrate.upgrade_within(connection)
         tables = ", ".join(row.quoted for row in connection.execute(_TABLES))
         connection.exec_driver_sql(f"ANALYZE {tables}")
+    return Backup(head.release, head.revision, head.made_at, rows)
+
+
+def verify(file: IO[bytes]) -> Backup:
+    """Read a backup to its end and check its checksum and its number of rows, without a database.
+
+    Raises: PpcFetchError if the file is no backup, damaged or of a newer release.
+    """
+    with _read(file) as lines:
+        head = _header(lines.readline(WRITE_BYTES))
+        rows, _ = _read_tables(lines, lambda _, blocks: sum(block.count(b"\n") for block in blocks))
     return Backup(head.release, head.revision, head.made_at, rows)
 
 
@@ -136,13 +148,21 @@ def _connected(url: str) -> Iterator[Connection]:
 
 @contextmanager
 def _read(file: IO[bytes]) -> Iterator[gzip.GzipFile]:
+    """Yield the lines of a file, and report whatever its damage causes as damage."""
+    lines = gzip.GzipFile(fileobj=file)
     try:
-        with gzip.GzipFile(fileobj=file) as lines:
-            yield lines
+        with lines:
+            try:
+                yield lines
+            except (PpcFetchError, exc.DBAPIError):
+                while lines.read(WRITE_BYTES):  # The checksum at the end may know a better reason.
+                    pass
+                raise
     except gzip.BadGzipFile:
-        raise PpcFetchError("this is not a backup of ppcfetch, or it is damaged") from None
-    except (EOFError, zlib.error):
-        raise PpcFetchError("the backup is incomplete or damaged: use another one") from None
+        unknown = "this is not a backup of ppcfetch, or it is damaged"
+        raise PpcFetchError(unknown if lines.mtime is None else DAMAGED) from None
+    except (EOFError, zlib.error, exc.DataError, exc.IntegrityError):
+        raise PpcFetchError(DAMAGED) from None
 
 
 def _header(line: bytes) -> Backup:
@@ -150,6 +170,8 @@ def _header(line: bytes) -> Backup:
     about = _object(line)
     if "ppcfetch_backup" not in about:
         raise PpcFetchError("this is not a backup of ppcfetch")
+    if not about.keys() >= {"release", "revision", "made_at"}:
+        raise PpcFetchError(DAMAGED)
     head = Backup(about["release"], about["revision"], about["made_at"])
     if about["ppcfetch_backup"] != FORMAT or head.revision not in migrate.revisions():
         raise PpcFetchError(
@@ -168,22 +190,49 @@ def _copy_out(connection: Connection, query: str, out: gzip.GzipFile) -> int:
         return cursor.rowcount
 
 
-def _copy_all(connection: Connection, lines: gzip.GzipFile, names: Mapping[str, str]) -> int:
+def _copy_all(connection: Connection, lines: gzip.GzipFile) -> int:
     """Copy every table and set the sequences; return the number of rows."""
-    connection.exec_driver_sql(f"TRUNCATE {', '.join(names.values())}")
-    rows = 0
-    while "table" in (part := _object(lines.readline())):
-        with driver(connection) as raw, raw.cursor() as cursor:
-            into = f"COPY {names[part['table']]} ({part['columns']}) FROM STDIN"
-            with cursor.copy(into.encode()) as copy:
-                for block in _blocks(lines):
-                    copy.write(block)
-            rows += cursor.rowcount
-    if part.get("rows") != rows:
-        raise PpcFetchError("the backup is incomplete or damaged: use another one")
-    for name, value in part["sequences"].items():
+    tables = {row.name: row for row in connection.execute(_TABLES)}
+    names = [table.quoted for table in tables.values()]
+    with _without_checks(connection, names):
+        connection.exec_driver_sql(f"TRUNCATE {', '.join(names)}")
+        rows, sequences = _read_tables(lines, partial(_copy_in, connection, tables))
+    for name, value in sequences.items():
         connection.execute(_SET_SEQUENCE, {"name": name, "value": value})
     return rows
+
+
+def _read_tables(
+    lines: gzip.GzipFile, take: Callable[[Mapping[str, Any], Iterator[bytes]], int]
+) -> tuple[int, dict[str, int]]:
+    """Give each table to a function that counts its rows; return their sum and the sequences."""
+    rows = 0
+    while "table" in (part := _object(lines.readline(WRITE_BYTES))):
+        rows += take(part, _blocks(lines))
+    # Only a read beyond the last line makes gzip compare its checksum.
+    if lines.read(1) or part.get("rows") != rows or not isinstance(part.get("sequences"), dict):
+        raise PpcFetchError(DAMAGED)
+    return rows, part["sequences"]
+
+
+def _copy_in(
+    connection: Connection,
+    tables: Mapping[str, Row[Any]],
+    part: Mapping[str, Any],
+    blocks: Iterator[bytes],
+) -> int:
+    """Store the rows of one table; return how many."""
+    name, columns = str(part["table"]), str(part.get("columns"))
+    table = tables.get(name)
+    if table is None or not set(columns.split(", ")) <= set(table.columns.split(", ")):
+        raise PpcFetchError(
+            f"the backup has a table {name!r}, or columns of it, that ppcfetch did not create"
+        )
+    with driver(connection) as raw, raw.cursor() as cursor:
+        with cursor.copy(f"COPY {table.quoted} ({columns}) FROM STDIN".encode()) as copy:
+            for block in blocks:
+                copy.write(block)
+        return cursor.rowcount
 
 
 def _blocks(lines: gzip.GzipFile) -> Iterator[bytes]:
