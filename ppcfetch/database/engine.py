@@ -18,7 +18,7 @@ from ppcfetch.errors import ConfigurationError, DatabaseFull, DatabaseUnavailabl
 __all__ = ["Engine", "address_of", "forgotten_settings", "make_engine", "translated"]
 
 READER_ROLE = "ppcfetch_reader"
-"""May read every table but not the password hashes; `db upgrade` creates it."""
+"""May read what pages show, and no secrets; `db upgrade` creates it."""
 
 DRIVER = "postgresql+psycopg"
 _POOL_WAIT = timedelta(seconds=5)

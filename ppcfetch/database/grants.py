@@ -1,8 +1,9 @@
-"""Logins of their own for site and workers, with no more rights than each needs."""
+"""What readers, the site and the workers may do with each table, and nothing else."""
 
 from enum import StrEnum
+from typing import NamedTuple
 
-from sqlalchemy import NullPool, create_engine, exc, text
+from sqlalchemy import Connection, NullPool, create_engine, exc, text
 
 from ppcfetch.database.engine import READER_ROLE, address_of, translated
 from ppcfetch.errors import ConfigurationError
@@ -15,34 +16,105 @@ class Part(StrEnum):
     WORKERS = "workers"
 
 
-_ALL = """
-REVOKE ALL ON ALL TABLES IN SCHEMA {schema} FROM {login};
-GRANT USAGE ON SCHEMA {schema} TO {login};
-GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA {schema} TO {login};
-GRANT USAGE, SELECT ON ALL SEQUENCES IN SCHEMA {schema} TO {login};
-ALTER DEFAULT PRIVILEGES IN SCHEMA {schema}
-    GRANT SELECT, INSERT, UPDATE, DELETE ON TABLES TO {login};
-ALTER DEFAULT PRIVILEGES IN SCHEMA {schema} GRANT USAGE, SELECT ON SEQUENCES TO {login};
-REVOKE INSERT, UPDATE, DELETE ON alembic_version FROM {login};
-"""
-"""Rows of all tables, also of later releases; nobody but the owner changes tables."""
+class Rights(NamedTuple):
+    """The privileges on one table or view."""
 
-_LESS = {
-    Part.SITE: """
-REVOKE INSERT, UPDATE, DELETE ON ads, ad_days, domain_advertisers, domain_days, page_log
-    FROM {login};
-""",
-    Part.WORKERS: """
-REVOKE ALL ON users FROM {login};
-GRANT SELECT (id, email, operator, created_at) ON users TO {login};
-""",
+    reader: str
+    site: str
+    workers: str
+
+
+NONE = ""
+READ = "SELECT"
+ADD = "SELECT, INSERT"
+CHANGE = "SELECT, UPDATE"
+PRUNE = "SELECT, DELETE"
+WRITE = "SELECT, INSERT, UPDATE, DELETE"
+_NO_PASSWORD = "SELECT (id, email, operator, created_at, disabled_at, time_zone)"  # noqa: S105 -- columns
+
+RIGHTS = {
+    # What the archive said
+    "ad_content": Rights(READ, WRITE, WRITE),
+    "ad_days": Rights(READ, READ, WRITE),
+    "ad_details": Rights(READ, PRUNE, WRITE),
+    "ads": Rights(READ, READ, WRITE),
+    "advertisers": Rights(READ, CHANGE, WRITE),
+    "domain_advertisers": Rights(READ, READ, WRITE),
+    "domain_days": Rights(READ, READ, READ),
+    "domain_summaries": Rights(READ, READ, WRITE),
+    "domains": Rights(READ, WRITE, WRITE),
+    "pictures": Rights(READ, READ, WRITE),
+    # Work
+    "fetches": Rights(READ, WRITE, WRITE),
+    "followers": Rights(READ, WRITE, WRITE),
+    "jobs": Rights(READ, WRITE, WRITE),
+    "page_log": Rights(READ, READ, WRITE),
+    "pauses": Rights(READ, WRITE, WRITE),
+    "turns": Rights(READ, WRITE, WRITE),
+    "workers": Rights(READ, READ, WRITE),
+    # Operations
+    "alarms": Rights(READ, WRITE, WRITE),
+    "alembic_version": Rights(READ, READ, READ),
+    "audit": Rights(READ, ADD, f"{ADD}, DELETE"),
+    "facts": Rights(READ, WRITE, WRITE),
+    "failed_chores": Rights(READ, WRITE, WRITE),
+    # Accounts: workers can create no way to sign in
+    "api_keys": Rights(READ, WRITE, NONE),
+    "password_links": Rights(READ, WRITE, PRUNE),
+    "sessions": Rights(READ, WRITE, PRUNE),
+    "users": Rights(_NO_PASSWORD, WRITE, _NO_PASSWORD),
+    # What people follow
+    "list_domains": Rights(READ, WRITE, READ),
+    "list_watches": Rights(READ, WRITE, READ),
+    "lists": Rights(READ, WRITE, READ),
+    "subscriptions": Rights(NONE, WRITE, CHANGE),
+    "verdicts": Rights(READ, WRITE, READ),
+    "visits": Rights(READ, WRITE, READ),
+    "watched_domains": Rights(READ, READ, READ),
+    "watches": Rights(READ, WRITE, READ),
 }
-"""The site only reads what the archive said; workers see no password hash."""
+"""Every upgrade applies this list. Tables of other programs in the same schema are left alone."""
 
-_NAMES = text("""
-SELECT quote_ident(rolname) AS login, quote_ident(current_schema()) AS schema,
-    rolsuper AS may_everything
-FROM pg_roles WHERE rolname = :login
+# Roles belong to the whole server, so another database may be creating it at this moment.
+_CREATE_READER = f"""
+DO $$
+BEGIN
+    IF to_regrole('{READER_ROLE}') IS NULL THEN
+        CREATE ROLE {READER_ROLE} NOLOGIN;
+    ELSIF pg_has_role('{READER_ROLE}', 'USAGE') THEN
+        RETURN;
+    END IF;
+    EXECUTE format('GRANT {READER_ROLE} TO %I', current_user);
+EXCEPTION
+    WHEN duplicate_object OR unique_violation THEN NULL;
+    WHEN insufficient_privilege THEN
+        RAISE WARNING 'may not create or use {READER_ROLE}; readers rely on read-only transactions';
+END
+$$
+"""
+
+_ROLE = text("""
+SELECT quote_ident(rolname) AS quoted, quote_ident(current_schema()) AS schema, rolsuper,
+    pg_has_role(oid, (SELECT relowner FROM pg_class WHERE oid = to_regclass('jobs')), 'USAGE')
+        AS is_owner,
+    pg_has_role(oid, to_regrole(:reader), 'MEMBER') AS is_reader
+FROM pg_roles WHERE rolname = :name
+""").bindparams(reader=READER_ROLE)
+
+_OWNED = text("""
+SELECT quote_ident(relname) AS name, relkind = 'S' AS is_sequence FROM pg_class
+WHERE relnamespace = to_regnamespace(quote_ident(current_schema()))
+    AND relkind IN ('r', 'p', 'v', 'S') AND pg_has_role(relowner, 'USAGE')
+""")
+
+# Logins are known by what `grant` gave them in any release: both kinds add jobs, only the site adds
+# users, and only workers add ads. One that may do all of it was set up by somebody else.
+_LOGINS = text("""
+SELECT pg_get_userbyid(grantee) AS name, bool_or(relname = 'users') AS is_site
+FROM pg_class CROSS JOIN aclexplode(relacl)
+WHERE oid IN (to_regclass('jobs'), to_regclass('users'), to_regclass('ads'))
+    AND privilege_type = 'INSERT' AND grantee NOT IN (0, relowner)
+GROUP BY grantee HAVING bool_or(relname = 'jobs') AND count(DISTINCT relname) = 2
 """)
 
 
@@ -51,23 +123,64 @@ def grant(url: str, login: str, part: Part) -> None:
 
     Raises: ConfigurationError if there is no such login, or we may not grant; DatabaseUnavailable.
     """
+    advice = "run this as the owner of the tables, after `ppcfetch db upgrade`"
     engine = create_engine(address_of(url), poolclass=NullPool, hide_parameters=True)
     with translated(), engine.begin() as connection:
-        names = connection.execute(_NAMES, {"login": login}).one_or_none()
-        if names is None:
+        role = connection.execute(_ROLE, {"name": login}).one_or_none()
+        if role is None:
             raise ConfigurationError(
                 f"PostgreSQL has no login {login}: create it first, with createuser --pwprompt"
             )
-        if names.may_everything:
+        if role.rolsuper:
             raise ConfigurationError(f"{login} is a superuser, whom nothing can limit")
-        statements = f"{_ALL}{_LESS[part]}GRANT {READER_ROLE} TO {{login}}"
+        if role.is_owner:
+            raise ConfigurationError(f"{login} owns the tables: create another login to limit")
+        if not _is_owner(connection):
+            raise ConfigurationError(f"our user owns no tables of ppcfetch: {advice}")
         try:
-            connection.exec_driver_sql(
-                statements.format(login=names.login, schema=names.schema),
-                execution_options={"no_parameters": True},
-            )
+            _apply(connection, login, part)
+            if role.is_reader is False:  # None where the server has no such role
+                _run(connection, f"GRANT {READER_ROLE} TO {role.quoted}")
         except exc.ProgrammingError as error:
             reason = str(error.orig).partition("\n")[0]
-            raise ConfigurationError(
-                f"{reason}: run this as the owner of the tables, after `ppcfetch db upgrade`"
-            ) from None
+            raise ConfigurationError(f"{reason}: {advice}") from None
+
+
+def renew_grants(connection: Connection) -> None:
+    """Give readers and the logins of site and workers exactly the listed rights.
+
+    The schema must be the newest. For anybody but the owner of the tables this does nothing.
+    """
+    if not _is_owner(connection):
+        return
+    _run(connection, _CREATE_READER)
+    _apply(connection, READER_ROLE, "reader")
+    for login in connection.execute(_LOGINS).all():
+        _apply(connection, login.name, Part.SITE if login.is_site else Part.WORKERS)
+
+
+def _is_owner(connection: Connection) -> bool:
+    return "jobs" in connection.scalars(_OWNED).all()
+
+
+def _apply(connection: Connection, name: str, kind: str) -> None:
+    """Replace the rights of a role, if it exists, by one field of `Rights`."""
+    role = connection.execute(_ROLE, {"name": name}).one_or_none()
+    if role is None:
+        return
+    statements = [
+        f"GRANT USAGE ON SCHEMA {role.schema} TO {role.quoted}",
+        f"ALTER DEFAULT PRIVILEGES IN SCHEMA {role.schema} REVOKE ALL ON TABLES FROM {role.quoted}",
+    ]
+    for owned in connection.execute(_OWNED).all():
+        if owned.name in RIGHTS:
+            statements.append(f"REVOKE ALL ON {owned.name} FROM {role.quoted} CASCADE")
+            if rights := getattr(RIGHTS[owned.name], kind):
+                statements.append(f"GRANT {rights} ON {owned.name} TO {role.quoted}")
+        elif owned.is_sequence and name != READER_ROLE:
+            statements.append(f"GRANT USAGE, SELECT ON SEQUENCE {owned.name} TO {role.quoted}")
+    _run(connection, ";".join(statements))
+
+
+def _run(connection: Connection, script: str) -> None:
+    connection.exec_driver_sql(script, execution_options={"no_parameters": True})

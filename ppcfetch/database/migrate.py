@@ -16,6 +16,7 @@ from sqlalchemy import Connection, NullPool, create_engine, text
 
 import ppcfetch
 from ppcfetch.database.engine import READER_ROLE, address_of, translated
+from ppcfetch.database.grants import renew_grants
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable
 
 _LOCK = 7_740_018_846_503_121_920
@@ -44,7 +45,7 @@ SELECT EXISTS (
 def upgrade(url: str, *, to: str = "head", tries: int = 20) -> None:
     """Bring the database to a revision, in one transaction; any number may do it at once.
 
-    Also create the readers' role if it is missing, as in a database restored on a new server.
+    Also renew all grants, and create the readers' role if it is missing, as on a new server.
     Wait for long transactions of others only briefly at a time: everybody else would have to wait
     as well, for the tables that are already locked.
 
@@ -81,15 +82,15 @@ def upgrade_within(connection: Connection, *, to: str = "head", patience: int = 
         )
     _log_warnings(connection)
     connection.execute(text("SELECT pg_advisory_xact_lock(:lock)"), {"lock": _LOCK})
-    if revision_of(connection) not in {None, *revisions()}:
+    known = revisions()
+    if revision_of(connection) not in {None, *known}:
         return
     connection.exec_driver_sql(f"SET LOCAL lock_timeout = '{patience}s'")
     config = _config()
     config.attributes["connection"] = connection
     command.upgrade(config, to)
-    if not has_reader(connection):
-        script = (_folder() / "versions" / "0001_reader_role.sql").read_text(encoding="utf-8")
-        connection.exec_driver_sql(script, execution_options={"no_parameters": True})
+    if to in {"head", known[-1]}:
+        renew_grants(connection)
 
 
 @contextmanager

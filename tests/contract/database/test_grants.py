@@ -1,0 +1,86 @@
+"""Every upgrade leaves readers, site and workers with the listed rights, whatever they had."""
+
+import psycopg
+import pytest
+
+from ppcfetch.database import migrate
+from ppcfetch.database.grants import RIGHTS, Part, grant
+from ppcfetch.errors import ConfigurationError
+from tests.support.logins import as_login
+from tests.support.servers.embedded import libpq
+
+HELD = """
+SELECT grantee, table_name, column_name, privilege_type FROM information_schema.column_privileges
+WHERE table_schema = 'public'
+UNION
+SELECT grantee, table_name, '', privilege_type FROM information_schema.table_privileges
+WHERE table_schema = 'public'
+"""
+AS_IN_0_2 = """
+GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO test_site, test_workers;
+REVOKE INSERT, UPDATE, DELETE ON ads, ad_days, domain_advertisers, page_log FROM test_site;
+REVOKE ALL ON users FROM test_workers;
+"""
+FORBIDDEN = [
+    ("ppcfetch_reader", "SELECT secret FROM subscriptions"),
+    ("ppcfetch_reader", "SELECT password_hash FROM users"),
+    ("test_workers", "SELECT password_hash FROM users"),
+    ("test_workers", "UPDATE users SET operator = true"),
+    *(
+        ("test_workers", statement.format(table))
+        for table in ("sessions", "api_keys", "password_links")
+        for statement in ("INSERT INTO {} DEFAULT VALUES", "UPDATE {} SET user_id = 1")
+    ),
+    ("test_site", "DELETE FROM ads"),
+    ("test_site", "DELETE FROM audit"),
+]
+
+
+@pytest.fixture
+def owner(database_url):
+    for part in Part:
+        as_login(database_url, part)
+    with psycopg.connect(libpq(database_url), autocommit=True) as connection:
+        yield connection
+
+
+def test_every_table_is_listed_and_nobody_gets_at_more(owner):
+    assert {table for _, table, _, _ in owner.execute(HELD)} == set(RIGHTS)
+    for role, statement in FORBIDDEN:
+        owner.execute(f"SET ROLE {role}")
+        with pytest.raises(psycopg.errors.InsufficientPrivilege):
+            owner.execute(statement)
+
+
+def test_an_upgrade_repairs_rights_that_are_missing_or_too_wide(owner, database_url):
+    right = set(owner.execute(HELD))
+    for damage in (
+        "DROP OWNED BY ppcfetch_reader",
+        "GRANT SELECT ON subscriptions, users TO ppcfetch_reader",
+        "REVOKE ALL ON lists FROM test_site",
+        AS_IN_0_2,
+    ):
+        owner.execute(damage)
+        assert set(owner.execute(HELD)) != right
+
+        migrate.upgrade(database_url)
+
+        assert set(owner.execute(HELD)) == right, damage
+
+
+def test_what_an_administrator_set_up_is_left_alone(owner, database_url):
+    owner.execute("CREATE TABLE orders (id int); GRANT ALL ON orders TO test_workers")
+    owner.execute("GRANT ALL ON ALL TABLES IN SCHEMA public TO test_site")
+    before = set(owner.execute(HELD))
+
+    migrate.upgrade(database_url)
+
+    assert set(owner.execute(HELD)) == before
+
+
+def test_a_limited_login_can_repeat_an_upgrade_but_grants_nothing(owner, database_url):
+    limited = as_login(database_url, Part.SITE)
+
+    migrate.upgrade(limited)
+    with pytest.raises(ConfigurationError, match="as the owner"):
+        grant(limited, "test_workers", Part.SITE)

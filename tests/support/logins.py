@@ -1,0 +1,17 @@
+"""The limited logins under which tests run the site and the workers."""
+
+import psycopg
+from sqlalchemy import make_url
+
+from ppcfetch.database.grants import Part, grant
+from tests.support.servers.embedded import libpq
+
+
+def as_login(url, part):
+    """Return the address of the same database for a login with the rights of this part."""
+    login = f"test_{part}"
+    with psycopg.connect(libpq(url), autocommit=True) as server:
+        if not server.execute("SELECT 1 FROM pg_roles WHERE rolname = %s", [login]).fetchone():
+            server.execute(f"CREATE ROLE {login} LOGIN PASSWORD 'any'")
+    grant(url, login, Part(part))
+    return make_url(url).set(username=login, password="any").render_as_string(hide_password=False)
