@@ -3,7 +3,8 @@
 Only complete checks make news: what the last one knows is compared with what the last one before
 that moment knew. So people who come back hear of each new ad once, and a check that failed, or is
 still running, is no news. An ad that only a more thorough check has found is old: it was first
-shown long before.
+shown long before. A wording is new only once the older active ads have been read: until then, any
+of them may say the same.
 """
 
 from collections import defaultdict
@@ -14,9 +15,10 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.archive.ad_codes import FORMATS
+from ppcfetch.archive.ad import AdFormat
+from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
-from ppcfetch.catalogue.figures import ACTIVE, RECENT, AsOf
+from ppcfetch.catalogue.figures import ACTIVE, RECENT, AsOf, Shown
 from ppcfetch.catalogue.payers import Payer, read_payers
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds, predecessor, wordings
@@ -29,6 +31,7 @@ SAMPLE = 1_000
 GONE = 20
 """The most advertisers of a domain that are said to have gone quiet."""
 
+_TEXT = FORMAT_CODES[AdFormat.TEXT]
 _COMPLETE = "domain = asked.domain AND state = 'done' AND NOT shrunk"
 
 # Without an earlier check, the first one is what later ones are compared with.
@@ -121,6 +124,32 @@ CROSS JOIN LATERAL (
 ) kept
 LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
 {WITH_CONTENT}
+""")  # noqa: S608 -- our own text
+
+_NOT_ALL_READ = text(f"""
+SELECT asked.domain
+{_ASKED}
+JOIN unnest(CAST(:domains AS text[]), CAST(:quiet AS timestamptz[])) AS active (domain, after)
+    USING (domain)
+CROSS JOIN LATERAL (
+    SELECT FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
+    CROSS JOIN LATERAL (
+        SELECT FROM ads old
+        WHERE format = wanted.format AND domain = asked.domain AND last_shown > active.after
+            AND (first_fetch_id <= asked.base OR first_shown IS NULL OR first_shown < asked.start)
+            AND NOT EXISTS (
+                SELECT FROM ad_content
+                WHERE domain = old.domain AND advertiser_id = old.advertiser_id
+                    AND creative_id = old.creative_id
+                    AND (wording IS NOT NULL OR (
+                        state <> 'waiting' AND NOT (to_transcribe AND old.format = {_TEXT})
+                    ))
+                OFFSET 0
+            )
+        ORDER BY last_shown NULLS FIRST LIMIT 1
+    ) oldest
+    LIMIT 1
+) unread
 """)  # noqa: S608 -- our own text
 
 _NEWCOMERS = text(f"""
@@ -263,6 +292,11 @@ class _Reader:
         execute = self._connection.execute
         self._new = _by_domain(execute(_NEW, {**asked, **limits}) if checks else ())
         self._old = _by_domain(execute(_OLD_WORDINGS, asked) if self._new else ())
+        quiet = [
+            AsOf(archive_day(row.checked_at)).bounds(Shown.ACTIVE).last_after for row in checks
+        ]
+        unread = execute(_NOT_ALL_READ, {**asked, **limits, "quiet": quiet}) if self._new else ()
+        self._not_all_read = {row.domain for row in unread}
         advertisers = {row.advertiser_id for rows in self._new.values() for row in rows}
         values = {**asked, "advertisers": sorted(advertisers), "sample": SAMPLE}
         self._newcomers = _by_domain(execute(_NEWCOMERS, values) if advertisers else ())
@@ -275,6 +309,7 @@ class _Reader:
         figures, new = self._figures[check.domain], self._new[check.domain]
         ads = [stored_ad(row) for row in new]
         newcomers, gone = self._payers(check)
+        old = map(stored_ad, self._old[check.domain])
         return DomainNews(
             domain=domain,
             checked_at=check.checked_at,
@@ -283,7 +318,7 @@ class _Reader:
             new=self._count(new, check.new, figures.started),
             quiet=figures.quiet,
             newcomers=newcomers,
-            wordings=_new_wordings(ads, map(stored_ad, self._old[check.domain])),
+            wordings=() if check.domain in self._not_all_read else _new_wordings(ads, old),
             gone=gone,
             failing_since=check.failing_since,
             ads=ads,

@@ -174,6 +174,23 @@ def test_a_wording_is_new_if_only_new_ads_have_it(engine: Engine, catalogue: Cat
     )
 
 
+def test_a_wording_is_no_news_while_an_older_active_ad_is_unread(engine, catalogue):
+    checked(engine, 10, started(60, 1), started(300, 2, last_shown=ago(100)))
+    checked(engine, 1, started(3, 3), started(3, 4), started(3, 5))
+    says(engine, "Winter Coats", 3, 4)
+    says(engine, "Gift Cards", 5)
+    assert headline(since(catalogue, 5), TODAY) == "New ads saying: Winter Coats, 2 ads"
+
+    says(engine, None, 1)
+    run(engine, "UPDATE ad_content SET to_transcribe = true WHERE wording IS NULL")
+    assert not since(catalogue, 5).wordings
+
+    run(engine, "DELETE FROM ad_content WHERE to_transcribe")
+    says(engine, "Winter Coats", 1)
+    [new] = since(catalogue, 5).wordings
+    assert new.same.content.words.headline == "Gift Cards"
+
+
 def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) -> None:
     """Each domain had one ad, and has another since."""
     stranger = {"advertiser_id": "AR07", "advertiser_name": "Summit Resale"}
@@ -189,6 +206,7 @@ def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) ->
     for name, ads in second.items():
         checked(engine, 9, started(60, 1), domain=DomainName(name))
         checked(engine, 1, *ads, domain=DomainName(name))
+    says(engine, "Free Returns", 1, domain=DomainName("words.example"))
     says(engine, "Gift Cards", 2, domain=DomainName("words.example"))
     says(engine, "Free Returns", 1, 2, domain=DomainName("ads.example"))
     run(
