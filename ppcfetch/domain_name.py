@@ -9,26 +9,22 @@ import re
 import unicodedata
 from dataclasses import dataclass
 from functools import cache
-from urllib.parse import unquote
 
 import idna
 from publicsuffixlist import PublicSuffixList
 
 from ppcfetch.errors import InvalidDomain
+from ppcfetch.link_wrappers import unwrapped
 from ppcfetch.words import _, number
 
 MAX_LENGTH = 1024
 """Longer input is refused unread."""
+RESERVED_ENDINGS = (".example", ".test", ".invalid", ".localhost")
+"""For examples and tests (RFC 2606)."""
 
 _AROUND = "\ufeff\u200b\u200e\u200f\u2060 \t\r\n\"'`<>“”„«»‘’"  # noqa: RUF001 - quotes on purpose
 """What programs and people put around a pasted link."""
 _BEFORE = re.compile(r"\A(?:view-source:|\*\.)", re.IGNORECASE)
-_INSIDE = re.compile(
-    r"(?:https?://)?(?:(?:www\.)?google\.[a-z.]{2,6}/url\?(?:[^#]*&)?(?:q|url)"
-    r"|adstransparency\.google\.com/[^#]*[?&]domain)=([^&#\s]+)",
-    re.IGNORECASE,
-)
-"""Links of Google that contain the one that is meant: a search result, and the archive's page."""
 _HTTP = re.compile(r"(?:https?:)?[/\\]{2,}|https?:[/\\]?", re.IGNORECASE)
 _SCHEME = re.compile(r"([a-z][a-z0-9+.-]*):", re.IGNORECASE)
 _NUMBER = re.compile(r"[0-9]+|0x[0-9a-f]*")
@@ -75,15 +71,20 @@ class DomainName:
             return None
         return self.unicode
 
+    @property
+    def has_real_ending(self) -> bool:
+        """Whether the name ends in a public suffix, or in one that is reserved for examples."""
+        return self.name.endswith(RESERVED_ENDINGS) or bool(
+            _suffixes().publicsuffix(self.name, accept_unknown=False)
+        )
+
     def __str__(self) -> str:
         return self.name
 
 
 def _host(text: str) -> str:
     """Return the host in a name or a link."""
-    text = _BEFORE.sub("", text.strip().strip(_AROUND).strip())
-    if inside := _INSIDE.match(text):
-        text = unquote(inside[1])
+    text = unwrapped(_BEFORE.sub("", text.strip().strip(_AROUND).strip()))
     if not text:
         raise InvalidDomain(_("Type a domain, such as example.com."))
     if _CONTROL.search(text):

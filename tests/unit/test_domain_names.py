@@ -41,6 +41,14 @@ MEANT = [
     ("https://www.google.com/url?sa=t&q=https%3A%2F%2Fexample.com%2Fx&usg=1", "example.com"),
     ("google.com/url?q=https://example.com", "example.com"),
     ("https://adstransparency.google.com/?region=GB&domain=example.com", "example.com"),
+    ("https://www.google.de/url?q=shoes&url=https://example.com", "example.com"),
+    ("https://urldefense.proofpoint.com/v2/url?u=http-3A__a-2Db.example_x&d=1", "a-b.example"),
+    ("https://protect-eu.mimecast.com/s/AbC?domain=example.com", "example.com"),
+    ("https://l.facebook.com/l.php?u=https%3A%2F%2Fexample.com&h=1", "example.com"),
+    ("https://www.bing.com/ck/a?!&p=1&u=a1aHR0cDovL2V4YW1wbGUuY29t&ntb=1", "example.com"),
+    ("https://shop.example/login?url=https://example.com", "shop.example"),
+    ("https://adstransparency.google.com/advertiser/AR01?domain=example.com", "example.com"),
+    ("https://bit.ly/", "bit.ly"),
     ("uk.com", "uk.com"),
     ("1und1.de", "1und1.de"),
     ("123.com", "123.com"),
@@ -78,6 +86,14 @@ REFUSED = [
         "mailto:me@mail.example.com?subject=x",
         "That is an e-mail address, not a domain: did you mean example.com?",
     ),
+    (
+        "https://adstransparency.google.com/advertiser/AR01/creative/CR02?region=US",
+        (
+            "That link leads to an advertiser in Google’s archive and names no domain:"
+            " use the domain that the ads lead to."
+        ),
+    ),
+    ("https://t.co/AbC", "That link hides where it leads: open it and copy the address."),
     ("me@localhost", "That is an e-mail address, not a domain."),
     ("ftp://example.com", "Only http and https links can be looked up, not “ftp:”."),
     ("javascript:alert(1)", "Only http and https links can be looked up, not “javascript:”."),
