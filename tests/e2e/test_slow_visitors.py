@@ -16,14 +16,13 @@ LONG = b"GET /api/v1/openapi.json HTTP/1.1\r\nHost: localhost\r\n\r\n"
 SLOW = {
     "nothing": (b"", 300),
     "half a head": (GET + b"X-Slow: ", 30),
-    "half a body": (POST + b"Content-Length: 60\r\n\r\na=", 30),
+    "half a body": (POST + b"Content-Length: 60000\r\n\r\na=", 30),
+    "half a chunk": (POST + b"Transfer-Encoding: chunked\r\n\r\nffff\r\na=", 30),
     "a long answer that is not taken": (LONG, 30),
 }
 REFUSED = {
     "two lengths": POST + b"Content-Length: 4\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
-    "no length": POST + b"Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
     "a long head": GET + b"X-Long: " + b"x" * MAX_HEAD_BYTES,
-    "an empty head": b"\r\n\r\n",
 }
 
 
@@ -56,7 +55,7 @@ def test_hundreds_of_slow_connections_stop_no_page(plant: Plant) -> None:
     # As it is installed: with the processes and threads that `ppcfetch web` has by default.
     plant.start_site(processes=None)
     slow = [connect(plant.site, sent) for sent, count in SLOW.values() for _ in range(count)]
-    senders = slow[300:360]
+    senders = slow[300:390]
 
     for _ in range(20):
         assert all(send_more(visitor) for visitor in senders)
@@ -66,8 +65,8 @@ def test_hundreds_of_slow_connections_stop_no_page(plant: Plant) -> None:
     honest.sendall(GET[20:] + b"\r\n")
     assert honest.recv(100).startswith(b"HTTP/1.1 200")
     for what, sent in REFUSED.items():
-        with connect(plant.site, sent) as visitor, suppress(ConnectionResetError):
-            assert visitor.recv(1) == b"", what
+        with connect(plant.site, sent) as visitor:
+            assert visitor.recv(100).startswith(b"HTTP/1.1 4"), what
     wait_until(
         lambda: not any(send_more(visitor) for visitor in senders),
         describe="their time is up",

@@ -12,6 +12,7 @@ from flask import Flask, Response, g, make_response, redirect, render_template, 
 from werkzeug.exceptions import (
     Forbidden,
     HTTPException,
+    RequestEntityTooLarge,
     SecurityError,
     TooManyRequests,
     Unauthorized,
@@ -111,7 +112,17 @@ def _reason(error: Exception) -> str | None:
         return str(error)
     if isinstance(error, FormExpired | ForeignForm | TooManyRequests):
         return error.description
+    if isinstance(error, RequestEntityTooLarge):
+        return _limit_passed()
     return None
+
+
+def _limit_passed() -> str:
+    most = request.max_content_length or 0
+    if 0 < (request.content_length or 0) <= most:
+        return _("A form may have at most {} fields.").format(request.max_form_parts)
+    size = f"{most / 2**20:g} MiB" if most >= 2**20 else f"{most / 2**10:g} KiB"
+    return _("That is too large: the limit is {}. Please send less at a time.").format(size)
 
 
 def _usual(status: int) -> tuple[str, str]:
