@@ -9,6 +9,7 @@ import click
 from ppcfetch.catalogue.words import describe_scope
 from ppcfetch.cli.terminal import json_option, print_json, print_rows
 from ppcfetch.counts import FORWARDED
+from ppcfetch.embedded.running import program_of
 from ppcfetch.operations.doctor import (
     finding_of_egresses,
     finding_of_proxies,
@@ -18,7 +19,7 @@ from ppcfetch.operations.doctor import (
     findings_of_queue,
 )
 from ppcfetch.operations.ledger import differences
-from ppcfetch.operations.servers import Finding, Verdict
+from ppcfetch.operations.servers import Finding, Verdict, good
 from ppcfetch.operations.shared_settings import differing_settings
 from ppcfetch.operations.status import (
     MAX_COUNTED,
@@ -170,6 +171,10 @@ def doctor(*, as_json: bool) -> None:
 def _examine(services: CommandServices, settings: Settings) -> list[Finding]:
     """Return all findings, alarms first."""
     findings = services.examine_servers()
+    for server, address in (("postgres", settings.database_url), ("valkey", settings.redis_url)):
+        if address is None and (program := program_of(settings.data_dir, server)):
+            check = "database program" if server == "postgres" else "redis program"
+            findings.append(good(check, program))
     verdicts = {one.check: one.verdict for one in findings}
     if Verdict.BAD not in verdicts.values():  # else advice about the queue would not help
         pools = pool_states(services.reading, services.inspector)

@@ -71,7 +71,8 @@ def make_engine(
     Raises: ConfigurationError if the address is not one of PostgreSQL.
     """
     address = address_of(url)
-    options = {"timezone": "UTC", **_timeouts(lease)}
+    # Compiling takes longer than any of our statements, where a distributor has turned it on.
+    options = {"timezone": "UTC", "jit": "off", **_timeouts(lease)}
     if one_plan:
         options["plan_cache_mode"] = "force_generic_plan"
     engine = create_engine(

@@ -6,6 +6,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from ppcfetch.embedded import folder as files
+from ppcfetch.embedded.server import PROGRAM
 from ppcfetch.errors import ConfigurationError
 
 _FILE = "running.json"
@@ -44,6 +45,11 @@ def find(data_dir: Path) -> Addresses | None:
     except (OSError, TypeError, ValueError) as exc:
         message = f"{data_dir / _FILE} cannot be read: start ppcfetch up again ({exc})"
         raise ConfigurationError(message) from exc
+
+
+def program_of(data_dir: Path, server: str) -> str | None:
+    """Return the program that ran last in the folder of a server, "postgres" or "valkey"."""
+    return files.read(data_dir / server / PROGRAM)
 
 
 def _is_running(data_dir: Path) -> bool:

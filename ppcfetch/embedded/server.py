@@ -14,6 +14,8 @@ from ppcfetch.embedded import folder as files
 from ppcfetch.embedded.process import Launch, clear, end, spawn
 from ppcfetch.errors import ConfigurationError
 
+PROGRAM = "program"
+"""The file in a server's folder that names the program which ran there last."""
 _POLL_SECONDS = 0.02
 _READY_SECONDS = 120.0  # after a crash, a server first replays its log
 _LOG_LINE = 300
@@ -50,6 +52,7 @@ class EmbeddedServer(ABC):
                 self._launch = self._prepare()
                 clear(self._launch)
                 self._run(self._launch)
+                files.write(self.folder / PROGRAM, self._launch.command[0])
             except OSError as exc:
                 raise ConfigurationError(
                     f"{self.name} cannot use {exc.filename or self.folder}: {exc.strerror}; "

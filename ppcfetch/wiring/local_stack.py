@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from http.client import HTTPConnection, HTTPException
+from pathlib import Path
 
 import structlog
 
@@ -14,6 +15,7 @@ from ppcfetch.content.model import missing_part
 from ppcfetch.database import migrate
 from ppcfetch.embedded import folder as files
 from ppcfetch.embedded import running
+from ppcfetch.embedded.installed import postgres_servers, stream_servers
 from ppcfetch.embedded.postgres import EmbeddedPostgres
 from ppcfetch.embedded.running import Addresses
 from ppcfetch.embedded.server import EmbeddedServer
@@ -105,14 +107,15 @@ class LocalStack:
         database = settings.database_url and settings.database_url.get_secret_value()
         redis = settings.redis_url and settings.redis_url.get_secret_value()
         return Addresses(
-            database=database or self._serve(EmbeddedPostgres(self._folder / "postgres")),
-            redis=redis or self._serve(EmbeddedValkey(self._folder / "valkey")),
+            database=database or self._serve(_postgres(self._folder)),
+            redis=redis or self._serve(_valkey(self._folder)),
             archive=settings.archive_url or f"http://{LOOPBACK}:{free_port()}",
             emulated=settings.archive_url is None,
         )
 
     def _serve(self, server: EmbeddedServer) -> str:
-        self._print_line(f"Starting {server.name} …")
+        part = "database" if isinstance(server, EmbeddedPostgres) else "stream"
+        self._print_line(f"Starting the {part} …")
         self._stack.callback(server.stop)
         server.start()
         self._servers.append(server)
@@ -141,7 +144,7 @@ def running_database(settings: Settings) -> Iterator[str]:
         yield found.database
     else:
         require_local("the embedded database", otherwise=", or set PPCFETCH_DATABASE_URL")
-        with EmbeddedPostgres(settings.data_dir.absolute() / "postgres") as server:
+        with _postgres(settings.data_dir.absolute()) as server:
             yield server.url
 
 
@@ -150,6 +153,14 @@ def free_port() -> int:
     with socket.create_server((LOOPBACK, 0)) as probe:
         port: int = probe.getsockname()[1]
         return port
+
+
+def _postgres(data_dir: Path) -> EmbeddedPostgres:
+    return EmbeddedPostgres(data_dir / "postgres", installed=postgres_servers())
+
+
+def _valkey(data_dir: Path) -> EmbeddedValkey:
+    return EmbeddedValkey(data_dir / "valkey", installed=stream_servers())
 
 
 def _require_parts(settings: Settings) -> None:

@@ -240,5 +240,7 @@ def test_data_of_another_release_is_named_in_the_error(server: EmbeddedPostgres)
     server.stop()
     (server.folder / "data" / "PG_VERSION").write_text("17\n")
 
-    with pytest.raises(ConfigurationError, match="created by PostgreSQL 17, this is 18"):
+    with pytest.raises(
+        ConfigurationError, match="created by PostgreSQL 17, which is not installed"
+    ):
         server.start()

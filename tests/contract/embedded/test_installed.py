@@ -1,0 +1,81 @@
+"""A new folder runs on the machine's own servers, and an old one on what can read it."""
+
+from pathlib import Path
+
+import psycopg
+import pytest
+from redis import Redis
+
+from ppcfetch.database import migrate
+from ppcfetch.embedded import wheels
+from ppcfetch.embedded.installed import Installed, postgres_servers, stream_servers
+from ppcfetch.embedded.postgres import EmbeddedPostgres
+from ppcfetch.embedded.running import program_of
+from ppcfetch.embedded.valkey import EmbeddedValkey
+from tests.support.servers.embedded import libpq, require, short_folder
+
+
+@pytest.fixture
+def folder():
+    with short_folder() as made:
+        yield made
+
+
+def postgres(folder, installed):
+    return EmbeddedPostgres(folder / "postgres", durable=False, installed=installed)
+
+
+def test_only_recent_servers_are_found(tmp_path, monkeypatch):
+    for name, says in {
+        "valkey-server": "Valkey server v=8.1.3 sha=0",
+        "redis-server": "Redis server v=6.0.16 sha=0",
+        "postgres": "postgres (PostgreSQL) 14.9 (Ubuntu 14.9-0)",
+        "initdb": "",
+    }.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\necho '{says}'\n")
+        (tmp_path / name).chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path))
+
+    assert stream_servers() == [Installed(tmp_path / "valkey-server", (8, 1))]
+    assert tmp_path / "postgres" not in [one.program for one in postgres_servers()]
+
+
+@pytest.mark.proof
+def test_a_new_folder_gets_the_postgresql_of_the_machine(folder):
+    installed = postgres_servers()
+    require("postgresql", found=installed)
+    with postgres(folder, installed) as server:
+        migrate.upgrade(server.url)
+
+    with postgres(folder, installed) as server, psycopg.connect(libpq(server.url)) as connection:
+        assert connection.info.server_version // 10_000 == installed[0].version[0]
+        assert connection.execute("SELECT lower('ÄЖ'), 'Z' < 'a'").fetchone() == ("äж", True)
+    assert program_of(folder, "postgres") == str(installed[0].program)
+
+
+@pytest.mark.proof
+def test_the_wheel_steps_in_for_a_broken_server_and_keeps_the_folder(folder):
+    broken = Installed(Path("/nowhere/postgres"), (16, 1))
+    for installed in ([broken], postgres_servers()):
+        with postgres(folder, installed) as server, psycopg.connect(libpq(server.url)) as opened:
+            assert str(opened.info.server_version // 10_000) == wheels.POSTGRES_MAJOR
+
+
+def test_a_stream_stays_with_its_server_until_that_is_gone(folder):
+    own = folder / "redis-server"
+    own.symlink_to(wheels.valkey_program())
+
+    def start(*programs):
+        installed = [Installed(program, (9, 0)) for program in programs]
+        with (
+            EmbeddedValkey(folder / "valkey", installed=installed) as server,
+            Redis.from_url(server.url) as client,
+        ):
+            return Path(program_of(folder, "valkey")), client.incr("starts")
+
+    assert start(own) == (own, 1)
+    assert start(wheels.valkey_program(), own) == (own, 2)
+    own.unlink()
+    assert start() == (wheels.valkey_program(), 1)
+    (folder / "valkey" / "program").unlink()  # as version 0.2 left it
+    assert start(own) == (wheels.valkey_program(), 2)
