@@ -29,13 +29,13 @@ def archive() -> None:
 @click.option("--today", help="The day that all ads lead up to, YYYY-MM-DD.")
 def serve(host: str, port: int, seed: int, today: str | None) -> None:
     """Run the archive emulator until SIGTERM."""
-    from ppcfetch.embedded.wheels import require_local
+    from ppcfetch.embedded.wheels import emulator_module, require_local
 
     require_local("`ppcfetch archive serve`")
     arguments = ["--host", host, "--port", str(port), "--seed", str(seed)]
     if today is not None:
         arguments += ["--today", today]
-    os.execv(sys.executable, [sys.executable, "-m", "fixtures.emulator", *arguments])  # noqa: S606 - our own interpreter, no shell
+    os.execv(sys.executable, [sys.executable, "-m", emulator_module(), *arguments])  # noqa: S606 - our own interpreter, no shell
 
 
 @archive.command()
