@@ -2,7 +2,6 @@
 
 import atexit
 from contextlib import ExitStack
-from pathlib import Path
 
 from flask import Flask
 
@@ -10,26 +9,11 @@ from ppcfetch import logs
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.site import open_site
 from ppcfetch.wiring.site_background import site_background
+from ppcfetch.wiring.site_server import CONFIGURATION, gunicorn_arguments
 from web import create_app
 from web.config import config_of
 
-CONFIGURATION = Path(__file__).with_name("gunicorn_conf.py")
-
-
-def gunicorn_arguments(host: str, port: int, *, workers: int, threads: int) -> list[str]:
-    """Return gunicorn's command line. Everything constant is in the configuration file."""
-    place = f"[{host}]" if ":" in host else host
-    return [
-        "--config",
-        str(CONFIGURATION),
-        "--bind",
-        f"{place}:{port}",
-        "--workers",
-        str(workers),
-        "--threads",
-        str(threads),
-        f"web.wsgi:application(threads={threads})",
-    ]
+__all__ = ["CONFIGURATION", "application", "gunicorn_arguments"]
 
 
 def application(threads: int = 8) -> Flask:

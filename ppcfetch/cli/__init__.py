@@ -11,33 +11,34 @@ from ppcfetch.errors import ConfigurationError, PpcFetchError
 EXIT_FAILED = 1
 EXIT_CONFIGURATION = 2
 
-COMMANDS = {
-    "up": "up:up",
-    "web": "processes:web",
-    "worker": "processes:worker",
-    "transcribe": "processes:transcribe",
-    "db": "database:db",
-    "backup": "database:backup",
-    "restore": "database:restore",
-    "fetch": "fetch:fetch",
-    "import": "import_list:import_list",
-    "show": "results:show",
-    "export": "results:export",
-    "status": "status:status",
-    "explain": "explain:explain",
-    "jobs": "jobs:jobs",
-    "dead": "jobs:dead",
-    "consumers": "pools:consumers",
-    "pause": "pools:pause",
-    "resume": "pools:resume",
-    "user": "people:user",
-    "hide": "people:hide",
-    "mail": "mail:mail",
-    "archive": "archive:archive",
-    "doctor": "status:doctor",
-    "incident": "incident:incident",
+_LISTED = {
+    "up": ("up:up", "Start everything on this machine."),
+    "web": ("processes:web", "Run the site."),
+    "worker": ("worker:worker", "Run the jobs of one pool."),
+    "transcribe": ("processes:transcribe", "Read the words in pictures of ads."),
+    "db": ("database:db", "Manage the database schema."),
+    "backup": ("database:backup", "Write the database to a file."),
+    "restore": ("database:restore", "Fill an empty database from a backup."),
+    "fetch": ("fetch:fetch", "Refresh a domain from the archive."),
+    "import": ("import_list:import_list", "Refresh the outdated domains in a file."),
+    "show": ("results:show", "Show what is stored of domains."),
+    "export": ("results:export", "Write stored ads as CSV or JSON Lines."),
+    "status": ("status:status", "Show alarms, pools and egresses."),
+    "explain": ("explain:explain", "Say where a job is and what happens next."),
+    "jobs": ("jobs:jobs", "List jobs, newest first."),
+    "dead": ("jobs:dead", "Show, retry or discard jobs that failed for good."),
+    "consumers": ("pools:consumers", "List or remove the names of workers."),
+    "pause": ("pools:pause", "Pause a pool."),
+    "resume": ("pools:resume", "Resume a paused pool."),
+    "user": ("people:user", "Manage accounts."),
+    "hide": ("people:hide", "Hide the name of an advertiser."),
+    "mail": ("mail:mail", "Try the settings for mail."),
+    "archive": ("archive:archive", "Run the archive emulator, or see what the archive answers."),
+    "doctor": ("status:doctor", "Say what is wrong and how to fix it."),
+    "incident": ("incident:incident", "Replay an outage with the usual code and with ours."),
 }
-"""Each command's module and name, in the order of the help."""
+"""Each command's module and name, and its line in the help."""
+COMMANDS = {name: place for name, (place, _) in _LISTED.items()}
 
 WITHOUT_WARNING = frozenset({"archive", "doctor", "incident", "web", "worker"})
 """These read no settings, or report unknown ones in their own way."""
@@ -58,6 +59,11 @@ class Commands(click.Group):
         command: click.Command = getattr(importlib.import_module(f"ppcfetch.cli.{module}"), name)
         return command
 
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002 - click's signature
+        """List the commands in the help without importing them."""
+        with formatter.section("Commands"):
+            formatter.write_dl([(name, summary) for name, (_, summary) in _LISTED.items()])
+
 
 @click.group(cls=Commands, context_settings={"help_option_names": ["-h", "--help"]})
 @click.version_option(package_name="ppcfetch")
@@ -67,6 +73,8 @@ def entry(context: click.Context) -> None:
 
     Settings are PPCFETCH_… environment variables or lines of .env; see docs/settings.md.
     """
+    if context.invoked_subcommand == "worker":  # It sets up its own log, and `--check` needs none.
+        return
     from ppcfetch import logs
 
     # Warnings go to standard error, so that scripts only read results.

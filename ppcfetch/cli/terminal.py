@@ -10,6 +10,7 @@ from datetime import date, datetime, timedelta
 from pathlib import Path
 
 import click
+import structlog
 from rich.console import Console
 from rich.progress import BarColumn, Progress, TextColumn, TimeElapsedColumn
 from rich.table import Table
@@ -44,6 +45,12 @@ def print_unknown_settings() -> None:
     """Print a line for each setting that nothing reads."""
     for unknown in unknown_settings():
         click.echo(f"ppcfetch: {unknown}", err=True)
+
+
+def log_unknown_settings() -> None:
+    """Log a warning for each setting that nothing reads."""
+    for unknown in unknown_settings():
+        structlog.get_logger().warning("setting.unknown", message=unknown)
 
 
 @contextmanager

@@ -1,0 +1,82 @@
+"""`ppcfetch worker`. Health checks run `--check` all day, so it imports next to nothing."""
+
+import os
+import sys
+import time
+from pathlib import Path
+
+import click
+
+from ppcfetch.errors import ConfigurationError, PpcFetchError
+from ppcfetch.pool import Pool
+
+MAX_SILENCE_SECONDS = 60
+
+
+@click.command()
+@click.option(
+    "--pool",
+    type=click.Choice([pool.value for pool in Pool]),
+    required=True,
+    help="Whose jobs to run.",
+)
+@click.option(
+    "--threads", type=click.IntRange(1, 256), default=4, show_default=True, help="Jobs at once."
+)
+@click.option(
+    "--alive-file",
+    type=click.Path(path_type=Path),
+    help="File that the worker touches every few seconds; by default one in PPCFETCH_DATA_DIR.",
+)
+@click.option(
+    "--check",
+    is_flag=True,
+    help="Run nothing: exit with 0 if the worker of this pool and machine is healthy, else with 1.",
+)
+def worker(pool: str, threads: int, alive_file: Path | None, *, check: bool) -> None:
+    """Run jobs until SIGTERM, then requeue the unfinished ones and exit with 0.
+
+    A second signal ends the process at once. Nothing is lost then either.
+    """
+    name = f"worker-{pool}.alive"
+    if check:
+        _check_age(alive_file or _data_dir() / name)
+        return
+    from ppcfetch import logs
+    from ppcfetch.cli.terminal import log_unknown_settings
+    from ppcfetch.settings import load_settings
+    from workers.main import run_worker
+
+    settings = load_settings()
+    logs.configure(pool=pool)
+    log_unknown_settings()
+    file = alive_file or settings.data_dir / name
+    sys.exit(run_worker(settings, pool=Pool(pool), threads=threads, alive_file=file))
+
+
+def _data_dir() -> Path:
+    """Return `Settings.data_dir` without importing the settings, which takes ten times as long."""
+    given: list[tuple[str, str | None]] = [*os.environ.items()]
+    if Path(".env").is_file():
+        from dotenv import dotenv_values
+
+        try:
+            given += dotenv_values(".env").items()
+        except UnicodeDecodeError:
+            raise ConfigurationError(".env is not UTF-8") from None
+    found = (value for name, value in given if value and name.upper() == "PPCFETCH_DATA_DIR")
+    return Path(next(found, "var"))
+
+
+def _check_age(file: Path) -> None:
+    """Raise PpcFetchError if the worker that touches the file is gone or hangs.
+
+    It also touches the file while a server is unavailable, when starting it again would not help.
+    """
+    try:
+        age = time.time() - file.stat().st_mtime
+    except OSError as error:
+        raise PpcFetchError(f"{file}: {str(error.strerror).lower()}") from None
+    if age > MAX_SILENCE_SECONDS:
+        raise PpcFetchError(f"the worker has been silent for {age:,.0f} s: start it again")
+    click.echo("The worker is healthy.")
