@@ -179,6 +179,7 @@ class Found(Answer):
     advertisers: list[FoundAdvertiser]
     ads: list[Ad]
     ad_count: int = Field(description="at most 2,000 are counted")
+    notes: list[str] = Field(default=[], description="what was not understood or may be missing")
 
 
 class LookedUp(Answer):

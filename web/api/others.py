@@ -12,7 +12,7 @@ from web.api.answers import (
     day_of,
     numbers_of,
 )
-from web.api.questions import Search
+from web.api.questions import MAX_TYPED, Search
 from web.http.visitor import services
 from web.rendering.formatting import plain
 
@@ -45,7 +45,7 @@ def get_ad(advertiser: str, ad: str) -> Ad:
 
 def search(question: Search) -> Found:
     """Search for domains, advertisers and words in ads."""
-    found = services().catalogue.read(look_up, plain(question.q), question.limit)
+    found = services().catalogue.read(look_up, plain(question.q, MAX_TYPED), question.limit)
     return Found(
         domains=[
             FoundDomain(domain=hit.domain.name, ads=hit.ads, checked_at=hit.checked_at)
@@ -62,4 +62,5 @@ def search(question: Search) -> Found:
         ],
         ads=[ad_of(stored) for stored in found.ads.ads],
         ad_count=found.ads.count,
+        notes=list(found.notes),
     )

@@ -2,15 +2,16 @@
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from http import HTTPStatus
 
 from flask import Response, jsonify, redirect, render_template, request, url_for
 from markupsafe import Markup
 from werkzeug.wrappers import Response as Answer
 
-from ppcfetch.catalogue.search.ads import MAX_MATCHES, AdHits
+from ppcfetch.catalogue.search.ads import AdHits, says
 from ppcfetch.catalogue.search.names import AdvertiserHit, DomainHit, find_parts
-from ppcfetch.catalogue.search.query import ArchiveReference, SearchWords
+from ppcfetch.catalogue.search.query import IN_TEXT, ArchiveReference, SearchWords
 from ppcfetch.catalogue.search.results import (
     Results,
     look_up,
@@ -23,7 +24,7 @@ from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
-from ppcfetch.words import _, number, plural
+from ppcfetch.words import _, plural
 from web.domain_page.facets import Group, Option
 from web.http.visitor import may_browse, services, site
 from web.rendering.formatting import (
@@ -49,6 +50,10 @@ def search() -> str | Answer:
     reference = ArchiveReference.parse(typed[: MAX_TYPED * 4])
     if not may_browse():
         return _open_domain((reference and reference.domain) or typed)
+    catalogue = services().catalogue
+    words = SearchWords.parse(plain(typed, MAX_TYPED))
+    if words.filters or words.excluded or (words.notes and "/" not in typed):
+        return _page(_look_up(typed), check=None, why="")
     if reference is not None:
         return _of_archive(reference, plain(typed, MAX_TYPED))
     domain, why = None, ""
@@ -56,11 +61,18 @@ def search() -> str | Answer:
         domain = DomainName.parse(typed)
     except InvalidDomain as invalid:
         why = str(invalid)
-    catalogue = services().catalogue
     if domain and catalogue.read(meant_instead, domain) is None:
         return redirect(url_for("domains.show", domain=domain.name), HTTPStatus.SEE_OTHER)
-    results = catalogue.read(look_up, plain(typed, MAX_TYPED), WINDOW)
+    results = _look_up(typed)
     return _page(results, check=domain or _company(results), why=why)
+
+
+def _look_up(typed: str) -> Results:
+    results = services().catalogue.read(look_up, plain(typed, MAX_TYPED), WINDOW)
+    if len(typed.strip()) <= MAX_TYPED:
+        return results
+    note = _("Only the first {} characters were used.").format(MAX_TYPED)
+    return replace(results, notes=[note, *results.notes])
 
 
 def suggestions() -> Response:
@@ -146,15 +158,17 @@ def _page(results: Results, *, check: DomainName | None, why: str) -> str:
         cards=cards[:limit],
         card_count=len(cards),
         more=url_for("pages.search", q=results.search.written(), more=1, _anchor="ads"),
-        is_cut=found.count >= MAX_MATCHES,
+        is_cut=found.is_cut,
+        saying=sum(says(stored, results.search) for stored in found.ads),
+        only_saying=_address(results.search.filtered([*results.search.filters, IN_TEXT])),
         mark_parts=mark_parts,
         ad_text=mark_words,  # the cards show their words with it
     )
 
 
 def _heading(found: AdHits) -> str:
-    if found.count >= MAX_MATCHES:
-        return _("More than {} ads").format(number(MAX_MATCHES))
+    if found.is_cut:
+        return _("At least {}").format(count_ads(found.count))
     return count_ads(found.count)
 
 
@@ -186,11 +200,10 @@ def _options(
 
 def _filters(search: SearchWords) -> Sequence[Option]:
     """Return the chosen filters. Their links remove them."""
-    chosen = {name: getattr(search, name) for name in ("domain", "advertiser", "country")}
     return [
-        Option(f"{name}: {value}", _address(search, **{name: None}), None, is_on=True)
-        for name, value in chosen.items()
-        if value
+        Option(str(one), _address(search.filtered(others)), None, is_on=True)
+        for one in search.filters
+        for others in [[other for other in search.filters if other != one]]
     ]
 
 

@@ -1,21 +1,22 @@
 """Find ads by their words, however many are stored."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
-from ppcfetch.catalogue.search.names import find_advertisers, find_domains
-from ppcfetch.catalogue.search.query import ArchiveReference, SearchWords
+from ppcfetch.catalogue.search import filters
+from ppcfetch.catalogue.search.query import IN_TEXT, SearchWords
 from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.folding import searchable
+from ppcfetch.words import _, number
 
 MAX_MATCHES = 2_000
 """Ads with the words that are looked at. The index cannot return the newest first."""
 MAX_LOOKED_AT = 10_000
 """Ads with all words in any order that are looked at to find a phrase, or to leave out others."""
-MAX_NAMED = 50
-"""Domains or advertisers that a filter may mean."""
+MAX_NAMED = filters.MAX_NAMED
 
 _FOUND = """
 WITH found AS MATERIALIZED (
@@ -38,17 +39,28 @@ FROM (
 ORDER BY last_shown DESC NULLS LAST, kept.domain, kept.advertiser_id, kept.creative_id
 """
 
+_BASIS = """
+SELECT count(*) AS ads, count(countries) AS with_countries,
+    count(*) FILTER (WHERE length(search) > 0) AS with_words
+FROM (SELECT countries, search FROM ad_content WHERE {conditions} LIMIT :looked_at) nearly
+"""
+_STORED = "SELECT CAST(coalesce(sum(ads), 0) AS bigint) FROM domain_advertisers WHERE {conditions}"
+
 _CONDITIONS = {
     "words": "search @@ CAST(:words AS tsquery)",
-    "countries": "countries @> CAST(:countries AS text[])",
-    "domains": "domain = ANY(CAST(:domains AS text[]))",
-    "advertisers": """
-        advertiser_id = ANY(CAST(:advertisers AS text[])) AND domain = ANY(ARRAY(
+    "country": "countries && CAST(:country AS text[])",
+    "domain": "domain = ANY(CAST(:domain AS text[]))",
+    "advertiser": """
+        advertiser_id = ANY(CAST(:advertiser AS text[])) AND domain = ANY(ARRAY(
             SELECT domain FROM domain_advertisers
-            WHERE advertiser_id = ANY(CAST(:advertisers AS text[]))
+            WHERE advertiser_id = ANY(CAST(:advertiser AS text[]))
         ))
     """,
+    "not_country": "(countries && CAST(:not_country AS text[])) IS NOT TRUE",
+    "not_domain": "domain <> ALL(CAST(:not_domain AS text[]))",
+    "not_advertiser": "advertiser_id <> ALL(CAST(:not_advertiser AS text[]))",
 }
+_COUNTRIES = frozenset({"country", "not_country"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +71,8 @@ class AdHits:
     """The most recently shown."""
     count: int = 0
     """How many there are; `MAX_MATCHES` stands for that many or more."""
+    is_cut: bool = False
+    """Whether there may be more than were counted."""
 
 
 def find_ads(
@@ -70,35 +84,61 @@ def find_ads(
     """
     if not search.is_specific:
         return AdHits()
-    values: dict[str, object] = {}
-    if search.phrases:
-        values["words"] = search.wanted_words
-    if search.country:
-        values["countries"] = [search.country.upper()]
-    if search.domain:
-        values["domains"] = _domains(connection, search.domain)
-    if search.advertiser:
-        values["advertisers"] = _advertisers(connection, search.advertiser)
-    statement = _FOUND.format(
-        conditions=" AND ".join(_CONDITIONS[name] for name in values),
-        content=CONTENT,
-        with_content=WITH_CONTENT,
-    )
-    limits = {"looked_at": MAX_LOOKED_AT, "most": most, "count": count}
-    values |= {"search": search.expression, **limits}
+    values = _values(search, filters.resolve_filters(connection, search))
+    statement = _FOUND.format(conditions=_where(values), content=CONTENT, with_content=WITH_CONTENT)
+    only_text = IN_TEXT in search.filters
+    values |= {"search": search.expression, "most": most, "count": most if only_text else count}
     rows = connection.execute(text(statement), values).all()
-    return AdHits([stored_ad(row) for row in rows], rows[0].matches if rows else 0)
+    ads, matches = [stored_ad(row) for row in rows], rows[0].matches if rows else 0
+    if only_text:
+        ads = [stored for stored in ads if says(stored, search)]
+    return AdHits(ads[:count], len(ads) if only_text else matches, is_cut=matches >= most)
 
 
-def _domains(connection: Connection, named: str) -> Sequence[str]:
-    """Return the domain with exactly this name, or those with a part of it."""
-    found = [hit.domain for hit in find_domains(connection, named, MAX_NAMED)]
-    exact = [one for one in found if named.lower() in {one.name, one.unicode}]
-    return [one.name for one in exact or found]
+def says(stored: StoredAd, search: SearchWords) -> bool:
+    """Return whether an ad has the words in its text, apart from its address and business name."""
+    words = stored.content.words
+    texts = (words.headline, words.description, words.call_to_action, *words.sitelinks)
+    return search.is_in(searchable(*texts))
 
 
-def _advertisers(connection: Connection, named: str) -> Sequence[str]:
-    reference = ArchiveReference.parse(named)
-    if reference and reference.advertiser_id:
-        return [reference.advertiser_id]
-    return [hit.advertiser_id for hit in find_advertisers(connection, named, MAX_NAMED)]
+def read_coverage(connection: Connection, resolved: filters.Resolved) -> tuple[int, int] | None:
+    """Return of how many ads the words are known, and how many the filters leave.
+
+    That is None if there are too many to count for each search.
+    """
+    values = _values(SearchWords(), resolved)
+    where = _where(name for name in values if name not in _COUNTRIES)
+    read = connection.execute(text(_BASIS.format(conditions=where)), values).one()
+    if read.ads >= MAX_LOOKED_AT:
+        return None
+    return read.with_words, connection.scalar(text(_STORED.format(conditions=where)), values)
+
+
+def read_gaps(
+    connection: Connection, search: SearchWords, resolved: filters.Resolved
+) -> Iterator[str]:
+    """Yield a sentence for each reason why a search may have missed ads that were read."""
+    values = _values(search, resolved)
+    if search.expression != search.wanted_words:
+        nearly = connection.execute(text(_BASIS.format(conditions=_where(values))), values).one()
+        if nearly.ads >= MAX_LOOKED_AT:
+            note = _("Only {} ads with these words were looked at. Add a word or a filter.")
+            yield note.format(number(MAX_LOOKED_AT))
+    if _COUNTRIES & values.keys():
+        where = _where(name for name in values if name not in _COUNTRIES)
+        anywhere = connection.execute(text(_BASIS.format(conditions=where)), values).one()
+        if anywhere.with_countries < anywhere.ads:
+            yield _(
+                "Countries are known for {} of the {} ads looked at. They are collected only with"
+                " “Find out” on an ad’s page, or for the countries that the operator has chosen."
+            ).format(number(anywhere.with_countries), number(anywhere.ads))
+
+
+def _values(search: SearchWords, resolved: filters.Resolved) -> dict[str, object]:
+    words = {"words": search.wanted_words} if search.phrases else {}
+    return {**words, **resolved.values, "looked_at": MAX_LOOKED_AT}
+
+
+def _where(names: Iterable[str]) -> str:
+    return " AND ".join(_CONDITIONS[name] for name in names if name in _CONDITIONS) or "true"

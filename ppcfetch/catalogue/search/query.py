@@ -2,25 +2,50 @@
 
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import pairwise
+from typing import NamedTuple
 
 from ppcfetch.folding import fold, folded_words
+from ppcfetch.words import _
 
 MAX_PHRASES = 12
-"""Further words are ignored."""
+"""Further words are left out, with a note."""
 MIN_BEGINNING = 2
 """The last word is taken as the beginning of longer ones if it has at least this many letters."""
 
 FILTERS = ("domain", "advertiser", "country")
 
-_PART = re.compile(r'(-?)(?:(domain|advertiser|country):)?(?:"([^"]*)"?|([^\s"]+))', re.IGNORECASE)
+_PART = re.compile(
+    r'(-?)(?:(domain|advertiser|country|(?<!-)in(?=:text(?!\S))):)?(?:"([^"]*)"?|([^\s"]+))',
+    re.IGNORECASE,
+)
+_OPERATOR = re.compile(
+    r"^(?:AND|OR|NOT|NEAR|&&|-)$|^[+!~(\u2013\u2014\u2212]|[*|]|\)$|^(?!mailto:)[^\W\d]+[:=<>~](?!//)"
+)
+"""What other search engines take for an operator."""
 _QUOTES = str.maketrans(dict.fromkeys("“”„«»", '"'))
 _ADVERTISER = re.compile(r"\bAR[0-9]{8,30}\b", re.IGNORECASE)
 _CREATIVE = re.compile(r"\bCR[0-9]{8,30}\b", re.IGNORECASE)
 _ARCHIVE_DOMAIN = re.compile(r"adstransparency\.google\.com/.*[?&]domain=([^&#\s]+)", re.IGNORECASE)
 
 Phrase = tuple[str, ...]
+
+
+class Filter(NamedTuple):
+    """An operator with its value, such as ``-domain:shop.example``."""
+
+    name: str
+    value: str
+    excludes: bool = False
+
+    def __str__(self) -> str:
+        value = f'"{self.value}"' if " " in self.value else self.value
+        return f"{'-' * self.excludes}{self.name}:{value}"
+
+
+IN_TEXT = Filter("in", "text")
+"""Leaves out the ads that have the words only in their address or business name."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,45 +62,75 @@ class SearchWords:
     advertiser: str | None = None
     domain: str | None = None
     country: str | None = None
+    more: Sequence[Filter] = ()
+    """The other filters: exclusions, alternatives to the three above, and `IN_TEXT`."""
+    notes: Sequence[str] = ()
+    """What was not understood, and what was done with it."""
 
     @classmethod
     def parse(cls, typed: str) -> "SearchWords":
-        """Read quotes, ``-word`` and filters, such as ``country:GB``."""
+        """Read quotes, ``-word`` and filters, such as ``country:GB`` or ``-advertiser:Acme``."""
         phrases: list[Phrase] = []
         excluded: list[Phrase] = []
-        filters: dict[str, str] = {}
+        filters: list[Filter] = []
         is_open = False
         words: list[str] = []
+        notes: list[str] = []
         for part in _PART.finditer(typed.translate(_QUOTES)):
             sign, key, quoted, bare = (group or "" for group in part.groups())
-            is_open = False
-            if key:
-                filters[key.lower()] = quoted or bare
+            if key and (value := quoted.strip() or bare):
+                name = key.lower()
+                filters.append(Filter(name, value, bool(sign)) if name in FILTERS else IN_TEXT)
                 continue
             words.append(part[0])
-            if phrase := tuple(fold(quoted or bare).split()):
+            phrase = tuple(fold(quoted or bare).split())
+            if key or _OPERATOR.search(bare):
+                notes.append(_not_understood(part[0], phrase))
+            if phrase:
                 (excluded if sign else phrases).append(phrase)
                 is_open = not sign and not quoted and len(phrase[-1]) >= MIN_BEGINNING
-        is_open = is_open and len(phrases) <= MAX_PHRASES
+        if max(len(phrases), len(excluded)) > MAX_PHRASES:
+            notes.append(_("Only the first {} words were used.").format(MAX_PHRASES))
         return cls(
             " ".join(words),
             phrases[:MAX_PHRASES],
             excluded[:MAX_PHRASES],
-            is_open=is_open,
-            domain=filters.get("domain"),
-            advertiser=filters.get("advertiser"),
-            country=filters.get("country"),
+            is_open=is_open and len(phrases) <= MAX_PHRASES,
+            notes=tuple(dict.fromkeys(notes)),
+        ).filtered(filters)
+
+    @property
+    def filters(self) -> Sequence[Filter]:
+        """Every filter. Of several with the same name, an ad has to match one."""
+        named = (Filter(name, value) for name in FILTERS if (value := getattr(self, name)))
+        return (*self.more, *named)
+
+    def filtered(self, filters: Sequence[Filter]) -> "SearchWords":
+        """Return a search for the same words with these filters only."""
+        last = {one.name: one.value for one in filters if one.name in FILTERS and not one.excludes}
+        more = (one for one in filters if one.excludes or last.get(one.name) != one.value)
+        return replace(
+            self,
+            domain=last.get("domain"),
+            advertiser=last.get("advertiser"),
+            country=last.get("country"),
+            more=tuple(dict.fromkeys(more)),
         )
 
     def written(self, **filters: str | None) -> str:
         """Return the search as people type it, with some filters changed."""
-        values = {name: getattr(self, name) for name in FILTERS} | filters
-        written = (
-            f'{name}:"{value}"' if " " in value else f"{name}:{value}"
-            for name, value in values.items()
-            if value
-        )
-        return " ".join(filter(None, [self.typed, *written]))
+        kept = [one for one in self.filters if one.excludes or one.name not in filters]
+        changed = [Filter(name, value) for name, value in filters.items() if value]
+        written = map(str, self.filtered([*kept, *changed]).filters)
+        typed = self.typed + '"' * (self.typed.count('"') % 2)
+        return " ".join(filter(None, [typed, *written]))
+
+    def is_in(self, folded: str) -> bool:
+        """Return whether a folded text has everything that is wanted."""
+        wanted = [f" {' '.join(phrase)} " for phrase in self.phrases]
+        if self.is_open:
+            wanted[-1] = wanted[-1].rstrip()
+        return all(phrase in f" {folded} " for phrase in wanted)
 
     @property
     def is_specific(self) -> bool:
@@ -139,6 +194,13 @@ class ArchiveReference:
         if not (advertiser or creative or domain):
             return None
         return cls(advertiser, creative, domain and domain[1])
+
+
+def _not_understood(typed: str, phrase: Phrase) -> str:
+    if not phrase:
+        return _("“{}” was not understood and was left out.").format(typed)
+    note = _("“{}” was not understood as an operator and was taken as the text “{}”.")
+    return note.format(typed, " ".join(phrase))
 
 
 def _together(phrase: Phrase) -> str:

@@ -1,11 +1,12 @@
 """Everything that a search finds, and what is suggested while somebody types."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.search.ads import AdHits, find_ads
+from ppcfetch.catalogue.search.ads import AdHits, find_ads, read_coverage, read_gaps
+from ppcfetch.catalogue.search.filters import resolve_filters
 from ppcfetch.catalogue.search.names import (
     AdvertiserHit,
     DomainHit,
@@ -19,6 +20,7 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import wordings
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
+from ppcfetch.words import _
 
 NAMES = 10
 """Domains and advertisers that a search lists."""
@@ -51,6 +53,10 @@ class Results:
     """Domains with a similar name."""
     rephrased: str | None = None
     """The words with their spelling corrected, if nothing has them as they were typed."""
+    notes: Sequence[str] = ()
+    """What was not understood, and why ads may be missing."""
+    coverage: tuple[int, int] | None = None
+    """Of how many ads the words are known, and how many there are; None if too many to count."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,8 +78,40 @@ def look_up(connection: Connection, typed: str, count: int) -> Results:
     meant = () if domains or " " in name else similar_domains(connection, name, 1)
     rephrased = None
     if not (domains or advertisers or ads.count or meant):
-        rephrased = corrected(connection, [word for phrase in search.phrases for word in phrase])
-    return Results(search, domains, advertisers, ads, meant, rephrased)
+        rephrased = _rephrased(connection, search)
+    resolved = resolve_filters(connection, search)
+    notes = [*search.notes, *resolved.notes]
+    if search.is_specific:
+        notes += read_gaps(connection, search, resolved)
+    elif search.filters or search.excluded:
+        notes.append(
+            _("Nothing was searched: add a word, a domain: or an advertiser: to look for.")
+        )
+    return Results(
+        search,
+        [hit for hit in domains if resolved.allows("domain", hit.domain.name)],
+        [hit for hit in advertisers if resolved.allows("advertiser", hit.advertiser_id)],
+        ads,
+        meant,
+        rephrased,
+        notes,
+        read_coverage(connection, resolved) if search.is_specific else None,
+    )
+
+
+def _rephrased(connection: Connection, search: SearchWords) -> str | None:
+    """Return the search with its spelling corrected, and with all its operators."""
+    meant = corrected(connection, [word for phrase in search.phrases for word in phrase])
+    if meant is None:
+        return None
+    words = iter(meant.split())
+    parts = [_quoted([next(words) for _word in phrase]) for phrase in search.phrases]
+    parts += [f"-{_quoted(phrase)}" for phrase in search.excluded]
+    return replace(search, typed=" ".join(parts)).written()
+
+
+def _quoted(phrase: Sequence[str]) -> str:
+    return phrase[0] if len(phrase) == 1 else f'"{" ".join(phrase)}"'
 
 
 def suggest(connection: Connection, typed: str) -> Suggestions:
@@ -93,7 +131,7 @@ def meant_instead(connection: Connection, domain: DomainName) -> DomainHit | Non
 def resolve(connection: Connection, reference: ArchiveReference) -> ArchiveReference | None:
     """Return the part of a reference to the archive that has a page here, None without one.
 
-    An ad is found without its advertiser if it is among the newest of its domain.
+    An ad is found without its advertiser if its preview was read.
     """
     advertiser, creative = reference.advertiser_id, reference.creative_id
     if creative and not advertiser:

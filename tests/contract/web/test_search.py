@@ -1,0 +1,109 @@
+"""The operators of the search field: each one works, or the page says that it did not."""
+
+import re
+from html import unescape
+
+import pytest
+
+from ppcfetch.domain_name import DomainName
+from ppcfetch.folding import searchable
+from tests.support.site import ADVERTISER, DOMAIN, a_fetch, an_ad
+
+RIVAL = DomainName("rival.example")
+SUMMIT = {"advertiser_id": "AR09999999999", "advertiser_name": "Summit Resale"}
+
+
+@pytest.fixture(scope="module")
+def browser(shared_site):
+    site = shared_site
+    site.clear()
+    ads = [an_ad(0), an_ad(1), an_ad(2, **SUMMIT), an_ad(3, **SUMMIT)]
+    site.store(a_fetch(), ads=[*ads[:3], an_ad(4)], count=4)
+    site.store(a_fetch(id=42, domain=RIVAL), ads=ads[3:], count=1)
+    for ad, domain, headline, countries in zip(
+        ads,
+        [DOMAIN, DOMAIN, DOMAIN, RIVAL],
+        ["Warm Parkas", "Bluebird Tents", "Bluebird Outlet", "Better Than Bluebird"],
+        [["US"], ["DE", "GB"], None, None],
+        strict=True,
+    ):
+        site.say(ad, domain=domain.name, headline=headline, countries=countries)
+        site.run(
+            "UPDATE ad_content SET search = to_tsvector('simple', :words) WHERE creative_id = :id",
+            words=searchable(headline, domain.name),
+            id=ad.creative_id,
+        )
+    return site.visitor()
+
+
+def search(browser, typed):
+    return unescape(browser.get("/search", query_string={"q": typed}).text)
+
+
+def found(page):
+    return sorted({int(number) for number in re.findall(r"CR(\d{20})", page)})
+
+
+@pytest.mark.parametrize(
+    ("typed", "ads"),
+    [
+        ("bluebird", [0, 1, 2, 3]),
+        (f"bluebird -domain:{DOMAIN}", [3]),
+        (f"bluebird -domain:https://www.{DOMAIN}/", [3]),
+        ("bluebird -advertiser:Bluebird", [2, 3]),
+        (f"bluebird -advertiser:{ADVERTISER}", [2, 3]),
+        (f"blueb advertiser:{ADVERTISER}", [0, 1]),
+        ("bluebird -advertiser:Bluebird -advertiser:Summit", []),
+        (f'advertiser:"Summit Resale" -domain:{RIVAL}', [2]),
+        (f"bluebird domain:{RIVAL} domain:{DOMAIN}", [0, 1, 2, 3]),
+        (f"domain:{RIVAL}", [3]),
+        ("bluebird country:us country:UK", [0, 1]),
+        ("bluebird -country:Germany", [0, 2, 3]),
+        ("bluebird in:text", [1, 2, 3]),
+    ],
+)
+def test_page_and_api_apply_every_operator(browser, typed, ads):
+    assert found(search(browser, typed)) == ads
+    assert found(browser.get("/api/v1/search", query_string={"q": typed}).text) == ads
+
+
+@pytest.mark.parametrize(
+    ("typed", "note"),
+    [
+        ("site:rival.example", "“site:rival.example” was not understood"),
+        ("bluebird -format:text", "“-format:text” was not understood"),
+        ("bluebird -in:text", "“-in:text” was not understood"),
+        ("tents OR parkas", "“OR” was not understood"),
+        ("tents | parkas", "“|” was not understood and was left out"),
+        ("bluebird - tents", "“-” was not understood"),
+        ("bluebird –tents", "“–tents” was not understood"),
+        ("blue* tents", "“blue*” was not understood"),
+        ("tents domain: rival", "“domain:” was not understood"),
+        ('tents domain:""', "was not understood and was left out"),
+        ("tents -advertiser:Nobody", "“-advertiser:Nobody” matches no advertiser"),
+        ("tents country:Atlantis", "names no country"),
+        ("bluebird country:FR", "Countries are known for 2 of the 4 ads"),
+        ("-tents country:US", "Nothing was searched"),
+        ("tents " * 13, "Only the first 12 words"),
+    ],
+)
+def test_nothing_is_dropped_silently(browser, typed, note):
+    assert note in search(browser, typed)
+    assert note in " ".join(browser.get("/api/v1/search", query_string={"q": typed}).json["notes"])
+
+
+def test_results_say_what_they_rest_on(browser):
+    page = search(browser, "bluebird")
+
+    assert "Words are known for 4 of 5 ads searched." in page
+    assert "address or business name: 1 of 4 ads." in page
+    assert 'class="note"' not in page
+    assert "Only the first 200 characters" in search(browser, "x" * 200 + " -tents")
+
+
+def test_links_keep_the_other_operators(browser):
+    page = search(browser, f"bluebird -domain:{RIVAL} -advertiser:Bluebird")
+    chips = re.findall(r'class="chip" href="([^"#]+)', page)
+
+    assert [found(browser.get(link).text) for link in chips] == [[2, 3], [0, 1, 2]]
+    assert "<bdi>parkas -used -domain:rival</bdi>" in search(browser, "parkaz -used -domain:rival")
