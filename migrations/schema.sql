@@ -104,11 +104,15 @@ CREATE TABLE ad_content (
     search tsvector,
     countries text[],
     earlier jsonb DEFAULT '[]'::jsonb NOT NULL,
+    asked_at timestamp with time zone,
+    priority smallint DEFAULT 4 NOT NULL,
+    picture_text text,
+    transcribe_at timestamp with time zone,
     CONSTRAINT ad_content_source_check CHECK ((source = ANY (ARRAY['script'::text, 'picture'::text]))),
     CONSTRAINT ad_content_state_check CHECK ((state = ANY (ARRAY['waiting'::text, 'read'::text, 'failed'::text, 'gone'::text, 'none'::text])))
 );
 
-COMMENT ON TABLE ad_content IS 'what an ad says and looks like, for a domain''s most recently shown ads';
+COMMENT ON TABLE ad_content IS 'what an ad says and looks like; kept for good';
 
 COMMENT ON COLUMN ad_content.state IS 'of its preview; none: the archive shows nothing';
 
@@ -135,6 +139,14 @@ COMMENT ON COLUMN ad_content.search IS 'its words, folded as searches are';
 COMMENT ON COLUMN ad_content.countries IS 'ISO codes of configured countries where it was shown; null: unknown';
 
 COMMENT ON COLUMN ad_content.earlier IS 'what it said before: list of headline, description and until';
+
+COMMENT ON COLUMN ad_content.asked_at IS 'when somebody opened it; null once its preview was tried';
+
+COMMENT ON COLUMN ad_content.priority IS 'in which order pictures are transcribed; 0 comes first';
+
+COMMENT ON COLUMN ad_content.picture_text IS 'words in a picture without the layout of a text ad; null: not transcribed';
+
+COMMENT ON COLUMN ad_content.transcribe_at IS 'when a transcription that was interrupted is repeated';
 
 CREATE TABLE ad_days (
     domain text NOT NULL COLLATE "C",
@@ -544,6 +556,16 @@ CREATE TABLE pauses (
     CONSTRAINT pauses_pool_check CHECK ((pool = ANY (ARRAY['interactive'::text, 'bulk'::text])))
 );
 
+CREATE TABLE picture_addresses (
+    address bytea NOT NULL,
+    picture bytea NOT NULL,
+    look bigint NOT NULL
+);
+
+COMMENT ON TABLE picture_addresses IS 'where stored pictures came from, so that none is requested twice';
+
+COMMENT ON COLUMN picture_addresses.address IS 'SHA-256 of the URL';
+
 CREATE TABLE pictures (
     hash bytea NOT NULL,
     body bytea NOT NULL,
@@ -556,6 +578,25 @@ ALTER TABLE ONLY pictures ALTER COLUMN body SET STORAGE EXTERNAL;
 COMMENT ON COLUMN pictures.hash IS 'SHA-256 of the body';
 
 COMMENT ON COLUMN pictures.body IS 'WebP';
+
+CREATE TABLE preview_backlog (
+    domain text NOT NULL COLLATE "C",
+    ads integer NOT NULL,
+    pictures integer NOT NULL,
+    scripts integer NOT NULL,
+    priority smallint NOT NULL,
+    due_at timestamp with time zone DEFAULT now() NOT NULL
+);
+
+COMMENT ON TABLE preview_backlog IS 'domains with previews that are still to be read';
+
+COMMENT ON COLUMN preview_backlog.ads IS '0 while only a retry is waited for';
+
+COMMENT ON COLUMN preview_backlog.pictures IS 'requests that these ads need, as is scripts';
+
+COMMENT ON COLUMN preview_backlog.priority IS 'of its most urgent ad; 0 comes first';
+
+COMMENT ON COLUMN preview_backlog.due_at IS 'from when it may get a job';
 
 CREATE TABLE sessions (
     token_hash bytea NOT NULL,
@@ -764,8 +805,14 @@ ALTER TABLE ONLY password_links
 ALTER TABLE ONLY pauses
     ADD CONSTRAINT pauses_pkey PRIMARY KEY (pool);
 
+ALTER TABLE ONLY picture_addresses
+    ADD CONSTRAINT picture_addresses_pkey PRIMARY KEY (address);
+
 ALTER TABLE ONLY pictures
     ADD CONSTRAINT pictures_pkey PRIMARY KEY (hash);
+
+ALTER TABLE ONLY preview_backlog
+    ADD CONSTRAINT preview_backlog_pkey PRIMARY KEY (domain);
 
 ALTER TABLE ONLY sessions
     ADD CONSTRAINT sessions_pkey PRIMARY KEY (token_hash);
@@ -800,15 +847,21 @@ ALTER TABLE ONLY watches
 ALTER TABLE ONLY workers
     ADD CONSTRAINT workers_pkey PRIMARY KEY (consumer);
 
+CREATE INDEX ad_content_asked ON ad_content USING btree (domain) WHERE (asked_at IS NOT NULL);
+
 CREATE INDEX ad_content_by_address ON ad_content USING hash (read_from) WHERE (picture IS NOT NULL);
 
 CREATE INDEX ad_content_by_creative ON ad_content USING btree (creative_id);
 
 CREATE INDEX ad_content_by_picture ON ad_content USING btree (picture) WHERE (picture IS NOT NULL);
 
+CREATE INDEX ad_content_by_script ON ad_content USING hash (read_from) WHERE (source = 'script'::text);
+
 CREATE INDEX ad_content_by_word ON ad_content USING gin (search, countries);
 
-CREATE INDEX ad_content_to_transcribe ON ad_content USING btree (read_at) WHERE (to_transcribe AND (picture IS NOT NULL));
+CREATE INDEX ad_content_to_transcribe ON ad_content USING btree (priority, read_at) WHERE (to_transcribe AND (picture IS NOT NULL));
+
+CREATE INDEX ad_content_to_transcribe_by_domain ON ad_content USING btree (domain, picture) WHERE (to_transcribe AND (picture IS NOT NULL));
 
 CREATE INDEX ad_days_empty ON ad_days USING btree (domain) WHERE ((started = 0) AND (ended = 0));
 
@@ -874,7 +927,11 @@ CREATE INDEX page_log_by_time ON page_log USING btree (written_at);
 
 CREATE INDEX password_links_by_user ON password_links USING btree (user_id);
 
+CREATE INDEX picture_addresses_by_picture ON picture_addresses USING btree (picture);
+
 CREATE INDEX pictures_by_time ON pictures USING btree (stored_at);
+
+CREATE INDEX preview_backlog_in_line ON preview_backlog USING btree (priority, due_at);
 
 CREATE INDEX sessions_by_expiry ON sessions USING btree (expires_at);
 
@@ -927,6 +984,9 @@ ALTER TABLE ONLY lists
 
 ALTER TABLE ONLY password_links
     ADD CONSTRAINT password_links_user_id_fkey FOREIGN KEY (user_id) REFERENCES users(id) ON DELETE CASCADE;
+
+ALTER TABLE ONLY picture_addresses
+    ADD CONSTRAINT picture_addresses_picture_fkey FOREIGN KEY (picture) REFERENCES pictures(hash) ON DELETE CASCADE;
 
 ALTER TABLE ONLY sessions
     ADD CONSTRAINT sessions_user_id_fkey FOREIGN KEY (user_id) REFERENCES users(id) ON DELETE CASCADE;

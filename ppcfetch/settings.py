@@ -174,7 +174,7 @@ class Settings(BaseSettings):
     registration: Annotated[str, AfterValidator(_registration)] = "open"
     readers: Annotated[str, AfterValidator(_readers)] = "everyone"
     public: bool | None = Field(default=None, examples=[True])
-    previews: int = Field(default=300, ge=0, le=5_000)
+    previews: int = Field(default=2_000, ge=0, le=20_000)
     previews_per_second: float | None = Field(default=None, gt=0, le=10_000, examples=[1])
     pictures_mb: int = Field(default=1024, ge=1)
     transcribe: bool | None = Field(default=None, examples=[True])

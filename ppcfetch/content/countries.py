@@ -1,4 +1,4 @@
-"""Find out in which countries a domain's newest ads are shown.
+"""Find out in which countries a domain's active ads are shown.
 
 A search can be limited to a country, and lists the most recently shown ads first, as all searches
 do. So it has every ad of the window that is shown there, once it is back at the window's oldest ad.
@@ -13,7 +13,7 @@ from typing import Any
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.ad import Query
-from ppcfetch.content.window import NEWEST, window_of
+from ppcfetch.content.window import CURRENT, lock_content, window_of
 from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
 from ppcfetch.queue.postgres.kinds import Steps
@@ -22,18 +22,23 @@ from ppcfetch.walk.fetch_page import ArchiveAccess, fetch_page
 
 PAGE = 100
 """Ads on a full page of the archive."""
+LAST_ROWS = 3
+"""The rows at the end of a page that tell how far back it reaches."""
 
 _WINDOW = text(f"""
-SELECT advertiser_id, creative_id, last_shown FROM ({NEWEST}) newest
+SELECT advertiser_id, creative_id, last_shown FROM ({CURRENT}) newest
 """)  # noqa: S608 -- our own names
 
-# The preview of an ad may not have been read yet.
+# The preview of an ad may not have been read yet. Where it was once shown, it stays shown.
 _STORE = text("""
 INSERT INTO ad_content (domain, advertiser_id, creative_id, countries)
 SELECT :domain, advertiser_id, creative_id, countries
 FROM json_populate_recordset(NULL::ad_content, CAST(:ads AS json))
 ORDER BY advertiser_id, creative_id
-ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET countries = excluded.countries
+ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE
+SET countries = excluded.countries || ARRAY(
+    SELECT code FROM unnest(ad_content.countries) code WHERE code <> ALL(excluded.countries)
+)
 """)
 
 
@@ -86,7 +91,10 @@ def _shown_in(
         listed |= {ad.creative_id for ad in page.ads}
         dates = [ad.last_shown for ad in page.ads if ad.last_shown]
         cursor = page.next_cursor
-        if cursor is None or (oldest and dates and min(dates) < oldest):
+        if cursor is None or listed.issuperset(creative for _, creative in found["ads"]):
+            break
+        # Single rows can be out of order, so one old date does not end the search.
+        if oldest and dates and max(dates[-LAST_ROWS:]) < oldest:
             break
     return [place for place, (_, creative) in enumerate(found["ads"]) if creative in listed]
 
@@ -94,12 +102,14 @@ def _shown_in(
 def _store(
     connection: Connection, domain: DomainName, found: Mapping[str, Any], countries: Sequence[str]
 ) -> None:
+    shown = {country: set(places) for country, places in found["shown"].items()}
     ads = [
         {
             "advertiser_id": advertiser,
             "creative_id": creative,
-            "countries": [country for country in countries if place in found["shown"][country]],
+            "countries": [country for country in countries if place in shown[country]],
         }
         for place, (advertiser, creative) in enumerate(found["ads"])
     ]
+    lock_content(connection, domain.name)
     connection.execute(_STORE, {"domain": domain.name, "ads": json.dumps(ads)})

@@ -1,22 +1,24 @@
-"""Read the previews of a domain's newest ads, a few at a time, at a pace of their own."""
+"""Read the previews of a domain's ads, the most urgent first, at a pace of their own."""
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections import defaultdict, deque
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from functools import partial
 
 import structlog
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.archive.ad import PreviewKind
 from ppcfetch.archive.content import AdContent, Previews
 from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.ports import RateLimiter
 from ppcfetch.catalogue.views import ContentState
-from ppcfetch.content.request import PREVIEWS, queue_previews
-from ppcfetch.content.store import Reading, picture_at, store_readings
-from ppcfetch.content.window import DueAd, due_ads
+from ppcfetch.clock import Clock, SystemClock
+from ppcfetch.content.line import LANES, note_left, rivals_of
+from ppcfetch.content.request import pass_on
+from ppcfetch.content.store import Reading, picture_at, script_at, store_readings
+from ppcfetch.content.window import UNANSWERED, DueAd, Priority, due_ads
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotYet, PreviewGone, PreviewUnreadable, Retryable
 from ppcfetch.pool import Pool
@@ -27,11 +29,13 @@ from ppcfetch.words import _
 STEP = 8
 """How many previews are stored at once: a killed worker repeats no more than these."""
 LONGEST_REST = timedelta(hours=1)
-
-_LINE = text("""
-SELECT count(*) FROM jobs
-WHERE kind = :kind AND pool = :pool AND state IN ('queued', 'running') AND kind <> 'walk'
-""")
+TURN = 200
+"""After this many ads, a domain gives way to others of the same priority."""
+INTERACTIVE_SECONDS = 10.0
+"""Then a job for opened ads is followed by another, before its budget would move it to bulk."""
+STEP_SECONDS = 2.0
+"""How long what was read may wait for its step to be full."""
+NAP_SECONDS = 0.5
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,40 +48,23 @@ class PreviewAccess:
     pause: timedelta
     """How long it takes until the rate limiters allow a whole step again."""
     database: Engine
+    clock: Clock = field(default_factory=SystemClock)
+    patience: timedelta = timedelta(0)
+    """The longest wait for a rate limiter; beyond it the job rests."""
+    lanes: int = LANES
 
 
 def read_previews(run: Run, *, access: PreviewAccess, steps: Steps, window: int) -> Iterator[None]:
-    """Read the previews that are due, newest ad first, and store them step by step.
+    """Read a domain's previews step by step, until none is left or other work is more urgent.
 
-    While the rate limiters allow nothing the job rests, so that it occupies no thread.
+    If the rate limiters allow nothing for long, the job rests, so that it occupies no thread.
     Raises: LeaseLost, NotYet.
     """
-    domain, pool = run.lease.job.task["domain"], run.lease.job.pool
     with translated(), access.database.connect() as connection:
-        due = due_ads(connection, domain, window)
-    waits: dict[PreviewKind, timedelta] = {}
-    readings: list[Reading] = []
-    for ads in _by_preview(due):
-        kind = ads[0].preview.kind
-        if kind in waits:
-            continue
-        run.check()
-        reading = read_preview(ads[0], pool, access=access)
-        if isinstance(reading, timedelta):
-            waits[kind] = reading
-            continue
-        readings += [replace(reading, ad=ad) for ad in ads]
-        if len(readings) >= STEP:
-            _save(run, domain, readings, steps=steps)
-            readings = []
-            yield
-    if readings:
-        _save(run, domain, readings, steps=steps)
-        yield
-    if waits:
-        rest = max(min(waits.values()), access.pause * _count_jobs(access.database, pool))
-        raise NotYet("previews are read slowly", retry_after=min(rest, LONGEST_REST))
-    finish = partial(_finish, domain=domain, window=window)
+        due = due_ads(connection, run.lease.job.task["domain"], window)
+    if due:
+        yield from _Turn(run, due, access, steps).read()
+    finish = partial(pass_on, job=run.lease.job, window=window, lanes=access.lanes)
     steps.save(run, run.lease.job.checkpoint, write=finish, ended=True)
 
 
@@ -85,11 +72,8 @@ def read_preview(ad: DueAd, pool: Pool, *, access: PreviewAccess) -> Reading | t
     """Return what an ad says and looks like, or how long to wait. No failure is raised."""
     if ad.preview.kind is PreviewKind.NONE:
         return Reading(ad, ContentState.NONE, AdContent())
-    if ad.preview.kind is PreviewKind.IMAGE and ad.address:
-        with translated(), access.database.connect() as connection:
-            picture = picture_at(connection, ad.address)
-        if picture:
-            return Reading(ad, ContentState.READ, AdContent(picture=picture))
+    if known := _known(ad, access.database):
+        return Reading(ad, ContentState.READ, known)
     rate_limiter = access.rate_limiters[ad.preview.kind]
     permit = rate_limiter.acquire(pool)
     if not isinstance(permit, Permit):
@@ -99,7 +83,7 @@ def read_preview(ad: DueAd, pool: Pool, *, access: PreviewAccess) -> Reading | t
     except Retryable as failure:
         # If the egress rests from now on, the next ad learns it.
         rate_limiter.failed(permit, failure)
-        return Reading(ad, ContentState.FAILED, problem=_("The archive did not show its preview."))
+        return Reading(ad, ContentState.FAILED, problem=UNANSWERED)
     except PreviewGone as gone:
         reading = Reading(ad, ContentState.GONE, problem=str(gone))
     except PreviewUnreadable as unreadable:
@@ -114,27 +98,121 @@ def read_preview(ad: DueAd, pool: Pool, *, access: PreviewAccess) -> Reading | t
     return reading
 
 
-def _by_preview(due: Sequence[DueAd]) -> Iterable[Sequence[DueAd]]:
-    """Return the ads that share a preview together, because it is requested once."""
-    groups = defaultdict(list)
-    for ad in due:
-        groups[ad.address].append(ad)
-    return groups.values()
-
-
-def _save(run: Run, domain: str, readings: Sequence[Reading], *, steps: Steps) -> None:
-    count = run.lease.job.checkpoint.get("previews", 0) + len(readings)
-    write = partial(store_readings, domain=domain, readings=readings)
-    steps.save(run, {"previews": count}, write=write)
-
-
-def _finish(connection: Connection, domain: str, window: int) -> None:
-    """Queue what is due by now: a walk that has ended meanwhile relied on this job."""
-    queue_previews(connection, domain, window)
-
-
-def _count_jobs(database: Engine, pool: Pool) -> int:
-    """Count the jobs that share the rate, so that they do not all look for a free call at once."""
+def _known(ad: DueAd, database: Engine) -> AdContent | None:
+    """Return what a preview shows, if that needs no request."""
+    if ad.address is None:
+        return None
     with translated(), database.connect() as connection:
-        values = {"kind": PREVIEWS, "pool": pool}
-        return connection.scalar(_LINE, values) or 1
+        if ad.preview.kind is PreviewKind.SCRIPT:
+            return script_at(connection, ad.address)
+        picture = picture_at(connection, ad.address)
+    return AdContent(picture=picture) if picture else None
+
+
+class _Turn:
+    """One run of a job. Each host has a queue, so that neither waits for the other's rate."""
+
+    def __init__(self, run: Run, due: Sequence[DueAd], access: PreviewAccess, steps: Steps) -> None:
+        self._run, self._access, self._steps = run, access, steps
+        self._job = run.lease.job
+        sharing = defaultdict(list)
+        for ad in due:
+            sharing[ad.address].append(ad)
+        self._queues: dict[PreviewKind, deque[list[DueAd]]] = defaultdict(deque)
+        for ads in sharing.values():
+            self._queues[ads[0].preview.kind].append(ads)
+        self._places = {address: place for place, address in enumerate(sharing)}
+        self._first = due[0].priority
+        self._opened = sum(ad.priority is Priority.OPENED for ad in due)
+        self._unsaved: list[Reading] = []
+        self._saved = 0
+        self._free_at: dict[PreviewKind, float] = {}
+        self._began = self._saved_at = access.clock.monotonic()
+        self._rivals = rivals_of(access.database, self._job)
+
+    def read(self) -> Iterator[None]:
+        """Read and store until the turn is over. Raises: LeaseLost, NotYet."""
+        while kinds := self._next_kinds():
+            self._run.check()
+            wait = self._read_one(kinds)
+            if wait is None and len(self._unsaved) < STEP:
+                continue
+            if wait is None:
+                yield from self._save()
+            else:
+                yield from self._wait(wait)
+            self._rivals = rivals_of(self._access.database, self._job)
+            if self._is_over():
+                break
+        yield from self._save()
+
+    def _next_kinds(self) -> Sequence[PreviewKind]:
+        """Return the queues whose first ad has its turn, the most urgent first."""
+        last = self._last_priority()
+        places = {
+            kind: self._places[queue[0][0].address]
+            for kind, queue in self._queues.items()
+            if queue and queue[0][0].priority <= last
+        }
+        return sorted(places, key=places.__getitem__)
+
+    def _last_priority(self) -> int:
+        """Return up to which priority ads are read before another domain has its turn."""
+        waiting = self._rivals.priority
+        if self._job.pool is Pool.INTERACTIVE:
+            last = int(Priority.FIRST_SCREEN)
+        elif waiting is None:
+            last = Priority.ACTIVE
+        else:
+            last = waiting if self._saved < TURN else waiting - 1
+        return last if self._saved else max(last, self._first)
+
+    def _is_over(self) -> bool:
+        if self._rivals.opened > self._opened:
+            return True  # the next job begins with the ads that were opened meanwhile
+        is_late = self._saved_at - self._began > INTERACTIVE_SECONDS
+        return self._job.pool is Pool.INTERACTIVE and (is_late or self._rivals.look_up_waits)
+
+    def _read_one(self, kinds: Sequence[PreviewKind]) -> timedelta | None:
+        """Read the first preview that may be requested, or return how long to wait for one."""
+        now = self._access.clock.monotonic()
+        for kind in kinds:
+            if self._free_at.get(kind, now) > now:
+                continue
+            queue = self._queues[kind]
+            reading = read_preview(queue[0][0], self._job.pool, access=self._access)
+            if isinstance(reading, Reading):
+                self._unsaved += [replace(reading, ad=ad) for ad in queue.popleft()]
+                return None
+            self._free_at[kind] = now + reading.total_seconds()
+        return timedelta(seconds=max(min(self._free_at[kind] for kind in kinds) - now, 0.001))
+
+    def _wait(self, wait: timedelta) -> Iterator[None]:
+        access = self._access
+        if access.clock.monotonic() - self._saved_at + wait.total_seconds() > STEP_SECONDS:
+            yield from self._save()
+        waited = timedelta(seconds=access.clock.monotonic() - self._saved_at)
+        has_lane = self._job.pool is Pool.INTERACTIVE or self._rivals.older < access.lanes
+        if waited + wait > access.patience or not has_lane:
+            yield from self._save()
+            # Jobs that share the rate should not all look for a free request at once.
+            rest = min(max(wait, access.pause * self._rivals.jobs), LONGEST_REST)
+            raise NotYet("previews wait for the rate limit", retry_after=rest)
+        access.clock.sleep(min(wait.total_seconds(), NAP_SECONDS))
+        yield
+
+    def _save(self) -> Iterator[None]:
+        if not self._unsaved:
+            return
+        count = self._run.lease.job.checkpoint.get("previews", 0) + len(self._unsaved)
+        self._steps.save(self._run, {"previews": count}, write=self._write)
+        self._saved += len(self._unsaved)
+        self._opened -= sum(one.ad.priority is Priority.OPENED for one in self._unsaved)
+        self._unsaved, self._saved_at = [], self._access.clock.monotonic()
+        yield
+
+    def _write(self, connection: Connection) -> None:
+        domain = self._job.task["domain"]
+        store_readings(connection, domain, self._unsaved)
+        left = [ad for queue in self._queues.values() for ads in queue for ad in ads]
+        note_left(connection, domain, left)

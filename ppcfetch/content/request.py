@@ -4,22 +4,37 @@ Such jobs have requesters of their own. So they take turns with look-ups and nev
 more than one job.
 """
 
+from collections.abc import Iterable
+from itertools import islice
+
 import structlog
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.content.window import NEWEST, due_ads, want_pictures_again, window_of
+from ppcfetch.content.line import LANES, join_line, take_next
+from ppcfetch.content.window import (
+    CURRENT,
+    AdKey,
+    Plan,
+    Priority,
+    mark_opened,
+    plan_reading,
+    transcribe_first,
+    unread_among,
+    want_pictures_again,
+    window_of,
+)
 from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable, NotAllowedNow, NotFound, StreamUnavailable
 from ppcfetch.pool import Pool
-from ppcfetch.queue.job import NewJob
+from ppcfetch.queue.job import Job, NewJob
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.queue.postgres.admission import admit
 from ppcfetch.queue.postgres.kinds import promote, put
 from ppcfetch.words import plural
 
 PREVIEWS = "previews"
-"""The kind of job that reads the previews of a domain's newest ads."""
+"""The kind of job that reads the previews of a domain's ads."""
 COUNTRIES = "countries"
 """The kind of job that finds out in which countries these ads are shown."""
 DETAILS = "details"
@@ -27,13 +42,15 @@ DETAILS = "details"
 
 JOBS_AT_ONCE = 10
 """The most active jobs of these kinds that one person may have."""
+ADS_AT_ONCE = 100
+"""The most ads that one request puts first."""
 
 # From the look for an active job until the new one is committed.
-_ONE_BY_ONE = text("""
-SELECT pg_advisory_xact_lock(
-    hashtextextended('ppcfetch.' || CAST(:kind AS text) || ' ' || CAST(:subject AS text), 0)
-)
-""")
+_LOCK = "hashtextextended('ppcfetch.' || CAST(:kind AS text) || ' ' || CAST(:subject AS text), 0)"
+_ONE_BY_ONE = text(f"SELECT pg_advisory_xact_lock({_LOCK})")
+_UNLESS_BUSY = text(f"SELECT pg_try_advisory_xact_lock({_LOCK})")
+
+_REQUESTER = text("SELECT requester FROM jobs WHERE id = :id")
 
 _ACTIVE = text("""
 SELECT id FROM jobs
@@ -47,7 +64,7 @@ WHERE pool IN ('interactive', 'bulk') AND requester = :requester AND state IN ('
 
 _UNKNOWN_COUNTRIES = text(f"""
 SELECT EXISTS (
-    SELECT FROM ({NEWEST}) newest LEFT JOIN ad_content USING (domain, advertiser_id, creative_id)
+    SELECT FROM ({CURRENT}) newest LEFT JOIN ad_content USING (domain, advertiser_id, creative_id)
     WHERE countries IS NULL
 )
 """)  # noqa: S608 -- our own names
@@ -68,9 +85,35 @@ def queue_previews(
     requester: str = PREVIEWS,
     pool: Pool = Pool.BULK,
 ) -> int | None:
-    """Return the job that reads the previews of a domain's newest ads; None if they are read."""
+    """Return the job that reads the previews of a domain, out of turn; None if they are read."""
     job = NewJob(PREVIEWS, {"domain": domain}, domain, requester, pool)
-    return _put_once(connection, job) if due_ads(connection, domain, window, 1) else None
+    return _put_once(connection, job) if _line_up(connection, domain, window).due else None
+
+
+def queue_next(connection: Connection, lanes: int = LANES) -> int:
+    """Queue jobs for the first domains in line, as far as lanes are free; return how many."""
+    domains = take_next(connection, lanes)
+    for domain in domains:
+        # Whoever has the lock is about to put the domain in line again.
+        if connection.scalar(_UNLESS_BUSY, {"kind": PREVIEWS, "subject": domain}):
+            _put_once(connection, NewJob(PREVIEWS, {"domain": domain}, domain, PREVIEWS, Pool.BULK))
+    return len(domains)
+
+
+def catch_up(database: Engine, lanes: int = LANES) -> int:
+    """Fill the lanes that no job has passed on, as after an upgrade or a rest; for sweeps."""
+    with translated(), database.begin() as connection:
+        return queue_next(connection, lanes)
+
+
+def pass_on(connection: Connection, job: Job, *, window: int, lanes: int) -> None:
+    """Queue what follows a job that ends: ads that are open, and the next domain in line."""
+    domain = job.task["domain"]
+    due = _line_up(connection, domain, window).due
+    if due and due[0].priority is Priority.OPENED:
+        requester = connection.execute(_REQUESTER, {"id": job.id}).scalar_one()
+        _put_once(connection, NewJob(PREVIEWS, job.task, domain, requester, Pool.INTERACTIVE))
+    queue_next(connection, lanes)
 
 
 def queue_countries(connection: Connection, domain: str, window: int) -> None:
@@ -82,20 +125,21 @@ def queue_countries(connection: Connection, domain: str, window: int) -> None:
 def queue_content(
     connection: Connection, domain: str, *, previews: int, with_countries: bool
 ) -> None:
-    """Queue what has to be read of a domain's newest ads after a walk."""
-    queue_previews(connection, domain, previews)
+    """Queue what has to be read of a domain's ads after a walk."""
+    if _line_up(connection, domain, previews).due:
+        queue_next(connection)
     if with_countries:
         queue_countries(connection, domain, previews)
 
 
 class ContentRequests:
-    """What signed-in people may ask for. Both methods return at once; workers do the reading."""
+    """What signed-in people may ask for. All methods return at once; workers do the reading."""
 
     def __init__(self, engine: Engine, publisher: Publisher, *, previews: int, window: int) -> None:
         """Prepare requests.
 
         Args:
-            previews: ads of a domain whose previews are read.
+            previews: ads of a domain whose previews are read unasked.
             window: jobs of a pool that are ready in the stream.
         """
         self._engine = engine
@@ -114,13 +158,27 @@ class ContentRequests:
             if job_id is None:
                 _refuse_too_many(connection, person)
                 want_pictures_again(connection, domain.name)
-                job_id = queue_previews(
-                    connection,
-                    domain.name,
-                    self._previews,
-                    requester=_requester(person),
-                    pool=Pool.INTERACTIVE,
-                )
+                job_id = self._queue(connection, domain, person)
+        return self._publish(job_id)
+
+    def request_ads(self, domain: DomainName, ads: Iterable[AdKey], person: int) -> bool:
+        """Have the ads that a person has open read before all others, however old they are.
+
+        Deleted pictures are requested again. Unknown ads, and those beyond `ADS_AT_ONCE`, are left
+        out. Return whether any preview is being requested.
+        Raises: NotAllowedNow if too many requests of this person are active.
+        """
+        keys = {ad for ad in islice(ads, ADS_AT_ONCE) if "\0" not in "".join(ad)}
+        with translated(), self._engine.begin() as connection:
+            transcribe_first(connection, domain.name, keys)
+        with translated(), self._engine.begin() as connection:
+            unread = unread_among(connection, domain.name, keys)
+            if not unread:
+                return False
+            if _promoted(connection, PREVIEWS, domain.name, person) is None:
+                _refuse_too_many(connection, person)
+            mark_opened(connection, domain.name, unread)
+            job_id = self._queue(connection, domain, person)
         return self._publish(job_id)
 
     def request_details(self, advertiser_id: str, creative_id: str, person: int) -> bool:
@@ -141,6 +199,12 @@ class ContentRequests:
                 job_id = _put_once(connection, job)
         return self._publish(job_id)
 
+    def _queue(self, connection: Connection, domain: DomainName, person: int) -> int | None:
+        requester = _requester(person)
+        return queue_previews(
+            connection, domain.name, self._previews, requester=requester, pool=Pool.INTERACTIVE
+        )
+
     def _publish(self, job_id: int | None) -> bool:
         """Publish a job if it is its turn. What fails here is done by the next sweep."""
         if job_id is None:
@@ -150,6 +214,14 @@ class ContentRequests:
         except (DatabaseUnavailable, StreamUnavailable) as silent:
             structlog.get_logger().warning("publish.failed", job=job_id, error=str(silent))
         return True
+
+
+def _line_up(connection: Connection, domain: str, window: int) -> Plan:
+    """Find out what is left to read of a domain, and give it its place in line."""
+    connection.execute(_ONE_BY_ONE, {"kind": PREVIEWS, "subject": domain})
+    plan = plan_reading(connection, domain, window)
+    join_line(connection, domain, plan)
+    return plan
 
 
 def _requester(person: int) -> str:

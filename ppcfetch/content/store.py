@@ -1,6 +1,7 @@
 """Store what previews say and look like, and keep what an ad said before."""
 
 import json
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, fields
 from datetime import datetime
@@ -11,11 +12,11 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Picture, Source, Words
 from ppcfetch.catalogue.views import ContentState
-from ppcfetch.content.window import DueAd
+from ppcfetch.content.window import DueAd, Priority, lock_content
 from ppcfetch.folding import searchable, wording_key
 
 MAX_EARLIER = 20
-"""How many earlier wordings of an ad are kept."""
+"""How many earlier wordings the page of an ad shows unfolded. All of them are kept."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,9 +32,11 @@ class Reading:
 
 
 _WORDS = tuple(field.name for field in fields(Words))
-_KEPT = (*_WORDS, "source", "picture", "look", "to_transcribe", "earlier")
+_TRANSCRIPTION = ("to_transcribe", "transcribe_at", "picture_text")
+_KEPT = (*_WORDS, "source", "picture", "look", *_TRANSCRIPTION, "earlier")
 """The columns that outlive a failure."""
-_COLUMNS = (*_KEPT, "wording", "state", "problem", "tries", "read_at", "read_from")
+_TRY = ("state", "problem", "tries", "read_at", "read_from", "asked_at", "priority")
+_COLUMNS = (*_KEPT, *_TRY, "wording")
 
 _STORE_PICTURES = text("""
 INSERT INTO pictures (hash, body, width, height) VALUES (:hash, :body, :width, :height)
@@ -43,11 +46,20 @@ ON CONFLICT (hash) DO NOTHING
 _PICTURE_AT = text("""
 SELECT body, width, height, hash, look
 FROM ad_content JOIN pictures ON pictures.hash = ad_content.picture
-WHERE read_from = :address AND picture IS NOT NULL AND look IS NOT NULL LIMIT 1
+WHERE read_from = :address AND picture IS NOT NULL AND look IS NOT NULL AND state = 'read' LIMIT 1
 """)
 
+# After a failure, a row still has what an earlier address showed.
+_SCRIPT_AT = text(f"""
+SELECT {", ".join(_WORDS)}, body, width, height, hash, look
+FROM ad_content LEFT JOIN pictures ON pictures.hash = ad_content.picture
+WHERE read_from = :address AND source = 'script' AND state = 'read'
+    AND (picture IS NOT NULL OR look IS NULL)
+LIMIT 1
+""")  # noqa: S608 -- our own names
+
 _HELD = text(f"""
-SELECT advertiser_id, creative_id, tries, read_from, {", ".join(_KEPT)} FROM ad_content
+SELECT advertiser_id, creative_id, tries, read_from, asked_at, {", ".join(_KEPT)} FROM ad_content
 WHERE domain = :domain AND creative_id = ANY(CAST(:creatives AS text[]))
 ORDER BY advertiser_id, creative_id
 FOR UPDATE
@@ -75,17 +87,34 @@ def picture_at(connection: Connection, address: str) -> Picture | None:
     return None if row is None else Picture(**row._mapping)  # noqa: SLF001 - part of its interface
 
 
+def script_at(connection: Connection, address: str) -> AdContent | None:
+    """Return what this script showed for another ad or domain, if all of it is still stored."""
+    row = connection.execute(_SCRIPT_AT, {"address": address}).one_or_none()
+    if row is None:
+        return None
+    said = {name: getattr(row, name) for name in _WORDS} | {"sitelinks": tuple(row.sitelinks)}
+    picture = row.hash and Picture(row.body, row.width, row.height, row.hash, row.look)
+    return AdContent(Words(**said), picture)
+
+
+def store_pictures(connection: Connection, pictures: Sequence[Picture]) -> None:
+    """Store pictures, each only once."""
+    if pictures:
+        in_order = sorted(pictures, key=lambda picture: picture.hash)
+        connection.execute(_STORE_PICTURES, [asdict(picture) for picture in in_order])
+
+
 def store_readings(connection: Connection, domain: str, readings: Sequence[Reading]) -> None:
     """Store what became of the previews of some of a domain's ads."""
     pictures = [r.content.picture for r in readings if r.content and r.content.picture]
-    if pictures:
-        connection.execute(_STORE_PICTURES, [asdict(picture) for picture in pictures])
+    store_pictures(connection, pictures)
+    lock_content(connection, domain)
     creatives = [reading.ad.creative_id for reading in readings]
     rows = connection.execute(_HELD, {"domain": domain, "creatives": creatives}).mappings()
     held = {(row["advertiser_id"], row["creative_id"]): dict(row) for row in rows}
     now = connection.execute(text("SELECT clock_timestamp()")).scalar_one()
     stored = []
-    for reading in readings:
+    for reading in sorted(readings, key=lambda one: (one.ad.advertiser_id, one.ad.creative_id)):
         advertiser, creative = reading.ad.advertiser_id, reading.ad.creative_id
         row = _row(held.get((advertiser, creative)), reading, now)
         key = {"domain": domain, "advertiser_id": advertiser, "creative_id": creative}
@@ -103,22 +132,25 @@ def derived(values: Mapping[str, Any]) -> dict[str, str | None]:
     texts = ("headline", "description", "business", "display_url", "call_to_action")
     return {
         "wording": wording_key(values["headline"], values["description"]),
-        "search": searchable(*(values[name] for name in texts), *values["sitelinks"]),
+        "search": searchable(
+            *(values[name] for name in texts), *values["sitelinks"], values.get("picture_text")
+        ),
     }
 
 
 def says_the_same(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
     """Return whether two versions of an ad have the same words.
 
-    Letters that were read from a picture may be wrong, so then only the wording is compared.
+    Letters read from a picture may be wrong, so then only wording and numbers are compared.
     """
     if Source.PICTURE in {one.get("source"), other.get("source")}:
         return _wording(one) == _wording(other)
     return (one["headline"], one["description"]) == (other["headline"], other["description"])
 
 
-def _wording(values: Mapping[str, Any]) -> str | None:
-    return wording_key(values["headline"], values["description"])
+def _wording(values: Mapping[str, Any]) -> tuple[str | None, list[str]]:
+    said = values["headline"], values["description"]
+    return wording_key(*said), re.findall(r"\d", " ".join(filter(None, said)))
 
 
 def _row(held: Mapping[str, Any] | None, reading: Reading, now: datetime) -> dict[str, Any]:
@@ -127,14 +159,8 @@ def _row(held: Mapping[str, Any] | None, reading: Reading, now: datetime) -> dic
     is_same = held is not None and held["read_from"] == reading.ad.address
     values = {name: before[name] for name in _KEPT}
     if reading.content is not None:
-        words, picture = reading.content.words, reading.content.picture
-        values |= {"picture": picture and picture.hash, "look": picture and picture.look}
-        # Words that were read from the same picture stay.
-        if words is not None or not is_same:
-            values |= words_in(words, Source.SCRIPT) if words else words_in(Words(), None)
-            values["earlier"] = _earlier(before, values, now)
-        is_text = reading.ad.format is AdFormat.TEXT
-        values["to_transcribe"] = is_text and picture is not None and values["source"] is None
+        values = _shown(before, reading.content, is_same=is_same)
+        values["earlier"] = _earlier(before, values, now)
     return {
         **values,
         **derived(values),
@@ -144,12 +170,45 @@ def _row(held: Mapping[str, Any] | None, reading: Reading, now: datetime) -> dic
         "tries": 0 if reading.content else 1 + (before["tries"] if held and is_same else 0),
         "read_at": now,
         "read_from": reading.ad.address,
+        "asked_at": None,
+        "priority": int(Priority.OPENED) if before.get("asked_at") else _priority(reading.ad),
     }
+
+
+def _shown(before: Mapping[str, Any], content: AdContent, *, is_same: bool) -> dict[str, Any]:
+    """Return the columns of what a preview shows. What it does not replace stays."""
+    values = {name: before[name] for name in _KEPT}
+    words, picture = content.words, content.picture
+    if picture is not None:
+        # A picture that was deleted is recognised by its address and its look.
+        is_known = picture.hash == before["picture"] or (is_same and picture.look == before["look"])
+        values |= {"picture": picture.hash, "look": picture.look}
+        if not is_known:
+            values |= {**words_in(Words(), None), "picture_text": None, "transcribe_at": None}
+    elif words is not None and (not is_same or before["picture"] is None):
+        values |= {"picture": None, "look": None, "picture_text": None}
+    if words is not None:
+        values |= words_in(words, Source.SCRIPT)
+    is_unread = values["source"] is None and values["picture_text"] is None
+    return values | {
+        "landing_url": values["landing_url"] or before["landing_url"],
+        "to_transcribe": is_unread and values["picture"] is not None,
+    }
+
+
+def _priority(ad: DueAd) -> int:
+    """Return when an ad's picture is transcribed: banners come after all text ads."""
+    return ad.priority + (0 if ad.format is AdFormat.TEXT else len(Priority))
 
 
 def _earlier(before: Mapping[str, Any], after: Mapping[str, Any], now: datetime) -> list[Any]:
     """Return what an ad said before, oldest first."""
     said = {name: before[name] for name in ("headline", "description")}
-    if not any(said.values()) or says_the_same(before, after):
+    said["description"] = said["description"] or before["picture_text"] or None
+    is_kept = says_the_same(before, after) and all(
+        not before[name] or before[name] == after[name] for name in ("landing_url", "picture_text")
+    )
+    if is_kept or not (any(said.values()) or before["landing_url"]):
         return list(before["earlier"])
-    return [*before["earlier"], {**said, "until": now.isoformat()}][-MAX_EARLIER:]
+    rest = {name: before[name] for name in _WORDS if before[name]}
+    return [*before["earlier"], {**rest, **said, "until": now.isoformat()}]

@@ -1,19 +1,25 @@
-"""Transcribe pictures: store the words that can be read in the screenshots of text ads.
+"""Transcribe pictures: store the words that can be read in screenshots of text ads and in banners.
 
-This needs no job: whatever process has time takes a picture that nobody has taken yet. It is taken
-for good before it is read, so that a picture on which the engine crashes cannot stop the others.
+This needs no job: whatever process has time takes the most urgent picture. If the process dies, the
+picture is taken once more and then never again, so that one on which the engine crashes cannot stop
+the others.
 """
 
 import json
+import time
+from collections import deque
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
+from statistics import fmean
 from threading import Event
 from typing import Any
 
 import structlog
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine, TextClause, text
 
 from ppcfetch.archive.content import Source, Words
+from ppcfetch.catalogue.backlog import TRANSCRIBER
 from ppcfetch.content.store import derived, says_the_same, words_in
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import DatabaseUnavailable
@@ -23,22 +29,49 @@ MAX_MISREAD = 2
 """Letters of a domain that may have been read wrong."""
 IDLE_SECONDS = 2.0
 """How long to wait when there is nothing to do, or no database."""
+REPORT_SECONDS = 15.0
 
 _TAKE = text("""
-WITH next AS (
-    SELECT picture FROM ad_content WHERE to_transcribe AND picture IS NOT NULL
-    ORDER BY read_at DESC LIMIT 1
+WITH next AS MATERIALIZED (
+    SELECT picture FROM ad_content
+    WHERE to_transcribe AND picture IS NOT NULL
+        AND (transcribe_at IS NULL OR transcribe_at <= clock_timestamp())
+    ORDER BY priority, read_at LIMIT 1
     FOR UPDATE SKIP LOCKED
 ), taken AS (
-    UPDATE ad_content SET to_transcribe = false
-    FROM next WHERE ad_content.picture = next.picture AND to_transcribe
+    UPDATE ad_content SET to_transcribe = transcribe_at IS NULL,
+        transcribe_at = clock_timestamp() + interval '2 minutes'
+    WHERE (domain, advertiser_id, creative_id) IN (
+        SELECT domain, advertiser_id, creative_id FROM ad_content
+        WHERE picture = (SELECT picture FROM next) AND to_transcribe
+        FOR UPDATE SKIP LOCKED
+    )
 )
 SELECT hash, body FROM pictures JOIN next ON next.picture = pictures.hash
 """)
 
+_READ_BEFORE = text("""
+SELECT source, headline, description, display_url, business, sitelinks, picture_text FROM ad_content
+WHERE picture = :hash AND (source = 'picture' OR source IS NULL AND picture_text IS NOT NULL)
+LIMIT 1
+""")
+
+_REPORT = text("""
+INSERT INTO facts (name, value)
+VALUES (:name, json_build_object(
+    'engine', CAST(:engine AS text), 'seconds', CAST(:seconds AS float), 'at', clock_timestamp()
+))
+ON CONFLICT (name) DO UPDATE SET value = excluded.value
+""")
+
+_LEAVE = text("DELETE FROM facts WHERE name = :name")
+
 _SAMPLE = text("""
 SELECT body FROM ad_content JOIN pictures ON pictures.hash = ad_content.picture
-WHERE source IS DISTINCT FROM 'script' AND (to_transcribe OR source = 'picture')
+WHERE source IS DISTINCT FROM 'script' AND EXISTS (
+    SELECT FROM ads WHERE format = 1 AND (ads.domain, ads.advertiser_id, ads.creative_id)
+        = (ad_content.domain, ad_content.advertiser_id, ad_content.creative_id)
+)
 ORDER BY read_at DESC LIMIT :count
 """)
 
@@ -52,36 +85,52 @@ FOR UPDATE
 _STORE = text("""
 UPDATE ad_content SET source = :source, headline = :headline, description = :description,
     business = :business, display_url = :display_url, sitelinks = :sitelinks, wording = :wording,
-    search = to_tsvector('simple', :search), earlier = :earlier, to_transcribe = false
+    search = to_tsvector('simple', :search), earlier = :earlier, picture_text = :picture_text,
+    to_transcribe = false, transcribe_at = NULL
 WHERE domain = :domain AND advertiser_id = :advertiser_id AND creative_id = :creative_id
 """)
 
 
 Reader = Callable[[bytes], Words | None]
 """Returns the words in a picture, or None if they cannot be read."""
+AnyReader = Callable[[bytes], Words | str | None]
+"""May also return plain text, for a picture without the layout of a text ad."""
 
 
-def transcribe_all(engine: Engine, read: Reader, stopping: Event) -> None:
-    """Transcribe one picture after the other, the newest first, until `stopping` is set."""
-    wait = 0.0
+def transcribe_all(engine: Engine, read: AnyReader, stopping: Event, *, name: str = "OCR") -> None:
+    """Transcribe one picture after the other until `stopping` is set.
+
+    Meanwhile `doctor` and the site can see that the OCR engine of this name runs, and how fast.
+    """
+    wait, report_at = 0.0, 0.0
+    took = deque([1.0], maxlen=20)
     while not stopping.wait(wait):
+        began = time.monotonic()
         try:
+            if began >= report_at:
+                _note(engine, _REPORT, {"engine": name, "seconds": fmean(took)})
+                report_at = began + REPORT_SECONDS
             wait = 0.0 if transcribe_next(engine, read) else IDLE_SECONDS
         except DatabaseUnavailable as silent:
             structlog.get_logger().warning("transcribe.waits", error=str(silent))
             wait = IDLE_SECONDS
+        if not wait:
+            took.append(time.monotonic() - began)
+    with suppress(DatabaseUnavailable):
+        _note(engine, _LEAVE, {})
 
 
-def transcribe_next(engine: Engine, read: Reader) -> bool:
-    """Transcribe the newest picture that was not taken yet; return False if there is none."""
+def transcribe_next(engine: Engine, read: AnyReader) -> bool:
+    """Transcribe the most urgent picture that nobody has taken; return False if there is none."""
     with translated(), engine.begin() as connection:
         taken = connection.execute(_TAKE).one_or_none()
-    if taken is None:
-        return False
-    words = read(taken.body)
-    if words is not None:
-        with translated(), engine.begin() as connection:
-            _store(connection, taken.hash, words)
+        if taken is None:
+            return False
+        found = _read_before(connection, taken.hash)
+    if found is None:
+        found = read(taken.body) or ""
+    with translated(), engine.begin() as connection:
+        _store(connection, taken.hash, found)
     return True
 
 
@@ -101,14 +150,32 @@ def corrected(address: str | None, domain: str) -> str | None:
     return f"{begin}{domain}{slash}{path}"
 
 
-def _store(connection: Connection, picture: bytes, words: Words) -> None:
+def _note(engine: Engine, statement: TextClause, values: dict[str, object]) -> None:
+    with translated(), engine.begin() as connection:
+        connection.execute(statement, {**values, "name": TRANSCRIBER})
+
+
+def _read_before(connection: Connection, picture: bytes) -> Words | str | None:
+    """Return what was read in this picture for another ad."""
+    ad = connection.execute(_READ_BEFORE, {"hash": picture}).one_or_none()
+    if ad is None:
+        return None
+    if ad.source is None:
+        return str(ad.picture_text)
+    links = tuple(ad.sitelinks)
+    return Words(ad.headline, ad.description, ad.display_url, ad.business, sitelinks=links)
+
+
+def _store(connection: Connection, picture: bytes, found: Words | str) -> None:
     """Store the words of a picture with every ad that shows it."""
+    words, loose = (found, None) if isinstance(found, Words) else (Words(), found)
+    source = Source.PICTURE if loose is None else None
     for ad in connection.execute(_WITHOUT_WORDS, {"hash": picture}).all():
         address = corrected(words.display_url, ad.domain)
-        values = words_in(replace(words, display_url=address), Source.PICTURE)
+        values = words_in(replace(words, display_url=address), source) | {"picture_text": loose}
         values |= derived(values)
         earlier: list[Any] = ad.earlier
-        if earlier and says_the_same(earlier[-1], values):
+        if earlier and _is_same(earlier[-1], values):
             earlier = earlier[:-1]  # only the picture has changed
         key = {
             "domain": ad.domain,
@@ -116,3 +183,7 @@ def _store(connection: Connection, picture: bytes, words: Words) -> None:
             "creative_id": ad.creative_id,
         }
         connection.execute(_STORE, {**values, **key, "earlier": json.dumps(earlier)})
+
+
+def _is_same(before: dict[str, Any], now: dict[str, Any]) -> bool:
+    return says_the_same(before, {**now, "description": now["description"] or now["picture_text"]})

@@ -1,19 +1,51 @@
-"""The ads of a domain whose previews are read: the most recently shown ones."""
+"""Which of a domain's ads are read, and in which order.
 
-from collections.abc import Sequence
+What somebody has opened is always read. The *window* is the most ads that are read unasked.
+"""
+
+from collections import Counter
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import datetime, timedelta
+from enum import IntEnum
 from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.ad import AdFormat, Preview
 from ppcfetch.archive.ad_codes import FORMATS, PREVIEWS
+from ppcfetch.catalogue.figures import ACTIVE, RECENT
+from ppcfetch.catalogue.payers import has_name_of
+from ppcfetch.domain_name import DomainName
+from ppcfetch.words import _
 
 FIRST_DELAY = timedelta(minutes=10)
 """After the first failure of a preview; each further delay is six times as long."""
 MAX_TRIES = 5
 """Then a preview is given up, until the archive names another one for the ad."""
+UNANSWERED = _("The archive did not show its preview.")
+"""The problem that is never given up, and retried without waiting for the domain's next check."""
+SCREEN = 24
+"""About as many ads as a page shows."""
+MAX_ADVERTISERS = 200
+"""Of a domain, the newest first, that are told apart from its owner."""
+MAX_SEARCHED = 20_000
+"""Ads of other advertisers that are looked through when they do not all fit into the window."""
+
+AdKey = tuple[str, str]
+"""The IDs of advertiser and creative."""
+
+
+class Priority(IntEnum):
+    """The order of work, within a domain and between domains."""
+
+    OPENED = 0
+    FIRST_OF_OTHERS = 1
+    """A screen of ads by advertisers who are new or not the owner."""
+    FIRST_SCREEN = 2
+    OTHERS = 3
+    ACTIVE = 4
+
 
 # The archive signs the address of a script differently each time. What stays is the creative behind
 # it and its version.
@@ -21,7 +53,7 @@ _ADDRESS = r"""
 CASE preview_kind WHEN 2 THEN coalesce(
     substring(preview_url FROM '[?&](creativeId=[^&]*)')
         || coalesce(substring(preview_url FROM '&versionId=[^&]*'), ''),
-    split_part(preview_url, '?', 1)
+    'ad=' || chosen.creative_id
 ) ELSE preview_url END
 """
 
@@ -34,35 +66,125 @@ CROSS JOIN LATERAL (
 ) found
 ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT :window
 """
-"""The window of a domain, for a statement with the values of `window_of`."""
+"""A domain's most recently shown ads, for a statement with the values of `window_of`."""
 
-_DUE = text(f"""
-WITH newest AS MATERIALIZED ({NEWEST})
-SELECT newest.advertiser_id, newest.creative_id, format, preview_kind, preview_url, preview_width,
-    preview_height, address
-FROM newest
-CROSS JOIN LATERAL (SELECT {_ADDRESS} AS address) named
+# From the domain's newest ad, so that it does not matter when we look; a day more for whole days.
+_ACTIVE_SINCE = f"""(
+    SELECT least(max(last_shown), now()) - interval '{ACTIVE.days + 1} days'
+    FROM domain_advertisers WHERE domain = :domain
+)"""  # noqa: S608 -- our own names
+
+CURRENT = f"""
+SELECT * FROM (
+    SELECT *, row_number() OVER (
+        ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id
+    ) AS place FROM ({NEWEST}) newest
+) numbered
+WHERE place <= {SCREEN} OR last_shown > {_ACTIVE_SINCE}
+"""  # noqa: S608 -- our own names
+"""Those of `NEWEST` that are active or on the first screen."""
+
+# Joins some ads with what became of their previews.
+_STATES = f"""
+WITH chosen AS MATERIALIZED ({{}})
+SELECT chosen.advertiser_id, chosen.creative_id, format, preview_kind, preview_width,
+    preview_height, address, held.problem, held.is_pruned, held.retry_at, is_due,
+    CASE WHEN is_due THEN preview_url END AS preview_url
+FROM chosen
+CROSS JOIN LATERAL (SELECT {_ADDRESS} AS address OFFSET 0) named
 LEFT JOIN LATERAL (
-    SELECT state, tries, read_at, read_from FROM ad_content
-    WHERE domain = newest.domain AND advertiser_id = newest.advertiser_id
-        AND creative_id = newest.creative_id
+    SELECT state, problem, read_from, asked_at,
+        state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_pruned,
+        CASE WHEN state IN ('failed', 'gone') AND (tries < {MAX_TRIES} OR problem = :unanswered)
+            THEN read_at + CAST(:first_delay AS interval) * power(6, tries - 1) END AS retry_at
+    FROM ad_content
+    WHERE domain = chosen.domain AND advertiser_id = chosen.advertiser_id
+        AND creative_id = chosen.creative_id
     OFFSET 0
 ) held ON true
-WHERE held.state IS NULL OR held.read_from IS DISTINCT FROM address
-    OR held.state IN ('waiting', 'failed', 'gone') AND held.tries < {MAX_TRIES} AND (
-        held.tries = 0 OR held.read_at
-            < clock_timestamp() - CAST(:first_delay AS interval) * power(6, held.tries - 1)
-    )
-ORDER BY last_shown DESC NULLS LAST, newest.advertiser_id, newest.creative_id
-LIMIT :count
+CROSS JOIN LATERAL (
+    SELECT held.state IS NULL OR held.state = 'waiting' OR held.asked_at IS NOT NULL
+        OR held.read_from IS DISTINCT FROM address
+        OR coalesce(held.retry_at <= statement_timestamp(), false) AS is_due
+) judged
+ORDER BY held.asked_at DESC NULLS LAST, last_shown DESC NULLS LAST, chosen.advertiser_id,
+    chosen.creative_id
+"""  # noqa: S608 -- our own names
+
+_RETRIES = {"first_delay": FIRST_DELAY, "unanswered": UNANSWERED}
+
+_ONE_BY_ONE = """
+CROSS JOIN LATERAL (
+    SELECT * FROM ads WHERE domain = :domain AND advertiser_id = named.advertiser_id
+        AND creative_id = named.creative_id
+    OFFSET 0
+) found
+"""
+_KEYS = """
+unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
+    AS named (advertiser_id, creative_id)
+"""
+
+_CURRENT = text(_STATES.format(CURRENT))
+_NAMED = text(_STATES.format(f"SELECT found.* FROM {_KEYS} {_ONE_BY_ONE}"))  # noqa: S608 -- our own names
+_OPENED = text(
+    _STATES.format(f"""
+SELECT found.* FROM ad_content named {_ONE_BY_ONE}
+WHERE named.domain = :domain AND named.asked_at IS NOT NULL
+""")  # noqa: S608 -- our own names
+)
+_OF_OTHERS = text(
+    _STATES.format(f"""
+SELECT found.* FROM (
+    SELECT advertiser_id, sum(ads) OVER (ORDER BY ads, advertiser_id) AS searched
+    FROM domain_advertisers
+    WHERE domain = :domain AND advertiser_id = ANY(CAST(:others AS text[]))
+) others
+CROSS JOIN LATERAL (
+    SELECT *, row_number() OVER (ORDER BY last_shown DESC, creative_id) AS place FROM ads
+    WHERE domain = :domain AND advertiser_id = others.advertiser_id
+        AND last_shown > {_ACTIVE_SINCE}
+) found
+WHERE searched <= {MAX_SEARCHED}
+ORDER BY place, found.advertiser_id LIMIT :window
+""")  # noqa: S608 -- our own names
+)
+
+_ADVERTISERS = text(f"""
+SELECT held.advertiser_id, name, held.ads,
+    held.first_shown > now() - interval '{RECENT.days} days' AS is_new
+FROM domain_advertisers held LEFT JOIN advertisers USING (advertiser_id)
+WHERE domain = :domain AND held.last_shown > {_ACTIVE_SINCE}
+ORDER BY held.first_shown DESC NULLS LAST, held.advertiser_id LIMIT {MAX_ADVERTISERS}
 """)  # noqa: S608 -- our own names
 
+_LOCK = text("""
+SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.content ' || CAST(:domain AS text), 0))
+""")
+
+_MARK_OPENED = text(f"""
+INSERT INTO ad_content (domain, advertiser_id, creative_id, asked_at)
+SELECT :domain, advertiser_id, creative_id, now() FROM {_KEYS}
+ORDER BY advertiser_id, creative_id
+ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET asked_at = now()
+""")  # noqa: S608 -- our own names
+
+_TRANSCRIBE_FIRST = text(f"""
+UPDATE ad_content SET priority = {Priority.OPENED}
+WHERE domain = :domain AND (advertiser_id, creative_id) IN (
+    SELECT advertiser_id, creative_id FROM ad_content
+    WHERE domain = :domain AND creative_id = ANY(CAST(:creatives AS text[]))
+        AND to_transcribe AND picture IS NOT NULL AND priority > {Priority.OPENED}
+    FOR UPDATE SKIP LOCKED
+)
+""")  # noqa: S608 -- our own names
 
 # Only a picture that was deleted leaves its look behind.
-_WANT_PICTURES_AGAIN = text("""
-UPDATE ad_content SET state = 'waiting', tries = 0
+_WANT_PICTURES_AGAIN = text(f"""
+UPDATE ad_content SET asked_at = now()
 WHERE domain = :domain AND state = 'read' AND picture IS NULL AND look IS NOT NULL
-""")
+    AND (advertiser_id, creative_id) IN (SELECT advertiser_id, creative_id FROM ({NEWEST}) newest)
+""")  # noqa: S608 -- our own names
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,22 +197,72 @@ class DueAd:
     preview: Preview
     address: str | None
     """What stays the same in the address of the preview as long as it shows the same."""
+    priority: Priority = Priority.ACTIVE
+
+
+@dataclass(frozen=True, slots=True)
+class Plan:
+    """What is left to read of a domain."""
+
+    due: Sequence[DueAd]
+    """The most urgent first."""
+    retry_at: datetime | None
+    """When the next preview is due again for which the archive gave no response."""
+
+
+def plan_reading(connection: Connection, domain: str, window: int) -> Plan:
+    """Return the ads whose previews were not read, have changed or are due for another try."""
+    values = {**window_of(domain, window), **_RETRIES}
+    others = _other_advertisers(connection, domain)
+    rows = {_key(row): row for row in connection.execute(_CURRENT, values)}
+    if others and len(rows) == window:
+        found = connection.execute(_OF_OTHERS, {**values, "others": others})
+        rows |= {_key(row): row for row in found}
+    unasked = _ranked(list(rows), others)[:window]
+    due = {_key(row): _due(row, Priority.OPENED) for row in connection.execute(_OPENED, values)}
+    retries = []
+    for key, priority in unasked:
+        row = rows[key]
+        if row.is_due:
+            due.setdefault(key, _due(row, priority))
+        elif row.retry_at and row.problem == UNANSWERED:
+            retries.append(row.retry_at)
+    return Plan(list(due.values()), min(retries, default=None))
 
 
 def due_ads(
     connection: Connection, domain: str, window: int, count: int | None = None
 ) -> Sequence[DueAd]:
-    """Return the ads whose previews were not read, have changed or are due for another try.
+    """Return the first ads of the domain's plan."""
+    return plan_reading(connection, domain, window).due[:count]
 
-    The most recently shown ad comes first.
-    """
-    values = {**window_of(domain, window), "first_delay": FIRST_DELAY, "count": count}
-    return [_due(row) for row in connection.execute(_DUE, values)]
+
+def unread_among(connection: Connection, domain: str, ads: Collection[AdKey]) -> Sequence[AdKey]:
+    """Return those of these ads whose preview is due, or whose picture was deleted."""
+    rows = connection.execute(_NAMED, {**_named(domain, ads), **_RETRIES})
+    return [_key(row) for row in rows if row.is_due or row.is_pruned]
+
+
+def lock_content(connection: Connection, domain: str) -> None:
+    """Wait for others who add rows of the domain to `ad_content`, so that none can deadlock."""
+    connection.execute(_LOCK, {"domain": domain})
+
+
+def mark_opened(connection: Connection, domain: str, ads: Collection[AdKey]) -> None:
+    """Put the previews of these ads first, however old they are."""
+    lock_content(connection, domain)
+    connection.execute(_MARK_OPENED, _named(domain, ads))
+
+
+def transcribe_first(connection: Connection, domain: str, ads: Collection[AdKey]) -> None:
+    """Put the pictures of these ads first that wait for the transcriber."""
+    connection.execute(_TRANSCRIBE_FIRST, _named(domain, ads))
 
 
 def want_pictures_again(connection: Connection, domain: str) -> None:
-    """Have the pictures read again that were deleted to make room."""
-    connection.execute(_WANT_PICTURES_AGAIN, {"domain": domain})
+    """Have the pictures of the first screen read again that were deleted to make room."""
+    lock_content(connection, domain)
+    connection.execute(_WANT_PICTURES_AGAIN, window_of(domain, SCREEN))
 
 
 def forget_others(connection: Connection, domain: str, window: int) -> None:
@@ -102,7 +274,54 @@ def window_of(domain: str, window: int) -> dict[str, object]:
     return {"domain": domain, "window": window, "formats": sorted(FORMATS)}
 
 
-def _due(row: Row[Any]) -> DueAd:
+def _other_advertisers(connection: Connection, domain: str) -> Sequence[str]:
+    """Return the active advertisers who are new or not the owner, the newest first.
+
+    If none is named like the domain, the largest is taken for its owner. Verdicts do not count:
+    nobody should be able to put an advertiser's ads last.
+    """
+    rows = connection.execute(_ADVERTISERS, {"domain": domain}).all()
+    name = DomainName(domain)
+    owners = [row for row in rows if has_name_of(row.name, name)]
+    owners = owners or sorted(rows, key=lambda row: row.ads)[-1:]
+    return [row.advertiser_id for row in rows if row.is_new or row not in owners]
+
+
+def _ranked(newest: Sequence[AdKey], others: Sequence[str]) -> Sequence[tuple[AdKey, Priority]]:
+    """Return ads in the order of work. Other advertisers take turns, so that none hides another."""
+    places = {advertiser: place for place, advertiser in enumerate(others)}
+    counts: Counter[str] = Counter()
+    turns = {}
+    for advertiser, creative in newest:
+        if advertiser in places:
+            counts[advertiser] += 1
+            turns[advertiser, creative] = (counts[advertiser], places[advertiser])
+    theirs = sorted(turns, key=turns.__getitem__)
+    ranked: dict[AdKey, Priority] = {}
+    for priority, keys in (
+        (Priority.FIRST_OF_OTHERS, theirs[:SCREEN]),
+        (Priority.FIRST_SCREEN, newest[:SCREEN]),
+        (Priority.OTHERS, theirs),
+        (Priority.ACTIVE, newest),
+    ):
+        for key in keys:
+            ranked.setdefault(key, priority)
+    return list(ranked.items())
+
+
+def _named(domain: str, ads: Collection[AdKey]) -> dict[str, object]:
+    return {
+        "domain": domain,
+        "advertisers": [ad[0] for ad in ads],
+        "creatives": [ad[1] for ad in ads],
+    }
+
+
+def _key(row: Row[Any]) -> AdKey:
+    return row.advertiser_id, row.creative_id
+
+
+def _due(row: Row[Any], priority: Priority) -> DueAd:
     kind = PREVIEWS[row.preview_kind]
     return DueAd(
         row.advertiser_id,
@@ -110,4 +329,5 @@ def _due(row: Row[Any]) -> DueAd:
         FORMATS[row.format],
         Preview(kind, row.preview_url, row.preview_width, row.preview_height),
         row.address,
+        priority,
     )

@@ -43,7 +43,9 @@ RIGHTS = {
     "domain_days": Rights(READ, READ, READ),
     "domain_summaries": Rights(READ, READ, WRITE),
     "domains": Rights(READ, WRITE, WRITE),
+    "picture_addresses": Rights(READ, READ, WRITE),
     "pictures": Rights(READ, READ, WRITE),
+    "preview_backlog": Rights(READ, WRITE, WRITE),
     # Work
     "fetches": Rights(READ, WRITE, WRITE),
     "followers": Rights(READ, WRITE, WRITE),

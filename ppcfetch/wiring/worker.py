@@ -12,8 +12,9 @@ from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
 from ppcfetch.clock import Clock, SystemClock
 from ppcfetch.content.countries import read_countries
 from ppcfetch.content.details import read_details
+from ppcfetch.content.line import LANES, note_pace
 from ppcfetch.content.previews import STEP, PreviewAccess, read_previews
-from ppcfetch.content.request import COUNTRIES, DETAILS, PREVIEWS
+from ppcfetch.content.request import COUNTRIES, DETAILS, PREVIEWS, catch_up
 from ppcfetch.content.summary import finish_walk
 from ppcfetch.database.engine import Engine
 from ppcfetch.embedded.running import Addresses
@@ -133,6 +134,8 @@ def _previews(tools: Tools) -> PreviewAccess:
     client = PreviewClient(emulator, proxies=settings.ways)
     tools.stack.callback(client.close)
     rate = settings.pictures_per_second
+    total = rate and rate * len(settings.egresses)
+    note_pace(tools.database, pictures=total, scripts=total and total * SCRIPTS_A_PICTURE)
     return PreviewAccess(
         previews=client,
         rate_limiters={
@@ -143,7 +146,15 @@ def _previews(tools: Tools) -> PreviewAccess:
         },
         pause=timedelta(seconds=STEP / rate) if rate else timedelta(0),
         database=tools.database,
+        clock=tools.clock,
+        patience=settings.limits.lease / 2,
+        lanes=_lanes(settings),
     )
+
+
+def _lanes(settings: Settings) -> int:
+    """Return how many domains are read unasked at once: one thread keeps several egresses busy."""
+    return LANES + len(settings.egresses) // 4
 
 
 def _rate_limiter(
@@ -259,8 +270,8 @@ def _take_name(
 
 
 def _schedule(settings: Settings, work: Engine, redis: Connections) -> Schedule:
-    """Return what a sweep calls to request outdated domains of watchlists and lists."""
-    return partial(
+    """Return what a sweep calls to request outdated domains, and previews that wait in line."""
+    checks = partial(
         schedule,
         settings.schedule_every,
         watched=PostgresWatches(work, work),
@@ -269,3 +280,4 @@ def _schedule(settings: Settings, work: Engine, redis: Connections) -> Schedule:
         pauses=PostgresPauses(work),
         reach=settings.reach,
     )
+    return lambda: catch_up(work, _lanes(settings)) + checks()

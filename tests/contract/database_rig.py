@@ -49,7 +49,7 @@ ANNA = Holder("interactive.1", "anna")
 BERT = Holder("interactive.2", "bert")
 
 _TIMES = {
-    "ad_content": ("read_at",),
+    "ad_content": ("read_at", "transcribe_at"),
     "ad_details": ("read_at",),
     "alarms": ("since",),
     "audit": ("at",),
@@ -60,6 +60,7 @@ _TIMES = {
     "jobs": ("due_at", "taken_at", "beat_at", "progressed_at", "finished_at"),
     "page_log": ("written_at",),
     "pictures": ("stored_at",),
+    "preview_backlog": ("due_at",),
     "sessions": ("expires_at",),
     "turns": ("expires_at",),
     "watches": ("created_at",),

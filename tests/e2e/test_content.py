@@ -34,8 +34,10 @@ def read_ads(plant: Plant) -> None:
     wait_until(lambda: plant.one(read) > 0, describe="some previews are read", timeout=60)
     killed.kill()
     plant.start_worker("bulk")
-    known = f"{read} AND countries IS NOT NULL"
-    wait_until(lambda: plant.one(known) == ADS, describe="all ads are read", timeout=60)
+    known = "SELECT count(countries) FROM ad_content"
+    wait_until(
+        lambda: plant.one(known) == plant.one(read) == ADS, describe="all ads are read", timeout=60
+    )
 
 
 def with_truth(plant: Plant) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
@@ -51,17 +53,22 @@ def test_ads_have_their_words_pictures_and_countries(plant: Plant) -> None:
     read_ads(plant)
 
     for row, ad in with_truth(plant):
+        shown = [code for code in ("US", "DE") if code in ad["countries"]]
+        assert row["countries"] in (shown, None)
+        if row["state"] == "waiting":
+            continue
         said = IN_SCRIPTS.get(ad["style"], set())
         assert {name: row[name] for name in said} == {name: ad[name] for name in said}
         assert (row["source"] == "script") == bool(said)
-        assert row["countries"] == [code for code in ("US", "DE") if code in ad["countries"]]
         assert (row["picture"] is None) == (ad["style"] in {"local", "search"})
 
     require("the model for Latin alphabets", found=missing_part() is None)
     plant.command("transcribe")
     waiting = "SELECT count(*) FROM ad_content WHERE to_transcribe"
     wait_until(lambda: plant.one(waiting) == 0, describe="all pictures are read", timeout=90)
-    ads = [(row, ad) for row, ad in with_truth(plant) if ad["style"] == "screenshot"]
+    ads = [
+        (row, ad) for row, ad in with_truth(plant) if ad["style"] == "screenshot" and row["hash"]
+    ]
     same = [
         SequenceMatcher(None, row["headline"], ad["headline"]).ratio()
         for row, ad in ads

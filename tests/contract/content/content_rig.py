@@ -9,8 +9,17 @@ from typing import Any
 
 from ppcfetch.archive.ad import Ad, Preview, PreviewKind
 from ppcfetch.archive.content import AdContent, Picture, Words
+from ppcfetch.catalogue.backlog import read_backlog
 from ppcfetch.content.previews import PreviewAccess, read_previews
-from ppcfetch.content.request import COUNTRIES, DETAILS, PREVIEWS, ContentRequests, queue_previews
+from ppcfetch.content.request import (
+    COUNTRIES,
+    DETAILS,
+    PREVIEWS,
+    ContentRequests,
+    queue_content,
+    queue_previews,
+)
+from ppcfetch.domain_name import DomainName
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.ports import LeaseRequest
@@ -84,7 +93,7 @@ class Bell:
 class Content:
     """One domain after another: walked, queued, read."""
 
-    def __init__(self, postgres: RealRig, *, window: int = 300) -> None:
+    def __init__(self, postgres: RealRig, *, window: int = 300, in_line: bool = False) -> None:
         self.postgres = postgres
         self.window = window
         self.archive = PreviewArchive()
@@ -94,7 +103,13 @@ class Content:
         self.jobs = PostgresJobs(
             postgres.engine, LIMITS, KINDS, runs={PREVIEWS, COUNTRIES, DETAILS}
         )
-        self.pages = PostgresPages(postgres.engine, partial(queue_previews, window=window))
+        self.patience = timedelta(0)
+        after_walk = (
+            partial(queue_content, previews=window, with_countries=False)
+            if in_line
+            else partial(queue_previews, window=window)
+        )
+        self.pages = PostgresPages(postgres.engine, after_walk)
         self.bell = Bell()
         self.requests = ContentRequests(postgres.engine, self.bell, previews=window, window=8)
 
@@ -115,8 +130,8 @@ class Content:
         return [dict(row._mapping) for row in rows]  # noqa: SLF001 - part of its interface
 
     def leased(self, kind: str = PREVIEWS) -> LoneRun:
-        """Return a run of the only job of a kind."""
-        [job] = self.queued(kind)
+        """Return a run of the oldest job of a kind."""
+        job = self.queued(kind)[0]
         self.postgres.due.admit()
         request = LeaseRequest(job["id"], f"previews {job['id']}")
         answer = self.jobs.take_lease([request], holder=ANNA, pool=Pool(job["pool"]))[job["id"]]
@@ -126,9 +141,24 @@ class Content:
         return run
 
     def read(self, run: LoneRun | None = None) -> None:
-        """Run the only job until it ends."""
+        """Run the oldest job until it ends."""
         for _ in self.reading(run or self.leased()):
             pass
+
+    def read_all(self):
+        """Run jobs until none is left."""
+        while self.queued():
+            self.read()
+
+    def open(self, *ads, domain=DOMAIN):
+        """Have a person look at these ads; return whether anything is requested."""
+        keys = [(ad.advertiser_id, ad.creative_id) for ad in ads]
+        return self.requests.request_ads(DomainName(domain), keys, 7)
+
+    def backlog(self, *domains):
+        """Return the backlog of these domains, or of all."""
+        with self.postgres.engine.connect() as connection:
+            return read_backlog(connection, domains or None)
 
     def reading(self, run: LoneRun) -> Iterator[None]:
         """Run a job; stop after each step that it has stored."""
@@ -137,6 +167,8 @@ class Content:
             {PreviewKind.IMAGE: self.pictures, PreviewKind.SCRIPT: self.scripts},
             PAUSE,
             self.postgres.engine,
+            self.clock,
+            self.patience,
         )
         return read_previews(run, access=access, steps=self.steps, window=self.window)
 

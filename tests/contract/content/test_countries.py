@@ -110,3 +110,30 @@ def test_what_is_known_is_not_looked_up_again(content: Content) -> None:
         queue_countries(connection, DOMAIN, content.window)
 
     assert content.queued(COUNTRIES) == []
+
+
+def test_a_single_row_out_of_order_does_not_end_a_search(content):
+    content.walked(*ADS[:3])
+
+    read(content, Countries(US=[ADS[0], text_ad(90), *ADS[1:3]], DE=[]), queued(content))
+
+    assert known(content) == {"1": ["US"], "2": ["US"], "3": ["US"]}
+
+
+def test_a_search_ends_where_the_ads_are_older_than_all_that_are_looked_for(content):
+    content.walked(ADS[0])
+    archive = Countries(US=ADS[1:], DE=[])
+
+    read(content, archive, queued(content))
+
+    assert archive.asked == [("US", None), ("DE", None)]
+
+
+def test_a_country_that_no_longer_lists_an_ad_is_kept(content):
+    content.walked(ADS[0])
+    read(content, Countries(US=[], DE=ADS[:1]), queued(content))
+    content.walked(*ADS[:2])
+
+    read(content, Countries(US=ADS[:2], DE=[]), queued(content))
+
+    assert known(content) == {"1": ["US", "DE"], "2": ["US"]}

@@ -215,3 +215,44 @@ def test_ads_that_have_left_the_window_keep_their_words(postgres: RealRig) -> No
 
     assert content.stored().keys() == {"1", "2", "3"}
     assert content.stored()["3"] == before
+
+
+def test_the_script_of_an_ad_with_two_domains_is_requested_once(content):
+    for domain in (DOMAIN, "other.example"):
+        content.walked(text_ad(1, script(1, signature=domain)), domain=domain)
+        content.read()
+
+    ad = content.stored("other.example")["1"]
+    assert content.archive.asked == [asked(1)]
+    assert (ad["headline"], ad["picture"]) == ("Offer I", picture(1).hash)
+
+
+def test_scripts_whose_addresses_name_no_creative_are_not_taken_for_one(content):
+    url = "https://scripts.example/content.js?other={}"
+    content.walked(*(text_ad(n, Preview(PreviewKind.SCRIPT, url.format(n))) for n in (1, 2)))
+
+    content.read()
+
+    assert [ad["headline"] for ad in content.stored().values()] == ["Offer I", "Offer II"]
+
+
+@pytest.mark.parametrize("later", [AdContent(), PreviewGone("gone")])
+def test_an_ad_that_the_archive_has_emptied_keeps_words_and_picture(content, later):
+    content.archive.answers[asked(1, version=2)] = later
+    for version in (1, 2):
+        content.walked(text_ad(1, script(1, version)))
+        content.read()
+
+    ad = content.stored()["1"]
+    assert (ad["headline"], ad["picture"], ad["earlier"]) == ("Offer I", picture(1).hash, [])
+
+
+def test_every_earlier_wording_and_landing_page_is_kept(content):
+    pages = [f"https://shop.example/{version}" for version in range(23)]
+    for version, page in enumerate(pages):
+        words = Words(f"{version // 2} % off", landing_url=page)
+        content.archive.answers[asked(1, version)] = AdContent(words)
+        content.walked(text_ad(1, script(1, version)))
+        content.read()
+
+    assert [one["landing_url"] for one in content.stored()["1"]["earlier"]] == pages[:-1]

@@ -1,6 +1,7 @@
 """Words of text ads are read from their pictures, beside all jobs."""
 
 from collections.abc import Callable
+from datetime import timedelta
 from threading import Event
 
 import pytest
@@ -52,18 +53,72 @@ def test_an_address_has_the_domain_that_was_nearly_read(
     assert corrected(read, "flights70.example") == shown
 
 
-def test_only_text_ads_are_transcribed(content: Content) -> None:
-    """Photos have letters as well, but they are not what the ad says."""
-    content.walked(text_ad(1, image(1), format=AdFormat.IMAGE), text_ad(2))
+def test_banners_come_after_text_ads_and_their_words_are_searchable_but_no_wording(content):
+    content.walked(text_ad(1, image(1), format=AdFormat.IMAGE), text_ad(2, image(2)))
+    content.read()
+    read = reads("Winter sale", OFFER)
+
+    transcribe_next(content.postgres.engine, read)
+    assert [ad["to_transcribe"] for ad in content.stored().values()] == [True, False]
+    transcribe_next(content.postgres.engine, read)
+
+    banner = content.stored()["1"]
+    assert (banner["picture_text"], banner["wording"]) == ("Winter sale", None)
+    assert "winter" in banner["search"]
+
+
+def test_the_picture_of_an_opened_ad_is_transcribed_first(content):
+    ads = [text_ad(number, image(number)) for number in (1, 2, 3)]
+    content.walked(*ads)
     content.read()
 
-    assert not transcribe_next(content.postgres.engine, reads(OFFER))
+    content.open(ads[2])
+    transcribe_next(content.postgres.engine, reads(OFFER, OFFER, OFFER))
+
+    assert [ad["headline"] for ad in content.stored().values()] == [None, None, "25 % off"]
+
+
+def test_a_picture_is_transcribed_once_however_many_ads_come_with_it(content):
+    for number, read in ((1, reads(OFFER)), (2, reads())):
+        content.walked(text_ad(number, image(1)))
+        content.read()
+        transcribe_next(content.postgres.engine, read)
+
+    assert content.stored()["2"]["headline"] == "25 % off"
+
+
+def test_an_interrupted_transcription_is_repeated_once(content):
+    content.walked(text_ad(1, image(1)))
+    content.read()
+
+    for _ in range(2):
+        with pytest.raises(KeyError):
+            transcribe_next(content.postgres.engine, reads())
+        content.postgres.passes(timedelta(hours=1))
+
+    assert not transcribe_next(content.postgres.engine, reads())
+
+
+def test_pictures_count_as_backlog_only_while_a_transcriber_runs(content):
+    content.walked(text_ad(1, image(1)), text_ad(2, image(2)))
+    content.read()
+    stopping, seen = Event(), []
+
+    def read(_body):
+        seen.append(content.backlog().ads)
+        stopping.set()
+
+    transcribe_all(content.postgres.engine, read, stopping)
+
+    assert seen == [2]
+    assert (content.backlog().ads, content.backlog().words) == (0, 1)
 
 
 @pytest.mark.parametrize(
     ("later", "headlines"),
     [
         pytest.param(Words("25 % off", "Ail jackets"), [], id="only the picture has changed"),
+        pytest.param(Words("30 % off", "All jackets"), ["25 % off"], id="another number"),
         pytest.param(Words("Gloves", "All sizes"), ["25 % off"], id="it says something else"),
     ],
 )

@@ -1,0 +1,150 @@
+"""How many ads are still to be read, and how long that will take.
+
+Previews are counted from one row for each domain, which the workers keep up to date.
+"""
+
+import json
+from collections.abc import Collection
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Any
+
+from sqlalchemy import Connection, Row, text
+
+from ppcfetch.words import _, duration, moment, plural
+
+PACE = "preview pace"
+"""The fact with the requests a second that workers allow themselves."""
+TRANSCRIBER = "transcriber"
+"""The fact with the last sign of life of a transcriber."""
+UNLIMITED_RATE = 10.0
+"""About as many previews a second are read without a rate limit."""
+SILENCE = timedelta(minutes=2)
+"""A transcriber that has not reported for this long is gone."""
+
+_COUNTS = """
+SELECT * FROM (
+    SELECT coalesce(sum(ads), 0) AS ads, coalesce(max(pictures), 0) AS pictures,
+        coalesce(max(scripts), 0) AS scripts
+    FROM preview_backlog WHERE {chosen}
+) previews, (
+    SELECT count(*) AS words, count(DISTINCT picture) AS untranscribed FROM ad_content
+    WHERE to_transcribe AND picture IS NOT NULL AND {chosen}
+) words, (
+    SELECT clock_timestamp() AS now,
+        (SELECT value FROM facts WHERE name = :pace) AS pace,
+        (SELECT value FROM facts WHERE name = :transcriber) AS transcriber
+) facts
+"""
+_OF_ALL = text(_COUNTS.format(chosen="true"))
+_OF_SOME = text(_COUNTS.format(chosen="domain = ANY(CAST(:domains AS text[]))"))
+
+# Domains take turns: until one is finished, each of the others gets as many requests.
+_REQUESTS = text("""
+SELECT coalesce(sum(least(pictures, :pictures)), 0) AS pictures,
+    coalesce(sum(least(scripts, :scripts)), 0) AS scripts,
+    EXISTS (SELECT FROM pauses WHERE pool = 'bulk') AS is_paused,
+    (
+        SELECT min(due_at) FROM jobs
+        WHERE kind = 'previews' AND state IN ('queued', 'running') AND kind <> 'walk'
+        HAVING min(due_at) > clock_timestamp() + interval '1 minute'
+    ) AS resumes_at
+FROM preview_backlog
+""")
+
+_TRANSCRIBER = text("""
+SELECT clock_timestamp() AS now, (SELECT value FROM facts WHERE name = :name) AS transcriber
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class Transcriber:
+    """A running process that reads the words in pictures."""
+
+    engine: str
+    seconds: float
+    """What a picture has lately taken."""
+
+
+@dataclass(frozen=True, slots=True)
+class Backlog:
+    """What is still to be read. It is false if nothing more is going to be."""
+
+    previews: int = 0
+    """Ads whose preview is still to be requested."""
+    words: int = 0
+    """Ads whose picture is stored and not transcribed yet."""
+    time: timedelta = timedelta(0)
+    """An estimate of how long it takes from now."""
+    resumes_at: datetime | None = None
+    """When requests continue, if none may be sent at the moment."""
+    is_transcribing: bool = False
+    is_paused: bool = False
+
+    @property
+    def ads(self) -> int:
+        """How many ads are going to be read; without a transcriber, pictures are not."""
+        return self.previews + (self.words if self.is_transcribing else 0)
+
+    def __bool__(self) -> bool:
+        return self.ads > 0
+
+
+def read_backlog(connection: Connection, domains: Collection[str] | None = None) -> Backlog:
+    """Return the backlog of these domains together, or of all."""
+    values = {"domains": list(domains or ()), "pace": PACE, "transcriber": TRANSCRIBER}
+    own = connection.execute(_OF_ALL if domains is None else _OF_SOME, values).one()
+    transcriber = _transcriber(own)
+    each = timedelta(seconds=transcriber.seconds if transcriber else 0)
+    if not own.ads:
+        return Backlog(0, own.words, each * own.untranscribed, None, transcriber is not None)
+    line = connection.execute(_REQUESTS, {"pictures": own.pictures, "scripts": own.scripts}).one()
+    pace = json.loads(own.pace or "{}")
+    # Both hosts and the transcriber work side by side.
+    time = max(
+        timedelta(seconds=line.pictures / (pace.get("pictures") or UNLIMITED_RATE)),
+        timedelta(seconds=line.scripts / (pace.get("scripts") or UNLIMITED_RATE)),
+        each * (own.untranscribed + line.pictures),
+    )
+    return Backlog(
+        previews=own.ads,
+        words=own.words,
+        time=time + ((line.resumes_at or own.now) - own.now),
+        resumes_at=line.resumes_at,
+        is_transcribing=transcriber is not None,
+        is_paused=line.is_paused,
+    )
+
+
+def read_transcriber(connection: Connection) -> Transcriber | None:
+    """Return the transcriber that reported last, or None if none is running."""
+    return _transcriber(connection.execute(_TRANSCRIBER, {"name": TRANSCRIBER}).one())
+
+
+def describe(backlog: Backlog) -> str:
+    """Return what is still to be read and how long it takes, in whole sentences."""
+    if not backlog:
+        if not backlog.words:
+            return _("No ads are waiting to be read.")
+        return plural(
+            backlog.words,
+            "{} ad is a picture whose words nothing is reading at the moment.",
+            "{} ads are pictures whose words nothing is reading at the moment.",
+        )
+    left = plural(backlog.ads, "{} ad is still to be read.", "{} ads are still to be read.")
+    if backlog.is_paused:
+        then = _("Reading is paused.")
+    elif backlog.resumes_at:
+        then = _("Reading continues on {}.").format(moment(backlog.resumes_at))
+    elif backlog.time < timedelta(minutes=2):
+        then = _("That takes a minute or two.")
+    else:
+        then = _("That takes about {}.").format(duration(backlog.time))
+    return f"{left} {then}"
+
+
+def _transcriber(row: Row[Any]) -> Transcriber | None:
+    said = json.loads(row.transcriber or "null")
+    if said is None or row.now - datetime.fromisoformat(said["at"]) > SILENCE:
+        return None
+    return Transcriber(said["engine"], said["seconds"])

@@ -1,0 +1,184 @@
+"""Previews are read in the order of their worth, and the backlog says what is left."""
+
+import re
+from datetime import timedelta
+
+import pytest
+
+from ppcfetch.catalogue.backlog import describe
+from ppcfetch.content.line import LANES, note_pace
+from ppcfetch.content.previews import STEP
+from ppcfetch.content.request import catch_up
+from ppcfetch.content.window import SCREEN
+from ppcfetch.errors import ArchiveUnavailable
+from ppcfetch.queue.outcome import Dead, Rest
+from tests.contract.content.content_rig import DOMAIN, Content, image, text_ad
+from tests.contract.content.test_previews import asked
+from tests.support.builders import NOON
+
+LONG_AGO = NOON - timedelta(days=3000)
+
+
+@pytest.fixture
+def content(postgres):
+    return Content(postgres, in_line=True)
+
+
+def ads(first, count, **changes):
+    changes = {"first_shown": LONG_AGO, "advertiser_name": "Shop Ltd", **changes}
+    return [text_ad(number, **changes) for number in range(first, first + count)]
+
+
+def order(content):
+    return [int(re.findall("[0-9]+", url)[0]) for url in content.archive.asked]
+
+
+def test_other_advertisers_come_first_and_take_turns_even_from_beyond_the_window(postgres):
+    content = Content(postgres, window=6)
+    many = ads(50, 3, advertiser_id="AR2", advertiser_name="Vouchers")
+    one = ads(90, 1, advertiser_id="AR3", advertiser_name="Summit")
+    content.walked(*ads(1, 10), *many, *one)
+
+    content.read_all()
+
+    assert order(content) == [50, 90, 51, 52, 1, 2]
+
+
+def test_a_new_advertiser_comes_first_even_with_the_name_of_the_owner(content):
+    content.walked(*ads(1, 2), *ads(9, 1, advertiser_id="AR2"))
+    content.postgres.run(
+        "UPDATE domain_advertisers SET first_shown = now() WHERE advertiser_id = 'AR2'"
+    )
+
+    content.read_all()
+
+    assert order(content) == [9, 1, 2]
+
+
+def test_every_domain_gets_a_first_screen_before_any_gets_more(content):
+    for number in range(4):
+        content.walked(*ads(100 * number, SCREEN + 2), domain=f"{number}.example")
+    assert len(content.queued()) == LANES
+
+    content.read_all()
+
+    assert [number % 100 < SCREEN for number in order(content)] == [True] * 4 * SCREEN + [False] * 8
+    assert not content.backlog()
+
+
+def test_an_earlier_ad_is_only_read_when_it_is_opened(content):
+    [old] = ads(99, 1, last_shown=LONG_AGO)
+    content.walked(*ads(1, SCREEN), old)
+    content.read_all()
+    assert "99" not in content.stored()
+
+    assert content.open(old)
+    assert [job["pool"] for job in content.queued()] == ["interactive"]
+    content.read_all()
+
+    assert content.stored()["99"]["state"] == "read"
+    assert not content.open(old, text_ad(12345))
+
+
+def test_with_a_window_of_zero_only_opened_ads_are_read(postgres):
+    content = Content(postgres, window=0)
+    content.walked(*ads(1, 3))
+
+    content.open(text_ad(2))
+    content.read_all()
+
+    assert order(content) == [2]
+
+
+def test_an_ad_that_is_opened_while_its_domain_is_read_comes_next(content):
+    content.walked(*ads(1, 30))
+    steps = content.reading(content.leased())
+    next(steps)
+
+    content.open(text_ad(30))
+    list(steps)
+    content.read_all()
+
+    assert order(content) == [*range(1, STEP + 1), 30, *range(STEP + 1, 30)]
+
+
+def test_a_deleted_picture_is_requested_again_for_the_opened_ad_only(content):
+    content.walked(text_ad(1, image(1)), text_ad(2, image(2)))
+    content.read_all()
+    content.postgres.run("DELETE FROM pictures")
+
+    content.open(text_ad(2))
+    content.read_all()
+
+    assert [bool(ad["picture"]) for ad in content.stored().values()] == [False, True]
+
+
+def test_a_short_wait_is_no_rest_and_the_other_host_is_used_meanwhile(content):
+    content.patience = timedelta(seconds=30)
+    content.walked(text_ad(1), text_ad(2, image(2)))
+    content.scripts.waits = [timedelta(seconds=2)] * 3
+
+    content.read()
+
+    assert order(content) == [2, 1]
+
+
+def test_reading_gives_its_thread_to_a_look_up_and_continues_after_it(content):
+    content.patience = timedelta(seconds=30)
+    content.walked(text_ad(1))
+    content.open(text_ad(1))
+    content.scripts.waits = [timedelta(seconds=2)]
+    content.postgres.ask("looked-up.example")
+
+    content.read()
+
+    assert order(content) == []
+    [job] = content.queued()
+    assert (job["pool"], job["requester"]) == ("interactive", "previews:7")
+
+
+def test_a_preview_without_a_response_is_retried_without_another_check(content):
+    content.archive.answers[asked(1)] = ArchiveUnavailable("timeout")
+    content.walked(text_ad(1))
+    content.read_all()
+    content.archive.answers.clear()
+    assert catch_up(content.postgres.engine) == 0
+
+    content.postgres.passes(timedelta(minutes=11))
+    catch_up(content.postgres.engine)
+    content.read_all()
+
+    assert content.stored()["1"]["headline"] == "Offer I"
+
+
+def test_a_domain_whose_job_died_is_read_hours_later(content):
+    content.walked(text_ad(1))
+    content.jobs.settle([(content.leased().lease, Dead("a bug"))])
+    assert catch_up(content.postgres.engine) == 0
+
+    content.postgres.passes(timedelta(hours=7))
+
+    assert catch_up(content.postgres.engine) == 1
+
+
+def test_the_backlog_counts_one_several_or_all_domains_and_shrinks_step_by_step(content):
+    note_pace(content.postgres.engine, pictures=1, scripts=0.1)
+    content.walked(*ads(1, 20))
+    content.walked(*ads(100, 5), domain="a.example")
+    content.walked(*ads(200, 5), domain="b.example")
+
+    assert describe(content.backlog()) == "30 ads are still to be read. That takes about 5 minutes."
+    small = content.backlog("a.example", "b.example")
+    assert (small.ads, small.time) == (10, timedelta(seconds=150))
+    assert not content.backlog("unknown.example")
+    next(content.reading(content.leased()))
+    assert content.backlog(DOMAIN).ads == 20 - STEP
+
+
+def test_the_backlog_says_when_reading_continues(content):
+    content.walked(text_ad(1))
+
+    content.jobs.settle([(content.leased().lease, Rest(timedelta(hours=2), "blocked"))])
+
+    assert content.backlog().time > timedelta(hours=1)
+    assert "Reading continues on" in describe(content.backlog())
