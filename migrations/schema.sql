@@ -195,7 +195,7 @@ CREATE TABLE ads (
 
 COMMENT ON COLUMN ads.format IS '0 unknown, 1 text, 2 image, 3 video';
 
-COMMENT ON COLUMN ads.preview_kind IS '0 none, 1 image, 2 script';
+COMMENT ON COLUMN ads.preview_kind IS '0 none, 1 image, 2 script, 3 page';
 
 COMMENT ON COLUMN ads.first_fetch_id IS 'the fetch that first saw it';
 

@@ -192,7 +192,7 @@ class Settings(BaseSettings):
     window: int = Field(default=8, ge=2, le=100_000)
     full_walk_days: Days = 30
     ask_above_pages: int | None = Field(default=None, ge=1, examples=[500])
-    overlap_hours: float = Field(default=24, ge=0, le=8_760)
+    overlap_hours: float = Field(default=72, ge=0, le=8_760)
     max_starts: int = Field(default=5, ge=1)
     max_attempts: int = Field(default=8, ge=LOOKS_AT_NOTHING)
     sweep_seconds: Seconds = 15

@@ -2,6 +2,7 @@
 
 LOCK TABLE ad_days IN EXCLUSIVE MODE;
 COMMENT ON COLUMN ad_days.day IS 'in Pacific time; -infinity for ads whose date is unknown';
+COMMENT ON COLUMN ads.preview_kind IS '0 none, 1 image, 2 script, 3 page';
 DELETE FROM ad_days;
 
 INSERT INTO ad_days (domain, advertiser_id, format, day, started, ended)

@@ -23,6 +23,8 @@ class PreviewKind(StrEnum):
     IMAGE = "image"
     SCRIPT = "script"
     NONE = "none"
+    PAGE = "page"
+    """A web page of its own, usually an animation, which the archive shows in an iframe."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +35,7 @@ class Preview:
     url: str | None = None
     """None only if `kind` is NONE."""
     width: int | None = None
-    """In CSS pixels; known only for pictures, like the height."""
+    """In CSS pixels; known only for pictures and pages, like the height."""
     height: int | None = None
 
 

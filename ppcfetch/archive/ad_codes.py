@@ -10,5 +10,10 @@ FORMAT_CODES = {
 }
 FORMATS = {code: word for word, code in FORMAT_CODES.items()}
 
-PREVIEW_CODES = {PreviewKind.NONE: 0, PreviewKind.IMAGE: 1, PreviewKind.SCRIPT: 2}
+PREVIEW_CODES = {
+    PreviewKind.NONE: 0,
+    PreviewKind.IMAGE: 1,
+    PreviewKind.SCRIPT: 2,
+    PreviewKind.PAGE: 3,
+}
 PREVIEWS = {code: word for word, code in PREVIEW_CODES.items()}

@@ -97,7 +97,7 @@ class ArchiveClient:
         found = self._ask(egress, details_of(advertiser_id, creative_id), by)
         if found is None:
             self._confirm(egress, by)
-            raise PreviewGone(_("The archive no longer shows this ad."))
+            raise PreviewGone(_("The archive gives no details for this ad."))
         return found
 
     def close(self) -> None:

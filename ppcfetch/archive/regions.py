@@ -1,6 +1,6 @@
 """Countries as the archive numbers them: 2000 plus the number in ISO 3166.
 
-Source: recorded answers, and a public list with one exception.
+Source: recorded answers, and a public list.
 """
 
 import re
@@ -8,9 +8,11 @@ import re
 from babel.core import get_global
 
 _OFFSET = 2000
-_CHANGED = {"DE": 276, "ET": 231, "FR": 250, "SD": 729, "YE": 887}
+_CHANGED = {"DE": 276, "ET": 231, "FR": 250, "SD": 736, "YE": 887}
 """Countries that had other numbers before."""
-_EXCEPTIONS = {"IM": 20_340}
+_EXCEPTIONS = {"XK": 2900}
+_ALSO = {2729: "SD", 20_340: "IM"}
+"""Numbers in a public list; recorded answers use others."""
 _NO_COUNTRY = re.compile("AA|EU|ZZ|Q[M-Z]|X.")
 """Codes that ISO leaves to everybody's own use."""
 
@@ -27,5 +29,5 @@ def _read_numbers() -> dict[str, int]:
 
 REGIONS = _read_numbers()
 """The archive's number of each country, by ISO code."""
-COUNTRIES = {region: code for code, region in REGIONS.items()}
+COUNTRIES = {region: code for code, region in REGIONS.items()} | _ALSO
 """The ISO code of each country, by the archive's number."""

@@ -17,9 +17,12 @@ from urllib.parse import urlsplit
 from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview, PreviewKind, Query
 from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.egress import Proxy
+from ppcfetch.archive.order import times_of, without_strays
 from ppcfetch.archive.preview.client import PreviewClient
+from ppcfetch.archive.preview.overlay import overlay_parts
 from ppcfetch.archive.transport import Reply, Request, Transport
 from ppcfetch.archive.wire.page import PAGE_SIZE
+from ppcfetch.days import RECORDS_BEGIN, archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import (
     ArchiveBlocked,
@@ -201,6 +204,26 @@ def _dates(session: Session) -> Verdict:
     return _share(session, lambda ad: ad.first_shown and ad.last_shown)
 
 
+def _days(session: Session) -> Verdict:
+    excess = [
+        ad.days_shown > (archive_day(ad.last_shown) - archive_day(ad.first_shown)).days + 1
+        for ad in session.ads
+        if ad.days_shown and ad.first_shown and ad.last_shown and ad.first_shown != RECORDS_BEGIN
+    ]
+    if not excess:
+        return None, "the ads have no dates"
+    # A stray row has an outdated last day.
+    return sum(excess) <= 1, f"{sum(excess)} of {len(excess)} ads have more days than fit"
+
+
+def _overlay(session: Session) -> Verdict:
+    urls = [ad.preview.url for ad in session.ads if "&overlay=" in (ad.preview.url or "")]
+    if not urls:
+        return None, "no ad has one"
+    readable = sum(bool(overlay_parts(url or "")) for url in urls)
+    return readable > 0, f"{readable} of {len(urls)} can be read"
+
+
 def _previews(session: Session) -> Verdict:
     return _share(session, lambda ad: ad.preview.url)
 
@@ -214,7 +237,8 @@ def _order(session: Session) -> Verdict:
     if sum(ad.last_shown is not None for ad in session.ads) < 2:  # noqa: PLR2004 - no order of one
         return None, "the ads have no dates"
     wrong = session.count("row out of order")
-    return not wrong, f"{wrong} ads in another order" if wrong else "as expected"
+    is_kept = without_strays(times_of(session.ads)) is not None
+    return is_kept, f"{wrong} ads in another order" if wrong else "as expected"
 
 
 def _page_size(session: Session) -> Verdict:
@@ -231,9 +255,9 @@ def _total(session: Session) -> Verdict:
 
 
 def _cursor(session: Session) -> Verdict:
-    cursor, dates = session.first.next_cursor, [ad.last_shown for ad in session.ads]
-    oldest = min(filter(None, dates), default=None)
-    if cursor is None or oldest is None:
+    cursor, times = session.first.next_cursor, times_of(session.ads)
+    oldest = sorted(without_strays(times) or times)[:2]
+    if cursor is None or not oldest:
         return None, "no cursor" if cursor is None else "the ads have no dates"
     try:
         place = _CURSOR.match(base64.b64decode(cursor, validate=True))
@@ -243,7 +267,7 @@ def _cursor(session: Session) -> Verdict:
         return False, "a cursor of another kind"
     seconds = (_NEWEST_CURSOR - int.from_bytes(place[1], "big")) / 4_000_000
     # The last row may have been left out, because it was damaged or belongs to another domain.
-    is_near = abs(seconds - oldest.timestamp()) < _NEAR.total_seconds()
+    is_near = any(abs(seconds - one.timestamp()) < _NEAR.total_seconds() for one in oldest)
     return is_near, "as expected" if is_near else "another time"
 
 
@@ -302,6 +326,14 @@ def _picture(session: Session) -> Verdict:
     return _first_left(session, PreviewKind.IMAGE, read)
 
 
+def _web_page(session: Session) -> Verdict:
+    def read(preview: Preview) -> Verdict:
+        content = session.previews.read(preview, via=session.take_turn())
+        return True, "words or a link" if content.words else "a page without words"
+
+    return _first_left(session, PreviewKind.PAGE, read)
+
+
 def _first_left(session: Session, kind: PreviewKind, read: Callable[[Preview], Verdict]) -> Verdict:
     """Read the first preview of a kind, or another one if the archive no longer has it."""
     previews = [ad.preview for ad in session.ads if ad.preview.kind is kind]
@@ -328,6 +360,8 @@ LINES = (
     _Line("types", _FIRST, "known types of values", _types, "values may be misread"),
     _Line("facts", _FIRST, "advertiser, format, days", _facts, "ads are shown without these"),
     _Line("dates", _FIRST, "first and last day", _dates, "no ad is new, active or gone quiet"),
+    _Line("days", _FIRST, "days in Pacific time", _days, "dates may be a day off"),
+    _Line("overlay", _FIRST, "parts of ads in addresses", _overlay, "words take more requests"),
     _Line("previews", _FIRST, "addresses of previews", _previews, "ads have no words or pictures"),
     _Line("domain", _FIRST, "only ads of the domain", _domain, "fewer ads are found on each page"),
     _Line("order", _FIRST, "last shown first", _order, "short checks miss new ads"),
@@ -342,5 +376,6 @@ LINES = (
     _Line("details", "an ad's page", "countries with days", _details, "ads' own pages lack them"),
     _Line("script", "a script", "words or a picture", _script, "many ads have no words"),
     _Line("picture", "a picture", "a picture", _picture, "text ads have no picture"),
+    _Line("iframe", "an ad that is a page", "a page", _web_page, "such ads have no landing page"),
 )
 """Everything that is checked, in this order."""

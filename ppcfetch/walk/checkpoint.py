@@ -6,13 +6,13 @@ each further lap reads from the top down to where the lap before it began. The w
 fits on one page, which is a look at one moment.
 """
 
-import itertools
 from collections.abc import Mapping
 from dataclasses import dataclass, fields
 from datetime import datetime
 from typing import Any
 
 from ppcfetch.archive.ad import ArchivePage
+from ppcfetch.archive.order import reached, times_of, without_strays
 from ppcfetch.queue.job import Job
 
 MAX_LAPS = 20
@@ -33,7 +33,7 @@ class Checkpoint:
     mark: str | None = None
     """An earlier cursor of this lap, kept to notice a walk that goes in circles."""
     oldest: datetime | None = None
-    """Last shown time of the lap's last ad so far."""
+    """How far back the lap has read so far."""
     newest: datetime | None = None
     """Newest last shown time on the lap's first page."""
     until: datetime | None = None
@@ -85,13 +85,15 @@ def checkpoint_after(before: Checkpoint, page: ArchivePage) -> Checkpoint:
 
     A page that breaks the order takes `until` away: the lap then reads to the archive's end. So
     does an end of lap 0 that comes before any ad older than `until`: it has read everything there
-    is. Ads without a date are ignored.
+    is. Ads without a date and single rows out of order are ignored.
     """
-    shown = _times(page)
+    times = times_of(page.ads)
+    shown = without_strays(times) or times
+    at_end = page.next_cursor is None
+    oldest = min(shown, default=None) if at_end else reached(page.ads)
     dirty = before.dirty or not keeps_order(before, page)
     until = None if dirty else before.until
-    arrived = until is not None and any(moment < until for moment in shown)
-    at_end = page.next_cursor is None
+    arrived = until is not None and oldest is not None and oldest < until
     if at_end and not arrived and not before.lap:
         until = None
     pages = before.lap_pages + 1
@@ -102,7 +104,7 @@ def checkpoint_after(before: Checkpoint, page: ArchivePage) -> Checkpoint:
         Checkpoint(
             cursor=page.next_cursor,
             mark=page.next_cursor if moves_mark else before.mark,
-            oldest=min(shown, default=before.oldest),
+            oldest=oldest or before.oldest,
             newest=before.newest if before.lap_pages else max(shown, default=None),
             until=until,
             lap=before.lap,
@@ -128,9 +130,7 @@ def is_suspicious_end(job: Job, before: Checkpoint, page: ArchivePage) -> bool:
 
 def keeps_order(before: Checkpoint, page: ArchivePage) -> bool:
     """Return whether ads come newest last shown first, also compared with the page before."""
-    shown = _times(page)
-    times = shown if before.oldest is None else [before.oldest, *shown]
-    return all(newer >= older for newer, older in itertools.pairwise(times))
+    return without_strays(times_of(page.ads), before.oldest) is not None
 
 
 def _next_lap(walked: Checkpoint) -> Checkpoint:
@@ -144,7 +144,3 @@ def _next_lap(walked: Checkpoint) -> Checkpoint:
     if is_still or top is None:
         return walked
     return Checkpoint(until=top, lap=walked.lap + 1, whole=walked.whole, restarted=walked.restarted)
-
-
-def _times(page: ArchivePage) -> list[datetime]:
-    return [ad.last_shown for ad in page.ads if ad.last_shown is not None]

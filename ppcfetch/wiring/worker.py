@@ -140,6 +140,7 @@ def _previews(tools: Tools) -> PreviewAccess:
         previews=client,
         rate_limiters={
             PreviewKind.IMAGE: _rate_limiter(tools, PICTURES, rate, burst=PREVIEWS_AT_ONCE),
+            PreviewKind.PAGE: _rate_limiter(tools, PICTURES, rate, burst=PREVIEWS_AT_ONCE),
             PreviewKind.SCRIPT: _rate_limiter(
                 tools, SCRIPTS, rate and rate * SCRIPTS_A_PICTURE, burst=PREVIEWS_AT_ONCE
             ),

@@ -11,10 +11,10 @@ from ppcfetch.archive.ad import Preview, PreviewKind
 from ppcfetch.archive.client import checked_address
 from ppcfetch.archive.content import AdContent, Picture
 from ppcfetch.archive.egress import DIRECT, Proxy
-from ppcfetch.archive.preview.hosts import is_picture
+from ppcfetch.archive.preview.hosts import HOSTS, is_picture
 from ppcfetch.archive.preview.picture import MAX_BYTES as MAX_PICTURE_BYTES
 from ppcfetch.archive.preview.picture import save_picture
-from ppcfetch.archive.preview.script import ScriptedAd, read_script
+from ppcfetch.archive.preview.script import ScriptedAd, read_bundle, read_script
 from ppcfetch.archive.transport import Reply, Request, Transport
 from ppcfetch.archive.wire.refusal import refuse
 from ppcfetch.errors import (
@@ -32,6 +32,7 @@ _SCRIPT = "https://displayads-formats.googleusercontent.com/ads/preview/content.
 _GONE = frozenset({HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND, HTTPStatus.GONE})
 """A script whose signature has expired is a bad request."""
 _WEB_PAGE = (b"<!doctype html", b"<html")
+_CAPTCHA = b"detected unusual traffic from your computer network"
 
 
 class PreviewClient:
@@ -45,6 +46,8 @@ class PreviewClient:
         connect: Callable[[Proxy | None], Transport] = Transport,
         deadline: timedelta = timedelta(seconds=30),
         now: Callable[[], datetime] = lambda: datetime.now(UTC),
+        pictures: Callable[[str, Callable[[], Picture]], Picture] = lambda _url, fetch: fetch(),
+        on_extra: Callable[[str], None] = lambda _via: None,
     ) -> None:
         """Prepare an egress for each proxy, or a direct one if there are none.
 
@@ -52,6 +55,8 @@ class PreviewClient:
             emulator: the address of an emulated archive. It then has the previews of all hosts, and
                 no other host is asked.
             deadline: bounds each call of `read`.
+            pictures: returns the picture at a URL from a store, or by calling its second argument.
+            on_extra: is told the egress of each second request, for the rate limit.
         """
         self._emulator = checked_address(emulator) if emulator else None
         self._transports = {
@@ -59,6 +64,8 @@ class PreviewClient:
         }
         self._deadline = deadline
         self._now = now
+        self._pictures = pictures
+        self._on_extra = on_extra
 
     def read(self, preview: Preview, *, via: str) -> AdContent:
         """Return what a preview shows; the main picture of a scripted ad is a second request.
@@ -72,7 +79,8 @@ class PreviewClient:
             return AdContent()
         if preview.kind is PreviewKind.IMAGE:
             return AdContent(picture=self._picture(url, via, by, has_text=True))
-        ad = self._script(url, via, by)
+        read = self._page if preview.kind is PreviewKind.PAGE else self._script
+        ad = read(url, via, by)
         if ad.picture_url is None:
             return AdContent(ad.words)
         try:
@@ -111,13 +119,25 @@ class PreviewClient:
             raise PreviewUnreadable(_("Its preview is not on a known host of the archive."))
         return read_script(self._get(Request(url, max_bytes=MAX_SCRIPT_BYTES), via, by))
 
+    def _page(self, url: str, via: str, by: float) -> ScriptedAd:
+        if not url.startswith(HOSTS[PreviewKind.PAGE]):
+            raise PreviewUnreadable(_("Its preview is not on a known host of the archive."))
+        request = Request(url, max_bytes=MAX_SCRIPT_BYTES)
+        return read_bundle(self._get(request, via, by, is_page=True))
+
     def _picture(self, url: str, via: str, by: float, *, has_text: bool) -> Picture:
         if not is_picture(url):
             raise PreviewUnreadable(_("Its picture is not on a known host of the archive."))
-        body = self._get(Request(url, max_bytes=MAX_PICTURE_BYTES), via, by)
-        return save_picture(body, has_text=has_text)
 
-    def _get(self, request: Request, via: str, by: float) -> bytes:
+        def fetch() -> Picture:
+            if not has_text:
+                self._on_extra(via)
+            body = self._get(Request(url, max_bytes=MAX_PICTURE_BYTES), via, by)
+            return save_picture(body, has_text=has_text)
+
+        return self._pictures(url, fetch)
+
+    def _get(self, request: Request, via: str, by: float, *, is_page: bool = False) -> bytes:
         """Return a file; `by` is a time of the monotonic clock."""
         left = timedelta(seconds=by - time.monotonic())
         if left <= timedelta(0):
@@ -127,12 +147,12 @@ class PreviewClient:
             request = Request(f"{self._emulator}/{path}", max_bytes=request.max_bytes)
         try:
             with self._transports[via].exchange(request, within=left) as reply:
-                self._refuse(reply)
+                self._refuse(reply, is_page=is_page)
                 return reply.body
         except ArchiveUnreadable as exc:
             raise PreviewUnreadable(_("Its preview is too large or damaged.")) from exc
 
-    def _refuse(self, reply: Reply) -> None:
+    def _refuse(self, reply: Reply, *, is_page: bool) -> None:
         """Raise unless the answer can be a preview."""
         if reply.status in _GONE:
             raise PreviewGone(_("The archive no longer shows this ad."))
@@ -140,5 +160,6 @@ class PreviewClient:
             refuse(reply, now=self._now())
         if not reply.body:
             raise ArchiveUnavailable("the archive answers with an empty preview")
-        if reply.body.lstrip()[:14].lower().startswith(_WEB_PAGE):
+        is_html = reply.body.lstrip()[:14].lower().startswith(_WEB_PAGE)
+        if is_html and (not is_page or _CAPTCHA in reply.body):
             raise ArchiveBlocked("the archive answers with a web page instead of a preview")

@@ -26,7 +26,7 @@ _DESCRIPTION = ("description", "description1", "body", "shortDescription", "long
 _BUSINESS = ("advertiser", "channelName", "appName")
 _ACTION = ("callToActionText", "callToAction", "button_label")
 _VIDEO_ID = ("video_videoId", "video_id", "yt_video_id")
-_PICTURE = ("landscapeImage", "squareImage", "highResThumbnail", "thumbnail")
+_PICTURE = ("landscapeImage", "squareImage", "highResThumbnail", "thumbnail", "coverImage")
 
 
 def read_display_ad(html: str) -> tuple[Words, str | None] | None:
@@ -40,7 +40,7 @@ def read_display_ad(html: str) -> tuple[Words, str | None] | None:
         found = (words(resolve_entities(parts.get(name, ""))) for name in names)
         return next((text for text in found if text and text != but), None)
 
-    pictures = [parts.get(name, "") for name in _PICTURE]
+    pictures = [re.sub("^//", "https://", parts.get(name, "")) for name in _PICTURE]
     headline = first(_HEADLINE)
     found = Words(
         headline=headline,
@@ -52,7 +52,13 @@ def read_display_ad(html: str) -> tuple[Words, str | None] | None:
         video_id=next((parts[n] for n in _VIDEO_ID if _VIDEO.fullmatch(parts.get(n, ""))), None)
         or next(filter(None, map(poster_of, pictures)), None),
     )
-    return found, next(filter(is_picture, pictures), None)
+    return found, next(filter(is_picture, pictures), poster_url(found.video_id))
+
+
+def poster_url(video_id: str | None) -> str | None:
+    """Return the URL of a YouTube video's poster, or None without a valid ID."""
+    is_valid = _VIDEO.fullmatch(video_id or "")
+    return f"https://i.ytimg.com/vi/{video_id}/hqdefault.jpg" if is_valid else None
 
 
 def poster_of(url: str) -> str | None:

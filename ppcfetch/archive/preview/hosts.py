@@ -18,6 +18,7 @@ _PICTURES = (
 HOSTS = {
     PreviewKind.IMAGE: tuple(f"https://{host}/" for host in _PICTURES),
     PreviewKind.SCRIPT: ("https://displayads-formats.googleusercontent.com/",),
+    PreviewKind.PAGE: ("https://tpc.googlesyndication.com/archive/sadbundle/",),
 }
 
 

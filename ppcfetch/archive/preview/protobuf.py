@@ -13,10 +13,15 @@ _MAX_FIELDS = 1_000
 
 def texts(message: bytes, *path: int) -> list[str]:
     """Return the texts at a path of field numbers; those after damage are left out."""
+    return [value.decode("utf-8", "replace") for value in messages(message, *path)]
+
+
+def messages(message: bytes, *path: int) -> list[bytes]:
+    """Return the inner messages at a path of field numbers."""
     found = [message]
     for wanted in path:
         found = [value for one in found for number, value in _fields(one) if number == wanted]
-    return [value.decode("utf-8", "replace") for value in found]
+    return found
 
 
 def _fields(message: bytes) -> Iterator[tuple[int, bytes]]:

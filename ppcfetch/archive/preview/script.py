@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from ppcfetch.archive.content import Words
 from ppcfetch.archive.preview.display_ad import poster_of, read_display_ad
 from ppcfetch.archive.preview.hosts import is_picture
+from ppcfetch.archive.preview.html_ad import read_html_ad
 from ppcfetch.archive.preview.javascript import STRING, unescape
 from ppcfetch.archive.preview.shopping_ad import read_shopping_ad
 from ppcfetch.archive.preview.text_ad import read_text_ad
@@ -30,7 +31,7 @@ _PLACE_OF_LANGUAGE = 2_048
 
 @dataclass(frozen=True, slots=True)
 class ScriptedAd:
-    """What a preview script would draw; at least one of the two is known."""
+    """What a preview script would draw; only of a web page can both be unknown."""
 
     words: Words | None
     picture_url: str | None
@@ -50,6 +51,14 @@ def read_script(body: bytes) -> ScriptedAd:
             raise PreviewUnreadable(_("Its picture is not on a known host of the archive."))
         return ScriptedAd(Words(video_id=video) if video else None, content)
     return _read_page(content)
+
+
+def read_bundle(body: bytes) -> ScriptedAd:
+    """Return what can be read of an ad that is a web page; most draw themselves with scripts."""
+    try:
+        return _read_page(body.decode("utf-8", "replace"))
+    except PreviewUnreadable:
+        return ScriptedAd(None, None)
 
 
 def _last_call(text: str) -> tuple[str, str]:
@@ -83,6 +92,8 @@ def _read_page(html: str) -> ScriptedAd:
     """Return the ad that a page of HTML shows."""
     with_picture = read_display_ad(html) or read_shopping_ad(html)
     words, picture = with_picture or (read_text_ad(html) or Words(), None)
+    if words == Words() and not picture:
+        words, picture = read_html_ad(html) or (words, None)
     if words == Words():
         if not picture:
             raise PreviewUnreadable(_("Its preview is in an unknown format."))

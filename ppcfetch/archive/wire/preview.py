@@ -1,4 +1,4 @@
-"""What an ad looks like: the three kinds of content that a row can have."""
+"""What an ad looks like: the kinds of content that a row can have."""
 
 import re
 
@@ -42,14 +42,18 @@ def read_preview(content: Content | None, findings: Anomalies) -> Preview:
 
 def read_img(markup: str) -> Picture | None:
     """Return the first ``<img>`` outside of comments and scripts, or None."""
-    if len(markup) > MAX_MARKUP_LENGTH or not re.search(r"<img[\s/>]", markup, re.IGNORECASE):
+    return _read_element("img", markup)
+
+
+def _read_element(tag: str, markup: str) -> Picture | None:
+    if len(markup) > MAX_MARKUP_LENGTH or not re.search(rf"<{tag}[\s/>]", markup, re.IGNORECASE):
         return None
     try:
         # In a body: otherwise an XML declaration before the picture would count as the document's.
         soup = BeautifulSoup(f"<body>{markup}", "lxml")
     except ParserRejectedMarkup:
         return None
-    img = soup.find("img")
+    img = soup.find(tag)
     if not isinstance(img, Tag):
         return None
     src, width, height = (img.get(name) for name in ("src", "width", "height"))
@@ -63,16 +67,17 @@ def read_usual_img(markup: str) -> Picture | None:
 
 
 def _picture(markup: str, findings: Anomalies) -> Preview:
-    picture = read_usual_img(markup) or read_img(
-        findings.text(markup, longest=MAX_MARKUP_LENGTH, name="inline content")
-    )
+    kind, picture = PreviewKind.IMAGE, read_usual_img(markup)
+    if picture is None:
+        markup = findings.text(markup, longest=MAX_MARKUP_LENGTH, name="inline content")
+        picture = read_img(markup)
+    if picture is None:
+        kind, picture = PreviewKind.PAGE, _read_element("iframe", markup)
     if picture is None or picture[0] is None:
         findings.note("inline content without a picture")
         return _NOTHING
     src, width, height = picture
-    return _checked(
-        Preview(PreviewKind.IMAGE, src, width=_pixels(width), height=_pixels(height)), findings
-    )
+    return _checked(Preview(kind, src, width=_pixels(width), height=_pixels(height)), findings)
 
 
 def _checked(preview: Preview, findings: Anomalies) -> Preview:

@@ -7,7 +7,7 @@ from typing import Generic, TypeVar
 from urllib.parse import urlencode
 
 CONTEXT = {"1": 1, "2": 0, "3": 2840}
-"""All topics, as seen from the United States."""
+"""Commercial ads, as seen from the United States. Political ads are topic 2, which is not read."""
 
 Answer = TypeVar("Answer")
 

@@ -32,6 +32,9 @@ BROKEN = [
     (SEARCHES, "repeat_page", "next page"),
     (SEARCHES, "missing_404", "nothing"),
     (SEARCHES, "ignored_region", "country"),
+    (SEARCHES, "utc_days", "days"),
+    (SEARCHES, "damaged_overlay", "overlay"),
+    (SEARCHES, "moved_bundles", "iframe"),
     (QUESTIONS, "empty_object", "details"),
     (SCRIPTS, "truncated_json", "script"),
     (PICTURES, "svg_200", "picture"),
@@ -54,8 +57,10 @@ def verified(server: EmulatorServer) -> tuple[list[Check], Journal]:
         return verify(session), journal
 
 
-def test_everything_holds_for_the_emulator(emulator: EmulatorServer) -> None:
+@pytest.mark.parametrize("oddity", [None, "stray_row", "stray_last_row", "floor_dates"])
+def test_everything_holds_for_the_emulator(emulator: EmulatorServer, oddity) -> None:
     emulator.calls.behave_well()
+    emulator.calls.behave(SEARCHES, Behaviour(fault=oddity))
 
     checks, journal = verified(emulator)
 

@@ -12,9 +12,11 @@ import httpx
 
 from fixtures.emulator.answers import write_page
 from fixtures.emulator.archive import Archive as EmulatorArchive
-from fixtures.emulator.behaviour import Behaviour
+from fixtures.emulator.behaviour import Behaviour, Director
+from fixtures.emulator.calls import Calls
 from fixtures.emulator.cursor import Position
 from fixtures.emulator.server import EmulatorServer
+from ppcfetch.archive.transport import Reply
 from ppcfetch.errors import LeaseLost
 from ppcfetch.queue.job import Job
 from ppcfetch.queue.lease import Lease
@@ -76,3 +78,31 @@ class LoneRun:
     def advanced(self, job: Job) -> None:
         """Keep the job as it is after a saved page."""
         self.lease = replace(self.lease, job=job)
+
+
+class InProcess:
+    """A transport that calls an emulator without a socket, whichever host a URL names."""
+
+    def __init__(self, today=TODAY):
+        self.calls = Calls(EmulatorArchive(SEED, today), Director())
+        self.requests = []
+
+    def connect(self, _proxy):
+        return self
+
+    def answer(self, request):
+        if not request.form:
+            return self.calls.preview("/" + request.url.split("/", 3)[3])
+        if "SearchCreatives" in request.url:
+            return self.calls.search(request.form)
+        return self.calls.question("LookupService/GetCreativeById", request.form)
+
+    @contextmanager
+    def exchange(self, request, **_limits):
+        self.requests.append(request)
+        reply = self.answer(request)
+        headers = {name.lower(): value for name, value in reply.headers}
+        yield Reply(reply.status, {"content-type": reply.kind, **headers}, reply.body)
+
+    def close(self):
+        pass

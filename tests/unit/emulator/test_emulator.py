@@ -29,7 +29,8 @@ IMAGE = (
 SCRIPT = (
     r"https://displayads-formats\.googleusercontent\.com/ads/preview/content\.js"
     r"\?client=ads-integrity-transparency&obfuscatedCustomerId=\d{10}&creativeId=\d{12}"
-    r"&uiFeatures=12,54(&adGroupId=\d{12})?&sig=ACiVB_x[\w-]{26}"
+    r"&uiFeatures=12,54(&adGroupId=\d{12})?(?:&overlay=%3DH4sI[\w-]+)?"
+    r"&sig=ACiVB_x[\w-]{26}"
     r"&htmlParentId=fletch-render-(\d+)&responseCallback=fletchCallback\2"
 )
 

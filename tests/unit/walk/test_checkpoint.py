@@ -8,13 +8,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ppcfetch.archive.ad import ArchivePage
+from ppcfetch.archive.order import MIN_ROWS
 from ppcfetch.walk.checkpoint import MAX_LAPS, Checkpoint, checkpoint_after, keeps_order
 from tests.support.builders import NOON, a_page, an_ad
 
 HOUR = timedelta(hours=1)
 Hours = list[int | None]
 
-hours = st.lists(st.none() | st.integers(0, 60), max_size=12)
+hours = st.lists(st.none() | st.integers(0, 60), max_size=MIN_ROWS - 1)
+"""Pages too short for stray rows; test_order.py has longer ones."""
 ages = st.integers(0, 60)
 laps = st.integers(0, 1)
 
