@@ -6,8 +6,8 @@ from datetime import date, datetime
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.figures import Figures
-from ppcfetch.catalogue.several import figures_of_all
+from ppcfetch.catalogue.figures import ACTIVE, Figures
+from ppcfetch.catalogue.several import CHECKED_ON, figures_of_all
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domain_name import DomainName
 
@@ -18,6 +18,7 @@ _ROWS = text(f"""
 SELECT date_trunc('second', domains.checked_at) AS checked_at, domains.ads, domains.advertisers,
     {archive_day_sql("range.first_shown")} AS first_shown,
     {archive_day_sql("range.last_shown")} AS last_shown,
+    range.active,
     coalesce(advertisers.name, summary.advertiser_id, largest.advertiser) AS advertiser
 FROM unnest(CAST(:domains AS text[])) WITH ORDINALITY AS asked (domain, place)
 LEFT JOIN domains ON domains.domain = asked.domain
@@ -25,7 +26,10 @@ LEFT JOIN domain_summaries summary
     ON summary.domain = asked.domain AND summary.fetch_id = domains.complete_fetch_id
 LEFT JOIN advertisers ON advertisers.advertiser_id = summary.advertiser_id
 LEFT JOIN LATERAL (
-    SELECT min(first_shown) AS first_shown, max(last_shown) AS last_shown
+    SELECT min(first_shown) AS first_shown, max(last_shown) AS last_shown,
+        count(*) FILTER (
+            WHERE {archive_day_sql("last_shown")} > {CHECKED_ON} - {ACTIVE.days}
+        ) AS active
     FROM domain_advertisers WHERE domain = asked.domain
 ) range ON true
 LEFT JOIN LATERAL (
@@ -57,6 +61,8 @@ class DomainRow:
     """The one with the most active ads."""
     first_shown: date | None
     last_shown: date | None
+    active_advertisers: int | None = None
+    """Those of `advertisers` that have active ads."""
 
 
 def read_rows(connection: Connection, domains: Sequence[DomainName]) -> Sequence[DomainRow]:
@@ -75,6 +81,7 @@ def read_rows(connection: Connection, domains: Sequence[DomainName]) -> Sequence
             largest_advertiser=row.advertiser,
             first_shown=row.first_shown,
             last_shown=row.last_shown,
+            active_advertisers=row.active if row.checked_at else None,
         )
         for domain, row in zip(domains, rows, strict=True)
         for found in [figures.get(domain, Figures())]

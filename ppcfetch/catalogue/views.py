@@ -111,6 +111,18 @@ class StoredAd:
     last_fetch_id: int
     changed_fetch_id: int | None
     content: Content = Content()
+    copies: tuple[str, ...] = ()
+    """IDs of equal ads that it stands for as well. Its dates then span them all."""
+
+    @property
+    def ids(self) -> tuple[str, ...]:
+        """Its own ID and those of its copies."""
+        return (self.ad.creative_id, *self.copies)
+
+    @property
+    def count(self) -> int:
+        """How many ads it stands for."""
+        return 1 + len(self.copies)
 
 
 @dataclass(frozen=True, slots=True)
@@ -171,6 +183,22 @@ class Choice:
     counts: Mapping[Facet, Mapping[str, int]] = field(default_factory=dict)
     """How many ads there would be if only this was chosen differently. Without a facet, nobody has
     counted."""
+    grouped: tuple[StoredAd, ...] | None = None
+    """If there are others: every read ad that matches, equal ones together, and unread `ads`."""
+    is_cut: bool = False
+    """Whether there were too many different ads to count them all."""
+    known: Mapping[Facet, tuple[int, int]] = field(default_factory=dict)
+    """For country and landing page: of how many ads it is known, and how many there are."""
+
+    @property
+    def counted(self) -> tuple[StoredAd, ...]:
+        """The ads that wordings and cards are made of."""
+        return self.ads if self.grouped is None else self.grouped
+
+    @property
+    def with_words(self) -> int:
+        """Of how many of the matching ads the words are known."""
+        return sum(one.count for one in self.counted if one.content.wording is not None)
 
 
 @dataclass(frozen=True, slots=True)

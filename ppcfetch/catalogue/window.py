@@ -1,8 +1,8 @@
-"""The ads that a domain's page looks at: the newest that match, never more than a few hundred."""
+"""The ads that a domain's page looks at: the newest few hundred, and all that were read."""
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import date
 
 from sqlalchemy import Connection
@@ -11,6 +11,7 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.ads import newest_ads
 from ppcfetch.catalogue.figures import AsOf, Shown, end_of, read_figures
 from ppcfetch.catalogue.payers import read_payers
+from ppcfetch.catalogue.read_ads import MOST_DIFFERENT, is_blank, read_groups
 from ppcfetch.catalogue.views import (
     AdQuery,
     AdSort,
@@ -34,24 +35,53 @@ def read_choice(connection: Connection, page: DomainPage, query: DomainQuery, co
     if page.ads <= count:
         every = newest_ads(connection, AdQuery(page.domain), count)
         chosen = choose(every, query, as_of)
-        times = tuple(chosen.at_other_times)
-        return Choice(tuple(chosen.matching), at_other_times=times, counts=chosen.counts)
+        return Choice(
+            tuple(chosen.matching),
+            at_other_times=tuple(chosen.at_other_times),
+            counts=chosen.counts,
+            known=_known(every, query, as_of),
+        )
     window = _Window(connection, query, as_of, count)
     recent = window.recent()
     ads, is_whole = window.matching(recent)
-    chosen = choose(ads, query, as_of)
-    others = chosen if ads is recent else choose(recent, query, as_of)
+    newest = chosen = choose(ads, query, as_of)
+    others = newest if ads is recent else choose(recent, query, as_of)
+    groups: Collection[StoredAd] = ()
+    if not is_whole:
+        in_period = sum(figures.of(query.shown) for figures in page.figures.values())
+        groups = read_groups(connection, query, as_of, is_short=in_period < page.previews.read)
+        ads = (*groups, *(stored for stored in ads if is_blank(stored.content)))
+        chosen = choose(ads, query, as_of)
     counts: dict[Facet, Mapping[str, int]] = {
         facet: chosen.counts[facet] for facet in (Facet.COUNTRY, Facet.PLACE)
     }
+    counters = _counted(connection, page, query, as_of)
     if query.country is None and query.place is None:
-        counts.update(_counted(connection, page, query, as_of))
+        counts.update(counters)
     return Choice(
-        tuple(chosen.matching),
+        tuple(newest.matching),
         is_whole,
         at_other_times=tuple(others.at_other_times),
         counts=counts,
+        grouped=None if is_whole else tuple(chosen.matching),
+        is_cut=len(groups) >= MOST_DIFFERENT,
+        known=_known(ads, query, as_of, counters[Facet.SHOWN][query.shown]),
     )
+
+
+def _known(
+    ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf, total: int | None = None
+) -> Mapping[Facet, tuple[int, int]]:
+    """Return of how many ads country and landing page are known, before either is filtered by."""
+    among = choose(ads, replace(query, country=None, place=None), as_of).matching
+    total = len(among) if total is None else total
+    return {
+        Facet.COUNTRY: (
+            sum(one.count for one in among if one.content.countries is not None),
+            total,
+        ),
+        Facet.PLACE: (sum(one.count for one in among if landing_page(one)), total),
+    }
 
 
 @dataclass(slots=True)
@@ -89,7 +119,7 @@ def choose(ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf) -> Chosen:
         if len(missed) <= 1:
             for facet in missed or Facet:
                 for value in values[facet]:
-                    counts[facet][value] += 1
+                    counts[facet][value] += stored.count
     return chosen
 
 

@@ -36,6 +36,16 @@ class SameAds:
     """At least one; the most recently shown first."""
 
     @property
+    def count(self) -> int:
+        """How many they are."""
+        return sum(one.count for one in self.ads)
+
+    @property
+    def ids(self) -> Iterator[str]:
+        """The ID of each of them."""
+        return (creative for one in self.ads for creative in one.ids)
+
+    @property
     def face(self) -> StoredAd:
         """The ad that stands for all of them: the newest one that can be seen."""
         return next((one for one in self.ads if one.content.picture), self.ads[0])

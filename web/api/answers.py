@@ -34,6 +34,9 @@ class DomainAdvertiser(Answer):
     advertiser_id: str
     advertiser: str | None
     account: Verdict | None = Field(description="whose account it looks like; null: unknown")
+    verdict: str = Field(
+        default="unknown", description="the same as files and webhooks write it: `unknown` for null"
+    )
     active: Active
     new: New
     gone_quiet: GoneQuiet
@@ -67,7 +70,8 @@ class Domain(Answer):
     gone_quiet: GoneQuiet
     ads: int = Field(description="all that are stored")
     advertisers: list[DomainAdvertiser] = Field(description="those with the most or newest ads")
-    wordings: list[Wording] = Field(description="of the most recently shown active ads")
+    wordings: list[Wording] = Field(description="the 100 most frequent among active ads")
+    words_known: int = Field(default=0, description="active ads that `wordings` are counted over")
 
 
 class Ad(Answer):
@@ -194,6 +198,7 @@ class LookedUp(Answer):
     gone_quiet: int | None = None
     ads: int | None = None
     advertisers: int | None = None
+    active_advertisers: int | None = None
     largest_advertiser: str | None = None
     first_shown: date | None = None
     last_shown: date | None = None
@@ -235,6 +240,7 @@ def advertiser_of(payer: Payer) -> DomainAdvertiser:
         advertiser_id=payer.advertiser_id,
         advertiser=payer.name,
         account=payer.verdict,
+        verdict=payer.verdict or "unknown",
         ads=payer.ads,
         first_shown=day_of(payer.first_shown),
         last_shown=day_of(payer.last_shown),
@@ -247,7 +253,7 @@ def wording_of(same: SameAds) -> Wording:
         headline=same.content.words.headline,
         description=same.content.words.description,
         landing_page=next(filter(None, map(landing_page, same.ads)), None),
-        ads=len(same.ads),
+        ads=same.count,
         advertiser_ids=sorted(same.advertisers),
         first_shown=day_of(same.first_shown),
         last_shown=day_of(same.last_shown),

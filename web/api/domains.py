@@ -29,6 +29,7 @@ from web.api.answers import (
 )
 from web.api.operations import Reply
 from web.api.questions import AdFilter, ManyDomains
+from web.domain_page.every_ad import bounds_of, order_of
 from web.domain_page.reading import read_domain
 from web.domain_page.refreshing import request_check as request_as_person
 from web.http.problems import InvalidQuestion, WrongValue
@@ -48,7 +49,7 @@ def get_domain(domain: str) -> Domain:
         raise NotFound(f"nobody has looked up {page.domain} yet; request a check of it")
     latest = page.latest
     is_active = latest is not None and latest.state is FetchState.ACTIVE
-    said = sorted(wordings(page.choice.ads), key=lambda same: len(same.ads), reverse=True)
+    said = sorted(wordings(page.choice.counted), key=lambda same: same.count, reverse=True)
     return Domain(
         **numbers_of(sum(page.figures.values(), Figures())),
         domain=page.domain.name,
@@ -58,6 +59,7 @@ def get_domain(domain: str) -> Domain:
         ads=page.ads,
         advertisers=[advertiser_of(payer) for payer in page.payers],
         wordings=[wording_of(same) for same in said[:WORDINGS]],
+        words_known=page.choice.with_words,
     )
 
 
@@ -66,13 +68,18 @@ def list_ads(domain: str, question: AdFilter) -> Ads:
 
     Pass `next` of a response as `after` to get the following page.
     """
-    if question.after and read_page_token(question.after, question.sort) is None:
+    sort = order_of(question.shown, question.sort)
+    if "sort" in question.model_fields_set and sort is not question.sort:
+        problem = f"{question.shown} ads are listed by {sort}"
+        raise InvalidQuestion(WrongValue(name="sort", problem=problem))
+    if question.after and read_page_token(question.after, sort) is None:
         raise InvalidQuestion(WrongValue(name="after", problem="not from a page in this order"))
     query = AdQuery(
         domain=_known(domain),
         format=question.format,
         advertiser_id=question.advertiser,
-        sort=question.sort,
+        sort=sort,
+        bounds=bounds_of(DomainName.parse(domain), question.shown),
         after=question.after,
     )
     found = services().catalogue.ads(query, question.limit)
@@ -168,6 +175,7 @@ def _row(given: str, row: DomainRow) -> LookedUp:
         gone_quiet=row.gone_quiet,
         ads=row.ads,
         advertisers=row.advertisers,
+        active_advertisers=row.active_advertisers,
         largest_advertiser=row.largest_advertiser,
         first_shown=row.first_shown,
         last_shown=row.last_shown,

@@ -3,6 +3,7 @@
 from pydantic import BaseModel, ConfigDict, Field
 
 from ppcfetch.archive.ad import AdFormat
+from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.views import AdSort
 from web.domain_page.selection import MAX_ID_LENGTH
 
@@ -25,6 +26,10 @@ class AdFilter(Question):
     )
     advertiser: str | None = Field(
         default=None, min_length=1, max_length=MAX_ID_LENGTH, description="ID of an advertiser"
+    )
+    shown: Shown = Field(
+        default=Shown.ALL,
+        description="`active`, `new`, `quiet`, `earlier` or `all`; all but the last fix the order",
     )
     sort: AdSort = Field(
         default=AdSort.LAST_SHOWN, description="`last_shown` or `first_shown`, newest first"

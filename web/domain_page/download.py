@@ -28,9 +28,9 @@ def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
     """Return the ads that the query string chooses as a file. Raises: NotAllowedNow."""
     chosen = selection_from(domain, {"shown": Shown.ALL, **request.args}, archive_today())
     query, ads = chosen.query, None
-    if query.country or query.place:  # only known of the ads that the page looks at
-        found = services().catalogue.domain_page(query).choice.ads
-        ads = [stored.ad.creative_id for stored in found]
+    if query.country or query.place:  # only known of the ads that were read
+        found = services().catalogue.domain_page(query).choice.counted
+        ads = [creative for stored in found for creative in stored.ids]
     selection = Selection(
         domain=domain,
         advertiser_id=query.advertiser_id,

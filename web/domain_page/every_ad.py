@@ -24,9 +24,7 @@ SORTS = {AdSort.LAST_SHOWN: _("Last shown"), AdSort.FIRST_SHOWN: _("Newest")}
 def render(domain: DomainName) -> str:
     """Return a page of the list. Invalid arguments are ignored."""
     shown = one_of(Shown, request.args.get("shown")) or Shown.ALL
-    sort = one_of(AdSort, request.args.get("sort")) or AdSort.LAST_SHOWN
-    if shown is not Shown.ALL:  # only one order has them side by side
-        sort = AdSort.FIRST_SHOWN if shown is Shown.NEW else AdSort.LAST_SHOWN
+    sort = order_of(shown, one_of(AdSort, request.args.get("sort")) or AdSort.LAST_SHOWN)
     after = _token("after")
     query = AdQuery(
         domain=domain,
@@ -62,6 +60,13 @@ def render(domain: DomainName) -> str:
         newer=found.newer and _address(chosen, before=found.newer),
         older=found.older and _address(chosen, after=found.older),
     )
+
+
+def order_of(shown: Shown, wanted: AdSort) -> AdSort:
+    """Return the order of a list. The ads of a period are side by side in only one."""
+    if shown is Shown.ALL:
+        return wanted
+    return AdSort.FIRST_SHOWN if shown is Shown.NEW else AdSort.LAST_SHOWN
 
 
 def bounds_of(domain: DomainName, shown: Shown) -> Bounds:

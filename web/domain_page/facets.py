@@ -1,12 +1,11 @@
 """The filters beside the ads, each with the number of ads that it would give."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from ppcfetch.catalogue.figures import Shown
-from ppcfetch.catalogue.views import DomainPage, Facet, StoredAd
-from ppcfetch.catalogue.wordings import landing_page
+from ppcfetch.catalogue.views import DomainPage, Facet
 from ppcfetch.catalogue.words import FORMATS
 from ppcfetch.words import _, number, plural
 from web.domain_page.figures import is_known
@@ -50,16 +49,16 @@ def facets_of(page: DomainPage, selection: Selection) -> Sequence[Group]:
     groups = (
         Group(_("Shown"), _options(page, selection, Facet.SHOWN, SHOWN)),
         Group(_("Format"), _options(page, selection, Facet.FORMAT, FORMATS)),
-        Group(_("Country"), _options(page, selection, Facet.COUNTRY), _known(page, _countries)),
+        Group(_("Country"), _options(page, selection, Facet.COUNTRY), _known(page, Facet.COUNTRY)),
         Group(_("Advertiser"), _options(page, selection, Facet.ADVERTISER, names)),
-        Group(
-            _("Landing page"), _options(page, selection, Facet.PLACE), _known(page, landing_page)
-        ),
+        Group(_("Landing page"), _options(page, selection, Facet.PLACE), _known(page, Facet.PLACE)),
     )
     return [
         group
         for group in groups
-        if len(group.options) > 1 or any(option.is_on for option in group.options)
+        if len(group.options) > 1
+        or (group.note and group.options)
+        or any(option.is_on for option in group.options)
     ]
 
 
@@ -77,7 +76,7 @@ def heading_of(page: DomainPage, selection: Selection) -> str:
 def count_of(page: DomainPage, selection: Selection) -> int:
     """Return how many ads are chosen, as far as they are stored."""
     counted = page.choice.counts.get(Facet.SHOWN, {}).get(selection.query.shown)
-    return len(page.choice.ads) if counted is None else counted
+    return sum(one.count for one in page.choice.counted) if counted is None else counted
 
 
 def _count(page: DomainPage, selection: Selection) -> str:
@@ -135,14 +134,7 @@ def _other(facet: Facet, value: str, chosen: str | None) -> str | None:
     return None if value == chosen and facet is not Facet.SHOWN else value
 
 
-def _countries(stored: StoredAd) -> Sequence[str] | None:
-    return stored.content.countries
-
-
-def _known(page: DomainPage, value_of: Callable[[StoredAd], object]) -> str:
+def _known(page: DomainPage, facet: Facet) -> str:
     """Return for how many ads a value is known, unless it is for all."""
-    ads = page.choice.ads
-    known = sum(value_of(stored) is not None for stored in ads)
-    if known == len(ads):
-        return ""
-    return _("known for {} of {} ads").format(number(known), number(len(ads)))
+    known, ads = page.choice.known.get(facet, (0, 0))
+    return "" if known == ads else _("known for {} of {} ads").format(number(known), number(ads))

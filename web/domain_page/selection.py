@@ -64,7 +64,7 @@ class Selection:
     def can_list(self) -> bool:
         """Whether every single ad that matches can be listed, however many there are.
 
-        Countries and landing pages are known of the newest ads only, which are all on the page.
+        Countries and landing pages are known of read ads only, which the page itself counts.
         """
         query = self.query
         return query.country is None and query.place is None and query.on is None

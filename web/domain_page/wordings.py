@@ -1,11 +1,11 @@
 """What the ads say, as a table, and how they look, as cards. Equal ones are shown once."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
 from ppcfetch.archive.content import Source
-from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.catalogue.views import ContentState, DomainPage
 from ppcfetch.catalogue.wordings import (
     Change,
     SameAds,
@@ -15,6 +15,10 @@ from ppcfetch.catalogue.wordings import (
     predecessor,
     wordings,
 )
+from ppcfetch.catalogue.words import count_ads
+from ppcfetch.words import _, number, plural
+from web.domain_page.facets import count_of
+from web.domain_page.places import in_place
 from web.domain_page.selection import Order, Section, Selection
 from web.rendering.formatting import ad_text
 
@@ -32,6 +36,7 @@ class WordingRow:
     same: SameAds
     words: Sequence[Change]
     place: str | None = None
+    key: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +45,10 @@ class Wordings:
 
     rows: Sequence[WordingRow]
     count: int
+    basis: str = ""
+    """Of how many ads the words are known."""
+    is_sorted: bool = True
+    most: int = MOST
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,6 +59,9 @@ class Cards:
     count: int
     most: int = MOST
     """How many can be shown."""
+    keys: Sequence[str] = ()
+    """The ID by which each card keeps its place; empty for one that has nothing to show."""
+    is_sorted: bool = True
 
     @property
     def are_read(self) -> bool:
@@ -57,18 +69,44 @@ class Cards:
         return any(same.content.source is Source.PICTURE for same in self.cards)
 
 
-def wordings_of(page: DomainPage, selection: Selection) -> Wordings:
-    """Return the wordings of the chosen ads."""
-    chosen = sorted_by(selection.order, wordings(page.choice.ads))
-    others = wordings((*page.choice.ads, *page.choice.at_other_times))
+def wordings_of(page: DomainPage, selection: Selection, kept: Sequence[str] = ()) -> Wordings:
+    """Return the wordings of the chosen ads; those with the `kept` IDs stay in these places."""
+    chosen = sorted_by(selection.order, wordings(page.choice.counted))
+    others = wordings((*page.choice.counted, *page.choice.at_other_times))
     short = MOST if selection.whole is Section.WORDINGS else SHORT
-    return Wordings([_row(one, others) for one in chosen[:short]], len(chosen))
+    shown = in_place(chosen, kept, lambda same: same.ids)[:short]
+    rows = [replace(_row(one, others), key=_key(one, kept)) for one in shown]
+    return Wordings(rows, len(chosen), _basis(page, selection), shown == chosen[:short])
 
 
-def cards_of(page: DomainPage, selection: Selection) -> Cards:
-    """Return the chosen ads, equal ones as one card."""
-    cards = sorted_by(selection.order, fold_ads(page.choice.ads))
-    return Cards(cards[: MOST if selection.whole is Section.ADS else SHORT_CARDS], len(cards))
+def cards_of(page: DomainPage, selection: Selection, kept: Sequence[str] = ()) -> Cards:
+    """Return the chosen ads, equal ones as one card; those with the `kept` IDs stay in place."""
+    cards = sorted_by(selection.order, fold_ads(page.choice.counted))
+    short = MOST if selection.whole is Section.ADS else SHORT_CARDS
+    shown = in_place(cards, kept, lambda same: same.ids)[:short]
+    keys = [_key(same, kept) for same in shown]
+    return Cards(shown, len(cards), keys=keys, is_sorted=shown == cards[:short])
+
+
+def _key(same: SameAds, kept: Sequence[str]) -> str:
+    if same.content.picture is None and same.content.wording is None:
+        return ""
+    ids = set(same.ids) if kept else set()
+    return next((key for key in kept if key in ids), same.face.ad.creative_id)
+
+
+def _basis(page: DomainPage, selection: Selection) -> str:
+    """Return which ads the wordings are counted over."""
+    choice, ads = page.choice, count_of(page, selection)
+    if choice.is_cut:
+        counted = _("Counted over the {} most recently shown with known words, of {}.")
+        return counted.format(number(choice.with_words), count_ads(ads))
+    known = _("Words known for {} of {}.").format(number(choice.with_words), count_ads(ads))
+    read = (one for one in choice.counted if one.content.state is not ContentState.WAITING)
+    unread = ads - sum(one.count for one in read)
+    if unread <= 0:
+        return known
+    return f"{known} " + plural(unread, "{} has not been read.", "{} have not been read.")
 
 
 def sorted_by(order: Order, ads: Sequence[SameAds]) -> Sequence[SameAds]:

@@ -1,9 +1,12 @@
 """Functions and values that every template can use."""
 
+from datetime import datetime
+
 from flask import Flask, current_app, request
 
+from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.words import FORMATS, KINDS, count_ads, public_error
-from ppcfetch.days import archive_day
+from ppcfetch.days import archive_day, archive_today
 from ppcfetch.words import CATALOGUED, _, ago, country, day, duration, number, plural
 from web.http.forms import form_token
 from web.http.notes import take_note
@@ -45,6 +48,7 @@ def install(app: Flask) -> None:
         duration=duration,
         exact_time_tag=exact_time_tag,
         formats=FORMATS,
+        is_quiet=is_quiet,
         kinds=KINDS,
         language_tag=language_tag,
         name_or=name_or,
@@ -67,6 +71,11 @@ def static(name: str) -> str:
     """Return the address of a static file."""
     address: str = current_app.extensions["ppcfetch.assets"][name]
     return address
+
+
+def is_quiet(last_shown: datetime | None) -> bool:
+    """Return whether an ad is not known to have been shown lately."""
+    return last_shown is not None and archive_day(last_shown) <= AsOf(archive_today()).quiet
 
 
 def archive_name() -> str:

@@ -293,7 +293,7 @@ def test_every_single_ad_can_be_reached(site: Site) -> None:
     second = browser.get(older[1].replace("&amp;", "&")).text
     invalid = browser.get(f"{ADDRESS}/ads?format=hologram&sort=money&after=x").text
 
-    assert [page.count('<li class="ad">') for page in (first, second, invalid)] == [24, 8, 24]
+    assert [page.count('<li class="ad"') for page in (first, second, invalid)] == [24, 8, 24]
     assert "Newer ads" in second
     assert "CR00000000000000000005" not in first + second
 
