@@ -1,5 +1,6 @@
 """`ppcfetch import`: refresh every outdated domain of a list."""
 
+import shlex
 import sys
 import uuid
 from collections.abc import Callable, Iterator, Sequence
@@ -14,14 +15,16 @@ from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.cli.terminal import json_option, naming, print_json, progress_bar
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, PpcFetchError, Unavailable
-from ppcfetch.following.lists import requester_of
-from ppcfetch.refresh.domain_list import DomainList, UnknownColumn
+from ppcfetch.following.lists import MAX_DOMAINS, requester_of
+from ppcfetch.following.rows import domains_of_list
+from ppcfetch.refresh.domain_list import DomainList, Entry, UnknownColumn
 from ppcfetch.refresh.fetch import FetchReason
 from ppcfetch.refresh.import_domains import Report, import_domains
 from ppcfetch.refresh.list_text import NotText
 from ppcfetch.refresh.postgres.bulk_request import BulkRequest
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.commands import CommandServices, open_commands
+from ppcfetch.words import plural
 
 SHOWN = 20
 INTERRUPTED = 130
@@ -30,7 +33,11 @@ STOPPED_BY_HAND = "interrupted"
 
 @click.command(name="import")
 @click.argument("file", type=click.Path(path_type=Path, allow_dash=True))
-@click.option("--column", help="Column to read; default: the one named like a domain.")
+@click.option(
+    "--column",
+    multiple=True,
+    help="Name or number of a column to read, or * for all; repeatable. Default: the likeliest.",
+)
 @click.option("--list", "name", help="Keep the domains in this list of a person as well.")
 @click.option("--user", "email", help="Whose list it is: the e-mail address of an account.")
 @click.option("--dry-run", is_flag=True, help="Only show what would be requested.")
@@ -38,7 +45,7 @@ STOPPED_BY_HAND = "interrupted"
 def import_list(
     file: Path,
     *,
-    column: str | None,
+    column: str | Sequence[str] | None,
     name: str | None,
     email: str | None,
     dry_run: bool,
@@ -46,23 +53,26 @@ def import_list(
 ) -> None:
     """Request a bulk refresh of every outdated domain in FILE.
 
-    FILE is a text or CSV file in UTF-8, UTF-16 or Windows-1252, with any usual separator; - reads
-    standard input, which has to be UTF-8. What is no domain is reported and skipped. If the import
-    is interrupted, run the same command again: domains that are fresh or being fetched by then are
-    skipped.
+    FILE is a table (CSV, xlsx, xls, ods, JSON Lines) or any text with domains in it; - reads
+    standard input, where text has to be UTF-8. What is no domain is reported and skipped. If the
+    import is interrupted, run the same command again: domains that are fresh or being fetched by
+    then are skipped.
     """
     if (name is None) is not (email is None):
         raise click.UsageError("--list and --user belong together")
     settings = load_settings()
     with reading(file, column) as entries, open_commands(settings) as services:
-        target = _target(services, name, email, dry_run=dry_run)
+        entries.stored = services.imports.stored
+        whole = () if name is None else _whole(entries)
+        domains = [*dict.fromkeys(entry.domain for entry in whole if entry.domain)]
+        target = _target(services, name, email, domains, dry_run=dry_run)
         wish = BulkRequest(
             FetchReason.IMPORT, settings.stale_after, target.requester, settings.reach
         )
         size = None if str(file) == "-" else file.stat().st_size
         step = partial(
             import_domains,
-            entries,
+            entries if name is None else whole,
             wish,
             imports=services.imports,
             publisher=services.publisher,
@@ -70,7 +80,7 @@ def import_list(
             dry_run=dry_run,
         )
         report, stopped = _watched(step, entries, size, quiet=as_json)
-    _print_report(report, stopped, dry_run=dry_run, as_json=as_json)
+    _print_report(report, stopped, entries, dry_run=dry_run, as_json=as_json)
     if stopped:
         sys.exit(INTERRUPTED if stopped == STOPPED_BY_HAND else 1)
     if not report.valid:
@@ -92,8 +102,6 @@ def _watched(
 
         try:
             step(told=note)
-        except UnknownColumn as unknown:
-            raise click.BadParameter(str(unknown), param_hint="--column") from None
         except KeyboardInterrupt:
             return report, STOPPED_BY_HAND
         except (Unavailable, NotAllowedNow, OSError) as error:
@@ -110,7 +118,12 @@ class Target:
 
 
 def _target(
-    services: CommandServices, name: str | None, email: str | None, *, dry_run: bool
+    services: CommandServices,
+    name: str | None,
+    email: str | None,
+    domains: Sequence[DomainName],
+    *,
+    dry_run: bool,
 ) -> Target:
     """Return a person's list, which is created if there is none. Raises: PpcFetchError."""
     if name is None or email is None:
@@ -121,14 +134,51 @@ def _target(
     if account is None:
         raise PpcFetchError(f"{email} has no account; `ppcfetch user add` creates one")
     owner = account.user.id
-    if dry_run:
+    list_id = services.lists.named(owner, name)
+    there = services.catalogue.read(domains_of_list, list_id) if list_id else ()
+    _require_room(len({*there, *domains}))
+    if dry_run or not domains:
         return Target(requester_of(owner))
-    list_id = services.lists.named(owner, name) or services.lists.create(owner, name)
+    list_id = list_id or services.lists.create(owner, name)
     return Target(requester_of(owner), partial(services.lists.add, list_id, owner))
 
 
+def _whole(entries: DomainList) -> Sequence[Entry]:
+    """Return all entries, so that a list is refused before anything is stored."""
+    whole, domains = [], set()
+    for entry in entries:
+        whole.append(entry)
+        if entry.domain:
+            domains.add(entry.domain)
+            _require_room(len(domains))
+    return whole
+
+
+def _require_room(domains: int) -> None:
+    if domains > MAX_DOMAINS:
+        raise PpcFetchError(
+            f"a list can have at most {MAX_DOMAINS:,} domains, so nothing was imported:"
+            " split the file into several lists, or leave out --list"
+        )
+
+
+def print_reading(entries: DomainList) -> None:
+    """Say on standard error which columns were read, which others there are, and any doubts."""
+    if entries.columns:
+        click.echo(f"Read as {entries.description}.", err=True)
+    for one in entries.columns:
+        if not one.taken:
+            count = plural(one.domains, "{} domain", "{} domains")
+            click.echo(
+                f"Not read: --column {shlex.quote(one.name)} has {count}, such as {one.example}.",
+                err=True,
+            )
+    for note in entries.notes:
+        click.echo(note, err=True)
+
+
 @contextmanager
-def reading(file: Path, column: str | None = None) -> Iterator[DomainList]:
+def reading(file: Path, column: str | Sequence[str] | None = None) -> Iterator[DomainList]:
     """Open a list. Raises: PpcFetchError if it cannot be read as text."""
     try:
         if str(file) == "-":
@@ -140,6 +190,8 @@ def reading(file: Path, column: str | None = None) -> Iterator[DomainList]:
             source = file.open("rb")
         with source:
             yield DomainList(source, column)
+    except UnknownColumn as unknown:
+        raise click.BadParameter(str(unknown), param_hint="--column") from None
     except NotText as error:
         raise PpcFetchError(f"{file}: {error}") from None
 
@@ -155,14 +207,24 @@ def _nothing_in(file: Path, entries: DomainList) -> str:
     )
 
 
-def _print_report(report: Report, stopped: str | None, *, dry_run: bool, as_json: bool) -> None:
+def _print_report(
+    report: Report, stopped: str | None, entries: DomainList, *, dry_run: bool, as_json: bool
+) -> None:
     """Print what became of the lines, and with which one to continue after an interruption."""
     following = report.lines + 1 if stopped else None
     if as_json:
         refused = [{"line": one.line, "reason": one.reason} for one in report.refused]
-        rest = {"valid": report.valid, "refused": refused, "dry_run": dry_run}
+        rest = {
+            "valid": report.valid,
+            "refused": refused,
+            "dry_run": dry_run,
+            "read_as": entries.description,
+            "columns": [*map(asdict, entries.columns)],
+            "notes": entries.notes,
+        }
         print_json({**asdict(report), **rest, "stopped": stopped, "continue_at": following})
         return
+    print_reading(entries)
     for one in report.refused[:SHOWN]:
         click.echo(f"line {one.line:,}: {one.reason}", err=True)
     if report.refusals > SHOWN:

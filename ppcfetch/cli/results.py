@@ -12,10 +12,11 @@ import click
 from ppcfetch.catalogue.export import FileFormat, Selection, harmless
 from ppcfetch.catalogue.overview import BATCH, DomainRow, checked_domains, read_rows
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.cli.import_list import reading
+from ppcfetch.cli.import_list import print_reading, reading
 from ppcfetch.cli.terminal import json_option, print_json, print_rows
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.rows import domains_of_list
+from ppcfetch.refresh.domain_list import Stored
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.commands import open_commands
 
@@ -42,8 +43,9 @@ def show(
     """
     if not (domains or file or every):
         raise click.UsageError("name a domain, or use --from FILE or --all")
-    named = [*map(DomainName.parse, domains), *_listed(file)]
+    named = [*map(DomainName.parse, domains)]
     with open_commands(load_settings()) as services:
+        named += _listed(file, services.imports.stored)
         rows = list(_rows(services.catalogue, None if every else named))
     if as_csv:
         writer = csv.writer(sys.stdout)
@@ -96,16 +98,18 @@ def _short(row: DomainRow) -> dict[str, object]:
     }
 
 
-def _listed(file: Path | None) -> Iterator[DomainName]:
+def _listed(file: Path | None, stored: Stored) -> Iterator[DomainName]:
     """Yield the domains of a file; lines without one are reported."""
     if file is None:
         return
     with reading(file) as entries:
+        entries.stored = stored
         for entry in entries:
             if entry.domain is None:
                 click.echo(f"line {entry.line:,}: {entry.reason}", err=True)
             else:
                 yield entry.domain
+        print_reading(entries)
 
 
 def _rows(catalogue: Catalogue, named: Sequence[DomainName] | None) -> Iterator[DomainRow]:

@@ -19,6 +19,9 @@ _OTHER_FILES = {
     b"PK\x03\x04": _("This is a workbook or a zip file. Save the sheet as CSV first."),
     b"\xd0\xcf\x11\xe0": _("This is an old workbook. Save the sheet as CSV first."),
     b"%PDF": _("This is a PDF file. Copy the domains from it into a text file."),
+    b"{\\rt": _("This is an RTF document. Copy its text and paste it, or save it as plain text."),
+    b"\x89PNG": _("This is a picture. Only text and spreadsheets can be read."),
+    b"\xff\xd8\xff": _("This is a picture. Only text and spreadsheets can be read."),
     b"\x1f\x8b": _("This file is compressed. Unpack it first."),
 }
 
@@ -50,6 +53,19 @@ class TextLines:
         """Return which byte of the file, counted from 1, is wrong in a line that was just read."""
         return dict(self._wrong).get(line)
 
+    def peek(self) -> bytes:
+        """Return the beginning of a file that was not read yet."""
+        return self._source.peek(4)
+
+    def read(self, most: int) -> bytes:
+        """Return the file as it is, in place of its lines. Raises: NotText if it has more bytes."""
+        content = self._source.read(most + 1)
+        if len(content) > most:
+            sentence = _("This kind of file can have at most {} MiB. Save the domains as CSV.")
+            raise NotText(sentence.format(most >> 20))
+        self.size = len(content)
+        return content
+
     def __iter__(self) -> Iterator[str]:
         """Yield the lines."""
         beginning = self._source.peek(4)[:4]
@@ -57,7 +73,10 @@ class TextLines:
             if beginning.startswith(magic):
                 raise NotText(advice)
         lines = self._decoded()
-        if codec := _utf16(beginning):
+        if beginning in {codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE}:
+            self.encoding = "UTF-32"
+            lines = TextIOWrapper(self._source, "utf-32", errors="replace", newline="\n")
+        elif codec := _utf16(beginning):
             self.encoding = UTF_16
             lines = TextIOWrapper(self._source, codec, errors="replace", newline="\n")
         for line in lines:

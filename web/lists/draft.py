@@ -1,25 +1,32 @@
 """What a pasted text or an uploaded file contains, before anything is stored."""
 
-from collections.abc import Sequence
+import zlib
+from base64 import b64decode, b64encode
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from io import BytesIO
 from itertools import islice
 
-from flask import request
+from flask import has_app_context, request
 
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.following.lists import MAX_DOMAINS
-from ppcfetch.refresh.domain_list import DomainList, Entry
+from ppcfetch.refresh.domain_list import Column, DomainList, Entry, UnknownColumn
 from ppcfetch.refresh.list_text import NotText
 from ppcfetch.words import _, number
+from web.http.forms import LARGE_FORMS
+from web.http.visitor import services
 
 MAX_ENTRIES = 3 * MAX_DOMAINS
 """Entries that are looked at, with those that are refused or repeated."""
-MAX_CELLS = 10 * MAX_DOMAINS
+MAX_CELLS = 20 * MAX_DOMAINS
 """Cells that could be domains, with those that are none."""
 MAX_REFUSED = 200
 """Refused entries that are shown."""
+MAX_BYTES = LARGE_FORMS["lists.preview"]
+MAX_CARRIED = MAX_BYTES - 64 * 1024
+"""What a form can send back, beside its other fields."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,13 +40,15 @@ class Draft:
     beginning: str = ""
     problem: str | None = None
     """Why it cannot become a list."""
+    columns: Sequence[Column] = ()
+    notes: Sequence[str] = ()
 
 
-def read_draft(content: bytes) -> Draft:
+def read_draft(content: bytes, columns: Sequence[str] = ()) -> Draft:
     """Return what a text contains: domains, each once, and what is none."""
     found: dict[DomainName, None] = {}
     refused: list[Entry] = []
-    entries, count = DomainList(BytesIO(content), most=MAX_CELLS), 0
+    entries, count = DomainList(BytesIO(content), columns, most=MAX_CELLS, stored=_stored), 0
     try:
         for entry in islice(entries, MAX_ENTRIES + 1):
             count += 1
@@ -47,24 +56,63 @@ def read_draft(content: bytes) -> Draft:
                 refused.append(entry)
             else:
                 found[entry.domain] = None
-    except NotText as error:
+    except (NotText, UnknownColumn) as error:
         return Draft((), problem=str(error))
-    problem = None
-    if len(found) > MAX_DOMAINS or count > MAX_ENTRIES:
-        sentence = _("A list can have at most {} domains. Please split it.")
-        problem = sentence.format(number(MAX_DOMAINS))
-    elif not count:
-        problem = _("Paste domains or choose a file.")
-    elif not found:
-        sentence = _("No domain was found. This was read as {} and begins with {}.")
-        problem = sentence.format(entries.description, entries.beginning)
+    problem = _too_many(len(found))
+    if not problem and count > MAX_ENTRIES:
+        sentence = _("At most {} entries are read, with repeated ones. Please split the list.")
+        problem = sentence.format(number(MAX_ENTRIES))
     return Draft(
         tuple(found),
         repeated=count - len(refused) - len(found),
         refused=refused,
         description=entries.description,
-        problem=problem,
+        beginning=entries.beginning,
+        problem=problem if found or problem else _nothing(entries, refused),
+        columns=entries.columns,
+        notes=entries.notes,
     )
+
+
+def joined(parts: Sequence[Draft]) -> Draft:
+    """Return the domains of a text and a file together. One of them may have none."""
+    if not parts:
+        return Draft((), problem=_("Paste domains or choose a file."))
+    domains = tuple(dict.fromkeys(domain for part in parts for domain in part.domains))
+    can_go_on = bool(domains) or any(one.domains for part in parts for one in part.columns)
+    problems = (
+        part.problem for part in parts if part.domains or not (can_go_on and part.description)
+    )
+    return Draft(
+        domains,
+        repeated=sum(part.repeated + len(part.domains) for part in parts) - len(domains),
+        refused=[entry for part in parts for entry in part.refused],
+        problem=next(filter(None, problems), _too_many(len(domains))),
+    )
+
+
+def sent_contents() -> Mapping[str, bytes]:
+    """Return the pasted text and the file by their fields, whether new or carried along."""
+    file = request.files.get("file")
+    sent = {
+        "domains": request.form.get("domains", "").encode() or _unpacked("domains"),
+        "file": (file.stream.read() if file else b"") or _unpacked("file"),
+    }
+    return {field: content for field, content in sent.items() if content.strip()}
+
+
+def carried(contents: Mapping[str, bytes]) -> Mapping[str, str]:
+    """Return the values of hidden fields, so that other columns need no second upload.
+
+    What would make the form too large is missing.
+    """
+    values, room = {}, MAX_CARRIED
+    for field, content in contents.items():
+        packed = b64encode(zlib.compress(content)).decode()
+        if len(packed) <= room:
+            values[field] = packed
+            room -= len(packed)
+    return values
 
 
 def sent_domains() -> Draft:
@@ -73,3 +121,30 @@ def sent_domains() -> Draft:
     if draft.problem:
         raise NotAllowedNow(draft.problem)
     return draft
+
+
+def _unpacked(field: str) -> bytes:
+    try:
+        packed = b64decode(request.form.get(f"carried-{field}", ""))
+        return zlib.decompressobj().decompress(packed, MAX_BYTES)
+    except (ValueError, zlib.error):
+        raise NotAllowedNow(_("The form was damaged. Please send the list again.")) from None
+
+
+def _stored(domains: Sequence[DomainName]) -> set[DomainName]:
+    return services().imports.stored(domains) if has_app_context() else set()
+
+
+def _too_many(domains: int) -> str | None:
+    sentence = _("A list can have at most {} domains. Please split it.")
+    return sentence.format(number(MAX_DOMAINS)) if domains > MAX_DOMAINS else None
+
+
+def _nothing(entries: DomainList, refused: Sequence[Entry]) -> str:
+    if not entries.beginning:
+        return _("Paste domains or choose a file.")
+    sentence = _("No domain was found. This was read as {} and begins with {}.")
+    reasons = [entry.reason for entry in refused[:1] if entry.reason]
+    return " ".join(
+        [sentence.format(entries.description, entries.beginning), *reasons, *entries.notes]
+    )

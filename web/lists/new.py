@@ -1,5 +1,6 @@
 """New lists, and more domains for those there are: pasted or uploaded, shown, then taken over."""
 
+from collections.abc import Mapping
 from http import HTTPStatus
 from pathlib import PurePath
 
@@ -12,7 +13,16 @@ from ppcfetch.words import plural
 from web.http.notes import Note, leave_note
 from web.http.visitor import require_user, services, site
 from web.lists.changes import request_outdated, wish
-from web.lists.draft import MAX_REFUSED, Draft, read_draft, sent_domains
+from web.lists.draft import (
+    MAX_BYTES,
+    MAX_REFUSED,
+    Draft,
+    carried,
+    joined,
+    read_draft,
+    sent_contents,
+    sent_domains,
+)
 
 
 def new() -> str:
@@ -23,15 +33,18 @@ def new() -> str:
 def preview() -> Answer:
     """Show what a text or a file contains. Nothing is stored."""
     kept = _addressed()
-    file = request.files.get("file")
-    content = file.stream.read() if file else b""
-    draft = read_draft(content or request.form.get("domains", "").encode())
+    contents, file = sent_contents(), request.files.get("file")
+    parts = {
+        field: read_draft(content, request.form.getlist(f"columns-{field}"))
+        for field, content in contents.items()
+    }
+    draft = joined([*parts.values()])
     if draft.problem:
         return make_response(_form(kept, draft.problem), HTTPStatus.UNPROCESSABLE_ENTITY)
-    name = (
-        request.form.get("name", "").strip() or PurePath(file.filename or "").stem if file else ""
-    )
-    return _preview(draft, kept, name or request.form.get("name", ""))
+    name = request.form.get("name", "").strip()
+    if file and not name:
+        name = PurePath(file.filename or "").stem
+    return _preview(draft, kept, name, parts=parts, contents=contents)
 
 
 def create() -> Answer:
@@ -43,8 +56,8 @@ def create() -> Answer:
         return _preview(draft, None, request.form.get("name", ""), str(refused))
     refusal = request_outdated(draft.domains, user.id)
     response = redirect(url_for("lists.show", list_id=list_id), HTTPStatus.SEE_OTHER)
-    if refusal:
-        leave_note(response, Note(refusal))
+    if said := f"{_left_out(draft)}{refusal}".strip():
+        leave_note(response, Note(said))
     return response
 
 
@@ -55,8 +68,16 @@ def add(list_id: int) -> Answer:
     refusal = request_outdated(draft.domains, user.id)
     response = redirect(url_for("lists.show", list_id=list_id), HTTPStatus.SEE_OTHER)
     words = plural(added, "{} domain was added.", "{} domains were added.")
-    leave_note(response, Note(f"{words} {refusal}".strip()))
+    leave_note(response, Note(f"{words} {_left_out(draft)}{refusal}".strip()))
     return response
+
+
+def _left_out(draft: Draft) -> str:
+    """Return what became of mistakes that were typed into the preview."""
+    if not draft.refused:
+        return ""
+    count = plural(len(draft.refused), "{} entry was left out.", "{} entries were left out.")
+    return f"{count} {draft.refused[0].reason} "
 
 
 def _addressed() -> KeptList | None:
@@ -73,16 +94,30 @@ def _form(kept: KeptList | None, problem: str | None = None) -> str:
         name=request.form.get("name", ""),
         typed=request.form.get("domains", ""),
         most=MAX_DOMAINS,
+        mebibytes=MAX_BYTES >> 20,
         longest_name=MAX_NAME_LENGTH,
     )
 
 
-def _preview(draft: Draft, kept: KeptList | None, name: str, problem: str | None = None) -> Answer:
+def _preview(
+    draft: Draft,
+    kept: KeptList | None,
+    name: str,
+    problem: str | None = None,
+    *,
+    parts: Mapping[str, Draft] | None = None,
+    contents: Mapping[str, bytes] | None = None,
+) -> Answer:
+    parts = parts or {"domains": draft}
+    has_choice = bool(contents) and any(len(part.columns) > 1 for part in parts.values())
     states = services().imports.look(draft.domains, wish(require_user().id))
     page = render_template(
         "list_preview.html",
         kept=kept,
         draft=draft,
+        parts=parts,
+        has_choice=has_choice,
+        carried=carried(contents) if contents and has_choice else {},
         name=name[:MAX_NAME_LENGTH],
         fresh=states.fresh,
         active=states.active,

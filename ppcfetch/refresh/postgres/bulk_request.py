@@ -15,6 +15,8 @@ from ppcfetch.refresh.fetch import FetchReason, WalkScope
 from ppcfetch.refresh.postgres.budget import keep_budget
 from ppcfetch.refresh.postgres.fetches import POOLS, walk_job
 
+_STORED = text("SELECT domain FROM domains WHERE domain = ANY(CAST(:domains AS text[]))")
+
 _ADD_DOMAINS = text("""
 INSERT INTO domains (domain, title)
 SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:titles AS text[])) AS asked (domain, title)
@@ -144,6 +146,12 @@ class PostgresImports:
         with translated(), self._engine.connect() as connection:
             fresh, active, _ = _sorted_out(connection, domains, wish)
         return BulkResult(fresh, len(active))
+
+    def stored(self, domains: Sequence[DomainName]) -> set[DomainName]:
+        """Return those of the domains that have been looked up before."""
+        with translated(), self._engine.connect() as connection:
+            names = connection.scalars(_STORED, {"domains": [one.name for one in domains]})
+            return set(map(DomainName, names))
 
 
 def _sorted_out(

@@ -4,8 +4,10 @@ from pathlib import Path
 
 import pytest
 
+from ppcfetch.domain_name import DomainName
 from ppcfetch.pool import Pool
 from tests.contract.cli.commands_rig import Commands
+from tests.support.workbooks import xlsx
 
 LIST = """domain
 bluebird.example
@@ -159,3 +161,39 @@ def test_an_import_can_be_kept_as_a_list_of_a_person(commands: Commands, listed:
     assert (kept.name, kept.domains, kept.running) == ("Clients", 3, 3)
     assert "8@mail.example has no account" in str(nobody.exception)
     assert commands.run("import", listed, "--list", "Clients").exit_code == 2
+
+
+@pytest.mark.parametrize("options", [(), ("--dry-run",)])
+def test_too_many_for_a_list_are_refused_before_anything_is_stored(commands, options):
+    """Those that are in the list already count as well."""
+    ann = commands.database.person(7)
+    commands.database.lists.create(ann, "Clients", [DomainName("old.example")])
+    content = "".join(f"shop-{number}.example\n" for number in range(10_000)).encode()
+    to_list = ("--list", "Clients", "--user", "7@mail.example")
+
+    result = commands.run("import", "-", *to_list, *options, content=content)
+
+    assert "at most 10,000 domains" in str(result.exception)
+    assert [one.domains for one in commands.database.lists.visible_to(ann)] == [1]
+    assert jobs(commands) == []
+
+
+def test_it_names_the_column_and_offers_the_others(commands):
+    book = xlsx(Sheet=[["Site", "Main rival"], ["fir.example", "oak.example"]])
+
+    offered = commands.run("import", "-", "--dry-run", content=book)
+    commands.run("import", "-", "--column", "1", "--column", "Main rival", content=book)
+
+    assert offered.stderr.splitlines() == [
+        "Read as a workbook with the column “Site”.",
+        "Not read: --column 'Main rival' has 1 domain, such as oak.example.",
+    ]
+    assert [subject for subject, _ in jobs(commands)] == ["fir.example", "oak.example"]
+
+
+def test_only_a_stored_domain_may_have_an_unknown_ending(commands):
+    commands.run("fetch", "old.corp")
+
+    report = commands.json("import", "-", content=b"old.corp\nnew.corp")
+
+    assert (report["active"], report["asked"], report["refusals"]) == (1, 0, 1)

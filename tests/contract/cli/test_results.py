@@ -21,7 +21,7 @@ def test_a_list_becomes_a_table_with_a_row_for_each_domain(
     rows = list(csv.DictReader(io.StringIO(shown.stdout)))
 
     assert shown.exit_code == 0
-    assert "line 4: “x y” is not a valid domain name" in shown.stderr
+    assert "line 4: There is no domain in “x y”" in shown.stderr
     assert [row["domain"] for row in rows] == ["new.example", SHOP]
     assert (rows[0]["ads"], rows[0]["checked_at"]) == ("", "")
     assert (rows[1]["ads"], rows[1]["largest_advertiser"]) == ("2", "Shoes Ltd")

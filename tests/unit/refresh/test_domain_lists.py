@@ -73,7 +73,7 @@ def test_lists_are_read_as_programs_and_people_write_them(
         ("a.example, 192.0.2.1.\nb.example, x..example\n", 2, "x..example"),
         ("a.example\nada@b.example\n", 2, "did you mean b.example?"),
         ("name,domain\nonly a name\nx,a.example\n", 2, "There is no domain"),
-        ('name,domain\n"a\nb","c d\ne f"\nx,a.example\n', 3, "control characters"),
+        ('name,domain\n"a\nb","c d\ne f"\nx,a.example\n', 2, "There is no domain in “c d e f”"),
         (b"\xc3\xbc.example\n" + b"a.example\n" * 9000 + b"b\xff.example\n", 9002, "Byte 90,013"),
         (b"a.example\nb\xff.example\n", 2, "Byte 12 of the file is not UTF-8"),
     ],

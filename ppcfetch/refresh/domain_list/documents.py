@@ -1,0 +1,104 @@
+"""Text in a wrapping that would be mistaken for domains: saved e-mails, HTML and JSON."""
+
+import json
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from email import message_from_bytes
+from email.errors import MessageError
+from email.policy import default
+from typing import Any
+
+from ppcfetch.refresh.domain_list.rows import Line, Row
+from ppcfetch.refresh.list_text import NotText
+from ppcfetch.words import _
+
+MAX_KEYS = 200
+
+_HEADERS = re.compile(rb"(?:[!-9;-~]+:.*\n(?:[ \t].*\n)*)+")
+_OF_MAIL = re.compile(
+    rb"^(?:mime-version|content-type|return-path): ", re.IGNORECASE | re.MULTILINE
+)
+_HTML = re.compile(rb"(?:\xef\xbb\xbf)?\s*<(?:!doctype (?:html|netscape)|html[\s>])", re.IGNORECASE)
+_BLOCKS = ("p", "div", "br", "li", "tr", "dt", "h1", "h2", "h3", "h4", "h5", "h6")
+
+
+def is_mail(beginning: bytes) -> bool:
+    """Return whether a file is an e-mail as mail programs save it."""
+    headers = _HEADERS.match(beginning)
+    return bool(
+        headers and (_OF_MAIL.search(headers[0]) or beginning.startswith(b"Received: from"))
+    )
+
+
+def is_html(beginning: bytes) -> bool:
+    """Return whether a file is a web page."""
+    return bool(_HTML.match(beginning))
+
+
+def mail_text(content: bytes) -> str:
+    """Return what an e-mail says, without headers and attachments. Raises: NotText."""
+    try:
+        body = message_from_bytes(content, policy=default).get_body(("plain", "html"))
+        text: str = "" if body is None else body.get_content()
+    except (MessageError, LookupError, ValueError, AttributeError, RecursionError):
+        raise NotText(_("This e-mail cannot be read. Copy its text and paste it.")) from None
+    return html_text(text.encode()) if body and body.get_content_subtype() == "html" else text
+
+
+def html_text(content: bytes) -> str:
+    """Return what a page says and where it links to, with tabs between cells."""
+    from lxml import etree  # noqa: PLC0415 - slow to import, and seldom needed
+
+    is_utf8 = "\ufffd" not in content.decode(errors="replace")
+    page = etree.fromstring(
+        content + b"<p>", etree.HTMLParser(encoding="utf-8" if is_utf8 else None)
+    )
+    if page is None:
+        return ""
+    etree.strip_elements(page, "head", "script", "style", etree.Comment, with_tail=False)
+    for part in page.iter(etree.Element):
+        link = part.get("href", "")
+        end = "\n" if part.tag in _BLOCKS else "\t" if part.tag in {"td", "th"} else ""
+        start = "\n" if part.tag in _BLOCKS else ""
+        shown = f" {_one_line(link)} " if link.startswith("http") else ""
+        part.text = start + _one_line(part.text)
+        part.tail = shown + end + _one_line(part.tail)
+    return "".join(page.itertext())
+
+
+def _one_line(text: str | None) -> str:
+    return re.sub(r"[\s\x00-\x1f\ufffe\uffff]+", " ", text or "")
+
+
+def json_object(text: str) -> dict[str, Any] | None:
+    """Return the object on a line of JSON Lines."""
+    value = _json(text)
+    return value if isinstance(value, dict) else None
+
+
+def json_records(text: str) -> Sequence[Line]:
+    """Return as JSON Lines a document that is a list of objects, or has one as the API's do."""
+    value = _json(text)
+    for part in value.values() if isinstance(value, dict) and "domain" not in value else [value]:
+        if part and isinstance(part, list) and all(isinstance(one, dict) for one in part):
+            return list(enumerate(map(json.dumps, part), 1))
+    return ()
+
+
+def json_rows(lines: Iterable[Line], sample: Sequence[Line]) -> Iterator[Row]:
+    """Yield the keys of the sample as a header, then the values of each line."""
+    keys = [*{key: None for _line, text in sample for key in json_object(text) or ()}][:MAX_KEYS]
+    yield 0, keys or [""]
+    for line, text in lines:
+        record = json_object(text)
+        if record and keys:
+            yield line, [str(record.get(key) or "") for key in keys]
+        elif text.strip():
+            yield line, [*[""] * len(keys), text]
+
+
+def _json(text: str) -> object:
+    try:
+        return json.loads(text)
+    except (ValueError, RecursionError):
+        return None

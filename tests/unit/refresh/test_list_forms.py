@@ -1,0 +1,237 @@
+"""Tables, workbooks and free text: every domain is found, and nothing else."""
+
+import csv
+import json
+from email.message import EmailMessage
+from io import BytesIO, StringIO
+from urllib.parse import quote
+from zipfile import ZipFile
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from ppcfetch.domain_name import DomainName
+from ppcfetch.refresh.domain_list import DomainList
+from ppcfetch.refresh.list_text import NotText
+from tests.support.workbooks import ods, xlsx
+
+BOTH = ["fir.example", "oak.test"]
+
+
+class Read:
+    def __init__(self, content, column=None, **options):
+        data = content if isinstance(content, bytes) else content.encode()
+        self.list = DomainList(BytesIO(data), column, **options)
+        entries = list(self.list)
+        self.domains = [one.domain.name for one in entries if one.domain]
+        self.refused = " ".join(f"{one.line}: {one.reason}" for one in entries if one.reason)
+        self.others = {one.name: one.domains for one in self.list.columns if not one.taken}
+
+
+def safe_link(link):
+    return f"https://nam02.safelinks.protection.outlook.com/?url={quote(link, safe='')}&data=1"
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        "1. fir.example\n2) oak.test",
+        "#1 fir.example\n#2 oak.test",
+        "Hi Bo, here are the websites\nfir.example, oak.test\nThanks, Cy",
+        "Hi Bo, see e.g. fir.example's ads (1.5M views)—and **oak.test**!",
+        "Shop:fir.example Rival:https://oak.test/a_(b)",
+        "[Fir](https://fir.example/) <oak[.]test>",
+        "请看fir.example和oak.test。",
+        "fir.example\nOak Inc.\toak.test",
+        "Fir,fir.example\nWeb Works,none\nOak,oak.test",
+        "Fir\tfir.example\thttps://x.com/fir\nOak\toak.test\thttps://x.com/oak",
+        "Client,Rival\nfir.example,oak.test",
+        "Our websites\n\nDomain\nfir.example\noak.test",
+        (
+            "Rivals of elm.example;;\nDomain:;elm.example;\n\nNo;Site;Share\n#1;fir.example;1,5\n"
+            "#2;oak.test;2,5"
+        ),
+        "Domain report,2026\nName,Domain rating,Shop\nFir,7.5,fir.example\nOak,3,oak.test",
+        "Email domain,companyWebsite\nmail.example,fir.example\nmail.example,oak.test",
+        "URL,Shop\nhttps://crm.example/1,fir.example\nhttps://crm.example/2,oak.test",
+        "| Name | Site |\n| --- | --- |\n| St.Ives | fir.example |\n| a.bo | oak.test |",
+        "sep=^\nOwner^Site\na.bo^fir.example\nb.bo^oak.test",
+        "'Owner','Site'\n'a.bo','fir.example'\n'b.bo','oak.test'",
+        '{"domain": "fir.example", "payer": "elm.example"}\n{"domain": "oak.test", "payer": null}',
+        json.dumps({"rows": [{"payer": "elm.example", "domain": one} for one in BOTH]}, indent=1),
+        json.dumps(BOTH),
+        (
+            '<html xmlns="http://w3.example/"><style>a.link{}</style><div>fir.<b>example</b>'
+            '<div><a href="https://oak.test/">Oak</a>'
+        ),
+        f"{safe_link('https://fir.example/')}{'0' * 2000} https://oak.test/?{'x' * 9000}",
+        "fir.example\noak.test".encode("utf-32"),
+    ],
+    ids=lambda content: ascii(content[:25]),
+)
+def test_the_domains_are_found_and_nothing_else(content):
+    assert Read(content).domains == BOTH
+
+
+@pytest.mark.parametrize(
+    ("content", "reason"),
+    [
+        ("fir.example oak.cmo", "1: “oak.cmo” is not a domain: there is no ending .cmo."),
+        ("see fir.example today.It is new", "“today.It” looks like part of a sentence"),
+        ("fir.example/oak.test", "“oak.test” was read as a page of fir.example"),
+        ("fir.example https://bit.ly/3abc", "hides where it leads"),
+        ("fir.example oak.co…", "“oak.co…” is not a valid domain name"),
+        ("oak.test\nName,Site\nFir,fir.example", "1: oak.test stands above the header"),
+        ("Name,Site\nFir,fir.example\nOak, Inc,oak.test", "oak.test is in another column"),
+        ('{"domain": "fir.example"}\n{"domain": "oak.test", "pa', "oak.test is in another column"),
+    ],
+)
+def test_what_is_doubtful_is_reported_and_not_imported(content, reason):
+    read = Read(content)
+
+    assert read.domains == ["fir.example"]
+    assert reason in read.refused
+
+
+def test_a_stored_domain_needs_no_real_ending():
+    read = Read("Name,Site\nA,old.corp\nB,new.corp", stored=lambda _: {DomainName("old.corp")})
+
+    assert read.domains == ["old.corp"]
+
+
+def test_other_columns_are_offered_and_can_be_chosen():
+    table = "Client\tSite\tRival\tRival\nFir\tfir.example\toak.test\telm.example"
+
+    assert Read(table).others == {"3": 1, "4": 1}
+    assert Read(table, ["site", "3"]).domains == BOTH
+    assert Read(table, "*").domains == [*BOTH, "elm.example"]
+
+
+@pytest.mark.parametrize(
+    ("name", "codec"),
+    [("żaba.test", "cp1250"), ("avión.test", "mac-roman"), ("süß.test", "cp1252")],
+)
+def test_a_guessed_encoding_is_said_if_a_name_depends_on_it(name, codec):
+    (note,) = Read(name.encode(codec)).list.notes
+
+    assert "Windows-1252 was guessed" in note
+    assert not Read("Name;Site\nMüller;fir.example".encode(codec)).list.notes
+
+
+def test_domains_in_comments_are_counted():
+    (note,) = Read("# oak.test\nfir.example # not elm.example").list.notes
+
+    assert note.startswith("2 domains are left out")
+
+
+@pytest.mark.parametrize("encoding", ["quoted-printable", "base64"])
+def test_a_saved_mail_is_read_without_its_headers_and_soft_line_ends(encoding):
+    mail = EmailMessage()
+    mail["Received"] = "from relay.example"
+    mail.set_content(f"{'word ' * 15}fir.example and oak.test", cte=encoding)
+
+    assert Read(mail.as_bytes()).domains == BOTH
+
+
+@pytest.mark.parametrize("write", [xlsx, ods])
+def test_a_workbook_gives_its_likeliest_sheet_and_offers_the_others(write):
+    book = write(
+        Cover=[["Made with tool.example"]],
+        Clients=[["Spring"], [], ["No", "Website"], [1, BOTH[0]], [2, "none"], [3, BOTH[1]]],
+        Rivals=[["Website"], ["elm.example"]],
+    )
+
+    read = Read(book)
+
+    assert (read.domains, read.refused) == (BOTH, "5: There is no domain in “none”.")
+    assert read.others == {"Rivals!Website": 1, "Cover!1": 1}
+    assert Read(book, "Rivals!Website").domains == ["elm.example"]
+
+
+def test_a_hidden_sheet_is_only_offered():
+    read = Read(xlsx(hidden=["Old"], Old=[["Domain"], ["elm.example"]], New=[BOTH]))
+
+    assert (read.domains, read.others) == (BOTH, {"Old!Domain": 1})
+
+
+@pytest.mark.parametrize("corner", ["XFD1048576", "BZ1048576"])
+def test_a_stray_cell_in_the_far_corner_cannot_end_the_process(corner):
+    with pytest.raises(NotText, match="too large: the limit is 768 MiB of memory"):
+        Read(xlsx(Sheet={"A1": "fir.example", corner: "x"}))
+
+
+def test_the_unpacked_size_is_checked_before_unpacking():
+    file = BytesIO(xlsx(Sheet=[BOTH]))
+    with ZipFile(file, "a") as packed:
+        packed.writestr("large.xml", "")
+        packed.getinfo("large.xml").file_size = 129 << 20
+
+    with pytest.raises(NotText, match="128 MiB when unpacked"):
+        Read(file.getvalue())
+
+
+@pytest.mark.proof
+def test_a_workbook_with_too_many_rows_names_the_limit():
+    with pytest.raises(NotText, match="250,000 rows"):
+        Read(xlsx(Sheet=[[1]] * 250_001))
+
+
+DOMAINS = st.builds(
+    "shop-{}.{}".format,
+    st.text("abzü09", min_size=1, max_size=6),
+    st.sampled_from(["example", "com", "co.uk", "co.za", "de"]),
+)
+FORMS = st.sampled_from(
+    [
+        str,
+        str.upper,
+        "www.{}".format,
+        "https://{}/a?b=1#c".format,
+        lambda name: safe_link(f"https://www.google.com/url?q=http://{name}/&sa=D"),
+        "https://urldefense.com/v3/__https://{}/__;!!Ab$".format,
+    ]
+)
+WRITTEN = st.lists(st.tuples(DOMAINS, FORMS), min_size=1, max_size=6)
+NOISE = st.sampled_from(["", "3.4K", "k.bauer", 'A "B"; C, D', "two\nlines", "bo@mail.example"])
+
+
+@settings(deadline=None, derandomize=True, max_examples=80)
+@given(
+    written=WRITTEN,
+    titles=st.lists(
+        st.sampled_from([[], ["Site report"], ["May 1, 2026"], ["By", "Bo"]]), max_size=3
+    ),
+    header=st.sampled_from(["Domain", "WEBSITE", "Shop URL", "root_domain"]).flatmap(
+        lambda name: st.permutations([name, "#", "Owner"])
+    ),
+    data=st.data(),
+)
+def test_any_table_gives_exactly_its_column(written, titles, header, data):
+    file = StringIO()
+    writer = csv.writer(
+        file,
+        delimiter=data.draw(st.sampled_from(",;\t|")),
+        quoting=data.draw(st.sampled_from([csv.QUOTE_MINIMAL, csv.QUOTE_ALL])),
+        lineterminator=data.draw(st.sampled_from(["\n", "\r\n"])),
+    )
+    writer.writerows([*titles, header])
+    for name, form in written:
+        writer.writerow(data.draw(NOISE) if one in {"#", "Owner"} else form(name) for one in header)
+    codec = data.draw(st.sampled_from(["utf-8", "utf-8-sig", "utf-16", "cp1252"]))
+
+    read = Read(file.getvalue().encode(codec))
+
+    assert (read.domains, read.refused) == ([DomainName.parse(one).name for one, _ in written], "")
+
+
+@settings(deadline=None, derandomize=True, max_examples=80)
+@given(written=WRITTEN, data=st.data())
+def test_any_text_gives_exactly_its_domains(written, data):
+    around = st.sampled_from(["{}", "- {}", "see {}.", "Fir Ltd. ({})", "“{}”?", "2.5k at <{}>"])
+    between = st.sampled_from([" ", "\n", ", ", "\n\nThanks, Bo\n", " and ", "\t"])
+    text = "".join(
+        data.draw(around).format(form(name)) + data.draw(between) for name, form in written
+    )
+
+    assert Read(text).domains == [DomainName.parse(name).name for name, _ in written]
