@@ -31,7 +31,6 @@ test: .venv/dev.stamp ## run the tests, or one file or folder of them (T=tests/u
 proof: .venv/dev.stamp .venv/servers.stamp ## run the long tests: crashes, chaos, deployments, sabotage, all servers
 	@$(PYTEST) $(TWO) -m proof --ignore tests/e2e/test_chaos.py
 	@$(PYTEST) tests/e2e/test_chaos.py -m proof
-	@$(BIN)/python -m tests.support.server_matrix
 
 check: .venv/dev.stamp ## check spelling, lint, formatting, types, import rules and the catalogue
 	@$(BIN)/codespell

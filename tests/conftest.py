@@ -5,23 +5,21 @@ A test may kill, suspend, stop and start it again: address and data stay, and th
 that asks for a database or a Redis gets a running server.
 """
 
+import gc
+import os
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 import structlog
+from hypothesis import HealthCheck, settings
 
 from ppcfetch.embedded.postgres import EmbeddedPostgres
 from ppcfetch.embedded.valkey import EmbeddedValkey
 from tests.e2e.nursery import Nursery, nursery
-from tests.support.servers.embedded import (
-    DEBIAN_REDIS,
-    Databases,
-    flush,
-    heal,
-    require,
-    short_folder,
-)
+from tests.support.programs import IS_BARE, link_all_but_optional, summary_of_skips
+from tests.support.servers.embedded import Databases, flush, heal, short_folder
+from tests.support.templates import share_compiled_templates
 
 _TESTS = Path(__file__).parent
 _LAYERS_WITHOUT_SOCKETS = {"unit", "simulation"}
@@ -29,6 +27,12 @@ _LONGEST = ("test_chaos.py", "test_incident_command.py", "test_crash_matrix.py")
 _SLOW_LAYERS = ("simulation", "e2e", "browser", "contract", "unit", "bench")
 _PROCESSORS = structlog.get_config()["processors"]
 _LOOPBACK = ["127.0.0.1", "::1", "localhost"]
+
+# The same examples in every run, however long the machine needs for them.
+settings.register_profile(
+    "repeatable", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow]
+)
+settings.load_profile("repeatable")
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -58,6 +62,35 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> Iterator[None]:
             _SLOW_LAYERS.index(item.path.relative_to(_TESTS).parts[0]),
         )
     )
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Iterator[None]:
+    """Keep the garbage collector away from modules and tests, which stay until the end."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """Print one line for each missing program."""
+    for line in summary_of_skips(terminalreporter.stats.get("skipped", [])):
+        terminalreporter.write_line(line, yellow=True)
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _own_surroundings(tmp_path_factory: pytest.TempPathFactory) -> None:
+    """Ignore the settings in the developer's shell, and with BARE=1 the optional programs."""
+    for name in [name for name in os.environ if name.startswith("PPCFETCH_")]:
+        del os.environ[name]
+    if IS_BARE:
+        folder = tmp_path_factory.mktemp("path")
+        link_all_but_optional(folder)
+        os.environ["PATH"] = str(folder)
+    share_compiled_templates(tmp_path_factory.mktemp("templates"))
 
 
 @pytest.fixture(autouse=True)
@@ -134,21 +167,3 @@ def born() -> Iterator[Nursery]:
     """Start the process that programs are forked from, because importing takes each a second."""
     with nursery() as made:
         yield made
-
-
-@pytest.fixture(scope="session")
-def debian_redis(server_folder: Path) -> Iterator[EmbeddedValkey]:
-    """Start Debian's Redis 7.0, the oldest server that is tested."""
-    require("Debian's redis-server", found=DEBIAN_REDIS.is_file())
-    server = EmbeddedValkey(server_folder / "redis", binary=DEBIAN_REDIS)
-    with server:
-        yield server
-    server.destroy()
-
-
-@pytest.fixture
-def debian_redis_url(debian_redis: EmbeddedValkey) -> str:
-    """Empty Debian's Redis and return its address."""
-    heal(debian_redis)
-    flush(debian_redis.url)
-    return debian_redis.url

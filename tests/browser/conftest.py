@@ -7,13 +7,14 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from playwright.sync_api import Browser, Page, ViewportSize, sync_playwright
+from playwright.sync_api import Browser, Page, ViewportSize, expect, sync_playwright
 from werkzeug.serving import WSGIRequestHandler, make_server
 
 from tests.e2e.nursery import Nursery
 from tests.e2e.plant import Plant
 from tests.support.servers.embedded import require
 from tests.support.site import Site, open_test_site
+from tests.support.waiting import PATIENCE
 
 CHROMIUM = Path("/usr/bin/chromium")
 FLAGS = (
@@ -25,6 +26,8 @@ FLAGS = (
     "--disable-component-update",
     "--disable-sync",
 )
+
+expect.set_options(timeout=PATIENCE * 1000)
 
 Window = Callable[..., Page]
 
@@ -67,6 +70,7 @@ def window(browser: Browser) -> Iterator[Window]:
             size: ViewportSize = {"width": width, "height": 900}
             context = browser.new_context(viewport=size, **options)
             stack.callback(context.close)
+            context.set_default_timeout(PATIENCE * 1000)
             return context.new_page()
 
         yield open_window
@@ -85,7 +89,7 @@ def site(database_url: str, redis_url: str) -> Iterator[Site]:
 def address(site: Site) -> Iterator[str]:
     """Where that site can be opened."""
     server = make_server("localhost", 0, site.app, threaded=True, request_handler=SilentHandler)
-    threading.Thread(target=server.serve_forever, daemon=True).start()
+    threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
     yield f"http://localhost:{server.server_port}"
     server.shutdown()
     server.server_close()

@@ -1,9 +1,10 @@
 """Fixtures: ports on fakes and on real servers."""
 
-import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from datetime import timedelta
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -15,35 +16,37 @@ from tests.contract import database_rig
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.queue.redis.stream_rig import FakeRig, RealRig, Rig
 from tests.support.servers.embedded import Databases, flush, heal
-
-EXTRA_REDIS = os.environ.get("EXTRA_REDIS")
-"""The program of one more server to try, such as Redis 6.2; none by default."""
-
-REAL = ["valkey", "redis 7.0", *(["extra"] if EXTRA_REDIS else [])]
-URLS = {"valkey": "redis_url", "redis 7.0": "debian_redis_url", "extra": "extra_redis_url"}
+from tests.support.servers.matrix import REAL, WHEEL, program_of
 
 
 @pytest.fixture(scope="session")
-def extra_redis(server_folder: Path) -> Iterator[EmbeddedValkey]:
-    """Start the server that the environment names."""
-    server = EmbeddedValkey(server_folder / "extra", binary=Path(str(EXTRA_REDIS)))
-    with server:
-        yield server
-    server.destroy()
+def emptied_redis(
+    valkey_server: EmbeddedValkey, server_folder: Path
+) -> Iterator[Callable[[str], str]]:
+    """Return a function that empties a server of the matrix and returns its address."""
+    with ExitStack() as stack:
 
+        @cache
+        def start(name: str) -> EmbeddedValkey:
+            if name == WHEEL:
+                return valkey_server
+            server = EmbeddedValkey(server_folder / name, binary=program_of(name))
+            stack.callback(server.destroy)
+            return stack.enter_context(server)
 
-@pytest.fixture
-def extra_redis_url(extra_redis: EmbeddedValkey) -> str:
-    """Empty that server and return its address."""
-    heal(extra_redis)
-    flush(extra_redis.url)
-    return extra_redis.url
+        def empty(name: str) -> str:
+            server = start(name)
+            heal(server)
+            flush(server.url)
+            return server.url
+
+        yield empty
 
 
 @pytest.fixture(params=REAL)
-def real_redis_url(request: pytest.FixtureRequest) -> str:
+def real_redis_url(request: pytest.FixtureRequest, emptied_redis) -> str:
     """Return the address of each real server in turn."""
-    return str(request.getfixturevalue(URLS[request.param]))
+    return emptied_redis(request.param)
 
 
 @pytest.fixture
@@ -55,12 +58,12 @@ def real(real_redis_url: str) -> Iterator[RealRig]:
 
 
 @pytest.fixture(params=["fake", *REAL])
-def rig(request: pytest.FixtureRequest) -> Iterator[Rig]:
+def rig(request: pytest.FixtureRequest, emptied_redis) -> Iterator[Rig]:
     """Open the stream's ports on the Redis in memory and on each real server."""
     if request.param == "fake":
         yield FakeRig()
         return
-    real = RealRig(request.getfixturevalue(URLS[request.param]))
+    real = RealRig(emptied_redis(request.param))
     yield real
     real.close()
 

@@ -144,7 +144,6 @@ class Case:
         wait_until(
             lambda: _has_met(crashing, self.action),
             describe=f"{self.point.name} is reached; see {crashing.log}",
-            timeout=60,
         )
         return crashing
 
@@ -156,7 +155,6 @@ class Case:
         wait_until(
             lambda: all(worker.events("worker.started") for worker in self._keep_others()),
             describe=f"the other workers have started; see {self.plant.folder}",
-            timeout=60,
         )
 
     def _start_other(self, pool: str) -> Process:

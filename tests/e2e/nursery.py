@@ -1,6 +1,6 @@
 """Start our programs quickly, by forking a process that has imported everything.
 
-Each has its own process ID, so it can be signalled alone.
+Each has its own process group, so it can be signalled alone.
 """
 
 import json
@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from threading import Lock
 
-from tests.support.waiting import wait_until
+from tests.support.waiting import PATIENCE, wait_until
 
 
 @dataclass(frozen=True)
@@ -27,7 +27,7 @@ class Born:
         """Return its exit code, None while it runs, or the negative number of a signal."""
         return int(self.exit_file.read_text()) if self.exit_file.exists() else None
 
-    def wait(self, timeout: float = 30) -> int:
+    def wait(self, timeout: float = PATIENCE) -> int:
         """Wait for its end and return its exit code. Raise TimeoutExpired if it takes too long."""
         try:
             wait_until(self.exit_file.exists, describe=f"{self.pid} has ended", timeout=timeout)
@@ -82,4 +82,4 @@ def nursery() -> Iterator[Nursery]:
         finally:
             assert program.stdin
             program.stdin.close()
-            program.wait(30)
+            program.wait(PATIENCE)

@@ -7,23 +7,31 @@ import gc
 import importlib
 import json
 import os
+import pkgutil
 import random
+import runpy
 import selectors
 import signal
 import sys
+import traceback
 from contextlib import suppress
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
+import ppcfetch.cli
 from ppcfetch.cli import main
 from tests.e2e import crashing_worker
+from tests.support.templates import share_compiled_templates
 
 WARM = (
-    "ppcfetch.cli.processes",
+    *(module.name for module in pkgutil.iter_modules(ppcfetch.cli.__path__, "ppcfetch.cli.")),
+    "fixtures.emulator.server",
+    "gunicorn.app.wsgiapp",
+    "gunicorn.workers.gthread",
     "ppcfetch.logs",
     "ppcfetch.wiring.worker",
     "workers.main",
-    "ppcfetch.cli.fetch",
     "web.wsgi",
     "psycopg",
     "sqlalchemy.dialects.postgresql.psycopg",
@@ -33,10 +41,12 @@ LOOK_SECONDS = 0.02
 
 def serve() -> None:
     """Fork children until the input ends; write each exit code into a file."""
+    gc.disable()
     for module in WARM:
         importlib.import_module(module)
-    gc.collect()
     gc.freeze()
+    gc.enable()
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # after Ctrl-C, the input ends
     os.write(1, b"ready\n")
     children: dict[int, str] = {}
     buffer = b""
@@ -56,7 +66,7 @@ def serve() -> None:
             reap(children)
     for pid in children:
         with suppress(ProcessLookupError):
-            os.kill(pid, signal.SIGKILL)
+            os.killpg(pid, signal.SIGKILL)
         os.waitpid(pid, 0)
 
 
@@ -75,9 +85,14 @@ def fork(command: dict[str, Any]) -> int:
     """Fork a child that runs the command; return its process ID."""
     pid = os.fork()
     if pid:
+        with suppress(OSError):
+            os.setpgid(pid, pid)
         return pid
     code = 1
     try:
+        os.setpgid(0, 0)
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+        os.execv = os.execve = run_module
         os.chdir(command["folder"])
         log = os.open(command["log"], os.O_WRONLY | os.O_CREAT | os.O_APPEND)
         nothing = os.open(os.devnull, os.O_RDONLY)
@@ -88,10 +103,21 @@ def fork(command: dict[str, Any]) -> int:
         sys.argv = ["ppcfetch", *command["arguments"]]
         random.seed()
         code = run()
+    except Exception:  # noqa: BLE001 - as the interpreter would
+        traceback.print_exc()
     finally:
         sys.stdout.flush()
         sys.stderr.flush()
         os._exit(code)
+
+
+def run_module(_python: str, command: list[str], environment: dict[str, str] | None = None) -> None:
+    """Stand in for an exec of `python -m MODULE`, which would import everything again."""
+    assert command[:2] == [sys.executable, "-m"], command
+    os.environ.update(environment or {})
+    sys.argv = command[2:]
+    runpy.run_module(command[2], run_name="__main__", alter_sys=True)
+    sys.exit(0)
 
 
 def run() -> int:
@@ -106,4 +132,6 @@ def run() -> int:
 
 
 if __name__ == "__main__":
-    serve()
+    with TemporaryDirectory() as templates:
+        share_compiled_templates(Path(templates))
+        serve()

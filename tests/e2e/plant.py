@@ -29,9 +29,12 @@ from tests.e2e.loopback import ask
 from tests.e2e.nursery import Born, Nursery
 from tests.e2e.visitor import Visitor
 from tests.support.servers.embedded import libpq
-from tests.support.waiting import wait_until
+from tests.support.waiting import PATIENCE, wait_until
 
-LEASE_SECONDS = 2.0
+SHORT_LEASES = {"PPCFETCH_LEASE_SECONDS": "2"}
+"""For tests that wait for a lease to expire. On a busy machine, a healthy worker can lose one."""
+SLOW_PAGE_MS = 400
+"""Leaves a test ample time to interrupt a fetch; afterwards it lets the archive answer at once."""
 SECRET = "only-for-tests-" + "x" * 32
 
 STORED = """
@@ -63,7 +66,7 @@ class Process:
             with suppress(ProcessLookupError):
                 os.kill(self.popen.pid, number)
 
-    def wait(self, seconds: float = 30) -> int:
+    def wait(self, seconds: float = PATIENCE) -> int:
         """Wait until it exits; return its exit code."""
         return self.popen.wait(seconds)
 
@@ -76,7 +79,7 @@ class Process:
 
     def events(self, *names: str) -> list[dict[str, Any]]:
         """Return its log events with these names, or all of them."""
-        lines = self.log.read_text(encoding="utf-8", errors="replace").splitlines()
+        lines = self.log.read_text(encoding="utf-8", errors="replace").split("\n")[:-1]
         events = [json.loads(line) for line in lines if line.startswith("{")]
         return [e for e in events if not names or e.get("event") in names]
 
@@ -94,6 +97,7 @@ class Plant:
     archive: str = ""
     site: str = ""
     nursery: Nursery | None = None
+    _connections: dict[str, psycopg.Connection[dict[str, Any]]] = field(default_factory=dict)
 
     def environment(self) -> dict[str, str]:
         """Return the environment of every program."""
@@ -106,7 +110,6 @@ class Plant:
             "PPCFETCH_PREVIEWS_PER_SECOND": "10000",
             "PPCFETCH_PREVIEWS": "0",
             "PPCFETCH_SECRET_KEY": SECRET,
-            "PPCFETCH_LEASE_SECONDS": str(LEASE_SECONDS),
             "PPCFETCH_SWEEP_SECONDS": "0.5",
             "PPCFETCH_INTERACTIVE_PAGES": "100000",
             "PPCFETCH_INTERACTIVE_SECONDS": "3600",
@@ -170,7 +173,6 @@ class Plant:
         wait_until(
             lambda: process.events("worker.started") or process.popen.poll() is not None,
             describe=f"the {pool} worker has started; see {process.log}",
-            timeout=30,
         )
         assert process.popen.poll() is None, process.log.read_text()
         return process
@@ -182,7 +184,7 @@ class Plant:
     def run(self, *arguments: str) -> tuple[int, str]:
         """Run one of our commands; return its exit code and its output."""
         process = self.command(*arguments)
-        code = process.wait(60)
+        code = process.wait()
         return code, process.log.read_text(encoding="utf-8")
 
     def ask(
@@ -217,7 +219,7 @@ class Plant:
 
     def truth(self, domain: str) -> dict[str, dict[str, Any]]:
         """Return the archive's own ads of a domain, by creative ID."""
-        answer = ask(f"{self.archive}/_emulator/truth/{domain}", timeout=60)
+        answer = ask(f"{self.archive}/_emulator/truth/{domain}")
         return {ad["creative"]: ad for ad in map(json.loads, answer.text.splitlines())}
 
     def stored(self, domain: str) -> dict[str, dict[str, Any]]:
@@ -226,12 +228,22 @@ class Plant:
 
     def query(self, statement: str, *values: object) -> Sequence[dict[str, Any]]:
         """Read rows from the database."""
-        with (
-            psycopg.connect(libpq(self.database), row_factory=psycopg.rows.dict_row) as connection,
-            connection.cursor() as cursor,
-        ):
-            cursor.execute(statement.encode(), values)
-            return cursor.fetchall()
+        return self._connection().execute(statement.encode(), values).fetchall()
+
+    def _connection(self) -> psycopg.Connection[dict[str, Any]]:
+        """Keep one connection: a new one for each poll would keep half a core busy."""
+        if kept := self._connections.get(self.database):
+            with suppress(psycopg.OperationalError):
+                kept.execute(b"")
+                return kept
+            kept.close()
+        self._connections[self.database] = psycopg.connect(
+            libpq(self.database),
+            autocommit=True,
+            prepare_threshold=None,
+            row_factory=psycopg.rows.dict_row,
+        )
+        return self._connections[self.database]
 
     def one(self, statement: str, *values: object) -> Any:
         """Read one value from the database."""
@@ -256,7 +268,6 @@ class Plant:
         wait_until(
             lambda: self.pages(domain) >= pages,
             describe=f"{pages} pages of {domain} are stored",
-            timeout=60,
         )
 
     def wait_for_end(self, domain: str, state: str = "done") -> dict[str, Any]:
@@ -267,7 +278,7 @@ class Plant:
             rows = self.query(statement, domain)
             return rows[0] if rows and rows[0]["state"] != "active" else None
 
-        fetch = wait_until(ended, describe=f"the fetch of {domain} has ended", timeout=90)
+        fetch = wait_until(ended, describe=f"the fetch of {domain} has ended")
         assert fetch is not None
         assert fetch["state"] == state, fetch
         return fetch
@@ -286,7 +297,6 @@ class Plant:
         wait_until(
             lambda: any(worker.events("lease.taken") for worker in workers),
             describe="one of the workers has the job",
-            timeout=30,
         )
         first, second = workers
         return (first, second) if first.events("lease.taken") else (second, first)
@@ -295,7 +305,12 @@ class Plant:
         """Close all browsers and stop all programs."""
         for visitor in self.visitors:
             visitor.close()
+        for connection in self._connections.values():
+            connection.close()
         for process in reversed(self.processes):
+            if isinstance(process.popen, Born) and process.popen.poll() is None:
+                with suppress(ProcessLookupError):  # an orderly end takes up to two seconds
+                    os.killpg(process.popen.pid, signal.SIGKILL)
             process.signal(signal.SIGCONT)
             process.signal(signal.SIGTERM)
         for process in reversed(self.processes):
@@ -311,7 +326,7 @@ class Plant:
                 return ask(address, timeout=2).is_success
             return False
 
-        wait_until(answers, describe=f"{process.name} answers; see {process.log}", timeout=60)
+        wait_until(answers, describe=f"{process.name} answers; see {process.log}")
 
 
 def assert_truth(plant: Plant, domain: str) -> None:

@@ -31,7 +31,7 @@ from ppcfetch.refresh.request import Request, request_refresh
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.site import Services, open_site
 from tests.e2e.loopback import ask
-from tests.e2e.plant import Plant, Process, assert_truth
+from tests.e2e.plant import SHORT_LEASES, Plant, Process, assert_truth
 from tests.support.servers.embedded import Databases
 from tests.support.waiting import wait_until
 
@@ -207,7 +207,7 @@ def play(minutes: float, *, seed: int, folder: Path) -> dict[str, Any]:
         for server in (postgres, valkey):
             server.start()
             stack.callback(server.stop)
-        plant = Plant(folder, Databases(postgres).migrated(), valkey.url)
+        plant = Plant(folder, Databases(postgres).migrated(), valkey.url, dict(SHORT_LEASES))
         plant.settings |= {"PPCFETCH_PREVIEWS": "1"}
         stack.callback(plant.stop)
         plant.start_archive()

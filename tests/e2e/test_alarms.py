@@ -2,6 +2,7 @@
 
 import json
 
+import pytest
 from redis import Redis
 
 from ppcfetch.operations.alarms import MAX_DELIVERIES
@@ -10,10 +11,16 @@ from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.stream import FIELD, RedisPublisher, encode
 from ppcfetch.redis.keys import GROUP, Keys
 from tests.e2e.loopback import ask
-from tests.e2e.plant import SECRET, Plant
+from tests.e2e.plant import SECRET, SHORT_LEASES, Plant
 from tests.support.servers.mail import mailbox
 from tests.support.servers.raw_server import Connection, serving
 from tests.support.waiting import wait_until
+
+
+@pytest.fixture(autouse=True)
+def _early_alarms(plant: Plant) -> None:
+    """An alarm begins when its cause has lasted for a lease."""
+    plant.settings |= SHORT_LEASES
 
 
 def test_a_pool_without_workers_is_reported_once_and_so_is_its_end(plant: Plant) -> None:
@@ -28,10 +35,10 @@ def test_a_pool_without_workers_is_reported_once_and_so_is_its_end(plant: Plant)
         plant.settings["PPCFETCH_ALARM_URL"] = receiver.address
         watchers = [plant.start_worker("bulk"), plant.start_worker("bulk")]
         plant.run("fetch", "ads-250.example")
-        wait_until(lambda: posted, describe="the alarm is posted", timeout=60)
+        wait_until(lambda: posted, describe="the alarm is posted")
         code, output = plant.run("status")
         plant.start_worker("interactive")
-        wait_until(lambda: len(posted) > 1, describe="its end is posted", timeout=60)
+        wait_until(lambda: len(posted) > 1, describe="its end is posted")
 
     logged = [one["event"] for process in watchers for one in process.events("alarm.began")]
     assert posted == [("stuck_interactive", "began"), ("stuck_interactive", "ended")]
@@ -40,6 +47,7 @@ def test_a_pool_without_workers_is_reported_once_and_so_is_its_end(plant: Plant)
     assert "no worker" in output
 
 
+@pytest.mark.proof
 def test_the_usual_mistakes_of_other_programs_on_our_streams_are_named(plant: Plant) -> None:
     """The incidents, with the usual code in place of our workers: only the site looks."""
     heard: dict[str, str] = {}
@@ -68,7 +76,7 @@ def test_the_usual_mistakes_of_other_programs_on_our_streams_are_named(plant: Pl
         # The deploy: the name of the process that received a message never comes back.
         take(Pool.BULK, "host-4711")
         plant.start_site()
-        wait_until(lambda: len(heard) > 3, describe="four alarms are posted", timeout=60)
+        wait_until(lambda: len(heard) > 3, describe="four alarms are posted")
 
     assert sorted(heard) == [
         "ledger_differs",
@@ -81,6 +89,7 @@ def test_the_usual_mistakes_of_other_programs_on_our_streams_are_named(plant: Pl
     assert "no worker has renewed or recovered" in heard["pending_bulk"]
 
 
+@pytest.mark.proof
 def test_when_no_worker_is_left_the_site_mails_the_alarm(plant: Plant) -> None:
     with mailbox() as box:
         plant.settings |= {
@@ -91,10 +100,10 @@ def test_when_no_worker_is_left_the_site_mails_the_alarm(plant: Plant) -> None:
         }
         plant.start_site(PPCFETCH_METRICS_TOKEN=SECRET)
         plant.run("fetch", "ads-250.example")
-        wait_until(lambda: box.mails, describe="the alarm is mailed", timeout=60)
+        wait_until(lambda: box.mails, describe="the alarm is mailed")
         answer = ask(f"{plant.site}/metrics", headers={"Authorization": f"Bearer {SECRET}"})
         plant.start_worker("interactive")
-        wait_until(lambda: len(box.mails) > 1, describe="its end is mailed", timeout=60)
+        wait_until(lambda: len(box.mails) > 1, describe="its end is mailed")
 
     began, ended = box.mails
     assert began["To"] == "ops@agency.example"

@@ -7,7 +7,7 @@ from typing import Any
 
 from ppcfetch.content.model import missing_part
 from tests.e2e.loopback import ask
-from tests.e2e.plant import Plant
+from tests.e2e.plant import SHORT_LEASES, Plant
 from tests.support.servers.embedded import require
 from tests.support.waiting import wait_until
 
@@ -27,11 +27,12 @@ IN_SCRIPTS = {
 def read_ads(plant: Plant) -> None:
     """Fetch a domain and wait until its newest ads are read, also by a worker that is killed."""
     plant.settings |= {"PPCFETCH_PREVIEWS": str(ADS), "PPCFETCH_COUNTRIES": "US,DE"}
+    plant.settings |= SHORT_LEASES
     plant.start_worker()
     killed = plant.start_worker("bulk")
     plant.run("fetch", DOMAIN)
     read = "SELECT count(*) FROM ad_content WHERE state <> 'waiting'"
-    wait_until(lambda: plant.one(read) > 0, describe="some previews are read", timeout=60)
+    wait_until(lambda: plant.one(read) > 0, describe="some previews are read")
     killed.kill()
     plant.start_worker("bulk")
     known = "SELECT count(countries) FROM ad_content"
@@ -65,7 +66,7 @@ def test_ads_have_their_words_pictures_and_countries(plant: Plant) -> None:
     require("the model for Latin alphabets", found=missing_part() is None)
     plant.command("transcribe")
     waiting = "SELECT count(*) FROM ad_content WHERE to_transcribe"
-    wait_until(lambda: plant.one(waiting) == 0, describe="all pictures are read", timeout=90)
+    wait_until(lambda: plant.one(waiting) == 0, describe="all pictures are read")
     ads = [
         (row, ad) for row, ad in with_truth(plant) if ad["style"] == "screenshot" and row["hash"]
     ]

@@ -86,7 +86,6 @@ def deploy(plant: Plant, old: Process, number: signal.Signals) -> Process:
     wait_until(
         lambda: any(event["job"] == 1 for event in new.events("lease.taken")),
         describe=f"the new worker has the job; see {new.log}",
-        timeout=20,
     )
     plant.wait_for_pages(LARGE, before + 2)
     return new

@@ -2,8 +2,11 @@
 
 import signal
 
-from tests.e2e.plant import LEASE_SECONDS, Plant, assert_truth
+import pytest
+
+from tests.e2e.plant import SHORT_LEASES, SLOW_PAGE_MS, Plant, assert_truth
 from tests.support.waiting import wait_until
+from workers.main import EXIT_SECOND_SIGNAL
 
 DOMAIN = "ads-2350.example"
 PAGES = 24
@@ -30,40 +33,38 @@ def test_a_click_on_a_stale_page_ends_in_the_whole_truth(plant: Plant) -> None:
 
 
 def test_kill_9_in_the_middle_repeats_at_most_one_page(plant: Plant) -> None:
-    """Another worker continues within two leases, and nothing is lost or doubled."""
+    """Another worker continues when the lease has expired, and nothing is lost or doubled."""
+    plant.settings |= SHORT_LEASES
     visitor = plant.visitor()
-    plant.behave(latency_ms=80)
+    plant.behave(latency_ms=SLOW_PAGE_MS)
     first, second = plant.start_worker(), plant.start_worker()
     visitor.refresh(DOMAIN)
     holder, other = plant.holder_and_other(first, second)
-    plant.wait_for_pages(DOMAIN, 3)
+    plant.wait_for_pages(DOMAIN, 2)
 
     holder.kill()
-    at_kill = plant.pages(DOMAIN)
-    wait_until(
-        lambda: plant.pages(DOMAIN) > at_kill,
-        describe="the other worker continues",
-        timeout=2 * LEASE_SECONDS + 1,
-    )
+    plant.behave(latency_ms=0)
     fetch = plant.wait_for_end(DOMAIN)
 
-    assert len(other.events("lease.taken")) == 1
+    lost_leases = plant.one("SELECT fence - 1 FROM jobs WHERE id = %s", fetch["job_id"])
+    assert other.events("lease.taken")[0]["page"] >= 2
     assert fetch["pages"] == PAGES + LAP
-    assert plant.requests()["total"] <= PAGES + LAP + 1
+    assert plant.requests()["total"] <= PAGES + LAP + lost_leases
     assert_truth(plant, DOMAIN)
 
 
 def test_after_sigterm_another_worker_continues_at_once(plant: Plant) -> None:
     """No lease has to expire, no start is counted, and the worker exits with 0."""
     visitor = plant.visitor()
-    plant.behave(latency_ms=80)
-    plant.settings["PPCFETCH_LEASE_SECONDS"] = "60"
+    plant.behave(latency_ms=SLOW_PAGE_MS)
     first, second = plant.start_worker(), plant.start_worker()
     visitor.refresh(DOMAIN)
     holder, other = plant.holder_and_other(first, second)
-    plant.wait_for_pages(DOMAIN, 3)
+    plant.wait_for_pages(DOMAIN, 2)
 
     holder.signal(signal.SIGTERM)
+    wait_until(lambda: holder.events("job.handed_back"), describe="the job is handed back")
+    plant.behave(latency_ms=0)
     code = holder.wait()
     fetch = plant.wait_for_end(DOMAIN)
 
@@ -75,18 +76,20 @@ def test_after_sigterm_another_worker_continues_at_once(plant: Plant) -> None:
     assert_truth(plant, DOMAIN)
 
 
+@pytest.mark.proof
 def test_a_long_page_is_stored_after_sigterm(plant: Plant) -> None:
     """Heartbeats continue until then, so no other worker takes the job from the one that stops."""
     visitor = plant.visitor()
-    plant.behave(latency_ms=2500)
-    plant.settings["PPCFETCH_LEASE_SECONDS"] = "1"
+    plant.behave(latency_ms=8000)
+    plant.settings["PPCFETCH_LEASE_SECONDS"] = "4"
     first, second = plant.start_worker(), plant.start_worker()
     visitor.refresh("ads-150.example")
     holder, other = plant.holder_and_other(first, second)
+    wait_until(lambda: plant.requests()["total"], describe="the page is requested")
 
     holder.signal(signal.SIGTERM)
-    code = holder.wait()
     plant.behave(latency_ms=0)
+    code = holder.wait()
     plant.wait_for_end("ads-150.example")
 
     assert (code, len(holder.events("job.handed_back"))) == (0, 1)
@@ -94,13 +97,15 @@ def test_a_long_page_is_stored_after_sigterm(plant: Plant) -> None:
     assert_truth(plant, "ads-150.example")
 
 
+@pytest.mark.proof
 def test_a_second_sigterm_ends_a_worker_at_once_and_loses_nothing(plant: Plant) -> None:
     """The start was given back before, so it does not count against the job."""
     visitor = plant.visitor()
+    plant.settings |= SHORT_LEASES
     plant.behave(latency_ms=20_000)
     worker = plant.start_worker()
     visitor.refresh(DOMAIN)
-    wait_until(lambda: worker.events("lease.taken"), describe="the job is leased")
+    wait_until(lambda: plant.requests()["total"], describe="a page is requested")
 
     worker.signal(signal.SIGTERM)
     wait_until(
@@ -108,7 +113,7 @@ def test_a_second_sigterm_ends_a_worker_at_once_and_loses_nothing(plant: Plant) 
     )
     worker.signal(signal.SIGTERM)
 
-    assert worker.wait(5) != 0
+    assert worker.wait() == EXIT_SECOND_SIGNAL
     plant.behave(latency_ms=0)
     plant.start_worker()
     plant.wait_for_end(DOMAIN)

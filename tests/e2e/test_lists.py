@@ -1,19 +1,14 @@
-"""The whole job of a list: paste two hundred domains, watch the table fill, take the file away."""
+"""The whole job of a list: paste domains, watch the table fill, take the file away."""
 
 import csv
 from pathlib import Path
 
-import duckdb
-import httpx
-import pandas as pd
 import pytest
 from bs4 import BeautifulSoup
 
+from tests.e2e.loopback import ask
 from tests.e2e.plant import Plant
 from tests.support.waiting import wait_until
-
-ADS = range(200)
-PAGES = 2
 
 
 def rows_of(page: BeautifulSoup) -> dict[str, list[str]]:
@@ -30,45 +25,51 @@ def read(plant: Plant) -> int:
     return count
 
 
-def made_by_a_program(site: str, key: str) -> list[tuple[str, int, int]]:
+def made_by_a_program(site: str, key: str, size: int) -> list[tuple[str, int, int]]:
     """Return the rows of the same list, created with nothing but a key."""
-    question = {"name": "The same", "domains": [f"ads-{ads}.example" for ads in ADS]}
+    question = {"name": "The same", "domains": [f"ads-{ads}.example" for ads in range(size)]}
     bearer = {"Authorization": f"Bearer {key}"}
-    answer = httpx.post(f"{site}/api/v1/lists", json=question, headers=bearer, timeout=30)
+    answer = ask(f"{site}/api/v1/lists", method="POST", json=question, headers=bearer)
     assert answer.is_success, answer.text
     return [(row["domain"], row["active"], row["ads"]) for row in answer.json()["rows"]]
 
 
-@pytest.mark.timeout(300)
-def test_two_hundred_pasted_domains_fill_a_table_that_can_be_taken_away(
-    plant: Plant, tmp_path: Path
+@pytest.mark.parametrize(
+    ("size", "pages"), [(12, 1), pytest.param(200, 2, marks=pytest.mark.proof)]
+)
+def test_pasted_domains_fill_a_table_that_can_be_taken_away(
+    plant: Plant, tmp_path: Path, size: int, pages: int
 ) -> None:
-    plant.settings["PPCFETCH_PREVIEWS"] = "0"
+    import duckdb  # late, like pandas: each test process would need a second for them
+    import pandas as pd
+
     ann = plant.visitor()
-    text = "; ".join(f"https://www.ads-{ads}.example/shop" for ads in ADS)
+    text = "; ".join(f"https://www.ads-{ads}.example/shop" for ads in range(size))
 
     address = ann.create_list("Shops", text)
     first = ann.get(address)
-    plant.start_worker("bulk")
-    wait_until(lambda: read(plant) > len(ADS) // 4, describe="a quarter is read", timeout=120)
+    plant.ask("ads-1.example")  # a person's request moves it to the other pool
+    plant.start_worker("interactive")
+    plant.wait_for_end("ads-1.example")
     middle = ann.get(address)
-    wait_until(lambda: read(plant) == len(ADS), describe="all is read", timeout=240)
+    plant.start_worker("bulk")
+    wait_until(lambda: read(plant) == size, describe="all is read", timeout=240)
     table: dict[str, list[str]] = {}
-    for number in range(PAGES):
+    for number in range(pages):
         table |= rows_of(ann.get(f"{address}?page={number + 1}"))
     file = tmp_path / "shops.csv"
     file.write_bytes(ann.client.get(f"{address}/domains.csv").content)
 
-    assert "0 of 200 domains read." in first.get_text()
-    assert 0 < int(str(middle.select("progress")[0]["value"])) < len(ADS)
+    assert f"0 of {size} domains read." in first.get_text()
+    assert middle.select("progress")[0]["value"] == "1"
     assert {name: ads for name, (_, ads) in table.items()} == {
-        f"ads-{ads}.example": str(ads) for ads in ADS
+        f"ads-{ads}.example": str(ads) for ads in range(size)
     }
     with file.open(encoding="utf-8-sig", newline="") as lines:
         plain = [(row["domain"], row["active"], row["ads"]) for row in csv.DictReader(lines)]
     columns = ["domain", "active", "ads"]
     frame = pd.read_csv(file)[columns].itertuples(index=False)
     rows = duckdb.read_csv(str(file)).select(*columns).fetchall()
-    listed = made_by_a_program(plant.site, ann.create_key())
+    listed = made_by_a_program(plant.site, ann.create_key(), size)
     for opened in (plain, frame, rows, listed):
         assert {domain: [str(active), str(ads)] for domain, active, ads in opened} == table

@@ -3,6 +3,7 @@
 import httpx
 import psycopg
 
+from tests.e2e.loopback import ask
 from tests.e2e.plant import Plant, assert_truth
 from tests.support.servers.embedded import libpq
 from tests.support.waiting import wait_until
@@ -28,7 +29,6 @@ def test_a_job_of_an_unknown_kind_rests_and_stops_nobody(plant: Plant) -> None:
     wait_until(
         lambda: plant.one("SELECT due_at > now() FROM jobs WHERE kind = 'recheck'"),
         describe=f"the unknown job rests; see {worker.log}",
-        timeout=20,
     )
     visitor.refresh("ads-250.example")
     plant.wait_for_end("ads-250.example")
@@ -41,5 +41,5 @@ def test_a_job_of_an_unknown_kind_rests_and_stops_nobody(plant: Plant) -> None:
     code, explained = plant.run("explain", "tomorrow.example")
     assert code == 0, explained
     assert "newer release" in explained
-    assert httpx.get(f"{plant.site}/domains/tomorrow.example").status_code == httpx.codes.OK
+    assert ask(f"{plant.site}/domains/tomorrow.example").status_code == httpx.codes.OK
     assert plant.messages() == 0

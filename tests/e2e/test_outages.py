@@ -3,12 +3,12 @@
 import os
 import signal
 
-import httpx
 import pytest
 from redis import Redis
 
 from ppcfetch.embedded.valkey import EmbeddedValkey
-from tests.e2e.plant import Plant, assert_truth
+from tests.e2e.loopback import ask
+from tests.e2e.plant import SHORT_LEASES, SLOW_PAGE_MS, Plant, assert_truth
 from tests.e2e.test_fetches import DOMAIN, LAP, PAGES
 from tests.support.servers.embedded import heal
 from tests.support.waiting import wait_until
@@ -18,14 +18,15 @@ from workers.heartbeat import EXIT_STUCK
 def test_flushall_in_the_middle_loses_nothing(plant: Plant) -> None:
     """Running jobs continue, and waiting ones are published again."""
     visitor = plant.visitor()
-    plant.behave(latency_ms=80)
+    plant.behave(latency_ms=SLOW_PAGE_MS)
     worker = plant.start_worker(threads=1)
     visitor.refresh(DOMAIN)
-    plant.wait_for_pages(DOMAIN, 3)
+    plant.wait_for_pages(DOMAIN, 2)
     visitor.refresh("ads-250.example")
 
     with Redis.from_url(plant.redis) as client:
         client.flushall()
+    plant.behave(latency_ms=0)
     plant.wait_for_end(DOMAIN)
     plant.wait_for_end("ads-250.example")
 
@@ -46,7 +47,7 @@ def test_a_request_while_redis_is_stopped_runs_when_it_is_back(
 
     answer = visitor.refresh(DOMAIN)
     asked = plant.one("SELECT count(*) FROM fetches WHERE state = 'active'")
-    readable = httpx.get(f"{plant.site}/domains/{DOMAIN}")
+    readable = ask(f"{plant.site}/domains/{DOMAIN}")
     heal(valkey_server)
     plant.wait_for_end(DOMAIN)
 
@@ -56,18 +57,21 @@ def test_a_request_while_redis_is_stopped_runs_when_it_is_back(
     assert_truth(plant, DOMAIN)
 
 
+@pytest.mark.proof
 def test_a_worker_that_slept_past_its_lease_writes_nothing(plant: Plant) -> None:
     """Another worker has taken over in the meantime, so its write is refused."""
+    plant.settings |= SHORT_LEASES
     visitor = plant.visitor()
-    plant.behave(latency_ms=80)
+    plant.behave(latency_ms=SLOW_PAGE_MS)
     first, second = plant.start_worker(), plant.start_worker()
     visitor.refresh(DOMAIN)
     sleeper, rescuer = plant.holder_and_other(first, second)
-    plant.wait_for_pages(DOMAIN, 3)
+    plant.wait_for_pages(DOMAIN, 2)
 
     sleeper.signal(signal.SIGSTOP)
-    wait_until(lambda: rescuer.events("lease.taken"), describe="the job is rescued", timeout=30)
+    wait_until(lambda: rescuer.events("lease.taken"), describe="the job is rescued")
     sleeper.signal(signal.SIGCONT)
+    plant.behave(latency_ms=0)
     fetch = plant.wait_for_end(DOMAIN)
 
     wait_until(lambda: sleeper.events("lease.lost", "name.lost"), describe="it has noticed")
@@ -80,11 +84,12 @@ def test_a_worker_that_slept_past_its_lease_writes_nothing(plant: Plant) -> None
 @pytest.mark.proof
 def test_a_worker_that_is_asked_to_stop_ends_though_the_database_hangs(plant: Plant) -> None:
     """It does not wait for statements forever; its jobs are leased again later."""
+    plant.settings |= SHORT_LEASES
     visitor = plant.visitor()
-    plant.behave(latency_ms=80)
+    plant.behave(latency_ms=SLOW_PAGE_MS)
     worker = plant.start_worker()
     visitor.refresh(DOMAIN)
-    plant.wait_for_pages(DOMAIN, 3)
+    plant.wait_for_pages(DOMAIN, 2)
     sessions = plant.query(
         "SELECT pid FROM pg_stat_activity"
         " WHERE application_name LIKE 'ppcfetch%%interactive' AND datname = current_database()"
@@ -98,6 +103,7 @@ def test_a_worker_that_is_asked_to_stop_ends_though_the_database_hangs(plant: Pl
     finally:
         for session in sessions:
             os.kill(session["pid"], signal.SIGCONT)
+    plant.behave(latency_ms=0)
     plant.start_worker()
     plant.wait_for_end(DOMAIN)
 

@@ -2,23 +2,21 @@
 
 import json
 
-from tests.e2e.plant import Plant, assert_truth
+from tests.e2e.plant import SLOW_PAGE_MS, Plant, assert_truth
 from tests.support.waiting import wait_until
 
 DOMAIN = "ads-2350.example"
 PAGES = 24
 LAPS = 2
 """After each of the two walks, the first page is read again."""
-LONG = {"PPCFETCH_LEASE_SECONDS": "60"}
 
 
 def test_a_pause_hands_a_running_job_back_until_the_pool_is_resumed(plant: Plant) -> None:
     """Nobody takes a lease during the pause, and nothing is lost or doubled."""
-    plant.behave(latency_ms=1500)  # the fetch takes much longer than a command to start
-    plant.settings.update(LONG)
+    plant.behave(latency_ms=2 * SLOW_PAGE_MS)
     worker = plant.start_worker()
     plant.run("fetch", DOMAIN)
-    plant.wait_for_pages(DOMAIN, 2)
+    plant.wait_for_pages(DOMAIN, 1)
 
     code, output = plant.run("pause", "interactive", "--reason", "a look", "--json")
     wait_until(lambda: worker.events("job.handed_back"), describe="the job is handed back")

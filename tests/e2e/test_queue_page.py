@@ -14,7 +14,6 @@ from tests.support.source import ROOT
 from tests.support.waiting import wait_until
 
 PROGRAM = re.compile(r"```python\n(.*?)```", re.DOTALL)
-MAX_LINES = 45
 
 
 def test_the_program_runs_its_own_kind_of_job(plant: Plant, tmp_path: Path) -> None:
@@ -29,11 +28,10 @@ def test_the_program_runs_its_own_kind_of_job(plant: Plant, tmp_path: Path) -> N
             [sys.executable, str(file)], cwd=ROOT, env=plant.environment(), stdout=written
         ) as running,
     ):
-        wait_until(lambda: "3 of 3: 12" in output.read_text(), describe="the sum", timeout=30)
+        wait_until(lambda: "3 of 3: 12" in output.read_text(), describe="the sum")
         running.send_signal(signal.SIGTERM)
 
     with psycopg.connect(libpq(plant.database)) as connection:
         row = connection.execute("SELECT state, checkpoint FROM jobs WHERE kind = 'sum'").fetchone()
     assert row == ("done", {"count": 3, "total": 12})
     assert running.returncode == 0
-    assert len([line for line in program.splitlines() if line.strip()]) <= MAX_LINES

@@ -33,12 +33,12 @@ def test_every_request_during_a_restart_is_answered(plant: Plant) -> None:
         def visit() -> int:
             answers = 0
             while not restarted.is_set():
-                ask(page, timeout=60).raise_for_status()
+                ask(page).raise_for_status()
                 answers += 1
             return answers
 
         site = start()
-        ask(page, timeout=60).raise_for_status()
+        ask(page).raise_for_status()
         restarted = Event()
         visits = [pool.submit(visit) for _ in range(2)]
         try:
@@ -46,7 +46,7 @@ def test_every_request_during_a_restart_is_answered(plant: Plant) -> None:
                 site.terminate()
                 assert site.wait(60) == 0
                 site = start()
-                ask(page, timeout=60).raise_for_status()
+                ask(page).raise_for_status()
         finally:
             restarted.set()
 

@@ -19,7 +19,6 @@ def text_of(page: httpx.Response) -> str:
 
 def test_a_fetch_continues_until_its_last_request_is_withdrawn(plant: Plant) -> None:
     """At most one more archive page is requested then, and what was read is kept."""
-    plant.settings["PPCFETCH_LEASE_SECONDS"] = "60"  # a busy machine must not cost it the lease
     ann, bob = plant.visitor(), plant.visitor("bob@mail.example")
     plant.behave(latency_ms=100)
     for person in (ann, bob):
@@ -69,7 +68,6 @@ def test_a_watched_domain_is_read_by_schedule(plant: Plant) -> None:
     wait_until(
         lambda: plant.one("SELECT count(*) >= 2 FROM fetches WHERE state = 'done'"),
         describe="it was read twice",
-        timeout=60,
     )
 
     assert plant.one("SELECT count(*) FROM fetches WHERE reason <> 'schedule'") == 0

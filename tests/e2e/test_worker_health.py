@@ -24,7 +24,7 @@ def test_a_worker_is_healthy_without_redis_and_unhealthy_when_it_hangs(
     missing = plant.run(*check)
     worker = plant.command(*service["command"])
 
-    wait_until(file.exists, describe="the worker has started", timeout=30)
+    wait_until(file.exists, describe="the worker has started")
     valkey_server.stop()
     os.utime(file, (0, 0))
     wait_until(lambda: file.stat().st_mtime > 0, describe="it works without Redis")

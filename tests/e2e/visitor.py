@@ -6,6 +6,8 @@ from dataclasses import dataclass, field
 import httpx
 from bs4 import BeautifulSoup
 
+from tests.e2e.loopback import open_client
+
 PASSWORD = "a plain sentence of words"
 
 
@@ -18,7 +20,7 @@ class Visitor:
 
     def __post_init__(self) -> None:
         """Open the browser."""
-        self.client = httpx.Client(base_url=self.site, follow_redirects=True, timeout=30)
+        self.client = open_client(base_url=self.site, follow_redirects=True)
 
     def close(self) -> None:
         """Close the browser."""

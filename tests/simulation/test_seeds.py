@@ -6,23 +6,32 @@ from tests.simulation.faults import KINDS
 from tests.simulation.run import Summary, explain, run_seeds
 from tests.simulation.world import World
 
-FEW = range(240)
-MANY = range(240, 2000)
+FEW = range(20)
+MANY = range(20, 2000)
 MIN_HITS = 5
 
 pytestmark = pytest.mark.timeout(900)
 
 
-@pytest.fixture(scope="module", params=[FEW, pytest.param(MANY, marks=pytest.mark.proof)], ids=len)
-def summary(request: pytest.FixtureRequest) -> Summary:
-    """What happened in these seeds."""
-    return run_seeds(request.param)
+@pytest.fixture(scope="module")
+def summary() -> Summary:
+    """What happened in many seeds."""
+    return run_seeds(MANY)
 
 
+def test_a_few_orders_of_events_break_no_promise() -> None:
+    few = run_seeds(FEW)
+
+    assert not few.broken, explain(few)
+    assert few.pages > 5 * few.seeds
+
+
+@pytest.mark.proof
 def test_no_order_of_events_breaks_a_promise(summary: Summary) -> None:
     assert not summary.broken, explain(summary)
 
 
+@pytest.mark.proof
 def test_every_kind_of_fault_met_work_in_flight(summary: Summary) -> None:
     kinds = [*KINDS, "clog", "poison", "egress broken"]
     rare = {kind: hits for kind in kinds if (hits := summary.hits[kind]) < MIN_HITS}
@@ -30,11 +39,13 @@ def test_every_kind_of_fault_met_work_in_flight(summary: Summary) -> None:
     assert rare == {}
 
 
+@pytest.mark.proof
 def test_late_workers_tried_to_write(summary: Summary) -> None:
     """Otherwise this proves nothing about the fence."""
     assert summary.refused_writes >= MIN_HITS
 
 
+@pytest.mark.proof
 def test_walks_had_laps_and_were_refreshed_and_compared_with_the_archive(summary: Summary) -> None:
     """Otherwise this proves nothing about them."""
     kinds = ("laps", "refreshes", "out_of_order", "complete")
@@ -42,6 +53,7 @@ def test_walks_had_laps_and_were_refreshed_and_compared_with_the_archive(summary
     assert {kind: summary.walks[kind] for kind in kinds if summary.walks[kind] < MIN_HITS} == {}
 
 
+@pytest.mark.proof
 def test_most_of_what_was_asked_for_was_read_to_its_end(summary: Summary) -> None:
     assert summary.acknowledged > 2 * summary.seeds
     assert summary.pages > 5 * summary.seeds

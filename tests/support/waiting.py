@@ -1,4 +1,4 @@
-"""Wait until something is true, with a time limit."""
+"""Wait until something is true."""
 
 import time
 from collections.abc import Callable
@@ -6,20 +6,28 @@ from typing import TypeVar
 
 Value = TypeVar("Value")
 
-_POLL_SECONDS = 0.02
+PATIENCE = 90.0
+"""Seconds after which a wait counts as hung. It ends failing tests and measures no speed."""
+
+_FIRST_PAUSE = 0.005
+_MAX_PAUSE = 0.05
 
 
-def wait_until(predicate: Callable[[], Value], *, describe: str, timeout: float = 15.0) -> Value:
+def wait_until(
+    predicate: Callable[[], Value], *, describe: str, timeout: float = PATIENCE
+) -> Value:
     """Return the first true value of the predicate.
 
     Raise AssertionError with the description and the last value after the limit in seconds.
     Errors of the predicate are not caught.
     """
-    deadline = time.monotonic() + timeout
+    deadline, pause = time.monotonic() + timeout, _FIRST_PAUSE
     while True:
+        is_last = time.monotonic() > deadline
         value = predicate()
         if value:
             return value
-        if time.monotonic() > deadline:
+        if is_last:
             raise AssertionError(f"waited {timeout} s until {describe}; last value: {value!r}")
-        time.sleep(_POLL_SECONDS)
+        time.sleep(pause)
+        pause = min(pause * 1.3, _MAX_PAUSE)

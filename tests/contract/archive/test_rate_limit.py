@@ -26,7 +26,7 @@ from tests.contract.archive.rate_limit_rig import (
     used,
     wait_of,
 )
-from tests.contract.conftest import REAL, URLS
+from tests.support.servers.matrix import REAL
 
 INTERACTIVE, BULK = Pool.INTERACTIVE, Pool.BULK
 HOUR = timedelta(hours=1)
@@ -42,13 +42,9 @@ UNANSWERED = ArchiveUnavailable("no answer")
 
 
 @pytest.fixture(params=["fake", *REAL])
-def rig(request: pytest.FixtureRequest) -> Iterator[FakeRig]:
+def rig(request: pytest.FixtureRequest, emptied_redis) -> Iterator[FakeRig]:
     """Workers that share a rate limit."""
-    made = (
-        FakeRig()
-        if request.param == "fake"
-        else RealRig(request.getfixturevalue(URLS[request.param]))
-    )
+    made = FakeRig() if request.param == "fake" else RealRig(emptied_redis(request.param))
     yield made
     made.close()
 

@@ -113,7 +113,7 @@ def recovery(stage: Stage, figures: Figures) -> None:
             still = max(still, *(now - moved[pool] for pool in pages), 0.0)
             return not waiting
 
-        wait_until(all_moved, describe=f"jobs {list(waiting)} continue", timeout=60)
+        wait_until(all_moved, describe=f"jobs {list(waiting)} continue")
     if figures.active_at_quiet:
         figures.recoveries = [round(slowest / LEASE_SECONDS, 2)]
         figures.standstills = [round(still / LEASE_SECONDS, 2)]
@@ -121,7 +121,7 @@ def recovery(stage: Stage, figures: Figures) -> None:
 
 def wait_for_ends(stage: Stage) -> None:
     """Wait until every worker has started, every fetch has ended and no message is left."""
-    wait_until(stage.all_work, describe="every worker has started", timeout=60)
+    wait_until(stage.all_work, describe="every worker has started")
     with _connected(stage) as connection:
 
         def all_ended() -> bool:
@@ -129,7 +129,7 @@ def wait_for_ends(stage: Stage) -> None:
             return not connection.execute(UNENDED).fetchall()
 
         wait_until(all_ended, describe="every fetch has ended", timeout=MAX_END_SECONDS)
-    wait_until(lambda: stage.plant.messages() == 0, describe="no message is left", timeout=30)
+    wait_until(lambda: stage.plant.messages() == 0, describe="no message is left")
 
 
 def check(stage: Stage, figures: Figures, domains: list[str]) -> None:

@@ -11,15 +11,14 @@ from itertools import count
 from pathlib import Path
 
 import psycopg
-import pytest
 from redis import Redis
 from sqlalchemy import Connection, text
 
 from ppcfetch.embedded.postgres import EmbeddedPostgres
 from ppcfetch.embedded.server import EmbeddedServer
+from tests.support.programs import require  # noqa: F401 - tests import it from here
 from tests.support.waiting import wait_until
 
-DEBIAN_REDIS = Path("/usr/bin/redis-server")
 TEMPLATE = "migrated"
 
 _EMPTY_TABLES = text("""
@@ -41,15 +40,6 @@ _RESTART_IDS = text("""
 SELECT setval(format('%I', sequencename)::regclass, :first, false)
 FROM pg_sequences WHERE schemaname = 'public'
 """)
-
-
-def require(what: str, *, found: object) -> None:
-    """Skip the test if a program is missing, or fail it with REQUIRE_ALL=1."""
-    if found:
-        return
-    if os.environ.get("REQUIRE_ALL") == "1":
-        pytest.fail(f"{what} is missing, and REQUIRE_ALL=1 says that it must be here")
-    pytest.skip(f"{what} is not installed here; the other tests do not need it")
 
 
 def migrate(url: str) -> None:
@@ -86,7 +76,7 @@ def heal(server: EmbeddedServer) -> None:
         return server.answers()
 
     # A killed server stays alive for a moment, so wait for an answer.
-    wait_until(answers, describe=f"{server.name} answers again", timeout=60)
+    wait_until(answers, describe=f"{server.name} answers again")
 
 
 def flush(url: str) -> None:
@@ -133,7 +123,7 @@ class Databases:
 
     def _create(self, name: str, *, template: str) -> str:
         heal(self.server)
-        self._run(f'CREATE DATABASE "{name}" TEMPLATE "{template}"')
+        self._run(f'CREATE DATABASE "{name}" TEMPLATE "{template}" STRATEGY file_copy')
         return self.url(name)
 
     def _run(self, statement: str) -> None:

@@ -1,1 +1,1 @@
-"""The project itself: sizes, names, pages and figures."""
+"""Pages, deployment files and sabotages fit the code that they name."""

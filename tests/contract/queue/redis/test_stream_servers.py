@@ -14,8 +14,8 @@ from ppcfetch.errors import ConfigurationError, StreamUnavailable
 from ppcfetch.queue.redis.stream import RedisDeliveries, RedisPublisher
 from ppcfetch.redis.connections import Connections, command, connect, translated
 from ppcfetch.redis.keys import Keys
-from tests.contract.conftest import URLS
 from tests.contract.queue.redis.stream_rig import INTERACTIVE, LEASE, NOW, RealRig
+from tests.support.servers.matrix import SPARE
 from tests.support.servers.raw_server import Connection, serving
 from tests.support.waiting import wait_until
 
@@ -64,13 +64,14 @@ def test_a_waiting_reader_is_woken_by_a_message(real: RealRig) -> None:
         assert [one.job_id for one in waiting.result()] == [7]
 
 
+@pytest.mark.proof
 def test_a_quiet_read_may_last_longer_than_other_answers(real_redis_url: str) -> None:
-    connections = connect(real_redis_url, block=SHORT * 4, answer=SHORT)
+    connections = connect(real_redis_url, block=LONG_BLOCK, answer=SHORT * 10)
     keys = Keys("{test}")
     consumer = RedisDeliveries(connections, keys, pool=INTERACTIVE, consumer="a", lease=LEASE)
     consumer.receive(1, NOW)
 
-    received = consumer.receive(1, SHORT * 4)
+    received = consumer.receive(1, SHORT * 11)
 
     assert received == []
     connections.close()
@@ -107,12 +108,11 @@ def test_scripts_that_the_server_has_forgotten_are_loaded_again(real: RealRig) -
 
 @pytest.mark.parametrize("serves_stale", ["yes", "no"], ids=["READONLY", "MASTERDOWN"])
 def test_connections_follow_an_address_whose_server_became_a_replica(
-    request: pytest.FixtureRequest, real: RealRig, tmp_path: Path, serves_stale: str
+    emptied_redis, real: RealRig, tmp_path: Path, serves_stale: str
 ) -> None:
     old = real.client
-    other = URLS["redis 7.0" if real.url == request.getfixturevalue("redis_url") else "valkey"]
     address = tmp_path / "address"
-    with Redis.from_url(request.getfixturevalue(other)) as new, ExitStack() as stack:
+    with Redis.from_url(emptied_redis(SPARE)) as new, ExitStack() as stack:
         for server in (old, new):
             server.acl_setuser("mover", enabled=True, nopass=True, keys=["*"], categories=["+@all"])
             stack.callback(server.acl_deluser, "mover")

@@ -1,0 +1,42 @@
+"""The Redis servers that the stream and the rate limit are tested on.
+
+`make test` uses the Valkey of the wheel. `make proof` adds Debian's Redis, the builds from
+conda-forge that the Makefile installs, and the program that `EXTRA_REDIS` names.
+"""
+
+import os
+import shutil
+from pathlib import Path
+
+import pytest
+
+from ppcfetch.embedded.wheels import valkey_program
+from tests.support.programs import IS_BARE, require
+from tests.support.source import ROOT
+
+WHEEL = "valkey"
+SPARE = "spare"
+"""A second server of the wheel, for tests that need two."""
+DEBIAN_REDIS = Path("/usr/bin/redis-server")
+CONDA_FORGE = ("redis-server-6.2", "redis-server-8", "valkey-server-9.0")
+EXTRA_REDIS = os.environ.get("EXTRA_REDIS")
+
+_OTHERS = ["debian", *CONDA_FORGE, *(["extra"] if EXTRA_REDIS else [])]
+REAL = [WHEEL, *(pytest.param(name, marks=pytest.mark.proof) for name in _OTHERS)]
+
+
+def program_of(name: str) -> Path:
+    """Return the program of a server; skip the test if it is missing."""
+    if name == SPARE:
+        return valkey_program()
+    if name == "extra":
+        return Path(str(EXTRA_REDIS))
+    if name == "debian":
+        require("Debian's redis-server", found=DEBIAN_REDIS.is_file())
+        return DEBIAN_REDIS
+    program = ROOT / ".venv/conda" / name / "bin" / name.rpartition("-")[0]
+    if IS_BARE or not (program.is_file() or shutil.which("micromamba")):
+        # Also with REQUIRE_ALL=1, because Debian has no package of it.
+        pytest.skip(f"micromamba is not installed, so {', '.join(CONDA_FORGE)} are not tested")
+    require(f"{name}, which `make proof` takes from conda-forge,", found=program.is_file())
+    return program
