@@ -25,6 +25,14 @@ FLAGS = (
     "--disable-background-networking",
     "--disable-component-update",
     "--disable-sync",
+    # Each window would start further processes for an address bar that nobody sees.
+    (
+        "--disable-features=InitialWebUI,PreloadTopChromeWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup,"
+        "WebUIOmniboxFullPopup,WebUIReloadButton,SpareRendererForSitePerProcess,"
+        # This list replaces Playwright's own.
+        "AutofillServerCommunication,HttpsUpgrades,MediaRouter,OptimizationHints,PaintHolding,"
+        "RenderDocument,Translate"
+    ),
 )
 
 expect.set_options(timeout=PATIENCE * 1000)

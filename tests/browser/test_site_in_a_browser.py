@@ -7,19 +7,17 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
-from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import Page, expect
 
 from ppcfetch.archive.ad import AdFormat, TotalRange
 from ppcfetch.refresh.fetch import Fetch, FetchState
+from tests.browser.accessibility import OF_APPEARANCE, load_axe, violations
 from tests.browser.conftest import Window
 from tests.e2e.plant import Plant
 from tests.support.routes import ADDRESSES, store_list
 from tests.support.site import ADA, ADDRESS, ADVERTISER, DOMAIN, NOW, PASSWORD, Site, a_fetch, an_ad
 from tests.support.waiting import wait_until
 
-PATIENCE_MS = 60_000
-"""How long a page may take to show what workers do."""
 RUNNING = a_fetch(
     FetchState.ACTIVE,
     id=42,
@@ -41,6 +39,17 @@ STATES = (
     f"{ADDRESS}?withdrawn=42",
 )
 """Addresses of pages that look different from the examples in the table of routes."""
+
+LOOKS = {
+    "signed in": [("light", 1200), ("dark", 1200), ("light", 390), ("dark", 320)],
+    "visitor": [("light", 1200), ("dark", 1200), ("light", 600), ("dark", 320)],
+}
+"""Colours and widths; 600 is 1200 at 200 % zoom."""
+LAYOUT = """[
+  [...document.querySelectorAll("*")].map((one) => +one.checkVisibility()).join(""),
+  document.documentElement.scrollWidth - document.documentElement.clientWidth,
+]"""
+"""Which elements are shown, and by how much the page is too wide."""
 
 LOAD_FROM_ELSEWHERE = """() => {
   window.blocked = [];
@@ -106,39 +115,39 @@ def requests(site: Site) -> int:
     return len(site.run("SELECT FROM fetches WHERE id NOT IN (41, 42)"))
 
 
+@pytest.mark.timeout(1200)
 @pytest.mark.parametrize(
-    ("who", "look"),
+    ("who", "paths"),
     [
-        ("signed in", ("light", 1200)),
-        ("visitor", ("dark", 320)),
-        pytest.param("visitor", ("light", 1200), marks=pytest.mark.proof),
-        pytest.param("signed in", ("dark", 1200), marks=pytest.mark.proof),
-        pytest.param("signed in", ("light", 390), marks=pytest.mark.proof),
-        pytest.param("visitor", ("dark", 1200), marks=pytest.mark.proof),
-        pytest.param("visitor", ("light", 600), marks=pytest.mark.proof),  # 1200 at 200 % zoom
-        pytest.param("signed in", ("dark", 320), marks=pytest.mark.proof),
+        pytest.param("signed in", [ADDRESS], id="domain"),
+        *(pytest.param(who, None, marks=pytest.mark.proof, id=who) for who in LOOKS),
     ],
 )
 def test_every_page_is_accessible_and_loads_nothing_from_other_sites(
-    window: Window, site: Site, address: str, *, who: str, look: tuple[str, int]
+    window: Window, site: Site, address: str, *, who: str, paths: list[str] | None
 ) -> None:
     store(site)
     store_list(site, str(DOMAIN), "unread.example")
-    scheme, width = look
-    page = window(width, color_scheme=scheme)
+    page = window()
     if who == "signed in":
         sign_in(page, address)
     watched = Watched(page)
+    load_axe(page)
 
-    for path in pages(site):
+    for path in paths or pages(site):
         page.goto(f"{address}{path}")
         expect(page.get_by_role("heading", level=1)).to_be_visible()
         if path == ADDRESS:
             expect(page.locator(".browse .ads > li")).to_have_count(7)
-        found = Axe().run(page)
-        assert found.violations_count == 0, f"{path}: {found.generate_report()}"
-        root = "document.documentElement"
-        assert page.evaluate(f"{root}.scrollWidth - {root}.clientWidth") <= 0, path
+        checked = set()
+        for scheme, width in LOOKS[who]:
+            page.emulate_media(color_scheme=scheme)
+            page.set_viewport_size({"width": width, "height": 900})
+            shown, overflow = page.evaluate(LAYOUT)
+            rules = OF_APPEARANCE if shown in checked else None
+            assert violations(page, rules) == [], (path, scheme, width)
+            assert overflow <= 0, (path, width)
+            checked.add(shown)
 
     assert [text for text in watched.complaints if "status of 4" not in text] == []
     assert watched.elsewhere == []
@@ -151,7 +160,7 @@ def test_a_stale_page_requests_a_refresh_and_fills_during_the_fetch(
 ) -> None:
     """The only click after registering is on *Look up*."""
     page = window(base_url=plant.site)
-    plant.behave(latency_ms=250)
+    plant.behave(latency_ms=2000)
     plant.start_worker()
     page.goto("/register")
     page.get_by_label("E-mail address").fill("ann@mail.example")
@@ -163,18 +172,20 @@ def test_a_stale_page_requests_a_refresh_and_fills_during_the_fetch(
     page.get_by_role("button", name="Look up").first.click()
     page.wait_for_url(f"**{ADDRESS}")
     bar = page.get_by_role("region", name="Freshness")
-    expect(bar).to_contain_text(re.compile(r"page \d+ of 10 to 20"), timeout=PATIENCE_MS)
-    expect(page.get_by_role("heading", name="Who pays")).to_be_visible(timeout=PATIENCE_MS)
-    expect(bar).to_contain_text("1,200 ads stored", timeout=PATIENCE_MS)
+    expect(bar).to_contain_text(re.compile(r"page \d+ of 10 to 20"))
+    plant.behave(latency_ms=0)
+    expect(page.get_by_role("heading", name="Who pays")).to_be_visible()
+    expect(bar).to_contain_text("1,200 ads stored")
+    load_axe(page)
     page.reload()
 
     expect(page.get_by_role("table").last).to_contain_text("First check: 1,200 ads")
     assert page.locator("ul.ads > li").count() > 10
     assert plant.one("SELECT count(*) FROM fetches") == 1
-    assert Axe().run(page).violations_count == 0
+    assert violations(page) == []
 
 
-@pytest.mark.parametrize("width", [1200, 390])
+@pytest.mark.parametrize("width", [pytest.param(1200, marks=pytest.mark.proof), 390])
 def test_nothing_moves_when_the_bar_changes_and_each_state_is_announced_once(
     window: Window, site: Site, address: str, width: int
 ) -> None:

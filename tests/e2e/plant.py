@@ -28,6 +28,7 @@ from ppcfetch.wiring.site import open_site
 from tests.e2e.loopback import ask
 from tests.e2e.nursery import Born, Nursery
 from tests.e2e.visitor import Visitor
+from tests.support.logins import as_login
 from tests.support.servers.embedded import libpq
 from tests.support.waiting import PATIENCE, wait_until
 
@@ -35,6 +36,8 @@ SHORT_LEASES = {"PPCFETCH_LEASE_SECONDS": "2"}
 """For tests that wait for a lease to expire. On a busy machine, a healthy worker can lose one."""
 SLOW_PAGE_MS = 400
 """Leaves a test ample time to interrupt a fetch; afterwards it lets the archive answer at once."""
+PARTS = {"web": "site", "worker": "workers", "transcribe": "workers"}
+"""Commands that run with a limited login."""
 SECRET = "only-for-tests-" + "x" * 32
 
 STORED = """
@@ -97,6 +100,7 @@ class Plant:
     archive: str = ""
     site: str = ""
     nursery: Nursery | None = None
+    _logins: dict[tuple[str, str], str] = field(default_factory=dict)
     _connections: dict[str, psycopg.Connection[dict[str, Any]]] = field(default_factory=dict)
 
     def environment(self) -> dict[str, str]:
@@ -179,6 +183,10 @@ class Plant:
 
     def command(self, *arguments: str, **settings: str) -> Process:
         """Start one of our commands."""
+        if arguments[0] in PARTS and "PPCFETCH_DATABASE_URL" not in self.settings | settings:
+            key = self.database, PARTS[arguments[0]]
+            self._logins[key] = self._logins.get(key) or as_login(*key)
+            settings["PPCFETCH_DATABASE_URL"] = self._logins[key]
         return self.start("-".join(arguments[:2]), "-m", "ppcfetch", *arguments, **settings)
 
     def run(self, *arguments: str) -> tuple[int, str]:

@@ -51,6 +51,7 @@ def addresses(plant: Plant, part: str) -> dict[str, str]:
     }
 
 
+@pytest.mark.proof
 def test_everything_works_with_limited_logins(
     plant: Plant, logins: dict[str, dict[str, str]]
 ) -> None:
@@ -65,7 +66,6 @@ def test_everything_works_with_limited_logins(
     wait_until(
         lambda: plant.one("SELECT bool_and(state IN ('done', 'cancelled')) FROM jobs"),
         describe="previews are read as well",
-        timeout=60,
     )
 
     assert_truth(plant, DOMAIN)

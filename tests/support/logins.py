@@ -1,17 +1,22 @@
 """The limited logins under which tests run the site and the workers."""
 
+from threading import Lock
+
 import psycopg
 from sqlalchemy import make_url
 
 from ppcfetch.database.grants import Part, grant
 from tests.support.servers.embedded import libpq
 
+_CHANGING_ROLES = Lock()
+
 
 def as_login(url, part):
     """Return the address of the same database for a login with the rights of this part."""
     login = f"test_{part}"
-    with psycopg.connect(libpq(url), autocommit=True) as server:
+    with _CHANGING_ROLES, psycopg.connect(libpq(url), autocommit=True) as server:
         if not server.execute("SELECT 1 FROM pg_roles WHERE rolname = %s", [login]).fetchone():
+            server.execute("SET scram_iterations = 1")  # a third of the cost of connecting
             server.execute(f"CREATE ROLE {login} LOGIN PASSWORD 'any'")
-    grant(url, login, Part(part))
+        grant(url, login, Part(part))
     return make_url(url).set(username=login, password="any").render_as_string(hide_password=False)

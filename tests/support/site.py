@@ -22,6 +22,7 @@ from ppcfetch.folding import wording_key
 from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.site import Services, open_site
+from tests.support.logins import as_login
 from tests.support.servers.embedded import empty_tables
 from web import create_app
 from web.config import SiteConfig
@@ -224,10 +225,15 @@ class Site:
 
 
 @contextmanager
-def open_test_site(database_url: str, redis_url: str) -> Iterator[Site]:
-    """Yield the site on these servers. The database must have the newest schema."""
+def open_test_site(database_url: str, redis_url: str, *, as_owner: bool = False) -> Iterator[Site]:
+    """Yield the site on these servers. The database must have the newest schema.
+
+    The site has a login with its own rights, unless `as_owner`, which a broken database needs.
+    """
     settings = load_settings(
-        database_url=database_url, redis_url=redis_url, secret_key=SITE.secret_key
+        database_url=database_url if as_owner else as_login(database_url, "site"),
+        redis_url=redis_url,
+        secret_key=SITE.secret_key,
     )
     engine = create_engine(database_url)
     with open_site(settings, threads=8) as services:

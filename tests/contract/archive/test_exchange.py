@@ -168,7 +168,7 @@ def test_a_refusal_counts_without_its_body() -> None:
         connection.wait()
 
     with serving(once(act)) as server, pytest.raises(ArchiveThrottled) as throttled:
-        ads_of(server.address, SOON)
+        ads_of(server.address)
 
     assert throttled.value.retry_after == timedelta(seconds=7)
 

@@ -56,6 +56,14 @@ class Commands:
         """Return what `doctor` finds, by check."""
         return {one["check"]: one for one in self.json("doctor")}
 
+    def report_memory(self, share: float) -> None:
+        """Limit Redis, and let `redis.rest` read this share as used: the real use varies."""
+        client, limit = self.redis.rest, 10**10
+        client.config_set("maxmemory", limit)
+        parse = client.response_callbacks["INFO"]
+        used = {"used_memory": round(limit * share)}
+        client.set_response_callback("INFO", lambda reply: parse(reply) | used)
+
     def publish(self, *jobs: int, pool: Pool = Pool.INTERACTIVE) -> None:
         """Add a message for each job."""
         RedisPublisher(self.redis.rest, Keys()).publish([(job, pool) for job in jobs])

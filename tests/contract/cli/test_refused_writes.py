@@ -11,7 +11,7 @@ from redis.exceptions import MovedError
 from sqlalchemy import make_url
 
 from ppcfetch.errors import StreamUnavailable
-from ppcfetch.operations.servers import require_writes
+from ppcfetch.operations.servers import findings_of_redis, redis_facts, require_writes
 from ppcfetch.pool import Pool
 from ppcfetch.redis.keys import Keys
 from tests.contract.cli.commands_rig import Commands
@@ -120,19 +120,23 @@ def test_a_replica_is_named_with_what_to_do(
     assert not any("start" in one["advice"] for one in findings.values())
 
 
-@pytest.mark.parametrize(
-    ("share", "check", "found"),
-    [(0.1, "redis", "memory is full"), (1.05, "memory", "of maxmemory is used")],
-)
-def test_a_full_or_almost_full_redis_is_named_with_what_to_do(
-    commands: Commands, redis: Redis, share: float, check: str, *, found: str
-) -> None:
-    redis.config_set("maxmemory", round(redis.info("memory")["used_memory"] * share))
+def test_a_full_redis_is_named_with_what_to_do(commands: Commands, redis: Redis) -> None:
+    redis.config_set("maxmemory", 1)
 
-    finding = commands.findings()[check]
+    finding = commands.findings()["redis"]
 
-    assert found in finding["found"]
+    assert "memory is full" in finding["found"]
     assert "raise maxmemory" in finding["advice"]
+
+
+def test_an_almost_full_redis_is_named_with_what_to_do(commands: Commands) -> None:
+    commands.report_memory(0.95)
+
+    findings = findings_of_redis(redis_facts(commands.redis.rest, Keys()), epoch=None)
+
+    [finding] = [one for one in findings if one.check == "memory"]
+    assert "95% of maxmemory is used" in finding.found
+    assert "raise maxmemory" in finding.advice
 
 
 def test_a_redis_user_without_info_gets_a_warning_about_the_version(

@@ -17,6 +17,7 @@ from ppcfetch.operations.servers import database_facts
 from tests.contract.database_rig import RealRig
 from tests.support.schema import FILE, dump
 from tests.support.servers.embedded import Databases, libpq
+from tests.support.tiers import first_only
 
 ROWS_OF_THE_FIRST_REVISION = """
 INSERT INTO domains (domain) VALUES ('shop.example'), ('xn--bcher-kva.example');
@@ -52,7 +53,7 @@ def test_the_schema_file_shows_the_newest_tables(database_url: str) -> None:
     assert migrate.revision(database_url) == migrate.head()
 
 
-@pytest.mark.parametrize("earlier", migrate.revisions())
+@pytest.mark.parametrize("earlier", first_only(migrate.revisions()))
 def test_every_earlier_revision_can_be_upgraded(empty_database_url: str, earlier: str) -> None:
     migrate.upgrade(empty_database_url, to=earlier)
 

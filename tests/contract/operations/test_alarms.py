@@ -236,17 +236,13 @@ def test_a_redis_that_refuses_writes(commands: Commands) -> None:
 
 
 def test_a_redis_that_is_nearly_full(commands: Commands) -> None:
-    client = commands.redis.rest
-    client.set("ballast", b"x" * 20_000_000)
-    client.config_set("maxmemory", round(client.info("memory")["used_memory"] * 1.05))
-    try:
-        found = problems(commands)
-    finally:
-        client.config_set("maxmemory", 0)
-        client.delete("ballast")
+    commands.report_memory(0.89)
+    below = problems(commands)
+    commands.report_memory(0.95)
+    above = problems(commands)
 
-    assert list(found) == ["redis_away"]
-    assert "% of its memory" in found["redis_away"]
+    assert (below, list(above)) == ({}, ["redis_away"])
+    assert "95% of its memory" in above["redis_away"]
 
 
 def test_a_disk_that_is_nearly_full(commands: Commands) -> None:

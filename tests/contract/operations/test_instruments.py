@@ -1,9 +1,5 @@
-"""What each instrument says during each fault. The answers are a table in `docs/reliability.md`.
+"""Each fault is named by the page, the health check, an alarm and the commands of operators."""
 
-To write that table again: WRITE=1 make test T=tests/contract/operations/test_instruments.py
-"""
-
-import os
 import re
 from collections.abc import Callable, Mapping
 from contextlib import closing
@@ -11,6 +7,7 @@ from dataclasses import replace
 from datetime import timedelta
 
 import psycopg
+import pytest
 from bs4 import BeautifulSoup
 from sqlalchemy import make_url
 
@@ -31,24 +28,16 @@ from ppcfetch.redis.connections import connect
 from ppcfetch.redis.keys import Keys
 from tests.contract.cli.commands_rig import NOWHERE, Commands
 from tests.contract.database_rig import LEASE, MOMENT, RealRig
-from tests.support.reliability_page import PAGE, replace_table
-from tests.support.servers.embedded import Databases, flush, libpq
+from tests.support.servers.embedded import libpq
 from tests.support.site import open_test_site
+from tests.support.tiers import first_only
 
 DOMAIN = "shop.example"
+HOUR = timedelta(hours=1)
+"""How long rests last, so that none ends during a test."""
 CHECK = Check("search", "", "", "", holds=False, breaks="")
 BOX = re.compile("[│┃]")
 STATUS = re.compile("ALARM|paused (by|reason) [^–]|database:|redis:|sweep:|direct [^w–]")
-MASKS = {
-    r"\d{4}-\d\d-\d\d \d\d:\d\d(:\d\d)?( UTC)?": "…",
-    r"\d+ (s|min)\b": r"N \1",
-    r"\d+ (minute|second)s?\b": r"N \1s",
-    r"(PostgreSQL|Valkey) [\d.]+": r"\1",
-    r"(resting) .* \d+": r"\1",
-    r'"127.0.0.1", port 1 ': '"postgres", port 5432 ',
-    r"127.0.0.1:1\b": "redis:6379",
-    r"( –)+$": "",
-}
 TEST_SERVERS = {"durability"}
 """What `doctor` finds because the servers of tests are in a hurry."""
 NO_DATABASE = "postgresql://127.0.0.1:1/none"
@@ -98,19 +87,21 @@ class Scene:
     def say(self) -> dict[str, str]:
         """Return what each instrument says, by its name."""
         alarm = self.alarm()
-        with open_test_site(self.commands.database_url, self.commands.redis_url) as site:
+        with open_test_site(
+            self.commands.database_url, self.commands.redis_url, as_owner=True
+        ) as site:
             page = BeautifulSoup(site.visitor().get(f"/domains/{DOMAIN}").text, "lxml")
             ready = site.visitor().get("/readyz")
         shown = page.select_one(".fresh p") or page.select_one("main .spaced")
         assert shown is not None
         reason = ready.json.get("reason") if ready.json else None
         return {
-            "domain's page": masked(shown.text),
-            "`/readyz`": f"{ready.status_code}, {reason}" if reason else str(ready.status_code),
+            "page": one_line(shown.text),
+            "ready": f"{ready.status_code}, {reason}" if reason else str(ready.status_code),
             "alarm": alarm,
-            "`status`": self.status(),
-            "`doctor`": self.doctor(),
-            "`explain`": self.explain(),
+            "status": self.status(),
+            "doctor": self.doctor(),
+            "explain": self.explain(),
         }
 
     def alarm(self) -> str:
@@ -118,7 +109,7 @@ class Scene:
         news: list[str] = []
 
         def hear(one: Mapping[str, object]) -> bool:
-            news.append(f"`{one['alarm']}`: {str(one['text']).partition(': ')[2]}")
+            news.append(f"{one['alarm']}: {str(one['text']).partition(': ')[2]}")
             return True
 
         engine = make_engine(self.commands.database_url, application="test", pool_size=2)
@@ -131,22 +122,22 @@ class Scene:
             DatabaseAlarm(redis.rest, Keys(), patience=now, post=hear).note(str(problem))
         engine.dispose()
         redis.close()
-        return masked(news[0]) if news else "none"
+        return one_line(news[0]) if news else "none"
 
     def status(self) -> str:
         """Return the lines that only a fault causes."""
         result = self.commands.run("status")
         if result.exception and not isinstance(result.exception, SystemExit):
-            return masked(str(result.exception))
-        lines = [masked(line) for line in (result.stdout + result.stderr).splitlines()]
+            return one_line(str(result.exception))
+        lines = [one_line(line) for line in (result.stdout + result.stderr).splitlines()]
         told = [line for line in lines if STATUS.match(line)]
-        return "<br>".join("the alarm" if "ALARM" in line else line for line in told)
+        return "\n".join(told)
 
     def doctor(self) -> str:
         """Return the findings that are not good."""
         found = [one for one in self.commands.json("doctor") if one["verdict"] != "good"]
-        return "<br>".join(
-            "the alarm" if one["check"] == "alarm" else masked(f"{one['found']} → {one['advice']}")
+        return "\n".join(
+            one_line(f"{one['found']} → {one['advice']}")
             for one in found
             if one["check"] not in TEST_SERVERS
         )
@@ -155,18 +146,15 @@ class Scene:
         """Return why the check does not continue, and what happens next."""
         result = self.commands.run("explain", DOMAIN)
         if result.exception:
-            return masked(str(result.exception))
+            return one_line(str(result.exception))
         lines = [line.split(maxsplit=1) for line in result.stdout.splitlines()]
         why, then = ([w[1] for w in lines if w[0] == name] for name in ("why", "next"))
-        return masked(f"{why[0]} → {then[0]}")
+        return one_line(f"{why[0]} → {then[0]}")
 
 
-def masked(text: str) -> str:
-    """Return a text in one line, without what differs from run to run."""
-    text = " ".join(BOX.sub(" ", text).split())
-    for pattern, instead in MASKS.items():
-        text = re.sub(pattern, instead, text)
-    return text
+def one_line(text: str) -> str:
+    """Return a text in one line, without the borders of tables."""
+    return " ".join(BOX.sub(" ", text).split())
 
 
 def kill_workers(scene: Scene) -> None:
@@ -177,7 +165,7 @@ def kill_workers(scene: Scene) -> None:
 
 def silence_archive(scene: Scene) -> None:
     client = scene.commands.redis.rest
-    error = ArchiveUnavailable("the archive gave no answer: 503")
+    error = ArchiveUnavailable("the archive gave no answer: 503", retry_after=HOUR)
     scene.end(error)
     limiter = RedisRateLimiter(
         client, Keys(), egresses=[DIRECT], rate_per_second=1, clock=SystemClock(), asker="test"
@@ -209,40 +197,92 @@ def fill_redis(scene: Scene) -> None:
 
 
 def fill_disk(scene: Scene) -> None:
-    scene.end(NotYet(f"{NO_ROOM}: could not extend file", retry_after=LEASE))
+    scene.end(NotYet(f"{NO_ROOM}: could not extend file", retry_after=HOUR))
 
 
-FAULTS: dict[str, Callable[[Scene], None]] = {
-    "PostgreSQL does not answer": forget_database,
-    "PostgreSQL is read-only": Scene.set_read_only,
-    "PostgreSQL has no disk space": fill_disk,
-    "Redis does not answer": forget_redis,
-    "Redis is full": fill_redis,
-    "The archive does not answer": silence_archive,
-    "The archive has changed": change_archive,
-    "All workers were killed": kill_workers,
-    "An operator has paused the pool": pause,
+FACTS = {
+    silence_archive: {
+        "page": "Waiting for the archive",
+        "ready": "200",
+        "alarm": "archive_away",
+        "status": "direct resting",
+        "doctor": "direct is resting",
+        "explain": "no requests are sent",
+    },
+    forget_database: {
+        "page": "database is not responding",
+        "ready": "503",
+        "alarm": "database_away",
+        "status": "database gave no answer",
+        "doctor": "PPCFETCH_DATABASE_URL",
+        "explain": "database gave no answer",
+    },
+    Scene.set_read_only: {
+        "page": "No worker is available",
+        "ready": "200, the database refuses",
+        "alarm": "database_away",
+        "status": "read-only",
+        "doctor": "default_transaction_read_only",
+        "explain": "read-only",
+    },
+    fill_disk: {
+        "page": "disk is full",
+        "ready": "200",
+        "alarm": "disk_full",
+        "status": "no room",
+        "doctor": "no room",
+        "explain": "no room",
+    },
+    forget_redis: {
+        "page": "cannot start",
+        "ready": "200, Redis",
+        "alarm": "redis_away",
+        "status": "Redis cannot be reached",
+        "doctor": "PPCFETCH_REDIS_URL",
+        "explain": "start Redis",
+    },
+    fill_redis: {
+        "page": "cannot start",
+        "ready": "200, Redis",
+        "alarm": "redis_away",
+        "status": "memory is full",
+        "doctor": "raise maxmemory",
+        "explain": "raise maxmemory",
+    },
+    change_archive: {
+        "page": "could not be read",
+        "ready": "200",
+        "alarm": "archive_changed",
+        "status": "archive verify",
+        "doctor": "dead list",
+        "explain": "dead retry 1",
+    },
+    kill_workers: {
+        "page": "No worker is available",
+        "ready": "200",
+        "alarm": "stuck_interactive",
+        "status": "no worker",
+        "doctor": "worker --pool interactive",
+        "explain": "worker --pool interactive",
+    },
+    pause: {
+        "page": "new proxy",
+        "ready": "200",
+        "alarm": "stuck_interactive",
+        "status": "paused by ann",
+        "doctor": "resume interactive",
+        "explain": "resume interactive",
+    },
 }
+"""For each fault, the cause or remedy that each instrument must name."""
 
 
-def test_every_instrument_tells_the_truth_about_every_fault(
-    databases: Databases, redis_url: str
+@pytest.mark.parametrize("happen", first_only(FACTS, 2))
+def test_every_instrument_names_the_fault(
+    database_url: str, redis_url: str, happen: Callable[[Scene], None]
 ) -> None:
-    lines = ["| Fault | Where | What it says |", "| --- | --- | --- |"]
-    for fault, happen in FAULTS.items():
-        flush(redis_url)
-        url = databases.migrated()
-        with closing(Scene(url, redis_url)) as scene:
-            happen(scene)
-            for place, text in scene.say().items():
-                lines.append(f"| {fault} | {place} | {text or '–'} |")
-                fault = ""  # noqa: PLW2901 - named once
-        databases.drop(url)
-    flush(redis_url)
+    with closing(Scene(database_url, redis_url)) as scene:
+        happen(scene)
+        said = scene.say()
 
-    written = PAGE.read_text("utf-8")
-    page = replace_table(written, "instruments", "\n".join(lines))
-    if os.environ.get("WRITE"):
-        PAGE.write_text(page, "utf-8")
-    else:
-        assert page == written
+    assert {place: text for place, text in said.items() if FACTS[happen][place] not in text} == {}

@@ -134,6 +134,7 @@ def scanned(plan: dict[str, Any]) -> Iterator[str]:
         yield from scanned(below)
 
 
+@pytest.mark.proof
 def test_a_batch_finds_its_domains_by_key_however_many_are_stored(postgres: RealRig) -> None:
     postgres.run(FILL, count=HELD)
     postgres.run(FETCH)

@@ -14,6 +14,7 @@ from ppcfetch.queue.lease import Lease
 from ppcfetch.walk.postgres.page_write import PostgresPages
 from tests.contract.pages_rig import NOON, ad, lease_of, page, rows, walk, write
 from tests.contract.recount import drift
+from tests.support.tiers import first_only
 
 DAY = timedelta(days=1)
 PREVIEWS = [
@@ -47,7 +48,7 @@ def any_pages(draw: random.Random, *, count: int, ads: int) -> list[ArchivePage]
     return [*made[:-1], replace(made[-1], next_cursor=None)]
 
 
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.parametrize("seed", first_only(range(12), 2))
 def test_counters_equal_a_recount(engine: Engine, seed: int) -> None:
     draw = random.Random(seed)
 

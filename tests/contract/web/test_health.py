@@ -36,12 +36,12 @@ def test_with_a_database_that_refuses_writes_pages_can_be_read(
     database_url: str, redis_url: str
 ) -> None:
     name = make_url(database_url).database
-    with open_test_site(database_url, redis_url) as site:
+    with open_test_site(database_url, redis_url, as_owner=True) as site:
         site.store(a_fetch())
     with psycopg.connect(libpq(database_url), autocommit=True) as server:
         server.execute(f"ALTER DATABASE {name} SET default_transaction_read_only = on".encode())
 
-    with open_test_site(database_url, redis_url) as site:
+    with open_test_site(database_url, redis_url, as_owner=True) as site:
         answer, page = (site.visitor().get(path) for path in ("/readyz", ADDRESS))
 
     assert (answer.status_code, page.status_code) == (200, 200)

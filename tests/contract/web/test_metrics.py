@@ -127,7 +127,7 @@ def test_without_a_server_the_rest_is_still_told(
     with open_test_site(database_url, "redis://127.0.0.1:1") as site:
         without_redis = read(site)
     nowhere = "postgresql://127.0.0.1:1/none"
-    with open_test_site(nowhere, valkey_server.url) as site:
+    with open_test_site(nowhere, valkey_server.url, as_owner=True) as site:
         without_database = read(site)
 
     assert without_redis["ppcfetch_server_works redis"] == 0

@@ -13,6 +13,7 @@ from werkzeug.test import TestResponse
 from ppcfetch.redis.keys import Keys
 from tests.support.routes import ADDRESSES, KEY, PAGES, ROUTES, Route, store_examples
 from tests.support.site import ADDRESS, ADVERTISER, Site, token_in
+from tests.support.tiers import first_only
 from web.http.permissions import PUBLIC, SIGNED_IN
 from web.http.visitor import API
 
@@ -24,6 +25,7 @@ HOSTILE = (
 """Query strings that reach for the arguments of our own functions, or cannot be read."""
 
 LINK = re.compile(r'(?:href|hx-get)="(/[^"#]*)')
+WRITING = [name for name, route in ROUTES.items() if route.changes or route.notes]
 MAX_PAGES = 120
 PROBE = Keys().probe.encode()
 
@@ -35,9 +37,9 @@ def _stored(site: Site) -> None:
 
 def everything(site: Site) -> Mapping[str, str | None]:
     """Return a checksum of each table."""
-    checksum = "SELECT md5(string_agg(t::text, '|' ORDER BY t::text)) AS sum FROM {} t"
+    checksum = "SELECT '{0}', md5(string_agg(t::text, '|' ORDER BY t::text)) FROM {0} t"
     tables = site.run("SELECT tablename AS name FROM pg_tables WHERE schemaname = 'public'")
-    return {one.name: site.run(checksum.format(one.name))[0].sum for one in tables}
+    return dict(site.run(" UNION ALL ".join(checksum.format(one.name) for one in tables)))
 
 
 def use(browser: FlaskClient, route: Route) -> TestResponse:
@@ -62,23 +64,56 @@ def test_every_route_has_a_row_and_a_permission(site: Site) -> None:
     assert routes == PUBLIC | SIGNED_IN
 
 
-@pytest.mark.parametrize("name", ROUTES)
-def test_a_route_changes_what_its_row_says_and_only_for_those_who_may(
-    site: Site, name: str
-) -> None:
-    route = ROUTES[name]
-    visitor, ada = site.visitor(), site.signed_in()
+def assert_kept_private(route: Route, answer: TestResponse, *, is_signed_in: bool) -> None:
+    """Check that an answer that sets or needs a session is stored nowhere."""
+    is_private = (
+        route.is_private
+        or (is_signed_in and answer.mimetype == "text/html" and not answer.location)
+        or route.changes is not None
+        or "Set-Cookie" in answer.headers
+    )
+    # A program may keep what it has read with its key; nobody between may.
+    kept_by = "private" if route.address.startswith(API) else "no-store"
+    is_safe = re.search(f"no-store|{kept_by}", answer.headers["Cache-Control"])
+    assert is_safe or not is_private, (route, answer.headers)
+
+
+def assert_as_its_row_says(site: Site, route: Route) -> None:
+    """Use a route as a visitor, unless that would change something, and as Ada."""
+    ada = site.signed_in()
     before = everything(site)
 
-    refused = use(visitor, route) if route.is_private else None
-    assert everything(site) == before
+    if route.is_private or not route.changes:
+        anonymous = use(site.visitor(), route)
+        assert not route.is_private or anonymous.status_code in {303, 401, 403}, route
+        assert_kept_private(route, anonymous, is_signed_in=False)
+        assert everything(site) == before, route
     answer = use(ada, route)
     after = everything(site)
 
-    assert refused is None or refused.status_code in {303, 401, 403}
-    assert answer.status_code in {200, 201, 202, 302, 303}
+    assert answer.status_code in {200, 201, 202, 302, 303}, route
+    assert_kept_private(route, answer, is_signed_in=True)
     changed = {table for table in after if after[table] != before[table]}
-    assert changed == (route.changes or route.notes)
+    assert changed == (route.changes or route.notes), route
+
+
+@pytest.mark.parametrize("name", WRITING)
+def test_a_route_changes_what_its_row_says_and_only_for_those_who_may(
+    site: Site, name: str
+) -> None:
+    assert_as_its_row_says(site, ROUTES[name])
+
+
+def test_the_other_routes_change_nothing_and_answer_only_those_who_may(site: Site) -> None:
+    for name in sorted(ROUTES.keys() - WRITING):
+        assert_as_its_row_says(site, ROUTES[name])
+
+
+@pytest.mark.parametrize("name", [name for name in WRITING if not ROUTES[name].is_private])
+def test_the_answer_to_a_visitors_form_is_stored_nowhere(site: Site, name: str) -> None:
+    answer = use(site.visitor(), ROUTES[name])
+
+    assert_kept_private(ROUTES[name], answer, is_signed_in=False)
 
 
 def published(redis_url: str) -> Mapping[bytes, bytes]:
@@ -103,6 +138,7 @@ def crawl(browser: FlaskClient) -> set[str]:
     return seen
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("signed_in", [False, True])
 def test_opening_pages_changes_no_row_and_publishes_nothing(
     site: Site, redis_url: str, *, signed_in: bool
@@ -124,27 +160,7 @@ def test_opening_pages_changes_no_row_and_publishes_nothing(
     assert published(redis_url) == messages
 
 
-@pytest.mark.parametrize("name", ROUTES)
-def test_answers_that_set_or_need_a_session_are_stored_nowhere(site: Site, name: str) -> None:
-    route = ROUTES[name]
-    for browser in (site.visitor(), site.signed_in()):
-        is_signed_in = browser.get_cookie("session") is not None
-
-        answer = use(browser, route)
-
-        is_private = (
-            route.is_private
-            or (is_signed_in and answer.mimetype == "text/html" and not answer.location)
-            or route.changes is not None
-            or "Set-Cookie" in answer.headers
-        )
-        # A program may keep what it has read with its key; nobody between may.
-        kept_by = "private" if route.address.startswith(API) else "no-store"
-        is_safe = re.search(f"no-store|{kept_by}", answer.headers["Cache-Control"])
-        assert is_safe or not is_private, answer.headers
-
-
-@pytest.mark.parametrize("query", HOSTILE)
+@pytest.mark.parametrize("query", first_only(HOSTILE))
 def test_no_query_string_breaks_a_page_or_steers_where_it_leads(site: Site, query: str) -> None:
     paths = [route.address.partition("?")[0] for route in PAGES]
 
