@@ -22,7 +22,7 @@ def test_bytes_per_listed_ad(database_url):
 
 def test_bytes_per_ad_whose_preview_was_read(database_url, redis_url, tmp_path):
     plant = Plant(tmp_path, database_url, redis_url)
-    plant.settings |= {"PPCFETCH_PREVIEWS": str(READ), "PPCFETCH_LEASE_SECONDS": "60"}
+    plant.settings["PPCFETCH_PREVIEWS"] = str(READ)
     read = "SELECT count(*) FROM ad_content WHERE state <> 'waiting'"
     try:
         plant.start_archive()
