@@ -9,7 +9,12 @@ BIN := .venv/bin
 PIP := PIP_NO_COMPILE=1 PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_NO_INPUT=1 $(BIN)/python -m pip
 CODE := ppcfetch web workers migrations fixtures tests
 PYTEST := $(BIN)/python -m pytest --durations 10
-TWO := -n 3 --dist loadfile --no-loadscope-reorder
+# One test process more than cores, because tests also wait.
+JOBS ?= $(shell n=$$(nproc 2>/dev/null || echo 2); echo $$((n < 8 ? n + 1 : 8)))
+PARALLEL := -n $(JOBS) --dist loadfile --no-loadscope-reorder
+# The same as in tests/support/servers/matrix.py. Without micromamba their tests are skipped.
+CONDA_FORGE := redis-server-6.2 redis-server-8 valkey-server-9.0
+SERVERS := $(if $(shell command -v micromamba),$(CONDA_FORGE:%=.venv/conda/%.stamp))
 COMPILE := $(BIN)/uv --quiet --no-config --system-certs pip compile --universal \
 	--python-version 3.11 --fork-strategy fewest --no-strip-extras --no-annotate --generate-hashes \
 	--custom-compile-command "make lock"
@@ -26,10 +31,10 @@ run: .venv/runtime.stamp ## start everything: database, stream, archive emulator
 	@exec $(BIN)/ppcfetch up
 
 test: .venv/dev.stamp ## run the tests, or one file or folder of them (T=tests/unit/queue)
-	@$(PYTEST) $(if $(T),$(T) -m "not bench",$(TWO) -m "not bench and not proof")
+	@$(PYTEST) $(if $(T),$(T) -m "not bench",$(PARALLEL) -m "not bench and not proof")
 
-proof: .venv/dev.stamp .venv/servers.stamp ## run the long tests: crashes, chaos, deployments, sabotage, all servers
-	@$(PYTEST) $(TWO) -m proof --ignore tests/e2e/test_chaos.py
+proof: .venv/dev.stamp .venv/fuzz.stamp $(SERVERS) ## run the long tests: crashes, chaos, deployments, sabotage, all servers
+	@$(PYTEST) $(PARALLEL) -m proof --ignore tests/e2e/test_chaos.py
 	@$(PYTEST) tests/e2e/test_chaos.py -m proof
 
 check: .venv/dev.stamp ## check spelling, lint, formatting, types, import rules and the catalogue
@@ -82,7 +87,7 @@ lock: .venv/dev.stamp ## pin all requirements again, with hashes (UPGRADE=--upgr
 		--constraints requirements-local.lock --output-file requirements-dev.lock
 	@$(COMPILE) $(UPGRADE) --group emulator --constraints requirements-local.lock \
 		--output-file requirements-emulator.lock
-	@$(COMPILE) $(UPGRADE) --group servers --no-deps --output-file requirements-servers.lock
+	@$(COMPILE) $(UPGRADE) --group fuzz --no-deps --output-file requirements-fuzz.lock
 
 clean: ## remove the environment and all caches, but not ./var
 	@rm -rf .venv .pytest_cache .mypy_cache .ruff_cache .import_linter_cache .hypothesis .coverage
@@ -115,8 +120,15 @@ clean: ## remove the environment and all caches, but not ./var
 	@$(PIP) install --quiet --no-deps --no-build-isolation --no-index -e .
 	@touch $@
 
-.venv/servers.stamp: requirements-servers.lock .venv/created.stamp
-	@echo "Installing more servers to try ..."
-	@$(PIP) install --quiet --require-hashes --no-deps --target .venv/servers \
-		-r requirements-servers.lock
+.venv/fuzz.stamp: requirements-fuzz.lock .venv/created.stamp
+	@echo "Installing the fuzzer ..."
+	@$(PIP) install --quiet --require-hashes --no-deps --target .venv/fuzz \
+		-r requirements-fuzz.lock
+	@touch $@
+
+.venv/conda/%.stamp: .venv/created.stamp
+	@echo "Installing $* from conda-forge ..."
+	@rm -rf .venv/conda/$*
+	@micromamba create --quiet --yes --prefix "$$PWD/.venv/conda/$*" \
+		--override-channels --channel conda-forge $(subst server-,server=,$*)
 	@touch $@

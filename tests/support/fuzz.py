@@ -1,7 +1,7 @@
 """Search for input that breaks one of our readers, guided by the code that it reaches.
 
 `make proof` does so for a while. To continue for an hour:
-`PYTHONPATH=.venv/servers .venv/bin/python -m tests.support.fuzz previews -max_total_time=3600`
+`PYTHONPATH=.venv/fuzz .venv/bin/python -m tests.support.fuzz previews -max_total_time=3600`
 """
 
 import sys

@@ -38,7 +38,7 @@ def test_a_search_for_bad_input_finds_none(reader: str, tmp_path: Path) -> None:
             f"-artifact_prefix={tmp_path}/",
         ],
         cwd=ROOT,
-        env={**os.environ, "PYTHONPATH": str(ROOT / ".venv/servers")},
+        env={**os.environ, "PYTHONPATH": str(ROOT / ".venv/fuzz")},
         capture_output=True,
         text=True,
         check=False,

@@ -115,7 +115,7 @@ def test_counters_add_up_what_processes_have_counted(site: Site, redis_url: str)
 def test_what_could_not_be_shared_is_shared_later(redis_url: str) -> None:
     counts.take()
     counts.count("jobs", "done", "bulk")
-    with redis.Redis(port=1) as away:
+    with redis.from_url("redis://127.0.0.1:1") as away:
         share_counts(away, Keys())
 
     assert counts.take() == {"jobs:done:bulk": 1}
