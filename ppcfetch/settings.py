@@ -26,8 +26,8 @@ from ppcfetch.refresh.fetch import WalkScope
 from ppcfetch.walk.checkpoint import LOOKS_AT_NOTHING
 
 PREFIX = "PPCFETCH_"
-ELSEWHERE = frozenset({"PPCFETCH_CRASH_AT"})
-"""Read by the worker of the crash tests."""
+ELSEWHERE = frozenset({"PPCFETCH_CRASH_AT", "PPCFETCH_USER_PASSWORD"})
+"""Read by the worker of the crash tests, and by `ppcfetch user add`."""
 SECRET = frozenset(
     {
         "database_url",
@@ -112,6 +112,12 @@ def _registration(value: str) -> str:
     return value
 
 
+def _worker_name(value: str) -> str:
+    if len(value) > MAX_NAME_LENGTH or not value.isprintable():
+        raise ValueError(f"must be at most {MAX_NAME_LENGTH} printable characters")
+    return value
+
+
 def _readers(value: str) -> str:
     if value not in READERS:
         raise ValueError(f"must be {' or '.join(READERS)}")
@@ -184,6 +190,11 @@ class Settings(BaseSettings):
     fetches_at_once: int = Field(default=20, ge=1)
     pages_per_day: int | None = Field(default=None, ge=1, examples=[5000])
     lease_seconds: Seconds = 60
+    renew_seconds: Seconds | None = Field(default=None, examples=[15])
+    worker_name: Annotated[str, AfterValidator(_worker_name)] | None = None
+    # These two have no effect, since a fetch has one job. Files written for 0.1 may contain them.
+    split_ads: int | None = None
+    parts_at_once: int | None = None
     stall_seconds: Seconds | None = Field(default=None, examples=[180])
     interactive_pages: int = Field(default=20, ge=1)
     interactive_seconds: Seconds = 20
@@ -259,7 +270,7 @@ class Settings(BaseSettings):
         lease = self.lease_seconds
         return Limits(
             lease=timedelta(seconds=lease),
-            renew=timedelta(seconds=lease / 4),
+            renew=timedelta(seconds=min(self.renew_seconds or lease / 4, lease / 3)),
             stall=timedelta(seconds=self.stall_seconds or lease * 3),
             max_starts=self.max_starts,
             max_attempts=self.max_attempts,

@@ -70,6 +70,9 @@ def create_app(services: Services, site: SiteConfig) -> Flask:
         health,
     ):
         app.register_blueprint(part.blueprint)
+    # The addresses that these had in version 0.1.
+    app.add_url_rule("/domains", "pages.search")
+    app.add_url_rule("/domains/<domain>/cancel", "domains.stop", methods=["POST"])
     rate_limits.install(app, site.limiter_storage)
     addresses = app.extensions["ppcfetch.assets"]
     wrapped = assets.StaticFiles(app.wsgi_app, addresses, https=site.https)

@@ -3,6 +3,7 @@
 import click
 
 from ppcfetch.catalogue.words import SHRUNK, describe_scope
+from ppcfetch.cli.earlier_keys import job_keys
 from ppcfetch.cli.fetch import describe_fetch
 from ppcfetch.cli.status import print_broken_servers
 from ppcfetch.cli.terminal import JOB, json_option, print_json, printable
@@ -74,6 +75,7 @@ def _row(found: Explanation, fetch: Fetch | None) -> dict[str, object]:
         "fetch_shrunk": fetch.shrunk if fetch else None,
         "kind": job.kind,
         "subject": job.subject,
+        **job_keys(job),
         "pool": str(job.pool),
         "state": str(job.state),
         "pages": job.pages,

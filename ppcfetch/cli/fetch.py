@@ -16,6 +16,7 @@ from ppcfetch.catalogue.words import (
     describe_scope,
     describe_state,
 )
+from ppcfetch.cli.earlier_keys import UNSPLIT_FETCH
 from ppcfetch.cli.terminal import json_option, print_json, print_rows, progress_bar
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
@@ -103,7 +104,7 @@ def _watch(fetch: Fetch, look: Callable[[int], Fetch], *, quiet: bool) -> Fetch:
 
 def _print_ended(ended: Fetch, summary: DomainSummary, *, as_json: bool) -> None:
     if as_json:
-        print_json({"fetch": asdict(ended), "summary": asdict(summary)})
+        print_json({"fetch": asdict(ended) | UNSPLIT_FETCH, "summary": asdict(summary)})
         return
     rows = [
         {"advertiser": name or "name not given", "id": advertiser_id, "ads": ads}

@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 import click
 
 from ppcfetch.audit import Action, job_target
+from ppcfetch.cli.earlier_keys import UNSPLIT_JOB, job_keys, with_earlier_names
 from ppcfetch.cli.terminal import (
     JOB,
     POOL,
@@ -89,6 +90,7 @@ def _row(job: JobView, *, whole: bool) -> dict[str, object]:
         "starts": job.starts,
         "attempts": job.attempts,
         "holder": job.holder if job.state is JobState.RUNNING else None,
+        **job_keys(job),
     }
 
 
@@ -138,6 +140,7 @@ def list_(
                     "pages": job.pages,
                     "error": job.error,
                     "discarded": job.discarded_at,
+                    **(job_keys(job) if as_json else {}),
                 }
                 for job in services.jobs.newest(wanted, limit)
             ]
@@ -160,7 +163,8 @@ def show(job: int, *, as_json: bool) -> None:
         actions = services.audit.about(job_target(job))
     if as_json:
         details = {"letters": list(map(asdict, letters)), "actions": list(map(asdict, actions))}
-        print_json({"job": asdict(view), **details})
+        deeds = with_earlier_names(details["actions"])
+        print_json({"job": asdict(view) | UNSPLIT_JOB, **details, "deeds": deeds})
         return
     facts = [
         # As text, since a number would move the column to the right.

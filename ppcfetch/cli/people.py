@@ -1,6 +1,6 @@
 """People: `ppcfetch user` for those who can sign in, `ppcfetch hide` for those named in ads.
 
-Passwords are typed or read from standard input, and never arguments, which others could see.
+Passwords are best typed or read from standard input: others can see arguments.
 """
 
 import sys
@@ -63,16 +63,32 @@ def list_users(*, as_json: bool) -> None:
     is_flag=True,
     help="May also stop other people's checks, and check domains that are up to date.",
 )
+@click.option(
+    "--password",
+    envvar="PPCFETCH_USER_PASSWORD",
+    help="Also PPCFETCH_USER_PASSWORD. Others on this machine may see it: prefer standard input.",
+)
 @link_option
 @json_option
-def add(email: str, *, operator: bool, link: bool, as_json: bool) -> None:
+def add(
+    email: str, password: str | None = None, *, operator: bool, link: bool, as_json: bool
+) -> None:
     """Create an account for EMAIL.
 
     You are asked for a password. If you give none, a link is printed with which the person can set
     one. Scripts pass the password as a line on standard input.
     """
     settings = load_settings()
-    password = None if link else _ask_for_password()
+    if link:
+        password = None
+    elif password is None:
+        password = _ask_for_password()
+    else:
+        click.echo(
+            "ppcfetch: others on this machine may see --password and PPCFETCH_USER_PASSWORD;"
+            " pass the password on standard input instead",
+            err=True,
+        )
     with open_commands(settings) as services:
         made = add_user(
             email, password, operator=operator, users=services.users, passwords=Passwords()

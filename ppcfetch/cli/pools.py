@@ -3,6 +3,7 @@
 import click
 
 from ppcfetch.audit import Action, consumer_target
+from ppcfetch.cli.earlier_keys import incarnation
 from ppcfetch.cli.terminal import (
     POOL,
     by_this_user,
@@ -73,6 +74,7 @@ def list_(*, as_json: bool) -> None:
                 "idle_seconds": one.idle and round(one.idle.total_seconds(), 1),
                 "process": one.owner,
                 "alive": one.owner is not None,
+                **({"incarnation": incarnation(one.owner)} if as_json else {}),
             }
             for one in services.inspector.consumers()
         ]

@@ -7,6 +7,7 @@ from dataclasses import asdict
 import click
 
 from ppcfetch.catalogue.words import describe_scope
+from ppcfetch.cli.earlier_keys import with_earlier_names
 from ppcfetch.cli.terminal import json_option, print_json, print_rows
 from ppcfetch.counts import FORWARDED
 from ppcfetch.embedded.running import program_of
@@ -73,6 +74,7 @@ def status(*, ledger: bool, egresses: bool, fetches: bool, as_json: bool) -> Non
         elif fetches:
             rows = [_fetch_row(one) for one in notable_fetches(services.reading)]
             empty = "No fetch is active, and none has had problems in the last week."
+            rows = with_earlier_names(rows) if as_json else rows
             print_rows(rows, as_json=as_json, title="Fetches", empty=empty)
         elif egresses:
             _print_egresses(services, settings, as_json=as_json)
@@ -86,7 +88,7 @@ def _print_all(services: CommandServices, settings: Settings, *, as_json: bool) 
     for alarm in alarms:
         click.secho(f"ALARM: {alarm}", bold=True, err=as_json)
     rows = status_rows(services.reading, services.inspector, schedule=settings.schedule_every)
-    shown = rows if as_json else _by_fact(rows)
+    shown = with_earlier_names(rows) if as_json else _by_fact(rows)
     print_rows(shown, as_json=as_json, title="Pools", empty="There are no pools.")
     if not as_json:
         _print_egresses(services, settings, as_json=False)
@@ -105,6 +107,7 @@ def print_broken_servers(findings: Sequence[Finding]) -> None:
 
 def _print_egresses(services: CommandServices, settings: Settings, *, as_json: bool) -> None:
     rows = egress_rows(services.inspector, settings.egresses)
+    rows = with_earlier_names(rows) if as_json else rows
     print_rows(rows, as_json=as_json, title="Egresses", empty="There are no egresses.")
 
 

@@ -69,6 +69,7 @@ def _naive(rig: Rig) -> Figures:
         "pending_that_set_off_the_alarm": queue.overdue(limit),
         "never_delivered": len(JOBS) - len(queue.started()),
         "consumer_names": len(pending),
+        "archive_pages_asked_again": rig.pages_asked_again(JOBS),
         "lost": len(JOBS) - done,
         "doubled": queue.pages_again(),
     }
@@ -106,6 +107,7 @@ def _ours(rig: Rig) -> Figures:
         ),
         "never_delivered": sum(not one.leases for one in fetches),
         "consumer_names": len(names),
+        "archive_pages_asked_again": rig.pages_asked_again(JOBS),
         **losses(rig, JOBS),
     }
 

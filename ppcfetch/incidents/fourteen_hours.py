@@ -62,6 +62,7 @@ def _naive(rig: Rig) -> Figures:
         "deliveries_of_the_long_job": deliveries,
         "workers_on_it_at_once": queue.at_once(LONG),
         **_waits(rig, waited),
+        "archive_pages_asked_again": rig.pages_asked_again([LONG]),
         "lost": jobs - len(queue.finished()),
         "doubled": queue.pages_again(),
     }
@@ -82,6 +83,7 @@ def _ours(rig: Rig) -> Figures:
         "deliveries_of_the_long_job": fetches_of(engine, [LONG])[0].leases,
         "workers_on_it_at_once": workers_at_once(engine, LONG),
         **_waits(rig, waited),
+        "archive_pages_asked_again": rig.pages_asked_again([LONG]),
         **losses(rig, jobs),
     }
 

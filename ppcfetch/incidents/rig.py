@@ -119,6 +119,14 @@ class Rig:
         """Change how the archive behaves; without arguments it behaves normally."""
         self._control("PUT", "behaviour", json.dumps(behaviour).encode())
 
+    def pages_asked_again(self, domains: Collection[str]) -> int:
+        """Count repeated requests since the last count; a first page is read twice on purpose."""
+        searches = json.loads(self._control("GET", "requests"))["searches"]
+        self._control("DELETE", "requests")
+        pages = [(one["domain"], one["cursor"]) for one in searches if one["domain"] in domains]
+        later = [(domain, cursor) for domain, cursor in pages if cursor]
+        return len(later) - len(set(later))
+
     def truth(self, domain: str) -> set[str]:
         """Return the IDs of all ads that the archive has for a domain."""
         lines = self._control("GET", f"truth/{domain}").splitlines()

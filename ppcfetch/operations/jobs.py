@@ -40,6 +40,8 @@ class JobView:
     """When an operator discarded the dead job."""
     fetch_id: int | None = None
     """The fetch that it belongs to, if it is a walk."""
+    domain: str | None = None
+    """The domain that its task names, if any."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +65,8 @@ VIEW_COLUMNS = """
 jobs.id, jobs.kind, jobs.subject, jobs.pool, jobs.state, jobs.created_at, jobs.due_at, jobs.starts,
 jobs.attempts, jobs.pages, jobs.fence, jobs.holder, jobs.taken_at, jobs.beat_at, jobs.progressed_at,
 jobs.finished_at, jobs.error, jobs.discarded_at,
-(SELECT fetches.id FROM fetches WHERE fetches.job_id = jobs.id) AS fetch_id
+(SELECT fetches.id FROM fetches WHERE fetches.job_id = jobs.id) AS fetch_id,
+jobs.task ->> 'domain' AS domain
 """
 """The columns that `view_of` needs."""
 

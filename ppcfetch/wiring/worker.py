@@ -253,7 +253,7 @@ def _take_name(
     stack: ExitStack, database: Engine, redis: Connections, *, pool: Pool, settings: Settings
 ) -> ConsumerName:
     """Return a name for this worker. Until it ends, others see that it is alive."""
-    process, lease = this_process(), settings.limits.lease
+    process, lease = this_process(settings.worker_name), settings.limits.lease
     name = take_name(redis.renewing, Keys(), pool=pool, process=process, lease=lease)
 
     def release() -> None:

@@ -100,9 +100,9 @@ class ConsumerName:
         self._scripts.run("release_name", self._keys, self._arguments[:1])
 
 
-def this_process() -> str:
+def this_process(host: str | None = None) -> str:
     """Return a text that no other process has: host, process id and release, then a uuid."""
-    return f"{socket.gethostname()} pid {os.getpid()} release {_release()} {uuid4().hex}"
+    return f"{host or socket.gethostname()} pid {os.getpid()} release {_release()} {uuid4().hex}"
 
 
 def _release() -> str:

@@ -22,15 +22,27 @@ def verifies(commands: Commands, password: str) -> bool:
     return account is not None and Passwords().verify(account.password_hash, password)
 
 
-def test_a_password_is_read_from_standard_input_and_is_no_argument(commands: Commands) -> None:
+def test_a_password_is_read_from_standard_input(commands: Commands) -> None:
     made = commands.run(
         "user", "add", " Ada@mail.example", "--operator", content=f"{PASSWORD}\n".encode()
     )
-    refused = commands.run("user", "add", "bob@mail.example", "--password", PASSWORD)
 
     assert made.stdout == "ada@mail.example has an account and is an operator.\n"
     assert verifies(commands, PASSWORD)
-    assert refused.exit_code == 2
+
+
+@pytest.mark.parametrize(
+    ("options", "settings"),
+    [(["--password", PASSWORD], {}), ([], {"PPCFETCH_USER_PASSWORD": PASSWORD})],
+)
+def test_a_password_that_others_may_see_works_with_a_warning(commands, options, settings):
+    commands.settings = settings
+
+    [warning] = commands.run("user", "add", ADA, *options).stderr.splitlines()
+
+    assert verifies(commands, PASSWORD)
+    assert "standard input" in warning
+    assert PASSWORD not in warning
 
 
 @pytest.mark.parametrize("command", ["add", "password"])

@@ -1,0 +1,85 @@
+"""A backup that version 0.2.0 wrote, with rows in every table, opens whole or not at all."""
+
+import gzip
+import json
+from io import BytesIO
+from pathlib import Path
+from random import Random
+
+import psycopg
+import pytest
+from click.testing import CliRunner
+
+from ppcfetch.cli import entry
+from ppcfetch.database import migrate
+from ppcfetch.database.backup import restore, verify
+from ppcfetch.errors import PpcFetchError
+from tests.support.servers.embedded import libpq
+from tests.support.site import open_test_site
+
+FILE = Path(__file__).with_name("0.2.0.backup")
+WHOLE = FILE.read_bytes()
+RECOUNTED = {"ad_days"}
+"""Counters that migrations compute again from the ads."""
+RENEWED = {"facts": {"value"}, "ad_content": {"to_transcribe"}}
+"""Columns that get new values on purpose."""
+
+
+def tables():
+    """Yield the name, the columns and the rows of each table in the file."""
+    *parts, _ = gzip.decompress(WHOLE).decode().partition("\n")[2].split("\n\\.\n")
+    for part in parts:
+        head, *rows = part.split("\n")
+        about = json.loads(head)
+        yield about["table"], about["columns"].split(", "), rows
+
+
+def values(name, columns, rows):
+    kept = [place for place, column in enumerate(columns) if column not in RENEWED.get(name, ())]
+    return {tuple(row.split("\t")[place] for place in kept) for row in rows}
+
+
+def flipped(seed):
+    chance, damaged = Random(seed), bytearray(WHOLE)
+    damaged[chance.randrange(10, len(damaged))] ^= 1 << chance.randrange(8)
+    return bytes(damaged)
+
+
+def test_every_row_is_restored_and_shown(empty_database_url, redis_url):
+    restore(empty_database_url, BytesIO(WHOLE))
+
+    with psycopg.connect(libpq(empty_database_url)) as connection:
+        for name, columns, rows in tables():
+            with connection.cursor().copy(f"COPY {name} ({', '.join(columns)}) TO STDOUT") as copy:
+                stored = [bytes(row).decode()[:-1] for row in copy]
+            assert rows, name
+            if name not in RECOUNTED:
+                assert values(name, columns, rows) - values(name, columns, stored) == set(), name
+        counted = "SELECT sum(started), sum(ended) FROM ad_days WHERE advertiser_id = ''"
+        assert connection.execute(counted).fetchone() == (27, 27)
+    with open_test_site(empty_database_url, redis_url) as site:
+        assert site.visitor().get("/domains/ads-24.example").status_code == 200
+        assert site.visitor().get("/domains/ads-24.example/ads.jsonl").text.count("\n") == 24
+
+
+def test_a_file_is_verified_without_a_database(tmp_path):
+    runner = CliRunner(env={"PPCFETCH_DATA_DIR": str(tmp_path)})
+
+    result = runner.invoke(entry, ["restore", "--check", str(FILE)])
+
+    assert (result.exit_code, list(tmp_path.iterdir())) == (0, [])
+    assert "intact: 191 rows" in result.stdout
+    for seed in range(40):
+        with pytest.raises(PpcFetchError, match="damaged"):
+            verify(BytesIO(flipped(seed)))
+
+
+def test_a_damaged_file_leaves_the_database_empty(empty_database_url):
+    lines = gzip.decompress(WHOLE)
+    plausible = gzip.compress(lines.replace(b"moving", b"mowing"), 1)[:-8] + WHOLE[-8:]
+    unreadable = gzip.compress(lines.replace(b"2026-12-01", b"2026-13-01"), 1)
+
+    for damaged in (plausible, unreadable, flipped(1)):
+        with pytest.raises(PpcFetchError, match=r"^the backup is incomplete or damaged"):
+            restore(empty_database_url, BytesIO(damaged))
+        assert migrate.revision(empty_database_url) is None
