@@ -1,4 +1,4 @@
-"""The audit log: what operators did, written in the transaction of the change if it has one."""
+"""The audit log: what operators did and who changed verdicts, written with the change."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -28,6 +28,8 @@ class Action(StrEnum):
     DISABLE_USER = "disable user"
     ENABLE_USER = "enable user"
     DELETE_USER = "delete user"
+    SET_VERDICT = "set verdict"
+    REMOVE_VERDICT = "remove verdict"
     OTHER = "other"
 
     @classmethod

@@ -10,6 +10,8 @@ from ppcfetch.accounts.users import SIGN_OUT, EmailAddress
 from ppcfetch.audit import Action, OperatorAction, note
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotFound
+from ppcfetch.following.cancelling import cancel_orphans
+from ppcfetch.following.people import hand_on_lists
 
 _LIST = text("""
 SELECT id, email, operator, disabled_at, created_at,
@@ -31,23 +33,6 @@ _CHANGES = {
 }
 
 _FIND = text("SELECT id FROM users WHERE email = :email FOR UPDATE")
-
-# Others may use a shared list: it then belongs to one of them. If they have another one of that
-# name, it gets a new one, which nobody can take beforehand to keep an account from being deleted.
-_HAND_ON_LISTS = text("""
-UPDATE lists SET user_id = watcher.user_id, name = CASE
-    WHEN EXISTS (
-        SELECT FROM lists own WHERE own.user_id = watcher.user_id AND own.name = lists.name
-    )
-    THEN left(lists.name, 90) || ' (' || left(CAST(gen_random_uuid() AS text), 6) || ')'
-    ELSE lists.name
-END
-FROM (
-    SELECT DISTINCT ON (list_id) list_id, user_id FROM list_watches WHERE user_id <> :id
-    ORDER BY list_id, user_id
-) watcher
-WHERE lists.id = watcher.list_id AND lists.user_id = :id AND lists.shared
-""")
 
 _DELETE = text("DELETE FROM users WHERE id = :id")
 
@@ -75,7 +60,7 @@ def list_people(connection: Connection) -> Sequence[Person]:
 def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> None:
     """Make somebody an operator or not, or disable or enable the account. Raises: NotFound.
 
-    Disabled people are signed out, and twatcher keys stop working.
+    Disabled people are signed out, their keys stop working, and their lists are not checked.
     """
     with translated(), engine.begin() as connection:
         user_id = _find(connection, email)
@@ -83,20 +68,23 @@ def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> 
         if action.action is Action.DISABLE_USER:
             connection.execute(SIGN_OUT, {"id": user_id})
         note(connection, action, user_target(user_id))
+    if action.action is Action.DISABLE_USER:
+        cancel_orphans(engine, user_id)
 
 
 def delete_user(engine: Engine, email: EmailAddress, action: OperatorAction | None = None) -> None:
     """Delete an account with everything that only its owner uses. Raises: NotFound.
 
-    Checks stay, and shared lists that others watch belong to one of them. An operator's action is
+    Checks stay, and shared lists that others use belong to one of them. An operator's action is
     recorded.
     """
     with translated(), engine.begin() as connection:
         user_id = _find(connection, email)
-        connection.execute(_HAND_ON_LISTS, {"id": user_id})
+        hand_on_lists(connection, user_id)
         connection.execute(_DELETE, {"id": user_id})
         if action is not None:
             note(connection, action, user_target(user_id))
+    cancel_orphans(engine, user_id)
 
 
 def user_target(user_id: int) -> str:

@@ -6,6 +6,7 @@ from typing import Any
 from sqlalchemy import Engine, text
 
 from ppcfetch.database.engine import translated
+from ppcfetch.following.people import OWN_DATA
 
 SECRET = ("user_id", "password_hash", "token_hash", "key_hash", "secret", "stop_token", "feed")
 """Left out: hashes and tokens are of no use to people, and of much to thieves."""
@@ -15,24 +16,12 @@ TABLES = {
     "sessions": "SELECT * FROM sessions WHERE user_id = :user ORDER BY created_at",
     "api_keys": "SELECT * FROM api_keys WHERE user_id = :user ORDER BY id",
     "password_links": "SELECT * FROM password_links WHERE user_id = :user",
-    "watches": "SELECT * FROM watches WHERE user_id = :user ORDER BY domain",
-    "lists": """
-        SELECT lists.*, ARRAY(
-            SELECT domain FROM list_domains WHERE list_id = lists.id ORDER BY domain
-        ) AS domains
-        FROM lists WHERE user_id = :user ORDER BY id
-    """,
-    "list_watches": "SELECT * FROM list_watches WHERE user_id = :user ORDER BY list_id",
+    **OWN_DATA,
     "subscriptions": "SELECT * FROM subscriptions WHERE user_id = :user ORDER BY id",
-    "visits": "SELECT * FROM visits WHERE user_id = :user",
     "requested_checks": """
         SELECT fetches.id, domain, joined_at FROM followers
         JOIN fetches ON fetches.id = followers.fetch_id
         WHERE user_id = :user ORDER BY fetches.id
-    """,
-    "verdicts": """
-        SELECT domain, advertiser_id, verdict, set_at FROM verdicts
-        WHERE set_by = :user ORDER BY domain, advertiser_id
     """,
 }
 """Each part of the answer, and where it is. A test compares them with the tables."""

@@ -5,7 +5,7 @@ own, one with the name of another domain that it advertises is somebody else's. 
 """
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Any
@@ -18,7 +18,7 @@ from ppcfetch.catalogue.figures import HELD, SUMS, AsOf, Figures
 from ppcfetch.days import start_of_sql
 from ppcfetch.domain_name import DomainName
 from ppcfetch.folding import fold
-from ppcfetch.following.verdicts import Verdict
+from ppcfetch.following.verdicts import Verdict, own_verdicts, seen_verdicts
 
 DAY = timedelta(days=1)
 ELSEWHERE = 20
@@ -38,15 +38,14 @@ WITH listed AS MATERIALIZED (
     SELECT * FROM domain_advertisers WHERE domain = :domain AND advertiser_id = ANY(:also)
 )
 SELECT listed.advertiser_id, advertisers.name, listed.ads, listed.first_shown, listed.last_shown,
-    counted.*, elsewhere.domains, verdicts.verdict, verdicts.set_by, verdicts.set_at,
+    counted.*, elsewhere.domains, said.verdict, said.set_by, said.set_at, said.is_trusted,
     EXISTS (
         SELECT FROM ad_days WHERE domain = :domain AND advertiser_id = listed.advertiser_id
             AND day = '-infinity' AND started > 0
     ) AS undated
 FROM listed
 LEFT JOIN advertisers ON advertisers.advertiser_id = listed.advertiser_id
-LEFT JOIN verdicts
-    ON verdicts.domain = :domain AND verdicts.advertiser_id = listed.advertiser_id
+LEFT JOIN ({seen_verdicts("domain = :domain")}) said ON said.advertiser_id = listed.advertiser_id
 CROSS JOIN LATERAL (
     SELECT CAST({{held}} AS bigint) AS held, {SUMS} FROM ad_days
     WHERE domain = :domain AND advertiser_id = listed.advertiser_id AND day >= CAST(:since AS date)
@@ -103,6 +102,18 @@ class Payer:
     set_by: int | None = None
     """The user who said whose account it is."""
     set_at: datetime | None = None
+    is_hearsay: bool = False
+    """Whether the verdict is a reassuring one of another person, which ends no alert."""
+
+    def without_hearsay(self, domain: DomainName) -> "Payer":
+        """Return the advertiser as alerts treat it."""
+        if not self.is_hearsay:
+            return self
+        is_own = has_name_of(self.name, domain)
+        verdict, evidence = (Verdict.OWN, Evidence.NAME) if is_own else (None, None)
+        return replace(
+            self, verdict=verdict, evidence=evidence, set_by=None, set_at=None, is_hearsay=False
+        )
 
 
 def read_payers(
@@ -124,6 +135,7 @@ def read_payers(
     formats = AdFormat if ad_format is None else (ad_format,)
     values = {
         "domain": domain.name,
+        "viewer": None,
         "count": count,
         "also": list(also),
         "formats": [FORMAT_CODES[one] for one in formats],
@@ -134,6 +146,21 @@ def read_payers(
     held = _ALL_BUT_LATER if ad_format is None else "0" if only_recent else HELD
     statement = _PAYERS.format(held=held)
     return [_payer(domain, row) for row in connection.execute(text(statement), values)]
+
+
+def with_own_verdicts(
+    connection: Connection, domain: DomainName, payers: Sequence[Payer], viewer: int | None
+) -> Sequence[Payer]:
+    """Return advertisers as a person sees them. `read_payers` returns what a visitor sees."""
+    if viewer is None or all(payer.set_by is None for payer in payers):
+        return payers
+    own = own_verdicts(connection, domain, viewer)
+    return [
+        replace(payer, verdict=said[0], set_by=viewer, set_at=said[1], is_hearsay=False)
+        if (said := own.get(payer.advertiser_id))
+        else payer
+        for payer in payers
+    ]
 
 
 def count_active_payers(
@@ -217,4 +244,5 @@ def _payer(domain: DomainName, row: Row[Any]) -> Payer:
         named=named,
         set_by=row.set_by,
         set_at=row.set_at,
+        is_hearsay=row.is_trusted is False,
     )

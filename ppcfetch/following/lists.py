@@ -11,8 +11,9 @@ from ppcfetch.database.engine import translated
 from ppcfetch.database.places import count_alone
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.queue.postgres.kinds import cancel
-from ppcfetch.refresh.postgres.ends import KINDS
+from ppcfetch.following.cancelling import cancel_list, cancel_orphans
+from ppcfetch.following.cancelling import requester_of as requester_of  # noqa: PLC0414 - offered here
+from ppcfetch.following.scope import visible_to
 from ppcfetch.words import _, number
 
 MAX_DOMAINS = 10_000
@@ -22,32 +23,28 @@ MAX_LISTS = 200
 MAX_SHOWN = 500
 """Own and shared lists that a person sees at once."""
 MAX_NAME_LENGTH = 100
-BATCH = 500
-"""Checks that are cancelled in one transaction."""
 
-# Somebody else's list that is not shared is like one that does not exist.
-_VISIBLE = "(lists.user_id = :user OR lists.shared)"
+_VISIBLE = f"({visible_to(':user')}) lists"
 
 _LISTS = f"""
 SELECT lists.id, lists.name, lists.user_id, lists.shared, lists.refresh_every,
     lists.created_at, counted.domains, counted.running,
     EXISTS (SELECT FROM list_watches WHERE list_id = lists.id AND user_id = :user) AS watched
-FROM lists
+FROM {_VISIBLE}
 CROSS JOIN LATERAL (
     SELECT count(*) AS domains, count(fetches.id) AS running
     FROM list_domains
     LEFT JOIN fetches ON fetches.domain = list_domains.domain AND fetches.state = 'active'
     WHERE list_id = lists.id
 ) counted
-WHERE {_VISIBLE}
 """
 _ALL = text(f"""
 {_LISTS} ORDER BY lists.user_id = :user DESC, lists.created_at DESC, lists.id DESC LIMIT :count
 """)
-_ONE = text(f"{_LISTS} AND lists.id = :list")
+_ONE = text(f"{_LISTS} WHERE lists.id = :list")
 
 _OWNER = text(f"""
-SELECT user_id FROM lists WHERE id = :list AND {_VISIBLE} FOR UPDATE
+SELECT user_id FROM {_VISIBLE} WHERE id = :list FOR UPDATE
 """)
 
 _CREATE = text("""
@@ -61,7 +58,9 @@ _NAMED = text("SELECT id FROM lists WHERE user_id = :user AND name = :name")
 _CHANGE = text("""
 UPDATE lists SET name = :name, shared = :shared, refresh_every = :refresh_every WHERE id = :list
 """)
+_NAMES = text("SELECT domain FROM list_domains WHERE list_id = :list")
 _DELETE = text("DELETE FROM lists WHERE id = :list")
+_OWNED = text("SELECT count(*) FROM lists WHERE user_id = :user")
 
 _ADD = text("""
 INSERT INTO list_domains (list_id, domain)
@@ -75,25 +74,10 @@ _COUNT = text("SELECT count(*) FROM list_domains WHERE list_id = :list")
 
 _WATCH = text(f"""
 INSERT INTO list_watches (user_id, list_id)
-SELECT :user, id FROM lists WHERE id = :list AND {_VISIBLE}
+SELECT :user, id FROM {_VISIBLE} WHERE id = :list
 ON CONFLICT DO NOTHING
 """)
 _UNWATCH = text("DELETE FROM list_watches WHERE user_id = :user AND list_id = :list")
-
-# What somebody else wants as well continues.
-_OWN_CHECKS = """
-SELECT fetches.id, fetches.job_id FROM list_domains
-JOIN fetches ON fetches.domain = list_domains.domain AND fetches.state = 'active'
-JOIN jobs ON jobs.id = fetches.job_id
-WHERE list_domains.list_id = :list AND jobs.requester = :requester AND NOT fetches.also_wanted
-    AND NOT EXISTS (SELECT FROM followers WHERE fetch_id = fetches.id)
-"""
-_NEXT_CHECKS = text(f"{_OWN_CHECKS} AND fetches.id > :after ORDER BY fetches.id LIMIT :count")
-_SAME_CHECKS = text(f"{_OWN_CHECKS} AND fetches.id = ANY(CAST(:ids AS bigint[]))")
-_KEEP_FROM_JOINING = text("""
-SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.follow', id))
-FROM unnest(CAST(:ids AS bigint[])) AS asked (id)
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,11 +96,6 @@ class KeptList:
     """Domains that are being checked."""
     watched: bool
     """Whether the person watches every domain of it."""
-
-
-def requester_of(user_id: int) -> str:
-    """Return whose turn checks of a person's lists take: not that of their single checks."""
-    return f"lists:{user_id}"
 
 
 class PostgresLists:
@@ -159,8 +138,7 @@ class PostgresLists:
             if created is None:
                 if connection.scalar(_NAMED, values) is not None:
                     raise _taken(name)
-                sentence = _("You already have {} lists, the maximum.")
-                raise NotAllowedNow(sentence.format(number(MAX_LISTS)))
+                raise _too_many()
             _add(connection, created, domains)
         return created
 
@@ -192,11 +170,27 @@ class PostgresLists:
         with translated(), self._writing.begin() as connection:
             _require_owner(connection, list_id, user_id)
 
+    def require_room(
+        self, list_id: int | None, user_id: int, domains: Sequence[DomainName]
+    ) -> None:
+        """Return if the domains would fit into a list, or into a new one. Nothing is stored."""
+        names = {domain.name for domain in domains}
+        with translated(), self._writing.begin() as connection:
+            if list_id is not None:
+                _require_owner(connection, list_id, user_id)
+                names.update(connection.scalars(_NAMES, {"list": list_id}))
+            elif connection.scalar(_OWNED, {"user": user_id}) >= MAX_LISTS:
+                raise _too_many()
+        if len(names) > MAX_DOMAINS:
+            raise _too_long()
+
     def delete(self, list_id: int, user_id: int) -> None:
-        """Delete a list. What is stored of its domains stays."""
+        """Delete a list, and cancel the checks that only it needed. What was read stays."""
         with translated(), self._writing.begin() as connection:
             _require_owner(connection, list_id, user_id)
+            names = connection.scalars(_NAMES, {"list": list_id}).all()
             connection.execute(_DELETE, {"list": list_id})
+        cancel_orphans(self._writing, user_id, names)
 
     def add(self, list_id: int, user_id: int, domains: Sequence[DomainName]) -> int:
         """Add domains to a list; return how many are new there."""
@@ -206,10 +200,12 @@ class PostgresLists:
 
     def remove(self, list_id: int, user_id: int, domains: Sequence[DomainName]) -> int:
         """Remove domains from a list; return how many were there."""
-        values = {"list": list_id, "domains": [domain.name for domain in domains]}
+        names = [domain.name for domain in domains]
         with translated(), self._writing.begin() as connection:
             _require_owner(connection, list_id, user_id)
-            return connection.execute(_REMOVE, values).rowcount
+            removed = connection.execute(_REMOVE, {"list": list_id, "domains": names}).rowcount
+        cancel_orphans(self._writing, user_id, names)
+        return removed
 
     def watch(self, list_id: int, user_id: int) -> None:
         """Watch every domain that is in a list, now and later."""
@@ -228,23 +224,8 @@ class PostgresLists:
 
         Those that somebody else wants as well continue, and what was read is kept.
         """
-        values = {"list": list_id, "requester": requester_of(user_id), "count": BATCH}
-        cancelled, after = 0, 0
-        while True:
-            with translated(), self._writing.begin() as connection:
-                if not after:
-                    _require_owner(connection, list_id, user_id)
-                ids = [
-                    row.id for row in connection.execute(_NEXT_CHECKS, {**values, "after": after})
-                ]
-                if not ids:
-                    return cancelled
-                connection.execute(_KEEP_FROM_JOINING, {"ids": ids})
-                jobs = [
-                    row.job_id for row in connection.execute(_SAME_CHECKS, {**values, "ids": ids})
-                ]
-                cancel(connection, jobs, KINDS)
-            cancelled, after = cancelled + len(jobs), ids[-1]
+        self.require_owner(list_id, user_id)
+        return cancel_list(self._writing, list_id, user_id)
 
 
 def _kept(row: Row[Any]) -> KeptList:
@@ -276,6 +257,14 @@ def _taken(name: str) -> NotAllowedNow:
     return NotAllowedNow(_("You already have a list named “{}”.").format(_name(name)))
 
 
+def _too_many() -> NotAllowedNow:
+    return NotAllowedNow(_("You already have {} lists, the maximum.").format(number(MAX_LISTS)))
+
+
+def _too_long() -> NotAllowedNow:
+    return NotAllowedNow(_("A list can have at most {} domains.").format(number(MAX_DOMAINS)))
+
+
 def _unknown(list_id: int) -> NotFound:
     return NotFound(f"there is no list {list_id}")
 
@@ -293,6 +282,5 @@ def _add(connection: Connection, list_id: int, domains: Sequence[DomainName]) ->
     values = {"list": list_id, "domains": [domain.name for domain in domains]}
     added = connection.execute(_ADD, values).rowcount
     if connection.scalar(_COUNT, values) > MAX_DOMAINS:
-        sentence = _("A list can have at most {} domains.")
-        raise NotAllowedNow(sentence.format(number(MAX_DOMAINS)))
+        raise _too_long()
     return added

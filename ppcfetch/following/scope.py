@@ -10,9 +10,9 @@ def visible_to(person: str) -> str:
 
 
 WATCHED = f"""
-SELECT user_id, domain, created_at AS since FROM watches
+SELECT user_id, domain, created_at AS since, CAST(NULL AS bigint) AS list_id FROM watches
 UNION ALL
-SELECT list_watches.user_id, domain, NULL
+SELECT list_watches.user_id, domain, greatest(list_watches.created_at, added_at), list_id
 FROM list_watches
 JOIN LATERAL ({visible_to("list_watches.user_id")}) seen ON seen.id = list_watches.list_id
 JOIN list_domains USING (list_id)
@@ -21,7 +21,9 @@ JOIN list_domains USING (list_id)
 
 WANTED = f"""
 SELECT wishes.* FROM (
-    SELECT user_id, domain, since, CAST(NULL AS interval) AS every FROM ({WATCHED}) watched
+    SELECT user_id, domain, CASE WHEN list_id IS NULL THEN since END AS since,
+        CAST(NULL AS interval) AS every
+    FROM ({WATCHED}) watched
     UNION ALL
     SELECT user_id, domain, created_at, refresh_every
     FROM lists JOIN list_domains ON list_id = lists.id WHERE refresh_every IS NOT NULL
@@ -29,6 +31,21 @@ SELECT wishes.* FROM (
 """
 """Who wants which domain kept up to date: they watch it, or have its list refreshed `every` so
 often. A disabled account wants nothing."""
+
+
+def followed_by(person: str, list_id: str = "NULL") -> str:
+    """Return a query of the domains of a list, or without one of all that a person watches.
+
+    Each comes once, with the time `since` which it belongs there.
+    """
+    return f"""
+    SELECT domain, min(coalesce(since, '-infinity')) AS since FROM ({WATCHED}) watched
+    WHERE {list_id} IS NULL AND watched.user_id = {person} GROUP BY domain
+    UNION ALL
+    SELECT domain, coalesce(added_at, '-infinity')
+    FROM ({visible_to(person)}) seen JOIN list_domains ON list_domains.list_id = seen.id
+    WHERE seen.id = {list_id}
+    """
 
 
 def is_wanted(domain: str) -> str:

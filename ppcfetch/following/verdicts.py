@@ -1,9 +1,17 @@
-"""Whose account an advertiser is, as seen from a domain: what people say about it."""
+"""Whose account an advertiser is, as seen from a domain: what people say about it.
 
+Each person has their own verdict, which only they or an operator can change. Without one they see
+an operator's, or else a warning before anything reassuring. Anybody may have an account, also the
+advertiser, so a reassuring verdict of another person is shown but not trusted: it ends no alert.
+"""
+
+from collections.abc import Collection, Mapping
+from datetime import datetime
 from enum import StrEnum
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Connection, Engine, text
 
+from ppcfetch.audit import Action, OperatorAction, note
 from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
@@ -19,15 +27,46 @@ class Verdict(StrEnum):
     OTHER = "other"
 
 
-_SET = text("""
-INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at)
-SELECT domain, advertiser_id, :verdict, :user, clock_timestamp() FROM domain_advertisers
-WHERE domain = :domain AND advertiser_id = :advertiser
-ON CONFLICT (domain, advertiser_id) DO UPDATE SET
-    verdict = excluded.verdict, set_by = excluded.set_by, set_at = excluded.set_at
+_IS_OPERATOR = text("SELECT operator FROM users WHERE id = :user")
+_ABOUT = "domain = :domain AND advertiser_id = :advertiser"
+_ADVERTISES = text(f"SELECT true FROM domain_advertisers WHERE {_ABOUT}")
+_REMOVE = text(f"""
+DELETE FROM verdicts WHERE {_ABOUT} AND verdict IS DISTINCT FROM :verdict
+    AND (set_by = :user OR :operator)
+RETURNING set_by, verdict
 """)
+_SET = text("""
+INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_operator)
+VALUES (:domain, :advertiser, :verdict, :user, clock_timestamp(), :operator)
+ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
+    verdict = excluded.verdict, set_at = excluded.set_at, by_operator = excluded.by_operator
+WHERE (verdicts.verdict, verdicts.by_operator) <> (excluded.verdict, excluded.by_operator)
+""")
+_OWN = text("SELECT * FROM verdicts WHERE domain = :domain AND set_by = :user")
 
-_REMOVE = text("DELETE FROM verdicts WHERE domain = :domain AND advertiser_id = :advertiser")
+
+def seen_verdicts(condition: str) -> str:
+    """Return a query of the verdict that `:viewer` sees on each advertiser; null is a visitor."""
+    is_own = "coalesce(set_by = CAST(:viewer AS bigint), false)"
+    return f"""
+    SELECT DISTINCT ON (domain, advertiser_id) domain, advertiser_id, verdict, set_by, set_at,
+        {is_own} OR by_operator OR verdict = 'other' AS is_trusted
+    FROM verdicts WHERE {condition}
+    ORDER BY domain, advertiser_id, {is_own} DESC, by_operator DESC, verdict <> 'other', set_at
+    """
+
+
+def own_verdicts(
+    connection: Connection, domain: DomainName, user_id: int
+) -> Mapping[str, tuple[Verdict, datetime]]:
+    """Return what a person has said about the advertisers of a domain, and when."""
+    rows = connection.execute(_OWN, {"domain": domain.name, "user": user_id})
+    return {row.advertiser_id: (Verdict(row.verdict), row.set_at) for row in rows}
+
+
+def verdicts_target(domain: DomainName) -> str:
+    """Name the verdicts of a domain as the target of an audited action."""
+    return f"verdicts {domain.name}"
 
 
 def version_of(domain: str) -> str:
@@ -39,25 +78,53 @@ def version_of(domain: str) -> str:
 
 
 class PostgresVerdicts:
-    """The verdicts of people. Everybody sees them."""
+    """Changes of verdicts. Each is audited; an operator's removes all verdicts that differ."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
 
     def set(self, domain: DomainName, advertiser_id: str, verdict: Verdict, user_id: int) -> None:
-        """Store what a person says, in place of what was said before. Raises: NotFound."""
-        values = {
-            "domain": domain.name,
-            "advertiser": advertiser_id,
-            "verdict": verdict.value,
-            "user": user_id,
-        }
-        with translated(), self._engine.begin() as connection:
-            if not connection.execute(_SET, values).rowcount:
-                raise NotFound(f"{advertiser_id} has no ads for {domain} here")
+        """Store what a person says, in place of what they said before. Raises: NotFound."""
+        self.set_all([(domain, advertiser_id)], verdict, user_id)
 
-    def remove(self, domain: DomainName, advertiser_id: str) -> None:
-        """Forget what was said, so that the page says again what it finds out."""
-        values = {"domain": domain.name, "advertiser": advertiser_id}
+    def remove(self, domain: DomainName, advertiser_id: str, user_id: int | None = None) -> None:
+        """Forget what a person said. Without a person, this is done as an operator."""
         with translated(), self._engine.begin() as connection:
-            connection.execute(_REMOVE, values)
+            _change(connection, domain, advertiser_id, verdict=None, user_id=user_id)
+
+    def set_all(
+        self, advertisers: Collection[tuple[DomainName, str]], verdict: Verdict, user_id: int
+    ) -> None:
+        """Store one verdict on advertisers of domains, all or none. Raises: NotFound."""
+        with translated(), self._engine.begin() as connection:
+            for domain, advertiser_id in sorted(advertisers, key=lambda one: (one[0].name, one[1])):
+                _change(connection, domain, advertiser_id, verdict=verdict, user_id=user_id)
+
+
+def _change(
+    connection: Connection,
+    domain: DomainName,
+    advertiser_id: str,
+    *,
+    verdict: Verdict | None,
+    user_id: int | None,
+) -> None:
+    values = {
+        "domain": domain.name,
+        "advertiser": advertiser_id,
+        "verdict": verdict and verdict.value,
+        "user": user_id,
+        "operator": user_id is None or bool(connection.scalar(_IS_OPERATOR, {"user": user_id})),
+    }
+    if verdict and not connection.scalar(_ADVERTISES, values):
+        raise NotFound(f"{advertiser_id} has no ads for {domain} here")
+    changes = [
+        (Action.REMOVE_VERDICT, f"{row.verdict}, set by user {row.set_by}")
+        for row in connection.execute(_REMOVE, values)
+    ]
+    if verdict and connection.execute(_SET, values).rowcount:
+        changes.append((Action.SET_VERDICT, verdict.value))
+    who = "a program" if user_id is None else f"user {user_id}"
+    for action, what in changes:
+        done = OperatorAction(who, action, f"{advertiser_id}: {what}")
+        note(connection, done, verdicts_target(domain))

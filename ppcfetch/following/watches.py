@@ -1,6 +1,6 @@
 """Watched domains: each person's list, and those that the schedule should request."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
@@ -10,6 +10,8 @@ from ppcfetch.database.engine import translated
 from ppcfetch.database.places import count_alone
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.following.scope import WANTED, WATCHED
+from ppcfetch.refresh.postgres.budget import pages_used
 from ppcfetch.words import _, number
 
 
@@ -45,12 +47,9 @@ ON CONFLICT (user_id, domain) DO NOTHING
 
 _HAS = text("SELECT true FROM watches WHERE user_id = :user AND domain = :domain")
 
-_LIST_OF = text("""
-SELECT lists.id, lists.name
-FROM list_watches
-JOIN lists ON lists.id = list_id AND (lists.shared OR lists.user_id = list_watches.user_id)
-JOIN list_domains USING (list_id)
-WHERE list_watches.user_id = :user AND domain = :domain ORDER BY lists.id LIMIT 1
+_LIST_OF = text(f"""
+SELECT lists.id, lists.name FROM ({WATCHED}) watched JOIN lists ON lists.id = list_id
+WHERE watched.user_id = :user AND domain = :domain ORDER BY lists.id LIMIT 1
 """)
 
 _REMOVE = text("DELETE FROM watches WHERE user_id = :user AND domain = :domain")
@@ -65,31 +64,23 @@ WHERE watches.user_id = :user
 ORDER BY watches.domain LIMIT :count
 """)
 
-# What people watch, if that is scheduled at all, and lists that are refreshed regularly.
-_WANTED = """
-SELECT domain, coalesce(min(since), '-infinity') AS since, min(every) AS every,
-    array_agg(DISTINCT user_id) AS people
-FROM (
-    SELECT user_id, domain, created_at AS since, CAST(:every AS interval) AS every
-    FROM watched_domains LEFT JOIN watches USING (user_id, domain)
-    WHERE CAST(:every AS interval) IS NOT NULL
-    UNION ALL
-    SELECT user_id, domain, created_at, refresh_every
-    FROM lists JOIN list_domains ON list_id = lists.id
-    WHERE refresh_every IS NOT NULL
-) wanted GROUP BY domain
+_SCHEDULED = f"""
+SELECT user_id, domain, coalesce(min(since), '-infinity') AS since,
+    min(coalesce(every, CAST(:every AS interval))) AS every
+FROM ({WANTED}) wanted
+WHERE coalesce(every, CAST(:every AS interval)) IS NOT NULL GROUP BY user_id, domain
 """
 
 # When a domain is due depends on its name and on the last fetch: every round gets the same answer,
 # and domains that were read together drift apart.
 _COMES_DUE = f"""
-SELECT watched.domain, watched.people, coalesce(domains.attempted_at, watched.since)
+SELECT watched.domain, watched.user_id, coalesce(domains.attempted_at, watched.since)
     + watched.every * (
         CASE WHEN domains.attempted_at IS NULL THEN 0 ELSE 1 END
         + 0.25 * (abs(hashtextextended(watched.domain, coalesce(domains.complete_fetch_id, 0))
             % 1000) / 1000.0)
     ) AS due_at
-FROM ({_WANTED}) watched
+FROM ({_SCHEDULED}) watched
 LEFT JOIN domains ON domains.domain = watched.domain
 WHERE NOT EXISTS (
     SELECT FROM fetches WHERE fetches.domain = watched.domain AND fetches.state = 'active'
@@ -97,18 +88,29 @@ WHERE NOT EXISTS (
 """
 
 # Everybody's longest due domain comes first, then everybody's second: nobody can fill the schedule.
+# A domain is charged to the person in whose turn it comes. What a check costs is known only at its
+# end, so under a budget nobody has more than one round of them active.
 _DUE = text(f"""
-SELECT domain FROM (
-    SELECT domain, due_at, row_number() OVER (PARTITION BY person ORDER BY due_at, domain) AS turn
-    FROM ({_COMES_DUE}) coming, unnest(people) AS person
-    WHERE due_at <= clock_timestamp()
-) due
-GROUP BY domain ORDER BY min(turn), min(due_at), domain LIMIT :count
+WITH due AS (
+    SELECT *, row_number() OVER (PARTITION BY user_id ORDER BY due_at, domain) AS turn
+    FROM ({_COMES_DUE}) coming WHERE due_at <= clock_timestamp()
+), room AS MATERIALIZED (
+    SELECT user_id, CASE WHEN CAST(:pages AS bigint) IS NULL THEN :count ELSE (
+        SELECT least(:pages - pages, :count - active) FROM ({pages_used("due.user_id")}) used
+    ) END AS checks
+    FROM due WHERE turn = 1
+)
+SELECT domain, user_id FROM (
+    SELECT DISTINCT ON (domain) * FROM due JOIN room USING (user_id) WHERE turn <= checks
+    ORDER BY domain, turn, checks DESC, user_id
+) charged
+ORDER BY turn, due_at, domain LIMIT :count
 """)
 
 _FACTS = text(f"""
-SELECT (SELECT count(DISTINCT domain) FROM watched_domains) AS watched,
-    (SELECT count(*) FROM ({_COMES_DUE}) coming WHERE due_at <= clock_timestamp()) AS due
+SELECT (SELECT count(DISTINCT domain) FROM ({WANTED}) wanted WHERE every IS NULL) AS watched, (
+    SELECT count(DISTINCT domain) FROM ({_COMES_DUE}) coming WHERE due_at <= clock_timestamp()
+) AS due
 """)
 
 
@@ -160,9 +162,15 @@ class PostgresWatches:
         Watched ones are due when their last check is older than `every`, None for never; those of a
         list that is refreshed regularly, at its own pace.
         """
+        return list(self.due_for(every, count))
+
+    def due_for(
+        self, every: timedelta | None, count: int, pages: int | None = None
+    ) -> Mapping[DomainName, int]:
+        """Return the same as `due`, each with a person who wants it and has `pages` left today."""
         with translated(), self._reading.begin() as connection:
-            rows = connection.scalars(_DUE, {"every": every, "count": count}).all()
-        return [DomainName(name) for name in rows]
+            rows = connection.execute(_DUE, {"every": every, "count": count, "pages": pages}).all()
+        return {DomainName(row.domain): row.user_id for row in rows}
 
     def facts(self, every: timedelta | None) -> WatchFacts:
         """Count the domains that are watched and due."""

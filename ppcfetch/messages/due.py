@@ -7,6 +7,7 @@ that job is tried again, no other is queued: what is new in the meantime follows
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.database.engine import translated
+from ppcfetch.following.scope import followed_by
 from ppcfetch.messages.rhythm import PAUSE, Rhythm, next_time
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
@@ -16,14 +17,7 @@ MESSAGE = "message"
 """The kind of job that sends a message."""
 MAX_PER_ROUND = 200
 
-DOMAINS = """
-SELECT domain FROM watched_domains
-WHERE subscriptions.list_id IS NULL AND user_id = subscriptions.user_id
-UNION ALL
-SELECT domain FROM lists JOIN list_domains ON list_domains.list_id = lists.id
-WHERE lists.id = subscriptions.list_id
-    AND (lists.shared OR lists.user_id = subscriptions.user_id)
-"""
+DOMAINS = followed_by("subscriptions.user_id", "subscriptions.list_id")
 """The domains of a subscription; a list that is no longer shared has none."""
 
 IS_ACTIVE = f"""
@@ -33,6 +27,16 @@ EXISTS (
 )
 """
 
+IS_UNTOLD = "greatest(wanted.since, subscriptions.chosen_at) >= subscriptions.told_until"
+"""Whether a domain has come into a subscription since its last message."""
+
+_PENDING = f"""
+FROM ({DOMAINS}) AS wanted JOIN domains ON domains.domain = wanted.domain
+WHERE domains.attempted_at > subscriptions.told_until
+    OR domains.checked_at IS NOT NULL AND {IS_UNTOLD}
+"""
+IS_PENDING = f"(rhythm = 'at once' AND next_at IS NOT NULL AND EXISTS (SELECT {_PENDING}))"
+
 # At once is after a check, when the words of the new ads have been read as well. That may take
 # longer than people want to wait.
 _HAS_NEWS = f"""
@@ -41,10 +45,9 @@ _HAS_NEWS = f"""
         bool_and(NOT EXISTS (
             SELECT FROM jobs WHERE kind = 'previews' AND subject = domains.domain
                 AND state IN ('queued', 'running') AND kind <> 'walk'
-        )) OR min(domains.checked_at) < clock_timestamp() - CAST(:pause AS interval)
+        )) OR min(domains.attempted_at) < clock_timestamp() - CAST(:pause AS interval)
     )
-    FROM ({DOMAINS}) AS wanted JOIN domains ON domains.domain = wanted.domain
-    WHERE domains.checked_at > subscriptions.told_until
+    {_PENDING}
 )
 """  # noqa: S608 -- our own text
 

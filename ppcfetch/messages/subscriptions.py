@@ -12,7 +12,8 @@ from sqlalchemy import Connection, Engine, Row, text
 from ppcfetch.database.engine import translated
 from ppcfetch.database.places import count_alone
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.messages.due import DOMAINS, IS_ACTIVE, put_message
+from ppcfetch.following.scope import WANTED, visible_to
+from ppcfetch.messages.due import DOMAINS, IS_ACTIVE, IS_PENDING, put_message
 from ppcfetch.messages.rhythm import Rhythm, is_time_zone, next_time
 from ppcfetch.messages.webhook import is_webhook, new_secret
 from ppcfetch.queue.ports import Publisher
@@ -75,6 +76,8 @@ class Subscription:
     """None also if the list is no longer shared with the person."""
     is_active: bool = False
     """Whether a message is being sent."""
+    is_pending: bool = False
+    """Whether a check has ended that a message at once has still to look at."""
 
 
 _READ = f"""
@@ -82,10 +85,10 @@ SELECT subscriptions.id, subscriptions.user_id, subscriptions.list_id, channel, 
     weekday, hour, even_if_nothing, stop_token, told_until, sent_at,
     CASE WHEN disabled_at IS NULL THEN next_at END AS next_at,
     CASE channel WHEN 'mail' THEN users.email ELSE address END AS address,
-    coalesce(trying.error, problem) AS problem, lists.name AS list_name, {IS_ACTIVE} AS is_active
+    coalesce(trying.error, problem) AS problem, chosen.name AS list_name,
+    {IS_ACTIVE} AS is_active, {IS_PENDING} AS is_pending
 FROM subscriptions JOIN users ON users.id = subscriptions.user_id
-LEFT JOIN lists ON lists.id = subscriptions.list_id
-    AND (lists.shared OR lists.user_id = subscriptions.user_id)
+LEFT JOIN LATERAL ({visible_to("users.id")}) chosen ON chosen.id = subscriptions.list_id
 LEFT JOIN LATERAL (
     SELECT error FROM jobs WHERE kind = 'message' AND subject = 'message ' || subscriptions.id
         AND state IN ('queued', 'running') AND kind <> 'walk' AND error IS NOT NULL
@@ -96,20 +99,20 @@ LEFT JOIN LATERAL (
 _BY_ID = text(f"{_READ} WHERE subscriptions.id = :id")
 _OF_PERSON = text(f"{_READ} WHERE subscriptions.user_id = :user ORDER BY subscriptions.id")
 
-_LISTS = text("""
-SELECT id, name FROM lists WHERE user_id = :user OR shared ORDER BY lower(name), id LIMIT 500
-""")
+_LISTS = text(f"""
+SELECT id, name FROM ({visible_to(":user")}) seen
+ORDER BY user_id = :user DESC, lower(name), id LIMIT 500
+""")  # noqa: S608 -- our own text
+_IS_VISIBLE = text(f"SELECT true FROM ({visible_to(':user')}) seen WHERE id = :list")  # noqa: S608 -- our own text
 _TIME_ZONE = text("SELECT time_zone, clock_timestamp() AS now FROM users WHERE id = :user")
 
 _UNSCHEDULED = text(f"""
 SELECT id FROM subscriptions WHERE user_id = :user AND EXISTS (
     SELECT FROM ({DOMAINS}) AS wanted
     WHERE NOT EXISTS (
-        SELECT FROM list_domains JOIN lists ON lists.id = list_id
-        WHERE list_domains.domain = wanted.domain AND refresh_every IS NOT NULL
-    ) AND NOT (:watched AND EXISTS (
-        SELECT FROM watched_domains WHERE watched_domains.domain = wanted.domain
-    ))
+        SELECT FROM ({WANTED}) scheduled
+        WHERE scheduled.domain = wanted.domain AND (:watched OR every IS NOT NULL)
+    )
 )
 """)  # noqa: S608 -- our own text
 
@@ -124,11 +127,18 @@ RETURNING id
 
 _CHANGE = text("""
 UPDATE subscriptions SET list_id = :list_id, rhythm = :rhythm, weekday = :weekday, hour = :hour,
-    even_if_nothing = :even_if_nothing, next_at = CASE WHEN next_at IS NOT NULL THEN :next END
+    even_if_nothing = :even_if_nothing, next_at = CASE WHEN next_at IS NOT NULL THEN :next END,
+    chosen_at = CASE WHEN list_id IS DISTINCT FROM :list_id THEN now() ELSE chosen_at END
 WHERE id = :id AND user_id = :user RETURNING id
 """)
 _SET_NEXT = text("""
-UPDATE subscriptions SET next_at = :next WHERE id = :id AND user_id = :user RETURNING id
+UPDATE subscriptions SET next_at = :next,
+    problem = CASE WHEN CAST(:next AS timestamptz) IS NULL THEN problem END
+WHERE id = :id AND user_id = :user RETURNING id
+""")
+_MOVE = text("""
+UPDATE subscriptions SET next_at = :next
+WHERE id = :id AND next_at IS NOT NULL AND rhythm <> 'at once'
 """)
 _DELETE = text("DELETE FROM subscriptions WHERE id = :id AND user_id = :user RETURNING id")
 _SET_ZONE = text("UPDATE users SET time_zone = :zone WHERE id = :user")
@@ -235,21 +245,21 @@ class Subscriptions:
             raise NotAllowedNow(_("That is not a time zone such as Europe/Berlin."))
         with translated(), self._engine.begin() as connection:
             connection.execute(_SET_ZONE, {"user": user, "zone": zone})
-        for one in self.of(user):
-            if one.next_at is not None:
-                self.resume(user, one.id)
+            for row in connection.execute(_OF_PERSON, {"user": user}).all():
+                following = _next_time(connection, user, _subscription(row).choice)
+                connection.execute(_MOVE, {"id": row.id, "next": following})
 
     def is_stopped(self, token: str) -> bool:
         """Return whether the subscription of a link is stopped. Raises: NotFound."""
         with translated(), self._engine.connect() as connection:
-            found: bool | None = connection.scalar(_BY_TOKEN, {"token": token})
+            found: bool | None = connection.scalar(_BY_TOKEN, _by_token(token))
         _must_exist(found)
         return bool(found)
 
     def stop(self, token: str) -> None:
         """Stop the subscription of a link in a message. Raises: NotFound."""
         with translated(), self._engine.begin() as connection:
-            _must_exist(connection.scalar(_STOP, {"token": token}))
+            _must_exist(connection.scalar(_STOP, _by_token(token)))
 
     def _own(self, user: int, subscription_id: int) -> Subscription:
         found = next((one for one in self.of(user) if one.id == subscription_id), None)
@@ -264,17 +274,9 @@ class Subscriptions:
 
     def _values(self, connection: Connection, user: int, choice: Choice) -> dict[str, Any]:
         """Return the columns of a choice. Raises: NotAllowedNow if its list cannot be seen."""
-        seen = {row.id for row in connection.execute(_LISTS, {"user": user})}
-        if choice.list_id is not None and choice.list_id not in seen:
+        asked = {"user": user, "list": choice.list_id}
+        if choice.list_id is not None and not connection.scalar(_IS_VISIBLE, asked):
             raise NotAllowedNow(_("This list does not exist any more."))
-        person = connection.execute(_TIME_ZONE, {"user": user}).one()
-        following = next_time(
-            choice.rhythm,
-            person.now,
-            weekday=choice.weekday,
-            hour=choice.hour,
-            time_zone=person.time_zone,
-        )
         return {
             "user": user,
             "list_id": choice.list_id,
@@ -282,8 +284,17 @@ class Subscriptions:
             "weekday": choice.weekday,
             "hour": choice.hour,
             "even_if_nothing": choice.even_if_nothing,
-            "next": following,
+            "next": _next_time(connection, user, choice),
         }
+
+
+def _next_time(connection: Connection, user: int, choice: Choice) -> datetime:
+    zone, now = connection.execute(_TIME_ZONE, {"user": user}).one()
+    return next_time(choice.rhythm, now, weekday=choice.weekday, hour=choice.hour, time_zone=zone)
+
+
+def _by_token(token: str) -> dict[str, str | None]:
+    return {"token": None if "\0" in token else token}  # PostgreSQL refuses NUL
 
 
 def describe_rhythm(choice: Choice) -> str:
@@ -315,4 +326,5 @@ def _subscription(row: Row[Any]) -> Subscription:
         problem=row.problem,
         list_name=row.list_name,
         is_active=row.is_active,
+        is_pending=row.is_pending,
     )

@@ -14,6 +14,7 @@ from functools import partial
 from sqlalchemy import Engine, TextClause, text
 
 from ppcfetch.database.engine import translated
+from ppcfetch.following.scope import is_kept
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +47,7 @@ DELETE FROM sessions WHERE token_hash IN (
 )
 """)
 
-# Dead jobs stay as long as their fetch, so that they can be retried.
+# Dead jobs stay as long as their fetch, if they have one, so that they can be retried.
 _JOBS = text("""
 WITH old AS (
     SELECT id FROM jobs WHERE id IN (
@@ -61,22 +62,35 @@ WITH old AS (
 DELETE FROM jobs USING old WHERE jobs.id = old.id
 """)
 
-_OLD_FETCHES = text("""
+_DEAD_JOBS = text("""
+DELETE FROM jobs WHERE state = 'dead' AND id IN (
+    SELECT id FROM jobs
+    WHERE state = 'dead' AND finished_at < clock_timestamp() - CAST(:age AS interval)
+        AND NOT EXISTS (SELECT FROM fetches WHERE fetches.job_id = jobs.id)
+    ORDER BY id LIMIT :count
+    FOR UPDATE
+)
+""")
+
+# A domain that people follow keeps one older complete fetch, to tell what was new in the next.
+_OLD_FETCHES = text(f"""
 SELECT fetches.id, fetches.domain, fetches.finished_at,
     fetches.id IS DISTINCT FROM domains.complete_fetch_id AND EXISTS (
         SELECT FROM fetches AS later
-        WHERE later.domain = fetches.domain AND later.id > fetches.id
+        WHERE later.domain = fetches.domain AND later.id > fetches.id AND (
+            fetches.state <> 'done' OR NOT {is_kept("fetches.domain")} OR later.state = 'done'
+                AND later.finished_at < clock_timestamp() - CAST(:age AS interval)
+        )
     ) OR domains.ads = 0
         AND domains.attempted_at < clock_timestamp() - CAST(:age AS interval)
-        AND NOT EXISTS (SELECT FROM watches WHERE watches.domain = fetches.domain)
-        AND NOT EXISTS (SELECT FROM list_domains WHERE list_domains.domain = fetches.domain)
+        AND NOT {is_kept("fetches.domain")}
     AS ripe
 FROM fetches JOIN domains ON domains.domain = fetches.domain
 WHERE fetches.state <> 'active'
     AND fetches.finished_at < clock_timestamp() - CAST(:age AS interval)
     AND (fetches.finished_at, fetches.id) > (:at, :id)
 ORDER BY fetches.finished_at, fetches.id LIMIT :count
-""")
+""")  # noqa: S608 -- our own text
 
 # Jobs first, as everybody: a retry that was quicker has made its job active, and keeps both.
 _JOBS_OF_FETCHES = text("""
@@ -196,6 +210,7 @@ class Pruner:
         kinds: list[Callable[[], int]] = [
             partial(self._delete, _PAGE_LOG, age=keeping.page_log),
             partial(self._delete, _JOBS, age=keeping.jobs),
+            partial(self._delete, _DEAD_JOBS, age=keeping.jobs),
             self._prune_fetches,
             partial(self._delete, _SESSIONS, age=timedelta(0)),
             partial(self._delete, _AUDIT, age=keeping.fetches),

@@ -71,6 +71,8 @@ def _reason(payer: Payer, user_id: int | None) -> str:
         case Evidence.PERSON:
             by_you = user_id is not None and payer.set_by == user_id
             sentence = _("Set by you on {}") if by_you else _("Set by a person on {}")
+            if payer.is_hearsay:
+                sentence = _("Set by a person on {}, not confirmed")
             return sentence.format(day(payer.set_at))
         case Evidence.NAME:
             return _("Name matches the domain")

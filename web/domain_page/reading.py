@@ -2,14 +2,17 @@
 
 from dataclasses import replace
 
-from ppcfetch.catalogue.payers import Evidence, Payer
+from ppcfetch.catalogue.payers import Evidence, Payer, with_own_verdicts
 from ppcfetch.catalogue.views import DomainPage, DomainQuery
-from web.http.visitor import may_browse, services
+from web.http.visitor import current_user, may_browse, services
 
 
 def read_domain(query: DomainQuery) -> DomainPage:
     """Return a domain's page for this visitor."""
     page = services().catalogue.domain_page(query)
+    if (user := current_user()) and any(payer.set_by for payer in page.payers):
+        payers = services().catalogue.read(with_own_verdicts, page.domain, page.payers, user.id)
+        page = replace(page, payers=tuple(payers))
     return page if may_browse() else replace(page, payers=tuple(map(_alone, page.payers)))
 
 

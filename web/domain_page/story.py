@@ -77,7 +77,7 @@ def _newcomer(page: DomainPage) -> Payer | None:
         if payer.first_shown
         and not payer.may_be_earlier
         and payer.figures.active
-        and payer.verdict not in {Verdict.OWN, Verdict.PARTNER}
+        and payer.without_hearsay(page.domain).verdict not in {Verdict.OWN, Verdict.PARTNER}
         and as_of.day - archive_day(payer.first_shown) < NEWS
     ]
     return max(strangers, key=lambda one: one[0], default=(None, None))[1]

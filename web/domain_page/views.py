@@ -159,13 +159,13 @@ def ask_verdict(domain: str, advertiser_id: str) -> Answer:
 
 @blueprint.post("/domains/<domain>/verdicts")
 def judge(domain: str) -> Answer:
-    """Store whose account an advertiser is, or forget what people said about it."""
+    """Store whose account an advertiser is, or forget what the person said about it."""
     name, user = DomainName.parse(domain), require_user()
     g.back = url_for("domains.show", domain=name.name, _anchor="payers")
     advertiser = request.form.get("advertiser", "")[:MAX_ID_LENGTH].replace("\0", "")
     verdict = next((one for one in Verdict if one == request.form.get("verdict")), None)
     if verdict is None:
-        services().verdicts.remove(name, advertiser)
+        services().verdicts.remove(name, advertiser, user.id)
     else:
         services().verdicts.set(name, advertiser, verdict, user.id)
     return redirect(g.back, HTTPStatus.SEE_OTHER)

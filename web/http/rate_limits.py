@@ -28,6 +28,7 @@ API_READS = (
     "get_domain",
     "list_ads",
     "list_checks",
+    "list_lists",
     "search",
 )
 
@@ -77,6 +78,8 @@ def key_or_network() -> str:
 ROUTES = (
     *((f"api.{name}", "300 per minute", key_or_network) for name in API_READS),
     ("api.look_up", "30 per minute", key_or_network),
+    ("api.get_list", "60 per minute", user_or_network),
+    ("api.get_news", "30 per minute", user_or_network),
     ("api.create_list", "10 per minute;60 per hour", user_or_network),
     ("api.request_check", "60 per minute;600 per hour", user_or_network),
     ("accounts.send_sign_in", "20 per minute;100 per hour", visitor_network),
@@ -95,6 +98,9 @@ ROUTES = (
     ("domains.stop", "60 per minute", user_or_network),
     ("domains.watch", "60 per minute", user_or_network),
     ("domains.unwatch", "60 per minute", user_or_network),
+    ("lists.show", "120 per minute", user_or_network),
+    ("lists.progress", "300 per minute", user_or_network),
+    ("lists.download", "30 per minute", user_or_network),
     ("lists.preview", "10 per minute;100 per hour", user_or_network),
     ("lists.create", "10 per minute;60 per hour", user_or_network),
     ("lists.add", "10 per minute;60 per hour", user_or_network),
@@ -114,6 +120,8 @@ ROUTES = (
     ("domains.download", "30 per minute", visitor_network),
     ("pages.domain_feed", "120 per minute", visitor_network),
     ("pages.watch_feed", "30 per minute", visitor_network),
+    ("watch_list.show", "60 per minute", user_or_network),
+    ("watch_list.download", "30 per minute", user_or_network),
     ("watch_list.add", "60 per minute", user_or_network),
     ("watch_list.renew_feed", "60 per minute", user_or_network),
     ("watch_list.check", "60 per minute", user_or_network),

@@ -21,6 +21,27 @@ def pages_read(connection: Connection, user_id: int) -> int:
     return found
 
 
+def pages_used(person: str) -> str:
+    """Return a query of a person's `active` checks, and the `pages` that count against the budget.
+
+    A check that has not begun counts as the one page that it needs at least.
+    """
+    return f"""
+    SELECT count(*) FILTER (WHERE state = 'active') AS active,
+        CAST(coalesce(sum(greatest(pages, CAST(state = 'active' AS int))), 0) AS bigint) AS pages
+    FROM fetches
+    WHERE asked_by = {person} AND (state = 'active' OR asked_at > now() - interval '1 day')
+    """  # noqa: S608 -- our own text
+
+
+def checks_left(connection: Connection, user_id: int | None, most: int | None) -> int | None:
+    """Return how many more checks fit into a person's budget, None without a limit."""
+    if user_id is None or most is None:
+        return None
+    used: int = connection.execute(text(pages_used(":user")), {"user": user_id}).one().pages
+    return max(0, most - used)
+
+
 def keep_budget(connection: Connection, user_id: int | None, most: int | None) -> None:
     """Raise BudgetUsed if a person has no pages left; checks under way may still exceed it."""
     if user_id is None or most is None or pages_read(connection, user_id) < most:

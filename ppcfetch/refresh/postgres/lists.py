@@ -1,7 +1,7 @@
 """The earlier name of `ppcfetch.following.lists`."""
 
+from ppcfetch.following.cancelling import BATCH
 from ppcfetch.following.lists import (
-    BATCH,
     MAX_DOMAINS,
     MAX_LISTS,
     MAX_NAME_LENGTH,

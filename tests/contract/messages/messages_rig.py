@@ -48,7 +48,8 @@ class Reader:
         """Subscribe the person by mail or webhook, as if that had been some days ago."""
         self.subscriptions.add(self.person, choice or Choice(), webhook)
         self.postgres.run(
-            "UPDATE subscriptions SET told_until = told_until - :age", age=days_ago * DAY
+            "UPDATE subscriptions SET told_until = told_until - :age, chosen_at = NULL",
+            age=days_ago * DAY,
         )
         return self.subscription
 
@@ -63,10 +64,14 @@ class Reader:
         then = datetime.now(UTC) - days_ago * DAY
         values = {"then": then, "id": fetch, "domain": domain}
         self.postgres.run("UPDATE fetches SET finished_at = :then WHERE id = :id", **values)
-        self.postgres.run("UPDATE domains SET checked_at = :then WHERE domain = :domain", **values)
+        self.postgres.run(
+            "UPDATE domains SET checked_at = :then, attempted_at = :then WHERE domain = :domain",
+            **values,
+        )
         if watched:
             self.postgres.run(
-                "INSERT INTO watches (user_id, domain) VALUES (1, :domain) ON CONFLICT DO NOTHING",
+                "INSERT INTO watches (user_id, domain, created_at)"
+                " VALUES (1, :domain, '2020-01-01') ON CONFLICT DO NOTHING",
                 domain=domain,
             )
 

@@ -41,7 +41,7 @@ def test_one_round_requests_a_limited_number_and_publishes_them(postgres: RealRi
 
     assert rounds == [MAX_PER_ROUND, 5, 0]
     reasons = postgres.run("SELECT DISTINCT reason, asked_by FROM fetches")
-    assert [tuple(row) for row in reasons] == [("schedule", None)]
+    assert [tuple(row) for row in reasons] == [("schedule", 7)]
     assert redis.counts(Pool.BULK).undelivered == 8
 
 

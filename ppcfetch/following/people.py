@@ -1,0 +1,42 @@
+"""What belongs to an account: for its owner to read, and to hand on when it is deleted."""
+
+from sqlalchemy import Connection, text
+
+OWN_DATA = {
+    "watches": "SELECT * FROM watches WHERE user_id = :user ORDER BY domain",
+    "lists": """
+        SELECT lists.*, ARRAY(
+            SELECT domain FROM list_domains WHERE list_id = lists.id ORDER BY domain
+        ) AS domains
+        FROM lists WHERE user_id = :user ORDER BY id
+    """,
+    "list_watches": "SELECT * FROM list_watches WHERE user_id = :user ORDER BY list_id",
+    "visits": "SELECT * FROM visits WHERE user_id = :user",
+    "verdicts": """
+        SELECT domain, advertiser_id, verdict, set_at FROM verdicts
+        WHERE set_by = :user ORDER BY domain, advertiser_id
+    """,
+}
+
+# If the heir has another list of that name, this one gets a new name, which nobody can take
+# beforehand to keep an account from being deleted.
+_HAND_ON = text("""
+UPDATE lists SET user_id = heir.user_id, name = CASE
+    WHEN EXISTS (SELECT FROM lists own WHERE own.user_id = heir.user_id AND own.name = lists.name)
+    THEN left(lists.name, 90) || ' (' || left(CAST(gen_random_uuid() AS text), 6) || ')'
+    ELSE lists.name
+END
+FROM (
+    SELECT DISTINCT ON (list_id) list_id, user_id FROM (
+        SELECT list_id, user_id FROM list_watches
+        UNION ALL SELECT list_id, user_id FROM subscriptions
+    ) used JOIN users ON users.id = user_id
+    WHERE user_id <> :user ORDER BY list_id, disabled_at IS NOT NULL, user_id
+) heir
+WHERE lists.id = heir.list_id AND lists.user_id = :user AND lists.shared
+""")
+
+
+def hand_on_lists(connection: Connection, user_id: int) -> None:
+    """Give each shared list of a person to the oldest account that watches or subscribes to it."""
+    connection.execute(_HAND_ON, {"user": user_id})
