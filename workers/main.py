@@ -1,5 +1,6 @@
 """A worker process: from settings to its exit code."""
 
+import gc
 import os
 import signal
 from collections.abc import Callable
@@ -48,4 +49,5 @@ def run_worker(
             worker.stopping.set()
 
         on_signals((signal.SIGTERM, signal.SIGINT), stop)
+        gc.freeze()  # Otherwise every full collection stops all jobs to look through the libraries.
         return worker.run()

@@ -66,7 +66,7 @@ FROM page_log log JOIN fetches ON fetches.job_id = log.job_id
 WHERE log.job_id = %(job)s AND log.page = %(pages)s + 1 AND log.fence = %(fence)s
 """
 
-_STORE_ADS = b"""
+_ADD_ADS = b"""
 INSERT INTO ads (
     domain, advertiser_id, creative_id, format, first_shown, last_shown, days_shown,
     preview_kind, preview_url, preview_width, preview_height,
@@ -77,6 +77,11 @@ SELECT
     preview_kind, preview_url, preview_width, preview_height,
     first_fetch_id, last_fetch_id, changed_fetch_id
 FROM json_populate_recordset(NULL::ads, %(rows)s)
+"""
+
+_STORE_ADS = (
+    _ADD_ADS
+    + b"""
 ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET
     format = excluded.format,
     first_shown = excluded.first_shown,
@@ -89,6 +94,7 @@ ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET
     last_fetch_id = excluded.last_fetch_id,
     changed_fetch_id = excluded.changed_fetch_id
 """
+)
 
 _STORE_NAMES = b"""
 INSERT INTO advertisers (advertiser_id, name)
@@ -265,7 +271,7 @@ def _store(raw: Raw, page: PageChanges, values: Mapping[str, Any]) -> _Counts:
         }
         for each, a in page.advertisers.items()
     ]
-    days = [
+    days = (
         {
             "advertiser_id": advertiser,
             "format": FORMAT_CODES[ad_format],
@@ -275,10 +281,13 @@ def _store(raw: Raw, page: PageChanges, values: Mapping[str, Any]) -> _Counts:
         }
         for (advertiser, ad_format, day), change in page.days.items()
         if change.started or change.ended
-    ]
+    )
     with raw.pipeline():
-        _send(raw, _STORE_ADS, values, map(_row, page.ads))
-        _send(raw, _STORE_NAMES, values, names)
+        # Looking for conflicts costs a search for each row, and new ads have none.
+        statement = _ADD_ADS if page.new == len(page.ads) else _STORE_ADS
+        _send(raw, statement, values, map(_row, page.ads))
+        if names:
+            _send(raw, _STORE_NAMES, values, names)
         _send(raw, _COUNT_ADVERTISERS, values, advertisers)
         _send(raw, _COUNT_DAYS, values, days)
         ask(raw, _COUNT_DOMAIN, counts)
