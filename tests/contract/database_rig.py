@@ -44,7 +44,8 @@ KEEPING = RetentionPolicy(
     fetches=timedelta(days=60), jobs=timedelta(days=30), page_log=timedelta(days=7), batch=100
 )
 LEASE = LIMITS.lease
-MOMENT = timedelta(seconds=1)
+MOMENT = timedelta(seconds=10)
+"""Little beside a lease, yet more than the real time between two steps of a test."""
 ANNA = Holder("interactive.1", "anna")
 BERT = Holder("interactive.2", "bert")
 

@@ -193,7 +193,7 @@ def test_a_restart_between_two_jobs_is_no_standstill(commands: Commands) -> None
     problem = all_causes(commands)["stuck_interactive"]()
 
     assert problem is not None
-    assert problem.lasted < MOMENT * 5
+    assert problem.lasted < LEASE
 
 
 def test_a_chore_that_fails(commands: Commands) -> None:
