@@ -72,6 +72,7 @@ def nursery() -> Iterator[Nursery]:
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         text=True,
+        start_new_session=True,  # so that it can still end its children when the tests are killed
         env={n: v for n, v in os.environ.items() if not n.startswith("PPCFETCH_")},
         cwd=Path(__file__).parents[2],
     ) as program:

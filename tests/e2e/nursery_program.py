@@ -46,7 +46,6 @@ def serve() -> None:
         importlib.import_module(module)
     gc.freeze()
     gc.enable()
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # after Ctrl-C, the input ends
     os.write(1, b"ready\n")
     children: dict[int, str] = {}
     buffer = b""
@@ -91,7 +90,6 @@ def fork(command: dict[str, Any]) -> int:
     code = 1
     try:
         os.setpgid(0, 0)
-        signal.signal(signal.SIGINT, signal.default_int_handler)
         os.execv = os.execve = run_module
         os.chdir(command["folder"])
         log = os.open(command["log"], os.O_WRONLY | os.O_CREAT | os.O_APPEND)

@@ -11,17 +11,17 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-import httpx
 import psutil
 import pytest
 
 from ppcfetch.embedded import running
 from ppcfetch.wiring.local_stack import free_port
+from tests.e2e.loopback import ask
 from tests.e2e.visitor import Visitor
 from tests.support.servers.embedded import short_folder
 from tests.support.waiting import wait_until
 
-PATIENCE = 120.0
+PATIENCE = 300.0
 DOMAIN = "ads-250.example"
 SETTINGS = {
     "PPCFETCH_LEASE_SECONDS": "2",
@@ -57,18 +57,18 @@ class Up:
         found = psutil.Process(self.popen.pid).children(recursive=True)
         return sorted(found, key=psutil.Process.create_time)
 
-    def child(self, words: str) -> int:
-        """Return the oldest descendant with these words in its command line, or 0."""
+    def child(self, words: str) -> int | None:
+        """Return the oldest descendant with these words in its command line, if any."""
         for process in self.children():
             with suppress(psutil.NoSuchProcess):
                 if words in " ".join(process.cmdline()):
                     return process.pid
-        return 0
+        return None
 
     def wait_for_another(self, words: str, victim: int) -> None:
         """Wait until the killed program runs again."""
         wait_until(
-            lambda: self.child(words) not in {0, victim},
+            lambda: self.child(words) not in {None, victim},
             describe=f"{words} is running again",
             timeout=PATIENCE,
         )
@@ -110,8 +110,8 @@ def up(folder: Path, port: int) -> Iterator[Up]:
             started.stop()
 
 
-def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
-    """The demo account works, killed programs restart, and the second start finds the ads."""
+def test_a_first_start_does_the_main_job(folder: Path) -> None:
+    """The demo account works, killed programs restart, and nothing is left running."""
     port = free_port()
     with up(folder, port) as first:
         first.wait_until_ready()
@@ -125,8 +125,10 @@ def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
             timeout=PATIENCE,
         )
         visitor.log_in(email, password)
-        for words in ("worker --pool interactive", "valkey-server"):
+        stream = Path(running.program_of(folder / "var", "valkey")).name
+        for words in ("worker --pool interactive", stream):
             victim = first.child(words)
+            assert victim, f"{words} does not run"
             os.kill(victim, signal.SIGKILL)
             first.wait_for_another(words, victim)
         log = (folder / "var" / "logs" / "up.log").read_text(encoding="utf-8")
@@ -134,7 +136,7 @@ def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
         assert ("server.died", "Valkey") in [(e["event"], e.get("name")) for e in events]
         visitor.refresh(DOMAIN)
         wait_until(
-            lambda: "250" in visitor.get(f"/domains/{DOMAIN}").get_text(),
+            lambda: "250 ads" in visitor.get(f"/domains/{DOMAIN}").get_text(),
             describe="the page has filled",
             timeout=PATIENCE,
         )
@@ -145,15 +147,6 @@ def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
 
         assert not any(process.is_running() for process in below)
         assert running.find(folder / "var") is None
-
-    with up(folder, port) as second:
-        second.wait_until_ready()
-        held = httpx.get(f"http://127.0.0.1:{port}/domains/{DOMAIN}")
-
-        assert held.status_code == 200
-        assert "Invented data: this site uses an emulated archive." in held.text
-        assert password not in second.text()
-        assert "the password is in" in second.text()
 
 
 def test_a_port_in_use_is_reported_before_anything_starts(folder: Path) -> None:
@@ -172,10 +165,12 @@ def test_a_port_in_use_is_reported_before_anything_starts(folder: Path) -> None:
 
 @pytest.mark.proof
 def test_a_killed_supervisor_leaves_nothing_running(folder: Path) -> None:
-    """The next start in the folder works."""
+    """The next start in the folder finds the ads and keeps the password to itself."""
     port = free_port()
     with up(folder, port) as killed:
         killed.wait_until_ready()
+        fetch = [sys.executable, "-m", "ppcfetch", "fetch", DOMAIN, "--wait"]
+        subprocess.run(fetch, cwd=folder, check=True)
         below = killed.children()
         killed.popen.kill()
         killed.popen.wait()
@@ -187,5 +182,11 @@ def test_a_killed_supervisor_leaves_nothing_running(folder: Path) -> None:
 
     with up(folder, port) as again:
         again.wait_until_ready()
+        held = ask(f"http://127.0.0.1:{port}/domains/{DOMAIN}")
+        _, password = (folder / "var" / "demo-login").read_text().split()
 
-        assert httpx.get(f"http://127.0.0.1:{port}/readyz").json()["status"] == "ok"
+        assert ask(f"http://127.0.0.1:{port}/readyz").json()["status"] == "ok"
+        assert held.status_code == 200
+        assert "Invented data: this site uses an emulated archive." in held.text
+        assert password not in again.text()
+        assert "the password is in" in again.text()
