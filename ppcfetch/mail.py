@@ -3,6 +3,7 @@
 A password is only sent over TLS, or to this machine. Certificates are always checked.
 """
 
+import re
 import smtplib
 import socket
 import ssl
@@ -10,7 +11,7 @@ from collections.abc import Mapping
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
-from email.errors import MessageError
+from email.header import Header
 from email.headerregistry import Address
 from email.message import EmailMessage
 from email.policy import SMTP, EmailPolicy
@@ -20,10 +21,13 @@ from threading import Timer
 from typing import Any, Self
 from urllib.parse import unquote, urlsplit
 
+import idna
+
 from ppcfetch.errors import MessageNotSent, MessageRefused
 
 DEADLINE = timedelta(seconds=30)
 """For the whole conversation with the server."""
+PROBE_DEADLINE = timedelta(seconds=5)
 PORTS = {"smtp": 587, "smtps": 465}
 MAX_ADDRESS_LENGTH = 254
 MAX_SUBJECT_LENGTH = 200
@@ -31,6 +35,19 @@ MAX_REPLY_LENGTH = 200
 MAX_HEADER_LENGTH = 998
 PERMANENT = 500
 """From this code on, asking again does not help (RFC 5321)."""
+
+_LOCAL = re.compile(r'[^\s@"<>(),:;\\\[\]]+')
+_DOMAIN = re.compile(r"[\w-]+(?:\.[\w-]+)+|\[[0-9.]+\]", re.ASCII)
+_OUR_FAULT = re.compile(
+    r"\A53[0458] |relay(?:ing| access)? (?:denied|not)|to relay|authentication required"
+    r"|sender address|not verified|sending (?:limit|quota)",
+    re.IGNORECASE,
+)
+"""Refusals that come after the recipient is named, but that only an operator can end."""
+
+
+class MailboxUnavailable(MessageNotSent):
+    """Our server works, but this one recipient takes no mail at present."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,13 +113,32 @@ def parse_address(text: str) -> Address:
     Raises: ValueError, with words for people.
     """
     name, spec = parseaddr(text) if text.isprintable() else ("", "")
-    try:
-        address = Address(name, addr_spec=spec)
-    except (MessageError, ValueError, IndexError):
-        address = Address()
-    if "." not in address.domain or " " in spec or len(spec) > MAX_ADDRESS_LENGTH:
+    local, _at, domain = spec.rpartition("@")
+    domain = ascii_domain(domain) if len(spec) <= MAX_ADDRESS_LENGTH else ""
+    # Mail programs would decode =?…?= into another address.
+    if not _DOMAIN.fullmatch(domain) or not _LOCAL.fullmatch(local) or "=?" in local:
         raise ValueError("is not an e-mail address such as ads@shop.example")
-    return address
+    return Address(name, local, domain)
+
+
+def ascii_domain(domain: str) -> str:
+    """Return a domain as every mail server takes it, or unchanged if it has no such form."""
+    try:
+        return domain if domain.isascii() else idna.encode(domain, uts46=True).decode()
+    except UnicodeError:
+        return domain
+
+
+def can_send_to(server: MailServer, address: str) -> bool:
+    """Return False if an address needs SMTPUTF8 and the server says that it has none."""
+    if address.rpartition("@")[0].isascii():
+        return True
+    try:
+        with closing(_Conversation(server, PROBE_DEADLINE)) as conversation:
+            conversation.introduce()
+            return conversation.has_extn("smtputf8")
+    except (smtplib.SMTPException, OSError, UnicodeError):
+        return True
 
 
 def send(server: MailServer, mail: Mail, *, within: timedelta = DEADLINE) -> None:
@@ -111,11 +147,11 @@ def send(server: MailServer, mail: Mail, *, within: timedelta = DEADLINE) -> Non
     Raises: MessageRefused if this mail will never be accepted; MessageNotSent if it may be later,
     or if the server's answer was lost.
     """
-    message = _compose(server, mail)
+    to, message = _compose(server, mail)
     try:
         with closing(_Conversation(server, within)) as conversation:
             conversation.introduce()
-            conversation.send_message(message)
+            conversation.deliver(to, message)
             with suppress(smtplib.SMTPException, OSError):  # it has been accepted
                 conversation.quit()
     except smtplib.SMTPRecipientsRefused as refused:
@@ -138,10 +174,14 @@ def _refusal(
     server: MailServer, code: int, reply: bytes | str, *, permanent: bool
 ) -> MessageRefused | MessageNotSent:
     text = reply.decode("utf-8", "replace") if isinstance(reply, bytes) else reply
-    said = f"{code} {' '.join(text.split())}"[:MAX_REPLY_LENGTH]
+    said = f"{code} {' '.join(text.replace(chr(0), ' ').split())}"[:MAX_REPLY_LENGTH]
     problem = f"the mail server {server.host} refused it: {said}"
-    is_final = permanent and code >= PERMANENT
-    return MessageRefused(problem) if is_final else MessageNotSent(problem)
+    if not permanent or _OUR_FAULT.search(said):
+        return MessageNotSent(problem)
+    if code >= PERMANENT:
+        return MessageRefused(problem)
+    is_of_mailbox = said.startswith(("450 ", "452 4.2."))
+    return MailboxUnavailable(problem) if is_of_mailbox else MessageNotSent(problem)
 
 
 class _Policy(EmailPolicy):
@@ -159,13 +199,15 @@ class _Policy(EmailPolicy):
         return self.clone(max_line_length=MAX_HEADER_LENGTH) if has_links else self
 
 
-def _compose(server: MailServer, mail: Mail) -> EmailMessage:
-    """Return the message. Line ends in a subject become spaces, elsewhere they are refused."""
-    message = EmailMessage(_Policy(linesep=SMTP.linesep))
+def _compose(server: MailServer, mail: Mail) -> tuple[str, bytes]:
+    """Return the recipient, and the message in seven bits apart from its addresses.
+
+    Line ends in a subject become spaces, elsewhere they are refused.
+    """
+    policy = _Policy(linesep=SMTP.linesep, cte_type="7bit", refold_source="none")
+    message = EmailMessage(policy)
     try:
-        message["From"] = server.sender
-        message["To"] = parse_address(mail.to)
-        message["Subject"] = " ".join(mail.subject.split())[:MAX_SUBJECT_LENGTH]
+        to = parse_address(mail.to)
         message["Date"] = format_datetime(datetime.now(UTC))
         message["Message-ID"] = mail.message_id or make_msgid(domain=server.sender.domain)
         message["Auto-Submitted"] = "auto-generated"
@@ -176,7 +218,25 @@ def _compose(server: MailServer, mail: Mail) -> EmailMessage:
     message.set_content(mail.text)
     if mail.html is not None:
         message.add_alternative(mail.html, subtype="html")
-    return message
+    # Assigning would decode =?…?= in a stranger's words, line ends included.
+    subject = " ".join(mail.subject.split())[:MAX_SUBJECT_LENGTH]
+    message.set_raw("From", _mailbox(server.sender))
+    message.set_raw("To", _mailbox(to))
+    message.set_raw("Subject", subject if _is_plain(subject) else _encoded(subject))
+    return to.addr_spec, message.as_string().encode()
+
+
+def _mailbox(address: Address) -> str:
+    name = address.display_name
+    return str(address) if _is_plain(name) else f"{_encoded(name)} <{address.addr_spec}>"
+
+
+def _is_plain(text: str) -> bool:
+    return text.isascii() and text.isprintable() and "=?" not in text
+
+
+def _encoded(text: str) -> str:
+    return Header(text, "utf-8", header_name="Subject").encode()
 
 
 class _Conversation(smtplib.SMTP):
@@ -213,6 +273,7 @@ class _Conversation(smtplib.SMTP):
         is_safe = self._server.tls or _is_loopback(self._server.host)
         if not self._server.tls and self.has_extn("starttls"):
             self.starttls(context=self._context)
+            self.ehlo_or_helo_if_needed()
             is_safe = True
         if self._server.user:
             if not is_safe:
@@ -220,6 +281,16 @@ class _Conversation(smtplib.SMTP):
                     "it offers no TLS, and a password is not sent without"
                 )
             self.login(self._server.user, self._server.password)
+
+    def deliver(self, to: str, message: bytes) -> None:
+        """Send a message, with SMTPUTF8 only if an address needs it."""
+        if not to.isascii() and not self.has_extn("smtputf8"):
+            raise MessageRefused(
+                f"the mail server {self._server.host} has no SMTPUTF8, which an address with"
+                " letters outside ASCII before the @ needs"
+            )
+        options = () if message.isascii() else ("SMTPUTF8", "BODY=8BITMIME")
+        self.sendmail(self._server.sender.addr_spec, [to], message, options)
 
     def close(self) -> None:
         self._end.cancel()

@@ -1,5 +1,6 @@
 """The page where people choose messages about what is new, and the link that stops them."""
 
+import re
 from collections.abc import Sequence
 from datetime import datetime
 from http import HTTPStatus
@@ -9,7 +10,9 @@ from babel.dates import format_datetime
 from flask import Blueprint, make_response, redirect, render_template, request, url_for
 from werkzeug.wrappers import Response as Answer
 
-from ppcfetch.errors import NotAllowedNow
+from ppcfetch.catalogue.words import public_error
+from ppcfetch.errors import UNEXPECTED, NotAllowedNow
+from ppcfetch.messages.chat import Service, service_of
 from ppcfetch.messages.rhythm import Rhythm, is_time_zone, time_zones
 from ppcfetch.messages.subscriptions import DAYS, Choice, Subscriptions, describe_rhythm
 from ppcfetch.words import LOCALE, _
@@ -22,8 +25,27 @@ TIMES = {
     **{str(number): _("Every {}").format(day) for number, day in enumerate(DAYS, start=1)},
 }
 """What can be chosen, by the value of the field: a rhythm, or the number of a weekday."""
-AREAS = ("Africa", "America", "Asia", "Atlantic", "Australia", "Europe", "Indian", "Pacific")
+AREAS = (
+    "Africa",
+    "America",
+    "Antarctica",
+    "Arctic",
+    "Asia",
+    "Atlantic",
+    "Australia",
+    "Europe",
+    "Indian",
+    "Pacific",
+)
 HOURS = 24
+SERVICES = {
+    Service.SLACK: "Slack",
+    Service.TEAMS: "Microsoft Teams",
+    Service.DISCORD: "Discord",
+    Service.GOOGLE_CHAT: "Google Chat",
+    Service.MATTERMOST: "Mattermost",
+}
+_INTERNAL = re.compile(rf"(?:gave up after \d+ attempts: )?{UNEXPECTED} ")
 
 blueprint = Blueprint("messages", __name__, url_prefix="/messages")
 
@@ -117,6 +139,8 @@ def _page(problem: str | None = None, secret: str | None = None) -> Answer:
         lists=found.lists_of(user),
         describe_rhythm=describe_rhythm,
         chosen_time=_chosen_time,
+        service=lambda address: SERVICES.get(service_of(address)),
+        reason=lambda said: public_error(said) if _INTERNAL.match(said) else said,
         times=TIMES,
         hours=range(HOURS),
         zone=zone,
@@ -149,7 +173,7 @@ def _chosen_time(choice: Choice) -> str:
 
 
 def _zones(current: str) -> Sequence[str]:
-    found = [name for name in time_zones() if name.startswith(AREAS)]
+    found = ["UTC", *(name for name in time_zones() if name.startswith(AREAS))]
     return found if current in found else [current, *found]
 
 

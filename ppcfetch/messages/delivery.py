@@ -6,7 +6,7 @@ receiver does not answer. A reader gets it twice only if the process dies after 
 
 import secrets
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
 
@@ -18,7 +18,8 @@ from ppcfetch.database.engine import translated
 from ppcfetch.database.snapshot import snapshot
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import MessageNotSent, MessageRefused, NotAllowedNow
-from ppcfetch.mail import Mail, MailServer, send
+from ppcfetch.mail import Mail, MailboxUnavailable, MailServer, send
+from ppcfetch.messages.chat import service_of
 from ppcfetch.messages.due import DOMAINS
 from ppcfetch.messages.notice import Notice, compose, is_worth_telling
 from ppcfetch.messages.subscriptions import (
@@ -29,6 +30,7 @@ from ppcfetch.messages.subscriptions import (
 )
 from ppcfetch.messages.webhook import Network, Webhook, post
 from ppcfetch.messages.writing import Places, write_html, write_json, write_text
+from ppcfetch.queue.outcome import ATTEMPTS_IN_OUTAGE
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
 from ppcfetch.words import _, plural
@@ -59,6 +61,7 @@ UPDATE subscriptions SET told_until = greatest(told_until, :until), problem = NU
 WHERE id = :id
 """)
 _PROBLEM = text("UPDATE subscriptions SET problem = :problem WHERE id = :id")
+_PAUSE = text("UPDATE subscriptions SET problem = :problem, next_at = NULL WHERE id = :id")
 # At once would mean to try a receiver that refuses every ten minutes.
 _DIED = text("""
 UPDATE subscriptions SET problem = jobs.error,
@@ -88,9 +91,12 @@ class Outlet:
     def deliver(self, subscription: Subscription, notice: Notice, message_id: str) -> None:
         """Send a message. Raises: MessageRefused, MessageNotSent."""
         places = Places(self.site, f"{self.site}/messages/stop/{subscription.stop_token}")
+        if subscription.choice.list_id:
+            places = replace(places, overview=f"/lists/{subscription.choice.list_id}")
         if subscription.channel is Channel.WEBHOOK:
             hook = Webhook(subscription.address, subscription.secret or "", self.networks)
-            post(hook, write_json(notice, places, hook.host), message_id=message_id)
+            body = write_json(notice, places, hook.host, service_of(hook.url))
+            post(hook, body, message_id=message_id)
             return
         if self.mail is None:
             raise MessageNotSent(_("This site cannot send e-mail: PPCFETCH_MAIL_URL is not set."))
@@ -138,15 +144,26 @@ def _send(run: Run, subscription: Subscription, *, steps: Steps, outlet: Outlet)
     try:
         outlet.deliver(subscription, Notice.from_json(stored["notice"]), stored["id"])
     except (MessageNotSent, MessageRefused) as error:
-        if is_test:  # Somebody waits for the answer, and can try again.
+        # Only the owner can repair a receiver, so no job dies and no operator is alarmed. The news
+        # stays untold. Whoever waits for a test can try again.
+        is_final = isinstance(error, MessageRefused) or _is_hopeless(
+            error, subscription, job.attempts
+        )
+        if is_test or is_final:
+            note = _PROBLEM if is_test else _PAUSE
             values = {"id": subscription.id, "problem": str(error)}
-            steps.save(run, {}, write=lambda found: found.execute(_PROBLEM, values), ended=True)
+            steps.save(run, {}, write=lambda found: found.execute(note, values), ended=True)
             return
-        if isinstance(error, MessageRefused):
-            raise
         delay = min(FIRST_DELAY * (1 << min(job.attempts, 10)), MAX_DELAY)
-        raise MessageNotSent(str(error), retry_after=delay) from error
+        asked = error.retry_after if isinstance(error, MessageNotSent) else None
+        raise MessageNotSent(str(error), retry_after=max(delay, asked or delay)) from error
     steps.save(run, {}, write=partial(_note_told, subscription.id, until, sent=True), ended=True)
+
+
+def _is_hopeless(error: MessageNotSent, subscription: Subscription, attempts: int) -> bool:
+    """Return whether the last attempt has failed at the receiver, not at our own mail server."""
+    is_theirs = subscription.channel is Channel.WEBHOOK or isinstance(error, MailboxUnavailable)
+    return is_theirs and attempts + 1 >= ATTEMPTS_IN_OUTAGE
 
 
 def _note_told(

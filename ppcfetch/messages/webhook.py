@@ -4,23 +4,32 @@ Signatures follow https://www.standardwebhooks.com, so receivers can check them 
 """
 
 import hmac
+import json
+import re
 import secrets
 import time
 from base64 import b64decode, b64encode
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from http import HTTPStatus
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network
-from urllib.parse import urlsplit
+from urllib.parse import unquote, urlsplit
 
 from ppcfetch import http
+from ppcfetch.archive.wire.refusal import retry_after
 from ppcfetch.errors import MessageNotSent, MessageRefused
+from ppcfetch.messages.chat import Service, service_of
+from ppcfetch.words import plain
 
 DEADLINE = timedelta(seconds=15)
 """For looking up the name, connecting, sending and the answer together."""
 MAX_ANSWER_BYTES = 64 * 1024
 MAX_URL_LENGTH = 2_000
+MAX_REASON_LENGTH = 200
+MAX_RETRY_AFTER = timedelta(days=1)
+MIN_SECRET_LENGTH = 6
 SECRET_BYTES = 24
 SECRET_PREFIX = "whsec_"  # noqa: S105 -- the beginning of every secret
 
@@ -34,6 +43,8 @@ _PASSING = frozenset(
     }
 )
 """Refusals that may pass."""
+_HOSTED = frozenset({Service.SLACK, Service.TEAMS, Service.DISCORD, Service.GOOGLE_CHAT})
+"""They answer 404 for a webhook that was deleted."""
 _TRANSLATED = IPv6Network("64:ff9b::/96")
 """IPv6 addresses that lead to the IPv4 address in their last bytes."""
 
@@ -109,25 +120,52 @@ def post(webhook: Webhook, body: bytes, *, message_id: str, within: timedelta = 
     """
     timestamp = int(time.time())
     headers = {
-        "content-type": "application/json",
         "webhook-id": message_id,
         "webhook-timestamp": str(timestamp),
         "webhook-signature": sign(webhook.secret, message_id, timestamp, body),
     }
-    request = http.Request(webhook.url, headers, body, MAX_ANSWER_BYTES, allow=webhook.may_reach)
+    send_json(webhook.url, body, within=within, headers=headers, allow=webhook.may_reach)
+
+
+def send_json(
+    url: str,
+    body: bytes,
+    *,
+    within: timedelta,
+    allow: Callable[[IPv4Address | IPv6Address], bool] | None,
+    headers: Mapping[str, str] | None = None,
+) -> None:
+    """Post a message or an alarm. `allow` is None only for an address that an operator has set.
+
+    Raises: MessageRefused if trying again does not help; MessageNotSent if it may, with the delay
+    that the receiver asks for. Both quote its reason, and nothing of the address but the host.
+    """
+    parts = urlsplit(url)
+    if service_of(url) is Service.DISCORD and "wait=" not in parts.query:
+        # Otherwise Discord reports success for a message that it has not saved.
+        parts = parts._replace(query=f"{parts.query}&wait=true".lstrip("&"))
+    request = http.Request(
+        parts._replace(fragment="").geturl(),
+        {"content-type": "application/json", **(headers or {})},
+        body,
+        MAX_ANSWER_BYTES,
+        read=range(HTTPStatus.BAD_REQUEST, 600),
+        allow=allow,
+    )
     try:
         response = http.send(request, within=within)
     except http.AddressRefused:
         raise MessageRefused(
-            f"{webhook.host} is not a public https:// address, so nothing is sent there"
+            f"{parts.hostname} is not a public https:// address, so nothing is sent there"
         ) from None
     except http.RequestFailed as failure:
-        raise MessageNotSent(f"{webhook.host}: {failure}") from None
-    _judge(webhook.host, response.status)
+        raise MessageNotSent(f"{parts.hostname}: {failure}") from None
+    _judge(url, response)
 
 
-def _judge(host: str, status: int) -> None:
+def _judge(url: str, response: http.Response) -> None:
     """Raise unless the status says that the message was received."""
+    host, status = urlsplit(url).hostname, response.status
     if HTTPStatus.OK <= status < HTTPStatus.MULTIPLE_CHOICES:
         return
     if HTTPStatus.MULTIPLE_CHOICES <= status < HTTPStatus.BAD_REQUEST:
@@ -135,5 +173,33 @@ def _judge(host: str, status: int) -> None:
             f"{host} redirects to another address (status {status}); enter that one instead"
         )
     problem = f"{host} answered with status {status}"
-    is_final = status < HTTPStatus.INTERNAL_SERVER_ERROR and status not in _PASSING
-    raise MessageRefused(problem) if is_final else MessageNotSent(problem)
+    if reason := _without_secrets(_reason(response.body), url):
+        problem += f": “{reason}”"
+    is_deleted = status == HTTPStatus.NOT_FOUND and service_of(url) in _HOSTED
+    if is_deleted or (status < HTTPStatus.INTERNAL_SERVER_ERROR and status not in _PASSING):
+        raise MessageRefused(problem)
+    asked = response.headers.get("retry-after")
+    raise MessageNotSent(
+        problem, retry_after=retry_after(asked, now=datetime.now(UTC), longest=MAX_RETRY_AFTER)
+    )
+
+
+def _reason(body: bytes) -> str:
+    """Return what a response says: the message in its JSON, or its text unless that is a page."""
+    text = body.decode(errors="replace").strip()
+    with suppress(ValueError, RecursionError):
+        match json.loads(text):
+            case {"error": {"message": str(said)}} | {"message": str(said)} | {"error": str(said)}:
+                return said.encode(errors="replace").decode()
+    return "" if text.startswith("<") else text
+
+
+def _without_secrets(reason: str, url: str) -> str:
+    """Return one short line. Servers like to repeat the address, any part of which may be a key."""
+    parts = urlsplit(url)
+    pieces = re.split("[/&=]", f"{parts.path}/{parts.query}/{parts.username or ''}")
+    secret = {one for one in pieces if len(one) >= MIN_SECRET_LENGTH}
+    secret |= {one for one in (parts.path, parts.query, parts.password or "") if one.strip("/")}
+    for piece in sorted(secret | {*map(unquote, secret)}, key=len, reverse=True):
+        reason = reason.replace(piece, "…")
+    return plain(" ".join(reason.split()), MAX_REASON_LENGTH)

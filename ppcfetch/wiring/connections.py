@@ -10,7 +10,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.operations.alarms import Alarms, causes
 from ppcfetch.operations.database_alarm import DatabaseAlarm
-from ppcfetch.operations.monitoring.alarm_news import Post, by_all, mail, post
+from ppcfetch.operations.monitoring.alarm_news import AlarmWebhook, Post, by_all, mail
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.redis.connections import Connections, connect
 from ppcfetch.redis.keys import Keys
@@ -89,7 +89,7 @@ def poster(settings: Settings) -> Post | None:
     """Return what sends news of alarms to the operators, None if they gave no address."""
     ways: list[Post] = []
     if settings.alarm_url:
-        ways.append(partial(post, settings.alarm_url.get_secret_value()))
+        ways.append(AlarmWebhook(settings.alarm_url.get_secret_value()))
     if settings.alarm_mail and settings.mail_server:
         ways.append(partial(mail, settings.mail_server, settings.alarm_mail))
     return by_all(ways) if ways else None

@@ -54,6 +54,7 @@ def test_mail_arrives_as_written_and_encrypted_if_possible(way: dict[str, Any]) 
     [
         ("550 no such person", MessageRefused),
         ("451 greylisted, try again", MessageNotSent),
+        ("554 5.7.1 Relay access denied", MessageNotSent),  # it must not pause everybody
         ("421 shutting down", MessageNotSent),
     ],
 )
@@ -90,3 +91,31 @@ def test_a_server_that_drips_is_left_at_the_deadline() -> None:
 def test_what_is_no_address_is_refused(typed: str) -> None:
     with pytest.raises(ValueError, match="not an e-mail address"):
         parse_address(typed)
+
+
+@pytest.mark.parametrize(
+    "subject", ["=?utf-8?q?Shop=0D=0AX-Note:_1?= has gone quiet", "متجر 山の店 Ünal’s " * 9 + "ads"]
+)
+def test_any_words_arrive_unchanged_in_seven_bits(subject):
+    mail = Mail("ann@müller.example", subject, "Ann’s ads\n.\nFrom today", "<p>ü</p>")
+    with mailbox(utf8=False) as box:
+        send(MailServer.parse(f"smtp://127.0.0.1:{box.port}", "Büro <ads@faß.example>"), mail)
+
+    (got,) = box.mails
+    assert box.raw[0].isascii()
+    assert b"\n" not in box.raw[0].replace(b"\r\n", b"")
+    assert box.recipients == ["ann@xn--mller-kva.example"]
+    assert (got["Subject"], got["X-Note"]) == (subject, None)
+    assert got["From"] == "Büro <ads@xn--fa-hia.example>"
+    assert got.get_body(("plain",)).get_content().splitlines() == mail.text.splitlines()
+
+
+def test_other_letters_before_the_at_need_smtputf8():
+    mail = replace(NEWS, to="jörg@agency.example")
+    with mailbox(starttls=True) as box:
+        send(server_at(box.port), mail)
+    with mailbox(utf8=False) as old, pytest.raises(MessageRefused, match="no SMTPUTF8"):
+        send(server_at(old.port), mail)
+
+    assert box.recipients == [mail.to]
+    assert f"To: {mail.to}\r\n".encode() in box.raw[0]

@@ -53,20 +53,22 @@ def refuse(reply: Reply, *, now: datetime) -> None:
         raise ArchiveUnavailable(f"the archive answers with status {status}", retry_after=delay)
 
 
-def retry_after(value: str | None, *, now: datetime) -> timedelta | None:
+def retry_after(
+    value: str | None, *, now: datetime, longest: timedelta = MAX_DELAY
+) -> timedelta | None:
     """Return the delay of a Retry-After header, or None if it is missing or invalid."""
     if value is None or len(value) > _MAX_HEADER_LENGTH:
         return None
     value = value.strip()
     if re.fullmatch(r"-?[0-9]{1,18}", value):
-        seconds = min(int(value), MAX_DELAY.total_seconds())
+        seconds = min(int(value), longest.total_seconds())
         return timedelta(seconds=max(seconds, 0))
     try:
         instant = parsedate_to_datetime(value)
         delay = (instant if instant.tzinfo else instant.replace(tzinfo=UTC)) - now
     except (ValueError, OverflowError):
         return None
-    return min(max(delay, timedelta(0)), MAX_DELAY)
+    return min(max(delay, timedelta(0)), longest)
 
 
 def _refuse_html(reply: Reply) -> None:

@@ -1,16 +1,18 @@
 """How operators hear of an alarm: JSON that is posted to an address, and mail."""
 
-import json
+import time
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
-from http import HTTPStatus
+from math import inf
 from urllib.parse import urlsplit
 
 import structlog
 
-from ppcfetch import http
 from ppcfetch.errors import MessageNotSent, MessageRefused
 from ppcfetch.mail import Mail, MailServer, send
+from ppcfetch.messages.chat import ChatMessage, service_of, write_body
+from ppcfetch.messages.webhook import send_json
 
 Post = Callable[[Mapping[str, object]], bool]
 """Sends news of an alarm; returns whether it was received."""
@@ -70,15 +72,29 @@ def post(address: str, news: Mapping[str, object], *, within: timedelta = POST_D
     The deadline is for connecting, sending and the answer together. The address may contain
     credentials anywhere, so only its host is ever logged.
     """
-    request = http.Request(address, {"content-type": "application/json"}, json.dumps(news).encode())
-    error = ""
-    try:
-        status = http.send(request, within=within).status
-        if not HTTPStatus.OK <= status < HTTPStatus.MULTIPLE_CHOICES:
-            error = f"it answered with status {status}"
-    except http.RequestFailed as failure:
-        error = str(failure)
-    if error:
-        host = urlsplit(address).hostname
-        structlog.get_logger().warning("alarm.not_posted", host=host, error=error)
-    return not error
+    return AlarmWebhook(address, within=within)(news)
+
+
+@dataclass(slots=True)
+class AlarmWebhook:
+    """A `Post` to an address, which is left alone for as long as its Retry-After says."""
+
+    address: str = field(repr=False)
+    within: timedelta = POST_DEADLINE
+    now: Callable[[], float] = time.monotonic
+    _quiet_until: float = -inf
+
+    def __call__(self, news: Mapping[str, object]) -> bool:
+        """Post news as the receiver takes it; return whether it was received, and log why not."""
+        if self.now() < self._quiet_until:
+            return False
+        body = write_body(service_of(self.address), ChatMessage(str(news.get("text"))), news)
+        try:
+            send_json(self.address, body, within=self.within, allow=None)
+        except (MessageNotSent, MessageRefused) as error:
+            if isinstance(error, MessageNotSent) and error.retry_after:
+                self._quiet_until = self.now() + error.retry_after.total_seconds()
+            host = urlsplit(self.address).hostname
+            structlog.get_logger().warning("alarm.not_posted", host=host, error=str(error))
+            return False
+        return True

@@ -84,11 +84,10 @@ def test_nothing_is_told_twice_and_nothing_is_lost(reader: Reader, box: Mailbox)
     reader.checked(SHOP, 0, first, *later[:3])
     reader.comes_due()
     box.refusal = "550 no such person"
-    assert "550" in reader.works()[0]
-    assert (
-        reader.subscription.problem
-        == reader.postgres.run("SELECT error FROM jobs WHERE state = 'dead'")[0].error
-    )
+    assert reader.works() == []
+    assert "550 no such person" in str(reader.subscription.problem)
+    assert reader.comes_due() == 0  # it is paused
+    reader.subscriptions.resume(reader.person, reader.subscription.id)
     reader.checked(SHOP, 0, first, *later)
     box.refusal = ""
     reader.comes_due()

@@ -26,6 +26,7 @@ class Mailbox:
     port: int = 0
     mails: list[EmailMessage] = field(default_factory=list)
     raw: list[bytes] = field(default_factory=list)
+    recipients: list[str] = field(default_factory=list)
     encrypted: list[bool] = field(default_factory=list)
     refusal: str = ""
     """If set, the answer to every message, such as ``550 no such person``."""
@@ -37,6 +38,7 @@ class Mailbox:
         assert isinstance(envelope.content, bytes)
         mail = message_from_bytes(envelope.content, policy=default)
         assert isinstance(mail, EmailMessage)
+        self.recipients += envelope.rcpt_tos
         self.raw.append(envelope.content)
         assert server.transport is not None
         self.encrypted.append(server.transport.get_extra_info("sslcontext") is not None)
@@ -61,7 +63,9 @@ def _sign_in(_server: SMTP, _session: Session, _envelope: Envelope, _how: str, d
 
 
 @contextmanager
-def mailbox(*, starttls: bool = False, tls: bool = False, auth: bool = False) -> Iterator[Mailbox]:
+def mailbox(
+    *, starttls: bool = False, tls: bool = False, auth: bool = False, utf8: bool = True
+) -> Iterator[Mailbox]:
     """Receive mail until the block ends."""
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
     context.load_cert_chain(CERTIFICATE)
@@ -75,6 +79,7 @@ def mailbox(*, starttls: bool = False, tls: bool = False, auth: bool = False) ->
         tls_context=context if starttls else None,
         require_starttls=starttls,
         authenticator=_sign_in,
+        enable_SMTPUTF8=utf8,
         auth_required=auth,
         auth_require_tls=starttls,
     )
