@@ -9,6 +9,7 @@ import structlog
 from flask import Blueprint, make_response, redirect, render_template, request, url_for
 from werkzeug.wrappers import Response as Answer
 
+from ppcfetch.accounts.links import LIFE
 from ppcfetch.accounts.passwords import MIN_PASSWORD_LENGTH
 from ppcfetch.accounts.registration import Registration
 from ppcfetch.accounts.users import (
@@ -20,7 +21,7 @@ from ppcfetch.accounts.users import (
     add_user,
 )
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.words import _
+from ppcfetch.words import _, duration
 from web.http.return_path import here
 from web.http.visitor import (
     require_user,
@@ -30,7 +31,7 @@ from web.http.visitor import (
     sign_out,
     site,
 )
-from web.password_links import remind_of_keys, send_link
+from web.password_links import SENT, remind_of_keys, send_link
 
 WRONG = _("Wrong e-mail address or password.")
 NOT_CREATED = _("This account could not be created. If you already have one, sign in.")
@@ -84,7 +85,9 @@ def send_sign_in() -> Answer:
 
 @blueprint.get("/register")
 def show_register() -> Answer:
-    """Show the form for creating an account."""
+    """Show the form for creating an account, or what to do after sending it."""
+    if "sent" in request.args:
+        return make_response(render_template("registered.html", sent=SENT.format(duration(LIFE))))
     return register_form()
 
 

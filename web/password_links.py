@@ -1,9 +1,10 @@
 """Links that set a password: for people who forgot theirs, and for new ones.
 
 No answer reveals whether an address has an account: everything that depends on it happens later, in
-a thread of its own.
+a job of its own.
 """
 
+from functools import partial
 from http import HTTPStatus
 from threading import Thread
 
@@ -11,25 +12,20 @@ import structlog
 from flask import Blueprint, make_response, redirect, render_template, request, url_for
 from werkzeug.wrappers import Response as Answer
 
+from ppcfetch.accounts import account_mail
 from ppcfetch.accounts.links import LIFE, LinkExpired
-from ppcfetch.accounts.passwords import MIN_PASSWORD_LENGTH
-from ppcfetch.accounts.users import MAX_EMAIL_LENGTH, EmailAddress, User, add_user
-from ppcfetch.errors import NotAllowedNow, PpcFetchError
-from ppcfetch.mail import Mail
-from ppcfetch.wiring.site import Services
+from ppcfetch.accounts.passwords import MIN_PASSWORD_LENGTH, UNCONFIRMED
+from ppcfetch.accounts.users import MAX_EMAIL_LENGTH, EmailAddress, User
+from ppcfetch.errors import NotAllowedNow
+from ppcfetch.mail import parse_address
+from ppcfetch.queue.sweep import attempt
 from ppcfetch.words import _, duration
 from web.http.notes import Note, leave_note
 from web.http.visitor import services, sign_in, site
 
 SENT = _("If this address can be used here, a link is on its way. It works once, within {}.")
-SUBJECT = _("Set your password for ppcfetch")
-TEXT = _("""\
-Somebody, probably you, asked to set the password of your ppcfetch account. To do so, open:
-
-{link}
-
-It works once, within {time}. If it was not you, ignore this message.
-""")
+SUBJECT = account_mail.SUBJECT
+TEXT = account_mail.TEXT
 KEYS_STAY = _("Your API keys still work. Delete those that you do not know.")
 
 blueprint = Blueprint("passwords", __name__)
@@ -42,6 +38,7 @@ def forgotten_form(status: int = HTTPStatus.OK, problem: str | None = None) -> A
         problem=problem,
         done=SENT.format(duration(LIFE)) if "sent" in request.args else None,
         email=request.form.get("email", "")[:MAX_EMAIL_LENGTH],
+        has_expired=status == HTTPStatus.GONE,
         sends_mail=services().send_mail is not None,
     )
     return make_response(page, status)
@@ -103,40 +100,44 @@ def remind_of_keys(response: Answer, user: User) -> None:
 
 
 def send_link(email: EmailAddress, *, is_new: bool) -> Answer:
-    """Have a link sent, and say so. With `is_new`, an account is created if there is none."""
-    arguments = (services(), site().address, email)
-    Thread(target=_send, args=arguments, kwargs={"is_new": is_new}, daemon=True).start()
-    return redirect(url_for("passwords.show_forgotten", sent=1), HTTPStatus.SEE_OTHER)
+    """Queue a link, and say so. With `is_new`, an account is created if there is none.
+
+    Raises: NotAllowedNow if no mail can go to such an address.
+    """
+    queue, send_mail = services().account_mail, services().send_mail
+    if queue is None or send_mail is None:
+        return redirect(url_for("passwords.show_forgotten"), HTTPStatus.SEE_OTHER)
+    _require_reachable(email)
+    queue.request(email, is_new=is_new)
+    # The first attempt need not wait for the next round, which also follows if this one is lost.
+    first = partial(queue.send_next, send_mail, site().address)
+    Thread(target=attempt, args=("account mail", first), daemon=True).start()
+    page = "accounts.show_register" if is_new else "passwords.show_forgotten"
+    return redirect(url_for(page, sent=1), HTTPStatus.SEE_OTHER)
 
 
-def _send(of_site: Services, address: str, email: EmailAddress, *, is_new: bool) -> None:
-    log = structlog.get_logger()
+def _require_reachable(email: EmailAddress) -> None:
     try:
-        user = _user_of(of_site, email, is_new=is_new)
-        if user is None or of_site.send_mail is None:
-            log.info("password_link.not_sent")
-            return
-        link = f"{address}/password/{of_site.links.create(user.id)}"
-        text = TEXT.format(link=link, time=duration(LIFE))
-        of_site.send_mail(Mail(user.email, SUBJECT, text))
-        log.info("password_link.sent", user=user.id)
-    except PpcFetchError as error:
-        log.warning("password_link.failed", error=str(error))
-
-
-def _user_of(of_site: Services, email: EmailAddress, *, is_new: bool) -> User | None:
-    account = of_site.users.by_email(email)
-    if account is not None:
-        return None if account.is_disabled else account.user
-    if not is_new:
-        return None
-    user = add_user(email.text, None, users=of_site.users, passwords=of_site.passwords)
-    structlog.get_logger().info("user.registered", user=user.id)
-    return user
+        parse_address(email.text)
+    except ValueError:
+        raise NotAllowedNow(_("That is not a valid e-mail address.")) from None
+    can_mail = services().can_mail
+    if can_mail is not None and not can_mail(email.text):
+        raise NotAllowedNow(
+            _(
+                "This site’s mail server cannot send to addresses with letters other than a–z"
+                " before the @. Please use another address."
+            )
+        )
 
 
 def _new_form(user: User, problem: str | None = None) -> Answer:
+    account = services().users.by_email(EmailAddress(user.email))
     page = render_template(
-        "new_password.html", problem=problem, owner=user.email, shortest=MIN_PASSWORD_LENGTH
+        "new_password.html",
+        is_first=account and account.password_hash == UNCONFIRMED,
+        problem=problem,
+        owner=user.email,
+        shortest=MIN_PASSWORD_LENGTH,
     )
     return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)

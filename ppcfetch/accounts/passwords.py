@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import timedelta
 from pathlib import Path
-from threading import BoundedSemaphore
+from threading import BoundedSemaphore, Lock
 
 from argon2 import PasswordHasher
 from argon2.exceptions import InvalidHashError, VerificationError
@@ -23,6 +23,9 @@ MEMORY_KIB = 19 * 1024
 PASSES = 2
 LANES = 1
 
+UNCONFIRMED = "unconfirmed"
+"""In place of a hash, until somebody who registered by mail has chosen a password."""
+
 AT_ONCE = 2
 """Concurrent hashes per process. Each uses 19 MiB, so this limits what an attack can cost."""
 
@@ -33,6 +36,10 @@ COMMON_WORDS = Path(__file__).with_name("common_words.txt").read_text("utf-8").s
 _LOOKALIKES = str.maketrans("@4301$5!7", "aaeoissit")
 _ENDS = re.compile(r"^[\W\d_]+|[\W\d_]+$")
 _MIN_DIFFERENT = 5
+_MIN_GUESSES, _MIN_GUESSES_WITHOUT_LETTERS = 10**5, 10**8
+_ESTIMATED = 24
+"""Characters that zxcvbn sees: its time grows steeply with more."""
+_ESTIMATING = Lock()
 _ROWS = ("0123456789" * 3, "9876543210" * 3, "abcdefghijklmnopqrstuvwxyz" * 2)
 
 
@@ -73,6 +80,7 @@ class Passwords:
         """Return whether the password is right. Without a hash it takes as long and is wrong."""
         # A longer one cannot be right, because it would not have been accepted.
         given = password[: MAX_PASSWORD_LENGTH + 1]
+        password_hash = None if password_hash == UNCONFIRMED else password_hash
         with self._seat():
             try:
                 self._hasher.verify(password_hash or self._unused, given)
@@ -104,15 +112,26 @@ def is_common(password: str) -> bool:
 
     That is: common words in any case or spelled with look-alikes, with any digits and symbols
     around them; fewer than five different characters; the digits or the alphabet in order.
+    zxcvbn knows further leaked passwords, and the dates and patterns in those without letters.
     """
     plain = password.casefold()
     if len(set(plain)) < _MIN_DIFFERENT:
         return True
     if any(plain in row for row in _ROWS):
         return True
+    if not any(map(str.isalpha, plain)):
+        return _guesses(password) < _MIN_GUESSES_WITHOUT_LETTERS
     # Digits at the ends are numbers, not look-alikes of letters.
     core = _ENDS.sub("", plain)
-    return any(_is_known(each) for each in (plain, core.translate(_LOOKALIKES)))
+    is_known = any(_is_known(each) for each in (plain, core.translate(_LOOKALIKES)))
+    return is_known or (len(password) <= _ESTIMATED and _guesses(password) < _MIN_GUESSES)
+
+
+def _guesses(password: str) -> float:
+    from zxcvbn import zxcvbn  # noqa: PLC0415 - its dictionaries are large, and seldom needed
+
+    with _ESTIMATING:
+        return float(zxcvbn(password[:_ESTIMATED])["guesses"])
 
 
 def _is_known(text: str) -> bool:

@@ -23,11 +23,15 @@ class Registration:
         if written in {"open", "closed"}:
             return cls(is_open=written == "open")
         domains = tuple(written.lower().replace(",", " ").split())
-        if not domains or not all(map(_DOMAIN.fullmatch, domains)):
+        if not domains or not all(map(_DOMAIN.fullmatch, map(_canonical, domains))):
             raise ValueError("must be open, closed, or domains such as @agency.example")
         return cls(domains=domains)
 
     def allows(self, email: EmailAddress) -> bool:
         """Return whether the owner of this address may register."""
-        domain = "@" + email.text.rpartition("@")[2]
-        return self.is_open and (not self.domains or domain in self.domains)
+        domain = "@" + email.canonical.rpartition("@")[2]
+        return self.is_open and (not self.domains or domain in map(_canonical, self.domains))
+
+
+def _canonical(domain: str) -> str:
+    return EmailAddress(domain).canonical

@@ -1,27 +1,34 @@
 """Accounts: who can sign in, and the one rule for e-mail addresses."""
 
 import re
+import unicodedata
+from contextlib import suppress
 from dataclasses import dataclass, field
 
+import idna
 from sqlalchemy import Engine, text
 
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.tokens import new_token
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.mail import ascii_domain
 from ppcfetch.words import _
 
 MAX_EMAIL_LENGTH = 254
 _ADDRESS = re.compile(r"""[^\s@"<>(),:;\\]+@[^\s@."<>(),:;\\]+(?:\.[^\s@."<>(),:;\\]+)+""")
 
 _ADD = text("""
-INSERT INTO users (email, password_hash, operator) VALUES (:email, :password_hash, :operator)
+INSERT INTO users (email, password_hash, operator)
+SELECT :email, :password_hash, :operator
+WHERE NOT EXISTS (SELECT FROM users WHERE email = ANY(CAST(:spellings AS text[])))
 ON CONFLICT (email) DO NOTHING
 RETURNING id, email, operator
 """)
 
 _BY_EMAIL = text("""
-SELECT id, email, operator, password_hash, disabled_at FROM users WHERE email = :email
+SELECT id, email, operator, password_hash, disabled_at FROM users
+WHERE email = ANY(CAST(:spellings AS text[])) ORDER BY email = :email DESC, id LIMIT 1
 """)
 
 SET_PASSWORD = text("""
@@ -55,6 +62,21 @@ class EmailAddress:
             raise NotAllowedNow(_("That is not a valid e-mail address."))
         return cls(plain)
 
+    @property
+    def canonical(self) -> str:
+        """The same text for every spelling: browsers differ in whether they send Punycode."""
+        local, at, domain = unicodedata.normalize("NFC", self.text).rpartition("@")
+        return local + at + ascii_domain(domain)
+
+    @property
+    def spellings(self) -> list[str]:
+        """The forms in which this address may be stored."""
+        local, at, domain = self.canonical.rpartition("@")
+        with suppress(UnicodeError):
+            domain = idna.decode(domain)
+        readable = local + at + domain
+        return [self.text, self.canonical, readable, unicodedata.normalize("NFD", readable)]
+
 
 @dataclass(frozen=True, slots=True)
 class User:
@@ -84,7 +106,7 @@ class Users:
         """Create an account. Raises: AddressTaken."""
         values = {"email": email.text, "password_hash": password_hash, "operator": operator}
         with translated(), self._engine.begin() as connection:
-            row = connection.execute(_ADD, values).one_or_none()
+            row = connection.execute(_ADD, {**values, "spellings": email.spellings}).one_or_none()
         if row is None:
             raise AddressTaken(_("{} already has an account.").format(email.text))
         return User(row.id, row.email, row.operator)
@@ -92,7 +114,9 @@ class Users:
     def by_email(self, email: EmailAddress) -> Account | None:
         """Return the account of an address, or None."""
         with translated(), self._engine.connect() as connection:
-            row = connection.execute(_BY_EMAIL, {"email": email.text}).one_or_none()
+            row = connection.execute(
+                _BY_EMAIL, {"email": email.text, "spellings": email.spellings}
+            ).one_or_none()
         if row is None:
             return None
         return Account(

@@ -16,7 +16,6 @@ from ppcfetch.cli.terminal import json_option, naming, print_json, progress_bar
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, PpcFetchError, Unavailable
 from ppcfetch.following.lists import MAX_DOMAINS, requester_of
-from ppcfetch.following.rows import domains_of_list
 from ppcfetch.refresh.domain_list import DomainList, Entry, UnknownColumn
 from ppcfetch.refresh.fetch import FetchReason
 from ppcfetch.refresh.import_domains import Report, import_domains
@@ -135,8 +134,7 @@ def _target(
         raise PpcFetchError(f"{email} has no account; `ppcfetch user add` creates one")
     owner = account.user.id
     list_id = services.lists.named(owner, name)
-    there = services.catalogue.read(domains_of_list, list_id) if list_id else ()
-    _require_room(len({*there, *domains}))
+    services.lists.require_room(list_id, owner, domains)
     if dry_run or not domains:
         return Target(requester_of(owner))
     list_id = list_id or services.lists.create(owner, name)

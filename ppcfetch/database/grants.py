@@ -30,6 +30,7 @@ ADD = "SELECT, INSERT"
 CHANGE = "SELECT, UPDATE"
 PRUNE = "SELECT, DELETE"
 WRITE = "SELECT, INSERT, UPDATE, DELETE"
+_FAILURES = "SELECT (created_at, error)"
 _NO_PASSWORD = "SELECT (id, email, operator, created_at, disabled_at, time_zone)"  # noqa: S105 -- columns
 
 RIGHTS = {
@@ -61,6 +62,7 @@ RIGHTS = {
     "facts": Rights(READ, WRITE, WRITE),
     "failed_chores": Rights(READ, WRITE, WRITE),
     # Accounts: workers can create no way to sign in
+    "account_mail": Rights(_FAILURES, WRITE, _FAILURES),
     "api_keys": Rights(READ, WRITE, NONE),
     "password_links": Rights(READ, WRITE, PRUNE),
     "sessions": Rights(READ, WRITE, PRUNE),

@@ -15,6 +15,7 @@ import structlog
 from redis import Redis
 from sqlalchemy import Engine, text
 
+from ppcfetch.accounts.account_mail import lasting_failure
 from ppcfetch.database.engine import NO_ROOM, translated
 from ppcfetch.errors import PpcFetchError, StreamUnavailable
 from ppcfetch.operations.ledger import Kind, Ledger, read_books
@@ -263,6 +264,7 @@ def causes(
     )
     found["sweep_fails"] = partial(_failing_chores, engine)
     found["jobs_die"] = partial(_dying_jobs, engine)
+    found["mail_fails"] = partial(_failing_mail, engine)
     found["redis_away"] = partial(_refusing_redis, redis)
     found["disk_full"] = partial(_full_disk, engine, folder)
     found["archive_away"] = partial(_silent_archive, engine, inspector, egresses)
@@ -360,6 +362,11 @@ def _dying_jobs(engine: Engine) -> Problem | None:
         f"jobs that died within the last hour: {dead.jobs:,}, most of them with: {dead.error};"
         " see ppcfetch dead list"
     )
+
+
+def _failing_mail(engine: Engine) -> Problem | None:
+    error = lasting_failure(engine)
+    return Problem(f"people wait for password links: {error}") if error else None
 
 
 def _refusing_redis(redis: Redis) -> Problem | None:

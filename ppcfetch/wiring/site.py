@@ -7,6 +7,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 
+from ppcfetch.accounts.account_mail import AccountMail
 from ppcfetch.accounts.administration import delete_user
 from ppcfetch.accounts.keys import ApiKeys
 from ppcfetch.accounts.links import PasswordLinks
@@ -20,7 +21,7 @@ from ppcfetch.following.lists import PostgresLists
 from ppcfetch.following.verdicts import PostgresVerdicts
 from ppcfetch.following.visits import Visits
 from ppcfetch.following.watches import PostgresWatches
-from ppcfetch.mail import Mail, send
+from ppcfetch.mail import Mail, can_send_to, send
 from ppcfetch.messages.subscriptions import Subscriptions
 from ppcfetch.operations.monitoring.metrics import Metrics
 from ppcfetch.operations.servers import DatabaseFacts, database_facts, require_writes
@@ -70,6 +71,9 @@ class Services:
     """Raises if Redis does not accept writes."""
     limiter_storage: str = field(repr=False)
     """Where rate limits are counted."""
+    account_mail: AccountMail | None = None
+    can_mail: Callable[[str], bool] | None = None
+    """Asks the mail server whether it can send to such an address."""
 
 
 @contextmanager
@@ -115,5 +119,7 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
                 database_facts=partial(database_facts, writing),
             ).text,
             probe_stream=partial(require_writes, redis, Keys()),
+            account_mail=AccountMail(writing),
+            can_mail=None if mail_server is None else partial(can_send_to, mail_server),
             limiter_storage=addresses.redis,
         )

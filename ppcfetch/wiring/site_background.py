@@ -4,6 +4,8 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from functools import partial
 
+from ppcfetch.accounts.account_mail import AccountMail
+from ppcfetch.mail import send
 from ppcfetch.operations.monitoring.background import repeating, watch_without_workers
 from ppcfetch.operations.monitoring.shared_counts import sharing_counts
 from ppcfetch.operations.shared_settings import note_settings
@@ -19,7 +21,7 @@ from ppcfetch.wiring.site import PATIENCE
 
 @contextmanager
 def site_background(settings: Settings) -> Iterator[None]:
-    """Share what this process counts, and look for alarms while no worker does."""
+    """Share what this process counts, retry account mail, and look for alarms while no worker does."""
     addresses, every = find_addresses(settings), settings.sweep_every
     with ExitStack() as stack:
         engine = open_engine(stack, addresses.database, "ppcfetch alarms", size=1)
@@ -34,5 +36,9 @@ def site_background(settings: Settings) -> Iterator[None]:
         )
         attempt("settings", partial(note_settings, engine, "the site", settings.shared))
         stack.enter_context(repeating("alarms", watch, every))
+        server = settings.mail_server
+        sender = None if server is None else partial(send, server)
+        mail = partial(AccountMail(engine).work, sender, settings.links_to)
+        stack.enter_context(repeating("account mail", mail, every))
         stack.enter_context(sharing_counts(redis.rest, Keys()))
         yield

@@ -21,6 +21,8 @@ def passwords() -> Passwords:
     "password",
     [
         GOOD,
+        "8305 7719 4628 #(",
+        "739105862047",
         "kq7#Vd2!mZp0",
         "пароль для моего сайта",
         "e" * 3 + "abcdxyz" + "q" * 246,
@@ -51,6 +53,7 @@ def test_long_texts_that_are_hard_to_guess_are_accepted(
         ("correct horse battery staple", "too common"),
         ("1qaz2wsx3edc4rfv", "too common"),
         ("20261130!!!!", "too common"),
+        ("leavemealone", "too common"),
         ("Ppcfetch2026!", "too common"),
         (" Ada@Example.com", "cannot be your password"),
     ],

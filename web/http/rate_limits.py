@@ -52,7 +52,7 @@ def visitor_network() -> str:
 def account_in_form() -> str:
     """Return the account in the form, which Redis never sees in plain text."""
     try:
-        named = EmailAddress.parse(request.form.get("email", "")).text
+        named = EmailAddress.parse(request.form.get("email", "")).canonical
     except NotAllowedNow:
         named = ""  # no account has it
     return hmac.new(site().secret_key.encode(), named.encode(), "sha256").hexdigest()

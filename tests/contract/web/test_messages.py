@@ -5,7 +5,8 @@ from datetime import timedelta
 
 import pytest
 
-from tests.support.site import ADA, BOB, Site, send
+from tests.support.routes import store_list
+from tests.support.site import ADA, BOB, DOMAIN, Site, a_fetch, send
 
 PAGE = "/messages"
 HOOK = "https://chat.example/hooks/canary"
@@ -94,3 +95,39 @@ def test_the_page_says_when_nothing_is_checked_automatically(site: Site) -> None
     assert words not in scheduled.signed_in().get(PAGE).text
     site.run("UPDATE lists SET refresh_every = interval '7 days'")
     assert words not in site.signed_in().get(PAGE).text
+
+
+def test_utc_can_be_chosen_again(site):
+    ada = site.signed_in()
+    send(ada, f"{PAGE}/time-zone", PAGE, zone="Europe/Berlin")
+
+    assert "<option>UTC</option>" in ada.get(PAGE).text
+
+
+@pytest.mark.parametrize(
+    ("problem", "is_shown"),
+    [
+        ("chat.example: timed out", True),
+        ("gave up after 8 attempts: unexpected KeyError: x", False),
+    ],
+)
+def test_the_owner_reads_the_receivers_reason_but_no_internal_error(site, problem, is_shown):
+    added(site, channel="mail")
+    site.run("UPDATE subscriptions SET problem = :problem", problem=problem)
+
+    assert (problem in site.signed_in().get(PAGE).text) is is_shown
+
+
+def test_the_page_says_that_a_message_is_pending(site):
+    store_list(site, str(DOMAIN))
+    added(site, channel="mail", list="5", time="at once")
+    before = site.signed_in().get(PAGE).text
+    site.store(a_fetch())
+    site.run("UPDATE domains SET checked_at = now()")
+
+    assert "a message follows" not in before
+    assert "a message follows" in site.signed_in().get(PAGE).text
+
+
+def test_a_mangled_link_is_not_found(site):
+    assert site.visitor().get(f"{PAGE}/stop/a%00").status_code == 404

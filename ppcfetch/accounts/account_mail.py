@@ -1,0 +1,156 @@
+"""Mail with a link that sets a password: queued in PostgreSQL, and tried again for a day.
+
+The site runs these jobs, not the workers: whoever can make or read a link can take over an account.
+Each attempt makes its own link, so none is stored, and a late mail still has its full hour.
+"""
+
+import re
+from collections.abc import Callable
+from datetime import timedelta
+from typing import Any
+
+import structlog
+from sqlalchemy import Engine, Row, TextClause, text
+
+from ppcfetch.accounts.links import LIFE, PasswordLinks
+from ppcfetch.accounts.passwords import UNCONFIRMED
+from ppcfetch.accounts.users import Account, EmailAddress, Users
+from ppcfetch.database.engine import translated
+from ppcfetch.errors import MessageNotSent, MessageRefused
+from ppcfetch.following.scope import visible_to
+from ppcfetch.mail import Mail, MailboxUnavailable
+from ppcfetch.mail_templates import render
+from ppcfetch.words import _, duration
+
+FIRST_DELAY = timedelta(minutes=1)
+"""Longer than an attempt can take, so that it is the attempt's lease as well."""
+MAX_DELAY = timedelta(minutes=15)
+GIVE_UP_AFTER = timedelta(days=1)
+ALARM_AFTER = timedelta(minutes=10)
+UNCONFIRMED_KEPT = timedelta(days=7)
+
+SUBJECT = _("Set your password for ppcfetch")
+TEXT = _("""\
+Somebody, probably you, asked to set the password of your ppcfetch account. To do so, open:
+
+{link}
+
+It works once, within {time}. If it was not you, ignore this message.
+""")
+WELCOME_SUBJECT = _("Finish registering with ppcfetch")
+WELCOME_TEXT = _("""\
+Somebody, probably you, registered with this address. To finish, choose a password:
+
+{link}
+
+The link works once, within {time}. If it was not you, ignore this message.
+""")
+
+# The new ID keeps an attempt that is under way from ending the new request.
+_PUT = text("""
+INSERT INTO account_mail (email, is_new) VALUES (:email, :is_new)
+ON CONFLICT (email) DO UPDATE SET id = excluded.id, is_new = account_mail.is_new OR excluded.is_new,
+    created_at = now(), due_at = now(), attempts = 0
+""")
+_TAKE = text("""
+UPDATE account_mail SET attempts = attempts + 1, due_at = clock_timestamp()
+    + least(CAST(:first AS interval) * 2 ^ least(attempts, 10), CAST(:longest AS interval))
+WHERE id = (
+    SELECT id FROM account_mail WHERE due_at <= clock_timestamp()
+    ORDER BY attempts, id LIMIT 1 FOR UPDATE SKIP LOCKED
+)
+RETURNING id, email, is_new
+""").bindparams(first=FIRST_DELAY, longest=MAX_DELAY)
+_END = text("DELETE FROM account_mail WHERE id = :id")
+_FAILED = text("UPDATE account_mail SET error = :error WHERE id = :id")
+_GIVE_UP = text("DELETE FROM account_mail WHERE created_at < now() - CAST(:age AS interval)")
+_FAILING = text("""
+SELECT error FROM account_mail
+WHERE error IS NOT NULL AND created_at < now() - CAST(:age AS interval) ORDER BY created_at LIMIT 1
+""")
+
+# An account that an operator has promoted, disabled or given something stays.
+_FORGET = text(f"""
+DELETE FROM users
+WHERE password_hash = '{UNCONFIRMED}' AND created_at < now() - CAST(:age AS interval)
+    AND NOT operator AND disabled_at IS NULL
+    AND NOT EXISTS (SELECT FROM password_links WHERE user_id = users.id AND expires_at > now())
+    AND NOT EXISTS (SELECT FROM account_mail WHERE email = users.email)
+    AND NOT EXISTS (SELECT FROM api_keys WHERE user_id = users.id)
+    AND NOT EXISTS (SELECT FROM ({visible_to("users.id")}) seen WHERE seen.user_id = users.id)
+""")  # noqa: S608 -- our own text
+
+_LIKE_TOKEN = re.compile(r"(?<=/password/)\S+|[\w-]{40,}")
+"""A spam filter may quote the link that it refuses."""
+
+
+class AccountMail:
+    """The queue. The engine needs the rights of the site. Raises: DatabaseUnavailable."""
+
+    def __init__(self, engine: Engine) -> None:
+        self._engine = engine
+        self._users = Users(engine)
+        self._links = PasswordLinks(engine)
+
+    def request(self, email: EmailAddress, *, is_new: bool) -> None:
+        """Queue a mail, in the same time whether the address has an account or not."""
+        self._run(_PUT, email=email.text, is_new=is_new)
+
+    def send_next(self, send: Callable[[Mail], None], site: str) -> bool:
+        """Try one mail that is due, with a link to this site; return whether there was one."""
+        with translated(), self._engine.begin() as connection:
+            job = connection.execute(_TAKE).one_or_none()
+        if job is None:
+            return False
+        log, account = structlog.get_logger(), self._account(job)
+        if account is None or account.is_disabled:
+            self._run(_END, id=job.id)
+            log.info("password_link.not_sent")
+            return True
+        try:
+            send(_mail(account, f"{site}/password/{self._links.create(account.user.id)}"))
+        except (MessageNotSent, MessageRefused) as failure:
+            error = _LIKE_TOKEN.sub("…", str(failure))
+            ours = None if isinstance(failure, MailboxUnavailable) else error
+            self._run(
+                _END if isinstance(failure, MessageRefused) else _FAILED, id=job.id, error=ours
+            )
+            log.warning("password_link.failed", user=account.user.id, error=error)
+        else:
+            self._run(_END, id=job.id)
+            log.info("password_link.sent", user=account.user.id)
+        return True
+
+    def work(self, send: Callable[[Mail], None] | None, site: str) -> None:
+        """Delete old requests and accounts that were never confirmed, and try all that is due."""
+        self._run(_GIVE_UP, age=GIVE_UP_AFTER)
+        self._run(_FORGET, age=UNCONFIRMED_KEPT)
+        while send is not None and self.send_next(send, site):
+            pass
+
+    def _account(self, job: Row[Any]) -> Account | None:
+        email = EmailAddress(job.email)
+        account = self._users.by_email(email)
+        if account is None and job.is_new:
+            account = Account(self._users.add(email, UNCONFIRMED), UNCONFIRMED)
+            structlog.get_logger().info("user.registered", user=account.user.id)
+        return account
+
+    def _run(self, statement: TextClause, **values: object) -> None:
+        with translated(), self._engine.begin() as connection:
+            connection.execute(statement, values)
+
+
+def lasting_failure(engine: Engine) -> str | None:
+    """Return how our mail server fails, if somebody has waited for `ALARM_AFTER`."""
+    with translated(), engine.connect() as connection:
+        error: str | None = connection.scalar(_FAILING, {"age": ALARM_AFTER})
+    return error
+
+
+def _mail(account: Account, link: str) -> Mail:
+    is_new = account.password_hash == UNCONFIRMED
+    subject, form = (WELCOME_SUBJECT, WELCOME_TEXT) if is_new else (SUBJECT, TEXT)
+    words = form.format(link=link, time=duration(LIFE))
+    html = render("account.html", subject=subject, paragraphs=words.split("\n\n"), link=link)
+    return Mail(account.user.email, subject, words, html)

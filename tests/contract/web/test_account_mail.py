@@ -1,0 +1,123 @@
+"""Registering by mail: with any address, through outages, and without a stored link."""
+
+import re
+from dataclasses import replace
+from functools import partial
+
+import pytest
+from structlog.testing import capture_logs
+
+from ppcfetch import mail
+from ppcfetch.accounts.account_mail import lasting_failure
+from ppcfetch.accounts.registration import Registration
+from ppcfetch.accounts.users import EmailAddress
+from ppcfetch.errors import MessageNotSent
+from tests.support.servers.mail import mailbox
+from tests.support.site import ADA, send
+from tests.support.waiting import wait_until
+
+PASSWORD = "eleven quiet otters"
+SITE = "http://localhost"
+
+
+def mailing(site, box, **config):
+    server = mail.MailServer.parse(f"smtp://127.0.0.1:{box.port}", "ads@agency.example")
+    ways = {"send_mail": partial(mail.send, server), "can_mail": partial(mail.can_send_to, server)}
+    return site.variant(replace(site.services, **ways), **config)
+
+
+def link_in(received):
+    return re.search(r"/password/\S+", received.get_body(("plain",)).get_content())[0]
+
+
+def passes(site, time):
+    for table, column in (
+        ("account_mail", "created_at"),
+        ("account_mail", "due_at"),
+        ("users", "created_at"),
+        ("password_links", "expires_at"),
+    ):
+        site.run(f"UPDATE {table} SET {column} = {column} - interval '{time}'")  # noqa: S608
+
+
+def test_somebody_registers_in_one_spelling_and_signs_in_with_the_other(site):
+    with mailbox() as box:
+        browser = mailing(site, box, registration=Registration.parse("@müller.example")).visitor()
+        sent = send(browser, "/register", email="Jörg@xn--mller-kva.example")
+        wait_until(lambda: not site.run("SELECT FROM account_mail"), describe="the mail is sent")
+
+    (received,) = box.mails
+    assert "<h1>Check your e-mail</h1>" in browser.get(sent.location).text
+    assert received["Subject"] == "Finish registering with ppcfetch"
+    assert "Choose your password" in browser.get(link_in(received)).text
+    send(browser, link_in(received), password=PASSWORD)
+    signed_in = send(site.visitor(), "/login", email="jörg@müller.example", password=PASSWORD)
+    assert signed_in.status_code == 303
+
+
+@pytest.mark.parametrize(
+    ("email", "reason"),
+    [("jörg@agency.example", "other than a–z"), ("=?utf-8?q?x?=@agency.example", "not a valid")],
+)
+def test_an_address_that_no_mail_can_reach_is_refused_in_the_form(site, email, reason):
+    with mailbox(utf8=False) as box:
+        refused = send(mailing(site, box).visitor(), "/register", email=email)
+
+    assert (refused.status_code, reason in refused.text) == (422, True)
+
+
+def test_after_an_outage_one_mail_arrives_with_a_link_that_works(site):
+    with mailbox() as box:
+        box.refusal = "451 down"
+        made = mailing(site, box)
+        work = partial(site.services.account_mail.work, made.services.send_mail, SITE)
+        send(made.visitor(), "/password", email=ADA.email)
+        wait_until(
+            lambda: site.run("SELECT FROM account_mail WHERE error > ''"), describe="it fails"
+        )
+        box.refusal = ""
+        work()
+        assert (box.mails, lasting_failure(site.engine)) == ([], None)
+        passes(site, "3 hours")
+        assert "451 down" in lasting_failure(site.engine)
+        work()
+
+    (received,) = box.mails
+    assert send(site.visitor(), link_in(received), password=PASSWORD).status_code == 303
+    assert site.run("SELECT FROM account_mail") == []
+
+
+def test_a_link_is_neither_stored_nor_logged_and_a_request_ends_after_a_day(site):
+    queue, tokens = site.services.account_mail, []
+
+    def quote(sent):
+        tokens.append(re.search(r"/password/(\S+)", sent.text)[1])
+        raise MessageNotSent(f"451 suspicious: {sent.text}")
+
+    queue.request(EmailAddress(ADA.email), is_new=False)
+    with capture_logs() as events:
+        queue.work(quote, SITE)
+    kept = str([events, site.run("SELECT CAST(account_mail AS text) FROM account_mail")])
+    passes(site, "25 hours")
+    queue.work(quote, SITE)
+
+    (token,) = tokens
+    assert (kept.count("suspicious"), token in kept) == (2, False)
+    assert site.run("SELECT FROM account_mail") == []
+
+
+def test_only_accounts_that_nobody_confirmed_or_used_are_deleted_after_a_week(site):
+    queue, services = site.services.account_mail, site.services
+    emails = [EmailAddress(f"{name}@new.example") for name in ("done", "listed", "late", "never")]
+    for email in emails:
+        queue.request(email, is_new=True)
+    queue.work([].append, SITE)
+    done, listed, late, _never = (services.users.by_email(email).user.id for email in emails)
+    services.links.set_password(services.links.create(done), "a hash")
+    services.lists.create(listed, "From an operator")
+    passes(site, "8 days")
+    services.links.create(late)
+
+    queue.work(None, SITE)
+
+    assert [bool(services.users.by_email(email)) for email in emails] == [True, True, True, False]
