@@ -16,14 +16,18 @@ from email.headerregistry import Address
 from email.message import EmailMessage
 from email.policy import SMTP, EmailPolicy
 from email.utils import format_datetime, make_msgid, parseaddr
+from functools import cache
 from ipaddress import ip_address
 from threading import Timer
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, Self
 from urllib.parse import unquote, urlsplit
 
 import idna
 
 from ppcfetch.errors import MessageNotSent, MessageRefused
+
+if TYPE_CHECKING:
+    from jinja2 import Environment
 
 DEADLINE = timedelta(seconds=30)
 """For the whole conversation with the server."""
@@ -139,6 +143,24 @@ def can_send_to(server: MailServer, address: str) -> bool:
             return conversation.has_extn("smtputf8")
     except (smtplib.SMTPException, OSError, UnicodeError):
         return True
+
+
+def render(template: str, **values: object) -> str:
+    """Return the HTML of a template in `mail_templates`. All values are escaped."""
+    return _templates().get_template(template).render(values)
+
+
+@cache
+def _templates() -> "Environment":
+    import jinja2  # noqa: PLC0415 - every command imports this module, and few write mail
+
+    return jinja2.Environment(
+        loader=jinja2.PackageLoader("ppcfetch", "mail_templates"),
+        autoescape=True,
+        undefined=jinja2.StrictUndefined,
+        trim_blocks=True,
+        lstrip_blocks=True,
+    )
 
 
 def send(server: MailServer, mail: Mail, *, within: timedelta = DEADLINE) -> None:

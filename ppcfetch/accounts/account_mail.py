@@ -18,8 +18,7 @@ from ppcfetch.accounts.users import Account, EmailAddress, Users
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import MessageNotSent, MessageRefused
 from ppcfetch.following.scope import visible_to
-from ppcfetch.mail import Mail, MailboxUnavailable
-from ppcfetch.mail_templates import render
+from ppcfetch.mail import Mail, MailboxUnavailable, render
 from ppcfetch.words import _, duration
 
 FIRST_DELAY = timedelta(minutes=1)

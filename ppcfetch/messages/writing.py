@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from textwrap import fill, indent
 
-from ppcfetch.mail_templates import render
+from ppcfetch.mail import render
 from ppcfetch.messages import chat
 from ppcfetch.messages.notice import News, Notice, Row
 from ppcfetch.words import _
@@ -52,7 +52,7 @@ def write_text(notice: Notice, places: Places) -> str:
 
 def write_html(notice: Notice, places: Places) -> str:
     """Return a message as HTML."""
-    return render("notice.html", subject=notice.subject, notice=notice, places=places)
+    return render("notice.html", subject=notice.subject, notice=notice, places=places, _=_)
 
 
 def write_json(

@@ -92,7 +92,7 @@ def poster(settings: Settings) -> Post | None:
         ways.append(AlarmWebhook(settings.alarm_url.get_secret_value()))
     if settings.alarm_mail and settings.mail_server:
         ways.append(partial(mail, settings.mail_server, settings.alarm_mail))
-    return by_all(ways) if ways else None
+    return by_all(ways, f"{settings.links_to}/ops") if ways else None
 
 
 def pruner(engine: Engine, settings: Settings) -> Pruner:

@@ -21,7 +21,7 @@ from ppcfetch.wiring.site import PATIENCE
 
 @contextmanager
 def site_background(settings: Settings) -> Iterator[None]:
-    """Share what this process counts, retry account mail, and look for alarms while no worker does."""
+    """Share counts, retry account mail, and look for alarms while no worker does."""
     addresses, every = find_addresses(settings), settings.sweep_every
     with ExitStack() as stack:
         engine = open_engine(stack, addresses.database, "ppcfetch alarms", size=1)

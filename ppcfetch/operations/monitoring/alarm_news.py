@@ -33,14 +33,14 @@ def news_of(
     }
 
 
-def by_all(ways: Sequence[Post]) -> Post:
-    """Return what sends news in each of these ways.
+def by_all(ways: Sequence[Post], url: str | None = None) -> Post:
+    """Return what sends news in each of these ways, with the `url` of the operators' page.
 
     If one has worked, the operators know: a broken one must not repeat the news in the others.
     """
 
     def send_all(news: Mapping[str, object]) -> bool:
-        received = [way(news) for way in ways]  # all are tried
+        received = [way({**news, "url": url} if url else news) for way in ways]  # all are tried
         return any(received)
 
     return send_all
@@ -57,6 +57,8 @@ def mail(server: MailServer, address: str, news: Mapping[str, object]) -> bool:
         f"{text}.\n\nFirst seen: {news['since']}\n\n"
         "`ppcfetch status` lists all alarms, and `ppcfetch doctor` says what to do.\n"
     )
+    if "url" in news:
+        body += f"\n{news['url']}\n"
     message_id = f"<{name}@{server.sender.domain}>"
     try:
         send(server, Mail(address, text, body, message_id=message_id), within=MAIL_DEADLINE)
@@ -88,7 +90,10 @@ class AlarmWebhook:
         """Post news as the receiver takes it; return whether it was received, and log why not."""
         if self.now() < self._quiet_until:
             return False
-        body = write_body(service_of(self.address), ChatMessage(str(news.get("text"))), news)
+        links = [("Open the operators' page", str(news["url"]))] if "url" in news else []
+        body = write_body(
+            service_of(self.address), ChatMessage(str(news.get("text")), links=links), news
+        )
         try:
             send_json(self.address, body, within=self.within, allow=None)
         except (MessageNotSent, MessageRefused) as error:

@@ -7,13 +7,14 @@ from ipaddress import ip_network
 import pytest
 
 from ppcfetch.messages.subscriptions import Choice
-from ppcfetch.operations.monitoring.alarm_news import AlarmWebhook, news_of
+from ppcfetch.operations.monitoring.alarm_news import AlarmWebhook, by_all, news_of
 from ppcfetch.queue.outcome import ATTEMPTS_IN_OUTAGE
 from tests.contract.messages.messages_rig import new_ad
 from tests.support.chats import CHATS
 from tests.support.servers.raw_server import serving
 
 LOOPBACK = [ip_network("127.0.0.0/8")]
+OPS = "https://ads.example/ops"
 ALARM = news_of("disk_full", "began", "the disk is full")
 
 
@@ -50,12 +51,13 @@ def test_every_chat_shows_messages_and_alarms(reader):
     with receiver() as (address, received):
         queue(reader, *(address + path for path in CHATS))
         assert reader.works(networks=LOOPBACK) == []
-        assert all(AlarmWebhook(address + path)(ALARM) for path in CHATS)
+        assert by_all([AlarmWebhook(address + path) for path in CHATS], OPS)(ALARM)
 
     for path, show in CHATS.items():
         message, alarm = (show(body) for at, body in received if at.startswith(path.split("#")[0]))
         assert "Deals" in message
-        assert alarm == "ppcfetch alarm began: the disk is full"
+        assert alarm.startswith("ppcfetch alarm began: the disk is full\n")
+        assert OPS in alarm
     assert sum(at.endswith("?wait=true") for at, _ in received) == 2
 
 
