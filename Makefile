@@ -28,12 +28,12 @@ help: ## list these commands
 	@sed -n 's/^\([a-z]*\):.*## /  make \1	/p' Makefile
 
 run: .venv/runtime.stamp ## start everything: database, stream, archive emulator, site, workers
-	@exec $(BIN)/ppcfetch up
+	@exec $(BIN)/ppcfetch up --install-ocr requirements-ocr.lock
 
 test: .venv/dev.stamp ## run the tests, or one file or folder of them (T=tests/unit/queue)
 	@$(PYTEST) $(if $(T),$(T) -m "not bench",$(PARALLEL) -m "not bench and not proof")
 
-proof: .venv/dev.stamp .venv/fuzz.stamp $(SERVERS) ## run the long tests: crashes, chaos, deployments, sabotage, all servers
+proof: .venv/dev.stamp .venv/ocr/installed.lock .venv/fuzz.stamp $(SERVERS) ## run the long tests: crashes, chaos, deployments, sabotage, all servers
 	@$(PYTEST) $(PARALLEL) -m proof --ignore tests/e2e/test_chaos.py
 	@$(PYTEST) tests/e2e/test_chaos.py -m proof
 
@@ -80,11 +80,13 @@ screenshots: .venv/dev.stamp ## take the pictures in README.md again, after the 
 	@$(BIN)/python -m tests.support.screenshots
 
 lock: .venv/dev.stamp ## pin all requirements again, with hashes (UPGRADE=--upgrade for newer ones)
-	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --output-file requirements.lock
-	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra local \
+	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra read --output-file requirements.lock
+	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra embedded --extra read \
 		--constraints requirements.lock --output-file requirements-local.lock
-	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra local --extra read --group dev \
+	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra embedded --extra read --group dev \
 		--constraints requirements-local.lock --output-file requirements-dev.lock
+	@$(COMPILE) $(UPGRADE) --group ocr --constraints requirements-dev.lock \
+		--output-file requirements-ocr.lock
 	@$(COMPILE) $(UPGRADE) --group emulator --constraints requirements-local.lock \
 		--output-file requirements-emulator.lock
 	@$(COMPILE) $(UPGRADE) --group fuzz --no-deps --output-file requirements-fuzz.lock
@@ -131,4 +133,9 @@ clean: ## remove the environment and all caches, but not ./var
 	@rm -rf .venv/conda/$*
 	@micromamba create --quiet --yes --prefix "$$PWD/.venv/conda/$*" \
 		--override-channels --channel conda-forge $(subst server-,server=,$*)
+	@touch $@
+
+.venv/ocr/installed.lock: requirements-ocr.lock | .venv/dev.stamp
+	@echo "Installing RapidOCR ..."
+	@$(BIN)/python -m ppcfetch.content.ocr.install requirements-ocr.lock
 	@touch $@

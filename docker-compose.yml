@@ -1,4 +1,4 @@
-# PostgreSQL, Redis, the site and both pools. Put PPCFETCH_SECRET_KEY, POSTGRES_PASSWORD and
+# PostgreSQL, Redis, the site, both pools and OCR. Put PPCFETCH_SECRET_KEY, POSTGRES_PASSWORD and
 # REDIS_PASSWORD into .env, then run: docker compose up -d
 # For the real archive, set PPCFETCH_ARCHIVE_URL; for the emulator, add `--profile emulator`.
 
@@ -106,6 +106,11 @@ services:
       retries: 3
       start_period: 20s
     stop_grace_period: 60s
+
+  transcriber:
+    <<: *ppcfetch
+    command: ["transcribe"]
+    stop_grace_period: 30s
 
   archive:
     build:

@@ -5,6 +5,8 @@ import signal
 import sys
 from contextlib import ExitStack
 from dataclasses import asdict
+from functools import partial
+from pathlib import Path
 from threading import Event
 
 import click
@@ -14,7 +16,8 @@ from ppcfetch.archive.content import Words
 from ppcfetch.cli.terminal import json_option, log_unknown_settings, print_rows
 from ppcfetch.cli.worker import MAX_SILENCE_SECONDS, worker
 from ppcfetch.content.model import missing_part
-from ppcfetch.content.transcribe import read_sample, transcribe_all
+from ppcfetch.content.ocr.install import ensure_engine
+from ppcfetch.content.transcribe import announced, read_sample, transcribe_all
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_addresses, may_transcribe, secret_key
@@ -22,6 +25,14 @@ from ppcfetch.wiring.connections import open_engine
 from ppcfetch.wiring.site_server import gunicorn_arguments
 
 __all__ = ["MAX_SILENCE_SECONDS", "transcribe", "web", "worker"]
+
+NICENESS = 10
+
+install_ocr_option = click.option(
+    "--install-ocr",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    help="Lock file from which to install RapidOCR, if there is no other OCR engine.",
+)
 
 
 @click.command()
@@ -49,33 +60,36 @@ def web(host: str | None, port: int | None, processes: int, threads: int) -> Non
     help="Print the words in this many pictures, and store nothing.",
 )
 @json_option
-def transcribe(sample: int | None, *, as_json: bool) -> None:
-    """Read the words in pictures of text ads until SIGTERM.
+@install_ocr_option
+def transcribe(sample: int | None, *, as_json: bool, install_ocr: Path | None = None) -> None:
+    """Read the words in pictures of ads until SIGTERM, on one core and at a low priority.
 
-    Some letters will be wrong, so for the real archive this is off until you set
-    PPCFETCH_TRANSCRIBE=true. Look at a --sample first.
+    Tesseract reads them if its model is installed, else RapidOCR. Some letters will be wrong:
+    --sample shows how well it works.
     """
-    if missing := missing_part():
+    if install_ocr is None and (missing := missing_part()):
         raise ConfigurationError(missing)
     from ppcfetch.content.screenshots import PictureReader
     from workers.signals import on_signals
 
     settings = load_settings()
+    if sample is None:
+        if not may_transcribe(settings):
+            raise ConfigurationError("PPCFETCH_TRANSCRIBE is false, so pictures are not read")
+        logs.configure()
+        os.nice(NICENESS)
+    os.environ.setdefault("OMP_THREAD_LIMIT", "1")
     with ExitStack() as stack:
         address = find_addresses(settings).database
         engine = open_engine(stack, address, "ppcfetch transcribe", size=1)
-        if sample is None and not may_transcribe(settings):
-            raise ConfigurationError(
-                "words in pictures of the real archive are only read with PPCFETCH_TRANSCRIBE=true;"
-                " `ppcfetch transcribe --sample 10` shows how well that works"
-            )
+        if install_ocr is not None:
+            ensure_engine(install_ocr, partial(announced, engine, "RapidOCR (being installed)"))
         reader = stack.enter_context(PictureReader())
         if sample is not None:
             rows = [asdict(words or Words()) for words in read_sample(engine, reader.read, sample)]
             empty = "There are no pictures of text ads yet."
             print_rows(rows, as_json=as_json, title="Words in pictures", empty=empty)
             return
-        logs.configure()
         stopping = Event()
         on_signals((signal.SIGTERM, signal.SIGINT), stopping.set)
-        transcribe_all(engine, reader.read, stopping)
+        transcribe_all(engine, reader.read_any, stopping, name=reader.name)

@@ -10,6 +10,7 @@ import click
 
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.users import AddressTaken, add_user
+from ppcfetch.cli.processes import install_ocr_option
 from ppcfetch.domain_name import DomainName
 from ppcfetch.embedded import folder as files
 from ppcfetch.embedded.supervisor import Supervisor
@@ -33,8 +34,11 @@ GRACE_SECONDS = 45.0
 @click.option(
     "--data-dir", type=click.Path(path_type=Path), help="Folder for all data (PPCFETCH_DATA_DIR)."
 )
-def up(host: str | None, port: int | None, data_dir: Path | None) -> None:
-    """Start everything: PostgreSQL, Valkey, an archive emulator, the site and both pools.
+@install_ocr_option
+def up(
+    host: str | None, port: int | None, data_dir: Path | None, install_ocr: Path | None = None
+) -> None:
+    """Start everything: PostgreSQL, Valkey, an archive emulator, the site, both pools and OCR.
 
     All data is kept in ./var. Set PPCFETCH_DATABASE_URL, PPCFETCH_REDIS_URL or PPCFETCH_ARCHIVE_URL
     to use your own server instead of the embedded one. Ctrl-C or SIGTERM stops everything.
@@ -43,7 +47,7 @@ def up(host: str | None, port: int | None, data_dir: Path | None) -> None:
     settings = load_settings(host=host, port=port, data_dir=data_dir)
     supervisor = Supervisor(grace_seconds=GRACE_SECONDS, print_line=click.echo)
     on_signals((signal.SIGTERM, signal.SIGINT, signal.SIGHUP), supervisor.stopping.set)
-    stack = LocalStack(settings, supervisor, print_line=click.echo)
+    stack = LocalStack(settings, supervisor, print_line=click.echo, ocr_lock=install_ocr)
     try:
         addresses = stack.start()
         login = _demo_login(settings)

@@ -1,20 +1,38 @@
-"""Whether the parts that read pictures are installed. Most installations do without them."""
+"""Which OCR engine is installed: Tesseract if it has its model, else RapidOCR."""
 
+import os
+import sys
 from importlib.util import find_spec
 from pathlib import Path
 
+TESSERACT = "Tesseract"
+RAPID = "RapidOCR"
 MODEL = "Latin"
 FOLDER = Path("/usr/share/tesseract-ocr/5/tessdata")
-"""Where Debian puts the models."""
+"""Where Debian puts Tesseract's models."""
+ADDED = Path(sys.prefix, "ocr")
+"""Where `make run` puts RapidOCR, beside the packages that are in use."""
+
+
+def model_folder() -> Path:
+    """Return where Tesseract's model is looked for; its own variable names another place."""
+    return Path(os.environ.get("TESSDATA_PREFIX") or FOLDER)
+
+
+def installed_engines() -> list[str]:
+    """Return the names of the engines that can be used, the quicker one first."""
+    found = {
+        TESSERACT: find_spec("tesserocr") and (model_folder() / f"{MODEL}.traineddata").is_file(),
+        RAPID: ADDED.is_dir() or (find_spec("rapidocr") and find_spec("onnxruntime")),
+    }
+    return [name for name, is_there in found.items() if is_there]
 
 
 def missing_part() -> str | None:
-    """Return which part is missing and how to install it, or None if all are there."""
-    if find_spec("tesserocr") is None:
-        return "tesserocr is not installed: run `pip install -e '.[read]'` in the source folder"
-    if not (FOLDER / f"{MODEL}.traineddata").is_file():
-        return (
-            "the model for Latin alphabets is not installed:"
-            " run `apt-get install tesseract-ocr-script-latn`"
-        )
-    return None
+    """Return what is missing to read pictures and how to install it, or None if nothing is."""
+    if installed_engines():
+        return None
+    advice = "no OCR engine is installed: run `pip install '.[ocr]'` in the source folder"
+    if find_spec("tesserocr"):
+        return f"{advice}, or `apt-get install tesseract-ocr-script-latn`"
+    return advice

@@ -1,33 +1,36 @@
-"""Read the words of a text ad from its screenshot.
-
-Only Latin alphabets are read. Words in others get a low confidence, and are not used.
-"""
+"""Read the words in a picture: the fields of a text ad's screenshot, or what a banner says."""
 
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from io import BytesIO
+from statistics import fmean
 from types import TracebackType
 from typing import Self
 
-import tesserocr
 from PIL import Image, ImageOps, ImageStat
 
 from ppcfetch.archive.content import Words
-from ppcfetch.content.model import FOLDER, MODEL
+from ppcfetch.content.model import TESSERACT, installed_engines
+from ppcfetch.content.ocr.engine import Found, OcrEngine
+from ppcfetch.content.ocr.photos import without_photos
+from ppcfetch.content.ocr.rapid import Rapid
 
 MIN_CONFIDENCE = 80
 """Words of Latin alphabets had 88 to 95 on average, everything else at most 78."""
+SURE = 88
+"""From this confidence on, a word counts without the layout of a text ad around it."""
 WIDTH = 720
 """Small letters are read best when the picture is enlarged to about this width."""
 BORDER = 20
 MAX_HEIGHT = 1000
-DEADLINE_MS = 3000
-"""Noise can keep the engine busy for much longer."""
+DEADLINE_MS = 60_000
+"""Noise can keep Tesseract busy for ever; on a busy machine, an ordinary picture takes seconds."""
 
 _ADDRESS = re.compile(r"\S+\.\S+")
 _DASHES = re.compile(r"[-–—]{2,}")
 _SAID = re.compile(r"[^\W_]|&")
+_WORD = re.compile(r"[^\W\d_]{3}")
 _INDENT = 20
 """By how many pixels letters at the same margin may differ; logos are wider."""
 _GAP = 20
@@ -87,7 +90,7 @@ def fields_of(lines: Sequence[Line]) -> Words | None:
         description=" ".join(line.text for line in description) or None,
         display_url=address.text,
         business=" ".join(business) or None,
-        sitelinks=tuple(link for line in sitelinks for link in _parts(line)),
+        sitelinks=tuple(link for line in sitelinks for link in _links(line)),
     )
 
 
@@ -97,8 +100,14 @@ def _ends_in_address(line: Line) -> bool:
     )
 
 
+def _links(line: Line) -> Iterator[str]:
+    """Return the sitelinks of a line. Dots can stick to words, and an arrow be read as a letter."""
+    links = (link.strip() for part in _parts(line) for link in re.split("[·•]", part))
+    return (link for link in links if len(link) > 1)
+
+
 def _parts(line: Line) -> Iterator[str]:
-    """Return the sitelinks of a line, without the dots and arrows between them."""
+    """Return the words of a line, grouped by the gaps and signs between them."""
     part: list[Word] = []
     for word in line.words:
         is_sign = not _SAID.search(word.text)
@@ -118,30 +127,25 @@ def _take(lines: Sequence[Line], *, is_blue: bool) -> Sequence[Line]:
 
 
 class PictureReader:
-    """Reads pictures one after the other. The model takes 280 MB of memory."""
+    """Reads pictures one after the other."""
 
-    def __init__(self) -> None:
-        """Load the model, which `model.missing_part` must have found."""
-        self._engine = tesserocr.PyTessBaseAPI(
-            path=str(FOLDER), lang=MODEL, psm=tesserocr.PSM.SINGLE_BLOCK
-        )
+    def __init__(self, engine: str | None = None) -> None:
+        """Load an engine of `model.installed_engines`, by default the first."""
+        self.name = engine or installed_engines()[0]
+        self._engine = _load(self.name)
 
     def read(self, body: bytes) -> Words | None:
         """Return the words in the screenshot of a text ad, or None if they cannot be read."""
-        with Image.open(BytesIO(body), formats=("WEBP",)) as opened:
-            picture = opened.convert("RGB")
-        size = (WIDTH, round(picture.height * WIDTH / picture.width))
-        if size[1] > 2 * MAX_HEIGHT:
-            return None
-        large = ImageOps.expand(picture.resize(size, Image.Resampling.LANCZOS), BORDER, "white")
-        self._engine.SetImage(large.convert("L"))
-        if not self._engine.Recognize(DEADLINE_MS) or self._engine.MeanTextConf() < MIN_CONFIDENCE:
-            return None
-        return fields_of([*self._lines(large)])
+        return self._fields(_opened(body))
+
+    def read_any(self, body: bytes) -> Words | str:
+        """Return the fields of a text ad; of any other picture, the words that are certain."""
+        picture = _opened(body)
+        return self._fields(picture) or self._sure_words(picture)
 
     def close(self) -> None:
         """Free the model's memory."""
-        self._engine.End()
+        self._engine.close()
 
     def __enter__(self) -> Self:
         return self
@@ -154,19 +158,53 @@ class PictureReader:
     ) -> None:
         self.close()
 
-    def _lines(self, picture: Image.Image) -> Iterator[Line]:
-        words: list[Word] = []
-        box = (0, 0, 0, 0)
-        line, word = tesserocr.RIL.TEXTLINE, tesserocr.RIL.WORD
-        for found in tesserocr.iterate_level(self._engine.GetIterator(), word):
-            if found.IsAtBeginningOf(line):
-                if words:
-                    yield Line(words, _is_blue(picture.crop(box)))
-                words, box = [], found.BoundingBox(line)
-            left, _, right, _ = found.BoundingBox(word)
-            words.append(Word(found.GetUTF8Text(word), left, right))
-        if words:
-            yield Line(words, _is_blue(picture.crop(box)))
+    def _fields(self, picture: Image.Image) -> Words | None:
+        scale = WIDTH / picture.width
+        cleaned = without_photos(picture) if picture.height * scale <= 2 * MAX_HEIGHT else None
+        if cleaned is None:
+            return None
+        large = _enlarged(cleaned, scale)
+        lines = self._engine.lines(large, is_block=True)
+        if not lines or _confidence([word for line in lines for word in line]) < MIN_CONFIDENCE:
+            return None
+        return fields_of([_line(words, large) for words in lines])
+
+    def _sure_words(self, picture: Image.Image) -> str:
+        large = _enlarged(picture, min(2, MAX_HEIGHT / max(picture.size)))
+        lines = (
+            " ".join(word.text for word in line if word.confidence >= SURE)
+            for line in self._engine.lines(large, is_block=False)
+        )
+        return " ".join(line for line in lines if _WORD.search(line))
+
+
+def _load(name: str) -> OcrEngine:
+    if name != TESSERACT:
+        return Rapid()
+    from ppcfetch.content.ocr.tesseract import Tesseract  # noqa: PLC0415 - may not be installed
+
+    return Tesseract(DEADLINE_MS)
+
+
+def _opened(body: bytes) -> Image.Image:
+    with Image.open(BytesIO(body), formats=("WEBP",)) as opened:
+        return opened.convert("RGB")
+
+
+def _enlarged(picture: Image.Image, scale: float) -> Image.Image:
+    size = (max(round(picture.width * scale), 1), max(round(picture.height * scale), 1))
+    return ImageOps.expand(picture.resize(size, Image.Resampling.LANCZOS), BORDER, "white")
+
+
+def _confidence(words: Sequence[Found]) -> float:
+    """Return the mean by letters, so that arrows and dots hardly count."""
+    return fmean([word.confidence for word in words], [len(word.text) for word in words])
+
+
+def _line(words: Sequence[Found], picture: Image.Image) -> Line:
+    lefts, tops, rights, bottoms = zip(*(word.box for word in words), strict=True)
+    ink = picture.crop((min(lefts), min(tops), max(rights), max(bottoms)))
+    return Line([Word(word.text, word.box[0], word.box[2]) for word in words], _is_blue(ink))
 
 
 def _is_blue(line: Image.Image) -> bool:

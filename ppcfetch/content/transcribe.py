@@ -8,11 +8,11 @@ the others.
 import json
 import time
 from collections import deque
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from statistics import fmean
-from threading import Event
+from threading import Event, Thread
 from typing import Any
 
 import structlog
@@ -118,6 +118,26 @@ def transcribe_all(engine: Engine, read: AnyReader, stopping: Event, *, name: st
             took.append(time.monotonic() - began)
     with suppress(DatabaseUnavailable):
         _note(engine, _LEAVE, {})
+
+
+@contextmanager
+def announced(engine: Engine, name: str) -> Iterator[None]:
+    """Count as a running transcriber while one is prepared, so that open pages wait for words."""
+    done = Event()
+
+    def report() -> None:
+        while not done.is_set():
+            with suppress(DatabaseUnavailable):
+                _note(engine, _REPORT, {"engine": name, "seconds": 1})
+            done.wait(REPORT_SECONDS)
+
+    reporter = Thread(target=report, daemon=True)
+    reporter.start()
+    try:
+        yield
+    finally:
+        done.set()
+        reporter.join()
 
 
 def transcribe_next(engine: Engine, read: AnyReader) -> bool:

@@ -71,8 +71,8 @@ def is_invented(settings: Settings) -> bool:
 
 
 def may_transcribe(settings: Settings) -> bool:
-    """Return whether words that are read in pictures may be stored. Raises: ConfigurationError."""
-    return is_invented(settings) if settings.transcribe is None else settings.transcribe
+    """Return whether words that are read in pictures may be stored."""
+    return settings.transcribe is not False
 
 
 def ensure_secret_key(data_dir: Path) -> None:

@@ -36,9 +36,15 @@ class LocalStack:
     """The servers and programs of one `ppcfetch up`."""
 
     def __init__(
-        self, settings: Settings, supervisor: Supervisor, *, print_line: Callable[[str], None]
+        self,
+        settings: Settings,
+        supervisor: Supervisor,
+        *,
+        print_line: Callable[[str], None],
+        ocr_lock: Path | None = None,
     ) -> None:
-        """Store the options; `start` does the work."""
+        """Store the options; `start` does the work. `ocr_lock` installs RapidOCR if needed."""
+        self._ocr_lock = ocr_lock
         self._settings = settings
         self._supervisor = supervisor
         self._print_line = print_line
@@ -73,8 +79,6 @@ class LocalStack:
         self._run("web", "web")
         for pool in Pool:
             self._run(f"worker-{pool}", "worker", "--pool", str(pool))
-        if missing_part() is None and may_transcribe(self._settings):
-            self._run("transcriber", "transcribe")
         return addresses
 
     def stop(self) -> None:
@@ -91,16 +95,33 @@ class LocalStack:
                 server.start()
 
     def wait_until_ready(self) -> None:
-        """Wait until the site is ready. Raises: ConfigurationError if it takes too long."""
+        """Wait until the site is ready; only then start the transcriber, which would delay it.
+
+        Raises: ConfigurationError if it takes too long.
+        """
         deadline = time.monotonic() + READY_SECONDS
         while not self._supervisor.stopping.wait(POLL_SECONDS):
             if _is_ready(self._settings):
+                self._start_transcriber()
                 return
             self._supervisor.look()
             if time.monotonic() > deadline:
                 raise ConfigurationError(
                     f"the site is not ready after {READY_SECONDS:.0f} s: see {self._logs}"
                 )
+
+    def _start_transcriber(self) -> None:
+        if not may_transcribe(self._settings):
+            return
+        missing = missing_part()
+        if self._ocr_lock is not None:
+            if missing:
+                self._print_line("Installing RapidOCR in the background, to read pictures …")
+            self._run("transcriber", "transcribe", "--install-ocr", str(self._ocr_lock.absolute()))
+        elif missing:
+            self._print_line(f"The words in pictures are not read, because {missing}.")
+        else:
+            self._run("transcriber", "transcribe")
 
     def _start_servers(self) -> Addresses:
         settings = self._settings

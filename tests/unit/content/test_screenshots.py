@@ -8,9 +8,9 @@ import pytest
 from PIL import Image, ImageDraw, ImageFont
 
 from ppcfetch.archive.content import Words
-from ppcfetch.content.model import missing_part
-from ppcfetch.content.screenshots import Line, PictureReader, Word
-from tests.support.servers.embedded import require
+from ppcfetch.content.model import RAPID, TESSERACT, installed_engines
+from ppcfetch.content.screenshots import Line, PictureReader, Word, fields_of
+from tests.support.programs import require
 
 BLUE, GREY, BLACK = "#1558d6", "#4d5156", "#202124"
 BUSINESS = ("Harbour Lamps", BLACK, 14)
@@ -41,11 +41,11 @@ def drawn(*lines: tuple[str, str, int]) -> Image.Image:
     return picture
 
 
-@pytest.fixture(scope="module")
-def reader() -> Iterator[PictureReader]:
-    """Load the model once."""
-    require("the model for Latin alphabets", found=missing_part() is None)
-    with PictureReader() as made:
+@pytest.fixture(scope="module", params=[TESSERACT, pytest.param(RAPID, marks=pytest.mark.proof)])
+def reader(request) -> Iterator[PictureReader]:
+    """Load each engine once."""
+    require(request.param, found=request.param in installed_engines())
+    with PictureReader(request.param) as made:
         yield made
 
 
@@ -92,3 +92,58 @@ def noise() -> Image.Image:
 )
 def test_what_is_no_text_ad_gives_no_words(reader: PictureReader, picture: Image.Image) -> None:
     assert reader.read(saved(picture)) is None
+
+
+@pytest.mark.parametrize("left", [16, 270])
+@pytest.mark.parametrize("ground", ["#2050d0", "#c8b090", "white"])
+def test_a_photo_beside_the_text_adds_no_letters_and_no_colour(reader, ground, left):
+    photo, seeded = Image.new("RGB", (94, 94), ground), random.Random(left)
+    pen = ImageDraw.Draw(photo)
+    for _ in range(25):
+        pen.line([seeded.randrange(94) for _ in range(4)], seeded.choice([BLUE, BLACK]), 2)
+    pen.text((20, 30), "SALE", BLACK, ImageFont.load_default(18))
+    ad = drawn(BUSINESS, ADDRESS, *[("", GREY, 14)] * 3)
+    ad.paste(photo, (left, 72))
+    lines = (HEADLINE, ("Soft light for long evenings.", GREY, 14), ("Order today.", GREY, 14))
+    for number, (words, colour, size) in enumerate(lines):
+        place = (122 if left == 16 else 16, 72 + 28 * number)
+        ImageDraw.Draw(ad).text(place, words, colour, ImageFont.load_default(size))
+
+    found = reader.read(saved(ad))
+
+    assert (found.headline, found.sitelinks) == (HEADLINE[0], ())
+    assert found.description == "Soft light for long evenings. Order today."
+
+
+def test_a_frame_around_the_ad_is_no_photo(reader):
+    ad = drawn(BUSINESS, ADDRESS, HEADLINE, *DESCRIPTION)
+    ImageDraw.Draw(ad).rounded_rectangle((2, 2, 377, ad.height - 3), 8, outline="#c0c0c0", width=2)
+
+    assert reader.read(saved(ad)).headline == HEADLINE[0]
+
+
+def test_a_banner_gives_its_words_and_a_photo_none(reader):
+    banner = Image.new("RGB", (300, 250), "#204060")
+    pen = ImageDraw.Draw(banner)
+    pen.ellipse((100, 120, 200, 220), "orange")
+    assert reader.read_any(saved(banner)) == ""
+
+    pen.text((20, 30), "Winter Sale", "white", ImageFont.load_default(32))
+
+    assert reader.read_any(saved(banner)) == "Winter Sale"
+
+
+@pytest.mark.parametrize("size", [(1, 1), (800, 1), (1, 800)])
+def test_a_picture_of_any_shape_can_be_read(reader, size):
+    assert reader.read_any(saved(Image.new("RGB", size, "white"))) == ""
+
+
+def test_dots_that_stick_to_sitelinks_part_them_and_a_misread_arrow_is_none():
+    lines = [
+        Line([Word("shop.example", 0, 90)], is_blue=False),
+        Line([Word("Coats", 0, 90)], is_blue=True),
+        Line([Word("Warm.", 0, 90)], is_blue=False),
+        Line([Word("Men·Women", 0, 90), Word("7", 600, 610)], is_blue=True),
+    ]
+
+    assert fields_of(lines).sitelinks == ("Men", "Women")

@@ -1,0 +1,1 @@
+"""OCR: the two engines, what they are given, and how one is installed."""

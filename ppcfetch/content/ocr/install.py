@@ -1,0 +1,69 @@
+"""Install RapidOCR from a lock file, while the site is already running.
+
+It goes into a folder of its own, which appears only when it is complete. So an interrupted download
+leaves nothing half installed, and no package changes under a running process.
+"""
+
+import fcntl
+import os
+import shutil
+import signal
+import sys
+import time
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+from pathlib import Path
+
+import structlog
+
+from ppcfetch.content.model import ADDED, TESSERACT, installed_engines
+from ppcfetch.embedded.process import start_child
+
+RETRY_SECONDS = 300
+COPY = "installed.lock"
+_PIP = "-m pip install --quiet --no-input --disable-pip-version-check --no-compile --require-hashes"
+
+
+def ensure_engine(lock: Path, meanwhile: Callable[[], AbstractContextManager[None]]) -> None:
+    """Return once there is an engine; install or update our RapidOCR unless there is another."""
+    engines = installed_engines()
+    if TESSERACT in engines or (engines and not ADDED.is_dir()):
+        return
+    while True:
+        with meanwhile():
+            if install(lock) or engines:
+                return
+        structlog.get_logger().warning("ocr.not_installed", again_in_seconds=RETRY_SECONDS)
+        time.sleep(RETRY_SECONDS)
+
+
+def install(lock: Path, folder: Path = ADDED) -> bool:
+    """Install the packages of a lock file unless that was done; return whether they are there.
+
+    pip prints why they are not.
+    """
+    with folder.with_suffix(".busy").open("w") as busy:
+        fcntl.flock(busy, fcntl.LOCK_EX)
+        if (folder / COPY).is_file() and (folder / COPY).read_bytes() == lock.read_bytes():
+            return True
+        work = folder.with_suffix(".part")
+        shutil.rmtree(work, ignore_errors=True)
+        work.mkdir()
+        new = work / "new"
+        pip = start_child(
+            [sys.executable, *_PIP.split(), "--no-deps", f"--target={new}", f"-r{lock.absolute()}"],
+            log=sys.stderr.buffer,
+            environment={**os.environ, "TMPDIR": str(work)},
+            death_signal=signal.SIGTERM,
+        )
+        if pip.wait() == 0:
+            shutil.copyfile(lock, new / COPY)
+            if folder.exists():
+                folder.rename(work / "old")
+            new.rename(folder)
+        shutil.rmtree(work)
+        return pip.returncode == 0
+
+
+if __name__ == "__main__":
+    sys.exit(not install(Path(sys.argv[1])))
