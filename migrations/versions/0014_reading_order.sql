@@ -50,6 +50,15 @@ COMMENT ON COLUMN ad_content.priority IS 'in which order pictures are transcribe
 COMMENT ON COLUMN ad_content.picture_text IS 'words in a picture without the layout of a text ad; null: not transcribed';
 COMMENT ON COLUMN ad_content.transcribe_at IS 'when a transcription that was interrupted is repeated';
 
+-- Countries from the archive's own page of an ad count wherever countries do.
+INSERT INTO ad_content (domain, advertiser_id, creative_id, countries)
+SELECT domain, advertiser_id, creative_id,
+    ARRAY(SELECT jsonb_object_keys(details -> 'countries') ORDER BY 1)
+FROM ad_details JOIN ads USING (advertiser_id, creative_id)
+WHERE jsonb_typeof(details -> 'countries') = 'object' AND details -> 'countries' <> '{}'
+ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE
+SET countries = ARRAY(SELECT DISTINCT unnest(ad_content.countries || excluded.countries) ORDER BY 1);
+
 -- Banners, and screenshots in which no words were found.
 UPDATE ad_content SET to_transcribe = true, priority = 9
 WHERE picture IS NOT NULL AND source IS NULL AND NOT to_transcribe;

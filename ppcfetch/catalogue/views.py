@@ -99,6 +99,8 @@ class Content:
     """Equal for ads that say the same, apart from numbers."""
     countries: tuple[str, ...] | None = None
     """ISO codes of countries where it was shown, None if nobody asked."""
+    picture_text: str | None = None
+    """Words that were read in a picture without the layout of a text ad, such as a banner."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,6 +2,7 @@
 
 import click
 
+from ppcfetch.catalogue.backlog import Backlog, describe
 from ppcfetch.catalogue.words import SHRUNK, describe_scope
 from ppcfetch.cli.earlier_keys import job_keys
 from ppcfetch.cli.fetch import describe_fetch
@@ -63,10 +64,12 @@ def _print_explanation(found: Explanation) -> None:
     for reason in found.why:
         click.echo(f"  why     {printable(reason)}")
     click.echo(f"  next    {printable(found.what_next)}")
+    if found.backlog is not None and (found.backlog.previews or found.backlog.words):
+        click.echo(f"  ads     {describe(found.backlog)}")
 
 
 def _row(found: Explanation, fetch: Fetch | None) -> dict[str, object]:
-    job = found.job
+    job, backlog = found.job, found.backlog or Backlog()
     return {
         "job": job.id,
         "fetch": job.fetch_id,
@@ -88,4 +91,6 @@ def _row(found: Explanation, fetch: Fetch | None) -> dict[str, object]:
         "progress_age_seconds": found.progress_age,
         "why": found.why,
         "next": found.what_next,
+        "ads_to_read": backlog.ads,
+        "reading_seconds": backlog.time,
     }

@@ -69,6 +69,8 @@ def jobs(
 
 
 def _row(job: JobView, *, whole: bool) -> dict[str, object]:
+    # A job that rests has stored why, without having failed.
+    rests = job.state in {JobState.QUEUED, JobState.RUNNING} and not job.attempts
     row = {
         "job": job.id,
         "state": str(job.state),
@@ -80,7 +82,8 @@ def _row(job: JobView, *, whole: bool) -> dict[str, object]:
         "error": job.error,
     }
     if not whole:
-        return row
+        why = row.pop("error")
+        return {**row, "note": why and f"{'waiting' if rests else 'error'}: {why}"}
     return {
         **row,
         "fetch": job.fetch_id,

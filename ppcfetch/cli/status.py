@@ -6,6 +6,7 @@ from dataclasses import asdict
 
 import click
 
+from ppcfetch.catalogue.backlog import read_backlog, read_transcriber
 from ppcfetch.catalogue.words import describe_scope
 from ppcfetch.cli.earlier_keys import with_earlier_names
 from ppcfetch.cli.terminal import json_option, print_json, print_rows
@@ -15,6 +16,7 @@ from ppcfetch.operations.doctor import (
     finding_of_egresses,
     finding_of_proxies,
     finding_of_settings,
+    finding_of_transcriber,
     finding_of_verification,
     findings_of_alarms,
     findings_of_queue,
@@ -33,7 +35,7 @@ from ppcfetch.operations.sweeper import failed_chores, sweeper_turn
 from ppcfetch.operations.verification import last_verification
 from ppcfetch.refresh.fetch import Fetch
 from ppcfetch.settings import Settings, load_settings, unknown_settings
-from ppcfetch.wiring.addresses import is_invented
+from ppcfetch.wiring.addresses import is_invented, may_transcribe
 from ppcfetch.wiring.commands import CommandServices, open_commands
 from ppcfetch.words import _
 
@@ -193,7 +195,10 @@ def _examine(services: CommandServices, settings: Settings) -> list[Finding]:
         )
     if verdicts.get("schema", Verdict.BAD) is Verdict.BAD:
         return findings
-    last = services.catalogue.read(last_verification)
+    read = services.catalogue.read
+    running, waiting = read(read_transcriber), read(read_backlog).words
+    findings.append(finding_of_transcriber(running, waiting, is_on=may_transcribe(settings)))
+    last = read(last_verification)
     if last or not is_invented(settings):
         findings.append(finding_of_verification(last))
     alarms, chores = services.alarms.current(), failed_chores(services.reading)

@@ -13,7 +13,8 @@ from typing import Any
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.ad import Query
-from ppcfetch.content.window import CURRENT, lock_content, window_of
+from ppcfetch.archive.order import reached
+from ppcfetch.content.window import CURRENT, AdKey, lock_content, window_of
 from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
 from ppcfetch.queue.postgres.kinds import Steps
@@ -22,8 +23,6 @@ from ppcfetch.walk.fetch_page import ArchiveAccess, fetch_page
 
 PAGE = 100
 """Ads on a full page of the archive."""
-LAST_ROWS = 3
-"""The rows at the end of a page that tell how far back it reaches."""
 
 _WINDOW = text(f"""
 SELECT advertiser_id, creative_id, last_shown FROM ({CURRENT}) newest
@@ -89,27 +88,30 @@ def _shown_in(
     for _page in range(len(found["ads"]) // PAGE + 2):
         page = yield from fetch_page(run, query, cursor, access=access)
         listed |= {ad.creative_id for ad in page.ads}
-        dates = [ad.last_shown for ad in page.ads if ad.last_shown]
         cursor = page.next_cursor
         if cursor is None or listed.issuperset(creative for _, creative in found["ads"]):
             break
-        # Single rows can be out of order, so one old date does not end the search.
-        if oldest and dates and max(dates[-LAST_ROWS:]) < oldest:
+        if oldest and (back_to := reached(page.ads)) and back_to < oldest:
             break
     return [place for place, (_, creative) in enumerate(found["ads"]) if creative in listed]
+
+
+def add_countries(connection: Connection, domain: str, ads: Mapping[AdKey, Sequence[str]]) -> None:
+    """Add countries to those in which some ads of a domain are known to have been shown."""
+    rows = [
+        {"advertiser_id": advertiser, "creative_id": creative, "countries": codes}
+        for (advertiser, creative), codes in ads.items()
+    ]
+    lock_content(connection, domain)
+    connection.execute(_STORE, {"domain": domain, "ads": json.dumps(rows)})
 
 
 def _store(
     connection: Connection, domain: DomainName, found: Mapping[str, Any], countries: Sequence[str]
 ) -> None:
     shown = {country: set(places) for country, places in found["shown"].items()}
-    ads = [
-        {
-            "advertiser_id": advertiser,
-            "creative_id": creative,
-            "countries": [country for country in countries if place in shown[country]],
-        }
+    ads = {
+        (advertiser, creative): [country for country in countries if place in shown[country]]
         for place, (advertiser, creative) in enumerate(found["ads"])
-    ]
-    lock_content(connection, domain.name)
-    connection.execute(_STORE, {"domain": domain.name, "ads": json.dumps(ads)})
+    }
+    add_countries(connection, domain.name, ads)

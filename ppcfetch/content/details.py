@@ -1,16 +1,27 @@
 """Read what the archive's own page of an ad says, for somebody who looks at the ad."""
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from functools import partial
 from typing import Protocol
 
-from sqlalchemy import text
+from sqlalchemy import Connection, text
 
 from ppcfetch.archive.details import AdDetails
+from ppcfetch.content.countries import add_countries
 from ppcfetch.errors import PreviewGone
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
 from ppcfetch.walk.fetch_page import ArchiveAccess, ask_archive
+
+_HELD = text("""
+SELECT details FROM ad_details WHERE advertiser_id = :advertiser AND creative_id = :creative
+""")
+
+_DOMAINS = text("""
+SELECT domain FROM ads WHERE advertiser_id = :advertiser AND creative_id = :creative ORDER BY domain
+""")
 
 _STORE = text("""
 INSERT INTO ad_details (advertiser_id, creative_id, details)
@@ -47,5 +58,17 @@ def read_details(
             return AdDetails()  # that nothing is known is worth keeping as well
 
     details = yield from ask_archive(run, request, access=access)
-    values = {**task, "details": json.dumps(details.to_json())}
-    steps.save(run, {}, write=lambda connection: connection.execute(_STORE, values), ended=True)
+    steps.save(run, {}, write=partial(_store, ad=dict(task), details=details), ended=True)
+
+
+def _store(connection: Connection, ad: Mapping[str, str], details: AdDetails) -> None:
+    """Store details without forgetting a country, also where filters and exports find them."""
+    if (held := connection.scalar(_HELD, ad)) is not None:
+        before = AdDetails.from_json(held)
+        countries = {**(before.countries or {}), **(details.countries or {})}
+        details = before if details == AdDetails() else replace(details, countries=countries)
+    connection.execute(_STORE, {**ad, "details": json.dumps(details.to_json())})
+    if details.countries:
+        shown = {(ad["advertiser"], ad["creative"]): sorted(details.countries)}
+        for domain in connection.scalars(_DOMAINS, ad).all():
+            add_countries(connection, domain, shown)

@@ -138,6 +138,6 @@ def _counts(domain: str, due: Sequence[DueAd]) -> dict[str, object]:
         "domain": domain,
         "ads": len(due),
         "priority": int(min((ad.priority for ad in due), default=Priority.ACTIVE)),
-        "pictures": kinds.count(PreviewKind.IMAGE),
+        "pictures": kinds.count(PreviewKind.IMAGE) + kinds.count(PreviewKind.PAGE),
         "scripts": kinds.count(PreviewKind.SCRIPT),
     }

@@ -9,10 +9,11 @@ from functools import partial
 import structlog
 from sqlalchemy import Connection, Engine
 
-from ppcfetch.archive.ad import PreviewKind
+from ppcfetch.archive.ad import AdFormat, PreviewKind
 from ppcfetch.archive.content import AdContent, Previews
 from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.ports import RateLimiter
+from ppcfetch.archive.preview.overlay import read_overlay
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.clock import Clock, SystemClock
 from ppcfetch.content.line import LANES, note_left, rivals_of
@@ -20,7 +21,7 @@ from ppcfetch.content.request import pass_on
 from ppcfetch.content.store import Reading, picture_at, script_at, store_readings
 from ppcfetch.content.window import UNANSWERED, DueAd, Priority, due_ads
 from ppcfetch.database.engine import translated
-from ppcfetch.errors import NotYet, PreviewGone, PreviewUnreadable, Retryable
+from ppcfetch.errors import DatabaseUnavailable, NotYet, PreviewGone, PreviewUnreadable, Retryable
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
@@ -80,6 +81,8 @@ def read_preview(ad: DueAd, pool: Pool, *, access: PreviewAccess) -> Reading | t
         return permit
     try:
         content = access.previews.read(ad.preview, via=permit.egress)
+    except DatabaseUnavailable:
+        raise  # of the picture cache: no fault of the preview
     except Retryable as failure:
         # If the egress rests from now on, the next ad learns it.
         rate_limiter.failed(permit, failure)
@@ -102,11 +105,19 @@ def _known(ad: DueAd, database: Engine) -> AdContent | None:
     """Return what a preview shows, if that needs no request."""
     if ad.address is None:
         return None
+    if said := _in_overlay(ad):
+        return said
     with translated(), database.connect() as connection:
-        if ad.preview.kind is PreviewKind.SCRIPT:
-            return script_at(connection, ad.address)
+        if ad.preview.kind is not PreviewKind.IMAGE and (said := script_at(connection, ad.address)):
+            return said
         picture = picture_at(connection, ad.address)
     return AdContent(picture=picture) if picture else None
+
+
+def _in_overlay(ad: DueAd) -> AdContent | None:
+    """Return the words of a text ad that stand in the URL of its script."""
+    found = read_overlay(ad.preview.url or "") if ad.format is AdFormat.TEXT else None
+    return AdContent(found.words) if found and found.words and found.words.headline else None
 
 
 class _Turn:
@@ -117,11 +128,11 @@ class _Turn:
         self._job = run.lease.job
         sharing = defaultdict(list)
         for ad in due:
-            sharing[ad.address].append(ad)
+            sharing[ad.address, _in_overlay(ad)].append(ad)
         self._queues: dict[PreviewKind, deque[list[DueAd]]] = defaultdict(deque)
-        for ads in sharing.values():
-            self._queues[ads[0].preview.kind].append(ads)
-        self._places = {address: place for place, address in enumerate(sharing)}
+        for (_address, said), ads in sharing.items():
+            self._queues[PreviewKind.NONE if said else ads[0].preview.kind].append(ads)
+        self._places = {ad: place for place, ad in enumerate(due)}
         self._first = due[0].priority
         self._opened = sum(ad.priority is Priority.OPENED for ad in due)
         self._unsaved: list[Reading] = []
@@ -150,7 +161,7 @@ class _Turn:
         """Return the queues whose first ad has its turn, the most urgent first."""
         last = self._last_priority()
         places = {
-            kind: self._places[queue[0][0].address]
+            kind: self._places[queue[0][0]]
             for kind, queue in self._queues.items()
             if queue and queue[0][0].priority <= last
         }

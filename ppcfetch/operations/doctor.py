@@ -4,6 +4,8 @@ from collections.abc import Iterator, Sequence
 from datetime import timedelta
 
 from ppcfetch.archive.egress import EgressFacts
+from ppcfetch.catalogue.backlog import Transcriber
+from ppcfetch.content.model import missing_part
 from ppcfetch.operations.alarms import Alarm
 from ppcfetch.operations.servers import Finding, Verdict, good, warn
 from ppcfetch.operations.status import MAX_COUNTED, PoolState
@@ -104,6 +106,17 @@ def finding_of_verification(last: Verification | None) -> Finding:
         found = f"{found}, but not: {', '.join(last.broken)}"
         return warn(check, found, f"see what that breaks: {advice}")
     return good(check, found)
+
+
+def finding_of_transcriber(running: Transcriber | None, waiting: int, *, is_on: bool) -> Finding:
+    """Judge whether anything reads the words in pictures."""
+    check, left = "words in pictures", f"ads waiting: {waiting:,}"
+    if running is not None:
+        return good(check, f"{running.engine} reads them; {left}")
+    if not is_on:
+        return good(check, "not read, because PPCFETCH_TRANSCRIBE is false")
+    advice = missing_part() or "start the transcriber: ppcfetch transcribe"
+    return warn(check, f"nothing reads them, so most text ads get no words; {left}", advice)
 
 
 def finding_of_settings(unknown: Sequence[str], differing: Sequence[str] = ()) -> Finding:

@@ -10,6 +10,7 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Engine, text
 
+from ppcfetch.catalogue.backlog import Backlog, read_backlog
 from ppcfetch.database.engine import NO_ROOM, translated
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound, StreamUnavailable
@@ -113,6 +114,8 @@ class Explanation:
     """Who runs it; the ages below are of this lease."""
     beat_age: timedelta | None = None
     progress_age: timedelta | None = None
+    backlog: Backlog | None = None
+    """What is still to be read of the ads of its domain."""
 
 
 Reason = tuple[str, str]
@@ -157,7 +160,16 @@ def explain_job(
             owner=owners.get(job.holder or ""),
             rest=inspector.resting(settings.egresses),
         )
-    return explain(situation)
+    return _with_backlog(engine, explain(situation))
+
+
+def _with_backlog(engine: Engine, found: Explanation) -> Explanation:
+    """Add what is left of the job's domain: the work on it goes on after a job has ended."""
+    with translated(), engine.connect() as connection:
+        backlog = read_backlog(connection, [found.job.subject])
+    if backlog and found.job.state is JobState.DONE:
+        found = replace(found, what_next="the words and pictures of the domain's ads are read")
+    return replace(found, backlog=backlog)
 
 
 def explain(it: Situation) -> Explanation:

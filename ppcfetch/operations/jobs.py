@@ -72,7 +72,12 @@ jobs.task ->> 'domain' AS domain
 
 _CONDITIONS = {
     "pool": "pool = :pool",
-    "domain": "id IN (SELECT job_id FROM fetches WHERE domain = :domain)",
+    "domain": """id IN (
+        SELECT job_id FROM fetches WHERE domain = :domain
+        UNION ALL
+        SELECT id FROM jobs WHERE kind IN ('previews', 'countries') AND subject = :domain
+            AND state IN ('queued', 'running') AND kind <> 'walk'
+    )""",
     "after": "id < :after",
     "error": "strpos(error, :error) > 0",
     "since": "finished_at >= :since",

@@ -14,7 +14,7 @@ from functools import partial
 from sqlalchemy import Engine, TextClause, text
 
 from ppcfetch.database.engine import translated
-from ppcfetch.following.scope import is_kept
+from ppcfetch.following.scope import is_kept, is_wanted
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +28,7 @@ class RetentionPolicy:
     batch: int = 1000
     """The most rows of one kind that are looked at or deleted at once."""
     picture_bytes: int = 2**30
-    """Disk space for all pictures. Those that watched domains show may take more."""
+    """Disk space for all pictures. Those of lists and watched domains go last."""
 
 
 _PAGE_LOG = text("""
@@ -129,34 +129,30 @@ DELETE FROM audit WHERE id IN (
 )
 """)
 
-_DETAILS = text("""
-DELETE FROM ad_details WHERE (advertiser_id, creative_id) IN (
-    SELECT advertiser_id, creative_id FROM ad_details
-    WHERE read_at < clock_timestamp() - CAST(:age AS interval)
-    ORDER BY read_at LIMIT :count
-)
-""")
-
-# Those that watched domains show count as new again, so that each is looked at once.
-_PICTURES = text("""
+# Pictures of the last day go after all others: somebody may be looking at them, or their words are
+# not read yet. A hundredth more is freed, so that not every sweep has to sort all pictures.
+_PICTURES = text(f"""
 WITH used AS MATERIALIZED (
     SELECT coalesce(sum(octet_length(body)), 0) - :bytes AS excess FROM pictures
 ), oldest AS MATERIALIZED (
-    SELECT hash, octet_length(body) AS bytes, stored_at, EXISTS (
-        SELECT FROM ad_content JOIN watches USING (domain) WHERE picture = pictures.hash
-    ) AS needed
-    FROM pictures WHERE (SELECT excess FROM used) > 0
-    ORDER BY stored_at LIMIT :count
-), kept AS (
-    UPDATE pictures SET stored_at = clock_timestamp()
-    FROM oldest WHERE pictures.hash = oldest.hash AND needed
+    SELECT hash, octet_length(body) AS bytes, sum(octet_length(body)) OVER (
+        ORDER BY stored_at > now() - interval '1 day', is_wanted NULLS FIRST, stored_at, hash
+    ) AS freed
+    FROM pictures LEFT JOIN (
+        SELECT picture, bool_or(is_wanted) AS is_wanted
+        FROM ad_content JOIN (
+            SELECT domain, {is_wanted("domains.domain")} AS is_wanted FROM domains
+            WHERE {is_kept("domains.domain")}
+            OFFSET 0
+        ) listed USING (domain)
+        WHERE picture IS NOT NULL GROUP BY picture
+    ) kept ON kept.picture = pictures.hash
+    WHERE (SELECT excess FROM used) > 0
+    ORDER BY freed LIMIT :count
 )
-DELETE FROM pictures USING used, (
-    SELECT hash, sum(bytes) OVER (ORDER BY stored_at, hash) - bytes AS freed_before
-    FROM oldest WHERE NOT needed
-) old
-WHERE pictures.hash = old.hash AND freed_before < excess
-""")
+DELETE FROM pictures USING used, oldest
+WHERE pictures.hash = oldest.hash AND (freed - bytes < excess OR freed <= excess + :bytes / 100)
+""")  # noqa: S608 -- our own names
 
 # Left by ads that have been seen again on a later day. Pages that are being saved come first.
 _EMPTY_DAYS = text("""
@@ -214,7 +210,6 @@ class Pruner:
             self._prune_fetches,
             partial(self._delete, _SESSIONS, age=timedelta(0)),
             partial(self._delete, _AUDIT, age=keeping.fetches),
-            partial(self._delete, _DETAILS, age=keeping.fetches),
             partial(self._delete, _PICTURES, bytes=keeping.picture_bytes),
             partial(self._delete, _EMPTY_DAYS),
             self._prune_advertisers,

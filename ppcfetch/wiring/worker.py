@@ -13,6 +13,7 @@ from ppcfetch.clock import Clock, SystemClock
 from ppcfetch.content.countries import read_countries
 from ppcfetch.content.details import read_details
 from ppcfetch.content.line import LANES, note_pace
+from ppcfetch.content.picture_cache import PictureCache
 from ppcfetch.content.previews import STEP, PreviewAccess, read_previews
 from ppcfetch.content.request import COUNTRIES, DETAILS, PREVIEWS, catch_up
 from ppcfetch.content.summary import finish_walk
@@ -131,7 +132,9 @@ def _previews(tools: Tools) -> PreviewAccess:
     """Return the way to previews, whose hosts have rate limits of their own."""
     settings = tools.settings
     emulator = tools.addresses.archive if is_invented(settings) else None
-    client = PreviewClient(emulator, proxies=settings.ways)
+    client = PreviewClient(
+        emulator, proxies=settings.ways, pictures=PictureCache(tools.database).get
+    )
     tools.stack.callback(client.close)
     rate = settings.pictures_per_second
     total = rate and rate * len(settings.egresses)

@@ -122,6 +122,7 @@ SIGNED_IN = frozenset(
         "own_account.delete_key",
         "own_account.download",
         "pages.request_details",
+        "pages.request_preview",
         "watch_list.add",
         "watch_list.check",
         "watch_list.download",

@@ -114,6 +114,7 @@ ROUTES = (
     ("messages.change", "60 per minute", user_or_network),
     ("messages.test", "3 per minute;10 per hour", user_or_network),
     ("messages.stop", "60 per minute", visitor_network),
+    ("pages.request_preview", "60 per minute", user_or_network),
     ("pages.request_details", "60 per minute", user_or_network),
     ("pages.search", "120 per minute", visitor_network),
     ("pages.suggestions", "600 per minute", visitor_network),

@@ -40,5 +40,8 @@ for _address, _view in (
 ):
     blueprint.add_url_rule(_address, view_func=_view)
 blueprint.add_url_rule(
+    "/ads/<advertiser_id>/<creative_id>/preview", view_func=ad.request_preview, methods=["POST"]
+)
+blueprint.add_url_rule(
     "/ads/<advertiser_id>/<creative_id>/details", view_func=ad.request_details, methods=["POST"]
 )

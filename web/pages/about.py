@@ -4,6 +4,7 @@ from contextlib import suppress
 
 from flask import render_template
 
+from ppcfetch.catalogue.backlog import read_transcriber
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.operations.verification import last_verification
 from web.http.visitor import services, site
@@ -11,7 +12,10 @@ from web.http.visitor import services, site
 
 def about() -> str:
     """Explain where the data comes from and what is missing."""
-    verified = None
+    verified = transcriber = None
     with suppress(DatabaseUnavailable):
         verified = services().catalogue.read(last_verification)
-    return render_template("about.html", window=site().stale_window, verified=verified)
+        transcriber = services().catalogue.read(read_transcriber)
+    return render_template(
+        "about.html", window=site().stale_window, verified=verified, transcriber=transcriber
+    )

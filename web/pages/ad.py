@@ -1,17 +1,22 @@
-"""The page of an ad, and the form that has the archive's own page of it read."""
+"""The page of an ad, and the forms that have its preview and its details read."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from http import HTTPStatus
 
-from flask import g, redirect, render_template, url_for
+from flask import abort, g, make_response, redirect, render_template, request, url_for
 from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.archive.ad import Ad
+from ppcfetch.archive.content import Source
 from ppcfetch.archive.details import AdDetails, Criterion, Exposure, Impressions, Platform
+from ppcfetch.catalogue.backlog import read_backlog
 from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import KINDS
+from ppcfetch.content.store import MAX_EARLIER
+from ppcfetch.content.window import unread_among
+from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import UNKNOWN, _, country, moment, number, shown_day
 from web.http.visitor import may_browse, require_user, services
 from web.rendering.formatting import ad_text, archive_ad, plain
@@ -47,12 +52,26 @@ def ad(advertiser_id: str, creative_id: str) -> str:
     """Show an ad, what is known about it, and other ads of its advertiser."""
     page = services().catalogue.ad(advertiser_id, creative_id)
     stored = page.newest
+    read, domain = services().catalogue.read, stored.domain.name
+    resumes_at = read(read_backlog, [domain]).resumes_at if page.awaits_content else None
+    stage = "words" if page.lacks_words else "resting" if resumes_at else "preview"
+    if (
+        page.awaits_content
+        and "HX-Request" in request.headers
+        and request.args.get("stage") == stage
+    ):
+        abort(make_response("", HTTPStatus.NO_CONTENT))  # the open page is still right
     if not may_browse():
         page = replace(page, sightings=[stored])
     return render_template(
         "ad.html",
         page=page,
         stored=stored,
+        stage=stage,
+        resumes_at=resumes_at if stage == "resting" else None,
+        is_unread=page.lacks_words or read(unread_among, domain, [(advertiser_id, creative_id)]),
+        was_asked="HX-Request" in request.headers,
+        unfolded=MAX_EARLIER,
         title=title_of(stored),
         kind=KINDS[stored.ad.format],
         citation=citation_of(page),
@@ -64,6 +83,19 @@ def ad(advertiser_id: str, creative_id: str) -> str:
             :CARDS
         ],
     )
+
+
+def request_preview(advertiser_id: str, creative_id: str) -> Answer:
+    """Have the words and the picture of the ad read before all others."""
+    g.back = url_for("pages.ad", advertiser_id=advertiser_id, creative_id=creative_id)
+    domain = services().catalogue.ad(advertiser_id, creative_id).newest.domain
+    try:
+        services().content.request_ads(domain, [(advertiser_id, creative_id)], require_user().id)
+    except NotAllowedNow:
+        # A page that has asked by itself stays, with a button that gives the reason.
+        if "HX-Request" not in request.headers:
+            raise
+    return redirect(g.back, HTTPStatus.SEE_OTHER)
 
 
 def request_details(advertiser_id: str, creative_id: str) -> Answer:
@@ -95,6 +127,7 @@ def citation_of(page: AdPage) -> str:
             KINDS[found.format], plain(found.advertiser_name) or found.advertiser_id, stored.domain
         ),
         _shown(found),
+        _("Words read from its picture.") if stored.content.source is Source.PICTURE else "",
         _("Read from {} on {}.").format(archive_name(), moment(checked)) if checked else "",
         url_for(
             "pages.ad",

@@ -2,6 +2,7 @@
 
 from flask import render_template
 
+from ppcfetch.catalogue.backlog import describe, read_backlog
 from ppcfetch.operations.public_status import PublicStatus, read_status
 from ppcfetch.words import _
 from web.http.visitor import services, site
@@ -10,7 +11,10 @@ from web.http.visitor import services, site
 def status() -> str:
     """Say whether domains are being checked as usual."""
     found = services().catalogue.read(read_status)
-    return render_template("status.html", status=found, sentence=sentence_of(found))
+    backlog = describe(services().catalogue.read(read_backlog))
+    return render_template(
+        "status.html", status=found, backlog=backlog, sentence=sentence_of(found)
+    )
 
 
 def sentence_of(status: PublicStatus) -> str:

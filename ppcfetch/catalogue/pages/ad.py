@@ -8,6 +8,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.details import AdDetails
 from ppcfetch.catalogue.ads import newest_ads, one_ad
+from ppcfetch.catalogue.backlog import read_transcriber
 from ppcfetch.catalogue.views import AdQuery, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 
@@ -16,8 +17,9 @@ LOOKED_AT = 60
 
 _CHECKS = text("SELECT id, finished_at FROM fetches WHERE id = ANY(CAST(:ids AS bigint[]))")
 
-_EARLIER = text("""
-SELECT earlier FROM ad_content
+_CONTENT = text("""
+SELECT earlier, asked_at, priority, to_transcribe AND picture IS NOT NULL AS lacks_words
+FROM ad_content
 WHERE domain = :domain AND advertiser_id = :advertiser AND creative_id = :creative
 """)
 
@@ -26,7 +28,7 @@ SELECT stored.details, EXISTS (
     SELECT FROM jobs
     WHERE kind = 'details' AND subject = :creative AND state IN ('queued', 'running')
         AND kind <> 'walk'
-) AS is_active
+) AS is_active, CASE WHEN read_at < now() - interval '1 day' THEN read_at END AS old_at
 FROM (VALUES (1)) one (row)
 LEFT JOIN ad_details stored ON advertiser_id = :advertiser AND creative_id = :creative
 """)
@@ -40,6 +42,7 @@ class EarlierWords:
     description: str | None
     until: datetime
     """When we noticed that it says something else."""
+    landing_url: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,6 +67,12 @@ class AdPage:
     """What the archive's own page says; None if nobody has asked for it."""
     is_being_read: bool
     """Whether that page is being read."""
+    old_details_at: datetime | None = None
+    """When the details were read, if that is long enough ago to ask again."""
+    lacks_words: bool = False
+    """Whether its picture waits for a transcriber that is running."""
+    awaits_content: bool = False
+    """Whether its preview or the words in its picture are read next, because it was opened."""
 
 
 def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdPage:
@@ -73,6 +82,8 @@ def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdP
     ids = {one for found in sightings for one in (found.first_fetch_id, found.last_fetch_id)}
     key = {"advertiser": advertiser_id, "creative": creative_id, "domain": newest.domain.name}
     stored = connection.execute(_DETAILS, key).one()
+    said = connection.execute(_CONTENT, key).one_or_none()
+    lacks_words = bool(said and said.lacks_words and read_transcriber(connection))
     query = AdQuery(newest.domain, advertiser_id=advertiser_id)
     beside = newest_ads(connection, query, LOOKED_AT)
     same, *others = fold_ads(
@@ -87,12 +98,20 @@ def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdP
             if row.finished_at
         },
         earlier=[
-            EarlierWords(one["headline"], one["description"], datetime.fromisoformat(one["until"]))
-            for one in connection.scalar(_EARLIER, key) or ()
+            EarlierWords(
+                one["headline"],
+                one["description"],
+                datetime.fromisoformat(one["until"]),
+                one.get("landing_url"),
+            )
+            for one in (said.earlier if said else ())
         ],
         same=same,
         looked_at=len(beside),
         others=others,
         details=None if stored.details is None else AdDetails.from_json(stored.details),
         is_being_read=stored.is_active,
+        old_details_at=stored.old_at,
+        lacks_words=lacks_words,
+        awaits_content=bool(said and (said.asked_at or (lacks_words and said.priority == 0))),
     )

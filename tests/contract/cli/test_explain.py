@@ -9,6 +9,7 @@ from ppcfetch.errors import NotFound
 from ppcfetch.queue.outcome import Rest
 from ppcfetch.refresh.fetch import UNTIL_WANTED
 from tests.contract.cli.commands_rig import NOWHERE, Commands
+from tests.contract.content.content_rig import Content, image, text_ad
 from tests.contract.database_rig import an_ad
 
 
@@ -100,3 +101,27 @@ def test_the_fetch_is_described_before_its_job(commands: Commands) -> None:
         "all ads",
         True,
     )
+
+
+def test_a_checked_domain_says_how_many_of_its_ads_are_still_to_be_read(commands):
+    content = Content(commands.database)
+    content.walked(text_ad(1), text_ad(2))
+    content.jobs.settle([(content.leased().lease, Rest(UNTIL_WANTED, "for the rate limit"))])
+
+    found = explained(commands, "shop.example")
+
+    assert (found["state"], found["ads_to_read"]) == ("done", 2)
+    assert found["next"] == "the words and pictures of the domain's ads are read"
+    listed = commands.run("jobs", "--domain", "shop.example").stdout
+    assert "waiting:" in listed
+    assert "error" not in listed.lower()
+
+
+def test_doctor_warns_when_nothing_reads_the_words_in_pictures(commands):
+    content = Content(commands.database)
+    content.walked(text_ad(1, image(1)))
+    content.read()
+
+    [found] = [one for one in commands.json("doctor") if one["check"] == "words in pictures"]
+
+    assert found["found"] == "nothing reads them, so most text ads get no words; ads waiting: 1"

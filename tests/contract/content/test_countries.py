@@ -2,12 +2,15 @@
 
 from collections.abc import Sequence
 from datetime import timedelta
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from ppcfetch.archive.ad import Ad, ArchivePage, Query
+from ppcfetch.archive.details import AdDetails, Exposure
 from ppcfetch.content.countries import read_countries
+from ppcfetch.content.details import read_details
 from ppcfetch.content.request import COUNTRIES, queue_countries
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import ArchiveBlocked, NotYet
@@ -22,7 +25,8 @@ ADS = [text_ad(number) for number in range(1, 6)]
 class Countries:
     """The port `Archive`: pages of two ads, newest first."""
 
-    def __init__(self, **shown: Sequence[Ad]) -> None:
+    def __init__(self, size: int = 2, **shown: Sequence[Ad]) -> None:
+        self.size = size
         self.shown = shown
         self.asked: list[tuple[str | None, str | None]] = []
         self.blocked: set[str] = set()
@@ -33,8 +37,8 @@ class Countries:
         if query.region in self.blocked:
             raise ArchiveBlocked("captcha", retry_after=timedelta(minutes=5))
         start, ads = int(cursor or 0), self.shown[str(query.region)]
-        following = str(start + 2) if start + 2 < len(ads) else None
-        return ArchivePage(tuple(ads[start : start + 2]), following, None)
+        following = str(start + self.size) if start + self.size < len(ads) else None
+        return ArchivePage(tuple(ads[start : start + self.size]), following, None)
 
 
 def read(content: Content, archive: Countries, run: LoneRun) -> None:
@@ -113,11 +117,11 @@ def test_what_is_known_is_not_looked_up_again(content: Content) -> None:
 
 
 def test_a_single_row_out_of_order_does_not_end_a_search(content):
-    content.walked(*ADS[:3])
+    content.walked(*ADS)
 
-    read(content, Countries(US=[ADS[0], text_ad(90), *ADS[1:3]], DE=[]), queued(content))
+    read(content, Countries(5, US=[*ADS[:4], text_ad(90), ADS[4]], DE=[]), queued(content))
 
-    assert known(content) == {"1": ["US"], "2": ["US"], "3": ["US"]}
+    assert list(known(content).values()) == [["US"]] * 5
 
 
 def test_a_search_ends_where_the_ads_are_older_than_all_that_are_looked_for(content):
@@ -137,3 +141,19 @@ def test_a_country_that_no_longer_lists_an_ad_is_kept(content):
     read(content, Countries(US=ADS[:2], DE=[]), queued(content))
 
     assert known(content) == {"1": ["US", "DE"], "2": ["US"]}
+
+
+def test_countries_from_the_page_of_an_ad_are_kept_when_the_archive_forgets_them(content):
+    content.walked(ADS[0])
+    answers = iter([*(AdDetails(countries={c: Exposure()}) for c in ("US", "GB")), AdDetails()])
+    pages = SimpleNamespace(details=lambda *_ids, **_via: next(answers))
+    access = ArchiveAccess(Countries(), StageRateLimiter(), StageClock(), timedelta(seconds=60))
+
+    for _ in range(3):
+        content.requests.request_details(ADS[0].advertiser_id, ADS[0].creative_id, 7)
+        run = content.leased("details")
+        list(read_details(run, ad_pages=pages, access=access, steps=content.steps))
+        content.postgres.passes(timedelta(days=2))
+
+    [stored] = content.postgres.run("SELECT details FROM ad_details")
+    assert sorted(stored.details["countries"]) == known(content)["1"] == ["GB", "US"]

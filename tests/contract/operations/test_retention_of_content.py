@@ -12,6 +12,7 @@ NOTHING = timedelta(0)
 
 def shown(postgres: RealRig, domain: str, *pictures: int) -> None:
     """Store ads of a domain with these pictures of 100 bytes; the first one is the oldest."""
+    postgres.run("INSERT INTO domains (domain) VALUES (:domain)", domain=domain)
     for number in pictures:
         postgres.passes(MOMENT)
         postgres.run(
@@ -60,13 +61,28 @@ def test_pictures_that_watched_domains_show_stay(postgres: RealRig) -> None:
     assert left(postgres) == [1, 2, 3, 5]
 
 
-def test_old_details_of_ads_are_deleted(postgres: RealRig) -> None:
-    add = "INSERT INTO ad_details (advertiser_id, creative_id, details) VALUES ('AR1', :id, '{}')"
-    postgres.run(add, id="CR1")
-    postgres.passes(KEEPING.fetches + MOMENT)
-    postgres.run(add, id="CR2")
+def test_pictures_go_by_worth_and_those_of_today_last(postgres):
+    for number, domain in enumerate(("watched.example", "listed.example", "shop.example"), 1):
+        shown(postgres, domain, number)
+    postgres.passes(timedelta(days=2))
+    shown(postgres, "opened.example", 4)
+    postgres.person(7)
+    postgres.run("INSERT INTO lists (id, user_id, name) VALUES (1, 7, 'One'), (2, 7, 'Two')")
+    postgres.run(
+        "INSERT INTO list_domains (list_id, domain)"
+        " VALUES (1, 'watched.example'), (2, 'listed.example')"
+    )
+    postgres.run("INSERT INTO list_watches (user_id, list_id) VALUES (7, 1)")
 
-    assert postgres.due.prune() == 1
-    assert [row.creative_id for row in postgres.run("SELECT creative_id FROM ad_details")] == [
-        "CR2"
-    ]
+    for staying in ([1, 2, 4], [1, 4], [4]):
+        prune(postgres, room_for=len(staying))
+        assert left(postgres) == staying
+
+
+def test_the_details_of_an_ad_are_kept_for_good(postgres):
+    postgres.run("INSERT INTO ad_details VALUES ('AR1', 'CR1', now(), '{}')")
+    postgres.passes(10 * KEEPING.fetches)
+
+    postgres.due.prune()
+
+    assert len(postgres.run("SELECT FROM ad_details")) == 1

@@ -21,7 +21,7 @@ FILE = Path(__file__).with_name("0.2.0.backup")
 WHOLE = FILE.read_bytes()
 RECOUNTED = {"ad_days"}
 """Counters that migrations compute again from the ads."""
-RENEWED = {"facts": {"value"}, "ad_content": {"to_transcribe"}}
+RENEWED = {"facts": {"value"}, "ad_content": {"to_transcribe", "countries"}}
 """Columns that get new values on purpose."""
 
 
