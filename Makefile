@@ -22,7 +22,7 @@ COMPILE := $(BIN)/uv --quiet --no-config --system-certs pip compile --universal 
 .DEFAULT_GOAL := help
 CATALOGUE := ppcfetch/locale/en/LC_MESSAGES/messages.po
 
-.PHONY: help run test check proof bench simulate soak mutants schema words screenshots lock clean
+.PHONY: help run test check package proof bench simulate soak mutants schema words screenshots lock clean
 
 help: ## list these commands
 	@sed -n 's/^\([a-z]*\):.*## /  make \1	/p' Makefile
@@ -36,6 +36,9 @@ test: .venv/dev.stamp ## run the tests, or one file or folder of them (T=tests/u
 proof: .venv/dev.stamp .venv/ocr/installed.lock .venv/fuzz.stamp $(SERVERS) ## run the long tests: crashes, chaos, deployments, sabotage, all servers
 	@$(PYTEST) $(PARALLEL) -m proof --ignore tests/e2e/test_chaos.py
 	@$(PYTEST) tests/e2e/test_chaos.py -m proof
+
+package: .venv/dev.stamp ## install the built wheel outside the checkout and try the main job
+	@$(PYTEST) tests/e2e/installed_package.py
 
 check: .venv/dev.stamp ## check spelling, lint, formatting, types, import rules and the catalogue
 	@$(BIN)/codespell

@@ -33,6 +33,7 @@ def installed():
         run(sys.executable, "-m", "venv", folder / "env")
         pip = (folder / "env/bin/python", "-m", "pip", "install", "--quiet", "--no-compile")
         run(*pip, "--upgrade", "pip")
+        run(*pip, "--dry-run", "--require-hashes", "-r", ROOT / "requirements-dev.lock")
         run(*pip, "--constraint", folder / "pins", f"{wheel}[local]")
         yield folder
 
