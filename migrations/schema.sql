@@ -82,6 +82,7 @@ CREATE TABLE account_mail (
     id bigint NOT NULL,
     email text NOT NULL,
     is_new boolean NOT NULL,
+    is_invitation boolean DEFAULT false NOT NULL,
     created_at timestamp with time zone DEFAULT now() NOT NULL,
     due_at timestamp with time zone DEFAULT now() NOT NULL,
     attempts integer DEFAULT 0 NOT NULL,

@@ -104,16 +104,26 @@ def send_link(email: EmailAddress, *, is_new: bool) -> Answer:
 
     Raises: NotAllowedNow if no mail can go to such an address.
     """
+    if not queue_link(email, is_new=is_new):
+        return redirect(url_for("passwords.show_forgotten"), HTTPStatus.SEE_OTHER)
+    page = "accounts.show_register" if is_new else "passwords.show_forgotten"
+    return redirect(url_for(page, sent=1), HTTPStatus.SEE_OTHER)
+
+
+def queue_link(email: EmailAddress, *, is_new: bool = False, is_invitation: bool = False) -> bool:
+    """Queue a link and try it at once; return False if this site sends no mail.
+
+    Raises: NotAllowedNow if no mail can go to such an address.
+    """
     queue, send_mail = services().account_mail, services().send_mail
     if queue is None or send_mail is None:
-        return redirect(url_for("passwords.show_forgotten"), HTTPStatus.SEE_OTHER)
+        return False
     _require_reachable(email)
-    queue.request(email, is_new=is_new)
+    queue.request(email, is_new=is_new, is_invitation=is_invitation)
     # The first attempt need not wait for the next round, which also follows if this one is lost.
     first = partial(queue.send_next, send_mail, site().address)
     Thread(target=attempt, args=("account mail", first), daemon=True).start()
-    page = "accounts.show_register" if is_new else "passwords.show_forgotten"
-    return redirect(url_for(page, sent=1), HTTPStatus.SEE_OTHER)
+    return True
 
 
 def _require_reachable(email: EmailAddress) -> None:

@@ -44,12 +44,20 @@ Somebody, probably you, registered with this address. To finish, choose a passwo
 
 The link works once, within {time}. If it was not you, ignore this message.
 """)
+INVITATION_SUBJECT = _("You are invited to ppcfetch")
+INVITATION_TEXT = _("""\
+An operator has created a ppcfetch account for you. To begin, choose a password:
+
+{link}
+
+The link works once, within {time}. If it has expired, its page offers you a new one.
+""")
 
 # The new ID keeps an attempt that is under way from ending the new request.
 _PUT = text("""
-INSERT INTO account_mail (email, is_new) VALUES (:email, :is_new)
+INSERT INTO account_mail (email, is_new, is_invitation) VALUES (:email, :is_new, :is_invitation)
 ON CONFLICT (email) DO UPDATE SET id = excluded.id, is_new = account_mail.is_new OR excluded.is_new,
-    created_at = now(), due_at = now(), attempts = 0
+    is_invitation = excluded.is_invitation, created_at = now(), due_at = now(), attempts = 0
 """)
 _TAKE = text("""
 UPDATE account_mail SET attempts = attempts + 1, due_at = clock_timestamp()
@@ -58,7 +66,7 @@ WHERE id = (
     SELECT id FROM account_mail WHERE due_at <= clock_timestamp()
     ORDER BY attempts, id LIMIT 1 FOR UPDATE SKIP LOCKED
 )
-RETURNING id, email, is_new
+RETURNING id, email, is_new, is_invitation
 """).bindparams(first=FIRST_DELAY, longest=MAX_DELAY)
 _END = text("DELETE FROM account_mail WHERE id = :id")
 _FAILED = text("UPDATE account_mail SET error = :error WHERE id = :id")
@@ -91,9 +99,9 @@ class AccountMail:
         self._users = Users(engine)
         self._links = PasswordLinks(engine)
 
-    def request(self, email: EmailAddress, *, is_new: bool) -> None:
+    def request(self, email: EmailAddress, *, is_new: bool, is_invitation: bool = False) -> None:
         """Queue a mail, in the same time whether the address has an account or not."""
-        self._run(_PUT, email=email.text, is_new=is_new)
+        self._run(_PUT, email=email.text, is_new=is_new, is_invitation=is_invitation)
 
     def send_next(self, send: Callable[[Mail], None], site: str) -> bool:
         """Try one mail that is due, with a link to this site; return whether there was one."""
@@ -106,8 +114,9 @@ class AccountMail:
             self._run(_END, id=job.id)
             log.info("password_link.not_sent")
             return True
+        link = f"{site}/password/{self._links.create(account.user.id)}"
         try:
-            send(_mail(account, f"{site}/password/{self._links.create(account.user.id)}"))
+            send(_mail(account, link, is_invitation=job.is_invitation))
         except (MessageNotSent, MessageRefused) as failure:
             error = _LIKE_TOKEN.sub("…", str(failure))
             ours = None if isinstance(failure, MailboxUnavailable) else error
@@ -147,9 +156,11 @@ def lasting_failure(engine: Engine) -> str | None:
     return error
 
 
-def _mail(account: Account, link: str) -> Mail:
+def _mail(account: Account, link: str, *, is_invitation: bool) -> Mail:
     is_new = account.password_hash == UNCONFIRMED
     subject, form = (WELCOME_SUBJECT, WELCOME_TEXT) if is_new else (SUBJECT, TEXT)
+    if is_invitation:
+        subject, form = INVITATION_SUBJECT, INVITATION_TEXT
     words = form.format(link=link, time=duration(LIFE))
     html = render("account.html", subject=subject, paragraphs=words.split("\n\n"), link=link)
     return Mail(account.user.email, subject, words, html)

@@ -121,3 +121,12 @@ def test_only_accounts_that_nobody_confirmed_or_used_are_deleted_after_a_week(si
     queue.work(None, SITE)
 
     assert [bool(services.users.by_email(email)) for email in emails] == [True, True, True, False]
+
+
+def test_an_invitation_says_what_it_is(site):
+    queue, sent = site.services.account_mail, []
+    queue.request(EmailAddress(ADA.email), is_new=False, is_invitation=True)
+
+    queue.work(sent.append, SITE)
+
+    assert [one.subject for one in sent] == ["You are invited to ppcfetch"]
