@@ -95,12 +95,17 @@ def _line(_logger: object, _method: str, event: MutableMapping[str, Any]) -> str
     return _ENCODER.encode(event)
 
 
+def without_passwords(text: str) -> str:
+    """Return a text without the users and passwords of the addresses in it."""
+    return _CREDENTIALS.sub("***", text)
+
+
 def _shown(value: str) -> str:
     """Take the middle out of a long value, and passwords out of addresses.
 
     A trace ends with its reason.
     """
-    hidden = _CREDENTIALS.sub("***", value)
+    hidden = without_passwords(value)
     if len(hidden) <= MAX_VALUE_LENGTH:
         return hidden
     half = MAX_VALUE_LENGTH // 2

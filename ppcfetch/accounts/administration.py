@@ -1,4 +1,4 @@
-"""What operators do with accounts: list, promote, disable and delete them."""
+"""What operators do with accounts: list, create, promote, disable and delete them."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -6,12 +6,14 @@ from datetime import datetime
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.accounts.users import SIGN_OUT, EmailAddress
-from ppcfetch.audit import Action, OperatorAction, note
+from ppcfetch.accounts.passwords import Passwords
+from ppcfetch.accounts.users import SIGN_OUT, EmailAddress, User, Users, add_user
+from ppcfetch.audit import Action, OperatorAction, PostgresAudit, note
 from ppcfetch.database.engine import translated
-from ppcfetch.errors import NotFound
+from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.following.cancelling import cancel_orphans
 from ppcfetch.following.people import hand_on_lists
+from ppcfetch.words import _
 
 _LIST = text("""
 SELECT id, email, operator, disabled_at, created_at,
@@ -20,7 +22,9 @@ SELECT id, email, operator, disabled_at, created_at,
         (SELECT max(created_at) FROM sessions WHERE user_id = users.id),
         (SELECT max(used_at) FROM api_keys WHERE user_id = users.id)
     ) AS last_seen
-FROM users ORDER BY email
+FROM users
+WHERE id = coalesce(CAST(:id AS bigint), id) AND email > :after AND strpos(email, :containing) > 0
+ORDER BY email LIMIT :count
 """)
 
 _CHANGES = {
@@ -52,16 +56,48 @@ class Person:
     """When they last signed in, or a key was last used; None if that is no longer known."""
 
 
-def list_people(connection: Connection) -> Sequence[Person]:
-    """Return all accounts by address."""
-    return [Person(*row) for row in connection.execute(_LIST)]
+def list_people(
+    connection: Connection, *, containing: str = "", after: str = "", count: int | None = None
+) -> Sequence[Person]:
+    """Return accounts by address, by default all; `after` ended the previous page."""
+    values = {"id": None, "containing": containing.lower(), "after": after, "count": count}
+    return [Person(*row) for row in connection.execute(_LIST, values)]
+
+
+def read_person(connection: Connection, user_id: int) -> Person:
+    """Return one account. Raises: NotFound."""
+    values = {"id": user_id, "containing": "", "after": "", "count": 1}
+    row = connection.execute(_LIST, values).one_or_none()
+    if row is None:
+        raise NotFound(f"there is no user {user_id}")
+    return Person(*row)
+
+
+def create_account(
+    engine: Engine,
+    email: str,
+    password: str | None,
+    action: OperatorAction,
+    *,
+    passwords: Passwords,
+    operator: bool = False,
+) -> User:
+    """Create an account as `add_user` does, and record who did. Raises: NotAllowedNow."""
+    user = add_user(email, password, operator=operator, users=Users(engine), passwords=passwords)
+    PostgresAudit(engine).note(action, user_target(user.id))
+    return user
 
 
 def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> None:
     """Make somebody an operator or not, or disable or enable the account. Raises: NotFound.
 
     Disabled people are signed out, their keys stop working, and their lists are not checked.
+    Raises: NotAllowedNow if signed-in operators would lock themselves out.
     """
+    if action.who == email.text and action.action in {Action.DISABLE_USER, Action.REMOVE_OPERATOR}:
+        raise NotAllowedNow(
+            _("This is your account. Only another operator can disable or demote it.")
+        )
     with translated(), engine.begin() as connection:
         user_id = _find(connection, email)
         connection.execute(_CHANGES[action.action], {"id": user_id})

@@ -7,10 +7,16 @@ import sys
 
 import click
 
-from ppcfetch.accounts.administration import change_user, delete_user, list_people, user_target
+from ppcfetch.accounts.administration import (
+    change_user,
+    create_account,
+    delete_user,
+    list_people,
+    user_target,
+)
 from ppcfetch.accounts.links import LIFE, PasswordLinks
 from ppcfetch.accounts.passwords import Passwords
-from ppcfetch.accounts.users import EmailAddress, User, add_user
+from ppcfetch.accounts.users import EmailAddress, User
 from ppcfetch.audit import Action
 from ppcfetch.cli.terminal import (
     by_this_user,
@@ -90,10 +96,10 @@ def add(
             err=True,
         )
     with open_commands(settings) as services:
-        made = add_user(
-            email, password, operator=operator, users=services.users, passwords=Passwords()
+        action = by_this_user(Action.ADD_USER, None)
+        made = create_account(
+            services.writing, email, password, action, passwords=Passwords(), operator=operator
         )
-        services.audit.note(by_this_user(Action.ADD_USER, None), user_target(made.id))
         address = None if password else _link(settings, services, made)
     if as_json:
         print_json({"id": made.id, "email": made.email, "operator": made.operator, "link": address})

@@ -2,7 +2,7 @@
 
 import click
 
-from ppcfetch.audit import Action, consumer_target
+from ppcfetch.audit import Action
 from ppcfetch.cli.earlier_keys import incarnation
 from ppcfetch.cli.terminal import (
     POOL,
@@ -12,7 +12,7 @@ from ppcfetch.cli.terminal import (
     print_rows,
     reason_option,
 )
-from ppcfetch.errors import NotFound
+from ppcfetch.operations.consumers import remove_consumer
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 from ppcfetch.settings import load_settings
@@ -91,9 +91,8 @@ def remove(name: str, reason: str | None, *, as_json: bool) -> None:
     Sweeps remove names that have done nothing for a day.
     """
     with open_commands(load_settings()) as services:
-        if not services.maintenance.remove_consumer(name):
-            raise NotFound(f"no pool has a consumer {name}")
-        services.audit.note(by_this_user(Action.REMOVE_CONSUMER, reason), consumer_target(name))
+        action = by_this_user(Action.REMOVE_CONSUMER, reason)
+        remove_consumer(name, action, maintenance=services.maintenance, audit=services.audit)
     if as_json:
         print_json({"removed": name})
     else:

@@ -1,6 +1,6 @@
 """Names that people wanted removed: the advertiser stays, and pages show its ID instead."""
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.audit import OperatorAction, note
 from ppcfetch.database.engine import translated
@@ -12,6 +12,10 @@ UPDATE advertisers SET hidden = :hidden, name = CASE WHEN NOT :hidden THEN name 
 WHERE advertiser_id = :advertiser
 """)
 _FORGET = text("DELETE FROM ad_details WHERE advertiser_id = :advertiser")
+_HIDDEN = text("""
+SELECT advertiser_id FROM advertisers WHERE hidden AND advertiser_id > :after
+ORDER BY advertiser_id LIMIT :count
+""")
 
 
 def hide_name(engine: Engine, advertiser_id: str, action: OperatorAction, *, hidden: bool) -> None:
@@ -23,3 +27,8 @@ def hide_name(engine: Engine, advertiser_id: str, action: OperatorAction, *, hid
         if hidden:
             connection.execute(_FORGET, values)
         note(connection, action, f"advertiser {advertiser_id}")
+
+
+def hidden_advertisers(connection: Connection, count: int, *, after: str = "") -> list[str]:
+    """Return the IDs of advertisers whose names are hidden; `after` ended the previous page."""
+    return list(connection.scalars(_HIDDEN, {"count": count, "after": after}))

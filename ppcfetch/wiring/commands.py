@@ -22,6 +22,7 @@ from ppcfetch.queue.postgres.sweep import read_epoch
 from ppcfetch.queue.redis.dead_letters import RedisDeadLetters
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.stream import RedisPublisher
+from ppcfetch.redis.connections import Connections
 from ppcfetch.redis.keys import Keys
 from ppcfetch.refresh.postgres.bulk_request import PostgresImports
 from ppcfetch.refresh.postgres.fetches import PostgresFetches
@@ -62,34 +63,41 @@ class CommandServices:
 @contextmanager
 def open_commands(settings: Settings) -> Iterator[CommandServices]:
     """Yield the services and close them at the end. Connections are made on first use."""
-    addresses, keys = find_addresses(settings), Keys()
+    addresses = find_addresses(settings)
     with ExitStack() as stack:
         open_pool = partial(open_engine, stack, addresses.database, "ppcfetch command", size=2)
         reading, writing = open_pool(read_only=True), open_pool()
         clients = open_redis(stack, addresses.redis, patience=PATIENCE)
-        redis = clients.rest
-        yield CommandServices(
-            reading=reading,
-            writing=writing,
-            catalogue=Catalogue(reading),
-            users=Users(writing),
-            fetches=PostgresFetches(writing, settings.window),
-            imports=PostgresImports(writing, settings.window),
-            lists=PostgresLists(reading, writing),
-            publisher=RedisPublisher(redis, keys),
-            pauses=PostgresPauses(writing),
-            jobs=JobViews(reading),
-            dead_jobs=PostgresDeadJobs(writing, KINDS, settings.window),
-            letters=RedisDeadLetters(redis, keys),
-            maintenance=RedisStreamMaintenance(redis, keys),
-            inspector=RedisInspector(redis, keys),
-            audit=PostgresAudit(writing),
-            alarms=make_alarms(reading, clients, settings),
-            read_books=partial(read_books, reading, redis),
-            examine_servers=partial(
-                examine_servers,
-                partial(database_facts, writing, reading),
-                partial(redis_facts, redis, keys),
-                partial(read_epoch, writing),
-            ),
-        )
+        yield command_services(settings, reading, writing, clients)
+
+
+def command_services(
+    settings: Settings, reading: Engine, writing: Engine, clients: Connections
+) -> CommandServices:
+    """Return the services on connections that the caller closes."""
+    redis, keys = clients.rest, Keys()
+    return CommandServices(
+        reading=reading,
+        writing=writing,
+        catalogue=Catalogue(reading),
+        users=Users(writing),
+        fetches=PostgresFetches(writing, settings.window),
+        imports=PostgresImports(writing, settings.window),
+        lists=PostgresLists(reading, writing),
+        publisher=RedisPublisher(redis, keys),
+        pauses=PostgresPauses(writing),
+        jobs=JobViews(reading),
+        dead_jobs=PostgresDeadJobs(writing, KINDS, settings.window),
+        letters=RedisDeadLetters(redis, keys),
+        maintenance=RedisStreamMaintenance(redis, keys),
+        inspector=RedisInspector(redis, keys),
+        audit=PostgresAudit(writing),
+        alarms=make_alarms(reading, clients, settings),
+        read_books=partial(read_books, reading, redis),
+        examine_servers=partial(
+            examine_servers,
+            partial(database_facts, writing, reading),
+            partial(redis_facts, redis, keys),
+            partial(read_epoch, writing),
+        ),
+    )
