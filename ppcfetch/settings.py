@@ -46,6 +46,8 @@ SHARED = (
     "schedule_hours", "stale_hours", "window",
 )  # fmt: skip
 """Site and workers must agree on these."""
+CAUTIOUS_RATE = 0.2
+"""Searches a second. No rate is known to be safe; other clients report blocks at higher ones."""
 MIN_SECRET_LENGTH = 32
 MAX_COUNTRIES = 20
 """Each costs several requests after every fetch."""
@@ -169,6 +171,8 @@ class Settings(BaseSettings):
     archive_emulated: bool | None = Field(default=None, examples=[True])
     archive_control_domain: str = "google.com"
     archive_requests_per_second: float | None = Field(default=None, gt=0, le=10_000, examples=[1])
+    requests_per_day: int | None = Field(default=None, ge=10, le=10**9, examples=[5000])
+    block_rest_minutes: float | None = Field(default=None, gt=0, le=720, examples=[15])
     proxies: Annotated[SecretStr, AfterValidator(_proxies)] | None = None
     secret_key: Annotated[SecretStr, AfterValidator(_secret_key)] | None = None
     contact: (
@@ -321,10 +325,16 @@ class Settings(BaseSettings):
         return egress_names(self.ways)
 
     @property
+    def is_cautious(self) -> bool:
+        """Whether the archive may be the real one, and nobody has chosen a rate for it."""
+        may_be_real = self.archive_url is not None and not self.archive_emulated
+        return may_be_real and self.archive_requests_per_second is None
+
+    @property
     def requests_per_second(self) -> float | None:
         """The rate limit of each egress; None for no limit, as for the embedded emulator."""
         if self.archive_requests_per_second is None and self.archive_url is not None:
-            return 1.0
+            return CAUTIOUS_RATE if self.is_cautious else 1.0
         return self.archive_requests_per_second
 
     @property

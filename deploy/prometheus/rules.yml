@@ -27,6 +27,7 @@ groups:
         expr: >
           ppcfetch_oldest_waiting_seconds{pool="interactive"} > 30
           unless on (pool) ppcfetch_pool_paused == 1
+          unless on (pool) ppcfetch_pool_paced == 1
         for: 1m
         labels: {severity: page}
         annotations:
@@ -36,6 +37,7 @@ groups:
         expr: >
           (ppcfetch_jobs_waiting > 0 and on (pool) ppcfetch_last_page_age_seconds > 60)
           unless on (pool) ppcfetch_pool_paused == 1
+          unless on (pool) ppcfetch_pool_paced == 1
         for: 1m
         labels: {severity: page}
         annotations:

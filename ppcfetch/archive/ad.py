@@ -1,6 +1,6 @@
 """What the archive says about ads, in our own terms."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
 
@@ -69,6 +69,8 @@ class Query:
     domain: DomainName
     region: str | None = None
     """Only ads shown in this country, an ISO code such as ``DE``."""
+    expects_ads: bool = field(default=False, compare=False)
+    """The domain had some, so an empty answer is always checked."""
 
 
 @dataclass(frozen=True, slots=True)

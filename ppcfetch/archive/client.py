@@ -18,6 +18,7 @@ from ppcfetch.archive.wire.details import details_of
 from ppcfetch.archive.wire.page import PATH, read_page, request_body, says_nothing
 from ppcfetch.archive.wire.question import Answer, Question
 from ppcfetch.archive.wire.refusal import refuse
+from ppcfetch.clock import Clock
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnavailable, ConfigurationError, PreviewGone
 from ppcfetch.words import _
@@ -29,6 +30,7 @@ KNOWN_TO_ADVERTISE = DomainName("google.com")
 class _Egress:
     """Each has a control query of its own: one can be blocked silently while others are not."""
 
+    name: str
     transport: Transport
     control: Control
 
@@ -39,7 +41,7 @@ class ArchiveClient:
     It never repeats a request, except after an empty answer.
     """
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - all but one are optional
         self,
         address: str,
         *,
@@ -49,22 +51,32 @@ class ArchiveClient:
         control: DomainName = KNOWN_TO_ADVERTISE,
         control_memory: timedelta = timedelta(minutes=1),
         now: Callable[[], datetime] = lambda: datetime.now(UTC),
+        on_extra: Callable[[str], None] = lambda _via: None,
+        is_on_trial: Callable[[str], bool] = lambda _via: False,
+        clock: Clock | None = None,
     ) -> None:
         """Prepare an egress for each proxy, or a direct one if there are none.
 
         Args:
             deadline: bounds each call of a method, control query included.
             control: a domain that certainly has ads at this address.
+            on_extra: is told the egress of each request beyond the first of a call.
+            is_on_trial: says whether an egress may still be blocked. The control query then comes
+                first, so that even a silent block costs one request.
         """
         self._address = checked_address(address)
         self._egresses = {
             proxy.name if proxy else DIRECT: _Egress(
-                connect(proxy), Control(control, control_memory)
+                proxy.name if proxy else DIRECT,
+                connect(proxy),
+                Control(control, control_memory, clock),
             )
             for proxy in proxies or (None,)
         }
         self._deadline = deadline
         self._now = now
+        self._on_extra = on_extra
+        self._is_on_trial = is_on_trial
 
     def page(self, query: Query, cursor: str | None, *, via: str | None = None) -> ArchivePage:
         """Request one page over an egress, by default the first; cursor None is the first page.
@@ -78,14 +90,15 @@ class ArchiveClient:
         try:
             found = self._page(egress, query, cursor, by)
         except EmptyBody:
-            self._confirm(egress, by)
+            self._confirm(egress, by, afresh=query.expects_ads)
+            self._on_extra(egress.name)
             try:
                 found = self._page(egress, query, cursor, by)
             except EmptyBody:
                 found = ArchivePage((), None, None)
         if not says_nothing(found):
             return found
-        self._confirm(egress, by)
+        self._confirm(egress, by, afresh=query.expects_ads)
         return found if cursor is not None else replace(found, total=TotalRange(0, 0))
 
     def details(self, advertiser_id: str, creative_id: str, *, via: str | None = None) -> AdDetails:
@@ -119,13 +132,20 @@ class ArchiveClient:
     def _begin(self, via: str | None) -> tuple[_Egress, float]:
         """Return an egress, and the time of the monotonic clock at which the call must end."""
         egress = self._egresses[via or next(iter(self._egresses))]
-        return egress, time.monotonic() + self._deadline.total_seconds()
+        by = time.monotonic() + self._deadline.total_seconds()
+        if self._is_on_trial(egress.name):
+            self._confirm(egress, by, afresh=True)
+        return egress, by
 
-    def _confirm(self, egress: _Egress, by: float) -> None:
-        # Ads for any domain show that the archive answers, so none is left out.
-        egress.control.confirm(
-            lambda query, until: self._page(egress, query, None, until, any_domain=True), by=by
-        )
+    def _confirm(self, egress: _Egress, by: float, *, afresh: bool = False) -> None:
+        def search(query: Query, until: float) -> ArchivePage:
+            self._on_extra(egress.name)
+            # Ads for any domain show that the archive answers, so none is left out.
+            return self._page(egress, query, None, until, any_domain=True)
+
+        if afresh:
+            egress.control.forget()
+        egress.control.confirm(search, by=by)
 
     def _page(
         self,

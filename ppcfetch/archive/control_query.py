@@ -7,6 +7,7 @@ from datetime import timedelta
 
 from ppcfetch.archive.ad import ArchivePage, Query
 from ppcfetch.archive.wire.answer import EmptyBody
+from ppcfetch.clock import Clock, SystemClock
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import ArchiveBlocked, ArchiveUnavailable
 
@@ -22,7 +23,8 @@ class Control:
     for every domain.
     """
 
-    def __init__(self, domain: DomainName, memory: timedelta) -> None:
+    def __init__(self, domain: DomainName, memory: timedelta, clock: Clock | None = None) -> None:
+        self._clock = clock or SystemClock()
         self._query = Query(domain)
         self._memory = memory.total_seconds()
         self._good_until = 0.0
@@ -37,14 +39,18 @@ class Control:
         if not self._lock.acquire(timeout=max(by - time.monotonic(), 0)):
             raise ArchiveUnavailable("no time was left to check an empty answer")
         try:
-            if time.monotonic() < self._good_until:
+            if self._clock.monotonic() < self._good_until:
                 return
             if not self._has_ads(search, by):
                 domain = self._query.domain
                 raise ArchiveBlocked(f"the archive answers nothing, not even for {domain}")
-            self._good_until = time.monotonic() + self._memory
+            self._good_until = self._clock.monotonic() + self._memory
         finally:
             self._lock.release()
+
+    def forget(self) -> None:
+        """Check again at the next confirmation, however recent the last one was."""
+        self._good_until = 0.0
 
     def _has_ads(self, search: Search, by: float) -> bool:
         try:

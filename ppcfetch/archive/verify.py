@@ -10,14 +10,16 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from datetime import timedelta
+from functools import partial
 from hashlib import blake2b
-from typing import TypeVar
+from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
 from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview, PreviewKind, Query
 from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.egress import Proxy
 from ppcfetch.archive.order import times_of, without_strays
+from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.preview.overlay import overlay_parts
 from ppcfetch.archive.transport import Reply, Request, Transport
@@ -132,6 +134,15 @@ class Session:
     take_turn: Callable[[], str]
     """Waits until a request is allowed, and returns its egress."""
     first: ArchivePage = field(default_factory=lambda: ArchivePage((), None, None))
+    paced: Callable[[Lane, Callable[..., Any]], Any] | None = None
+    """Sends a request within the workers' rate limits, in place of `take_turn`."""
+
+    def ask(self, lane: Lane, request: Callable[..., T], *arguments: object) -> T:
+        """Return the answer to a request, which gets its egress as `via`."""
+        if self.paced is None:
+            return request(*arguments, via=self.take_turn())
+        answer: T = self.paced(lane, partial(request, *arguments))
+        return answer
 
     @property
     def ads(self) -> Sequence[Ad]:
@@ -140,7 +151,7 @@ class Session:
 
     def search(self, query: Query, cursor: str | None = None) -> ArchivePage:
         """Return a page of a search."""
-        return self.archive.page(query, cursor, via=self.take_turn())
+        return self.ask(Lane.SEARCHES, self.archive.page, query, cursor)
 
     def count(self, *kinds: str) -> int:
         """Return how often the first page had anomalies of these kinds."""
@@ -158,8 +169,9 @@ def verify(session: Session) -> list[Check]:
             try:
                 holds, found = line.judge(session)
             except PpcFetchError as error:
-                holds, found = False, str(error)
                 refusal = "not checked" if isinstance(error, NotYet) else ""
+                # For workers a block is no change of the archive: it has its own alarm.
+                holds, found = None if refusal and session.paced else False, str(error)
         checks.append(Check(line.name, line.asked, line.expected, found, holds, line.breaks))
         if not session.ads:
             refusal = "not checked"
@@ -173,7 +185,7 @@ def answers_as_expected(session: Session) -> bool:
     except Permanent:
         return False
     except Retryable as silent:
-        return not isinstance(silent, ArchiveBlocked)
+        return not isinstance(silent, NotYet if session.paced else ArchiveBlocked)
 
 
 def _answer(session: Session) -> Verdict:
@@ -300,10 +312,12 @@ def _country(session: Session) -> Verdict:
 def _details(session: Session) -> Verdict:
     ad, other = session.ads[0], session.ads[-1]
     try:
-        details = session.archive.details(ad.advertiser_id, ad.creative_id, via=session.take_turn())
+        details = session.ask(
+            Lane.SEARCHES, session.archive.details, ad.advertiser_id, ad.creative_id
+        )
     except PreviewGone:  # The archive has none for some of the ads that it lists.
-        details = session.archive.details(
-            other.advertiser_id, other.creative_id, via=session.take_turn()
+        details = session.ask(
+            Lane.SEARCHES, session.archive.details, other.advertiser_id, other.creative_id
         )
     countries = details.countries or {}
     dated = sum(place.last_day is not None for place in countries.values())
@@ -312,7 +326,7 @@ def _details(session: Session) -> Verdict:
 
 def _script(session: Session) -> Verdict:
     def read(preview: Preview) -> Verdict:
-        ad = session.previews.read_script(preview, via=session.take_turn())
+        ad = session.ask(Lane.SCRIPTS, session.previews.read_script, preview)
         return True, "words" if ad.words else "a picture"
 
     return _first_left(session, PreviewKind.SCRIPT, read)
@@ -320,7 +334,7 @@ def _script(session: Session) -> Verdict:
 
 def _picture(session: Session) -> Verdict:
     def read(preview: Preview) -> Verdict:
-        picture = session.previews.read(preview, via=session.take_turn()).picture
+        picture = session.ask(Lane.PICTURES, session.previews.read, preview).picture
         return picture is not None, f"{picture.width} × {picture.height}" if picture else "nothing"
 
     return _first_left(session, PreviewKind.IMAGE, read)
@@ -328,7 +342,7 @@ def _picture(session: Session) -> Verdict:
 
 def _web_page(session: Session) -> Verdict:
     def read(preview: Preview) -> Verdict:
-        content = session.previews.read(preview, via=session.take_turn())
+        content = session.ask(Lane.PICTURES, session.previews.read, preview)
         return True, "words or a link" if content.words else "a page without words"
 
     return _first_left(session, PreviewKind.PAGE, read)

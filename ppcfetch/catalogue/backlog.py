@@ -5,16 +5,15 @@ Previews are counted from one row for each domain, which the workers keep up to 
 
 import json
 from collections.abc import Collection
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
+from ppcfetch.archive.pace import Lane, Pace, read_pace
 from ppcfetch.words import _, duration, moment, plural
 
-PACE = "preview pace"
-"""The fact with the requests a second that workers allow themselves."""
 TRANSCRIBER = "transcriber"
 """The fact with the last sign of life of a transcriber."""
 UNLIMITED_RATE = 10.0
@@ -32,7 +31,6 @@ SELECT * FROM (
     WHERE to_transcribe AND picture IS NOT NULL AND {chosen}
 ) words, (
     SELECT clock_timestamp() AS now,
-        (SELECT value FROM facts WHERE name = :pace) AS pace,
         (SELECT value FROM facts WHERE name = :transcriber) AS transcriber
 ) facts
 """
@@ -92,25 +90,26 @@ class Backlog:
 
 def read_backlog(connection: Connection, domains: Collection[str] | None = None) -> Backlog:
     """Return the backlog of these domains together, or of all."""
-    values = {"domains": list(domains or ()), "pace": PACE, "transcriber": TRANSCRIBER}
+    values = {"domains": list(domains or ()), "transcriber": TRANSCRIBER}
     own = connection.execute(_OF_ALL if domains is None else _OF_SOME, values).one()
     transcriber = _transcriber(own)
     each = timedelta(seconds=transcriber.seconds if transcriber else 0)
     if not own.ads:
         return Backlog(0, own.words, each * own.untranscribed, None, transcriber is not None)
     line = connection.execute(_REQUESTS, {"pictures": own.pictures, "scripts": own.scripts}).one()
-    pace = json.loads(own.pace or "{}")
+    pictures, scripts = (_pace(connection, lane) for lane in (Lane.PICTURES, Lane.SCRIPTS))
+    resumes_at = pictures.continues_at or line.resumes_at
     # Both hosts and the transcriber work side by side.
     time = max(
-        timedelta(seconds=line.pictures / (pace.get("pictures") or UNLIMITED_RATE)),
-        timedelta(seconds=line.scripts / (pace.get("scripts") or UNLIMITED_RATE)),
+        pictures.time_for(line.pictures) - pictures.wait,
+        scripts.time_for(line.scripts) - scripts.wait,
         each * (own.untranscribed + line.pictures),
     )
     return Backlog(
         previews=own.ads,
         words=own.words,
-        time=time + ((line.resumes_at or own.now) - own.now),
-        resumes_at=line.resumes_at,
+        time=time + ((resumes_at or own.now) - own.now),
+        resumes_at=resumes_at,
         is_transcribing=transcriber is not None,
         is_paused=line.is_paused,
     )
@@ -141,6 +140,11 @@ def describe(backlog: Backlog) -> str:
     else:
         then = _("That takes about {}.").format(duration(backlog.time))
     return f"{left} {then}"
+
+
+def _pace(connection: Connection, lane: Lane) -> Pace:
+    pace = read_pace(connection, lane)
+    return replace(pace, per_second=pace.per_second or UNLIMITED_RATE)
 
 
 def _transcriber(row: Row[Any]) -> Transcriber | None:

@@ -4,14 +4,12 @@ Only a few of them have a job at a time. So the order holds across domains, and 
 more than a few threads. `ppcfetch.catalogue.backlog` shows the line to people.
 """
 
-import json
 from collections.abc import Sequence
 from dataclasses import dataclass
 
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.ad import PreviewKind
-from ppcfetch.catalogue.backlog import PACE
 from ppcfetch.content.window import DueAd, Plan, Priority
 from ppcfetch.database.engine import translated
 from ppcfetch.queue.job import Job
@@ -78,11 +76,6 @@ SELECT
     ) AS look_up_waits
 """)  # noqa: S608 -- our own names
 
-_NOTE_PACE = text("""
-INSERT INTO facts (name, value) VALUES (:name, :value)
-ON CONFLICT (name) DO UPDATE SET value = excluded.value
-""")
-
 
 @dataclass(frozen=True, slots=True)
 class Rivals:
@@ -123,13 +116,6 @@ def rivals_of(database: Engine, job: Job) -> Rivals:
     values = {"domain": job.task["domain"], "job": job.id, "pool": job.pool}
     with translated(), database.connect() as connection:
         return Rivals(*connection.execute(_RIVALS, values).one())
-
-
-def note_pace(database: Engine, *, pictures: float | None, scripts: float | None) -> None:
-    """Store the requests a second of all egresses together, for estimates; None is no limit."""
-    value = json.dumps({"pictures": pictures, "scripts": scripts})
-    with translated(), database.begin() as connection:
-        connection.execute(_NOTE_PACE, {"name": PACE, "value": value})
 
 
 def _counts(domain: str, due: Sequence[DueAd]) -> dict[str, object]:

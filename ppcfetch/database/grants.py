@@ -48,11 +48,13 @@ RIGHTS = {
     "pictures": Rights(READ, READ, WRITE),
     "preview_backlog": Rights(READ, WRITE, WRITE),
     # Work
+    "blocks": Rights(READ, READ, WRITE),
     "fetches": Rights(READ, WRITE, WRITE),
     "followers": Rights(READ, WRITE, WRITE),
     "jobs": Rights(READ, WRITE, WRITE),
     "page_log": Rights(READ, READ, WRITE),
     "pauses": Rights(READ, WRITE, WRITE),
+    "request_count": Rights(READ, READ, WRITE),
     "turns": Rights(READ, WRITE, WRITE),
     "workers": Rights(READ, READ, WRITE),
     # Operations

@@ -16,10 +16,12 @@ from redis import Redis
 from sqlalchemy import Engine, text
 
 from ppcfetch.accounts.account_mail import lasting_failure
+from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.database.engine import NO_ROOM, translated
 from ppcfetch.errors import PpcFetchError, StreamUnavailable
 from ppcfetch.operations.ledger import Kind, Ledger, read_books
 from ppcfetch.operations.monitoring.alarm_news import Post, news_of
+from ppcfetch.operations.planned_waiting import waits_as_planned
 from ppcfetch.operations.servers import FULL, MAX_MEMORY_USED, REFUSALS, memory_used, require_writes
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.sweeper import failed_chores, sweeper_turn
@@ -320,7 +322,8 @@ def _stuck(
             f"the pool {pool} has work but no worker; start one: ppcfetch worker --pool {pool}",
             lasted=work.silence,
         )
-    if work.wait is not None and work.wait > limit and not work.has_moved:
+    is_still = work.wait is not None and work.wait > limit and not work.has_moved
+    if is_still and not waits_as_planned(engine, inspector, pool):
         message = (
             f"jobs of the pool {pool} wait, but its workers have saved nothing for"
             f" {duration(limit)}; ppcfetch status and ppcfetch explain say more"
@@ -397,6 +400,14 @@ def _full_disk(engine: Engine, folder: Path | None) -> Problem | None:
 def _silent_archive(
     engine: Engine, inspector: RedisInspector, egresses: Sequence[str]
 ) -> Problem | None:
+    with translated(), engine.connect() as connection:
+        for lane, what in ((Lane.SEARCHES, "the archive"), (Lane.PICTURES, "previews")):
+            pace = read_pace(connection, lane, Pool.INTERACTIVE)
+            if pace.block and pace.continues_at:
+                return Problem(
+                    f"{what} cannot be read: {pace.block}; nothing is lost, and the next try is"
+                    f" at {pace.continues_at:%Y-%m-%d %H:%M} UTC"
+                )
     found = inspector.egresses(egresses)
     if any(one.state not in {"resting", "on trial"} for one in found):
         return None

@@ -62,6 +62,8 @@ def _workers(facts: PoolState, patience: timedelta) -> Finding:
         ago = f"{duration(facts.last_beat)} ago"
         found = f"Redis knows no worker, but one renewed a lease {ago}; {state}"
         return warn(check, found, f"nothing, if this passes within {duration(patience)}")
+    if facts.is_paced:
+        return good(check, f"{state}; they wait for the rate limit, so more workers would not help")
     if facts.oldest is not None and facts.oldest > patience:
         found = f"{state}; the oldest has waited for {duration(facts.oldest)}"
         see = f"see why (ppcfetch jobs --pool {pool}, ppcfetch explain JOB)"

@@ -11,6 +11,7 @@ from sqlalchemy import Engine, text
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.following.watches import PostgresWatches
+from ppcfetch.operations.planned_waiting import waits_as_planned
 from ppcfetch.operations.stream_inspector import PoolCounts, RedisInspector
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
@@ -116,6 +117,8 @@ class PoolState:
     """Host, process ID and release of each."""
     messages: PoolCounts | None = None
     has_group: bool = True
+    is_paced: bool = False
+    """The rate limit, a rest or the daily budget holds its workers back."""
 
     @property
     def ledger_difference(self) -> int | None:
@@ -149,6 +152,7 @@ def pool_states(engine: Engine, inspector: RedisInspector) -> list[PoolState]:
                 ),
                 messages=inspector.counts(state.pool),
                 has_group=inspector.has_group(state.pool),
+                is_paced=waits_as_planned(engine, inspector, state.pool),
             )
             for state in states
         ]

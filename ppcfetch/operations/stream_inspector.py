@@ -12,7 +12,7 @@ from ppcfetch.archive.egress import EgressFacts
 from ppcfetch.pool import Pool
 from ppcfetch.queue.redis.consumers import ABSENT, consumers_of, place_of
 from ppcfetch.redis.connections import command, translated
-from ppcfetch.redis.keys import GROUP, Keys
+from ppcfetch.redis.keys import GROUP, PICTURES, SCRIPTS, Keys
 from ppcfetch.redis.scripts import RATE_LIMIT, STREAM, Scripts
 
 KEYS_A_STEP = 1000
@@ -135,6 +135,16 @@ class RedisInspector:
     def resting(self, egresses: Sequence[str]) -> timedelta:
         """Return how long no request may be sent through any of these, zero if it may."""
         return min(one.rest for one in self.egresses(egresses))
+
+    def has_waited(self, pool: Pool, egresses: Sequence[str], *, within: timedelta) -> bool:
+        """Return whether any rate limit has recently made a job of the pool wait."""
+        with translated(), self._client.pipeline(transaction=False) as pipeline:
+            pipeline.time()
+            for keys in (self._keys, PICTURES, SCRIPTS):
+                for egress in egresses:
+                    pipeline.hget(keys.pace(egress), f"waited_{pool}")
+            (now, _), *waits = pipeline.execute()
+        return any(abs(now - float(at) / 1000) < within.total_seconds() for at in waits if at)
 
     def where(self, job_id: int) -> MessageLocation | None:
         """Return where the job's message is, None if it has none."""

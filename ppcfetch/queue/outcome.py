@@ -23,6 +23,8 @@ FIRST_DELAY = timedelta(seconds=2)
 MAX_DELAY = timedelta(minutes=10)
 SPREAD = 0.25
 """The share by which a requested delay may grow, so that jobs that rest together wake apart."""
+MAX_SPREAD = timedelta(minutes=1)
+"""Work continues when pages say that it does, also after a rest of hours."""
 ATTEMPTS_IN_OUTAGE = 60
 """Attempts while a server of others is down: with delays of five minutes on average, five hours."""
 MAX_TEXT_LENGTH = 1000
@@ -128,7 +130,8 @@ def backoff(attempts: int, jitter: float) -> timedelta:
 
 
 def _wait(job: Job, jitter: float, asked: timedelta | None) -> timedelta:
-    return max(backoff(job.attempts, jitter), (asked or timedelta(0)) * (1 + SPREAD * jitter))
+    asked = asked or timedelta(0)
+    return max(backoff(job.attempts, jitter), asked + min(asked * SPREAD, MAX_SPREAD) * jitter)
 
 
 def _text(error: Exception) -> str:

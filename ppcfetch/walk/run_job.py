@@ -88,6 +88,7 @@ def run_job(
     """
     access = ArchiveAccess(archive, rate_limiter, clock, patience)
     query, before = _task_of(run.lease.job)
+    query = replace(query, expects_ads=before.until is not None)
     while True:
         job = run.lease.job
         try:

@@ -1,10 +1,15 @@
 """Parts that several kinds of processes need. The stack that they are given closes them."""
 
+from collections.abc import Callable
 from contextlib import ExitStack
 from datetime import timedelta
 from functools import partial
 
 from ppcfetch.archive.client import ArchiveClient
+from ppcfetch.archive.egress import Proxy
+from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
+from ppcfetch.archive.transport import Transport
+from ppcfetch.clock import Clock
 from ppcfetch.database.engine import Engine, make_engine
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import ConfigurationError
@@ -53,12 +58,23 @@ def open_redis(stack: ExitStack, url: str, *, patience: timedelta) -> Connection
     return clients
 
 
-def open_client(stack: ExitStack, settings: Settings, archive: str) -> ArchiveClient:
+def open_client(
+    stack: ExitStack,
+    settings: Settings,
+    archive: str,
+    limiter: PoliteRateLimiter | None = None,
+    *,
+    connect: Callable[[Proxy | None], Transport] = Transport,
+    clock: Clock | None = None,
+) -> ArchiveClient:
     """Return a client of the archive. Raises: ConfigurationError if its address is empty."""
     if not archive:
         raise ConfigurationError("PPCFETCH_ARCHIVE_URL is not set, and no `ppcfetch up` is running")
     control = DomainName.parse(settings.archive_control_domain)
-    client = ArchiveClient(archive.rstrip("/"), proxies=settings.ways, control=control)
+    make = partial(
+        ArchiveClient, archive, proxies=settings.ways, control=control, connect=connect, clock=clock
+    )
+    client = make(on_extra=limiter.charge, is_on_trial=limiter.is_on_trial) if limiter else make()
     stack.callback(client.close)
     return client
 

@@ -3,25 +3,33 @@
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from datetime import timedelta
+from threading import Event, Thread
 
-from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.egress import Permit
+from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.rate_limit.local import LocalRateLimiter
+from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
 from ppcfetch.archive.verify import Journal, Session, answers_as_expected, verify
-from ppcfetch.clock import SystemClock
-from ppcfetch.database.engine import Engine
+from ppcfetch.clock import Clock, SystemClock
+from ppcfetch.database.engine import Engine, translated
 from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import NotYet, Retryable
 from ppcfetch.operations.verification import (
     Due,
     due_question,
     note_answer,
     store_verification,
 )
+from ppcfetch.pool import Pool
+from ppcfetch.queue.sweep import attempt
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import find_addresses, is_invented
+from ppcfetch.wiring.connections import open_client
+from ppcfetch.wiring.pacing import Limiters
 
 Acquire = Callable[[], Permit | timedelta]
+LONGEST_WAIT = timedelta(minutes=5)
 
 
 def watch_archive(
@@ -41,16 +49,84 @@ def watch_archive(
     if due is None or not isinstance(permit := acquire(), Permit):
         return
     with open_session(settings, Journal(), acquire) as session:
-        if due is Due.ONE_QUESTION and answers_as_expected(session):
-            note_answer(database)
+        if _ask_what_is_due(due, session, database):
             succeeded(permit)
-        else:
-            store_verification(database, verify(session))
+
+
+class Verifier:
+    """Does what `watch_archive` does within a worker's rate limits, and reports blocks to them."""
+
+    def __init__(
+        self, settings: Settings, database: Engine, limiters: Limiters, clock: Clock
+    ) -> None:
+        self._settings = settings
+        self._database = database
+        self._limiters = limiters
+        self._clock = clock
+        self._stopping = Event()
+        self._thread: Thread | None = None
+
+    def start(self) -> None:
+        """Run in a thread of its own, since taking turns with jobs lasts minutes."""
+        if self._thread is None or not self._thread.is_alive():
+            self._thread = Thread(target=attempt, args=["verify", self.run], daemon=True)
+            self._thread.start()
+
+    def stop(self) -> None:
+        """Send no further request."""
+        self._stopping.set()
+
+    def run(self) -> None:
+        """Ask what is due, unless the archive is being left alone."""
+        if (due := due_question(self._database)) is None:
+            return
+        with translated(), self._database.connect() as connection:
+            if read_pace(connection).continues_at:
+                return
+        searches = self._limiters[Lane.SEARCHES]
+        with open_session(self._settings, Journal(), limiter=searches) as session:
+            session.paced = self._send
+            _ask_what_is_due(due, session, self._database)
+
+    def _send(self, lane: Lane, request: Callable[..., object]) -> object:
+        limiter = self._limiters[lane]
+        permit = self._wait_for_turn(limiter)
+        try:
+            answer = request(via=permit.egress)
+        except Retryable as failure:
+            limiter.failed(permit, failure)
+            raise
+        limiter.succeeded(permit)
+        return answer
+
+    def _wait_for_turn(self, limiter: PoliteRateLimiter) -> Permit:
+        while not self._stopping.is_set():
+            if isinstance(permit := limiter.acquire(Pool.BULK), Permit):
+                return permit
+            if permit > LONGEST_WAIT:
+                break
+            self._clock.sleep(permit.total_seconds())
+        raise NotYet("not requested: the rate limit allows none at the moment")
+
+
+def _ask_what_is_due(due: Due, session: Session, database: Engine) -> bool:
+    """Store what the archive answers; return whether one question was enough."""
+    if due is Due.ONE_QUESTION and answers_as_expected(session):
+        note_answer(database)
+        return True
+    checks = verify(session)
+    if checks[0].holds is not None:
+        store_verification(database, checks)
+    return False
 
 
 @contextmanager
 def open_session(
-    settings: Settings, journal: Journal, acquire: Acquire | None = None
+    settings: Settings,
+    journal: Journal,
+    acquire: Acquire | None = None,
+    *,
+    limiter: PoliteRateLimiter | None = None,
 ) -> Iterator[Session]:
     """Yield what asks the archive, and close it at the end.
 
@@ -59,9 +135,9 @@ def open_session(
     address = settings.archive_url or find_addresses(settings).archive
     clock = SystemClock()
     if acquire is None:
-        limiter = LocalRateLimiter(settings.egresses, settings.requests_per_second, clock)
-        limiter.shared_by(1)
-        acquire = limiter.acquire
+        own = LocalRateLimiter(settings.egresses, settings.requests_per_second, clock)
+        own.shared_by(1)
+        acquire = own.acquire
 
     def take_turn() -> str:
         while not isinstance(permit := acquire(), Permit):
@@ -72,11 +148,7 @@ def open_session(
     emulator = address if is_invented(settings) else None
     with ExitStack() as stack:
         yield Session(
-            stack.enter_context(
-                ArchiveClient(
-                    address, proxies=settings.ways, connect=journal.connect, control=domain
-                )
-            ),
+            open_client(stack, settings, address, limiter, connect=journal.connect),
             stack.enter_context(
                 PreviewClient(emulator, proxies=settings.ways, connect=journal.connect)
             ),

@@ -7,12 +7,14 @@ from datetime import timedelta
 from functools import partial
 
 from ppcfetch.archive.ad import PreviewKind
+from ppcfetch.archive.egress import Proxy
+from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.preview.client import PreviewClient
-from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
+from ppcfetch.archive.transport import Transport
 from ppcfetch.clock import Clock, SystemClock
 from ppcfetch.content.countries import read_countries
 from ppcfetch.content.details import read_details
-from ppcfetch.content.line import LANES, note_pace
+from ppcfetch.content.line import LANES
 from ppcfetch.content.picture_cache import PictureCache
 from ppcfetch.content.previews import STEP, PreviewAccess, read_previews
 from ppcfetch.content.request import COUNTRIES, DETAILS, PREVIEWS, catch_up
@@ -36,7 +38,7 @@ from ppcfetch.queue.redis.stream import RedisAcknowledger, RedisDeliveries, Redi
 from ppcfetch.queue.sweep import TURN_IN_ROUNDS, Schedule
 from ppcfetch.queue.worker_ports import Handler, WorkerPorts
 from ppcfetch.redis.connections import Connections
-from ppcfetch.redis.keys import PICTURES, SCRIPTS, Keys
+from ppcfetch.redis.keys import Keys
 from ppcfetch.refresh.fetch import WALK
 from ppcfetch.refresh.postgres.bulk_request import PostgresImports
 from ppcfetch.refresh.postgres.watches import PostgresWatches
@@ -55,15 +57,13 @@ from ppcfetch.wiring.connections import (
     pruner,
 )
 from ppcfetch.wiring.kinds import KINDS
-from ppcfetch.wiring.verification import watch_archive
+from ppcfetch.wiring.pacing import PREVIEWS_AT_ONCE as PREVIEWS_AT_ONCE  # noqa: PLC0414 - public
+from ppcfetch.wiring.pacing import SCRIPTS_A_PICTURE as SCRIPTS_A_PICTURE  # noqa: PLC0414 - public
+from ppcfetch.wiring.pacing import Limiters, open_limiters
+from ppcfetch.wiring.verification import Verifier
 
 BESIDE_SLOTS = 4
 """Connections beside one for each slot: for admission, sweeps, alarms and pauses."""
-PREVIEWS_AT_ONCE = 24
-"""How many previews can be requested in a row before their rate counts: about a page of ads."""
-SCRIPTS_A_PICTURE = 0.4
-"""Scripts are requested more slowly: their host blocks an egress after some minutes at two a
-second."""
 LEASING = 2
 """Connections of the main loop, which takes leases, and of the thread that settles."""
 
@@ -80,6 +80,7 @@ class Tools:
     clock: Clock
     consumer: str
     kinds: Kinds
+    connect: Callable[[Proxy | None], Transport] = Transport
 
     @property
     def steps(self) -> Steps:
@@ -90,8 +91,16 @@ class Tools:
 def all_kinds(tools: Tools) -> Mapping[str, Handler]:
     """Return the handlers of the product's own kinds of jobs."""
     settings, patience = tools.settings, tools.settings.limits.lease
-    archive = open_client(tools.stack, settings, tools.addresses.archive)
-    rate_limiter = _rate_limiter(tools, Keys(), settings.requests_per_second)
+    limiters = _limiters(tools)
+    rate_limiter = limiters[Lane.SEARCHES]
+    archive = open_client(
+        tools.stack,
+        settings,
+        tools.addresses.archive,
+        rate_limiter,
+        connect=tools.connect,
+        clock=tools.clock,
+    )
     finish = partial(
         finish_walk, previews=settings.previews, with_countries=bool(settings.countries)
     )
@@ -114,7 +123,10 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
         countries=settings.country_codes,
     )
     previews = partial(
-        read_previews, access=_previews(tools), steps=tools.steps, window=settings.previews
+        read_previews,
+        access=_previews(tools, limiters),
+        steps=tools.steps,
+        window=settings.previews,
     )
     details = partial(read_details, ad_pages=archive, access=access, steps=tools.steps)
     outlet = Outlet(settings.links_to, settings.mail_server, settings.private_networks)
@@ -128,25 +140,31 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
     }
 
 
-def _previews(tools: Tools) -> PreviewAccess:
+def _limiters(tools: Tools) -> Limiters:
+    return open_limiters(
+        tools.settings, tools.database, tools.redis, tools.clock, consumer=tools.consumer
+    )
+
+
+def _previews(tools: Tools, limiters: Limiters) -> PreviewAccess:
     """Return the way to previews, whose hosts have rate limits of their own."""
     settings = tools.settings
     emulator = tools.addresses.archive if is_invented(settings) else None
     client = PreviewClient(
-        emulator, proxies=settings.ways, pictures=PictureCache(tools.database).get
+        emulator,
+        proxies=settings.ways,
+        connect=tools.connect,
+        on_extra=limiters[Lane.PICTURES].charge,
+        pictures=PictureCache(tools.database).get,
     )
     tools.stack.callback(client.close)
     rate = settings.pictures_per_second
-    total = rate and rate * len(settings.egresses)
-    note_pace(tools.database, pictures=total, scripts=total and total * SCRIPTS_A_PICTURE)
     return PreviewAccess(
         previews=client,
         rate_limiters={
-            PreviewKind.IMAGE: _rate_limiter(tools, PICTURES, rate, burst=PREVIEWS_AT_ONCE),
-            PreviewKind.PAGE: _rate_limiter(tools, PICTURES, rate, burst=PREVIEWS_AT_ONCE),
-            PreviewKind.SCRIPT: _rate_limiter(
-                tools, SCRIPTS, rate and rate * SCRIPTS_A_PICTURE, burst=PREVIEWS_AT_ONCE
-            ),
+            PreviewKind.IMAGE: limiters[Lane.PICTURES],
+            PreviewKind.PAGE: limiters[Lane.PICTURES],
+            PreviewKind.SCRIPT: limiters[Lane.SCRIPTS],
         },
         pause=timedelta(seconds=STEP / rate) if rate else timedelta(0),
         database=tools.database,
@@ -159,20 +177,6 @@ def _previews(tools: Tools) -> PreviewAccess:
 def _lanes(settings: Settings) -> int:
     """Return how many domains are read unasked at once: one thread keeps several egresses busy."""
     return LANES + len(settings.egresses) // 4
-
-
-def _rate_limiter(
-    tools: Tools, keys: Keys, rate: float | None, burst: float | None = None
-) -> RedisRateLimiter:
-    return RedisRateLimiter(
-        tools.redis.rest,
-        keys,
-        egresses=tools.settings.egresses,
-        rate_per_second=rate,
-        clock=tools.clock,
-        asker=tools.consumer,
-        rules=RateRules(burst=burst),
-    )
 
 
 @contextmanager
@@ -229,12 +233,12 @@ def _watch(tools: Tools) -> Callable[[], None]:
     alarms = make_alarms(tools.database, tools.redis, settings)
     if not tools.addresses.archive or is_invented(settings):
         return alarms.watch
-    rate_limiter = _rate_limiter(tools, Keys(), settings.requests_per_second)
+    verifier = Verifier(settings, tools.database, _limiters(tools), tools.clock)
+    tools.stack.callback(verifier.stop)
 
     def watch() -> None:
         alarms.watch()
-        acquire = partial(rate_limiter.acquire, Pool.BULK)
-        watch_archive(settings, tools.database, acquire, rate_limiter.succeeded)
+        verifier.start()
 
     return watch
 

@@ -54,6 +54,7 @@ _TIMES = {
     "ad_details": ("read_at",),
     "alarms": ("since",),
     "audit": ("at",),
+    "blocks": ("rest_until", "tried_at", "lifted_at"),
     "domains": ("checked_at", "attempted_at", "walked_at"),
     "failed_chores": ("since",),
     "fetches": ("asked_at", "started_at", "finished_at"),

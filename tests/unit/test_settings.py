@@ -40,7 +40,8 @@ def test_only_the_emulator_has_no_rate_limit(
         archive_url=url, archive_requests_per_second=chosen, previews_per_second=chosen
     )
 
-    assert settings.requests_per_second == settings.pictures_per_second == rate
+    assert settings.pictures_per_second == rate
+    assert settings.requests_per_second == (0.2 if url and not chosen else rate)
 
 
 def test_countries_are_written_as_people_like() -> None:

@@ -58,6 +58,8 @@ class RateRules:
     """The part of a full bucket that bulk jobs leave to interactive ones."""
     bulk_share: float = 0.1
     """The part of the rate that bulk jobs get even if interactive ones could use all of it."""
+    starts_full: bool = False
+    """Whether an egress that was never used allows a burst at once."""
 
     def first_rest(self, error: Retryable) -> timedelta:
         """Return the length of the first rest after this error."""
@@ -163,14 +165,29 @@ class RedisRateLimiter:
             rest = self._rules.suspected_rest
             self.failed(permit, ProxyFailed(str(error), retry_after=rest))
 
+    def impose(self, egress: str, rest: timedelta, factor: float, reason: str) -> None:
+        """Let an egress rest at least this long, and set the part of the rate that it may use."""
+        if rest:
+            self._set_clean(is_clean=False)
+            self._local.failed(egress, rest)
+        self._run("impose", [self._keys.pace(egress)], [_ms(rest), factor, reason])
+
+    def charge(self, egress: str) -> None:
+        """Count a call that was made without a permit."""
+        if self._rate:
+            burst = self._rules.burst or burst_of(self._rate)
+            self._run(
+                "charge", [self._keys.pace(egress)], [self._rate, burst, self._rules.bulk_share]
+            )
+
     def _acquire_arguments(self, pool: Pool, count: int) -> list[Argument]:
         rate, rules = self._rate or 0.0, self._rules
         burst = rules.burst or burst_of(rate)
         # Interactive jobs find a part of the bucket, at least one call, untouched by bulk jobs.
-        reserve = max(1.0, burst * rules.reserve)
+        reserve = min(max(1.0, burst * rules.reserve), burst - 1)
         return [
             rate, burst, reserve, rules.bulk_share, int(pool is Pool.BULK), _ms(rules.trial),
-            self._asker, self._random_index(count),
+            self._asker, self._random_index(count), int(rules.starts_full),
         ]  # fmt: skip
 
     def _failure_arguments(self, error: Retryable, asked: timedelta) -> list[Argument]:
@@ -198,6 +215,11 @@ class RedisRateLimiter:
             # Not tried again at once: a server that hangs would cost a timeout for each call.
             self._retry_at = self._clock.monotonic() + RETRY_SECONDS
             return None
+
+
+def is_refusal(error: Retryable) -> bool:
+    """Return whether the archive itself has throttled or blocked a request."""
+    return _kind(error) == "refused"
 
 
 def _kind(error: Retryable) -> str:

@@ -72,6 +72,10 @@ POOLS: Mapping[str, tuple[str, Value]] = {
         lambda pool: _seconds(pool.longest_silence, 0),
     ),
     "pool_paused": ("Whether an operator has paused the pool", lambda pool: bool(pool.pause)),
+    "pool_paced": (
+        "Whether the pool waits for the rate limit, the end of a rest or the daily budget",
+        lambda pool: pool.is_paced,
+    ),
     "workers_alive": ("Worker processes", lambda pool: pool.workers),
     "messages_undelivered": (
         "Messages that no worker has received",

@@ -17,6 +17,7 @@ from ppcfetch.wiring.worker import open_worker
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.database_rig import MOMENT
 from tests.support.archives.emulated import behave, running_emulator, truth
+from tests.support.waiting import wait_until
 
 
 @pytest.fixture
@@ -112,6 +113,9 @@ def test_workers_verify_only_the_real_archive(
         with open_worker(settings, pool=Pool.BULK, threads=1) as ports:
             assert ports.watch
             ports.watch()
+            if not is_emulated:
+                wait_until(lambda: commands.database.run("TABLE blocks"), describe="it is blocked")
         assert emulator.calls.requests()["total"] == (0 if is_emulated else 1)
 
-    assert "but not: answer" in commands.findings()["archive's answers"]["found"]
+    assert "does not answer as expected" not in commands.run("status").output
+    assert "the next try is at" in commands.run("status").output

@@ -5,8 +5,9 @@ from datetime import timedelta
 
 import pytest
 
+from ppcfetch.archive.pace import Lane, Plan, note_plan
 from ppcfetch.catalogue.backlog import describe
-from ppcfetch.content.line import LANES, note_pace
+from ppcfetch.content.line import LANES
 from ppcfetch.content.previews import STEP
 from ppcfetch.content.request import catch_up
 from ppcfetch.content.window import SCREEN
@@ -162,7 +163,8 @@ def test_a_domain_whose_job_died_is_read_hours_later(content):
 
 
 def test_the_backlog_counts_one_several_or_all_domains_and_shrinks_step_by_step(content):
-    note_pace(content.postgres.engine, pictures=1, scripts=0.1)
+    with content.postgres.engine.begin() as connection:
+        note_plan(connection, Plan(("direct",), {Lane.PICTURES: 1, Lane.SCRIPTS: 0.1}))
     content.walked(*ads(1, 20))
     content.walked(*ads(100, 5), domain="a.example")
     content.walked(*ads(200, 5), domain="b.example")

@@ -42,15 +42,27 @@ HOUR = timedelta(hours=1)
     ("error", "attempts", "outcome"),
     [
         # an outage of the archive kills no job, however often it happens; the delay is spread out
-        (ArchiveThrottled("slow down", retry_after=HOUR), 99, Rest(HOUR * 1.125, "slow down")),
-        (ArchiveBlocked("captcha", retry_after=HOUR), 99, Rest(HOUR * 1.125, "captcha")),
+        (
+            ArchiveThrottled("slow down", retry_after=HOUR),
+            99,
+            Rest(HOUR + timedelta(seconds=30), "slow down"),
+        ),
+        (
+            ArchiveBlocked("captcha", retry_after=HOUR),
+            99,
+            Rest(HOUR + timedelta(seconds=30), "captcha"),
+        ),
         # errors are retried until the attempts are used up, for hours if a server of others is down
         (ArchiveUnavailable("503"), 0, RetryLater(timedelta(seconds=1), "503")),
         (ArchiveUnavailable("503"), 6, RetryLater(timedelta(seconds=64), "503")),
         (ArchiveUnavailable("503"), 58, RetryLater(timedelta(minutes=5), "503")),
         (ArchiveUnavailable("503"), 59, Dead("gave up after 60 attempts: 503")),
         # the archive's own delay is respected
-        (ArchiveUnavailable("503", retry_after=HOUR), 0, RetryLater(HOUR * 1.125, "503")),
+        (
+            ArchiveUnavailable("503", retry_after=HOUR),
+            0,
+            RetryLater(HOUR + timedelta(seconds=30), "503"),
+        ),
         # what cannot be helped by trying again is dead at once
         (ArchiveRejected("400"), 0, Dead("400")),
         (ArchiveChanged("odd", field="1[0].2"), 0, Dead("odd")),

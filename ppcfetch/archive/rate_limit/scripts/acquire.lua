@@ -2,22 +2,11 @@
 -- {ms to wait, 0, 0, processes}. Clean is 1 if no egress has anything that a success would change.
 -- KEYS counter of all egresses, processes, the egresses
 -- ARGV calls per second or 0 for no limit, burst, reserve that bulk leaves, share kept for bulk,
---   1 for bulk, trial ms, name of the process, egress to look at first
+--   1 for bulk, trial ms, name of the process, egress to look at first, 1 if a new bucket is full
 local rate, burst, reserve, share = tonumber(ARGV[1]), tonumber(ARGV[2]), tonumber(ARGV[3]), tonumber(ARGV[4])
 local is_bulk, trial_ms, first = ARGV[5] == '1', tonumber(ARGV[6]), tonumber(ARGV[8])
 local EXACT = 0.00001  -- tokens are stored with six digits
 local SEEN_EVERY, SEEN_FOR = 5, 3600
-
--- Add what has accrued: bulk's share to what is kept for bulk, until that is full; the rest to the
--- bucket. So interactive jobs can use whatever bulk jobs leave.
-local function fill(state, now)
-  if state.at == 0 then state.at = now end
-  local come = (now - state.at) / 1000 * rate * state.factor
-  local kept = math.min(come * share, math.max(1 - state.kept, 0))
-  state.kept = state.kept + kept
-  state.tokens = math.min(burst, state.tokens + come - kept)
-  state.at = now
-end
 
 -- Return how long until there is a call for this pool.
 local function lacking(state)
@@ -59,10 +48,13 @@ for step = 0, count - 1 do
   local wait = shut(state, now, trial_ms)
   if rate > 0 and wait == 0 then
     local is_new = state.at == 0
-    fill(state, now)
+    if is_new and ARGV[9] == '1' then state.tokens = burst end
+    if share == 0 then state.kept = 0 end
+    fill(state, now, rate, burst, share)
     wait = lacking(state)
     -- One that was never used has to fill as well, or it always stays behind the others.
     if is_new then store(key, state) end
+    if wait > 0 then redis.call('HSET', key, is_bulk and 'waited_bulk' or 'waited_interactive', math.floor(now)) end
   end
   if state.rest > 0 or state.failures > 0 or state.factor < 1 then is_clean = false end
   -- One that has rested comes first: somebody has to find out whether it works again.

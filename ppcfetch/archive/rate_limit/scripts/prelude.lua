@@ -4,6 +4,7 @@
 --   opened, rest      when the breaker opened and for how long; rest is 0 while it is closed
 --   trial             when one call was allowed to find out whether the breaker can close
 --   opens, failures   how often it opened, and how many calls failed, in a row
+--   waited_<pool>     when a job of that pool last had to wait for its turn
 --   why               the reason of the last rest, until the rate has recovered; the only text
 -- One hash for all egresses: failures, how many calls in a row failed over any of them.
 -- Times are milliseconds of Redis' clock, which can also be set back.
@@ -57,4 +58,15 @@ local function shut(state, now, trial_ms)
   local rest = remaining(state, now)
   if rest > 0 or state.rest == 0 or state.trial == 0 then return rest end
   return math.max(state.trial + trial_ms - now, 0)
+end
+
+-- Add what has accrued: bulk's share to what is kept for bulk, until that is full; the rest to the
+-- bucket. So interactive jobs can use whatever bulk jobs leave.
+local function fill(state, now, rate, burst, share)
+  if state.at == 0 then state.at = now end
+  local come = (now - state.at) / 1000 * rate * state.factor
+  local kept = math.min(come * share, math.max(1 - state.kept, 0))
+  state.kept = state.kept + kept
+  state.tokens = math.min(burst, state.tokens + come - kept)
+  state.at = now
 end

@@ -1,0 +1,135 @@
+"""How fast the archive is read at the moment, and when work continues: for pages and alarms."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from enum import StrEnum
+from math import ceil
+
+import msgspec
+from sqlalchemy import Connection, text
+
+from ppcfetch.archive.postgres.blocks import Standing, read_standings
+from ppcfetch.archive.postgres.request_count import next_midnight, requests_today
+from ppcfetch.pool import Pool
+from ppcfetch.words import _, moment
+
+_NOTE = text("""
+INSERT INTO facts (name, value) VALUES ('pace', :plan)
+ON CONFLICT (name) DO UPDATE SET value = excluded.value
+""")
+_PLAN = text("SELECT value, clock_timestamp() AS now FROM facts WHERE name = 'pace'")
+
+
+class Lane(StrEnum):
+    """A kind of request with a host, and so a rate, of its own."""
+
+    SEARCHES = "searches"
+    PICTURES = "pictures"
+    SCRIPTS = "scripts"
+
+    @property
+    def is_preview(self) -> bool:
+        """Whether it reads what ads say, and not which there are."""
+        return self is not Lane.SEARCHES
+
+
+@dataclass(frozen=True, slots=True)
+class Plan:
+    """The limits that the workers were started with."""
+
+    egresses: tuple[str, ...]
+    rates: Mapping[Lane, float | None]
+    """Requests a second over each egress; None for no limit."""
+    per_day: int | None = None
+    """The budget for requests of all kinds together."""
+    first_rest: timedelta | None = None
+    """After a block; None if blocks only cause the short backoff of other failures."""
+
+    def allowance(self, lane: Lane, pool: Pool) -> int | None:
+        """Return at how many requests of a day this work stops, to leave some to more urgent."""
+        if self.per_day is None:
+            return None
+        previews, searches = (60, 80) if pool is Pool.BULK else (90, 100)
+        return max(self.per_day * (previews if lane.is_preview else searches) // 100, 1)
+
+
+@dataclass(frozen=True, slots=True)
+class Pace:
+    """What one kind of work can expect."""
+
+    per_second: float | None = None
+    """Over all egresses that can be used, after slowdowns; None for no limit."""
+    continues_at: datetime | None = None
+    """Set while no request may be sent, because of a block or the daily budget."""
+    wait: timedelta = timedelta(0)
+    block: str = ""
+    """How the archive refused, if that is the cause."""
+    is_slowed: bool = False
+    per_day: int | None = None
+    left_today: int = 0
+    until_midnight: timedelta = timedelta(0)
+
+    def time_for(self, requests: int) -> timedelta:
+        """Return how long this many requests take from now, if no other work competes."""
+        each = timedelta(seconds=1 / self.per_second if self.per_second else 0)
+        time = self.wait + each * requests
+        later = requests - self.left_today
+        if self.per_day is None or later <= 0:
+            return time
+        days = ceil(later / self.per_day) - 1
+        return max(
+            time, self.until_midnight + timedelta(days) + each * (later - days * self.per_day)
+        )
+
+    @property
+    def sentence(self) -> str:
+        """Why work waits and until when, or why it is slow; else empty."""
+        if self.continues_at is None:
+            slow = _("The archive is read more slowly, because it recently refused our requests.")
+            return slow if self.is_slowed else ""
+        words = _("Today’s budget of requests for this work is used up. It continues on {}.")
+        if self.block:
+            words = _(
+                "The archive has refused our requests. We leave it alone and try again on {}."
+            )
+        return words.format(moment(self.continues_at))
+
+
+def note_plan(connection: Connection, plan: Plan) -> None:
+    """Store the workers' limits, which the site need not have in its own settings."""
+    connection.execute(_NOTE, {"plan": msgspec.json.encode(plan).decode()})
+
+
+def read_plan(connection: Connection) -> Plan | None:
+    """Return the workers' limits, None before any has started."""
+    stored: str | None = connection.scalar(_PLAN)
+    return None if stored is None else msgspec.json.decode(stored, type=Plan)
+
+
+def read_pace(connection: Connection, lane: Lane = Lane.SEARCHES, pool: Pool = Pool.BULK) -> Pace:
+    """Return the pace of a kind of request in a pool; no limit before any worker has started."""
+    row = connection.execute(_PLAN).one_or_none()
+    if row is None:
+        return Pace()
+    plan, now = msgspec.json.decode(row.value, type=Plan), row.now
+    blocked = (
+        read_standings(connection, now, of_previews=lane.is_preview) if plan.first_rest else {}
+    )
+    standings = [blocked.get(egress, Standing()) for egress in plan.egresses]
+    first = min(standings, key=lambda one: one.rest)
+    factors = sum(one.factor for one in standings if one.rest == first.rest)
+    rate, allowance = plan.rates.get(lane), plan.allowance(lane, pool)
+    left = max(allowance - requests_today(connection, now), 0) if allowance else 0
+    until_midnight = next_midnight(now) - now
+    wait = max(first.rest, until_midnight) if allowance and not left else first.rest
+    return Pace(
+        per_second=rate and rate * factors,
+        continues_at=now + wait if wait else None,
+        wait=wait,
+        block=first.reason if first.rest else "",
+        is_slowed=factors < len(standings),
+        per_day=allowance,
+        left_today=left,
+        until_midnight=until_midnight,
+    )

@@ -1,0 +1,23 @@
+"""Whether a pool saves nothing because it is told to wait, which is no standstill."""
+
+from datetime import timedelta
+
+from sqlalchemy import Engine
+
+from ppcfetch.archive.pace import Lane, read_pace, read_plan
+from ppcfetch.database.engine import translated
+from ppcfetch.operations.stream_inspector import RedisInspector
+from ppcfetch.pool import Pool
+
+RECENTLY = timedelta(seconds=30)
+"""Jobs that wait for the rate limit ask it far more often than this."""
+
+
+def waits_as_planned(engine: Engine, inspector: RedisInspector, pool: Pool) -> bool:
+    """Return whether the rate limit, a rest or the daily budget holds a pool's workers back."""
+    with translated(), engine.connect() as connection:
+        if (plan := read_plan(connection)) is None:
+            return False
+        if read_pace(connection, Lane.SEARCHES, pool).continues_at:
+            return True
+    return inspector.has_waited(pool, plan.egresses, within=RECENTLY)

@@ -1,0 +1,83 @@
+"""The rate limits of a worker: one for each lane, as the settings say."""
+
+from collections.abc import Mapping
+from dataclasses import replace
+from datetime import timedelta
+
+from ppcfetch.archive.pace import Lane, Plan, note_plan
+from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
+from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
+from ppcfetch.clock import Clock
+from ppcfetch.database.engine import Engine, translated
+from ppcfetch.redis.connections import Connections
+from ppcfetch.redis.keys import PICTURES, SCRIPTS, Keys
+from ppcfetch.settings import Settings
+from ppcfetch.wiring.addresses import is_invented
+
+FIRST_REST = timedelta(minutes=15)
+SEARCHES_AT_ONCE = 5
+"""The burst of a look-up at the default rate: enough for a domain with 400 ads."""
+PREVIEWS_AT_ONCE = 24
+"""How many pictures can be requested in a row before their rate counts: about a page of ads."""
+SCRIPTS_A_PICTURE = 0.4
+"""Scripts are requested more slowly: their host blocks an egress after some minutes at two a
+second."""
+NO_BURST = 1.1
+"""One request, and a head start for people over bulk work."""
+
+_KEYS = {Lane.SEARCHES: Keys(), Lane.PICTURES: PICTURES, Lane.SCRIPTS: SCRIPTS}
+
+Limiters = Mapping[Lane, PoliteRateLimiter]
+
+
+def plan_of(settings: Settings) -> Plan:
+    """Return the limits. Long rests are for every archive that is not known to be an emulator."""
+    first_rest = None
+    if settings.block_rest_minutes is not None:
+        first_rest = timedelta(minutes=settings.block_rest_minutes)
+    elif settings.is_cautious or (settings.archive_url and not is_invented(settings)):
+        first_rest = FIRST_REST
+    pictures = settings.pictures_per_second
+    rates = {
+        Lane.SEARCHES: settings.requests_per_second,
+        Lane.PICTURES: pictures,
+        Lane.SCRIPTS: pictures and pictures * SCRIPTS_A_PICTURE,
+    }
+    return Plan(settings.egresses, rates, settings.requests_per_day, first_rest)
+
+
+def open_limiters(
+    settings: Settings, database: Engine, redis: Connections, clock: Clock, *, consumer: str
+) -> Limiters:
+    """Return the rate limiters, and tell the site about their limits."""
+    plan = plan_of(settings)
+    with translated(), database.begin() as connection:
+        note_plan(connection, plan)
+
+    def limiter(lane: Lane) -> PoliteRateLimiter:
+        spacing = RedisRateLimiter(
+            redis.rest,
+            _KEYS[lane],
+            egresses=plan.egresses,
+            rate_per_second=plan.rates[lane],
+            clock=clock,
+            asker=consumer,
+            rules=_rules(settings, plan, lane),
+        )
+        return PoliteRateLimiter(spacing, database, lane, plan, clock=clock)
+
+    return {lane: limiter(lane) for lane in Lane}
+
+
+def _rules(settings: Settings, plan: Plan, lane: Lane) -> RateRules:
+    # With long rests the rate recovers by the day, not with each answer.
+    rules = RateRules(recovery=0, longest_rest=plan.first_rest) if plan.first_rest else RateRules()
+    if lane is Lane.SCRIPTS:
+        return replace(rules, burst=max(NO_BURST, plan.rates[lane] or 0), bulk_share=0)
+    if lane is Lane.PICTURES:
+        rules = replace(rules, burst=PREVIEWS_AT_ONCE)
+        is_default = settings.previews_per_second is None
+        return replace(rules, reserve=0.93, starts_full=True) if is_default else rules
+    if settings.is_cautious:
+        return replace(rules, burst=SEARCHES_AT_ONCE, reserve=0.75, starts_full=True)
+    return rules

@@ -1,0 +1,96 @@
+"""Requests for a first check and a daily refresh of 200 domains, against the fewest possible."""
+
+from collections import Counter
+from datetime import timedelta
+from io import BytesIO
+from math import ceil
+from random import Random
+from urllib.parse import parse_qs, urlsplit
+
+from PIL import Image
+
+from fixtures.emulator.faults import Reply
+from ppcfetch.archive.pace import Lane
+from ppcfetch.days import archive_today
+from ppcfetch.domain_name import DomainName
+from ppcfetch.refresh.fetch import FetchReason
+from ppcfetch.refresh.request import Request
+from ppcfetch.settings import Settings
+from ppcfetch.wiring.pacing import plan_of
+from tests.contract.archive.paced_rig import PacedWorker
+from tests.contract.database_rig import RealRig
+from tests.support.archives.emulated import InProcess
+
+DAY = timedelta(days=1)
+SIZES = [*range(1, 100), *(round(105 * 1.055**step) for step in range(51))]
+DOMAINS = [*(f"ads-{size}.example" for size in SIZES), *(f"none-{n}.example" for n in range(50))]
+"""A quarter has no ads, half have one page, and the others up to 1,500 ads."""
+
+
+class Undrawn(InProcess):
+    """Answers with a dot for every picture: drawing them would take most of the time."""
+
+    def answer(self, request):
+        if lane_of(request) is not Lane.PICTURES:
+            return super().answer(request)
+        dot = BytesIO()
+        Image.new("RGB", (8, 8), len(self.requests)).save(dot, "PNG")
+        return Reply(200, dot.getvalue(), "image/png")
+
+
+def test_requests_for_200_domains(database_url, redis_url):
+    postgres, seen, marks = RealRig(database_url), set(), {}
+    worker = PacedWorker(postgres, redis_url)
+    worker.stack.callback(postgres.close)
+    with worker.stack:
+        for name, day in (("first check", archive_today() - DAY), ("refresh", archive_today())):
+            worker.emulator = Undrawn(day)
+            # Searches keep their pace on the virtual clock, since control queries depend on it.
+            reach = worker.start(previews_per_second=10_000).settings.reach
+            for domain in Random(1).sample(DOMAINS, len(DOMAINS)):
+                postgres.fetches.request(
+                    Request(DomainName(domain), FetchReason.IMPORT, force=True, reach=reach)
+                )
+            worker.finish()
+            assert postgres.run("SELECT DISTINCT state FROM jobs") == [("done",)]
+            pages = [fewest_pages(worker.emulator, one, marks, reach.overlap) for one in DOMAINS]
+            report(name, worker, pages, seen)
+            worker.passes(DAY)
+
+
+def fewest_pages(emulator, domain, marks, overlap):
+    """Return the pages that list all ads, or those since the last check and one older ad."""
+    portfolio = emulator.calls.archive.portfolio(domain)
+    if portfolio is None:
+        return 1
+    times = [portfolio.last_us(index) for index in range(portfolio.company.ads)]
+    until = marks.get(domain, 0) - overlap // timedelta(microseconds=1)
+    marks[domain] = times[0]
+    return ceil(min(sum(time >= until for time in times) + 1, len(times)) / 100)
+
+
+def report(name, worker, pages, seen):
+    requests = worker.emulator.requests
+    sent, fewest, again = Counter(map(lane_of, requests)), Counter({Lane.SEARCHES: sum(pages)}), []
+    for request in requests:
+        if not request.form:
+            # Ads that share a script have URLs of their own.
+            [address] = parse_qs(urlsplit(request.url).query).get("creativeId", [request.url])
+            fewest[lane_of(request)] += address not in seen
+            again += [request] * (address in seen)
+            seen.add(address)
+    rates = plan_of(Settings(archive_url=worker.settings.archive_url)).rates
+    print(f"\n{name}: {sent.total():,} requests, {sent.total() / fewest.total():.3f} of the fewest")
+    for lane in Lane:
+        hours = sent[lane] / rates[lane] / 3600
+        print(f"  {lane}: {sent[lane]:,} against {fewest[lane]:,}, {hours:.2f} h by default")
+    controls = sum(b"google.com" in (request.form or b"") for request in requests)
+    print(f"  {controls} control queries, {sum(n > 1 for n in pages)} second looks at the top")
+    twice = sum(worker.emulator.answer(request).status == 200 for request in again)
+    print(f"  previews requested again: {twice} that were delivered, {len(again) - twice} missing")
+
+
+def lane_of(request):
+    if request.form:
+        return Lane.SEARCHES
+    return Lane.SCRIPTS if "/content.js" in request.url else Lane.PICTURES

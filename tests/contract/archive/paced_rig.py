@@ -1,0 +1,116 @@
+"""A worker's real handlers and rate limits on real servers, with a clock that tests move."""
+
+from contextlib import ExitStack
+from datetime import timedelta
+from uuid import uuid4
+
+from ppcfetch.archive.pace import Lane, read_pace
+from ppcfetch.content.request import catch_up
+from ppcfetch.database.engine import make_engine
+from ppcfetch.embedded.running import Addresses
+from ppcfetch.errors import PpcFetchError
+from ppcfetch.pool import Pool
+from ppcfetch.queue.outcome import decide
+from ppcfetch.queue.ports import LeaseRequest
+from ppcfetch.queue.postgres.jobs import PostgresJobs
+from ppcfetch.redis.connections import connect
+from ppcfetch.redis.keys import PICTURES, SCRIPTS, Keys
+from ppcfetch.settings import Settings
+from ppcfetch.wiring.kinds import KINDS
+from ppcfetch.wiring.pacing import open_limiters
+from ppcfetch.wiring.worker import Tools, all_kinds
+from tests.contract.database_rig import ANNA
+from tests.support.archives.emulated import InProcess, LoneRun
+from tests.support.logins import as_login
+from tests.support.stage import StageClock
+
+NEXT = """
+SELECT id, pool FROM jobs WHERE state = 'queued' AND admitted AND due_at <= clock_timestamp()
+ORDER BY kind <> 'walk', due_at LIMIT 1
+"""
+DUE_IN = "SELECT min(due_at) - clock_timestamp() FROM jobs WHERE state = 'queued'"
+MOVE = """
+for _, key in ipairs(KEYS) do
+  for _, name in ipairs({'at', 'opened', 'trial', 'waited_bulk', 'waited_interactive'}) do
+    if tonumber(redis.call('HGET', key, name) or 0) > 0 then
+      redis.call('HINCRBYFLOAT', key, name, ARGV[1])
+    end
+  end
+end
+"""
+
+
+class PacedWorker(StageClock):
+    """One thread of a worker, and its clock. Time passes by moving stored times into the past."""
+
+    def __init__(self, postgres, redis_url, emulator=None):
+        super().__init__()
+        self.postgres = postgres
+        self.emulator = emulator or InProcess()
+        self.stack = ExitStack()
+        self.engine = make_engine(
+            as_login(postgres.url, "workers"), application="paced", pool_size=3
+        )
+        self.redis = connect(redis_url, block=timedelta(0))
+        self.stack.callback(self.engine.dispose)
+        self.stack.callback(self.redis.close)
+
+    def start(self, **settings):
+        """Start as a new process would, by default with the pace of the real archive."""
+        self.settings = Settings(**{"archive_url": "http://127.0.0.1:1", **settings})
+        addresses = Addresses(
+            database="", redis="", archive=self.settings.archive_url, emulated=False
+        )
+        parts = self.engine, self.redis, self
+        self.handlers = all_kinds(
+            Tools(
+                self.stack, self.settings, addresses, *parts, "bulk.1", KINDS, self.emulator.connect
+            )
+        )
+        self.limiters = open_limiters(self.settings, *parts, consumer="bulk.1")
+        self.jobs = PostgresJobs(self.engine, self.settings.limits, KINDS, runs=set(self.handlers))
+        return self
+
+    def sleep(self, seconds):
+        self.now += seconds
+        keys = [
+            lane.pace(egress)
+            for lane in (Keys(), PICTURES, SCRIPTS)
+            for egress in self.settings.egresses
+        ]
+        self.redis.rest.eval(MOVE, len(keys), *keys, f"{-seconds * 1000:.3f}")
+
+    def passes(self, length):
+        """Let time pass in the database as well."""
+        self.sleep(length.total_seconds())
+        self.postgres.passes(length)
+
+    def pace(self, lane=Lane.SEARCHES, pool=Pool.BULK):
+        with self.engine.connect() as connection:
+            return read_pace(connection, lane, pool)
+
+    def work(self):
+        """Run jobs until none is due; return when the next one is, None if there is none."""
+        catch_up(self.engine, 2)
+        while self._run_next():
+            pass
+        return self.postgres.run(DUE_IN)[0][0]
+
+    def finish(self):
+        while (wait := self.work()) is not None:
+            self.passes(max(wait, timedelta(0)))
+
+    def _run_next(self):
+        self.postgres.due.admit()
+        for job_id, pool in self.postgres.run(NEXT):
+            request = LeaseRequest(job_id, uuid4().hex)
+            lease = self.jobs.take_lease([request], holder=ANNA, pool=Pool(pool))[job_id]
+            run = LoneRun(lease.job)
+            run.lease = lease
+            try:
+                list(self.handlers[lease.job.kind](run))
+            except PpcFetchError as error:
+                outcome = decide(error, run.lease.job, max_attempts=8, jitter=0.5)
+                self.jobs.settle([(run.lease, outcome)])
+            return True
+        return False

@@ -1,0 +1,285 @@
+"""The pace for the real archive: bursts, rests after blocks, the daily budget, what people see."""
+
+from datetime import UTC, datetime, timedelta
+from time import monotonic
+
+import pytest
+
+from fixtures.emulator.behaviour import Behaviour
+from fixtures.emulator.calls import KINDS, QUESTIONS, SEARCHES
+from ppcfetch.archive.egress import DIRECT, Permit
+from ppcfetch.archive.pace import Lane, Pace
+from ppcfetch.errors import ArchiveBlocked, ArchiveThrottled, ArchiveUnavailable, ProxyFailed
+from ppcfetch.pool import Pool
+from ppcfetch.refresh.fetch import FetchReason
+from ppcfetch.settings import Settings
+from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
+from ppcfetch.wiring.pacing import plan_of
+from ppcfetch.wiring.verification import Verifier
+from tests.contract.archive.paced_rig import PacedWorker
+from tests.contract.operations.test_alarms import problems
+from tests.support.archives.emulated import behave, running_emulator
+from tests.support.tiers import first_only
+
+MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
+REFUSED = ArchiveBlocked("the archive refuses this address (403)")
+PERMIT = Permit(DIRECT)
+
+
+@pytest.fixture
+def worker(postgres, redis_url):
+    made = PacedWorker(postgres, redis_url)
+    with made.stack:
+        yield made.start()
+
+
+def turn(worker, lane=Lane.SEARCHES, pool=Pool.INTERACTIVE):
+    """Return a permit, or the wait if it is a long one."""
+    while isinstance(answer := worker.limiters[lane].acquire(pool), timedelta) and answer < MINUTE:
+        worker.sleep(answer.total_seconds())
+    return answer
+
+
+def block(worker, lane=Lane.SEARCHES, error=REFUSED):
+    """Have the next request refused; return the rest."""
+    return worker.limiters[lane].failed(turn(worker, lane), error)
+
+
+def forget(worker, **settings):
+    worker.redis.rest.flushall()
+    worker.start(**settings)
+
+
+@pytest.mark.parametrize(
+    "case",
+    first_only(
+        [
+            ("captcha_redirect", KINDS, True),
+            ("html_429", KINDS, False),
+            ("empty_object", (SEARCHES, QUESTIONS), True),
+        ]
+    ),
+)
+def test_a_block_of_a_day_costs_at_most_ten_requests_and_loses_nothing(worker, postgres, case):
+    fault, kinds, forgets = case
+    calls = worker.start(previews=3).emulator.calls
+    for kind in kinds:
+        # The block begins after the first domain, whose previews are then due, within the second.
+        behaviour = Behaviour(fault=fault, after_calls=2 * (kind == SEARCHES))
+        calls.directors[kind].put(behaviour)
+    for ads in (30, 250, 40, 0):
+        postgres.ask(f"ads-{ads}.example", FetchReason.IMPORT)
+    end = worker.now + DAY.total_seconds()
+
+    while worker.now < end:
+        worker.passes(worker.work())
+        if forgets:
+            forget(worker, previews=3)
+            postgres.ask("ads-40.example")  # somebody keeps pressing the button
+    sent = len(worker.emulator.requests) - 2
+    calls.behave_well()
+    worker.finish()
+
+    assert 5 < sent <= 10
+    assert postgres.run("SELECT DISTINCT state FROM jobs") == [("done",)]
+    assert postgres.run("SELECT sum(ads) FROM domains") == [(320,)]
+    assert postgres.run("SELECT state, count(*) FROM ad_content GROUP BY 1") == [("read", 9)]
+
+
+@pytest.mark.parametrize(
+    ("lane", "pool", "burst", "seconds"),
+    [
+        (Lane.SEARCHES, Pool.INTERACTIVE, 5, 5),
+        (Lane.SEARCHES, Pool.BULK, 2.25, 5),
+        (Lane.PICTURES, Pool.BULK, 2.7, 1),
+        (Lane.SCRIPTS, Pool.INTERACTIVE, 1.1, 2.5),
+        (Lane.SCRIPTS, Pool.BULK, 1, 2.5),
+    ],
+)
+def test_the_default_pace_after_a_quiet_hour(worker, lane, pool, *, burst, seconds):
+    turn(worker, lane, pool)
+    worker.sleep(3600)
+    slept, began = worker.now, worker.now + monotonic()
+
+    for count in range(1, 13):
+        assert turn(worker, lane, pool) == PERMIT
+        # Redis sees real time as well, which can only shorten the sleeps.
+        assert worker.now + monotonic() - began >= (count - burst) * seconds - 0.1
+        assert worker.now - slept <= max(count - burst + 1, 0) * seconds + 0.1
+
+
+def test_a_look_up_finds_its_burst_on_the_first_day_and_beside_bulk_work(worker):
+    searches = worker.limiters[Lane.SEARCHES]
+    assert [searches.acquire(Pool.INTERACTIVE) for _ in range(5)] == [PERMIT] * 5
+    for _ in range(5):
+        turn(worker, pool=Pool.BULK)
+    assert [searches.acquire(Pool.INTERACTIVE) for _ in range(3)] == [PERMIT] * 3
+
+
+def test_a_control_query_is_paid_for(worker, postgres):
+    worker.start(archive_requests_per_second=1 / 3600, requests_per_day=100)
+    postgres.ask("quiet-orchard.example")
+
+    worker.work()
+
+    assert len(worker.emulator.requests) == 2
+    assert turn(worker) > 1.5 * HOUR
+
+
+def test_a_domain_that_had_ads_is_not_emptied_by_a_block_that_has_just_begun(worker, postgres):
+    worker.start(previews=0)
+    for domain in ("ads-5.example", "quiet-orchard.example"):
+        postgres.ask(domain)
+    worker.finish()
+    behave(worker.emulator, fault="empty_object")
+    job = postgres.queued("ads-5.example")
+
+    worker.work()
+
+    assert postgres.row(job).state == "queued"
+
+
+def test_rests_double_and_the_rate_comes_back_by_the_day(worker):
+    rests, rates = [], []
+    for _ in range(8):
+        rests.append(round(block(worker) / MINUTE))
+        worker.limiters[Lane.SEARCHES].failed(PERMIT, REFUSED)  # another one was under way
+        worker.passes(rests[-1] * MINUTE)
+        forget(worker)
+    worker.limiters[Lane.SEARCHES].succeeded(turn(worker))
+    for _ in range(3):
+        forget(worker)
+        turn(worker)
+        factor = worker.redis.rest.hget("{ppcfetch}:pace:direct", "factor")
+        rates.append((worker.pace().per_second, float(factor)))
+        worker.passes(DAY)
+
+    assert rests == [15, 30, 60, 120, 240, 480, 720, 720]
+    assert rates == [(0.05, 0.25), (0.1, 0.5), (0.2, 1)]
+    assert round(block(worker) / MINUTE) == 15
+
+
+def test_one_request_tries_after_a_rest_and_an_answer_does_not_reset_the_doubling(worker):
+    worker.passes(block(worker) + MINUTE)
+    first, permit = worker.limiters[Lane.SEARCHES], turn(worker)
+    forget(worker)
+
+    assert worker.limiters[Lane.SEARCHES].acquire(Pool.INTERACTIVE) != PERMIT
+    first.succeeded(permit)
+    assert round(block(worker) / MINUTE) == 30
+
+
+def test_the_archive_may_ask_for_a_longer_rest(worker):
+    assert round(block(worker, error=ArchiveThrottled("429", retry_after=HOUR)) / MINUTE) == 60
+
+
+@pytest.mark.parametrize("error", [ArchiveUnavailable("timeout"), ProxyFailed("407")])
+def test_other_failures_are_no_block(worker, error):
+    block(worker, error=error)
+
+    assert (turn(worker), worker.pace().sentence) == (PERMIT, "")
+
+
+def test_blocked_previews_rest_together_and_leave_searches_alone(worker):
+    block(worker, Lane.SCRIPTS)
+
+    assert turn(worker, Lane.PICTURES) > 10 * MINUTE
+    assert turn(worker) == PERMIT
+
+
+def test_each_egress_has_its_own_rest(worker):
+    proxies = "http://127.0.0.1:1 http://127.0.0.1:2"
+    worker.start(proxies=proxies).limiters[Lane.SEARCHES].failed(Permit("127.0.0.1:2"), REFUSED)
+    forget(worker, proxies=proxies)
+
+    assert {turn(worker).egress for _ in range(8)} == {"127.0.0.1:1"}
+    assert (worker.pace().per_second, worker.pace().continues_at) == (0.2, None)
+
+
+def test_the_daily_budget_keeps_shares_for_what_is_more_urgent(worker, postgres):
+    def allowed(lane, pool):
+        forget(worker, requests_per_day=10)
+        answers = []
+        for _ in range(10):
+            worker.sleep(60)
+            answers.append(worker.limiters[lane].acquire(pool))
+        return answers.count(PERMIT)
+
+    order = [
+        (lane, pool)
+        for pool in (Pool.BULK, Pool.INTERACTIVE)
+        for lane in (Lane.PICTURES, Lane.SEARCHES)
+    ]
+    day = None
+    while day != (day := datetime.now(UTC).date()):  # once more if midnight came in between
+        postgres.run("DELETE FROM request_count")
+        shares, spent = [allowed(*work) for work in order], worker.pace()
+        postgres.run("UPDATE request_count SET day = day - 1")
+        tomorrow = allowed(Lane.SEARCHES, Pool.INTERACTIVE)
+
+    assert (shares, tomorrow) == ([6, 2, 1, 1], 10)
+    assert spent.sentence.endswith(f"{day + DAY:%Y}, 00:00 UTC.")
+
+
+def test_an_estimate_includes_the_days_that_the_budget_takes():
+    pace = Pace(0.2, per_day=720, left_today=12, until_midnight=2 * HOUR)
+
+    assert [pace.time_for(n) for n in (12, 732, 744)] == [MINUTE, 3 * HOUR, DAY + 2 * HOUR + MINUTE]
+
+
+@pytest.mark.parametrize(
+    ("settings", "rate", "minutes"),
+    [
+        ({}, None, None),
+        ({"archive_url": PUBLIC_ARCHIVE}, 0.2, 15),
+        ({"archive_url": PUBLIC_ARCHIVE, "archive_requests_per_second": 2}, 2, 15),
+        ({"archive_url": PUBLIC_ARCHIVE, "block_rest_minutes": 60}, 0.2, 60),
+        ({"archive_url": "http://127.0.0.1:1", "archive_emulated": True}, 1, None),
+    ],
+)
+def test_settings_keep_their_meaning(settings, rate, minutes):
+    plan = plan_of(Settings(**settings))
+
+    assert (plan.rates[Lane.SEARCHES], plan.first_rest) == (rate, minutes and minutes * MINUTE)
+
+
+def test_waiting_for_the_rate_is_no_standstill(worker, commands, postgres):
+    commands.start_worker()
+    worker.start(archive_requests_per_second=1 / 3600)
+    postgres.queued()
+    postgres.passes(5 * MINUTE)
+
+    assert [turn(worker), turn(worker)].count(PERMIT) == 1
+    assert "stuck_interactive" not in problems(commands)
+    assert "wait for the rate limit" in commands.findings()["pool interactive"]["found"]
+    worker.sleep(60)  # no job asks any more
+    assert "stuck_interactive" in problems(commands)
+
+
+def test_a_block_is_one_alarm_that_names_the_next_try(worker, commands, postgres):
+    postgres.queued()
+    postgres.passes(5 * MINUTE)
+    block(worker)
+    forget(worker)
+    commands.start_worker()
+
+    found = problems(commands)
+
+    assert list(found) == ["archive_away"]
+    assert f"{worker.pace().continues_at:%H:%M} UTC" in found["archive_away"]
+
+
+def test_verification_respects_a_block_and_ends_it(worker, commands):
+    with running_emulator() as emulator:
+        worker.start(archive_url=emulator.url)
+        verifier = Verifier(worker.settings, worker.engine, worker.limiters, worker)
+        behave(emulator, fault="html_429")
+        verifier.run()
+        verifier.run()
+        assert emulator.calls.requests()["total"] == 1
+        behave(emulator)
+        worker.passes(16 * MINUTE)
+        verifier.run()
+
+    assert commands.findings()["archive's answers"]["found"].startswith("19 of 19")
+    assert problems(commands) == {}
