@@ -8,18 +8,21 @@ that asks for a database or a Redis gets a running server.
 import gc
 import os
 from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
 import structlog
 from hypothesis import HealthCheck, settings
 
+from ppcfetch.days import archive_day
 from ppcfetch.embedded.postgres import EmbeddedPostgres
 from ppcfetch.embedded.valkey import EmbeddedValkey
 from tests.e2e.nursery import Nursery, nursery
 from tests.support.programs import IS_BARE, link_all_but_optional, summary_of_skips
-from tests.support.servers.embedded import Databases, flush, heal, short_folder
+from tests.support.servers.embedded import Databases, flush, heal, short_folder, tune
 from tests.support.templates import share_compiled_templates
+from tests.support.waiting import wait_until
 
 _TESTS = Path(__file__).parent
 _LAYERS_WITHOUT_SOCKETS = {"unit", "simulation"}
@@ -30,9 +33,10 @@ _LOOPBACK = ["127.0.0.1", "::1", "localhost"]
 
 # The same examples in every run, however long the machine needs for them.
 settings.register_profile(
-    "repeatable", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow]
+    "thorough", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow]
 )
-settings.load_profile("repeatable")
+settings.register_profile("quick", settings.get_profile("thorough"), max_examples=25)
+settings.load_profile("quick")  # make proof chooses the other
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -72,6 +76,7 @@ def pytest_collection() -> Iterator[None]:
         return (yield)
     finally:
         gc.freeze()
+        gc.set_threshold(20_000)
         gc.enable()
 
 
@@ -94,6 +99,18 @@ def _own_surroundings(tmp_path_factory: pytest.TempPathFactory) -> None:
 
 
 @pytest.fixture(autouse=True)
+def _within_one_day() -> None:
+    """Let a midnight that is close go by, so that a test stores and reads on the same day."""
+
+    def is_far() -> bool:
+        now = datetime.now(UTC)
+        soon = now + timedelta(seconds=30)
+        return now.date() == soon.date() and archive_day(now) == archive_day(soon)
+
+    wait_until(is_far, describe="midnight has passed")
+
+
+@pytest.fixture(autouse=True)
 def _own_logs() -> Iterator[None]:
     """Write plain tracebacks, and reset the log settings of commands that ran in this process.
 
@@ -113,10 +130,14 @@ def server_folder() -> Iterator[Path]:
 
 
 @pytest.fixture(scope="session")
-def postgres_server(server_folder: Path) -> Iterator[EmbeddedPostgres]:
+def postgres_server(
+    request: pytest.FixtureRequest, server_folder: Path
+) -> Iterator[EmbeddedPostgres]:
     """Start the PostgreSQL of this test process."""
     server = EmbeddedPostgres(server_folder / "postgres", durable=False)
     with server:
+        if not any(item.get_closest_marker("bench") for item in request.session.items):
+            tune(server)
         yield server
     server.destroy()
 

@@ -210,6 +210,7 @@ def test_nothing_moves_when_the_bar_changes_and_each_state_is_announced_once(
     assert page.locator("[hx-get]").count() == 0
 
 
+@pytest.mark.proof
 def test_on_a_phone_visitors_see_no_space_for_buttons_they_do_not_have(
     window: Window, site: Site, address: str
 ) -> None:
@@ -234,6 +235,7 @@ def test_on_a_phone_visitors_see_no_space_for_buttons_they_do_not_have(
     "path",
     [ADDRESS, f"/advertisers/{ADVERTISER}", f"/ads/{ADVERTISER}/{ADS[1].creative_id}"],
 )
+@pytest.mark.proof
 def test_tables_fit_on_a_phone(window: Window, site: Site, address: str, path: str) -> None:
     store(site)
     page = window(390)
@@ -249,6 +251,7 @@ def test_tables_fit_on_a_phone(window: Window, site: Site, address: str, path: s
     assert wrapped == 0
 
 
+@pytest.mark.proof
 def test_a_page_without_ads_fills_and_then_keeps_its_content(
     window: Window, site: Site, address: str
 ) -> None:
@@ -270,6 +273,7 @@ def test_a_page_without_ads_fills_and_then_keeps_its_content(
     assert watched.complaints == []
 
 
+@pytest.mark.proof
 def test_a_stale_page_requests_a_refresh_once_and_not_again_after_it_was_stopped(
     window: Window, site: Site, address: str
 ) -> None:

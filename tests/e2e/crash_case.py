@@ -1,5 +1,6 @@
 """One crash of a worker: another worker finishes its jobs, and the result is compared."""
 
+import os
 import signal
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -18,12 +19,12 @@ from tests.e2e.crash_points import Point
 from tests.e2e.crashing_worker import REACHED, VARIABLE
 from tests.e2e.nursery import Nursery
 from tests.e2e.plant import Plant, Process, assert_truth
-from tests.support.waiting import wait_until
+from tests.support.waiting import PATIENCE, wait_until
 
 LEASE_SECONDS = 1.0
 SLEEP_LEASES = 3
-MAX_LEASES = 12
-"""On an idle machine everything ends within five; what is stuck never ends."""
+MAX_LEASES = 12 if os.environ.get("SOAK") == "1" else PATIENCE / LEASE_SECONDS
+"""On an idle machine everything ends within five. Only `make soak` expects such a machine."""
 MAX_STARTS = 5
 MAX_LEASES_OF_A_JOB = 6
 CAUSES = ("job.handed_back", "job.spilled", "lease.lost")
@@ -204,7 +205,7 @@ class Case:
             assert max(row["starts"] for row in states) == 0, states
         self._check_pages()
         if self.action == "term" and self.point.setting != "asked":
-            assert crashing.wait(10) == 0
+            assert crashing.wait() == 0
 
     def _asked(self) -> int:
         """Count the pages that were ever requested of this case's domains."""

@@ -1,9 +1,9 @@
 """After random faults on real servers and four workers, nothing is lost or doubled.
 
-`CHAOS=100` plays more schedules than those of every run, `CHAOS_FIRST=17` others.
+`make soak` plays more schedules, and also judges how soon work continues.
 """
 
-import os
+from functools import cache
 
 import pytest
 
@@ -14,21 +14,29 @@ from tests.e2e.chaos.lanes import AT_ONCE
 from tests.e2e.chaos.many import Outcome, is_late, play_many
 from tests.support.servers.embedded import require
 
-SCHEDULES = int(os.environ.get("CHAOS", len(FAULTS)))
-FIRST = int(os.environ.get("CHAOS_FIRST", "0"))
+
+@cache
+def covering_seeds() -> list[int]:
+    """Return few seeds whose schedules together have every kind of fault."""
+    kinds = {seed: {event.kind for event in schedule(seed)} for seed in range(len(FAULTS))}
+    missing, seeds = set(FAULTS), []
+    while missing:
+        seeds.append(max(kinds, key=lambda seed: len(kinds[seed] & missing)))
+        missing -= kinds.pop(seeds[-1])
+    return seeds
 
 
 @pytest.mark.proof
-@pytest.mark.timeout(60 * max(SCHEDULES, 4))
+@pytest.mark.timeout(1800)
 def test_random_faults_on_real_servers_lose_and_double_nothing() -> None:
     """Some workers must also have tried to write too late, or the run would prove nothing."""
     require("Debian's faketime", found=FAKETIME)
-    seeds = range(FIRST, FIRST + SCHEDULES)
+    seeds = covering_seeds()
 
-    outcome = play_many(seeds, at_once=AT_ONCE, print_line=lambda _line: None)
+    outcome = play_many(seeds, at_once=AT_ONCE, print_line=lambda _line: None, timed=False)
 
     assert outcome.faults() == []
-    assert outcome.together.schedules == SCHEDULES
+    assert outcome.together.schedules == len(seeds)
 
 
 def test_a_run_without_late_writers_proves_nothing() -> None:
@@ -47,7 +55,7 @@ def test_work_that_continues_too_late_is_noticed() -> None:
 
 
 def test_the_schedules_of_every_run_draw_every_kind_of_fault() -> None:
-    drawn = {event.kind for seed in range(len(FAULTS)) for event in schedule(seed)}
+    drawn = {event.kind for seed in covering_seeds() for event in schedule(seed)}
 
     assert drawn == {"", "database link of the busiest worker stalls", *FAULTS}
 

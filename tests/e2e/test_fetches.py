@@ -53,6 +53,7 @@ def test_kill_9_in_the_middle_repeats_at_most_one_page(plant: Plant) -> None:
     assert_truth(plant, DOMAIN)
 
 
+@pytest.mark.proof
 def test_after_sigterm_another_worker_continues_at_once(plant: Plant) -> None:
     """No lease has to expire, no start is counted, and the worker exits with 0."""
     visitor = plant.visitor()

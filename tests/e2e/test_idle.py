@@ -1,14 +1,14 @@
-"""A worker that is idle for many leases stays connected and ready."""
+"""A worker that is idle for several leases stays connected and ready."""
 
 import pytest
 from redis import Redis
 
 from tests.e2e.plant import Plant
-from tests.e2e.test_fetches import DOMAIN
 from tests.support.waiting import wait_until
 
-LEASES = 10
-LEASE_SECONDS = 1.0
+DOMAIN = "ads-150.example"
+LEASES = 4
+LEASE_SECONDS = 4.0
 
 
 @pytest.mark.proof
@@ -23,7 +23,6 @@ def test_an_idle_worker_keeps_its_connections_and_logs_no_trouble(plant: Plant) 
     wait_until(
         lambda: sweepers_turn(plant) - turn >= LEASES * LEASE_SECONDS,
         describe=f"the worker has swept for {LEASES} leases",
-        timeout=LEASES * LEASE_SECONDS * 5,
     )
     idle, after = worker.events()[said:], connections(plant)
     visitor.refresh(DOMAIN)

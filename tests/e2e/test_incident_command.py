@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-pytestmark = [pytest.mark.proof, pytest.mark.timeout(400)]
+pytestmark = pytest.mark.proof
 
 
 def replayed(incident: str) -> dict[str, Any]:
@@ -24,7 +24,6 @@ def replayed(incident: str) -> dict[str, Any]:
         capture_output=True,
         text=True,
         check=False,
-        timeout=380,
     )
     assert run.returncode == 0, run.stdout + run.stderr
     (replay,) = json.loads(run.stdout)

@@ -46,6 +46,7 @@ def test_a_job_of_twenty_leases_runs_once_and_delays_nobody(plant: Plant) -> Non
     assert_truth(plant, LARGE)
 
 
+@pytest.mark.proof
 def test_the_interactive_budget_sends_the_rest_to_the_bulk_pool(plant: Plant) -> None:
     """One domain does not delay people for longer than that."""
     plant.settings["PPCFETCH_INTERACTIVE_PAGES"] = "3"

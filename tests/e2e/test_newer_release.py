@@ -2,6 +2,7 @@
 
 import httpx
 import psycopg
+import pytest
 
 from tests.e2e.loopback import ask
 from tests.e2e.plant import Plant, assert_truth
@@ -20,6 +21,7 @@ SELECT job_id, 'recheck', 'interactive', domain FROM request
 """
 
 
+@pytest.mark.proof
 def test_a_job_of_an_unknown_kind_rests_and_stops_nobody(plant: Plant) -> None:
     visitor = plant.visitor()
     with psycopg.connect(libpq(plant.database)) as connection:

@@ -37,6 +37,7 @@ def test_flushall_in_the_middle_loses_nothing(plant: Plant) -> None:
     wait_until(lambda: plant.messages() == 0, describe="the stream is empty")
 
 
+@pytest.mark.proof
 def test_a_request_while_redis_is_stopped_runs_when_it_is_back(
     plant: Plant, valkey_server: EmbeddedValkey
 ) -> None:

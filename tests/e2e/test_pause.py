@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from tests.e2e.plant import SLOW_PAGE_MS, Plant, assert_truth
 from tests.support.waiting import wait_until
 
@@ -11,6 +13,7 @@ LAPS = 2
 """After each of the two walks, the first page is read again."""
 
 
+@pytest.mark.proof
 def test_a_pause_hands_a_running_job_back_until_the_pool_is_resumed(plant: Plant) -> None:
     """Nobody takes a lease during the pause, and nothing is lost or doubled."""
     plant.behave(latency_ms=2 * SLOW_PAGE_MS)

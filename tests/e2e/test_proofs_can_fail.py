@@ -32,7 +32,6 @@ SABOTAGES = (
 
 
 @pytest.mark.proof
-@pytest.mark.timeout(300)
 @pytest.mark.parametrize(("proof", "sabotage"), SABOTAGES)
 def test_a_proof_fails_without(proof: str, sabotage: Mutant, tmp_path: Path) -> None:
     copy = tmp_path / "copy"
@@ -44,7 +43,7 @@ def test_a_proof_fails_without(proof: str, sabotage: Mutant, tmp_path: Path) -> 
         done = subprocess.run(
             [sys.executable, "-B", "-m", *proof.split()],
             env=environment | {"TMPDIR": str(folder)},
-            cwd=copy, capture_output=True, text=True, timeout=280, check=False,
+            cwd=copy, capture_output=True, text=True, check=False,
         )  # fmt: skip
 
     assert done.returncode == 1, done.stdout + done.stderr

@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 import psycopg
+import pytest
 
 from tests.e2e.plant import Plant
 from tests.support.servers.embedded import libpq
@@ -16,6 +17,7 @@ from tests.support.waiting import wait_until
 PROGRAM = re.compile(r"```python\n(.*?)```", re.DOTALL)
 
 
+@pytest.mark.proof
 def test_the_program_runs_its_own_kind_of_job(plant: Plant, tmp_path: Path) -> None:
     page = (ROOT / "docs" / "queue.md").read_text(encoding="utf-8")
     (program,) = PROGRAM.findall(page)

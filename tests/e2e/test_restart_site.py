@@ -16,7 +16,6 @@ AS_SYSTEMD = "exec 3<&0 </dev/null; LISTEN_FDS=1 LISTEN_PID=$$ exec {} -m ppcfet
 
 
 @pytest.mark.proof
-@pytest.mark.timeout(300)
 def test_every_request_during_a_restart_is_answered(plant: Plant) -> None:
     with (
         socket.create_server(("127.0.0.1", 0), backlog=100) as address,

@@ -17,6 +17,7 @@ def text_of(page: httpx.Response) -> str:
     return BeautifulSoup(page.text, "lxml").get_text(" ", strip=True)
 
 
+@pytest.mark.proof
 def test_a_fetch_continues_until_its_last_request_is_withdrawn(plant: Plant) -> None:
     """At most one more archive page is requested then, and what was read is kept."""
     ann, bob = plant.visitor(), plant.visitor("bob@mail.example")

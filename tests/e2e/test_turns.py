@@ -1,5 +1,7 @@
 """The many domains of one person do not delay the single domain of another."""
 
+import pytest
+
 from tests.e2e.plant import Plant, assert_truth
 
 MANY = 100
@@ -9,6 +11,7 @@ STARTED_BEFORE = (
 )
 
 
+@pytest.mark.proof
 def test_one_domain_is_read_while_a_hundred_of_another_person_wait(plant: Plant) -> None:
     plant.settings["PPCFETCH_WINDOW"] = "8"
     plant.visitor()

@@ -110,8 +110,9 @@ def up(folder: Path, port: int) -> Iterator[Up]:
             started.stop()
 
 
-def test_a_first_start_does_the_main_job(folder: Path) -> None:
-    """The demo account works, killed programs restart, and nothing is left running."""
+@pytest.mark.proof
+def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
+    """The demo account works, killed programs restart, and no kind of end leaves one running."""
     port = free_port()
     with up(folder, port) as first:
         first.wait_until_ready()
@@ -142,9 +143,25 @@ def test_a_first_start_does_the_main_job(folder: Path) -> None:
         )
         visitor.close()
         below = first.children()
+        first.popen.kill()
+        first.popen.wait()
+        wait_until(
+            lambda: not any(process.is_running() for process in below),
+            describe="all its programs have ended",
+            timeout=PATIENCE,
+        )
 
-        assert first.stop() == 0
+    with up(folder, port) as again:
+        again.wait_until_ready()
+        held = ask(f"http://127.0.0.1:{port}/domains/{DOMAIN}")
+        below = again.children()
 
+        assert ask(f"http://127.0.0.1:{port}/readyz").json()["status"] == "ok"
+        assert held.status_code == 200
+        assert "Invented data: this site uses an emulated archive." in held.text
+        assert password not in again.text()
+        assert "the password is in" in again.text()
+        assert again.stop() == 0
         assert not any(process.is_running() for process in below)
         assert running.find(folder / "var") is None
 
@@ -161,32 +178,3 @@ def test_a_port_in_use_is_reported_before_anything_starts(folder: Path) -> None:
     assert code == 2
     assert f"PPCFETCH_PORT: 127.0.0.1:{port} cannot be used" in refused.text()
     assert not (folder / "var" / "postgres").exists()
-
-
-@pytest.mark.proof
-def test_a_killed_supervisor_leaves_nothing_running(folder: Path) -> None:
-    """The next start in the folder finds the ads and keeps the password to itself."""
-    port = free_port()
-    with up(folder, port) as killed:
-        killed.wait_until_ready()
-        fetch = [sys.executable, "-m", "ppcfetch", "fetch", DOMAIN, "--wait"]
-        subprocess.run(fetch, cwd=folder, check=True)
-        below = killed.children()
-        killed.popen.kill()
-        killed.popen.wait()
-        wait_until(
-            lambda: not any(process.is_running() for process in below),
-            describe="all its programs have ended",
-            timeout=PATIENCE,
-        )
-
-    with up(folder, port) as again:
-        again.wait_until_ready()
-        held = ask(f"http://127.0.0.1:{port}/domains/{DOMAIN}")
-        _, password = (folder / "var" / "demo-login").read_text().split()
-
-        assert ask(f"http://127.0.0.1:{port}/readyz").json()["status"] == "ok"
-        assert held.status_code == 200
-        assert "Invented data: this site uses an emulated archive." in held.text
-        assert password not in again.text()
-        assert "the password is in" in again.text()

@@ -69,6 +69,7 @@ def test_a_refresh_requests_only_pages_with_changes(complete: Plant) -> None:
     assert_truth(complete, DOMAIN)
 
 
+@pytest.mark.proof
 def test_ads_that_appear_during_a_walk_are_stored_as_well(plant: Plant) -> None:
     """Every field is right if the archive stops changing before the first page is read again."""
     plant.behave(churn_per_page=15, churn_pages=WALK + LAP)
@@ -102,6 +103,7 @@ def test_if_ads_never_stop_changing_none_is_missing_after_any_fetch(plant: Plant
         ("repeat_cursor", 5, "in a circle"),
     ],
 )
+@pytest.mark.proof
 def test_an_endless_archive_is_left_and_its_ads_are_kept(
     plant: Plant, fault: str, pages: int, reason: str
 ) -> None:
@@ -119,6 +121,7 @@ def test_an_endless_archive_is_left_and_its_ads_are_kept(
     assert searches(plant) <= 4 + MAX_BARREN_PAGES
 
 
+@pytest.mark.proof
 def test_a_walk_whose_cursor_is_refused_starts_again_from_the_top(plant: Plant) -> None:
     plant.behave(fault="refused_cursor", after_calls=3, for_calls=1, domain=DOMAIN)
     plant.start_worker()

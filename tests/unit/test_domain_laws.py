@@ -1,13 +1,12 @@
 """What holds for any text that is read as a domain name, and how names are shown."""
 
 import pytest
-from hypothesis import HealthCheck, example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
 
-UNHURRIED = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
 """A busy machine must not fail the test."""
 
 ANY_TEXT = st.text(st.characters(categories=None), max_size=1100)
@@ -18,7 +17,6 @@ WIDE = {code: code + 0xFEE0 for code in range(ord("!"), ord("~") + 1)}
 NEARLY = st.lists(st.sampled_from(WORDS + SIGNS), max_size=14).map("".join)
 
 
-@UNHURRIED
 @given(ANY_TEXT | NEARLY | st.from_regex(r"\A(https?://)?([\w-]{1,12}\.){1,3}\w{2,9}\Z"))
 @example("\u0660.\u0627")
 @example("https:////////")
@@ -56,7 +54,6 @@ def test_the_form_for_people_is_never_one_that_could_deceive(name: str, shown: s
     assert domain.unicode == shown
 
 
-@UNHURRIED
 @given(st.from_regex(r"\A([a-zA-Z0-9-]{1,6}\.){1,3}[a-zA-Z0-9-]{2,5}\Z"))
 @example("ab--c.com")
 @example("xn--a.com")

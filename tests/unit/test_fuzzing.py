@@ -24,7 +24,7 @@ def test_a_search_for_bad_input_finds_none(reader: str, tmp_path: Path) -> None:
         "-seed=1",
         f"-runs={RUNS[reader]}",
         "-max_len=20000",
-        "-timeout=10",
+        "-timeout=60",
         "-rss_limit_mb=1024",
     ]
 

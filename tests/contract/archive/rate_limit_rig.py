@@ -2,6 +2,8 @@
 
 from datetime import timedelta
 
+from redis.commands.core import Script
+
 from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.archive.ports import RateLimiter
 from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
@@ -13,6 +15,7 @@ from tests.support.stage import StageClock
 
 NO_WAIT = timedelta(0)
 SECOND = timedelta(seconds=1)
+SERVER_TIME = "redis.call('TIME')"
 PERMIT = Permit(DIRECT)
 
 
@@ -50,7 +53,10 @@ class FakeRig:
 
 
 class RealRig(FakeRig):
-    """Workers with connections of their own; stored times are moved back to let time pass."""
+    """Workers with connections of their own; the scripts' clock stands still.
+
+    Stored times are moved back to let time pass.
+    """
 
     def __init__(self, url: str) -> None:
         super().__init__()
@@ -59,13 +65,16 @@ class RealRig(FakeRig):
         self._egresses: set[str] = set()
         self._connections = [connect(url, block=NO_WAIT)]
         self.client = self._connections[0].rest
+        self._now = f"{{{self.client.time()[0]}, 0}}"
 
     def worker(self, rate_per_second: float | None, *egresses: str) -> RedisRateLimiter:
         names = egresses or (DIRECT,)
         self._egresses.update(names)
         self._connections.append(connect(self.url, block=NO_WAIT, answer=SECOND))
+        client = self._connections[-1].rest
+        client.register_script = lambda text: Script(client, text.replace(SERVER_TIME, self._now))
         return RedisRateLimiter(
-            self._connections[-1].rest,
+            client,
             self.keys,
             egresses=names,
             rate_per_second=rate_per_second,

@@ -24,6 +24,7 @@ SERVERS = "PPCFETCH_DATABASE_URL, PPCFETCH_REDIS_URL, PPCFETCH_ARCHIVE_URL"
         ("archive serve", "ppcfetch archive serve", ""),
     ],
 )
+@pytest.mark.proof
 def test_a_command_that_needs_a_local_installation_says_so(
     command: str, named: str, otherwise: str, tmp_path: Path
 ) -> None:

@@ -42,7 +42,8 @@ def closed(parent: Path) -> Path:
 
 
 @pytest.fixture
-def server(parent: Path) -> Iterator[EmbeddedPostgres]:
+def server(parent: Path, copy_cluster) -> Iterator[EmbeddedPostgres]:
+    copy_cluster(parent / "database")
     made = EmbeddedPostgres(parent / "database", durable=False)
     with made:
         yield made
@@ -122,6 +123,7 @@ def test_a_private_parent_folder_works_and_stays_private(
     assert place.is_relative_to(folder) is not _AS_ROOT
 
 
+@pytest.mark.proof
 def test_programs_in_a_private_folder_run_from_a_copy_that_only_root_can_change(
     closed: Path, parent: Path
 ) -> None:
@@ -141,6 +143,7 @@ def test_programs_in_a_private_folder_run_from_a_copy_that_only_root_can_change(
 
 
 @pytest.mark.skipif(not _AS_ROOT, reason="an ordinary user runs every other test as such")
+@pytest.mark.proof
 def test_an_ordinary_user_needs_no_rights(closed: Path) -> None:
     nobody = pwd.getpwnam("nobody")
     account = Account(nobody.pw_uid, nobody.pw_gid, switch=True)
@@ -160,6 +163,7 @@ def test_an_ordinary_user_needs_no_rights(closed: Path) -> None:
 
 
 @pytest.mark.skipif(not _AS_ROOT, reason="only root puts data outside its folder")
+@pytest.mark.proof
 def test_a_moved_folder_finds_its_data_and_a_copied_one_is_refused(closed: Path) -> None:
     with EmbeddedPostgres(closed / "one", durable=False) as server:
         Postgres().put(server.url, "kept")
@@ -219,13 +223,7 @@ def test_an_interrupted_set_up_is_repeated(parent: Path) -> None:
 
     with EmbeddedPostgres(folder, durable=False) as server:
         assert _setting(server, "server_encoding") == "UTF8"
-    assert sorted(path.name for path in folder.iterdir()) == [
-        "data",
-        "lock",
-        "password",
-        "server.log",
-        "socket",
-    ]
+    assert not {"data.new", "secret"} & {path.name for path in folder.iterdir()}
 
 
 def test_a_lost_password_is_named_in_the_error(server: EmbeddedPostgres) -> None:

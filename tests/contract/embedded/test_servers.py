@@ -22,10 +22,11 @@ from tests.contract.embedded.servers_rig import (
     playground,
     processes_in,
 )
+from tests.support.tiers import first_only
 from tests.support.waiting import wait_until
 
 
-@pytest.fixture(params=[Postgres(), Valkey()], ids=lambda kind: kind.name)
+@pytest.fixture(params=first_only([Valkey(), Postgres()]), ids=lambda kind: kind.name)
 def kind(request: pytest.FixtureRequest) -> Kind:
     return cast("Kind", request.param)
 
@@ -37,7 +38,9 @@ def folder() -> Iterator[Path]:
 
 
 @pytest.fixture
-def server(kind: Kind, folder: Path) -> Iterator[EmbeddedServer]:
+def server(kind: Kind, folder: Path, copy_cluster) -> Iterator[EmbeddedServer]:
+    if isinstance(kind, Postgres):
+        copy_cluster(folder)
     made = kind.make(folder)
     with made:
         yield made

@@ -50,6 +50,7 @@ def blocks(engine: Engine) -> int:
         return int(connection.execute(text(READ)).scalar_one())
 
 
+@pytest.mark.proof
 def test_plans_made_for_small_tables_do_not_read_large_ones(engine: Engine) -> None:
     with engine.begin() as connection:
         for table in ("ads", "advertisers", "domain_advertisers"):

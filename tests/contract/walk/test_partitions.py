@@ -63,6 +63,7 @@ def described(engine: Engine) -> list[object]:
     return [columns, inspector.get_pk_constraint("ads"), indexes]
 
 
+@pytest.mark.proof
 def test_the_same_is_stored_with_and_without_partitions(
     engine: Engine, plain: Engine, database_url: str
 ) -> None:

@@ -13,6 +13,7 @@ from ppcfetch.archive.ad import AdFormat, TotalRange
 from ppcfetch.refresh.fetch import FetchState
 from tests.support.routes import PAGES, store_examples
 from tests.support.site import ADA, ADDRESS, DOMAIN, NOW, Site, a_fetch, an_ad, token_in
+from tests.support.tiers import first_only
 from web.http.responses import MIN_COMPRESSED_BYTES
 
 FOLDER = Path(web.__file__).parent
@@ -91,7 +92,7 @@ def store_a_full_page(site: Site) -> None:
         site.say(ad, None, **words, landing_url=place, countries=countries)
 
 
-@pytest.mark.parametrize("store", [store_a_full_page, store_examples])
+@pytest.mark.parametrize("store", first_only([store_a_full_page, store_examples]))
 def test_every_page_stays_small(site: Site, store: Callable[[Site], None]) -> None:
     store(site)
 
@@ -101,6 +102,7 @@ def test_every_page_stays_small(site: Site, store: Callable[[Site], None]) -> No
             assert len(answer.data) <= 20 * KILOBYTE, page.address
 
 
+@pytest.mark.proof
 def test_every_text_is_compressed_for_browsers_that_accept_it(site: Site) -> None:
     """Whoever is signed in. Small answers fit into the first packet anyway."""
     files = site.app.extensions["ppcfetch.assets"].values()
@@ -136,7 +138,9 @@ def test_a_page_about_a_person_repeats_nothing_from_its_address(site: Site) -> N
     assert plain.replace(token_in(plain), "") == guessing.replace(token_in(guessing), "")
 
 
-@pytest.mark.parametrize("part", ["", "?all=ads", "?all=wordings&shown=all", "?all=payers"])
+@pytest.mark.parametrize(
+    "part", first_only(["", "?all=ads", "?all=wordings&shown=all", "?all=payers"])
+)
 def test_the_largest_domain_page_stays_small(site: Site, part: str) -> None:
     store_a_full_page(site)
     page = site.signed_in().get(f"{ADDRESS}{part}")

@@ -131,6 +131,7 @@ def case(before: dict[str, float], after: dict[str, float], alert: str, *, on: b
     }
 
 
+@pytest.mark.proof
 def test_each_alert_fires_in_its_situation_and_none_while_all_is_well(
     situation: Situation, site: Site, redis_url: str, tmp_path: Path
 ) -> None:
@@ -168,6 +169,7 @@ def test_alerts_and_dashboard_name_only_metrics_that_exist(situation: Situation)
     assert named - known == set()
 
 
+@pytest.mark.proof
 def test_each_alert_leads_to_its_line_in_the_docs() -> None:
     page = (ROOT / "docs" / "operations.md").read_text("utf-8")
 

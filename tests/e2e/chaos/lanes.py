@@ -13,7 +13,7 @@ from queue import SimpleQueue
 from ppcfetch.embedded.postgres import EmbeddedPostgres
 from tests.e2e.nursery import Nursery, nursery
 from tests.e2e.plant import Plant
-from tests.support.servers.embedded import Databases, short_folder
+from tests.support.servers.embedded import Databases, short_folder, tune
 
 AT_ONCE = 3
 """A schedule waits most of the time: three keep a core busy."""
@@ -41,6 +41,7 @@ def lanes(number: int) -> Iterator["SimpleQueue[Lane]"]:
         for lane in range(number):
             server = EmbeddedPostgres(folder / f"postgres-{lane}", durable=False)
             databases = Databases(stack.enter_context(server))
+            tune(server)
             databases.drop(databases.migrated())  # Alembic migrates one database at a time
             free.put(Lane(databases, born, archive))
         yield free

@@ -57,11 +57,12 @@ def play_many(
     at_once: int,
     print_line: PrintLine,
     keep: Callable[[Outcome], None] = lambda _outcome: None,
+    timed: bool = True,
 ) -> Outcome:
     """Play the schedule of each seed; one that fails keeps its folder.
 
-    If work continued too late, the schedule is played again at the end, alone: the machine may have
-    been busy. Nothing else gets a second try.
+    If it is `timed` and work continued too late, the schedule is played again at the end, alone:
+    the machine may have been busy. Nothing else gets a second try.
     """
     outcome, late = Outcome(), list[int]()
     with lanes(at_once) as free, ThreadPoolExecutor(at_once) as pool:
@@ -70,7 +71,7 @@ def play_many(
                 outcome.failed[seed] = why
             else:
                 outcome.together.add(figures)
-                late += [seed] if is_late(figures) else []
+                late += [seed] if timed and is_late(figures) else []
             print_line(f"schedule {seed}: {why or figures}")
             keep(outcome)
         for seed in late:

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import psycopg
 from redis import Redis
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, make_url, text
 
 from ppcfetch.embedded.postgres import EmbeddedPostgres
 from ppcfetch.embedded.server import EmbeddedServer
@@ -63,6 +63,15 @@ def short_folder() -> Iterator[Path]:
         for record in folder.rglob("socket"):  # of servers whose owner was killed
             shutil.rmtree(record.read_text(), ignore_errors=True)
         shutil.rmtree(folder, ignore_errors=True)
+
+
+def tune(server: EmbeddedPostgres) -> None:
+    """Make connecting cheap, and keep plans independent of when autovacuum last ran."""
+    with psycopg.connect(libpq(server.url), autocommit=True) as connection:
+        connection.execute("SET scram_iterations = 1")
+        connection.execute(f"ALTER ROLE CURRENT_USER PASSWORD '{make_url(server.url).password}'")
+        connection.execute("ALTER SYSTEM SET autovacuum = off")
+        connection.execute("SELECT pg_reload_conf()")
 
 
 def heal(server: EmbeddedServer) -> None:

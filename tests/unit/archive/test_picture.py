@@ -9,7 +9,7 @@ from io import BytesIO
 from typing import Any
 
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from PIL import Image, ImageDraw, ImageFilter, PngImagePlugin
 
@@ -197,7 +197,6 @@ def test_only_the_first_of_many_frames_is_read() -> None:
 GOOD = {form: packed(screenshot(), form) for form in ("PNG", "JPEG", "GIF", "WEBP")}
 
 
-@settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.sampled_from(sorted(GOOD)), st.integers(0, 3_000), st.binary(max_size=60))
 def test_any_damage_ends_in_a_picture_or_in_an_error_of_ours(
     form: str, place: int, damage: bytes

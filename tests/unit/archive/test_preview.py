@@ -1,13 +1,12 @@
 """Finding the picture in inline content: quickly in its usual form, carefully in any other."""
 
 import pytest
-from hypothesis import HealthCheck, example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from ppcfetch.archive.wire.preview import Picture, read_img, read_usual_img
 from tests.support.archives.answers import IMG, PICTURE
 
-UNHURRIED = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
 """Slow machines must not fail."""
 
 
@@ -44,7 +43,6 @@ ADDRESS = st.text(st.characters(min_codepoint=32, max_codepoint=126), max_size=4
 NUMBER = st.text("0123456789", max_size=6) | st.text(max_size=4)
 
 
-@UNHURRIED
 @given(src=ADDRESS, height=NUMBER, width=NUMBER, tail=st.sampled_from([">", "/>", "", "> ", ">\n"]))
 @example(src="https://a.example/?b=1&amp;c=2", height="1", width="1", tail=">")
 @example(src="a`b\\c", height="01", width="0", tail=">")
@@ -59,7 +57,6 @@ def test_the_quick_reader_agrees_with_the_careful_one_or_returns_nothing(
     assert quick is None or quick == read_img(markup)
 
 
-@UNHURRIED
 @given(st.text(), st.text())
 def test_the_careful_reader_accepts_any_markup(before: str, after: str) -> None:
     picture = read_img(f"{before}<img {after}")

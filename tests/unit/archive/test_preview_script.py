@@ -286,6 +286,7 @@ HAZARDS = {
 
 
 @pytest.mark.parametrize("script", HAZARDS.values(), ids=HAZARDS)
+@pytest.mark.proof
 def test_work_never_grows_faster_than_the_script(script: str) -> None:
     def read() -> None:
         with pytest.raises(PreviewUnreadable):

@@ -6,7 +6,7 @@ from typing import Any
 from urllib.parse import parse_qs
 
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from ppcfetch.archive.ad import ArchivePage, Query
@@ -22,7 +22,6 @@ from ppcfetch.errors import (
 from tests.support.archives.answers import NOW, answer, creative, row
 from tests.support.archives.answers import written as wire
 
-UNHURRIED = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
 """Slow machines must not fail."""
 
 ASKED = Query(DomainName("bluebird.example"))
@@ -229,7 +228,6 @@ SHAPES = st.recursive(
 )
 
 
-@UNHURRIED
 @given(SHAPES.map(wire) | st.binary(max_size=64))
 def test_any_body_is_a_page_or_a_known_error(body: bytes) -> None:
     outcome = outcome_of(body)
@@ -241,7 +239,6 @@ def test_any_body_is_a_page_or_a_known_error(body: bytes) -> None:
         assert len(str(outcome)) < 300
 
 
-@UNHURRIED
 @given(st.dictionaries(KEYS, SHAPES, max_size=6))
 def test_a_strange_row_costs_only_itself_or_is_named(odd: dict[str, Any]) -> None:
     outcome = outcome_of(wire(answer(row(1), odd)))
@@ -253,7 +250,6 @@ def test_a_strange_row_costs_only_itself_or_is_named(odd: dict[str, Any]) -> Non
         assert outcome.field.startswith("1[1].")
 
 
-@UNHURRIED
 @given(st.text() | st.from_regex(r"[a-zß-ỿ.@:/\\\[\]0-9-]*", fullmatch=True))
 def test_a_strange_domain_costs_only_its_row(named: str) -> None:
     page = read(wire(answer(row(1), row(2, k14=named))))

@@ -4,7 +4,7 @@ from io import BytesIO
 from itertools import islice
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from ppcfetch.refresh.domain_list import DomainList, TooManyCells, UnknownColumn
@@ -134,7 +134,6 @@ def test_what_is_looked_at_can_be_limited() -> None:
 ANY_LINE = st.text(alphabet=st.characters(exclude_characters="\r\n", codec="utf-8"), max_size=40)
 
 
-@settings(deadline=None)
 @given(st.lists(ANY_LINE | st.text(alphabet='",;\t #ab.', max_size=20)))
 def test_no_text_ends_a_list_early(lines: list[str]) -> None:
     text = "\n".join(["first.example", *lines, "last.example"])

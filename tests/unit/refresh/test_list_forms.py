@@ -8,7 +8,7 @@ from urllib.parse import quote
 from zipfile import ZipFile
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from ppcfetch.domain_name import DomainName
@@ -196,7 +196,6 @@ WRITTEN = st.lists(st.tuples(DOMAINS, FORMS), min_size=1, max_size=6)
 NOISE = st.sampled_from(["", "3.4K", "k.bauer", 'A "B"; C, D', "two\nlines", "bo@mail.example"])
 
 
-@settings(deadline=None, derandomize=True, max_examples=80)
 @given(
     written=WRITTEN,
     titles=st.lists(
@@ -225,7 +224,6 @@ def test_any_table_gives_exactly_its_column(written, titles, header, data):
     assert (read.domains, read.refused) == ([DomainName.parse(one).name for one, _ in written], "")
 
 
-@settings(deadline=None, derandomize=True, max_examples=80)
 @given(written=WRITTEN, data=st.data())
 def test_any_text_gives_exactly_its_domains(written, data):
     around = st.sampled_from(["{}", "- {}", "see {}.", "Fir Ltd. ({})", "“{}”?", "2.5k at <{}>"])

@@ -4,7 +4,7 @@ from datetime import timedelta
 from itertools import count
 from typing import TypeAlias
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from ppcfetch.archive.ad import ArchivePage, Query, TotalRange
@@ -85,7 +85,6 @@ class ScriptedArchive:
         return page.next_cursor is None or (page.total is not None and found >= page.total.lower)
 
 
-@settings(deadline=None)
 @given(script=STEPS, dated=st.booleans(), pages_a_run=st.integers(1, 12))
 def test_a_walk_ends_soon_after_the_last_new_ad(
     script: list[Step],

@@ -170,7 +170,6 @@ def test_a_client_that_freezes_while_it_admits_jobs_stops_nobody(
         wait_until(
             lambda: admit(postgres.engine, 6) or not postgres.waiting(),
             describe="others admit the rest",
-            timeout=5,
         )
 
     with suppress(DatabaseUnavailable):

@@ -111,10 +111,8 @@ STEPS_WITHOUT_PAYLOAD = [
 
 
 @settings(
-    max_examples=25,
+    max_examples=settings().max_examples // 4,
     phases=[Phase.explicit, Phase.generate],
-    deadline=None,
-    derandomize=True,
     suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
 )
 @given(
