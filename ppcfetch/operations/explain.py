@@ -7,8 +7,9 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from typing import Any
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine, Row, text
 
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
 from ppcfetch.database.engine import NO_ROOM, translated
@@ -18,6 +19,7 @@ from ppcfetch.operations.jobs import VIEW_COLUMNS, JobView, view_of
 from ppcfetch.operations.servers import Finding
 from ppcfetch.operations.stream_inspector import MessageLocation, RedisInspector
 from ppcfetch.operations.sweeper import failed_chores
+from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Limits
 from ppcfetch.queue.pause import Pause
@@ -34,7 +36,7 @@ PUBLISHING = frozenset({"rebuilt", "admitted", "published"})
 _LOOKED_AT = 1000
 """How many jobs of a pool are counted at most for a place in line."""
 
-_JOB = text(f"""
+_SELECT = f"""
 SELECT {VIEW_COLUMNS}, jobs.admitted, statement_timestamp() AS now,
     CASE WHEN jobs.state = 'queued' AND NOT jobs.admitted THEN (
         SELECT count(*) FROM (
@@ -54,6 +56,9 @@ SELECT {VIEW_COLUMNS}, jobs.admitted, statement_timestamp() AS now,
             AND (line.due_at, line.id) < (jobs.due_at, jobs.id)
     ) ELSE 0 END AS ahead
 FROM jobs
+"""  # noqa: S608 -- our own names
+_JOBS = text(f"{_SELECT} WHERE jobs.id = ANY(CAST(:ids AS bigint[])) ORDER BY jobs.id DESC")
+_JOB = text(f"""{_SELECT}
 WHERE jobs.id = coalesce(CAST(:id AS bigint), (
     SELECT job_id FROM fetches
     WHERE domain = :domain ORDER BY state = 'active' DESC, id DESC LIMIT 1
@@ -139,28 +144,56 @@ def explain_job(
         row = connection.execute(_JOB, {"id": job_id, "domain": domain}).one_or_none()
     if row is None:
         raise NotFound(f"no job of {what} is stored" if domain else f"there is no job {what}")
-    job = view_of(row)
-    situation = Situation(
-        job,
-        row.now,
-        settings.limits,
-        longest_gap(settings.sweep_every),
-        row.ahead,
-        row.admitted,
-        PostgresPauses(engine).pause_of(job.pool),
-        tuple(one for one in broken if one.away),
-        tuple(str(one) for one in failed_chores(engine) if one.chore in PUBLISHING),
-    )
-    with suppress(StreamUnavailable):
-        owners = inspector.owners()
-        situation = replace(
-            situation,
-            workers=sum(Keys.pool_of(name) is job.pool for name in owners),
-            message=inspector.where(job.id),
-            owner=owners.get(job.holder or ""),
-            rest=inspector.resting(settings.egresses),
+    [found] = _explain_rows(engine, inspector, settings, [row], broken)
+    return _with_backlog(engine, found)
+
+
+def explain_jobs(
+    engine: Engine, inspector: RedisInspector, settings: Settings, job_ids: Sequence[int]
+) -> list[Explanation]:
+    """Explain those of the jobs that exist, newest first, without their domains' backlogs."""
+    with translated(), engine.connect() as connection:
+        rows = connection.execute(_JOBS, {"ids": list(job_ids)}).all()
+    return _explain_rows(engine, inspector, settings, rows, ())
+
+
+def _explain_rows(
+    engine: Engine,
+    inspector: RedisInspector,
+    settings: Settings,
+    rows: Sequence[Row[Any]],
+    broken: Sequence[Finding],
+) -> list[Explanation]:
+    """Read what the jobs share once, and wait for a silent Redis once."""
+    pauses = {pool: PostgresPauses(engine).pause_of(pool) for pool in Pool}
+    errors = tuple(str(one) for one in failed_chores(engine) if one.chore in PUBLISHING)
+    situations = [
+        Situation(
+            view_of(row),
+            row.now,
+            settings.limits,
+            longest_gap(settings.sweep_every),
+            row.ahead,
+            row.admitted,
+            pauses[row.pool],
+            tuple(one for one in broken if one.away),
+            errors,
         )
-    return _with_backlog(engine, explain(situation))
+        for row in rows
+    ]
+    with suppress(StreamUnavailable):
+        owners, rest = inspector.owners(), inspector.resting(settings.egresses)
+        situations = [
+            replace(
+                it,
+                workers=sum(Keys.pool_of(name) is it.job.pool for name in owners),
+                message=inspector.where(it.job.id),
+                owner=owners.get(it.job.holder or ""),
+                rest=rest,
+            )
+            for it in situations
+        ]
+    return list(map(explain, situations))
 
 
 def _with_backlog(engine: Engine, found: Explanation) -> Explanation:
