@@ -43,7 +43,7 @@ SECRET = frozenset(
 """Never repeated in a message."""
 SHARED = (
     "ask_above_pages", "countries", "full_walk_days", "lease_seconds", "overlap_hours", "previews",
-    "schedule_hours", "stale_hours", "window",
+    "pages_per_day", "schedule_hours", "stale_hours", "window",
 )  # fmt: skip
 """Site and workers must agree on these."""
 CAUTIOUS_RATE = 0.2

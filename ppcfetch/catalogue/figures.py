@@ -15,7 +15,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.ad import Ad, AdFormat
 from ppcfetch.archive.ad_codes import FORMATS
-from ppcfetch.days import archive_day
+from ppcfetch.days import archive_day, start_of
 from ppcfetch.days import end_of as end_of  # noqa: PLC0414 - also imported from here
 from ppcfetch.domain_name import DomainName
 
@@ -117,6 +117,11 @@ class Bounds:
     last_after: datetime | None = None
     last_until: datetime | None = None
     """Ads without a date count as earlier."""
+
+
+def new_from(checked_at: datetime) -> datetime:
+    """Return when an ad must have been first shown at the earliest to be new at a check."""
+    return start_of(archive_day(checked_at) - RECENT + timedelta(days=1))
 
 
 @dataclass(frozen=True)

@@ -1,21 +1,9 @@
 """What follows when a check has read a domain to its end."""
 
-from dataclasses import asdict
-
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.content.request import queue_content
-from ppcfetch.following.summary import summarise
-
-_STORE = text("""
-INSERT INTO domain_summaries
-    (domain, fetch_id, active, payers, advertiser_id, own, first_shown, last_shown)
-VALUES (:domain, :fetch_id, :active, :payers, :advertiser_id, :own, :first_shown, :last_shown)
-ON CONFLICT (domain) DO UPDATE SET
-    fetch_id = excluded.fetch_id, active = excluded.active, payers = excluded.payers,
-    advertiser_id = excluded.advertiser_id, own = excluded.own,
-    first_shown = excluded.first_shown, last_shown = excluded.last_shown
-""")
+from ppcfetch.following.summary import store_summaries
 
 
 def finish_walk(
@@ -28,6 +16,4 @@ def finish_walk(
 
 def store_summary(connection: Connection, domain: str) -> None:
     """Store the summary of a domain as of its last complete check."""
-    for summary in summarise(connection, [domain]):
-        if summary.fetch_id is not None:
-            connection.execute(_STORE, asdict(summary))
+    store_summaries(connection, [domain])

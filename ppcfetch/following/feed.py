@@ -7,13 +7,13 @@ from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.news import DomainNews, read_news
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domain_name import DomainName
+from ppcfetch.following.news import DomainNews, read_news, read_now
 
 MOST = 50
 """Entries of a feed."""
@@ -44,7 +44,10 @@ class _Check:
 
 
 def read_feed(
-    connection: Connection, domains: Sequence[DomainName], since: datetime
+    connection: Connection,
+    domains: Sequence[DomainName],
+    since: datetime,
+    viewer: int | None = None,
 ) -> Sequence[Entry]:
     """Return the newest entries, the latest first."""
     checks: dict[str, list[_Check]] = defaultdict(list)
@@ -54,10 +57,17 @@ def read_feed(
     checked = [domain for domain in domains if domain.name in checks]
     entries = [
         entry
-        for news in read_news(connection, checked, since)
+        for news in read_news(connection, checked, since, viewer=viewer)
         for entry in _entries(news, checks[news.domain.name])
     ]
     return sorted(entries, key=lambda entry: entry.checked_at, reverse=True)[:MOST]
+
+
+def read_recent(
+    connection: Connection, domains: Sequence[DomainName], age: timedelta, viewer: int | None = None
+) -> Sequence[Entry]:
+    """Return the entries up to this age."""
+    return read_feed(connection, domains, read_now(connection) - age, viewer)
 
 
 def _entries(news: DomainNews, checks: Sequence[_Check]) -> Iterator[Entry]:
@@ -70,21 +80,20 @@ def _entries(news: DomainNews, checks: Sequence[_Check]) -> Iterator[Entry]:
     def found_by(ads: Iterable[StoredAd]) -> int:
         return min(bisect_left(ids, stored.first_fetch_id) for stored in ads)
 
-    groups: dict[int, list[StoredAd]] = defaultdict(list)
-    payers: dict[str, int] = {}
+    payers = {advertiser: bisect_left(ids, found) for advertiser, found in news.found_in.items()}
+    groups: dict[int, list[StoredAd]] = {place: [] for place in payers.values()}
     for stored in news.ads:
-        place = found_by([stored])
-        groups[place].append(stored)
-        payers[stored.ad.advertiser_id] = min(place, payers.get(stored.ad.advertiser_id, place))
+        groups.setdefault(found_by([stored]), []).append(stored)
     for place, ads in groups.items():
         check = checks[place]
+        unseen = news.new - len(news.ads)
         yield Entry(
             check.id,
             check.finished_at,
             replace(
                 news,
                 checked_at=check.finished_at,
-                new=len(ads) if news.new == len(news.ads) else max(len(ads), check.new),
+                new=min(len(ads) + unseen, max(len(ads), check.new)),
                 newcomers=[one for one in news.newcomers if payers[one.advertiser_id] == place],
                 wordings=[one for one in news.wordings if found_by(one.same.ads) == place],
                 gone=(),

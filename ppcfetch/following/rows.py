@@ -3,7 +3,7 @@
 All numbers of a domain are about the day of its own last complete check.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from enum import StrEnum
@@ -11,49 +11,59 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.catalogue.figures import ACTIVE
-from ppcfetch.catalogue.several import CHECKED_ON
+from ppcfetch.catalogue.backlog import Backlog, read_backlog
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
-from ppcfetch.following.summary import IS_ACTIVE, Summary, summarise
-from ppcfetch.following.verdicts import Verdict
+from ppcfetch.following.summary import ACTIVE_ADS, IS_MISSING, WITH_SUMMARY, Summary, summarise
+from ppcfetch.following.verdicts import Verdict, seen_verdicts
 from ppcfetch.refresh.fetch import UNTIL_WANTED
 
-# A failed check matters only until a later one is complete.
-_ROWS = text("""
-SELECT listed.domain, clock_timestamp() AS now, domains.checked_at, domains.attempted_at,
-    running.id IS NOT NULL AND asking.id IS NULL AS is_running, asking.id IS NOT NULL AS is_asking,
-    latest.state AS latest_state, domains.ads,
-    summary.fetch_id, summary.active, summary.payers, summary.own,
-    summary.first_shown, summary.last_shown, summary.advertiser_id, advertisers.name
+MAX_NAMES = 20
+"""Advertisers that a row names as not reviewed."""
+
+LISTED = f"""
 FROM list_domains listed
 LEFT JOIN domains ON domains.domain = listed.domain
-LEFT JOIN fetches running ON running.domain = listed.domain AND running.state = 'active'
-LEFT JOIN jobs asking
-    ON asking.id = running.job_id AND asking.due_at > clock_timestamp() + CAST(:far AS interval)
-LEFT JOIN LATERAL (
-    SELECT state FROM fetches WHERE domain = listed.domain ORDER BY id DESC LIMIT 1
-) latest ON domains.attempted_at IS DISTINCT FROM domains.checked_at
-LEFT JOIN domain_summaries summary
-    ON summary.domain = listed.domain AND summary.fetch_id = domains.complete_fetch_id
-LEFT JOIN advertisers ON advertisers.advertiser_id = summary.advertiser_id
+{WITH_SUMMARY}
+LEFT JOIN (
+    SELECT fetches.domain, coalesce((
+        SELECT due_at > now() + interval '{UNTIL_WANTED.days // 2} days' FROM jobs WHERE id = job_id
+    ), false) AS is_asking
+    FROM fetches WHERE state = 'active'
+) running ON running.domain = listed.domain
+"""
+# A failed check matters only until a later one is complete, or while none is running.
+STATE = f"""
+listed.domain, domains.checked_at, domains.attempted_at, domains.ads, {IS_MISSING} AS is_missing,
+running.is_asking IS false AS is_running, running.is_asking IS true AS is_asking,
+domains.attempted_at IS DISTINCT FROM domains.checked_at AND (
+    SELECT state IN ('failed', 'partial') FROM fetches WHERE domain = listed.domain
+    ORDER BY id DESC LIMIT 1
+) IS true AS has_failed
+"""
+_ROWS = f"""
+SELECT {STATE}, now() AS now, summary.active, summary.new, summary.payers, summary.own,
+    summary.strangers, summary.first_shown, summary.last_shown, summary.advertiser_id,
+    (SELECT name FROM advertisers WHERE advertiser_id = summary.advertiser_id) AS name
+{LISTED}
 WHERE listed.list_id = :list
-ORDER BY listed.domain
-""")
+"""
+_ALL_ROWS = text(f"{_ROWS} ORDER BY listed.domain")
+_SOME_ROWS = text(f"{_ROWS} AND listed.domain = ANY(CAST(:domains AS text[]))")
 
 # The largest first.
 _SAID = text(f"""
-SELECT domain, advertiser_id, verdict, advertisers.name, {IS_ACTIVE} AS is_active, (
-    SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
-    WHERE ad_days.domain = held.domain AND ad_days.advertiser_id = held.advertiser_id
-        AND day > {CHECKED_ON} - {ACTIVE.days}
-) AS active
-FROM list_domains
-JOIN verdicts USING (domain)
+SELECT domain, advertiser_id, verdict, advertisers.name,
+    CASE verdict WHEN 'other' THEN {ACTIVE_ADS} END AS active
+FROM ({seen_verdicts("domain = ANY(CAST(:domains AS text[]))")}) said
 JOIN domain_advertisers held USING (domain, advertiser_id)
 JOIN domains USING (domain)
 JOIN advertisers USING (advertiser_id)
-WHERE list_id = :list ORDER BY domain, held.ads DESC, advertiser_id
+WHERE is_trusted ORDER BY domain, held.ads DESC, advertiser_id
+""")
+
+_ADVERTISERS = text("""
+SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(CAST(:ids AS text[]))
 """)
 
 _COUNTRIES = text("""
@@ -71,6 +81,12 @@ SELECT domain FROM list_domains WHERE list_id = :list AND EXISTS (
 )
 """)
 
+_UNFINISHED = text("""
+SELECT domain FROM list_domains WHERE list_id = :list AND domain IN (
+    SELECT domain FROM preview_backlog
+    UNION SELECT domain FROM ad_content WHERE to_transcribe AND picture IS NOT NULL
+)
+""")
 
 _EXISTS = text("SELECT id FROM lists WHERE id = :list")
 _NAMES = text("SELECT domain FROM list_domains WHERE list_id = :list ORDER BY domain")
@@ -114,11 +130,17 @@ class ListedDomain:
     first_shown: datetime | None = None
     last_shown: datetime | None = None
     countries: Sequence[str] = ()
+    new: int | None = None
+    """Ads first shown in the 7 days before the check."""
+    unreviewed: int | None = None
+    """Active advertisers that are not named like the domain and have no verdict."""
+    unreviewed_names: Sequence[str] = ()
+    """The newest of them first."""
 
     @property
     def is_warning(self) -> bool:
         """Whether somebody else pays at the moment."""
-        return self.standing is Standing.ACTIVE and self.verdict is Verdict.OTHER
+        return bool(self.active) and self.verdict is Verdict.OTHER
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,17 +152,47 @@ class ListRows:
     rows: Sequence[ListedDomain]
 
 
-def read_list_rows(connection: Connection, list_id: int) -> ListRows:
-    """Return a row for each domain of a list, without countries."""
-    values = {"list": list_id, "far": UNTIL_WANTED / 2}
-    found = connection.execute(_ROWS, values).all()
-    missing = [row.domain for row in found if row.checked_at and row.fetch_id is None]
-    others = {one.domain: one for one in summarise(connection, missing)} if missing else {}
-    said: dict[str, list[Row[Any]]] = {}
-    for verdict in connection.execute(_SAID, {"list": list_id}):
-        said.setdefault(verdict.domain, []).append(verdict)
-    rows = [_row(row, others.get(row.domain, row), said.get(row.domain, ())) for row in found]
-    return ListRows(found[0].now if found else None, rows)
+def read_list_rows(connection: Connection, list_id: int, viewer: int | None = None) -> ListRows:
+    """Return a row for each domain of a list, without countries, with verdicts that one trusts."""
+    found = connection.execute(_ALL_ROWS, {"list": list_id}).all()
+    return ListRows(found[0].now if found else None, _rows(connection, found, viewer))
+
+
+def read_some_rows(
+    connection: Connection, list_id: int, viewer: int, domains: Sequence[str]
+) -> Sequence[ListedDomain]:
+    """Return the same for some of its domains, in their order."""
+    found = connection.execute(_SOME_ROWS, {"list": list_id, "domains": domains})
+    by_name = {row.domain: row for row in found}
+    return _rows(connection, [by_name[name] for name in domains], viewer)
+
+
+def _rows(
+    connection: Connection, found: Sequence[Row[Any]], viewer: int | None
+) -> Sequence[ListedDomain]:
+    summaries: dict[str, Row[Any] | Summary] = {row.domain: row for row in found if row.checked_at}
+    if missing := [row.domain for row in found if row.is_missing]:
+        summaries |= {one.domain: one for one in summarise(connection, missing)}
+    said: dict[str, dict[str, Row[Any]]] = {domain: {} for domain in summaries}
+    for verdict in connection.execute(_SAID, {"domains": list(summaries), "viewer": viewer}):
+        said[verdict.domain][verdict.advertiser_id] = verdict
+    unreviewed = {
+        domain: [one for one in summary.strangers if one not in said[domain]]
+        for domain, summary in summaries.items()
+    }
+    ids = list({one for each in unreviewed.values() for one in each[:MAX_NAMES]})
+    names = {row.advertiser_id: row.name for row in connection.execute(_ADVERTISERS, {"ids": ids})}
+    return [
+        _row(
+            row,
+            summaries[row.domain],
+            said[row.domain].values(),
+            [names.get(one) or one for one in unreviewed[row.domain]],
+        )
+        if row.checked_at
+        else _unread(row)
+        for row in found
+    ]
 
 
 def domains_of_list(connection: Connection, list_id: int) -> Sequence[DomainName]:
@@ -148,6 +200,11 @@ def domains_of_list(connection: Connection, list_id: int) -> Sequence[DomainName
     if connection.scalar(_EXISTS, {"list": list_id}) is None:
         raise NotFound(f"there is no list {list_id}")
     return list(map(DomainName, connection.scalars(_NAMES, {"list": list_id})))
+
+
+def backlog_of_list(connection: Connection, list_id: int) -> Backlog:
+    """Return what is still to be read of the ads of a list's domains."""
+    return read_backlog(connection, connection.scalars(_UNFINISHED, {"list": list_id}).all())
 
 
 def domains_shown_in(connection: Connection, list_id: int, country: str) -> frozenset[str]:
@@ -164,28 +221,31 @@ def with_countries(connection: Connection, rows: Sequence[ListedDomain]) -> Sequ
     return [replace(row, countries=found.get(row.domain.name, ())) for row in rows]
 
 
-def _row(row: Row[Any], summary: Row[Any] | Summary, said: Sequence[Row[Any]]) -> ListedDomain:
-    domain = DomainName(row.domain)
-    if row.checked_at is None:
-        return ListedDomain(
-            domain,
-            _standing(row, 0),
-            attempted_at=row.attempted_at,
-            is_running=row.is_running,
-            is_asking=row.is_asking,
-        )
+def _unread(row: Row[Any]) -> ListedDomain:
+    return ListedDomain(
+        DomainName(row.domain),
+        _standing(row, 0),
+        attempted_at=row.attempted_at,
+        is_running=row.is_running,
+        is_asking=row.is_asking,
+    )
+
+
+def _row(
+    row: Row[Any], summary: Row[Any] | Summary, said: Iterable[Row[Any]], unreviewed: Sequence[str]
+) -> ListedDomain:
     advertiser_id, name = summary.advertiser_id, summary.name
     verdict = Verdict.OWN if summary.own else None
     active_of_other = None
     for one in said:
-        if one.verdict == Verdict.OTHER and one.is_active:
+        if one.verdict == Verdict.OTHER and one.active:
             advertiser_id, name, verdict = one.advertiser_id, one.name, Verdict.OTHER
             active_of_other = one.active
             break
         if one.advertiser_id == advertiser_id:
             verdict = Verdict(one.verdict)
     return ListedDomain(
-        domain,
+        DomainName(row.domain),
         _standing(row, summary.active),
         checked_at=row.checked_at,
         attempted_at=row.attempted_at,
@@ -200,11 +260,14 @@ def _row(row: Row[Any], summary: Row[Any] | Summary, said: Sequence[Row[Any]]) -
         active_of_other=active_of_other,
         first_shown=summary.first_shown,
         last_shown=summary.last_shown,
+        new=summary.new,
+        unreviewed=len(unreviewed),
+        unreviewed_names=tuple(unreviewed[:MAX_NAMES]),
     )
 
 
 def _standing(row: Row[Any], active: int) -> Standing:
-    if not row.is_running and row.latest_state in {"failed", "partial"}:
+    if row.has_failed:
         return Standing.FAILED
     if row.checked_at is None:
         return Standing.UNREAD

@@ -1,19 +1,20 @@
 """What a list shows of a domain, as of its last complete check.
 
-The end of each check stores it (`ppcfetch.content.summary`), because finding it out takes too long
-for thousands of domains at once. What is not stored yet is found out here.
+The end of each check stores it, because finding it out takes too long for thousands of domains at
+once. A check that stops halfway outdates it; then readers find it out until a sweep has stored it.
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from datetime import datetime
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Engine, Row, text
 
-from ppcfetch.catalogue.figures import ACTIVE, ALL_ADVERTISERS
+from ppcfetch.catalogue.figures import ACTIVE, ALL_ADVERTISERS, RECENT
 from ppcfetch.catalogue.payers import has_name_of
 from ppcfetch.catalogue.several import CHECKED_ON
+from ppcfetch.database.engine import translated
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domain_name import DomainName
 
@@ -22,21 +23,43 @@ coalesce({archive_day_sql("held.last_shown")} > {CHECKED_ON} - {ACTIVE.days}, fa
 """
 """Whether a row of `domain_advertisers` has ads that were active at the domain's last check."""
 
+ACTIVE_ADS = f"""(
+    SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
+    WHERE ad_days.domain = held.domain AND ad_days.advertiser_id = held.advertiser_id
+        AND day > {CHECKED_ON} - {ACTIVE.days}
+)"""
+"""How many it has."""
+NEWEST_FIRST = "held.first_shown DESC NULLS LAST, held.advertiser_id"
+WITH_SUMMARY = """
+LEFT JOIN domain_summaries summary ON summary.domain = domains.domain
+"""
+IS_MISSING = """
+(domains.checked_at IS NOT NULL AND summary.attempted_at IS DISTINCT FROM domains.attempted_at)
+"""
+
+PER_ROUND = 200
+"""Summaries that one sweep stores."""
 LIKELY = 50
 """The advertisers with the most ads, among which the one with the most active ads is looked for."""
 
 _SUMMARIES = text(f"""
-SELECT asked.domain, domains.complete_fetch_id AS fetch_id, counted.active, paid.*,
+SELECT asked.domain, domains.complete_fetch_id AS fetch_id, domains.attempted_at, counted.*, paid.*,
     largest.advertiser_id, advertisers.name
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 JOIN domains ON domains.domain = asked.domain
 CROSS JOIN LATERAL (
-    SELECT CAST(coalesce(sum(ended), 0) AS bigint) AS active FROM ad_days
+    SELECT CAST(coalesce(sum(ended), 0) AS bigint) AS active, CAST(coalesce(
+        sum(started) FILTER (WHERE day > {CHECKED_ON} - {RECENT.days}), 0
+    ) AS bigint) AS new
+    FROM ad_days
     WHERE domain = asked.domain AND advertiser_id = '{ALL_ADVERTISERS}'
         AND day > {CHECKED_ON} - {ACTIVE.days}
 ) counted
 CROSS JOIN LATERAL (
-    SELECT count(*) FILTER (WHERE {IS_ACTIVE}) AS payers,
+    SELECT array_agg(ARRAY[
+            held.advertiser_id,
+            (SELECT name FROM advertisers WHERE advertiser_id = held.advertiser_id)
+        ] ORDER BY {NEWEST_FIRST}) FILTER (WHERE {IS_ACTIVE}) AS payers,
         min(first_shown) AS first_shown, max(last_shown) AS last_shown
     FROM domain_advertisers held WHERE held.domain = asked.domain AND held.ads > 0
 ) paid
@@ -54,6 +77,25 @@ LEFT JOIN LATERAL (
     ORDER BY shown.active DESC, likely.ads DESC, likely.advertiser_id LIMIT 1
 ) largest ON true
 LEFT JOIN advertisers ON advertisers.advertiser_id = largest.advertiser_id
+""")
+
+_STORE = text("""
+INSERT INTO domain_summaries (domain, fetch_id, active, payers, advertiser_id, own, first_shown,
+    last_shown, attempted_at, new, namesakes, strangers)
+VALUES (:domain, :fetch_id, :active, :payers, :advertiser_id, :own, :first_shown,
+    :last_shown, :attempted_at, :new, :namesakes, :strangers)
+ON CONFLICT (domain) DO UPDATE SET
+    fetch_id = excluded.fetch_id, active = excluded.active, payers = excluded.payers,
+    advertiser_id = excluded.advertiser_id, own = excluded.own,
+    first_shown = excluded.first_shown, last_shown = excluded.last_shown,
+    attempted_at = excluded.attempted_at, new = excluded.new,
+    namesakes = excluded.namesakes, strangers = excluded.strangers
+""")
+
+_MISSING = text(f"""
+SELECT domains.domain FROM domains {WITH_SUMMARY}
+WHERE domains.domain IN (SELECT domain FROM list_domains) AND {IS_MISSING}
+LIMIT {PER_ROUND} FOR SHARE OF domains SKIP LOCKED
 """)
 
 
@@ -74,6 +116,13 @@ class Summary:
     """Whether it is named like the domain."""
     first_shown: datetime | None
     last_shown: datetime | None
+    attempted_at: datetime | None = None
+    """End of the last check of any outcome."""
+    new: int = 0
+    namesakes: Sequence[str] = ()
+    """Active advertisers that are named like the domain."""
+    strangers: Sequence[str] = ()
+    """All other active advertisers, the newest first."""
 
 
 def summarise(connection: Connection, domains: Sequence[str]) -> Sequence[Summary]:
@@ -81,15 +130,36 @@ def summarise(connection: Connection, domains: Sequence[str]) -> Sequence[Summar
     return [_summary(row) for row in connection.execute(_SUMMARIES, {"domains": list(domains)})]
 
 
+def store_summaries(connection: Connection, domains: Sequence[str]) -> None:
+    """Store the summaries of those domains that have a complete check."""
+    for summary in summarise(connection, domains):
+        if summary.fetch_id is not None:
+            connection.execute(_STORE, asdict(summary))
+
+
+def store_missing(engine: Engine) -> int:
+    """Store some of the summaries that lists need and do not have; return how many."""
+    with translated(), engine.begin() as connection:
+        if missing := connection.scalars(_MISSING).all():
+            store_summaries(connection, missing)
+    return len(missing)
+
+
 def _summary(row: Row[Any]) -> Summary:
+    domain = DomainName(row.domain)
+    is_named = {advertiser: has_name_of(name, domain) for advertiser, name in row.payers or ()}
     return Summary(
         domain=row.domain,
         fetch_id=row.fetch_id,
         active=row.active,
-        payers=row.payers,
+        payers=len(is_named),
         advertiser_id=row.advertiser_id,
         name=row.name,
-        own=has_name_of(row.name, DomainName(row.domain)),
+        own=has_name_of(row.name, domain),
         first_shown=row.first_shown,
         last_shown=row.last_shown,
+        attempted_at=row.attempted_at,
+        new=row.new,
+        namesakes=[one for one in is_named if is_named[one]],
+        strangers=[one for one in is_named if not is_named[one]],
     )

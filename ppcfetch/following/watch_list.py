@@ -2,28 +2,21 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import UTC, date, datetime, time
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.news import DomainNews, read_news
+from ppcfetch.catalogue.figures import RECENT
 from ppcfetch.domain_name import DomainName
+from ppcfetch.following.news import DomainNews, read_news, read_now
+from ppcfetch.following.scope import followed_by
 from ppcfetch.refresh.postgres.budget import pages_read
 
 MOST = 1_000
-"""The watched domains that are looked at: those that were checked last."""
+"""Rows on the page. The file, the feed and messages cover every domain."""
 LOOK_UPS = 5
 
-_WATCHED = text("""
-SELECT watched.domain, count(*) OVER () AS total
-FROM watched_domains watched LEFT JOIN domains ON domains.domain = watched.domain
-WHERE watched.user_id = :user
-ORDER BY domains.checked_at DESC NULLS LAST, watched.domain LIMIT :most
-""")
-
-_NAMES = text(
-    "SELECT domain FROM watched_domains WHERE user_id = :user ORDER BY domain LIMIT :most"
-)
+_NAMES = text(f"SELECT domain FROM ({followed_by(':user')}) followed ORDER BY domain")
 
 _LOOK_UPS = text("""
 SELECT latest.domain, fetches.found, fetches.finished_at
@@ -55,27 +48,31 @@ class WatchList:
     news: Sequence[DomainNews]
     """The weightiest first, then domains without news."""
     count: int
-    """All domains, also if there are more than are looked at."""
     look_ups: Sequence[LookUp]
     pages: int
     """Pages of the archive that the person's checks have read within a day."""
 
 
 def watched_by(connection: Connection, user_id: int) -> Sequence[DomainName]:
-    """Return the domains that a person watches, by name, at most `MOST`."""
-    names = connection.scalars(_NAMES, {"user": user_id, "most": MOST})
+    """Return the domains that a person watches, by name."""
+    names = connection.scalars(_NAMES, {"user": user_id})
     return list(map(DomainName, names))
+
+
+def read_since(connection: Connection, day: date | None, visit: datetime | None = None) -> datetime:
+    """Return since when a person is shown news: a chosen day, their last visit, or a week."""
+    now = read_now(connection)
+    return min(datetime.combine(day, time.min, UTC), now) if day else visit or now - RECENT
 
 
 def read_watch_list(connection: Connection, user_id: int, since: datetime) -> WatchList:
     """Return what is new on the domains that a person watches."""
-    now: datetime = connection.execute(text("SELECT clock_timestamp()")).scalar_one()
-    watched = connection.execute(_WATCHED, {"user": user_id, "most": MOST}).all()
+    watched = watched_by(connection, user_id)
     look_ups = connection.execute(_LOOK_UPS, {"user": user_id, "count": LOOK_UPS})
     return WatchList(
-        now=now,
+        now=read_now(connection),
         pages=pages_read(connection, user_id),
-        news=read_news(connection, [DomainName(row.domain) for row in watched], since),
-        count=watched[0].total if watched else 0,
+        news=read_news(connection, watched, since, viewer=user_id),
+        count=len(watched),
         look_ups=[LookUp(DomainName(row.domain), row.found, row.finished_at) for row in look_ups],
     )

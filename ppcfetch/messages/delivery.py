@@ -12,20 +12,16 @@ from functools import partial
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.catalogue.news import DomainNews, read_news
-from ppcfetch.catalogue.news_words import is_warning
 from ppcfetch.database.engine import translated
-from ppcfetch.database.snapshot import snapshot
-from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import MessageNotSent, MessageRefused, NotAllowedNow
+from ppcfetch.following.news import BATCH
 from ppcfetch.mail import Mail, MailboxUnavailable, MailServer, send
+from ppcfetch.messages import finding
 from ppcfetch.messages.chat import service_of
-from ppcfetch.messages.due import DOMAINS
-from ppcfetch.messages.notice import Notice, compose, is_worth_telling
+from ppcfetch.messages.notice import Notice
 from ppcfetch.messages.subscriptions import (
     Channel,
     Subscription,
-    describe_rhythm,
     read_subscription,
 )
 from ppcfetch.messages.webhook import Network, Webhook, post
@@ -33,27 +29,13 @@ from ppcfetch.messages.writing import Places, write_html, write_json, write_text
 from ppcfetch.queue.outcome import ATTEMPTS_IN_OUTAGE
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
-from ppcfetch.words import _, plural
+from ppcfetch.words import _
 
 FIRST_DELAY = timedelta(minutes=1)
 MAX_DELAY = timedelta(hours=1)
 """Between two attempts. With as many as an outage allows, they last for two days."""
-TESTED = timedelta(days=7)
-"""A test message tells the news of this time."""
-AT_ONCE = 500
-"""Domains whose news are read together."""
-
-_DOMAINS = text(f"""
-SELECT wanted.domain FROM subscriptions CROSS JOIN LATERAL ({DOMAINS}) AS wanted
-WHERE subscriptions.id = :id ORDER BY domain
-""")  # noqa: S608 -- our own text
-
-# A check ends while it has locked its domain. So with all of them locked, every check that has
-# ended can be seen, and every other one will end later.
-_LOCK = text("""
-SELECT FROM domains WHERE domain = ANY(CAST(:domains AS text[])) ORDER BY domain FOR SHARE
-""")
-_NOW = text("SELECT clock_timestamp()")
+TESTED = finding.TESTED
+AT_ONCE = BATCH
 
 _TOLD = text("""
 UPDATE subscriptions SET told_until = greatest(told_until, :until), problem = NULL,
@@ -126,7 +108,7 @@ def send_message(run: Run, *, database: Engine, steps: Steps, outlet: Outlet) ->
         steps.save(run, {}, ended=True)
         return
     if "notice" not in run.lease.job.checkpoint:
-        notice, until = _find_news(database, subscription, is_test=task["test"])
+        notice, until = finding.find_news(database, subscription, is_test=task["test"])
         if notice is None:
             note = partial(_note_told, subscription.id, until, sent=False)
             steps.save(run, {}, write=note, ended=True)
@@ -170,49 +152,6 @@ def _note_told(
     subscription_id: int, until: datetime, connection: Connection, *, sent: bool
 ) -> None:
     connection.execute(_TOLD, {"id": subscription_id, "until": until, "sent": sent})
-
-
-def _find_news(
-    database: Engine, subscription: Subscription, *, is_test: bool
-) -> tuple[Notice | None, datetime]:
-    """Return what to say, None for nothing, and the moment until which everything is said."""
-    with snapshot(database) as reading:
-        with translated(), database.begin() as locking:
-            names = locking.scalars(_DOMAINS, {"id": subscription.id}).all()
-            locking.execute(_LOCK, {"domains": names})
-            now: datetime = reading.execute(_NOW).scalar_one()
-        since = now - TESTED if is_test else subscription.told_until
-        every = _read_all(reading, names, since)
-    is_wanted = is_test or (subscription.choice.even_if_nothing and names)
-    if not is_wanted and not any(is_worth_telling(news, since) for news in every):
-        return None, now
-    return compose(every, since, now, reason=_reason(subscription, len(names), is_test)), now
-
-
-def _read_all(reading: Connection, names: Sequence[str], since: datetime) -> Sequence[DomainNews]:
-    """Return the news of any number of domains, the weightiest first."""
-    found: list[DomainNews] = []
-    for start in range(0, len(names), AT_ONCE):
-        found += read_news(reading, [*map(DomainName, names[start : start + AT_ONCE])], since)
-    return sorted(found, key=_rank)  # it keeps the order among equals
-
-
-def _rank(news: DomainNews) -> int:
-    kinds = (is_warning(news), news.newcomers, news.wordings, news.new, news.gone)
-    return next((rank for rank, found in enumerate(kinds) if found), len(kinds))
-
-
-def _reason(subscription: Subscription, domains: int, is_test: bool) -> str:  # noqa: FBT001
-    """Return why a person gets a message."""
-    if is_test:
-        return _("You asked for this test message. It covers the last seven days.")
-    watched = plural(domains, "you watch {} domain", "you watch {} domains")
-    if subscription.list_name:
-        watched = _("you chose the list “{}”").format(subscription.list_name)
-    why = _("You get this {} because {}.").format(describe_rhythm(subscription.choice), watched)
-    if subscription.choice.even_if_nothing:
-        return why
-    return f"{why} {_('When nothing is new, nothing is sent.')}"
 
 
 class MessageJobs:

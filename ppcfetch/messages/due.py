@@ -45,6 +45,8 @@ _HAS_NEWS = f"""
         bool_and(NOT EXISTS (
             SELECT FROM jobs WHERE kind = 'previews' AND subject = domains.domain
                 AND state IN ('queued', 'running') AND kind <> 'walk'
+        ) AND NOT EXISTS (
+            SELECT FROM preview_backlog WHERE preview_backlog.domain = domains.domain AND ads > 0
         )) OR min(domains.attempted_at) < clock_timestamp() - CAST(:pause AS interval)
     )
     {_PENDING}

@@ -4,19 +4,20 @@ A notice is stored with its job, so that a message that is sent again says the s
 secrets and no addresses of the site.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import datetime
+from datetime import UTC, datetime, tzinfo
 from typing import Any, Self
 
 import msgspec
 
-from ppcfetch.catalogue.news import DomainNews
-from ppcfetch.catalogue.news_words import Line, is_warning, lines, said, since
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import Change, changes, landing_page
 from ppcfetch.catalogue.words import count_ads
+from ppcfetch.days import PACIFIC
+from ppcfetch.following.news import DomainNews
+from ppcfetch.following.news_words import Line, is_warning, lines, said, since
 from ppcfetch.following.verdicts import Verdict
 from ppcfetch.words import _, number, plain, plural
 
@@ -99,11 +100,18 @@ class Notice:
 def is_worth_telling(news: DomainNews, told_until: datetime) -> bool:
     """Return whether a domain has news. That it cannot be read is told once."""
     failing = news.failing_since is not None and news.failing_since > told_until
-    return bool(news.new or news.newcomers or news.wordings or news.gone or failing)
+    return bool(
+        news.new or news.newcomers or news.wordings or news.gone or news.standing or failing
+    )
 
 
 def compose(
-    every: Sequence[DomainNews], told_until: datetime, now: datetime, *, reason: str
+    every: Sequence[DomainNews],
+    told_until: datetime,
+    now: datetime,
+    *,
+    reason: str,
+    zone: tzinfo = UTC,
 ) -> Notice:
     """Return the message about some domains, the weightiest news first.
 
@@ -111,24 +119,29 @@ def compose(
         every: what is new on each domain, also where nothing is, in the order of `read_news`.
         told_until: the last message said what was known then.
         reason: why the person gets this.
+        zone: the person's, for the days of checks and messages.
     """
     told = [news for news in every if is_worth_telling(news, told_until)]
     data = tuple(_data(news) for news in told[:MAX_DOMAINS])
-    unread = [news for news in every if _is_unread(news, told_until)]
-    notes = (*_unread(unread, since(told_until, now)), *_failing(every, now))
+    rest = [news for news in every if not is_worth_telling(news, told_until)]
+    unread = [news for news in rest if _is_unread(news, told_until)]
+    failing = sum(news.failing_since is not None for news in rest)
+    notes = (*_unread(unread, since(told_until, now, zone)), *_failing(every, now, zone))
     if not told:
-        nothing = _nothing(len(every), len(unread))
+        nothing = _nothing(len(every), len(unread), failing)
         return Notice(nothing.removesuffix("."), nothing, notes=notes, reason=reason)
     first = told[0]
     rows = [row for news in told if (row := _row(news, now, is_first=news is first))]
     return replace(
         _lead(first, now),
-        heading=_("Also new since {}").format(since(told_until, now)),
+        heading=_("Also worth a look")
+        if any(news.standing for news in told)
+        else _("Also new since {}").format(since(told_until, now, zone)),
         rows=tuple(rows[:MAX_DOMAINS]),
         notes=(
             *_more(rows),
             *_gone(told, first),
-            *_others(len(every) - len(told) - len(unread)),
+            *_others(len(rest) - len(unread) - failing, are_all=not failing),
             *notes,
         ),
         reason=reason,
@@ -139,8 +152,8 @@ def compose(
 def _lead(news: DomainNews, now: datetime) -> Notice:
     """Return the beginning of a message: the one thing that matters most."""
     domain = news.domain.unicode
-    if news.newcomers:
-        return _newcomer(news, news.newcomers[0], now)
+    if payers := news.newcomers or news.standing:
+        return _newcomer(news, payers[0], now)
     if news.wordings and said(news.wordings[0].same):
         same = news.wordings[0].same
         return Notice(
@@ -190,7 +203,7 @@ def _newcomer(news: DomainNews, payer: Payer, now: datetime) -> Notice:
     shown = next((_ad_text(one) for one in theirs if one.content.words.headline), None)
     return Notice(
         subject.format(domain),
-        lead.format(since(payer.first_shown or now, now), domain),
+        lead.format(since(payer.first_shown or now, now, PACIFIC), domain),
         f"{_name(payer)}, {ads}",
         is_warning=payer.verdict is Verdict.OTHER,
         ad=shown,
@@ -201,19 +214,32 @@ def _newcomer(news: DomainNews, payer: Payer, now: datetime) -> Notice:
 def _row(news: DomainNews, now: datetime, *, is_first: bool) -> Row | None:
     """Return what is new on a domain, without what the message has begun with."""
     news = replace(news, gone=(), failing_since=None)  # they have sentences of their own
+    named = news.newcomers or (news.standing[:1] if is_first else ())
+    standing = _standing(news.standing, but={payer.advertiser_id for payer in named})
     if is_first:
         news = _without_lead(news)
-    found = lines(news, now)
+    found = [*lines(news, now)[:MAX_LINES], *standing]
     if not found:
         return None
-    rows = tuple(_news(line) for line in found[:MAX_LINES])
+    rows = tuple(_news(line) for line in found)
     return Row(Link(news.domain.unicode, _path(news)), rows)
+
+
+def _standing(payers: Sequence[Payer], *, but: Collection[str]) -> Iterator[Line]:
+    for verdict, event in ((Verdict.OTHER, _("Somebody else pays:")), (None, _("Not reviewed:"))):
+        names = [
+            f"{_name(payer)}, {count_ads(payer.figures.active)}"
+            for payer in payers
+            if payer.verdict is verdict and payer.advertiser_id not in but
+        ]
+        if names:
+            yield Line(event, _list(names))
 
 
 def _without_lead(news: DomainNews) -> DomainNews:
     """Leave out the new advertiser with its wordings, or the wording, that comes first."""
     if not news.newcomers:
-        return replace(news, new=0, wordings=news.wordings[1:])
+        return news if news.standing else replace(news, new=0, wordings=news.wordings[1:])
     first, *others = news.newcomers
     wordings = [one for one in news.wordings if one.same.advertisers != {first.advertiser_id}]
     return replace(news, new=0, newcomers=others, wordings=wordings)
@@ -236,7 +262,10 @@ def _more(rows: Sequence[Row]) -> Iterator[str]:
 
 def _gone(told: Sequence[DomainNews], first: DomainNews) -> Iterator[str]:
     """Say who has gone quiet, unless the message has begun with it."""
-    is_said = not (first.newcomers or first.wordings or first.new) and len(first.gone) == 1
+    is_said = (
+        not (first.newcomers or first.standing or first.wordings or first.new)
+        and len(first.gone) == 1
+    )
     names = [
         _("{} on {}").format(_name(payer), news.domain.unicode)
         for news in told
@@ -253,20 +282,26 @@ def _is_unread(news: DomainNews, told_until: datetime) -> bool:
     return is_old and not news.failing_since
 
 
-def _nothing(count: int, unread: int) -> str:
+def _nothing(count: int, unread: int, failing: int) -> str:
     """Return that nothing is new, as far as that is known."""
     if not count:
         return _("There are no domains to tell you about yet.")
     if unread == count:
         return plural(count, "Your domain was not checked.", "None of your {} domains was checked.")
-    if unread:
+    if unread + failing == count:
+        return plural(
+            count, "Your domain could not be read.", "None of your {} domains could be read."
+        )
+    if unread or failing:
         known = _("Nothing is new on {} of your {} domains.")
-        return known.format(number(count - unread), number(count))
+        return known.format(number(count - unread - failing), number(count))
     return plural(count, "Nothing is new on your domain.", "Nothing is new on your {} domains.")
 
 
-def _others(count: int) -> Iterator[str]:
-    if count > 0:
+def _others(count: int, *, are_all: bool) -> Iterator[str]:
+    if count and not are_all:
+        yield plural(count, "Nothing new on {} other domain.", "Nothing new on {} other domains.")
+    elif count:
         yield plural(
             count, "Nothing new on your other domain.", "Nothing new on your other {} domains."
         )
@@ -278,9 +313,9 @@ def _unread(unread: Sequence[DomainNews], day: str) -> Iterator[str]:
         yield _("Not checked since {}: {}.").format(day, names)
 
 
-def _failing(every: Sequence[DomainNews], now: datetime) -> Iterator[str]:
+def _failing(every: Sequence[DomainNews], now: datetime, zone: tzinfo) -> Iterator[str]:
     names = [
-        _("{} since {}").format(news.domain.unicode, since(news.failing_since, now))
+        _("{} since {}").format(news.domain.unicode, since(news.failing_since, now, zone))
         for news in every
         if news.failing_since
     ]
@@ -343,6 +378,7 @@ def _data(news: DomainNews) -> Mapping[str, Any]:
             }
             for one in news.wordings[:MAX_NAMES]
         ],
+        "standing": payers(news.standing[:MAX_NAMES]),
         "gone_quiet": payers(news.gone),
         "unreadable_since": news.failing_since and news.failing_since.isoformat(),
     }

@@ -78,11 +78,12 @@ class Subscription:
     """Whether a message is being sent."""
     is_pending: bool = False
     """Whether a check has ended that a message at once has still to look at."""
+    time_zone: str = "UTC"
 
 
 _READ = f"""
 SELECT subscriptions.id, subscriptions.user_id, subscriptions.list_id, channel, secret, rhythm,
-    weekday, hour, even_if_nothing, stop_token, told_until, sent_at,
+    weekday, hour, even_if_nothing, stop_token, told_until, sent_at, time_zone,
     CASE WHEN disabled_at IS NULL THEN next_at END AS next_at,
     CASE channel WHEN 'mail' THEN users.email ELSE address END AS address,
     coalesce(trying.error, problem) AS problem, chosen.name AS list_name,
@@ -327,4 +328,5 @@ def _subscription(row: Row[Any]) -> Subscription:
         list_name=row.list_name,
         is_active=row.is_active,
         is_pending=row.is_pending,
+        time_zone=row.time_zone,
     )

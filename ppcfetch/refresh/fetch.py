@@ -108,6 +108,11 @@ class Fetch:
     """Whether a full walk found next to nothing of what was there."""
     job_id: int | None = None
 
+    def is_requested_by(self, user_id: int | None) -> bool:
+        """Return whether a person has requested it. A scheduled one is only charged to them."""
+        is_charged = user_id is not None and self.asked_by == user_id
+        return is_charged and self.reason is not FetchReason.SCHEDULE
+
     @property
     def is_refresh(self) -> bool:
         """Whether it reads no further back than what the last complete fetch has seen."""

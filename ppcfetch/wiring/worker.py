@@ -22,6 +22,9 @@ from ppcfetch.content.summary import finish_walk
 from ppcfetch.database.engine import Engine
 from ppcfetch.embedded.running import Addresses
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable, StreamUnavailable, Unavailable
+from ppcfetch.following.schedule import schedule
+from ppcfetch.following.summary import store_missing
+from ppcfetch.following.watches import PostgresWatches
 from ppcfetch.messages.delivery import Outlet, send_message
 from ppcfetch.messages.due import MESSAGE, queue_due
 from ppcfetch.operations.monitoring.shared_counts import sharing_counts
@@ -41,8 +44,6 @@ from ppcfetch.redis.connections import Connections
 from ppcfetch.redis.keys import Keys
 from ppcfetch.refresh.fetch import WALK
 from ppcfetch.refresh.postgres.bulk_request import PostgresImports
-from ppcfetch.refresh.postgres.watches import PostgresWatches
-from ppcfetch.refresh.schedule import schedule
 from ppcfetch.settings import Settings
 from ppcfetch.walk.fetch_page import ArchiveAccess
 from ppcfetch.walk.postgres.page_write import PostgresPages
@@ -287,5 +288,6 @@ def _schedule(settings: Settings, work: Engine, redis: Connections) -> Schedule:
         publisher=RedisPublisher(redis.rest, Keys()),
         pauses=PostgresPauses(work),
         reach=settings.reach,
+        pages_per_day=settings.pages_per_day,
     )
-    return lambda: catch_up(work, _lanes(settings)) + checks()
+    return lambda: catch_up(work, _lanes(settings)) + checks() + store_missing(work)

@@ -8,13 +8,14 @@ from bs4 import BeautifulSoup
 
 from tests.e2e.loopback import ask
 from tests.e2e.plant import Plant
+from tests.support.servers.mail import mailbox
 from tests.support.waiting import wait_until
 
 
 def rows_of(page: BeautifulSoup) -> dict[str, list[str]]:
     """Return the numbers in each row of a list's page: active ads and all ads."""
     return {
-        row.select("th")[0].get_text(): [cell.get_text() for cell in row.select(".num")[:2]]
+        row.select("th")[0].get_text(): [cell.get_text() for cell in row.select(".num")[1:3]]
         for row in page.select("tbody tr")
     }
 
@@ -73,3 +74,29 @@ def test_pasted_domains_fill_a_table_that_can_be_taken_away(
     listed = made_by_a_program(plant.site, ann.create_key(), size)
     for opened in (plain, frame, rows, listed):
         assert {domain: [str(active), str(ads)] for domain, active, ads in opened} == table
+
+
+def test_table_file_and_first_message_name_the_new_advertiser_of_the_demo_domain(plant):
+    domain = "bluebird-outdoor.example"
+    ann = plant.visitor()
+    with mailbox() as box:
+        plant.settings |= {
+            "PPCFETCH_MAIL_URL": f"smtp://127.0.0.1:{box.port}",
+            "PPCFETCH_SITE_URL": plant.site,
+            "PPCFETCH_MAIL_FROM": "ads@agency.example",
+        }
+        plant.start_site()
+        ann.client.base_url = plant.site
+        address = ann.create_list("Clients", domain)
+        plant.start_worker("bulk")
+        plant.wait_for_end(domain)
+        ann.subscribe(list_id=address.rpartition("/")[2])
+        plant.one("UPDATE subscriptions SET next_at = now() RETURNING id")
+        wait_until(lambda: box.mails, describe="the first message has arrived")
+
+    newcomer = ann.get(f"/domains/{domain}").select_one(".lead bdi").text.rpartition(",")[0]
+    assert "Summit" in newcomer
+    assert newcomer in ann.get(address).select_one("tbody").text
+    assert newcomer in ann.client.get(f"{address}/domains.csv").text
+    assert box.mails[0]["Subject"] == f"Another advertiser is paying for ads to {domain}"
+    assert f"{domain}: {newcomer}" in " ".join(box.mails[0].get_body("plain").get_content().split())

@@ -70,6 +70,12 @@ class Visitor:
         assert created.is_success, created.text
         return created.url.path
 
+    def subscribe(self, list_id: str) -> None:
+        """Choose a daily e-mail about a list."""
+        fields = {"list": list_id, "time": "daily", "hour": "8", "channel": "mail"}
+        response = self._send(self.get("/messages"), action="/messages", **fields)
+        assert response.is_success, response.text
+
     def _send(self, page: BeautifulSoup, *, action: str = "", **fields: str) -> httpx.Response:
         for form in page.find_all("form"):
             if form.get("method") != "post":

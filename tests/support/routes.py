@@ -114,7 +114,7 @@ ROUTES: Mapping[str, Route] = {
     "domains.progress": Route(f"{ADDRESS}/progress"),
     "domains.ask_verdict": Route(f"{ADDRESS}/verdicts/{ADVERTISER}", is_private=True),
     "domains.judge": private(
-        f"{ADDRESS}/verdicts", "verdicts", advertiser=ADVERTISER, verdict="own"
+        f"{ADDRESS}/verdicts", "audit", "verdicts", advertiser=ADVERTISER, verdict="own"
     ),
     "domains.refresh": private(
         "/domains/new.example/refresh", "domains", "fetches", "followers", "jobs"
@@ -154,6 +154,10 @@ ROUTES: Mapping[str, Route] = {
     "lists.change": private("/lists/5/change", "lists", refresh="weekly"),
     "lists.delete": private("/lists/5/delete", "list_domains", "lists"),
     "lists.check": private("/lists/5/check", "domains", "fetches", "jobs"),
+    "lists.review": Route("/lists/5/review", is_private=True),
+    "lists.judge": private(
+        "/lists/5/verdicts", "audit", "verdicts", advertiser=f"{DOMAIN}/{ADVERTISER}", verdict="own"
+    ),
     "lists.cancel": private("/lists/5/cancel"),
     "lists.watch": private("/lists/5/watch", "list_watches"),
     "messages.show": Route("/messages", is_private=True),

@@ -1,27 +1,28 @@
 """A person's lists in the API, and what is new on the domains that they watch."""
 
 from collections.abc import Sequence
-from datetime import UTC, date, datetime, time, timedelta
+from datetime import date, datetime
 from http import HTTPStatus
 
 from flask import url_for
 from pydantic import Field
 
-from ppcfetch.catalogue.news_words import lines
+from ppcfetch.catalogue.figures import RECENT
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotFound
 from ppcfetch.following.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
+from ppcfetch.following.news_words import lines
 from ppcfetch.following.rows import Standing, read_list_rows
 from ppcfetch.following.verdicts import Verdict
-from ppcfetch.following.watch_list import read_watch_list
+from ppcfetch.following.watch_list import read_since, read_watch_list
 from web.api.answers import Answer, day_of
 from web.api.operations import Reply
 from web.api.questions import Question
 from web.http.problems import InvalidQuestion, WrongValue
+from web.http.requests import requests
 from web.http.visitor import require_requests, require_user, services
-from web.lists.changes import request_outdated
 
-WEEK = timedelta(days=7)
+WEEK = RECENT
 MAX_DIGITS = 18
 
 
@@ -56,12 +57,22 @@ class ListRow(Answer):
     first_shown: date | None
     last_shown: date | None
     checked_at: datetime | None
+    verdict: str | None = Field(default=None, description="`account` as files write it")
+    new: int | None = Field(default=None, description="first shown in the 7 days before the check")
+    unreviewed: int | None = Field(
+        default=None,
+        description="active advertisers that are neither named like the domain nor have a verdict",
+    )
+    unreviewed_advertisers: list[str] = Field(default=[], description="the 20 newest, by name")
 
 
 class ListRows(KeptDomains):
     """A list with its domains."""
 
     rows: list[ListRow]
+    warning: str | None = Field(
+        default=None, description="why not all domains of a new list are being checked"
+    )
 
 
 class NewList(Question):
@@ -117,18 +128,14 @@ def create_list(question: NewList) -> Reply:
     If one of them is not a domain, nothing is created. Needs an API key that may request checks.
     """
     user, domains = require_requests(), _domains(question.domains)
-    created = services().lists.create(user.id, question.name, domains)
-    request_outdated(domains, user.id)
+    created, refusal = requests().create_list(question.name, domains, user.id)
     place = url_for("api.get_list", list_id=created)
-    return Reply(_with_rows(created), HTTPStatus.CREATED, {"Location": place})
+    return Reply(_with_rows(created, refusal), HTTPStatus.CREATED, {"Location": place})
 
 
 def get_news(question: Since) -> WatchedNews:
     """Return what is new on the domains that you watch, the most important first."""
-    now = datetime.now(UTC)
-    since = now - WEEK
-    if question.since is not None:
-        since = min(datetime.combine(question.since, time.min, UTC), now)
+    since = services().catalogue.read(read_since, question.since)
     found = services().catalogue.read(read_watch_list, require_user().id, since)
     return WatchedNews(
         since=since,
@@ -162,11 +169,12 @@ def _domains(given: Sequence[str]) -> Sequence[DomainName]:
     return list(found)
 
 
-def _with_rows(list_id: int) -> ListRows:
+def _with_rows(list_id: int, refusal: str = "") -> ListRows:
     user_id = require_user().id
     kept = services().lists.get(list_id, user_id)
     return ListRows(
         **_kept(kept, user_id).model_dump(),
+        warning=refusal or None,
         rows=[
             ListRow(
                 domain=row.domain.name,
@@ -179,8 +187,12 @@ def _with_rows(list_id: int) -> ListRows:
                 first_shown=day_of(row.first_shown),
                 last_shown=day_of(row.last_shown),
                 checked_at=row.checked_at,
+                verdict=row.advertiser_id and (row.verdict or "unknown"),
+                new=row.new,
+                unreviewed=row.unreviewed,
+                unreviewed_advertisers=list(row.unreviewed_names),
             )
-            for row in services().catalogue.read(read_list_rows, list_id).rows
+            for row in services().catalogue.read(read_list_rows, list_id, user_id).rows
         ],
     )
 

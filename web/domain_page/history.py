@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.catalogue.figures import ACTIVE
+from ppcfetch.catalogue.figures import ACTIVE, new_from
 from ppcfetch.catalogue.views import DomainPage, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.catalogue.words import STATES, count_ads
@@ -55,23 +55,34 @@ def history_of(page: DomainPage, user_id: int | None) -> Sequence[Check]:
     return [
         Check(
             fetch=fetch,
-            summary=_summary(fetch, is_first=fetch not in before),
+            summary=_summary(fetch, before.get(fetch), ads.values()),
             events=_events(fetch, before.get(fetch), ads.values()),
-            is_own=user_id is not None and fetch.asked_by == user_id,
+            is_own=fetch.is_requested_by(user_id),
         )
         for fetch in page.fetches
         if fetch.state is not FetchState.ACTIVE
     ]
 
 
-def _summary(fetch: Fetch, *, is_first: bool) -> str:
+def _summary(fetch: Fetch, before: Fetch | None, ads: Iterable[StoredAd]) -> str:
     """Return how a check ended, and how much it found."""
     if fetch.state is not FetchState.DONE:
         found = _("{} found before that").format(count_ads(fetch.found)) if fetch.found else ""
         return ", ".join(filter(None, (STATES[fetch.state], found)))
-    if is_first and fetch.new == fetch.found:
+    if before is None and fetch.new == fetch.found:
         return _("First check: {}").format(count_ads(fetch.found))
-    return plural(fetch.new, "{} new ad", "{} new ads") if fetch.new else _("nothing new")
+    if before and 0 < fetch.new == sum(_is_new(one, fetch, before) for one in ads):
+        return plural(fetch.new, "{} new ad", "{} new ads")
+    # Old ads may be among them. The page of the check counts the new ones.
+    stored = plural(fetch.new, "{} more ad stored", "{} more ads stored")
+    return stored if fetch.new else _("nothing new")
+
+
+def _is_new(stored: StoredAd, fetch: Fetch, before: Fetch) -> bool:
+    started, then = stored.ad.first_shown, before.finished_at
+    return stored.first_fetch_id == fetch.id and bool(
+        started and then and started >= new_from(then)
+    )
 
 
 def _events(fetch: Fetch, before: Fetch | None, ads: Iterable[StoredAd]) -> Sequence[Event]:
@@ -81,7 +92,7 @@ def _events(fetch: Fetch, before: Fetch | None, ads: Iterable[StoredAd]) -> Sequ
     first, last = (archive_day(one) - ACTIVE for one in (before.finished_at, fetch.finished_at))
     new, quiet = [], []
     for stored in ads:
-        if stored.first_fetch_id == fetch.id:
+        if _is_new(stored, fetch, before):
             new.append(stored)
         elif stored.ad.last_shown and first < archive_day(stored.ad.last_shown) <= last:
             quiet.append(stored)

@@ -2,9 +2,8 @@
 
 from ppcfetch.accounts.users import User
 from ppcfetch.domain_name import DomainName
-from ppcfetch.refresh.fetch import Fetch, FetchReason
-from ppcfetch.refresh.request import Request, request_refresh
-from web.http.visitor import services, site
+from ppcfetch.refresh.fetch import Fetch
+from web.http.requests import requests
 
 
 def request_check(domain: DomainName, user: User) -> Fetch:
@@ -12,15 +11,4 @@ def request_check(domain: DomainName, user: User) -> Fetch:
 
     Raises: AlreadyFresh, TooManyActive.
     """
-    wanted = Request(
-        domain=domain,
-        reason=FetchReason.PERSON,
-        asked_by=user.id,
-        force=user.operator,
-        window=site().stale_window,
-        reach=site().reach,
-        limit=site().fetches_at_once,
-        pages_per_day=site().pages_per_day,
-    )
-    fetches, publisher = services().fetches, services().publisher
-    return request_refresh(wanted, fetches=fetches, publisher=publisher).fetch
+    return requests().check(domain, user.id, force=user.operator)

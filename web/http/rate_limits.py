@@ -101,6 +101,8 @@ ROUTES = (
     ("lists.show", "120 per minute", user_or_network),
     ("lists.progress", "300 per minute", user_or_network),
     ("lists.download", "30 per minute", user_or_network),
+    ("lists.review", "60 per minute", user_or_network),
+    ("lists.judge", "30 per minute;300 per hour", user_or_network),
     ("lists.preview", "10 per minute;100 per hour", user_or_network),
     ("lists.create", "10 per minute;60 per hour", user_or_network),
     ("lists.add", "10 per minute;60 per hour", user_or_network),

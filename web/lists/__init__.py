@@ -5,7 +5,7 @@ from typing import Any
 
 from flask import Blueprint
 
-from web.lists import changes, new, show
+from web.lists import changes, new, review, show
 
 blueprint = Blueprint("lists", __name__)
 
@@ -14,6 +14,7 @@ _PAGES: Mapping[str, Callable[..., Any]] = {
     "/lists/new": new.new,
     "/lists/<int:list_id>": show.show,
     "/lists/<int:list_id>/progress": show.progress,
+    "/lists/<int:list_id>/review": review.review,
     "/lists/<int:list_id>/domains.<any(csv, jsonl):file_format>": show.download,
 }
 _FORMS: Mapping[str, Callable[..., Any]] = {
@@ -26,6 +27,7 @@ _FORMS: Mapping[str, Callable[..., Any]] = {
     "/lists/<int:list_id>/check": changes.check,
     "/lists/<int:list_id>/cancel": changes.cancel,
     "/lists/<int:list_id>/watch": changes.watch,
+    "/lists/<int:list_id>/verdicts": review.judge,
 }
 
 for _address, _view in _PAGES.items():

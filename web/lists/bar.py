@@ -1,14 +1,19 @@
 """The bar above a list: how much of it is read, how long the rest takes, and one button."""
 
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import timedelta
 from math import ceil
+from zlib import crc32
 
-from ppcfetch.following.rows import ListRows, Standing
+from ppcfetch.archive.pace import Pace
+from ppcfetch.catalogue.backlog import Backlog, describe
+from ppcfetch.following import table
+from ppcfetch.following.choice import Tab
+from ppcfetch.following.rows import ListRows
+from ppcfetch.following.table import Totals, totals_of
 from ppcfetch.words import _, ago, number, plural
 
-PACE_OF = timedelta(minutes=10)
-"""How far back the present pace is measured."""
+PACE_OF = table.PACE_OF
 MIN_ENDED = 5
 """Checks that must have ended for a pace."""
 FASTER, SLOWER = 0.8, 1.4
@@ -16,6 +21,7 @@ FASTER, SLOWER = 0.8, 1.4
 HOUR = 60
 STEP = 5
 """Minutes. Longer estimates are rounded to them."""
+_NOTHING = Backlog()
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,6 +38,7 @@ class ListBar:
     failed: int
     outdated: int
     """Domains that are to be checked, because they were never read or are too old."""
+    unread_ads: int = 0
 
     @property
     def is_live(self) -> bool:
@@ -41,55 +48,58 @@ class ListBar:
     @property
     def version(self) -> str:
         """A text that changes with what the bar shows."""
-        return f"{self.total}.{self.done}.{self.read}.{self.failed}"
+        return f"{self.total}.{self.done}.{self.read}.{self.failed}.{crc32(self.detail.encode())}"
 
 
-def bar_of(found: ListRows, window: timedelta) -> ListBar:
-    """Return the bar of a list; `window` is the age at which a domain is outdated."""
-    rows, total = found.rows, len(found.rows)
-    running = sum(row.is_running for row in rows)
-    unread = sum(row.checked_at is None for row in rows)
-    failed = sum(row.standing is Standing.FAILED for row in rows)
-    outdated = sum(
-        not (row.is_running or row.is_asking)
-        and row.standing is not Standing.FAILED
-        and (row.checked_at is None or _age(found, row.checked_at) >= window)
-        for row in rows
-    )
-    headline, detail = "", ""
+def bar_of(
+    found: ListRows | Totals,
+    window: timedelta,
+    backlog: Backlog = _NOTHING,
+    pace: Pace | None = None,
+) -> ListBar:
+    """Return the bar of a list.
+
+    Args:
+        window: the age at which a domain is outdated.
+        backlog: the ads of its domains that are still to be read.
+        pace: whether checks are slowed down or have to wait.
+    """
+    totals = totals_of(found, window) if isinstance(found, ListRows) else found
+    total, running, unread = totals.tabs[Tab.ALL], totals.running, totals.unread
+    headline, details = "", []
     if running and unread:
         headline = plural(total, "{{}} of {} domain read.", "{{}} of {} domains read.")
         headline = headline.format(number(total - unread))
     elif running:
-        headline = plural(running, "{} domain is checked again.", "{} domains are checked again.")
+        headline = plural(running, "{} domain is being checked.", "{} domains are being checked.")
     elif total:
-        headline, detail = _ended(found, unread=unread, outdated=outdated)
+        headline = _ended(totals, backlog)
     if running:
-        detail = " ".join(filter(None, (left_of(found), _("You may close this page."))))
+        left = "" if pace and pace.continues_at else left_of(totals)
+        details = [pace.sentence if pace else "", left, _("You may close this page.")]
+    elif totals.oldest and totals.now and not unread:
+        details = [_("The oldest check ended {}.").format(ago(totals.oldest, totals.now))]
+    if backlog or backlog.words:
+        details.append(describe(backlog))
     return ListBar(
         headline,
-        detail,
+        " ".join(filter(None, details)),
         total=total,
         done=total - running,
         read=total - unread,
-        failed=failed,
-        outdated=outdated,
+        failed=totals.tabs[Tab.FAILED],
+        outdated=totals.outdated,
+        unread_ads=backlog.ads,
     )
 
 
-def left_of(found: ListRows) -> str:
+def left_of(found: ListRows | Totals) -> str:
     """Return how long the rest takes at the present pace; empty if that is unknown."""
-    if found.now is None:
+    totals = totals_of(found) if isinstance(found, ListRows) else found
+    if totals.ended < MIN_ENDED or not (totals.now and totals.ended_since):
         return ""
-    ended = [
-        age
-        for row in found.rows
-        if row.attempted_at and (age := _age(found, row.attempted_at)) <= PACE_OF
-    ]
-    if len(ended) < MIN_ENDED:
-        return ""
-    running = sum(row.is_running for row in found.rows)
-    minutes = running * max(ended) / len(ended) / timedelta(minutes=1)
+    each = (totals.now - totals.ended_since) / totals.ended
+    minutes = totals.running * each / timedelta(minutes=1)
     least, most = minutes * FASTER, minutes * SLOWER
     if most <= 2:  # noqa: PLR2004 - a sentence, not a rule
         return _("Less than 2 min left.")
@@ -100,19 +110,15 @@ def left_of(found: ListRows) -> str:
     return _("About {}–{} min left.").format(max(1, int(least)), ceil(most))
 
 
-def _ended(found: ListRows, *, unread: int, outdated: int) -> tuple[str, str]:
-    if unread:
-        words = plural(
-            unread, "{} domain has not been read yet.", "{} domains have not been read yet."
+def _ended(totals: Totals, backlog: Backlog) -> str:
+    if totals.unread:
+        return plural(
+            totals.unread, "{} domain has not been read yet.", "{} domains have not been read yet."
         )
-        return words, ""
-    oldest = min(row.checked_at for row in found.rows if row.checked_at)
-    checked = ago(oldest, found.now or oldest)
-    if outdated:
-        words = plural(outdated, "{} domain is outdated.", "{} domains are outdated.")
-        return words, _("The oldest check ended {}.").format(checked)
-    return _("Everything has been read."), _("The oldest check ended {}.").format(checked)
-
-
-def _age(found: ListRows, then: datetime) -> timedelta:
-    return (found.now or then) - then
+    if totals.outdated:
+        return plural(totals.outdated, "{} domain is outdated.", "{} domains are outdated.")
+    if totals.tabs[Tab.FAILED]:
+        return _("Not every domain could be read.")
+    if backlog or backlog.words:
+        return _("All domains have been checked.")
+    return _("Everything has been read.")

@@ -8,15 +8,11 @@ from flask import redirect, request, url_for
 from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.lists import requester_of
-from ppcfetch.following.rows import Standing, read_list_rows
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.import_domains import request_domains
-from ppcfetch.refresh.postgres.budget import BudgetUsed
 from ppcfetch.refresh.postgres.bulk_request import BulkRequest
 from ppcfetch.words import _, plural
 from web.http.notes import Note, leave_note
-from web.http.visitor import require_user, services, site
+from web.http.requests import requests
+from web.http.visitor import require_user, services
 from web.lists.draft import sent_domains
 
 REFRESHES = {"": None, "daily": timedelta(days=1), "weekly": timedelta(days=7)}
@@ -27,15 +23,7 @@ SHARED = _("Everybody who signs in here can see this list now. Only you can chan
 
 def wish(user_id: int, window: timedelta | None = None) -> BulkRequest:
     """Return what is wanted of the domains of a person's lists; `window` is the usual one."""
-    age = site().stale_window if window is None else window
-    return BulkRequest(
-        FetchReason.IMPORT,
-        age,
-        requester_of(user_id),
-        site().reach,
-        asked_by=user_id,
-        pages_per_day=site().pages_per_day,
-    )
+    return requests().wish(user_id, window)
 
 
 def request_outdated(domains: Iterable[DomainName], user_id: int) -> str:
@@ -43,27 +31,12 @@ def request_outdated(domains: Iterable[DomainName], user_id: int) -> str:
 
     Return why not all are checked now, or nothing: the list is stored in any case.
     """
-    try:
-        request_domains(
-            domains, wish(user_id), imports=services().imports, publisher=services().publisher
-        )
-    except BudgetUsed as used:
-        return str(used)
-    return ""
+    return requests().check_in_bulk(domains, user_id)
 
 
 def check(list_id: int) -> Answer:
     """Request the outdated domains of a list, or try those again whose last check failed."""
-    user = require_user()
-    services().lists.require_owner(list_id, user.id)
-    rows = services().catalogue.read(read_list_rows, list_id).rows
-    is_retry = request.form.get("what") == "failed"
-    request_domains(
-        (row.domain for row in rows if (row.standing is Standing.FAILED) is is_retry),
-        wish(user.id, timedelta(0) if is_retry else None),
-        imports=services().imports,
-        publisher=services().publisher,
-    )
+    requests().check_list(list_id, require_user().id, failed=request.form.get("what") == "failed")
     return _back(list_id)
 
 

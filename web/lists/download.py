@@ -20,6 +20,7 @@ BATCH = 500
 COLUMNS = (
     *("domain", "state", "payer", "whose_account", "active_advertisers", "active", "ads"),
     *("active_of_other", "countries", "first_shown", "last_shown", "checked_at"),
+    *("new", "unreviewed", "unreviewed_advertisers"),
 )
 
 
@@ -61,6 +62,9 @@ def _line(row: ListedDomain) -> Mapping[str, str | int | None]:
         _day(row.first_shown),
         _day(row.last_shown),
         f"{row.checked_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}" if row.checked_at else None,
+        row.new,
+        row.unreviewed,
+        "; ".join(row.unreviewed_names) or None,
     )
     return dict(zip(COLUMNS, cells, strict=True))
 

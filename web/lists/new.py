@@ -11,8 +11,9 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.following.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
 from ppcfetch.words import plural
 from web.http.notes import Note, leave_note
+from web.http.requests import requests
 from web.http.visitor import require_user, services, site
-from web.lists.changes import request_outdated, wish
+from web.lists.changes import wish
 from web.lists.draft import (
     MAX_BYTES,
     MAX_REFUSED,
@@ -51,10 +52,11 @@ def create() -> Answer:
     """Create a list, and request its outdated domains."""
     user, draft = require_user(), sent_domains()
     try:
-        list_id = services().lists.create(user.id, request.form.get("name", ""), draft.domains)
+        list_id, refusal = requests().create_list(
+            request.form.get("name", ""), draft.domains, user.id
+        )
     except NotAllowedNow as refused:
         return _preview(draft, None, request.form.get("name", ""), str(refused))
-    refusal = request_outdated(draft.domains, user.id)
     response = redirect(url_for("lists.show", list_id=list_id), HTTPStatus.SEE_OTHER)
     if said := f"{_left_out(draft)}{refusal}".strip():
         leave_note(response, Note(said))
@@ -64,8 +66,7 @@ def create() -> Answer:
 def add(list_id: int) -> Answer:
     """Add domains to a list, and request those that are outdated."""
     user, draft = require_user(), sent_domains()
-    added = services().lists.add(list_id, user.id, draft.domains)
-    refusal = request_outdated(draft.domains, user.id)
+    added, refusal = requests().add_to_list(list_id, draft.domains, user.id)
     response = redirect(url_for("lists.show", list_id=list_id), HTTPStatus.SEE_OTHER)
     words = plural(added, "{} domain was added.", "{} domains were added.")
     leave_note(response, Note(f"{words} {_left_out(draft)}{refusal}".strip()))

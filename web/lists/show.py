@@ -5,9 +5,12 @@ from http import HTTPStatus
 from flask import make_response, render_template, request, url_for
 from werkzeug.wrappers import Response as Answer
 
+from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.export import FileFormat
+from ppcfetch.following.choice import RowChoice
 from ppcfetch.following.lists import KeptList
-from ppcfetch.following.rows import ListRows, read_list_rows
+from ppcfetch.following.rows import backlog_of_list, read_list_rows
+from ppcfetch.following.table import PAGE, Table, Totals, read_table
 from web.domain_page.payers import VERDICTS
 from web.domain_page.views import FILLS
 from web.http.visitor import require_user, services, site
@@ -15,13 +18,10 @@ from web.lists.bar import ListBar, bar_of
 from web.lists.download import file_of
 from web.lists.table import (
     COLUMNS,
-    PAGE,
     TABS,
     choice_from,
     chosen,
-    page_of,
     sentence_of,
-    tabs_of,
 )
 
 EVERY_SECONDS = 4
@@ -43,7 +43,7 @@ def index() -> str:
 def show(list_id: int) -> str:
     """Show a list."""
     kept = services().lists.get(list_id, require_user().id)
-    return _render(kept, services().catalogue.read(read_list_rows, list_id))
+    return _render(kept)
 
 
 def progress(list_id: int) -> Answer:
@@ -52,11 +52,10 @@ def progress(list_id: int) -> Answer:
     A page without numbers is replaced as a whole, since nothing on it could move unexpectedly.
     """
     kept = services().lists.get(list_id, require_user().id)
-    found = services().catalogue.read(read_list_rows, list_id)
-    bar = bar_of(found, site().stale_window)
+    bar = _bar(list_id, _table(RowChoice(list_id), count=0).totals)
     shown = request.args.get("shown", 0, type=int)
     if not shown and bar.read:
-        return make_response(_render(kept, found), HTTPStatus.OK, FILLS)
+        return make_response(_render(kept), HTTPStatus.OK, FILLS)
     if request.args.get("version") == bar.version:
         return make_response("", HTTPStatus.NO_CONTENT)
     return make_response(render_template("parts/list_bar.html", **_live(kept, bar, shown=shown)))
@@ -65,25 +64,37 @@ def progress(list_id: int) -> Answer:
 def download(list_id: int, file_format: str) -> Answer:
     """Return the chosen rows of a list as a file."""
     kept = services().lists.get(list_id, require_user().id)
-    found = services().catalogue.read(read_list_rows, list_id)
+    found = services().catalogue.read(read_list_rows, list_id, require_user().id)
     rows = chosen(found.rows, choice_from(list_id, request.args))
     return file_of(rows, kept.name, FileFormat(file_format))
 
 
-def _render(kept: KeptList, found: ListRows) -> str:
+def _table(choice: RowChoice, count: int = PAGE) -> Table:
+    viewer, window = require_user().id, site().stale_window
+    return services().catalogue.read(read_table, choice, viewer, window, count=count)
+
+
+def _bar(list_id: int, totals: Totals) -> ListBar:
+    backlog = services().catalogue.read(backlog_of_list, list_id)
+    pace = services().catalogue.read(read_pace) if totals.running else None
+    return bar_of(totals, site().stale_window, backlog, pace)
+
+
+def _render(kept: KeptList) -> str:
     choice = choice_from(kept.id, request.args)
-    rows, counts = chosen(found.rows, choice), tabs_of(found.rows)
-    bar = bar_of(found, site().stale_window)
+    table = _table(choice)
+    counts, bar = table.totals.tabs, _bar(kept.id, table.totals)
     return render_template(
         "list.html",
         choice=choice,
-        rows=page_of(rows, choice),
-        count=len(rows),
-        pages=-(-len(rows) // PAGE),
+        rows=table.rows,
+        count=table.count,
+        totals=table.totals,
+        pages=-(-table.count // PAGE),
         tabs=[(tab, words, counts[tab]) for tab, words in TABS.items()],
         columns=COLUMNS,
         verdicts=VERDICTS,
-        sentence=sentence_of(found, counts),
+        sentence=sentence_of(table.totals, counts),
         **_live(kept, bar, shown=bar.read),
     )
 
@@ -95,7 +106,7 @@ def _live(kept: KeptList, bar: ListBar, *, shown: int) -> dict[str, object]:
         "kept": kept,
         "bar": bar,
         "is_own": kept.user_id == require_user().id,
-        "update": address if bar.is_live else None,
-        "every": EVERY_SECONDS * (1 if bar.total < SLOW_FROM else SLOW_FROM // 200),
+        "update": address if bar.is_live or bar.unread_ads else None,
+        "every": EVERY_SECONDS * (1 if bar.is_live and bar.total < SLOW_FROM else SLOW_FROM // 200),
         "more": max(0, bar.read - shown),
     }

@@ -51,7 +51,7 @@ def fetch(domain: str, fetch_id: int) -> str:
     name = DomainName.parse(domain)
     page = services().catalogue.read(read_check, name, min(fetch_id, MAX_FETCH_ID))
     found, user = page.fetch, current_user()
-    is_own = user is not None and found.asked_by == user.id
+    is_own = user is not None and found.is_requested_by(user.id)
     return render_template(
         "fetch.html",
         fetch=found,

@@ -10,11 +10,11 @@ from xml.etree import ElementTree as ET
 
 from flask import Response, render_template, request, url_for
 
-from ppcfetch.catalogue.news_words import headline, lines
 from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
-from ppcfetch.following.feed import Entry, read_feed
+from ppcfetch.following.feed import Entry, read_recent
+from ppcfetch.following.news_words import headline, lines
 from ppcfetch.following.watch_list import watched_by
 from ppcfetch.words import _
 from web.http.visitor import keep_private, services
@@ -57,7 +57,7 @@ def domain_feed(domain: str, kind: str) -> Response:
     """Return what the last checks of a domain have found."""
     name = DomainName.parse(domain)
     services().catalogue.progress(name)  # raises for a domain that nobody has looked up
-    entries = services().catalogue.read(read_feed, [name], datetime.now(UTC) - DOMAIN_DAYS)
+    entries = services().catalogue.read(read_recent, [name], DOMAIN_DAYS)
     page = url_for("domains.show", domain=name.name, _external=True)
     items = [_item(entry, with_domain=False) for entry in entries]
     return FORMATS[kind](Feed(_("New ads for {}").format(name.unicode), page, items))
@@ -70,7 +70,7 @@ def watch_feed(feed: UUID, kind: str) -> Response:
     if owner is None:
         raise NotFound("there is no such feed")
     domains = services().catalogue.read(watched_by, owner)
-    entries = services().catalogue.read(read_feed, domains, datetime.now(UTC) - LIST_DAYS)
+    entries = services().catalogue.read(read_recent, domains, LIST_DAYS, owner)
     page = url_for("watch_list.show", _external=True)
     items = [_item(entry, with_domain=True) for entry in entries]
     return FORMATS[kind](Feed(_("What is new on your domains"), page, items))

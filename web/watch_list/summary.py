@@ -3,10 +3,10 @@
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, date, datetime, timedelta
 
-from ppcfetch.catalogue.news import DomainNews
-from ppcfetch.catalogue.news_words import since as since_day
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.domain_name import DomainName
+from ppcfetch.following.news import DomainNews
+from ppcfetch.following.news_words import since as since_day
 from ppcfetch.words import _, number, plural
 
 DAY = timedelta(days=1)
@@ -34,15 +34,16 @@ def choices(since: datetime, before: datetime | None, now: datetime) -> Mapping[
 def sum_up(found: Iterable[DomainNews], since: datetime, count: int) -> str:
     """Return how many ads are new on how many domains, without a full stop.
 
-    Nothing is new in the first check of a domain, and nothing is said of domains that were not
-    checked since then.
+    Nothing is said of domains that were not checked since then, or cannot be read.
     """
     checked = [news for news in found if news.checked_at and news.checked_at > since]
-    compared = [news for news in checked if news.compared is not None]
+    compared = [news for news in checked if news.compared and not news.failing_since]
     new = sum(news.new for news in checked)
     if not checked:
         return plural(count, "Your domain was not checked", "None of your {} domains was checked")
-    if not compared:
+    if not (compared or new) and (failing := sum(1 for one in checked if one.failing_since)):
+        return plural(failing, "{} domain could not be read", "{} domains could not be read")
+    if not (compared or new):
         return plural(
             len(checked),
             "{} domain was checked for the first time",

@@ -8,7 +8,7 @@ import csv
 import re
 from collections.abc import Sequence
 from contextlib import suppress
-from datetime import UTC, date, datetime, time, timedelta
+from datetime import date, datetime
 from http import HTTPStatus
 from io import StringIO
 
@@ -16,20 +16,21 @@ from flask import Blueprint, Response, redirect, render_template, request, url_f
 from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.catalogue.export import harmless
-from ppcfetch.catalogue.news_words import headline, lines
+from ppcfetch.catalogue.figures import RECENT
 from ppcfetch.catalogue.wordings import changes
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotAllowedNow
+from ppcfetch.following.news_words import headline, lines
 from ppcfetch.following.visits import Visit
-from ppcfetch.following.watch_list import read_watch_list
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.request import AlreadyFresh, Request, TooManyActive, request_refresh
+from ppcfetch.following.watch_list import MOST, read_since, read_watch_list
 from ppcfetch.words import _, number
 from web.domain_page.download import BYTE_ORDER_MARK
+from web.http.notes import Note, leave_note
+from web.http.requests import requests
 from web.http.visitor import require_user, services, site
 from web.watch_list.summary import cards_of, choices, groups_of, outdated, sum_up, title_of
 
-WEEK = timedelta(days=7)
+WEEK = RECENT
 """How far the first visit looks back."""
 CARDS, MORE_CARDS, LISTS = 4, 60, 5
 MAX_LISTED = 500
@@ -62,7 +63,8 @@ def show() -> str:
         since=since,
         is_last_visit=since == visit.before,
         choices=choices(since, visit.before, found.now),
-        rows=[(news, lines(news, found.now)) for news in rows],
+        rows=[(news, lines(news, found.now)) for news in rows[:MOST]],
+        more_rows=len(rows[MOST:]),
         sentence=sum_up(found.news, since, found.count),
         groups=groups_of(found.news, since),
         outdated=outdated(found.news, since, found.now - site().stale_window)[:AT_ONCE],
@@ -89,11 +91,11 @@ def download() -> Response:
     writer = csv.writer(file, lineterminator="\n")
     writer.writerow(COLUMNS)
     for news in found.news:
-        is_known = news.compared is not None
+        is_known = news.compared is not None and (news.new or not news.failing_since)
         row = (
             news.domain.name,
             headline(news, found.now) if news.is_news else "",
-            news.new if is_known else "",
+            news.new if news.checked_at and (news.new or not news.failing_since) else "",
             news.quiet if is_known else "",
             news.active if news.checked_at else "",
             *(
@@ -111,18 +113,16 @@ def download() -> Response:
 @blueprint.post("/watch")
 def add() -> Answer:
     """Add domains, and have those checked that are outdated. If one is invalid, none is added."""
-    user, domains = require_user(), _domains_in_form()
-    for domain in domains:
-        services().watches.add(user.id, domain)
-    with suppress(TooManyActive):  # the others are checked when their page is opened
-        _check(domains, user.id)
-    return redirect(url_for("watch_list.show"), HTTPStatus.SEE_OTHER)
+    response = redirect(url_for("watch_list.show"), HTTPStatus.SEE_OTHER)
+    if refusal := requests().watch(_domains_in_form(), require_user().id):
+        leave_note(response, Note(refusal))
+    return response
 
 
 @blueprint.post("/watch/checks")
 def check() -> Answer:
     """Have the outdated ones among some domains checked."""
-    _check(_domains_in_form(), require_user().id)
+    requests().check_outdated(_domains_in_form(), require_user().id)
     return redirect(url_for("watch_list.show"), HTTPStatus.SEE_OTHER)
 
 
@@ -144,21 +144,6 @@ def _domains_in_form() -> Sequence[DomainName]:
     return domains
 
 
-def _check(domains: Sequence[DomainName], user_id: int) -> None:
-    for domain in domains:
-        wanted = Request(
-            domain=domain,
-            reason=FetchReason.PERSON,
-            asked_by=user_id,
-            window=site().stale_window,
-            reach=site().reach,
-            limit=site().fetches_at_once,
-            pages_per_day=site().pages_per_day,
-        )
-        with suppress(AlreadyFresh):
-            request_refresh(wanted, fetches=services().fetches, publisher=services().publisher)
-
-
 def _visit(user_id: int) -> Visit:
     """Return the present visit, and note it if a person looks, not a browser that looks ahead."""
     is_ahead = request.method == "HEAD" or "prefetch" in request.headers.get("Sec-Purpose", "")
@@ -167,8 +152,7 @@ def _visit(user_id: int) -> Visit:
 
 def _since(visit: Visit) -> datetime:
     """Return the day in the address, otherwise the last visit. Invalid days are ignored."""
-    now = datetime.now(UTC)
+    day = None
     with suppress(ValueError):
         day = date.fromisoformat(request.args.get("since", ""))
-        return min(datetime.combine(day, time.min, UTC), now)
-    return visit.before or now - WEEK
+    return services().catalogue.read(read_since, day, visit.before)

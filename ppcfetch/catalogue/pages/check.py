@@ -8,7 +8,7 @@ from sqlalchemy import Connection, TextClause, text
 
 from ppcfetch.archive.ad_codes import FORMATS
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
-from ppcfetch.catalogue.figures import RECENT
+from ppcfetch.catalogue.figures import new_from
 from ppcfetch.catalogue.progress import FETCH
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domain_name import DomainName
@@ -84,7 +84,7 @@ def read_check(connection: Connection, domain: DomainName, fetch_id: int) -> Che
     if before is None:
         return CheckPage(fetch, before)
     limits = {"formats": sorted(FORMATS), "looked_at": LOOKED_AT, "count": MOST}
-    that_time = {"start": before - RECENT, "until": (fetch.finished_at or fetch.asked_at) + AHEAD}
+    that_time = {"start": new_from(before), "until": (fetch.finished_at or fetch.asked_at) + AHEAD}
     always = {"start": "-infinity", "until": "infinity"}
     return CheckPage(
         fetch=fetch,

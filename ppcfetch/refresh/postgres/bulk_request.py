@@ -12,8 +12,9 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.admission import admit
 from ppcfetch.queue.postgres.kinds import put
 from ppcfetch.refresh.fetch import FetchReason, WalkScope
-from ppcfetch.refresh.postgres.budget import keep_budget
+from ppcfetch.refresh.postgres.budget import BudgetUsed, checks_left, keep_budget
 from ppcfetch.refresh.postgres.fetches import POOLS, walk_job
+from ppcfetch.words import _, number
 
 _STORED = text("SELECT domain FROM domains WHERE domain = ANY(CAST(:domains AS text[]))")
 
@@ -127,24 +128,32 @@ class PostgresImports:
     def ask(self, domains: Sequence[DomainName], wish: BulkRequest) -> BulkResult:
         """Make a fetch with its job for each domain that is neither fresh nor active.
 
-        Raises: BudgetUsed.
+        Raises: BudgetUsed, after those were made that fit into the budget.
         """
         with translated(), self._engine.begin() as connection:
-            keep_budget(connection, wish.asked_by, wish.pages_per_day)
             fresh, active, needed = _sorted_out(connection, domains, wish)
             if active:
                 others = {"requester": wish.requester}
                 connection.execute(_KEEP_ACTIVE, {"ids": active, **others})
                 fresh, active, needed = _sorted_out(connection, domains, wish)
                 connection.execute(_WANT_ALSO, {"ids": active, **others})
-            made = _make(connection, needed, wish) if needed else 0
+            if needed:
+                keep_budget(connection, wish.asked_by, wish.pages_per_day)
+            fitting = needed[: checks_left(connection, wish.asked_by, wish.pages_per_day)]
+            made = _make(connection, fitting, wish) if fitting else 0
+        if len(fitting) < len(needed):
+            sentence = _(
+                "Not all domains are being checked: your checks may read {} pages of the archive"
+                " in 24 hours. Please check the rest later."
+            )
+            raise BudgetUsed(sentence.format(number(wish.pages_per_day)))
         jobs = tuple(admit(self._engine, self._window))
         return BulkResult(fresh, len(active) + len(needed) - made, jobs)
 
     def look(self, domains: Sequence[DomainName], wish: BulkRequest) -> BulkResult:
         """Return what asking would find, and change nothing."""
         with translated(), self._engine.connect() as connection:
-            fresh, active, _ = _sorted_out(connection, domains, wish)
+            fresh, active, _needed = _sorted_out(connection, domains, wish)
         return BulkResult(fresh, len(active))
 
     def stored(self, domains: Sequence[DomainName]) -> set[DomainName]:

@@ -11,12 +11,12 @@ from sqlalchemy import Engine, event, text
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.ads import PageToken
 from ppcfetch.catalogue.figures import Shown
-from ppcfetch.catalogue.news import Window, read_news
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.search.results import look_up, suggest
 from ppcfetch.catalogue.views import AdQuery, AdSort, DomainQuery
 from ppcfetch.database.engine import make_engine
 from ppcfetch.domain_name import DomainName
+from ppcfetch.following.news import Window, read_news
 
 HUGE = DomainName("huge.example")
 ADS = 40_000

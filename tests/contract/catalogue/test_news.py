@@ -7,12 +7,13 @@ from typing import Any
 from sqlalchemy import Engine, text
 
 from ppcfetch.archive.ad import Ad
-from ppcfetch.catalogue.news import DomainNews, Window, read_news
-from ppcfetch.catalogue.news_words import headline, is_warning
+from ppcfetch.catalogue import news as earlier_name
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.days import PACIFIC
 from ppcfetch.domain_name import DomainName
 from ppcfetch.folding import wording_key
+from ppcfetch.following.news import DomainNews, Window, read_news
+from ppcfetch.following.news_words import headline, is_warning
 from ppcfetch.queue.job import JobState
 from tests.contract.pages_rig import ad, fetched, lease_of, page, rows, walk
 
@@ -96,7 +97,7 @@ def test_every_new_ad_is_news_once_and_no_other(engine: Engine, catalogue: Catal
 
     checked(engine, 20, started(60, 1), started(22, 2))
     first = since(catalogue, 40)
-    assert (first.checked_at, first.compared, first.new) == (ago(20), None, 0)
+    assert (first.checked_at, first.compared, first.new) == (ago(20), None, 1)
     assert (first.active, first.failing_since) == (2, None)
 
     checked(engine, 10, started(11, 3), started(300, 4), started(9, 5, first_shown=None))
@@ -114,7 +115,8 @@ def test_every_new_ad_is_news_once_and_no_other(engine: Engine, catalogue: Catal
         [],
         [],
     ]
-    assert numbers(since(catalogue, 40)) == [3, 6, 7]
+    assert numbers(since(catalogue, 40)) == [2, 3, 6, 7]
+    assert numbers(*catalogue.read(earlier_name.read_news, [SHOES], ago(40))) == [3, 6, 7]
     assert [since(catalogue, days).compared for days in visits[1:4]] == [ago(10), ago(10), ago(6)]
     assert {since(catalogue, days).failing_since for days in visits} == {ago(4)}
 

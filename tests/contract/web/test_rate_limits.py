@@ -7,7 +7,8 @@ import redis
 
 from ppcfetch.embedded.valkey import EmbeddedValkey
 from tests.support.site import ADA, PASSWORD, Site, send
-from web.http.rate_limits import KEYS
+from web.api import OPERATIONS
+from web.http.rate_limits import KEYS, ROUTES
 
 
 def attempts(site: Site, count: int, addresses: str = "127.0.0.1") -> list[int]:
@@ -77,3 +78,7 @@ def test_without_redis_each_process_counts_on_its_own(
     valkey_server.stop()
 
     assert attempts(limited, 6) == [422] * 5 + [429]
+
+
+def test_every_operation_of_the_api_has_a_limit():
+    assert {f"api.{one.name}" for one in OPERATIONS} <= {route for route, _, _ in ROUTES}

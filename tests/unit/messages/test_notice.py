@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from ppcfetch.catalogue.figures import Figures
-from ppcfetch.catalogue.news import DomainNews
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.domain_name import DomainName
+from ppcfetch.following.news import DomainNews
 from ppcfetch.following.verdicts import Verdict
 from ppcfetch.messages.notice import Notice, compose, is_worth_telling
 from ppcfetch.messages.writing import Places, write_json, write_text
@@ -37,11 +37,11 @@ def said(*every: DomainNews) -> Notice:
     [
         (
             news(newcomers=[payer("Eve", Verdict.OTHER)]),
-            "Since Thursday, somebody else has been paying for ads to shop.example: Eve, 2 ads.",
+            "Since Wednesday, somebody else has been paying for ads to shop.example: Eve, 2 ads.",
         ),
         (
             news(newcomers=[payer("Shop Ltd", Verdict.OWN)]),
-            "Since Thursday, another account, probably its own, has been paying",
+            "Since Wednesday, another account, probably its own, has been paying",
         ),
         (news(new=3), "3 new ads for shop.example."),
         (news(gone=[payer("Eve")]), "Eve has gone quiet on shop.example."),

@@ -1,0 +1,258 @@
+"""What is new on domains since a moment.
+
+Only complete checks make news. An ad is new in the check that first finds it, unless it was first
+shown more than 7 days before the previous one: then a more thorough check has found an old ad. In
+the first check those ads are new that the domain's page calls new. So people who come back hear of
+each ad once, and a check that failed, or is still running, adds none.
+
+A wording is new only once the older active ads have been read: until then, any
+of them may say the same.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Any
+
+from sqlalchemy import Connection, Row, TextClause, text
+
+from ppcfetch.archive.ad_codes import FORMATS
+from ppcfetch.catalogue.ads import stored_ad
+from ppcfetch.catalogue.figures import AsOf, Shown, new_from
+from ppcfetch.catalogue.payers import Payer, read_payers, with_own_verdicts
+from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.catalogue.wordings import SameAds, predecessor, wordings
+from ppcfetch.days import archive_day
+from ppcfetch.domain_name import DomainName
+from ppcfetch.following import news_sql
+from ppcfetch.following.verdicts import Verdict
+
+SAMPLE = 1_000
+"""The ads of an advertiser that are looked at to find out whether it was there before."""
+BATCH = 500
+"""Domains whose news are read together."""
+FIRST_ADS = 8
+"""New ads of each format that are shown of a first check."""
+CAME = 200
+"""The most advertisers of a domain that are said to be new."""
+GONE = 20
+"""The most advertisers of a domain that are said to have gone quiet."""
+
+
+@dataclass(frozen=True, slots=True)
+class Window:
+    """How many ads of a domain are looked at, of each format."""
+
+    recent: int = 2_000
+    """The newest ones, among which new ones are looked for and counted."""
+    new: int = 300
+    """New ones that are read with their words."""
+
+
+@dataclass(frozen=True, slots=True)
+class Wording:
+    """A new wording."""
+
+    same: SameAds
+    replaced: SameAds | None = None
+    """What the same advertiser said until then; one ad stands for all that said it."""
+
+
+@dataclass(frozen=True, slots=True)
+class DomainNews:
+    """What is new on a domain."""
+
+    domain: DomainName
+    checked_at: datetime | None
+    """End of the last complete check; None if there was none."""
+    compared: datetime | None
+    """End of the check that it is compared with; None after the first check."""
+    active: int = 0
+    new: int = 0
+    """Ads that were not there before."""
+    quiet: int = 0
+    """Ads that have gone quiet since."""
+    newcomers: Sequence[Payer] = ()
+    """New advertisers, strangers first."""
+    wordings: Sequence[Wording] = ()
+    """New wordings, those with the most ads first."""
+    gone: Sequence[Payer] = ()
+    """Advertisers without active ads since."""
+    failing_since: datetime | None = None
+    """It could not be read completely since then."""
+    ads: Sequence[StoredAd] = ()
+    """The new ads, the newest first, at most a few hundred."""
+    found_in: Mapping[str, int] = field(default_factory=dict, hash=False)
+    """The check that first found each newcomer."""
+    has_first_check: bool = False
+    """Whether the domain was first read to its end since then."""
+    standing: Sequence[Payer] = ()
+    """Strangers who pay, new or not. For a person who hears of the domain for the first time."""
+
+    @property
+    def is_news(self) -> bool:
+        """Whether there is anything to say. Ads go quiet all the time."""
+        return bool(self.new or self.gone or self.failing_since)
+
+
+def read_news(
+    connection: Connection,
+    domains: Sequence[DomainName],
+    since: datetime,
+    window: Window = Window(),
+    *,
+    viewer: int | None = None,
+    with_first: bool = True,
+) -> Sequence[DomainNews]:
+    """Return what is new on each domain since a moment, those with the weightiest news first.
+
+    That is a stranger who pays, then other new advertisers, then new wordings. Domains without
+    news come last. Verdicts are those that the viewer can trust. Unless `with_first`, nothing is
+    new in a first check.
+    """
+    found: list[DomainNews] = []
+    for start in range(0, len(domains), BATCH):
+        names = [domain.name for domain in domains[start : start + BATCH]]
+        checks = connection.execute(
+            news_sql.CHECKS, {"domains": names, "since": since, "with_first": with_first}
+        ).all()
+        checked = [row for row in checks if row.latest is not None]
+        found += map(_Reader(connection, checked, window, viewer).news, checks)
+    return sorted(found, key=lambda news: (_weight(news), -news.new, news.domain.unicode))
+
+
+def read_now(connection: Connection) -> datetime:
+    """Return the time by the database's clock, which also dates the checks."""
+    now: datetime = connection.execute(text("SELECT clock_timestamp()")).scalar_one()
+    return now
+
+
+_WEIGHTS = {Verdict.OTHER: 0, None: 1, Verdict.PARTNER: 2, Verdict.OWN: 2}
+
+
+def _weight(news: DomainNews) -> int:
+    if news.newcomers:
+        return _WEIGHTS[news.newcomers[0].verdict]
+    kinds = (news.wordings, news.new, news.gone, news.failing_since, True)
+    return next(weight for weight, found in enumerate(kinds, 3) if found)
+
+
+class _Reader:
+    """Reads the news of many domains with a few statements."""
+
+    def __init__(
+        self, connection: Connection, checks: Sequence[Row[Any]], window: Window, viewer: int | None
+    ) -> None:
+        self._viewer = viewer
+        self._connection = connection
+        self._window = window
+        days = {
+            "domains": [row.domain for row in checks],
+            "then": [archive_day(row.compared) for row in checks],
+            "now": [archive_day(row.checked_at) for row in checks],
+        }
+        self._figures = {row.domain: row for row in connection.execute(news_sql.FIGURES, days)}
+        self._gone = _by_domain(connection.execute(news_sql.GONE, {**days, "count": GONE}))
+        again = [row for row in checks if row.latest > row.base]
+        self._read_ads([row for row in again if self._figures[row.domain].started])
+
+    def _read_ads(self, checks: Sequence[Row[Any]]) -> None:
+        """Read the ads of those domains where the checks since then may have found new ones."""
+        # A first check has no earlier wordings to compare with, so a few of its ads are enough.
+        first = [row for row in checks if row.is_only]
+        later = [row for row in checks if not row.is_only]
+        new = self._read(news_sql.NEW_ADS, later, count=self._window.new)
+        self._new = _by_domain([*new, *self._read(news_sql.NEW_ADS, first, count=FIRST_ADS)])
+        worded = [row for row in later if self._new[row.domain]]
+        self._old = _by_domain(self._read(news_sql.OLD_WORDINGS, worded))
+        quiet = [
+            AsOf(archive_day(row.checked_at)).bounds(Shown.ACTIVE).last_after for row in worded
+        ]
+        unread = self._read(news_sql.NOT_ALL_READ, worded, quiet=quiet)
+        self._not_all_read = {row.domain for row in (*first, *unread)}
+        self._newcomers = _by_domain(
+            self._read(news_sql.NEWCOMERS, checks, sample=SAMPLE, count=CAME)
+        )
+
+    def _read(
+        self, statement: TextClause, checks: Sequence[Row[Any]], **more: object
+    ) -> Sequence[Row[Any]]:
+        values = {
+            "domains": [row.domain for row in checks],
+            "bases": [row.base for row in checks],
+            "latest": [row.latest for row in checks],
+            "starts": [new_from(row.compared) for row in checks],
+            "formats": sorted(FORMATS),
+            "recent": self._window.recent,
+        }
+        return self._connection.execute(statement, values | more).all() if checks else ()
+
+    def news(self, check: Row[Any]) -> DomainNews:
+        """Return what is new on one domain."""
+        domain = DomainName(check.domain)
+        if check.latest is None:
+            return DomainNews(domain, None, None, failing_since=check.failing_since)
+        figures, new = self._figures[check.domain], self._new[check.domain]
+        ads = [stored_ad(row) for row in new]
+        newcomers, gone = self._payers(check)
+        old = map(stored_ad, self._old[check.domain])
+        return DomainNews(
+            domain=domain,
+            checked_at=check.checked_at,
+            compared=None if check.is_only else check.compared,
+            active=figures.active,
+            new=self._count(new, check.new, figures.started),
+            quiet=figures.quiet,
+            newcomers=newcomers,
+            wordings=() if check.domain in self._not_all_read else _new_wordings(ads, old),
+            gone=gone,
+            failing_since=check.failing_since,
+            ads=ads,
+            found_in={row.advertiser_id: row.found_in for row in self._newcomers[check.domain]},
+            has_first_check=not check.base,
+        )
+
+    def _count(self, new: Collection[Row[Any]], stored: int, started: int) -> int:
+        """Return how many ads are new.
+
+        If more ads have started than are looked at, the checks' own counters say it: nearly all
+        that they stored were new then.
+        """
+        counted: int = sum({row.format: row.counted for row in new}.values())
+        return counted if started <= self._window.recent else max(counted, min(stored, started))
+
+    def _payers(self, check: Row[Any]) -> tuple[Sequence[Payer], Sequence[Payer]]:
+        """Return the new advertisers with active ads, and those that have gone quiet."""
+        new = {row.advertiser_id for row in self._newcomers[check.domain]}
+        gone = {row.advertiser_id for row in self._gone[check.domain]}
+        if not new and not gone:
+            return (), ()
+        domain, as_of = DomainName(check.domain), AsOf(archive_day(check.checked_at))
+        payers = read_payers(self._connection, domain, as_of, count=0, also=new | gone)
+        payers = with_own_verdicts(self._connection, domain, payers, self._viewer)
+        payers = [payer.without_hearsay(domain) for payer in payers]
+        came = [one for one in payers if one.advertiser_id in new and one.figures.active]
+        came = [one for one in came if not one.may_be_earlier]
+        came.sort(key=lambda one: _WEIGHTS[one.verdict])
+        return came, [one for one in payers if one.advertiser_id in gone]
+
+
+def _by_domain(rows: Iterable[Row[Any]]) -> Mapping[str, Sequence[Row[Any]]]:
+    found: dict[str, list[Row[Any]]] = defaultdict(list)
+    for row in rows:
+        found[row.domain].append(row)
+    return found
+
+
+def _new_wordings(new: Sequence[StoredAd], old: Iterable[StoredAd]) -> Sequence[Wording]:
+    """Return the wordings that only new ads have, each with the one that it has replaced."""
+    are_new = {(one.ad.advertiser_id, one.ad.creative_id) for one in new}
+    every = wordings((*new, *old))
+    found = [
+        same
+        for same in every
+        if are_new.issuperset((one.ad.advertiser_id, one.ad.creative_id) for one in same.ads)
+    ]
+    found.sort(key=lambda same: len(same.ads), reverse=True)
+    return [Wording(same, predecessor(same, every)) for same in found]

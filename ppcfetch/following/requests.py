@@ -1,0 +1,106 @@
+"""What people do that starts checks, with one set of limits for the site and the API."""
+
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import timedelta
+
+from ppcfetch.catalogue.reader import Catalogue
+from ppcfetch.domain_name import DomainName
+from ppcfetch.following.lists import PostgresLists, requester_of
+from ppcfetch.following.rows import Standing, read_list_rows
+from ppcfetch.following.watches import PostgresWatches
+from ppcfetch.queue.ports import Publisher
+from ppcfetch.refresh.fetch import Fetch, FetchReason, WalkScope
+from ppcfetch.refresh.import_domains import request_domains
+from ppcfetch.refresh.postgres.budget import BudgetUsed
+from ppcfetch.refresh.postgres.bulk_request import BulkRequest, PostgresImports
+from ppcfetch.refresh.request import AlreadyFresh, Fetches, Request, TooManyActive, request_refresh
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Requests:
+    """Requests of people. A refusal that is returned says why not all domains are checked now."""
+
+    catalogue: Catalogue
+    lists: PostgresLists
+    watches: PostgresWatches
+    fetches: Fetches
+    imports: PostgresImports
+    publisher: Publisher
+    window: timedelta
+    """The age at which a domain is outdated."""
+    reach: WalkScope
+    at_once: int
+    pages_per_day: int | None
+
+    def check(self, domain: DomainName, user_id: int, *, force: bool = False) -> Fetch:
+        """Return a new or running check. Raises: AlreadyFresh, TooManyActive, BudgetUsed."""
+        wanted = Request(
+            domain=domain,
+            reason=FetchReason.PERSON,
+            asked_by=user_id,
+            force=force,
+            window=self.window,
+            reach=self.reach,
+            limit=self.at_once,
+            pages_per_day=self.pages_per_day,
+        )
+        return request_refresh(wanted, fetches=self.fetches, publisher=self.publisher).fetch
+
+    def check_outdated(self, domains: Iterable[DomainName], user_id: int) -> None:
+        """Check the outdated ones of a few domains at once. Raises: TooManyActive, BudgetUsed."""
+        for domain in domains:
+            with suppress(AlreadyFresh):
+                self.check(domain, user_id)
+
+    def watch(self, domains: Sequence[DomainName], user_id: int) -> str:
+        """Watch a few domains and check the outdated ones; return the refusal, if any."""
+        for domain in domains:
+            self.watches.add(user_id, domain)
+        try:
+            self.check_outdated(domains, user_id)
+        except (TooManyActive, BudgetUsed) as refused:
+            return str(refused)
+        return ""
+
+    def create_list(
+        self, name: str, domains: Sequence[DomainName], user_id: int
+    ) -> tuple[int, str]:
+        """Create a list and check its outdated domains; return its ID and the refusal, if any."""
+        return self.lists.create(user_id, name, domains), self.check_in_bulk(domains, user_id)
+
+    def add_to_list(
+        self, list_id: int, domains: Sequence[DomainName], user_id: int
+    ) -> tuple[int, str]:
+        """Add domains and check the outdated ones; return how many are new, and the refusal."""
+        return self.lists.add(list_id, user_id, domains), self.check_in_bulk(domains, user_id)
+
+    def check_list(self, list_id: int, user_id: int, *, failed: bool = False) -> None:
+        """Check a list's outdated domains, or those whose check has failed. Raises: BudgetUsed."""
+        self.lists.require_owner(list_id, user_id)
+        rows = self.catalogue.read(read_list_rows, list_id).rows
+        chosen = (row.domain for row in rows if (row.standing is Standing.FAILED) is failed)
+        self._request(chosen, self.wish(user_id, timedelta(0) if failed else None))
+
+    def check_in_bulk(self, domains: Iterable[DomainName], user_id: int) -> str:
+        """Check the outdated ones of many domains; return the refusal, if any."""
+        try:
+            self._request(domains, self.wish(user_id))
+        except BudgetUsed as used:
+            return str(used)
+        return ""
+
+    def wish(self, user_id: int, window: timedelta | None = None) -> BulkRequest:
+        """Return what is wanted of the domains of a person's lists."""
+        return BulkRequest(
+            FetchReason.IMPORT,
+            self.window if window is None else window,
+            requester_of(user_id),
+            self.reach,
+            asked_by=user_id,
+            pages_per_day=self.pages_per_day,
+        )
+
+    def _request(self, domains: Iterable[DomainName], wish: BulkRequest) -> None:
+        request_domains(domains, wish, imports=self.imports, publisher=self.publisher)

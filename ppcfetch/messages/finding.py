@@ -1,0 +1,85 @@
+"""Find out what a subscription has not been told yet."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import datetime, timedelta
+from zoneinfo import ZoneInfo
+
+from sqlalchemy import Connection, Engine, text
+
+from ppcfetch.database.engine import translated
+from ppcfetch.database.snapshot import snapshot
+from ppcfetch.domain_name import DomainName
+from ppcfetch.following.news import DomainNews, read_news, read_now
+from ppcfetch.following.strangers import read_strangers
+from ppcfetch.messages.due import DOMAINS, IS_UNTOLD
+from ppcfetch.messages.notice import Notice, compose, is_worth_telling
+from ppcfetch.messages.rhythm import is_time_zone
+from ppcfetch.messages.subscriptions import Subscription, describe_rhythm
+from ppcfetch.words import _, plural
+
+TESTED = timedelta(days=7)
+"""A test message tells the news of this time."""
+
+_DOMAINS = text(f"""
+SELECT wanted.domain, {IS_UNTOLD} AS is_untold
+FROM subscriptions CROSS JOIN LATERAL ({DOMAINS}) AS wanted
+WHERE subscriptions.id = :id ORDER BY domain
+""")  # noqa: S608 -- our own text
+
+# A check ends while it has locked its domain. So with all of them locked, every check that has
+# ended can be seen, and every other one will end later.
+_LOCK = text("""
+SELECT FROM domains WHERE domain = ANY(CAST(:domains AS text[])) ORDER BY domain FOR SHARE
+""")
+
+
+def find_news(
+    database: Engine, subscription: Subscription, *, is_test: bool
+) -> tuple[Notice | None, datetime]:
+    """Return what to say, None for nothing, and the moment until which everything is said."""
+    with snapshot(database) as reading:
+        with translated(), database.begin() as locking:
+            rows = locking.execute(_DOMAINS, {"id": subscription.id}).all()
+            locking.execute(_LOCK, {"domains": [row.domain for row in rows]})
+            now = read_now(reading)
+        since = now - TESTED if is_test else subscription.told_until
+        domains = {DomainName(row.domain): row.is_untold or is_test for row in rows}
+        every = read_news(reading, list(domains), since, viewer=subscription.user_id)
+        untold = [news.domain for news in every if domains[news.domain] or news.has_first_check]
+        if untold:
+            every = _with_standing(reading, every, untold, subscription.user_id)
+    is_wanted = is_test or (subscription.choice.even_if_nothing and rows)
+    if not is_wanted and not any(is_worth_telling(news, since) for news in every):
+        return None, now
+    reason = _reason(subscription, len(rows), is_test)
+    zone = ZoneInfo(subscription.time_zone if is_time_zone(subscription.time_zone) else "UTC")
+    return compose(every, since, now, reason=reason, zone=zone), now
+
+
+def _with_standing(
+    reading: Connection, every: Sequence[DomainNews], untold: Sequence[DomainName], viewer: int
+) -> Sequence[DomainNews]:
+    """Add the strangers of some domains. They come after new advertisers, the newest first."""
+    standing = defaultdict(list)
+    for domain, payer in read_strangers(reading, untold, viewer):
+        standing[domain].append(payer)
+    places = {domain: place for place, domain in enumerate(standing)}
+    found = [replace(news, standing=standing[news.domain]) for news in every]
+    return sorted(
+        found, key=lambda news: -1 if news.newcomers else places.get(news.domain, len(places))
+    )
+
+
+def _reason(subscription: Subscription, domains: int, is_test: bool) -> str:  # noqa: FBT001
+    """Return why a person gets a message."""
+    if is_test:
+        return _("You asked for this test message. It covers the last seven days.")
+    watched = plural(domains, "you watch {} domain", "you watch {} domains")
+    if subscription.list_name:
+        watched = _("you chose the list “{}”").format(subscription.list_name)
+    why = _("You get this {} because {}.").format(describe_rhythm(subscription.choice), watched)
+    if subscription.choice.even_if_nothing:
+        return why
+    return f"{why} {_('When nothing is new, nothing is sent.')}"

@@ -1,0 +1,21 @@
+"""The use cases that start checks, with the limits of this site."""
+
+from ppcfetch.following.requests import Requests
+from web.http.visitor import services, site
+
+
+def requests() -> Requests:
+    """Return what forms and API operations call."""
+    made, config = services(), site()
+    return Requests(
+        catalogue=made.catalogue,
+        lists=made.lists,
+        watches=made.watches,
+        fetches=made.fetches,
+        imports=made.imports,
+        publisher=made.publisher,
+        window=config.stale_window,
+        reach=config.reach,
+        at_once=config.fetches_at_once,
+        pages_per_day=config.pages_per_day,
+    )

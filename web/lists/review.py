@@ -1,0 +1,54 @@
+"""The advertisers of a list that are not reviewed, and one verdict for many of them."""
+
+from http import HTTPStatus
+
+from flask import redirect, render_template, request, url_for
+from werkzeug.exceptions import BadRequest
+from werkzeug.wrappers import Response as Answer
+
+from ppcfetch.domain_name import DomainName
+from ppcfetch.following.strangers import read_unreviewed
+from ppcfetch.following.table import PAGE
+from ppcfetch.following.verdicts import Verdict
+from ppcfetch.words import _, plural
+from web.domain_page.payers import VERDICTS
+from web.domain_page.selection import one_of
+from web.http.notes import Note, leave_note
+from web.http.visitor import require_user, services
+from web.lists.table import choice_from
+
+
+def review(list_id: int) -> str:
+    """Show them, the newest first."""
+    user, choice = require_user(), choice_from(list_id, request.args)
+    kept = services().lists.get(list_id, user.id)
+    found = services().catalogue.read(read_unreviewed, list_id, user.id, choice.text)
+    pages = max(1, -(-len(found) // PAGE))
+    page = min(choice.page, pages)
+    return render_template(
+        "list_review.html",
+        kept=kept,
+        text=choice.text,
+        rows=found[(page - 1) * PAGE : page * PAGE],
+        count=len(found),
+        page=page,
+        pages=pages,
+        verdicts=VERDICTS,
+        is_selected=request.args.get("select") == "all",
+    )
+
+
+def judge(list_id: int) -> Answer:
+    """Store the person's verdict on the selected advertisers, each given as domain/ID."""
+    user, verdict = require_user(), one_of(Verdict, request.form.get("verdict"))
+    services().lists.get(list_id, user.id)
+    selected = {one.replace("\0", "").partition("/") for one in request.form.getlist("advertiser")}
+    if verdict is None or len(selected) > PAGE:
+        raise BadRequest(_("Choose a verdict for at most {} advertisers.").format(PAGE))
+    chosen = [(DomainName.parse(domain), advertiser) for domain, _slash, advertiser in selected]
+    services().verdicts.set_all(chosen, verdict, user.id)
+    back = url_for("lists.review", list_id=list_id, **choice_from(list_id, request.args).query)
+    response = redirect(back, HTTPStatus.SEE_OTHER)
+    saved = plural(len(chosen), "{} verdict was saved.", "{} verdicts were saved.")
+    leave_note(response, Note(saved if chosen else _("Select at least one advertiser first.")))
+    return response
