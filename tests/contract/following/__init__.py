@@ -1,0 +1,1 @@
+"""Lists, watches, verdicts and news, on real servers."""

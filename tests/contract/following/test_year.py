@@ -1,0 +1,41 @@
+"""A year of lists, checks and messages for each seed.
+
+`YEARS=7:8 make test T=tests/contract/following/test_year.py` replays seed 7, and `YEARS=0:1000`
+runs a thousand. A failure prints its steps.
+"""
+
+import os
+
+import hypothesis
+import pytest
+from hypothesis.stateful import run_state_machine_as_test
+
+from tests.contract.following.year.installation import installed
+from tests.contract.following.year.machine import Year
+from tests.support.servers.embedded import heal
+from tests.support.tiers import first_only
+
+SHORT = 4
+SEEDS = range(*map(int, os.environ.get("YEARS", "0:40").split(":")))
+ONE_RUN = hypothesis.settings(
+    max_examples=1,
+    stateful_step_count=25,
+    phases=[hypothesis.Phase.generate],
+    deadline=None,
+    database=None,
+    suppress_health_check=list(hypothesis.HealthCheck),
+)
+
+
+@pytest.fixture(scope="module")
+def product(databases, valkey_server):
+    heal(valkey_server)
+    url = databases.empty()
+    with installed(url, valkey_server.url) as made:
+        yield made
+    databases.drop(url)
+
+
+@pytest.mark.parametrize("seed", first_only(SEEDS, SHORT))
+def test_the_product_agrees_with_the_model_for_a_year(product, seed):
+    run_state_machine_as_test(hypothesis.seed(seed)(lambda: Year(product, seed)), settings=ONE_RUN)

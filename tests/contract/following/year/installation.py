@@ -1,0 +1,256 @@
+"""The product on a database whose clock the test sets, with the workers' steps taken by hand."""
+
+import json
+from contextlib import contextmanager
+from datetime import UTC, datetime, timedelta
+from functools import partial
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from io import BytesIO
+from ipaddress import ip_network
+from threading import Thread
+from uuid import uuid4
+from zlib import crc32
+
+from click.testing import CliRunner
+
+from ppcfetch.cli.results import show
+from ppcfetch.clock import SystemClock
+from ppcfetch.content.request import DETAILS
+from ppcfetch.content.summary import finish_walk
+from ppcfetch.database.backup import back_up, restore
+from ppcfetch.errors import ArchiveRejected
+from ppcfetch.folding import wording_key
+from ppcfetch.following.schedule import schedule
+from ppcfetch.following.summary import store_missing
+from ppcfetch.messages.delivery import Outlet, send_message
+from ppcfetch.messages.due import MESSAGE, queue_due
+from ppcfetch.pool import Pool
+from ppcfetch.queue.lease import Lease
+from ppcfetch.queue.outcome import decide
+from ppcfetch.queue.ports import LeaseRequest
+from ppcfetch.queue.postgres.jobs import PostgresJobs
+from ppcfetch.queue.postgres.kinds import Steps
+from ppcfetch.refresh.fetch import WALK
+from ppcfetch.walk.postgres.page_write import PostgresPages
+from ppcfetch.wiring.kinds import KINDS
+from tests.contract import pages_rig
+from tests.contract.database_rig import ANNA, RealRig
+from tests.support.archives.emulated import LoneRun
+from tests.support.fakes.tables import LIMITS
+from tests.support.logins import as_login
+from tests.support.servers.embedded import flush, migrate
+from tests.support.site import open_test_site, token_in
+from web.http.visitor import cookie_name
+
+DAY = timedelta(days=1)
+BEGINNING = datetime(2024, 1, 1, 18, tzinfo=UTC)
+"""A Monday, at an hour when it is the same day in UTC and for the archive."""
+PAGES_PER_DAY = 3
+
+# Names are looked for here before pg_catalog, so the product's statements run unchanged.
+_CLOCK = """
+CREATE SCHEMA simulated;
+CREATE TABLE simulated.clock AS SELECT interval '0' AS ahead;
+CREATE FUNCTION simulated.clock_timestamp() RETURNS timestamptz LANGUAGE plpgsql AS
+    'BEGIN RETURN pg_catalog.clock_timestamp() + (SELECT ahead FROM simulated.clock); END';
+CREATE FUNCTION simulated.now() RETURNS timestamptz LANGUAGE plpgsql STABLE AS
+    'BEGIN RETURN pg_catalog.now() + (SELECT ahead FROM simulated.clock); END';
+GRANT USAGE ON SCHEMA simulated TO PUBLIC;
+GRANT SELECT ON simulated.clock TO PUBLIC;
+ALTER DATABASE {name} SET search_path = public, simulated, pg_catalog;
+ALTER DATABASE {name} SET timezone = 'UTC';
+ALTER DATABASE {name} SET plan_cache_mode = force_generic_plan
+"""
+
+_READ = """
+WITH picture AS (
+    INSERT INTO pictures (hash, body, width, height) VALUES (:hash, 'x', 1, 1)
+    ON CONFLICT DO NOTHING
+)
+INSERT INTO ad_content (domain, advertiser_id, creative_id, state, headline, wording, picture)
+VALUES (:domain, :advertiser, :creative, 'read', :words, :wording, :hash)
+ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET state = 'read',
+    headline = excluded.headline, wording = excluded.wording, picture = excluded.picture
+"""
+
+
+def id_of(advertiser):
+    return f"AR{crc32(advertiser.encode()):020}"
+
+
+class Person:
+    """Somebody with a browser and an API key."""
+
+    def __init__(self, site, name, *, operator):
+        self.site, self.email = site, f"{name}@year.example"
+        [(self.id,)] = site.run(
+            "INSERT INTO users (email, password_hash, operator) VALUES (:email, 'x', :operator)"
+            " RETURNING id",
+            email=self.email,
+            operator=operator,
+        )
+        self.key = site.services.keys.create(self.id, "year", may_request=True)
+        self.sign_in()
+
+    def sign_in(self):
+        self.browser, self.token = self.site.visitor(), None
+        session = self.site.services.sessions.begin(self.id, 9_999 * DAY)
+        self.browser.set_cookie(cookie_name(https=False), session)
+
+    def get(self, path):
+        response = self.browser.get(path, headers={"Authorization": f"Bearer {self.key}"})
+        assert response.status_code < 500, f"{path} fails"
+        return response
+
+    def post(self, path, **fields):
+        self.token = self.token or token_in(self.get("/lists/new").text)
+        response = self.browser.post(path, data={"csrf_token": self.token, **fields})
+        assert response.status_code < 500, f"{path} fails"
+        return response
+
+
+class Receiver(BaseHTTPRequestHandler):
+    """Keeps the webhooks that arrive."""
+
+    def do_POST(self):
+        body = self.rfile.read(int(self.headers["Content-Length"]))
+        self.server.received.append((self.path.strip("/"), json.loads(body)))
+        self.send_response(204)
+        self.end_headers()
+
+    def log_message(self, *_arguments):
+        pass
+
+
+class Installation:
+    """Site, workers and commands."""
+
+    def __init__(self, site, postgres, redis_url, receiver):
+        self.site = site.variant(pages_per_day=PAGES_PER_DAY, schedule_every=DAY)
+        for limiter in self.site.app.extensions["limiter"]:
+            limiter.enabled = False  # they count real minutes
+        self.postgres, self.run = postgres, postgres.run
+        self.worker = RealRig(as_login(postgres.url, "workers"))
+        self.engine = self.worker.engine
+        self.redis_url, self.receiver = redis_url, receiver
+        self.jobs = PostgresJobs(self.engine, LIMITS, KINDS, runs={WALK, MESSAGE, DETAILS})
+        finish = partial(finish_walk, previews=2, with_countries=False)
+        self.pages = PostgresPages(self.engine, finish)
+
+    def begin(self):
+        flush(self.redis_url)
+        self.postgres.empty()
+        self.run("UPDATE simulated.clock SET ahead = :then - pg_catalog.now()", then=BEGINNING)
+
+    def wait(self, days):
+        self.run("UPDATE simulated.clock SET ahead = ahead + :length", length=days * DAY)
+
+    def running(self):
+        """Return the active checks by domain."""
+        rows = self.run("SELECT * FROM fetches WHERE state = 'active' ORDER BY domain")
+        return {row.domain: row for row in rows}
+
+    def lease(self, job_id):
+        [(pool,)] = self.run(
+            "UPDATE jobs SET admitted = true WHERE id = :id RETURNING pool", id=job_id
+        )
+        request = LeaseRequest(job_id, uuid4().hex)
+        lease = self.jobs.take_lease([request], holder=ANNA, pool=Pool(pool))[job_id]
+        assert isinstance(lease, Lease), lease
+        return lease
+
+    def write(self, lease, ads, *, is_last):
+        """Save a page of the model's ads; return the job afterwards."""
+        found = [
+            pages_rig.ad(
+                ad.number,
+                advertiser_id=id_of(ad.advertiser),
+                advertiser_name=ad.advertiser,
+                first_shown=BEGINNING + ad.first * DAY - timedelta(hours=2),
+                last_shown=BEGINNING + ad.last * DAY - timedelta(hours=1),
+            )
+            for ad in ads
+        ]
+        page = pages_rig.page(*found, cursor=None if is_last else f"after {lease.job.pages}")
+        return pages_rig.write(self.pages, lease, page).job
+
+    def fail(self, lease):
+        outcome = decide(ArchiveRejected("refused"), lease.job, max_attempts=8, jitter=1)
+        self.jobs.settle([(lease, outcome)])
+
+    def read_preview(self, domain, ad):
+        """Store words and a picture of one byte; return the words."""
+        words = f"Offer number {ad.number}"
+        self.run(
+            _READ,
+            domain=domain,
+            advertiser=id_of(ad.advertiser),
+            creative=f"CR{ad.number:04}",
+            words=words,
+            wording=wording_key(words, None),
+            hash=ad.number.to_bytes(32),
+        )
+        return words
+
+    def schedule(self):
+        schedule(
+            DAY,
+            watched=self.worker.watches,
+            imports=self.worker.imports,
+            publisher=self.site.services.publisher,
+            pauses=self.worker.pauses,
+            reach=self.site.config.reach,
+            pages_per_day=PAGES_PER_DAY,
+        )
+        store_missing(self.engine)
+
+    def webhook(self, name):
+        return f"http://127.0.0.1:{self.receiver.server_port}/{name}"
+
+    def send_messages(self):
+        """Send what is due; return the name of each webhook with what it has received."""
+        self.receiver.received = []
+        queue_due(self.engine)
+        outlet = Outlet("http://localhost", networks=[ip_network("127.0.0.1/32")])
+        steps = Steps(self.engine, SystemClock(), KINDS)
+        for job in self.run("SELECT id FROM jobs WHERE kind = 'message' AND state = 'queued'"):
+            lease = self.lease(job.id)
+            run = LoneRun(lease.job)
+            run.lease = lease
+            list(send_message(run, database=self.engine, steps=steps, outlet=outlet))
+        return self.receiver.received
+
+    def show(self, domains):
+        """Return what `ppcfetch show` prints."""
+        servers = {"PPCFETCH_DATABASE_URL": self.postgres.url, "PPCFETCH_REDIS_URL": self.redis_url}
+        result = CliRunner().invoke(show, [*domains, "--json"], env=servers, catch_exceptions=False)
+        return json.loads(result.stdout)
+
+    def back_up_and_restore(self):
+        file = BytesIO()
+        back_up(self.postgres.url, file)
+        self.run("DROP SCHEMA public CASCADE")
+        self.run("CREATE SCHEMA public")
+        self.run("GRANT USAGE ON SCHEMA public TO PUBLIC")
+        flush(self.redis_url)
+        restore(self.postgres.url, BytesIO(file.getvalue()))
+        for part in ("site", "workers"):
+            as_login(self.postgres.url, part)
+
+
+@contextmanager
+def installed(url, redis_url):
+    """Yield the product on an empty database."""
+    postgres = RealRig(url)
+    postgres.run(_CLOCK.format(name=postgres.engine.url.database))
+    postgres.close()
+    migrate(url)
+    with open_test_site(url, redis_url) as site, HTTPServer(("127.0.0.1", 0), Receiver) as receiver:
+        Thread(target=receiver.serve_forever, args=(0.05,), daemon=True).start()
+        product = Installation(site, postgres, redis_url, receiver)
+        try:
+            yield product
+        finally:
+            receiver.shutdown()
+            product.worker.close()
+            postgres.close()

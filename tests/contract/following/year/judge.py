@@ -1,0 +1,143 @@
+"""Compare what people get through each door with the model."""
+
+import csv
+import re
+from io import StringIO
+
+from lxml import html
+
+from tests.contract.following.year.installation import BEGINNING, DAY
+from tests.contract.following.year.model import DOMAINS, RECENT
+
+KEPT_DAYS = 60
+"""How long checks and jobs are kept."""
+
+
+def expect(promise, found, wanted):
+    assert found == wanted, f"{promise}: {found!r} instead of {wanted!r}"
+
+
+def _table(response):
+    return {row["domain"]: row for row in csv.DictReader(StringIO(response.text.lstrip("\ufeff")))}
+
+
+def _numbers(row, *names):
+    return tuple(None if row.get(name) in {None, ""} else int(row[name]) for name in names)
+
+
+def _names(advertisers):
+    return {one["name"] for one in advertisers}
+
+
+def judge_domain(model, who, person, name):
+    """Its page and the API."""
+    domain = model.domains[name]
+    if not (domain.checks and domain.ads):
+        return
+    active, new, ads = domain.figures()
+    page = html.fromstring(person.get(f"/domains/{name}").text)
+    shown = [int(one.text_content()) for one in page.xpath("//dd[@class='big']")[:3]]
+    expect("the page has the figures", shown, [active, len(domain.paying()), new])
+    answer = person.get(f"/api/v1/domains/{name}").json
+    expect("the API has the figures", _numbers(answer, "active", "new", "ads"), (active, new, ads))
+    warned = {one["advertiser"] for one in answer["advertisers"] if one["account"] == "other"}
+    expect(
+        "nobody silences a warning", warned & domain.paying(), model.paying_as("other", who, name)
+    )
+
+
+def judge_list(model, who, person, list_id, *, running):
+    """Its table, its file and the API. Rows of running checks may still show the check before."""
+    kept = model.lists[list_id]
+    paths = (f"/lists/{list_id}", f"/lists/{list_id}/domains.csv", f"/api/v1/lists/{list_id}")
+    page, file, answer = responses = list(map(person.get, paths))
+    status = 200 if kept.is_visible_to(who) else 404
+    expect("a list is seen if own or shared", {one.status_code for one in responses}, {status})
+    if page.status_code != 200:
+        return
+    expect("a list has its owner", answer.json["is_own"], kept.owner == who)
+    table = {
+        row[0].text_content().strip(): row.text_content()
+        for row in html.fromstring(page.text).xpath("//tbody/tr")
+    }
+    lines, rows = _table(file), {row["domain"]: row for row in answer.json["rows"]}
+    expect("a list has its domains", [set(table), set(lines), set(rows)], [set(kept.domains)] * 3)
+    expect("table and file have one order", list(table), list(lines))
+    for name in set(kept.domains) - set(running):
+        figures, unreviewed = model.domains[name].figures(), model.paying_as("unknown", who, name)
+        for row in (lines[name], rows[name]):
+            expect("a list has the figures", _numbers(row, "active", "ads"), figures[::2])
+            expect("a list counts new ads", _numbers(row, "new"), figures[1:2])
+            expect("a list counts the unreviewed", int(row.get("unreviewed") or 0), len(unreviewed))
+        named = set(filter(None, lines[name].get("unreviewed_advertisers", "").split("; ")))
+        expect("the file names the unreviewed", named, unreviewed)
+        expect(
+            "the table names one", any(one in table[name] for one in unreviewed), bool(unreviewed)
+        )
+        is_warning = bool(model.paying_as("other", who, name))
+        expect("nobody silences a warning", bool(lines[name]["active_of_other"]), is_warning)
+
+
+def judge_watchlist(model, who, person):
+    """Its page, its file, its feed and the API, for the last week."""
+    first = model.today - RECENT + 1
+    since, moment = f"?since={BEGINNING + first * DAY:%F}", model.moment_before(first)
+    news = {name: model.domains[name].news(moment) for name in model.watched_by(who)}
+    wanted = {name: new for name, (new, _, _) in news.items() if new}
+    page = html.fromstring(person.get(f"/watch{since}").text)
+    lines = _table(person.get(f"/watch.csv{since}"))
+    answer = person.get(f"/api/v1/news{since}").json["domains"]
+    expect("the watchlist has every domain", set(lines), set(news))
+    for found in (
+        {row[0].text_content(): row[2].text_content() for row in page.xpath("//tbody/tr")},
+        {name: line["new"] for name, line in lines.items()},
+        {one["domain"]: str(one["new"]) for one in answer},
+    ):
+        counts = {name: int(new) for name, new in found.items() if new.isdigit() and int(new)}
+        expect("the watchlist counts new ads", counts, wanted)
+    [address] = page.xpath("//a[text()='JSON']/@href")
+    entries = person.get(address).json["items"]
+    for name, (_, came, _) in news.items():
+        own = [entry["content_html"] for entry in entries if name in entry["id"]]
+        checks = [one for one in model.domains[name].checks if one.moment > moment and one.new]
+        expect("the feed has an entry for each check with news", len(own), len(checks))
+        named = re.findall(r"(?:New advertiser|Somebody else pays): ([^,]+),", "".join(own))
+        expect("the feed names each newcomer once", sorted(named), sorted(came))
+
+
+def judge_command(model, product):
+    for row in product.show(DOMAINS):
+        if (domain := model.domains[row["domain"]]).checks:
+            expect("show has the figures", _numbers(row, "active", "new", "ads"), domain.figures())
+
+
+def judge_message(model, subscription, received):
+    """What a subscription got when its time came: all that it had not been told, and no more."""
+    followed, wanted = model.followed_by(subscription), {}
+    for name, since in followed.items():
+        domain, told = model.domains[name], subscription.told
+        first_check = domain.checks[0].moment if domain.checks else 0
+        standing = set()
+        if subscription.is_first or max(since, first_check) > told:
+            standing = model.paying_as("unknown", subscription.who, name)
+            standing |= model.paying_as("other", subscription.who, name)
+        if any(domain.news(told)) or standing or (domain.failing or 0) > told:
+            wanted[name] = (*domain.news(told), standing)
+    if model.today - model.days[subscription.told] >= KEPT_DAYS:
+        return  # the checks to compare with are gone
+    is_sent = wanted or (subscription.even_if_nothing and followed)
+    expect("a message is sent when there is news", len(received), int(bool(is_sent)))
+    for message in received:
+        kinds = ("new_advertisers", "gone_quiet", "standing")
+        found = {
+            one["domain"]: (one["new_ads"], *(_names(one.get(kind, ())) for kind in kinds))
+            for one in message["domains"]
+        }
+        expect("each piece of news is told once", found, wanted)
+        for one in message["domains"]:
+            for payer in one["new_advertisers"]:
+                account = model.account(subscription.who, one["domain"], payer["name"])
+                expect("nobody silences a warning", payer["account"], account)
+        if any(model.domains[name].failing for name in followed):
+            is_calm = "Nothing is new on your" in message["text"]
+            expect("what cannot be read is not called nothing new", is_calm, wanted=False)

@@ -1,0 +1,371 @@
+"""What can happen in a year. Each step is done to the product and to the model."""
+
+import sys
+from collections import Counter
+from dataclasses import replace
+from random import Random
+
+from hypothesis import assume
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
+
+from ppcfetch.accounts.administration import change_user
+from ppcfetch.accounts.users import EmailAddress
+from ppcfetch.audit import Action, OperatorAction
+from ppcfetch.content.request import DETAILS
+from ppcfetch.messages.rhythm import Rhythm
+from ppcfetch.messages.subscriptions import Choice
+from ppcfetch.operations.retention import Pruner, RetentionPolicy
+from ppcfetch.pool import Pool
+from ppcfetch.queue.job import NewJob
+from ppcfetch.queue.postgres.kinds import put
+from tests.contract.following.year import judge
+from tests.contract.following.year.installation import DAY, PAGES_PER_DAY, Person, id_of
+from tests.contract.following.year.judge import KEPT_DAYS, expect
+from tests.contract.following.year.model import (
+    DOMAINS,
+    OPERATOR,
+    PEOPLE,
+    STRANGERS,
+    Archive,
+    Domain,
+    List,
+    Model,
+    Subscription,
+)
+
+FATES = ("finishes", "finishes", "finishes", "fails", "stops halfway", "waits")
+DAYS = (1, 2, 7, 20, 45)
+
+people = st.sampled_from(PEOPLE)
+users = st.sampled_from(PEOPLE[:2])
+domains = st.sampled_from(DOMAINS)
+some_domains = st.sampled_from((DOMAINS, DOMAINS[:2], DOMAINS[1:], DOMAINS[2:3]))
+picks = st.sampled_from(range(6))
+rhythms = st.sampled_from(("daily", "weekly", "at once"))
+verdicts = st.sampled_from(("other", "partner", "own", ""))
+fates = st.tuples(*[st.sampled_from(FATES)] * len(DOMAINS))
+with_lists = precondition(lambda year: year.model.lists)
+
+_OVERDUE = """
+SELECT 'job' FROM jobs WHERE finished_at < now() - :age AND kind <> 'walk'
+UNION ALL SELECT 'page' FROM page_log WHERE written_at < now() - :age
+UNION ALL SELECT 'audit' FROM audit WHERE at < now() - :age
+UNION ALL SELECT 'check' FROM fetches WHERE finished_at < now() - :age
+    GROUP BY domain HAVING count(*) > 2
+UNION ALL SELECT 'waiting job' FROM jobs WHERE state = 'queued'
+    GROUP BY kind, subject, pool HAVING count(*) > 1
+"""
+
+
+class Year(RuleBasedStateMachine):
+    """Three people, one of them an operator, and four domains."""
+
+    def __init__(self, product, seed):
+        super().__init__()
+        self.product, self.model, self.archive = product, Model(), Archive(seed)
+        self.may_restore = seed % 20 == 1  # it takes longer than the rest of a year
+        self.chance = Random(seed)
+        self.people, self.leases, self.words = {}, {}, {}
+
+    @initialize(names=some_domains, rhythm=rhythms, daily=st.booleans(), fates=fates)
+    def ada_shares_a_list_with_bob(self, names, rhythm, daily, fates):
+        # Hypothesis begins every seed with the same simplest run.
+        assume((names, rhythm, daily) != (DOMAINS, "daily", False))
+        self.product.begin()
+        for who in PEOPLE:
+            self.people[who] = Person(self.product.site, who, operator=who == OPERATOR)
+        self.list_is_made("ada", names)
+        self.list_is_changed("ada", 0, shared=True, daily=daily)
+        self.list_is_watched("ada", 0, watch=True)
+        self.somebody_subscribes("bob", 0, rhythm, even_if_nothing=True)
+        self.checks_run(fates)
+
+    # The archive and the workers
+
+    @rule(advertiser=st.sampled_from(STRANGERS), names=some_domains, fates=fates, who=people)
+    def advertiser_comes(self, advertiser, names, fates, who):
+        for name in names:
+            self.archive.start(name, advertiser, self.model.today, 20)
+            self.product.postgres.ask(name)
+        self.checks_run(fates)
+        self.watchlist_is_read(who)
+
+    @rule(fates=fates)
+    def checks_run(self, fates):
+        for name, fetch in self.product.running().items():
+            if (outcome := fates[DOMAINS.index(name)]) != "waits":
+                self._check(name, fetch.job_id, outcome)
+
+    def _check(self, name, job_id, outcome):
+        domain, ads = self.model.domains[name], self.archive.listed(name, self.model.today)
+        lease = self.leases.pop(job_id, None) or self.product.lease(job_id)
+        if outcome == "fails":
+            self.product.fail(lease)
+            domain.failing = domain.failing or self.model.moment()
+            return
+        ads = ads if outcome == "finishes" else ads[: len(ads) // 2 + 1]
+        job = self.product.write(lease, ads, is_last=outcome == "finishes")
+        domain.ads |= {ad.number: ad for ad in ads}
+        if outcome != "finishes":
+            self.leases[job_id] = replace(lease, job=job)
+            return
+        domain.complete(self.model.moment(), self.model.today)
+        for ad in ads[:1]:
+            self.words[f"CR{ad.number:04}"] = self.product.read_preview(name, ad)
+
+    @rule(days=st.sampled_from(DAYS), fates=fates)
+    def days_pass(self, days, fates):
+        self.product.wait(days)
+        self.model.today += days
+        self._send_messages()
+        self.schedule_runs()
+        self.checks_run(fates)
+
+    @invariant()
+    def time_goes_on(self):
+        """Hypothesis leaves out some rules in each run, but days have to pass in all."""
+        if self.chance.random() < 0.15:
+            self.days_pass(self.chance.choice(DAYS), self.chance.choices(FATES, k=len(DOMAINS)))
+
+    def _send_messages(self):
+        model, received = self.model, self.product.send_messages()
+        for name, one in model.subscriptions.items():
+            own = [message for to, message in received if to == name]
+            is_due = one.rhythm != "weekly" or model.today // 7 > model.days[one.told] // 7
+            if is_due and one.who not in model.disabled:
+                judge.judge_message(model, one, own)
+                if self._is_told_today(name):
+                    one.told, one.is_first = model.moment(), False
+            else:
+                expect("no message comes before its time", own, [])
+
+    def _is_told_today(self, name):
+        """Return whether a subscription had its turn. At once, it has none without a check."""
+        return self.model.subscriptions[name].rhythm != "at once" or self.product.run(
+            "SELECT FROM subscriptions WHERE address = :to AND told_until > now() - :day",
+            to=self.product.webhook(name),
+            day=DAY,
+        )
+
+    @rule()
+    def schedule_runs(self):
+        before = self.product.running()
+        self.product.schedule()
+        running = self.product.running()
+        names = {person.id: who for who, person in self.people.items()}
+        for name in running.keys() - before.keys():
+            who = names.get(running[name].asked_by)
+            expect("only wanted domains are checked", {name} - self.model.wanted(), set())
+            wanted = self.model.wanted_by(who) if who else set()
+            expect("a check is charged to somebody who wants it", {name} - wanted, set())
+        recent = self.product.run(
+            "SELECT domain, asked_by, asked_at > now() - :day AND state <> 'cancelled'"
+            " AND state <> 'failed' AS counts FROM fetches"
+            " WHERE coalesce(finished_at > now() - 2 * :day, true)",
+            day=DAY,
+        )
+        begun = Counter(row.asked_by for row in recent if row.counts and row.asked_by)
+        expect("budgets hold", [count for count in begun.values() if count > PAGES_PER_DAY], [])
+        for user_id in names.keys() - {row.asked_by for row in recent}:
+            known = {name for name, domain in self.model.domains.items() if domain.checks}
+            left = (self.model.wanted_by(names[user_id]) & known) - {row.domain for row in recent}
+            expect("what is wanted is checked", left, set())
+
+    # Lists and watches
+
+    def _post(self, who, path, *, may=True, **fields):
+        """Send a form; return whether the model has to follow."""
+        if who in self.model.disabled:
+            return False
+        status = self.people[who].post(path, **fields).status_code
+        expect("a form works for those who may send it", status == 303, may)
+        return may
+
+    def _pick(self, pick):
+        return list(self.model.lists.items())[pick % len(self.model.lists)]
+
+    @rule(who=people, names=some_domains)
+    def list_is_made(self, who, names):
+        moment = self.model.moment()
+        if self._post(who, "/lists", name=f"List {moment}", domains="\n".join(names)):
+            list_id = self.product.postgres.lists.named(self.people[who].id, f"List {moment}")
+            self.model.lists[list_id] = List(who, dict.fromkeys(names, moment))
+
+    @with_lists
+    @rule(who=users, pick=picks, shared=st.booleans(), daily=st.booleans())
+    def list_is_changed(self, who, pick, shared, daily):
+        list_id, kept = self._pick(pick)
+        form = {"shared": "yes" if shared else "no", "refresh": "daily" if daily else ""}
+        if self._post(who, f"/lists/{list_id}/change", may=kept.owner == who, **form):
+            kept.shared, kept.daily = shared, daily
+
+    @with_lists
+    @rule(pick=picks, name=domains)
+    def domain_is_added_or_removed(self, pick, name):
+        list_id, kept = self._pick(pick)
+        action = "remove" if name in kept.domains else "add"
+        if self._post(kept.owner, f"/lists/{list_id}/{action}", domains=name):
+            self._toggle(kept.domains, name)
+
+    def _toggle(self, moments, key):
+        if not moments.pop(key, None):
+            moments[key] = self.model.moment()
+
+    @with_lists
+    @rule(who=people, pick=picks, watch=st.booleans())
+    def list_is_watched(self, who, pick, watch):
+        list_id, kept = self._pick(pick)
+        may = kept.is_visible_to(who) or not watch
+        is_done = self._post(
+            who, f"/lists/{list_id}/watch", may=may, watch="yes" if watch else "no"
+        )
+        if is_done and watch != (who in kept.watchers):
+            self._toggle(kept.watchers, who)
+
+    @with_lists
+    @rule(who=users, pick=picks)
+    def list_is_deleted(self, who, pick):
+        list_id, kept = self._pick(pick)
+        before = self.product.running()
+        if not self._post(who, f"/lists/{list_id}/delete", may=kept.owner == who):
+            return
+        self.model.delete_list(list_id)
+        own = {
+            name
+            for name, fetch in before.items()
+            if name in kept.domains
+            and fetch.asked_by == self.people[who].id
+            and not fetch.also_wanted
+        }
+        others = [
+            one.domains for one in self.model.lists.values() if one.owner not in self.model.disabled
+        ]
+        ended = before.keys() - self.product.running().keys()
+        expect(
+            "a list's own checks end with it", ended, own.difference(self.model.wanted(), *others)
+        )
+
+    @rule(who=people, name=domains)
+    def domain_is_watched_or_not(self, who, name):
+        action = "unwatch" if name in self.model.watches[who] else "watch"
+        if self._post(who, f"/domains/{name}/{action}"):
+            self._toggle(self.model.watches[who], name)
+
+    @rule(who=people, pick=picks, rhythm=rhythms, even_if_nothing=st.booleans())
+    def somebody_subscribes(self, who, pick, rhythm, even_if_nothing):
+        if sum(one.who == who for one in self.model.subscriptions.values()) > 1:
+            return
+        seen = [*(key for key, one in self.model.lists.items() if one.is_visible_to(who)), None]
+        list_id, moment = seen[pick % len(seen)], self.model.moment()
+        always, name = even_if_nothing and rhythm != "at once", f"hook{moment}"
+        choice = Choice(list_id, Rhythm(rhythm), even_if_nothing=always)
+        subscriptions = self.product.site.services.subscriptions
+        subscriptions.add(self.people[who].id, choice, self.product.webhook(name))
+        self.model.subscriptions[name] = Subscription(who, list_id, rhythm, always, moment)
+
+    @rule(who=people, zone=st.sampled_from(("Europe/Berlin", "America/New_York")))
+    def time_zone_is_changed(self, who, zone):
+        self._post(who, "/messages/time-zone", zone=zone)
+
+    @rule(pick=picks, said=st.lists(st.tuples(people, verdicts), min_size=1, max_size=3))
+    def verdicts_are_given(self, pick, said):
+        paying = [(name, one) for name in DOMAINS for one in self.model.domains[name].paying()]
+        for who, verdict in said if paying else ():
+            name, advertiser = sorted(paying)[pick % len(paying)]
+            form = {"advertiser": id_of(advertiser), "verdict": verdict}
+            if self._post(who, f"/domains/{name}/verdicts", **form):
+                self.model.judge(who, name, advertiser, verdict)
+        for place, kept in enumerate(list(self.model.lists.values())[:1]):
+            self.list_is_read(kept.owner, place)
+
+    # Operators
+
+    @rule(who=users)
+    def account_is_disabled_or_enabled(self, who):
+        action = Action.ENABLE_USER if who in self.model.disabled else Action.DISABLE_USER
+        email = EmailAddress.parse(self.people[who].email)
+        change_user(self.product.postgres.engine, email, OperatorAction("root", action))
+        self.model.disabled ^= {who}
+        if action is Action.ENABLE_USER:
+            self.people[who].sign_in()
+
+    @rule(who=users)
+    def account_is_deleted_and_made_again(self, who):
+        self.product.site.services.delete_user(EmailAddress.parse(self.people[who].email))
+        self.model.delete_person(who, {name: one.id for name, one in self.people.items()})
+        self.people[who] = Person(self.product.site, who, operator=False)
+        left = {row.address for row in self.product.run("SELECT address FROM subscriptions")}
+        wanted = set(map(self.product.webhook, self.model.subscriptions))
+        expect("the subscriptions of others stay", left, wanted)
+
+    @rule()
+    def job_without_a_check_dies(self):
+        with self.product.engine.begin() as connection:
+            job = NewJob(DETAILS, {}, subject="an ad", requester="test", pool=Pool.BULK)
+            [job_id] = put(connection, [job])
+        self.product.fail(self.product.lease(job_id))
+
+    @rule()
+    def retention_runs(self):
+        run, age = self.product.run, KEPT_DAYS * DAY
+        shown = "SELECT picture FROM ad_content WHERE domain = ANY(:names) AND picture IS NOT NULL"
+        wanted = list(self.model.wanted())
+        pictures = set(run(shown, names=wanted))
+        policy = RetentionPolicy(age, age, age, picture_bytes=len(pictures))
+        Pruner(self.product.engine, policy).prune(DAY)
+        expect("wanted pictures go last", set(run(shown, names=wanted)), pictures)
+        read = run("SELECT creative_id, headline FROM ad_content WHERE headline IS NOT NULL")
+        expect("what was read stays", dict(map(tuple, read)), self.words)
+        expect("nothing outlives its time", run(_OVERDUE, age=age), [])
+        kept = set().union(
+            *self.model.watches.values(), *(one.domains for one in self.model.lists.values())
+        )
+        for name in set(DOMAINS) - kept:
+            self.model.domains[name].forget_until(self.model.today - KEPT_DAYS)
+        for name in set(DOMAINS) - kept - {row.domain for row in run("SELECT domain FROM domains")}:
+            expect("only a domain without ads is forgotten", self.model.domains[name].ads, {})
+            self.model.domains[name] = Domain()
+
+    @precondition(lambda year: year.may_restore)
+    @rule()
+    def backup_is_restored(self):
+        self.may_restore = False
+        self.product.back_up_and_restore()
+
+    # Readers
+
+    @rule(who=people, name=domains)
+    def domain_is_read(self, who, name):
+        if who not in self.model.disabled:
+            judge.judge_domain(self.model, who, self.people[who], name)
+
+    @with_lists
+    @rule(who=people, pick=picks)
+    def list_is_read(self, who, pick):
+        if who not in self.model.disabled:
+            list_id, _ = self._pick(pick)
+            judge.judge_list(
+                self.model, who, self.people[who], list_id, running=self.product.running()
+            )
+
+    @rule(who=people)
+    def watchlist_is_read(self, who):
+        if who not in self.model.disabled and self.model.watched_by(who):
+            judge.judge_watchlist(self.model, who, self.people[who])
+
+    def teardown(self):
+        """Let the rest of the year pass, with a look through every door before and after."""
+        if sys.exception() or not self.people:
+            return
+        if self.model.lists:
+            self.list_is_read(self._pick(0)[1].owner, 0)
+        self.days_pass(7, ("fails",) * len(DOMAINS))
+        self.days_pass(7, ("waits",) * len(DOMAINS))
+        self.days_pass(max(7, 365 - self.model.today), ("finishes",) * len(DOMAINS))
+        if self.may_restore:
+            self.backup_is_restored()
+        self.retention_runs()
+        self.watchlist_is_read("ada")
+        self.domain_is_read("ada", DOMAINS[0])
+        judge.judge_command(self.model, self.product)

@@ -1,0 +1,232 @@
+"""What the archive holds and what people must be told, in plain Python without product code.
+
+Days are numbers. `moment` orders what happens within a day.
+"""
+
+from dataclasses import dataclass, field, replace
+from random import Random
+
+DOMAINS = ("alder.example", "birch.example", "cedar.example", "maple.example")
+STRANGERS = ("Summit Deals", "Harbor Media", "Quartz Ads", "Violet Agency")
+PEOPLE = ("ada", "bob", "olga")
+OPERATOR = "olga"
+ACTIVE, RECENT = 30, 7
+
+
+def owner_of(domain):
+    return f"{domain.partition('.')[0].title()} Ltd"
+
+
+@dataclass(frozen=True)
+class Ad:
+    number: int
+    advertiser: str
+    first: int
+    last: int
+    late: int = 0
+    """Days until the archive lists it."""
+
+
+class Archive:
+    """The truth: all ads of all time, of which a check sees those that have begun."""
+
+    def __init__(self, seed):
+        self.ads = {domain: [] for domain in DOMAINS}
+        chance = Random(seed)
+        for domain in DOMAINS[:-1]:
+            self.start(domain, owner_of(domain), -50, chance.choice((10, 90, 999)))
+            for first in chance.sample(range(-40, 365), 16):
+                who = chance.choice((owner_of(domain), *STRANGERS[:2]))
+                self.start(domain, who, first, chance.randrange(60), late=chance.choice((0, 0, 3)))
+
+    def start(self, domain, advertiser, first, days, *, late=0):
+        number = sum(map(len, self.ads.values())) + 1
+        self.ads[domain].append(Ad(number, advertiser, first, first + days, late))
+
+    def listed(self, domain, today):
+        """Return what a check finds today, the last shown first."""
+        ads = [ad for ad in self.ads[domain] if ad.first + ad.late <= today]
+        return sorted(
+            (replace(ad, last=min(ad.last, today)) for ad in ads), key=lambda ad: -ad.last
+        )
+
+
+@dataclass(frozen=True)
+class Check:
+    """A complete check. Each new ad and advertiser belongs to exactly one."""
+
+    moment: int
+    day: int
+    new: int
+    newcomers: set[str]
+    ads: dict[int, Ad]
+
+    @classmethod
+    def after(cls, before, moment, day, ads):
+        known, then = (before.ads, before.day) if before else ({}, day)
+        new = {ad for ad in ads.values() if ad.number not in known and ad.first > then - RECENT}
+        earlier = {ad.advertiser for ad in ads.values() if ad not in new}
+        return cls(moment, day, len(new), {ad.advertiser for ad in new} - earlier, ads)
+
+
+@dataclass
+class Domain:
+    """What checks have brought to light."""
+
+    ads: dict[int, Ad] = field(default_factory=dict)
+    checks: list[Check] = field(default_factory=list)
+    failing: int | None = None
+    """The moment of the first failure since then."""
+
+    def complete(self, moment, today):
+        before = self.checks[-1] if self.checks else None
+        self.checks.append(Check.after(before, moment, today, dict(self.ads)))
+        self.failing = None
+
+    def forget_until(self, day):
+        """Without its old checks, the oldest one that is left counts as the first."""
+        left = [check for check in self.checks if check.day > day] or self.checks[-1:]
+        self.checks = [Check.after(None, one.moment, one.day, one.ads) for one in left[:1]] + left[
+            1:
+        ]
+
+    def paying(self, check=None):
+        """Return the advertisers with active ads at a check, by default the last one."""
+        if not self.checks:
+            return set()
+        day = (check or self.checks[-1]).day
+        return {ad.advertiser for ad in self.ads.values() if ad.last > day - ACTIVE}
+
+    def figures(self):
+        """Return how many ads are active, new and stored."""
+        if not self.checks:
+            return None, None, None
+        day, ads = self.checks[-1].day, self.ads.values()
+        active = sum(ad.last > day - ACTIVE for ad in ads)
+        return active, sum(ad.first > day - RECENT for ad in ads), len(ads)
+
+    def news(self, moment):
+        """Return the number of new ads since a moment, who has come and who has gone."""
+        later = [check for check in self.checks if check.moment > moment]
+        if not later:
+            return 0, set(), set()
+        base = self.checks[max(0, len(self.checks) - len(later) - 1)]
+        came = set().union(*(check.newcomers for check in later)) & self.paying()
+        return sum(check.new for check in later), came, self.paying(base) - self.paying()
+
+
+@dataclass
+class List:
+    owner: str
+    domains: dict[str, int]
+    """With the moment at which each was added, as for watchers."""
+    watchers: dict[str, int] = field(default_factory=dict)
+    shared: bool = False
+    daily: bool = False
+
+    def is_visible_to(self, who):
+        return self.shared or self.owner == who
+
+
+@dataclass
+class Subscription:
+    who: str
+    list_id: int | None
+    rhythm: str
+    even_if_nothing: bool
+    told: int
+    """The moment until which everything was told."""
+    is_first: bool = True
+
+
+class Model:
+    """People and what they follow."""
+
+    def __init__(self):
+        self.today = 0
+        self.days = [0]
+        """The day of each moment."""
+        self.domains = {name: Domain() for name in DOMAINS}
+        self.lists: dict[int, List] = {}
+        self.watches = {who: {} for who in PEOPLE}
+        self.subscriptions: dict[str, Subscription] = {}
+        self.disabled = set()
+        self.verdicts = {}
+        """By domain and advertiser, then by author."""
+
+    def moment(self):
+        self.days.append(self.today)
+        return len(self.days) - 1
+
+    def moment_before(self, day):
+        return sum(one < day for one in self.days) - 1
+
+    def watched_by(self, who):
+        """Return a person's domains, each with the moment since which they watch it."""
+        ways = list(self.watches[who].items())
+        for one in self.lists.values():
+            if who in one.watchers and one.is_visible_to(who):
+                ways += [(name, max(at, one.watchers[who])) for name, at in one.domains.items()]
+        return dict(sorted(ways, reverse=True))
+
+    def wanted_by(self, who):
+        if who in self.disabled:
+            return set()
+        daily = [one.domains for one in self.lists.values() if one.daily and one.owner == who]
+        return set(self.watched_by(who)).union(*daily)
+
+    def wanted(self):
+        return set().union(*map(self.wanted_by, PEOPLE))
+
+    def followed_by(self, subscription):
+        if subscription.list_id is None:
+            return self.watched_by(subscription.who)
+        chosen = self.lists[subscription.list_id]
+        return chosen.domains if chosen.is_visible_to(subscription.who) else {}
+
+    def judge(self, who, domain, advertiser, verdict):
+        said = self.verdicts.setdefault((domain, advertiser), {})
+        for author in list(said):
+            if author == who or (who == OPERATOR and said[author] != verdict):
+                del said[author]
+        if verdict:
+            said[who] = verdict
+
+    def account(self, who, domain, advertiser):
+        """Return whose account an advertiser is for a person's alerts."""
+        said = self.verdicts.get((domain, advertiser), {})
+        by_name = "own" if advertiser == owner_of(domain) else "unknown"
+        return (
+            said.get(who)
+            or said.get(OPERATOR)
+            or ("other" if "other" in said.values() else by_name)
+        )
+
+    def paying_as(self, account, who, domain):
+        paying = self.domains[domain].paying()
+        return {one for one in paying if self.account(who, domain, one) == account}
+
+    def delete_list(self, list_id):
+        del self.lists[list_id]
+        self.subscriptions = {
+            name: one for name, one in self.subscriptions.items() if one.list_id != list_id
+        }
+
+    def delete_person(self, who, seniority):
+        """Hand shared lists to the oldest enabled account that uses them. Verdicts stay."""
+        self.subscriptions = {
+            name: one for name, one in self.subscriptions.items() if one.who != who
+        }
+        self.watches[who] = {}
+        self.disabled.discard(who)
+        for list_id, one in list(self.lists.items()):
+            one.watchers.pop(who, None)
+            heirs = {each.who for each in self.subscriptions.values() if each.list_id == list_id}
+            heirs |= set(one.watchers)
+            if one.owner == who and one.shared and heirs:
+                one.owner = min(heirs, key=lambda heir: (heir in self.disabled, seniority[heir]))
+            elif one.owner == who:
+                self.delete_list(list_id)
+        for said in self.verdicts.values():
+            if who in said:
+                said[f"{who} {seniority[who]}"] = said.pop(who)
