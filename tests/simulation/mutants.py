@@ -352,6 +352,30 @@ ppcfetch/archive/wire/rows.py
 * ads of another domain are not stored for this one (unit/archive/test_wire_rows.py)
 - if self.domain and not _leads_to(row.domain, self.domain):
 + if False:
+ppcfetch/following/scope.py
+* a disabled account wants nothing (contract/following/test_year.py)
+- users.id = wishes.user_id AND users.disabled_at IS NULL
++ users.id = wishes.user_id
+ppcfetch/following/lists.py
+* a list's checks end with it (contract/following/test_year.py)
+- names = connection.scalars(_NAMES, {"list": list_id}).all()
++ names = []
+ppcfetch/following/people.py
+* a shared list is handed on to its subscribers (contract/following/test_year.py)
+- user_id FROM subscriptions
++ user_id FROM subscriptions WHERE false
+ppcfetch/following/verdicts.py
+* only its author or an operator changes a verdict (contract/following/test_year.py)
+- AND (set_by = :user OR :operator)
++ AND true
+ppcfetch/following/news_sql.py
+* an unfinished check announces no advertiser (contract/following/test_year.py)
+- found_in > asked.base AND found_in <= asked.latest
++ found_in > asked.base
+ppcfetch/messages/notice.py
+* what cannot be read is not called nothing new (contract/following/test_year.py)
+- _nothing(len(every), len(unread), failing)
++ _nothing(len(every), len(unread), 0)
 """
 
 ALL = tuple(read(SAFEGUARDS))
