@@ -22,6 +22,7 @@ MAX_ENTRIES = 3 * MAX_DOMAINS
 """Entries that are looked at, with those that are refused or repeated."""
 MAX_CELLS = 20 * MAX_DOMAINS
 """Cells that could be domains, with those that are none."""
+MAX_LINES = 200_000
 MAX_REFUSED = 200
 """Refused entries that are shown."""
 MAX_BYTES = LARGE_FORMS["lists.preview"]
@@ -46,6 +47,9 @@ class Draft:
 
 def read_draft(content: bytes, columns: Sequence[str] = ()) -> Draft:
     """Return what a text contains: domains, each once, and what is none."""
+    if max(content.count(b"\n"), content.count(b"\r")) > MAX_LINES:
+        sentence = _("A list can have at most {} lines. Please split it.")
+        return Draft((), problem=sentence.format(number(MAX_LINES)))
     found: dict[DomainName, None] = {}
     refused: list[Entry] = []
     entries, count = DomainList(BytesIO(content), columns, most=MAX_CELLS, stored=_stored), 0
@@ -61,7 +65,7 @@ def read_draft(content: bytes, columns: Sequence[str] = ()) -> Draft:
     problem = _too_many(len(found))
     if not problem and count > MAX_ENTRIES:
         sentence = _("At most {} entries are read, with repeated ones. Please split the list.")
-        problem = sentence.format(number(MAX_ENTRIES))
+        return Draft((), problem=sentence.format(number(MAX_ENTRIES)))
     return Draft(
         tuple(found),
         repeated=count - len(refused) - len(found),

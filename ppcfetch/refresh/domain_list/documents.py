@@ -12,7 +12,8 @@ from ppcfetch.refresh.domain_list.rows import Line, Row
 from ppcfetch.refresh.list_text import NotText
 from ppcfetch.words import _
 
-MAX_KEYS = 200
+MAX_KEYS = 50
+"""Keys that get a column of their own; all others share the last one."""
 
 _HEADERS = re.compile(rb"(?:[!-9;-~]+:.*\n(?:[ \t].*\n)*)+")
 _OF_MAIL = re.compile(
@@ -88,11 +89,16 @@ def json_records(text: str) -> Sequence[Line]:
 def json_rows(lines: Iterable[Line], sample: Sequence[Line]) -> Iterator[Row]:
     """Yield the keys of the sample as a header, then the values of each line."""
     keys = [*{key: None for _line, text in sample for key in json_object(text) or ()}][:MAX_KEYS]
+    known = set(keys)
     yield 0, keys or [""]
     for line, text in lines:
         record = json_object(text)
         if record and keys:
-            yield line, [str(record.get(key) or "") for key in keys]
+            yield (
+                line,
+                [str(record.get(key) or "") for key in keys]
+                + [" ".join(str(value) for key, value in record.items() if key not in known)],
+            )
         elif text.strip():
             yield line, [*[""] * len(keys), text]
 

@@ -14,6 +14,11 @@ COMMENT = "#"
 MAX_NAME_LENGTH = 40
 """Of text that is quoted in a sentence."""
 MAX_LINK_LENGTH = 8192
+PLATFORMS = frozenset(
+    f"{name}.com"
+    for name in ("linkedin", "facebook", "instagram", "x", "twitter", "xing", "crunchbase")
+)
+"""Sites with pages about companies."""
 
 _DOTS = ".\u3002\uff0e\uff61"
 _DOT = re.compile(f"[{_DOTS}]")
@@ -30,6 +35,8 @@ _UNSPACED_SENTENCE = re.compile(rf"\.[a-zA-Z]{{2,63}}[\u3001\u3002\uff0c{_UNSPAC
 _UNSPACED_EDGE = re.compile(
     rf"(?<=[{_UNSPACED}])(?=[a-zA-Z0-9])|(?<=[a-zA-Z0-9/])(?=[{_UNSPACED}])|\u3002"
 )
+_JOINED = re.compile(r"(\.[a-z]{2,63})(?:[&+…]|\.{3})(?=[\w-]{1,63}\.[a-z]{2})")
+_TORN = re.compile(r"(?:https?://)?(?:www\.)?[a-z][a-z0-9-]* (?!www\.)[a-z0-9.-]+")
 _PROSE = re.compile(r"[^\W\d_]+\.[A-Z][a-z]+|[\w-]+\.(?:zip|mov)")
 """In a sentence, this is more often a missing space or a file than a domain."""
 _COMMENT = re.compile(r"(?:\A|(?<=\s))#(?!\d+[.:)]?(?:\s|\Z)|N/A|[A-Z]+[!?])")
@@ -71,6 +78,15 @@ def domains_in(text: str) -> Sequence[DomainName]:
     return [found.domain for found in find(text) if found.domain]
 
 
+def may_be_misread(text: str, found: Finding) -> bool:
+    """Return whether a domain is that of a profile page, or the end of a name with a space."""
+    if found.domain is None:
+        return False
+    if found.domain.name in PLATFORMS:
+        return f"{found.domain}/" in found.word
+    return len(text) < MAX_LENGTH and bool(_TORN.fullmatch(text.strip()))
+
+
 def may_have_domain(text: str) -> bool:
     """Return False quickly for most texts without a domain."""
     return bool(_ENDING.search(text)) or "[.]" in text
@@ -80,7 +96,7 @@ def words(text: str) -> Sequence[str]:
     """Return the parts of a text between spaces, brackets and separators."""
     if not text.isascii() and _UNSPACED_SENTENCE.search(text):
         text = _UNSPACED_EDGE.sub(" ", text)
-    return _WORD.findall(text.replace("[.]", "."))
+    return _WORD.findall(_JOINED.sub(r"\1 ", text.replace("[.]", ".")))
 
 
 def count_dotted(text: str) -> int:

@@ -88,6 +88,7 @@ class DomainList:
         self._most = self._left = most
         self._source = Source()
         self._guessed: dict[str, None] = {}
+        self._doubts: list[str] = []
         self._commented = 0
 
     def __iter__(self) -> Iterator[Entry]:
@@ -128,7 +129,9 @@ class DomainList:
     @property
     def notes(self) -> Sequence[str]:
         """What people should check, apart from refused entries and other columns."""
-        notes = []
+        notes = self._doubts[:MAX_NAMES]
+        if self._doubts[MAX_NAMES:]:
+            notes.append(_("There are more such lines."))
         if self._guessed:
             sentence = _(
                 "The file does not name its encoding, so {} was guessed. Check the spelling of {};"
@@ -151,7 +154,7 @@ class DomainList:
             if name not in {EVERYTHING, "1"} and folded(name) not in map(folded, names):
                 raise _unknown(name, names or self._source.beginning[:1])
         for line, text in self._source.lines:
-            if line != heading:
+            if text and line != heading:
                 yield from self._in_text(line, text, needs_domain=line > heading)
 
     def _in_tables(self) -> _Found:
@@ -200,6 +203,8 @@ class DomainList:
         line, cells = row
         step = int(self._source.separator is not None)  # rows of a workbook are not lines
         for place, cell in enumerate(cells):
+            if not cell:
+                continue
             if chosen is None or place in chosen:
                 for below, text in enumerate(cell.split("\n")):
                     for found in self._in_text(line + below * step, text, needs_domain=False):
@@ -227,6 +232,9 @@ class DomainList:
             self._note_guess(text)
         for found in free_text.find(text):
             needs_domain = False
+            if len(self._doubts) <= MAX_NAMES and free_text.may_be_misread(text, found):
+                doubt = _("Check line {}: “{}” was read as {}.")
+                self._doubts.append(doubt.format(number(line), short(text.strip()), found.domain))
             if "\ufffd" in found.word and found.reason and (byte := self.text.wrong_byte(line)):
                 sentence = _("Byte {} of the file is not {}: save the list as UTF-8.")
                 yield line, Finding("", reason=sentence.format(number(byte), self.text.encoding))

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
 
-from ppcfetch.refresh.domain_list.free_text import find, is_comment, short, words
+from ppcfetch.refresh.domain_list.free_text import PLATFORMS, find, is_comment, short, words
 from ppcfetch.refresh.domain_list.rows import Row
 
 HEADERS = (
@@ -28,10 +28,9 @@ _NOT_IN_HEADER = frozenset(
     | {"mail", "email", "logo", "image", "profile", "linkedin", "facebook", "twitter"}
 )
 """Words of a sentence, and of a column with addresses of something else."""
-_PLATFORMS = frozenset(
-    f"{name}.com"
-    for name in ("linkedin", "facebook", "instagram", "x", "twitter", "xing", "crunchbase")
-)
+_OF_PEOPLE = frozenset({"owner", "contact", "kontakt", "manager", "user", "username", "login"})
+"""Such columns have names like k.bauer, and some surnames are endings as well."""
+_GREETING = re.compile(r"(?:hi|hello|hey|dear|hallo|thanks)\b", re.IGNORECASE)
 _PAGE = re.compile(r"\w/[^/]")
 
 
@@ -149,6 +148,8 @@ def _header_at(
         if any(cell.is_alone for cell in found[at].values()):
             after_data = after_data or not is_comment(cells[0])
             continue
+        if _GREETING.match(cells[0]):
+            continue
         named = [place for place, cell in enumerate(cells) if _rank(cell) is not None]
         if after_data:  # a client called Web Works must not turn the rows above into titles
             named = [place for place in named if folded(cells[place]) in HEADERS]
@@ -180,12 +181,13 @@ def _choose(
     exact = [place for place in ranks if folded(names[place]) in HEADERS]
     if exact and not mostly:
         return {min(exact, key=ranks.__getitem__)}, True
-    return mostly or sites, False
+    people = {place for place, name in enumerate(names) if _OF_PEOPLE & {*folded(name).split()}}
+    return mostly - people or mostly or sites, False
 
 
 def _are_profiles(cells: Sequence[_Cell]) -> bool:
     """Return whether a column links to pages about companies, all at somebody else's site."""
-    if 2 * sum(bool(cell.page) and cell.domain in _PLATFORMS for cell in cells) > len(cells):
+    if 2 * sum(bool(cell.page) and cell.domain in PLATFORMS for cell in cells) > len(cells):
         return True
     pages = {cell.page for cell in cells}
     return len({cell.domain for cell in cells}) == 1 and None not in pages and len(pages) > 1

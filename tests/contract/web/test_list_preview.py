@@ -64,10 +64,11 @@ def test_our_own_downloads_can_be_uploaded(site):
     [
         (b"".join(b"s%d.example\n" % number for number in range(10_001)), "at most 10,000 domains"),
         (b"a.b " * 200_001, "at most 200,000 names and links"),
+        (b"fir.example" + b"\n" * 200_001, "at most 200,000 lines"),
         (b"fir.cmo", "there is no ending .cmo"),
         ("kůň.example".encode("cp1250"), "Windows-1252 was guessed"),
     ],
-    ids=["domains", "words", "ending", "encoding"],
+    ids=["domains", "words", "lines", "ending", "encoding"],
 )
 def test_limits_and_doubts_are_named(site, content, said):
     assert said in preview(site.signed_in(), content).select_one("main .note").get_text()

@@ -5,7 +5,7 @@ import re
 
 import pytest
 from bs4 import BeautifulSoup
-from hypothesis import example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 from markdown_it import MarkdownIt
 
@@ -55,7 +55,6 @@ def test_the_address_says_who_listens(address, service):
     assert service_of(f"https://{address}") == service
 
 
-@settings(max_examples=15)
 @example("🏔*", 150, 50)
 @example("a", 45, 50)
 @given(st.text("a *@<&山🏔\n", min_size=1, max_size=4), st.integers(1, 80), st.integers(0, 50))

@@ -46,6 +46,9 @@ def safe_link(link):
         "fir.example\nOak Inc.\toak.test",
         "Fir,fir.example\nWeb Works,none\nOak,oak.test",
         "Fir\tfir.example\thttps://x.com/fir\nOak\toak.test\thttps://x.com/oak",
+        "Hi Bo, new sites\nfir.example, oak.test",
+        "fir.example...oak.test",
+        "Shop;Account owner\nfir.example;k.bo\noak.test;l.bo",
         "Client,Rival\nfir.example,oak.test",
         "Our websites\n\nDomain\nfir.example\noak.test",
         (
@@ -117,6 +120,15 @@ def test_a_guessed_encoding_is_said_if_a_name_depends_on_it(name, codec):
 
     assert "Windows-1252 was guessed" in note
     assert not Read("Name;Site\nMüller;fir.example".encode(codec)).list.notes
+
+
+def test_a_torn_name_and_a_profile_are_pointed_out():
+    read = Read("Site\nmy fir.example\nOak: oak.test\nfacebook.com/elm\nfacebook.com")
+
+    assert read.list.notes == [
+        "Check line 2: “my fir.example” was read as fir.example.",
+        "Check line 4: “facebook.com/elm” was read as facebook.com.",
+    ]
 
 
 def test_domains_in_comments_are_counted():
