@@ -15,7 +15,7 @@ from sqlalchemy import Engine
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.catalogue.figures import Bounds
-from ppcfetch.database.driver import driver
+from ppcfetch.database.driver import driver, patient
 from ppcfetch.database.snapshot import snapshot
 from ppcfetch.database.spool import spooled
 from ppcfetch.days import archive_day_sql
@@ -152,7 +152,12 @@ def _copied(engine: Engine, selection: Selection, file_format: FileFormat) -> Ge
         "ads": None if selection.ads is None else list(selection.ads),
     }
     copy = _COPY[file_format].encode()
-    with snapshot(engine) as connection, driver(connection) as raw, raw.cursor() as cursor:
+    with (
+        snapshot(engine) as connection,
+        driver(connection) as raw,
+        patient(raw),
+        raw.cursor() as cursor,
+    ):
         cursor.execute(_BEGIN)
         if file_format is FileFormat.CSV:
             yield ",".join(column.name for column in COLUMNS).encode() + b"\n"

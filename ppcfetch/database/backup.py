@@ -17,11 +17,11 @@ from functools import partial
 from importlib.metadata import version
 from typing import IO, Any
 
-from sqlalchemy import Connection, NullPool, Row, create_engine, exc, text
+from sqlalchemy import Connection, Row, exc, text
 
 from ppcfetch.database import migrate
 from ppcfetch.database.driver import driver
-from ppcfetch.database.engine import address_of, translated
+from ppcfetch.database.engine import maintenance_engine, translated
 from ppcfetch.errors import ConfigurationError, PpcFetchError
 
 FORMAT = 1
@@ -30,13 +30,6 @@ QUICK = 1
 """The compression: a tenth larger than the best, and several times as fast."""
 WRITE_BYTES = 1 << 18
 DAMAGED = "the backup is incomplete or damaged: use another one"
-
-_PLAIN = """
-SET client_encoding = 'UTF8'; SET datestyle = 'ISO'; SET intervalstyle = 'postgres';
-SET extra_float_digits = 3; SET bytea_output = 'hex'; SET statement_timeout = 0;
-SET lock_timeout = 0; SET idle_in_transaction_session_timeout = 0
-"""
-"""Values are written and read in one way, and nothing ends a long copy."""
 
 _TABLES = text("""
 SELECT c.relname AS name, quote_ident(c.relname) AS quoted,
@@ -83,7 +76,7 @@ def back_up(url: str, file: IO[bytes]) -> Backup:
     Raises: DatabaseUnavailable, ConfigurationError; OSError from the file.
     """
     with _connected(url) as connection, migrate.kept_as_it_is(connection):
-        connection.execute(text("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY"))
+        connection.execution_options(isolation_level="REPEATABLE READ", postgresql_readonly=True)
         revision = migrate.revision_of(connection)
         if revision is None:
             raise ConfigurationError("the database has no tables of ppcfetch: nothing to back up")
@@ -138,10 +131,8 @@ def verify(file: IO[bytes]) -> Backup:
 @contextmanager
 def _connected(url: str) -> Iterator[Connection]:
     """Yield a connection without time limits, which commits at the end."""
-    engine = create_engine(address_of(url), poolclass=NullPool, hide_parameters=True)
+    engine = maintenance_engine(url)
     with translated(), engine.connect() as connection:
-        connection.exec_driver_sql(_PLAIN)
-        connection.commit()
         yield connection
         connection.commit()
 

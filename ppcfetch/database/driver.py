@@ -11,6 +11,8 @@ import psycopg
 from psycopg.rows import namedtuple_row
 from sqlalchemy import Connection, Engine, PoolProxiedConnection, exc
 
+from ppcfetch.database.connection import GuardedConnection
+
 Raw: TypeAlias = psycopg.Connection[Any]
 """The driver's connection."""
 Cursor: TypeAlias = psycopg.Cursor[Any]
@@ -33,15 +35,19 @@ def driver(connection: Connection) -> Iterator[Raw]:
 def lent(engine: Engine) -> Iterator[Raw]:
     """Lend a connection of the pool without SQLAlchemy; errors are those of `driver`.
 
-    Each statement is its own transaction.
+    Each statement is its own transaction. Behind a pooler, where time limits exist only within
+    a transaction, all are in one.
     """
     taken = _borrowed(engine)
     try:
         raw = _raw(taken.driver_connection)
         with _errors_of_sqlalchemy(raw, taken.invalidate):
-            raw.autocommit = True
+            is_pooled = isinstance(raw, GuardedConnection) and raw.is_pooled
+            raw.autocommit = not is_pooled
             try:
                 yield raw
+                if is_pooled:
+                    raw.commit()
             finally:
                 if not raw.closed:
                     raw.rollback()
@@ -49,6 +55,19 @@ def lent(engine: Engine) -> Iterator[Raw]:
     finally:
         if taken.is_valid:
             taken.close()
+
+
+@contextmanager
+def patient(raw: Raw) -> Iterator[None]:
+    """Wait for long statements for as long as the server is seen to work on them."""
+    if not isinstance(raw, GuardedConnection):
+        yield
+        return
+    before, raw.is_patient = raw.is_patient, True
+    try:
+        yield
+    finally:
+        raw.is_patient = before
 
 
 def ask(raw: Raw, statement: bytes, values: Mapping[str, object]) -> Cursor:

@@ -1,32 +1,57 @@
 """Connections to PostgreSQL with time limits, in UTC, and the errors that they raise."""
 
 import math
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+import re
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from datetime import timedelta
 from select import POLLIN, poll
 from time import monotonic
 from typing import Any
+from urllib.parse import unquote
 
 import psycopg
 from psycopg.conninfo import make_conninfo
-from sqlalchemy import URL, Connection, Engine, create_engine, event, exc, make_url, text
+from sqlalchemy import URL, Connection, Engine, NullPool, create_engine, event, exc, make_url, text
 from sqlalchemy.pool import ConnectionPoolEntry
 
+from ppcfetch.database.connection import PROMPT_SECONDS, GuardedConnection
+from ppcfetch.database.elastic_pool import IDLE_SECONDS, ElasticPool
 from ppcfetch.errors import ConfigurationError, DatabaseFull, DatabaseUnavailable, DatabaseUnfit
 
-__all__ = ["Engine", "address_of", "forgotten_settings", "make_engine", "translated"]
+__all__ = [
+    "Engine",
+    "address_of",
+    "forgotten_settings",
+    "maintenance_engine",
+    "make_engine",
+    "translated",
+]
 
 READER_ROLE = "ppcfetch_reader"
 """May read what pages show, and no secrets; `db upgrade` creates it."""
 
 DRIVER = "postgresql+psycopg"
 _POOL_WAIT = timedelta(seconds=5)
-_CONNECT_WAIT = timedelta(seconds=5)
+_MAINTENANCE_SILENCE = timedelta(seconds=15)
 _MIN_LOCK_WAIT = timedelta(seconds=1)
 _MIN_STATEMENT = timedelta(seconds=2)
 
 _READER_SETTINGS = {"default_transaction_read_only": "on"}
+_MAINTENANCE_SETTINGS = {
+    "bytea_output": "hex",
+    "datestyle": "ISO",
+    "extra_float_digits": "3",
+    "intervalstyle": "postgres",
+    "idle_in_transaction_session_timeout": "0",
+    "lock_timeout": "0",
+    "statement_timeout": "0",
+}
+"""Values are written and read in one way, and the server ends no long copy."""
+_HOST_LIST = re.compile(
+    r"(?P<login>[\w+]+://(?:[^@]*@)?)(?P<hosts>[^@/?,]*,[^@/?]*)(?P<rest>[^@]*)"
+)
+_HOST = re.compile(r"(?:\[(?P<ipv6>[^]]+)]|(?P<name>[^:]+))(?::(?P<port>[0-9]+))?")
 _REST_SECONDS = 1.0
 _USED_AT = "used_at"
 _SETTINGS = "ppcfetch_settings"
@@ -60,6 +85,7 @@ def make_engine(
     lease: timedelta | None = None,
     read_only: bool = False,
     one_plan: bool = False,
+    idle_seconds: float = IDLE_SECONDS,
 ) -> Engine:
     """Return a pool of connections that never wait for long; nothing is connected yet.
 
@@ -67,7 +93,8 @@ def make_engine(
     before its lease ends, so that the row is free for the next holder. A read-only engine
     cannot write even where the reader's role could not be created. With one_plan, prepared
     statements are planned once instead of at each run; use it for statements that only find rows
-    by ID, for which planning takes as long as running.
+    by ID, for which planning takes as long as running. All connections but one are closed after
+    idle_seconds without use.
     Raises: ConfigurationError if the address is not one of PostgreSQL.
     """
     address = address_of(url)
@@ -75,21 +102,39 @@ def make_engine(
     options = {"timezone": "UTC", "jit": "off", **_timeouts(lease)}
     if one_plan:
         options["plan_cache_mode"] = "force_generic_plan"
+    if read_only:
+        options |= _READER_SETTINGS
     engine = create_engine(
         address,
-        connect_args=_connect_args(address, application, options),
-        execution_options={_SETTINGS: options | (_READER_SETTINGS if read_only else {})},
+        connect_args=_connect_args(application),
+        execution_options={_SETTINGS: options},
         hide_parameters=True,
         isolation_level="READ COMMITTED",
-        max_overflow=0,
+        poolclass=ElasticPool,
         pool_size=pool_size,
         pool_timeout=_pool_wait(lease).total_seconds(),
-        pool_use_lifo=True,
+        idle_seconds=idle_seconds,
     )
+    silence = timedelta(milliseconds=int(options["statement_timeout"]), seconds=PROMPT_SECONDS)
+    _guard(engine, options, silence, role=READER_ROLE if read_only else None)
     event.listen(engine, "checkin", _note_use)
     event.listen(engine, "checkout", _ping_after_a_rest)
-    if read_only:
-        event.listen(engine, "connect", _become_reader)
+    return engine
+
+
+def maintenance_engine(url: str, *, silence: timedelta = _MAINTENANCE_SILENCE) -> Engine:
+    """Return unpooled connections for statements that may take hours, such as migrations.
+
+    After each such silence they check that the server is still at work, and otherwise give up.
+    Raises: ConfigurationError if the address is not one of PostgreSQL.
+    """
+    engine = create_engine(
+        address_of(url),
+        connect_args=_connect_args("ppcfetch maintenance"),
+        hide_parameters=True,
+        poolclass=NullPool,
+    )
+    _guard(engine, _MAINTENANCE_SETTINGS, silence, is_patient=True)
     return engine
 
 
@@ -107,7 +152,7 @@ def address_of(url: str) -> URL:
     Raises: ConfigurationError, without the address, since it may hold a password.
     """
     try:
-        address = make_url(url)
+        address = _parsed(url)
     except (exc.ArgumentError, ValueError):
         raise ConfigurationError("the database address cannot be read") from None
     if address.drivername not in {"postgres", "postgresql", DRIVER}:
@@ -120,6 +165,9 @@ def address_of(url: str) -> URL:
         make_conninfo(**{name: str(value) for name, value in address.query.items()})
     except psycopg.ProgrammingError as error:
         raise ConfigurationError(f"the database address has an {str(error).strip()}") from None
+    hosts = ",".join(address.normalized_query.get("host", ()))
+    if "," in hosts and "target_session_attrs" not in address.query:
+        address = address.update_query_dict({"target_session_attrs": "read-write"})
     return address.set(drivername=DRIVER)
 
 
@@ -146,19 +194,53 @@ def translated() -> Iterator[None]:
         raise DatabaseUnavailable(f"the database gave no answer: {_words(error)}") from error
 
 
-def _connect_args(address: URL, application: str, settings: dict[str, str]) -> dict[str, Any]:
-    ours = " ".join(f"-c {name}={value}" for name, value in settings.items())
-    theirs = address.query.get("options", "")
+def _parsed(url: str) -> URL:
+    """Read an address, also with libpq's `one:5432,two:5432`, which SQLAlchemy does not know."""
+    listed = _HOST_LIST.fullmatch(url)
+    if listed is None:
+        return make_url(url)
+    names, ports = [], []
+    for given in listed["hosts"].split(","):
+        host = _HOST.fullmatch(given)
+        if host is None:
+            raise ConfigurationError(
+                "the database address has a list of hosts that is not like one:5432,two:5432"
+            )
+        names.append(unquote(host["ipv6"] or host["name"]))
+        ports.append(host["port"] or "5432")
+    address = make_url(listed["login"] + listed["rest"])
+    return address.update_query_dict({"host": ",".join(names), "port": ",".join(ports)})
+
+
+def _guard(
+    engine: Engine,
+    settings: Mapping[str, str],
+    silence: timedelta,
+    *,
+    role: str | None = None,
+    is_patient: bool = False,
+) -> None:
+    def connect(
+        _dialect: object, _record: object, _args: object, parameters: dict[str, Any]
+    ) -> GuardedConnection:
+        connection = GuardedConnection.open(parameters, settings, role)
+        connection.max_silence = silence.total_seconds()
+        connection.is_patient = is_patient
+        return connection
+
+    event.listen(engine, "do_connect", connect)
+
+
+def _connect_args(application: str) -> dict[str, Any]:
     return {
         "application_name": application,
         "client_encoding": "UTF8",
-        "connect_timeout": int(_CONNECT_WAIT.total_seconds()),
+        "connect_timeout": PROMPT_SECONDS,
         "keepalives": 1,
         "keepalives_idle": 10,
         "keepalives_interval": 5,
         "keepalives_count": 3,
         "tcp_user_timeout": 20_000,
-        "options": f"{theirs if isinstance(theirs, str) else ' '.join(theirs)} {ours}".strip(),
     }
 
 
@@ -188,7 +270,7 @@ def _note_use(_connection: object, record: ConnectionPoolEntry) -> None:
 
 
 def _ping_after_a_rest(
-    connection: psycopg.Connection[Any], record: ConnectionPoolEntry, _proxy: object
+    connection: GuardedConnection, record: ConnectionPoolEntry, _proxy: object
 ) -> None:
     """Let the pool replace a connection that broke while nobody used it.
 
@@ -199,9 +281,7 @@ def _ping_after_a_rest(
     if is_fresh and not _has_answer(connection):
         return
     try:
-        connection.autocommit = True
-        connection.execute(b"")
-        connection.autocommit = False
+        connection.ping()
     except psycopg.Error as error:
         raise exc.InvalidatePoolError from error
 
@@ -210,18 +290,6 @@ def _has_answer(connection: psycopg.Connection[Any]) -> bool:
     waiting = poll()
     waiting.register(connection.fileno(), POLLIN)
     return bool(waiting.poll(0))
-
-
-def _become_reader(connection: psycopg.Connection[Any], _record: object) -> None:
-    before = connection.autocommit
-    connection.autocommit = True
-    # Not while connecting: an address with target_session_attrs=read-write refuses such sessions.
-    for name, value in _READER_SETTINGS.items():
-        connection.execute(f"SET {name} = {value}".encode())
-    # Where the role is missing or not granted, the read-only transactions have to do.
-    with suppress(psycopg.errors.InvalidParameterValue, psycopg.errors.InsufficientPrivilege):
-        connection.execute(f"SET ROLE {READER_ROLE}".encode())
-    connection.autocommit = before
 
 
 def _means_away(error: exc.DBAPIError) -> bool:

@@ -3,9 +3,9 @@
 from enum import StrEnum
 from typing import NamedTuple
 
-from sqlalchemy import Connection, NullPool, create_engine, exc, text
+from sqlalchemy import Connection, exc, text
 
-from ppcfetch.database.engine import READER_ROLE, address_of, translated
+from ppcfetch.database.engine import READER_ROLE, maintenance_engine, translated
 from ppcfetch.errors import ConfigurationError
 
 
@@ -130,7 +130,7 @@ def grant(url: str, login: str, part: Part) -> None:
     Raises: ConfigurationError if there is no such login, or we may not grant; DatabaseUnavailable.
     """
     advice = "run this as the owner of the tables, after `ppcfetch db upgrade`"
-    engine = create_engine(address_of(url), poolclass=NullPool, hide_parameters=True)
+    engine = maintenance_engine(url)
     with translated(), engine.begin() as connection:
         role = connection.execute(_ROLE, {"name": login}).one_or_none()
         if role is None:

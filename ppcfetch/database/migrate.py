@@ -12,10 +12,10 @@ from alembic.config import Config
 from alembic.runtime.migration import MigrationContext
 from alembic.script import ScriptDirectory
 from psycopg.errors import LockNotAvailable
-from sqlalchemy import Connection, NullPool, create_engine, text
+from sqlalchemy import Connection, text
 
 import ppcfetch
-from ppcfetch.database.engine import READER_ROLE, address_of, translated
+from ppcfetch.database.engine import READER_ROLE, maintenance_engine, translated
 from ppcfetch.database.grants import renew_grants
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable
 
@@ -51,7 +51,7 @@ def upgrade(url: str, *, to: str = "head", tries: int = 20) -> None:
 
     Raises: DatabaseUnavailable; then the schema is as it was, or done.
     """
-    engine = create_engine(address_of(url), poolclass=NullPool, hide_parameters=True)
+    engine = maintenance_engine(url)
     for tries_left in reversed(range(tries)):
         try:
             with translated(), engine.begin() as connection:
@@ -96,13 +96,13 @@ def upgrade_within(connection: Connection, *, to: str = "head", patience: int = 
 @contextmanager
 def kept_as_it_is(connection: Connection) -> Iterator[None]:
     """Let migrations wait until the end. Begins a new transaction on the connection."""
-    lock = {"lock": _LOCK}
-    # Not a lock of the transaction: waiting for that would already fix what the transaction sees.
-    connection.execute(text("SELECT pg_advisory_lock_shared(:lock)"), lock)
-    connection.commit()
-    yield
-    connection.rollback()
-    connection.execute(text("SELECT pg_advisory_unlock_shared(:lock)"), lock)
+    # On a second connection: waiting for the lock would already fix what a transaction sees, and
+    # the lock of a session would stay behind in a pooler.
+    with connection.engine.begin() as holder:
+        holder.execute(text("SELECT pg_advisory_xact_lock_shared(:lock)"), {"lock": _LOCK})
+        connection.commit()
+        yield
+        connection.rollback()
 
 
 def has_reader(connection: Connection) -> bool:
@@ -112,7 +112,7 @@ def has_reader(connection: Connection) -> bool:
 
 def revision(url: str) -> str | None:
     """Return the revision that the database is at, None when it has no tables of ours."""
-    engine = create_engine(address_of(url), poolclass=NullPool, hide_parameters=True)
+    engine = maintenance_engine(url)
     with translated(), engine.connect() as connection:
         return revision_of(connection)
 

@@ -23,8 +23,10 @@ from redis.exceptions import (
 from sqlalchemy import Engine, text
 
 from ppcfetch.database import migrate
+from ppcfetch.database.connection import has_no_slot
 from ppcfetch.database.engine import forgotten_settings, translated
 from ppcfetch.errors import (
+    ConfigurationError,
     DatabaseUnavailable,
     DatabaseUnfit,
     PpcFetchError,
@@ -63,7 +65,17 @@ SELECT current_setting('server_version') AS version, clock_timestamp() AS now,
             AND relname IN ('ads', 'advertisers', 'domains', 'fetches', 'jobs')
             AND NOT has_table_privilege(oid, 'SELECT')
         ORDER BY relname
-    ) AS hidden
+    ) AS hidden, ARRAY(
+        -- Our own logins may add jobs; roles behind a data API cannot log in.
+        SELECT DISTINCT coalesce(quote_ident(rolname), 'PUBLIC')
+        FROM pg_class c CROSS JOIN aclexplode(relacl) LEFT JOIN pg_roles r ON r.oid = grantee
+        WHERE c.oid IN (to_regclass('users'), to_regclass('sessions'), to_regclass('subscriptions'))
+            AND grantee <> relowner AND (grantee = 0 OR NOT (
+                rolsuper OR rolname = 'ppcfetch_reader'
+                OR rolcanlogin AND has_table_privilege(r.oid, to_regclass('jobs'), 'INSERT')
+            ))
+        ORDER BY 1
+    ) AS strangers
 """)
 
 
@@ -139,6 +151,8 @@ class DatabaseFacts:
     encoding: str = migrate.ENCODING
     refusal: str = ""
     """Why it refused a row, empty if it would have taken it."""
+    strangers: tuple[str, ...] = ()
+    """Roles that are not ours and have rights on accounts."""
 
     @property
     def is_fit(self) -> bool:
@@ -173,6 +187,7 @@ class RedisFacts:
     """Commands that we need and our user may not send."""
     memory_used: float | None = None
     """The fraction of maxmemory in use, None without a limit."""
+    is_cluster: bool = False
 
 
 def examine_servers(
@@ -198,6 +213,8 @@ def examine_servers(
 
 def _unavailable(check: str, error: PpcFetchError, setting: str) -> Finding:
     advice = f"start it, or correct {setting}"
+    if has_no_slot(error):
+        advice = "raise its limit of connections, run fewer processes, or use a pooler"
     return bad(check, str(error), advice, away=isinstance(error, Unavailable))
 
 
@@ -219,7 +236,7 @@ def findings_of_database(facts: DatabaseFacts) -> Iterator[Finding]:
         yield bad(
             "connection settings",
             f"PostgreSQL did not keep what our connections set: {', '.join(facts.forgotten)}",
-            "name PostgreSQL itself in PPCFETCH_DATABASE_URL, not a pooler",
+            "name PostgreSQL itself or PgBouncer in PPCFETCH_DATABASE_URL, not this pooler",
         )
     yield from _tables(facts)
     if facts.revision == facts.head:
@@ -253,6 +270,14 @@ def _tables(facts: DatabaseFacts) -> Iterator[Finding]:
             f"our user may not read the tables {', '.join(facts.hidden)}",
             "run ppcfetch db grant as the owner of the tables",
         )
+    if facts.strangers:
+        names = ", ".join(facts.strangers)
+        yield warn(
+            "other roles",
+            f"accounts and their secrets are open to {names}, which a data API may publish",
+            f"take their rights on our tables away with REVOKE ALL ON ... FROM {names}, also in"
+            " ALTER DEFAULT PRIVILEGES, or install into a schema named after our login",
+        )
     if facts.encoding != migrate.ENCODING:
         yield bad(
             "encoding",
@@ -270,14 +295,10 @@ def findings_of_redis(facts: RedisFacts, *, epoch: str | None) -> Iterator[Findi
             f"our user may not send {', '.join(facts.denied)}",
             "allow them with ACL SETUSER; ppcfetch db grant prints the whole line",
         )
-    if facts.policy is None:
-        advice = "make sure that maxmemory-policy is noeviction"
-        yield warn("eviction", "our user may not see the policy of Redis", advice)
-    elif facts.policy != "noeviction":
-        found = f"maxmemory-policy is {facts.policy}: Redis may delete the stream"
-        yield bad("eviction", found, "set maxmemory-policy noeviction")
-    else:
-        yield good("eviction", "maxmemory-policy is noeviction")
+    yield _eviction(facts.policy)
+    if facts.is_cluster:
+        found = "this Redis is part of a cluster: work stops if our slot moves to another node"
+        yield warn("cluster", found, "use a single server, or Sentinel")
     if not facts.refusal and (facts.memory_used or 0) > MAX_MEMORY_USED:
         found = f"{facts.memory_used:.0%} of maxmemory is used; a full Redis refuses writes"
         yield warn("memory", found, REFUSALS[FULL])
@@ -296,6 +317,19 @@ def findings_of_redis(facts: RedisFacts, *, epoch: str | None) -> Iterator[Findi
         )
     if not facts.refusal and epoch is not None and facts.epoch != epoch:
         yield _epoch(facts)
+
+
+def _eviction(policy: str | None) -> Finding:
+    if policy is None:
+        advice = "make sure that maxmemory-policy is noeviction"
+        return warn("eviction", "our user may not see the policy of Redis", advice)
+    found, advice = f"maxmemory-policy is {policy}", "set maxmemory-policy noeviction"
+    if policy == "noeviction":
+        return good("eviction", found)
+    if policy.startswith("volatile-"):
+        risk = "jobs are safe, but a full Redis forgets rate limits and the names of workers"
+        return warn("eviction", f"{found}: {risk}", f"keep its memory from filling, or {advice}")
+    return bad("eviction", f"{found}: Redis may delete the stream", advice)
 
 
 def _epoch(facts: RedisFacts) -> Finding:
@@ -366,6 +400,7 @@ def database_facts(engine: Engine, *others: Engine) -> DatabaseFacts:
         read_only=row.read_only,
         forgotten=tuple(dict.fromkeys(forgotten)),
         hidden=tuple(row.hidden),
+        strangers=tuple(row.strangers),
         encoding=row.encoding,
         refusal="" if row.standby or row.read_only else _refused_row(engine),
     )
@@ -388,6 +423,8 @@ def redis_facts(client: Redis, keys: Keys) -> RedisFacts:
     """Read the facts. Raises: StreamUnavailable."""
     refusal = refused_write(client, keys)
     info = _allowed(client, "INFO") or {}
+    if "sentinel" in {info.get("redis_mode"), info.get("server_mode")}:
+        raise ConfigurationError("this is a sentinel: write redis+sentinel://HOST:PORT/NAME")
     if info.get("role") == "slave":
         refusal = REPLICA  # One that is not read-only takes writes, but loses them.
     version = str(info.get("valkey_version") or info.get("redis_version") or "")
@@ -405,6 +442,7 @@ def redis_facts(client: Redis, keys: Keys) -> RedisFacts:
         refusal=refusal,
         denied=tuple(_denied(client, keys)),
         memory_used=_memory_used(info),
+        is_cluster=bool(info.get("cluster_enabled")),
     )
     if refusal or facts.denied:  # A replica or a server that is loading may refuse even to be read.
         return facts

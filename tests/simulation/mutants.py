@@ -235,7 +235,7 @@ ppcfetch/queue/postgres/admission.py
 -         FOR UPDATE SKIP LOCKED
 +         FOR UPDATE
 * no client can hold the lock of admission (contract/queue/postgres/test_admission.py)
-- cursor.execute(_ONE_BY_ONE + ADMIT, {"window": window})
+- cursor.execute(_ONE_BY_ONE + ADMIT + commit, {"window": window})
 + raw.execute(b"BEGIN"); cursor.execute(_ONE_BY_ONE)
 +             cursor.execute(ADMIT, {"window": window}); raw.execute(b"COMMIT")
 ppcfetch/queue/postgres/sweep.py

@@ -67,7 +67,8 @@ def admit(engine: Engine, window: int, again: Collection[int] = ()) -> Sequence[
         if any(row.any for row in ask(raw, WAITS, {})):
             # One message, and so one transaction: a client that freezes cannot keep the lock.
             cursor = ClientCursor(raw, row_factory=namedtuple_row)
-            cursor.execute(_ONE_BY_ONE + ADMIT, {"window": window})
+            commit = b"" if raw.autocommit else b"; COMMIT"
+            cursor.execute(_ONE_BY_ONE + ADMIT + commit, {"window": window})
             cursor.nextset()
             rows += cursor.fetchall()
     return sorted({(row.id, Pool(row.pool)) for row in rows})

@@ -87,15 +87,9 @@ def test_a_database_that_takes_no_row_is_noticed(commands: Commands) -> None:
     assert "refuses writes: the database has no room" in found["found"]
 
 
-def test_limits_that_a_server_forgot_are_named(commands: Commands) -> None:
+def test_our_limits_hold_on_a_server_that_resets_them_at_login(commands: Commands) -> None:
     with forgetful(commands.database_url):
-        findings = commands.findings()
-
-    found = findings["connection settings"]
-    assert found["verdict"] == "bad"
-    assert "statement_timeout, idle_in_transaction_session_timeout" in found["found"]
-    assert "lock_timeout" not in found["found"]
-    assert "pooler" in found["advice"]
+        assert "connection settings" not in commands.findings()
 
 
 @pytest.mark.parametrize(
@@ -117,7 +111,7 @@ def test_a_replica_is_named_with_what_to_do(
     assert findings["redis"]["verdict"] == "bad"
     assert "is a replica" in findings["redis"]["found"]
     assert "PPCFETCH_REDIS_URL" in findings["redis"]["advice"]
-    assert not any("start" in one["advice"] for one in findings.values())
+    assert not any("start it" in one["advice"] for one in findings.values())
 
 
 def test_a_full_redis_is_named_with_what_to_do(commands: Commands, redis: Redis) -> None:

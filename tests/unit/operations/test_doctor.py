@@ -89,6 +89,8 @@ def test_the_database_is_judged(change: dict[str, Any], check: str, verdict: Ver
         ({"refusal": "refuses writes: MISCONF", "version": None}, "redis", BAD),
         ({"memory_used": 0.95}, "memory", WARN),
         ({"policy": "allkeys-lru"}, "eviction", BAD),
+        ({"policy": "volatile-lru"}, "eviction", WARN),
+        ({"is_cluster": True}, "cluster", WARN),
         ({"policy": None}, "eviction", WARN),
         ({"persistent": False}, "persistence", WARN),
         ({"offset": timedelta(minutes=10)}, "redis clock", BAD),

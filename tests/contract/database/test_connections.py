@@ -1,0 +1,173 @@
+"""Connections give up on a silent server, go back when idle, and keep their limits in a pooler."""
+
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from datetime import timedelta
+
+import pytest
+from sqlalchemy import text
+
+from ppcfetch.database.driver import driver, lent, patient
+from ppcfetch.database.engine import (
+    address_of,
+    forgotten_settings,
+    maintenance_engine,
+    make_engine,
+    translated,
+)
+from ppcfetch.database.snapshot import snapshot
+from ppcfetch.errors import ConfigurationError, DatabaseUnavailable
+from ppcfetch.operations.servers import database_facts, findings_of_database
+from tests.support.logins import as_login
+from tests.support.servers.daemons import daemons
+from tests.support.servers.link import engine_over_link
+from tests.support.servers.postgres_setups import pgbouncer
+from tests.support.waiting import wait_until
+
+
+def url_of(engine, **changes):
+    return engine.url.set(**changes).render_as_string(hide_password=False)
+
+
+@pytest.fixture
+def make(postgres):
+    with ExitStack() as stack:
+
+        def engine(url=None, **options):
+            made = make_engine(url or url_of(postgres.engine), application="few", **options)
+            stack.callback(made.dispose)
+            return made
+
+        yield engine
+
+
+def sessions(postgres):
+    return len(postgres.run("SELECT FROM pg_stat_activity WHERE application_name = 'few'"))
+
+
+def in_pipeline(raw):
+    with raw.pipeline():
+        raw.execute("SELECT 1")
+
+
+def copy(raw):
+    with raw.cursor().copy("COPY (SELECT 1) TO STDOUT") as rows:
+        list(rows)
+
+
+@pytest.mark.parametrize(
+    "call",
+    [lambda raw: raw.execute("SELECT 1"), lambda raw: raw.commit(), in_pipeline, copy],
+    ids=["statement", "commit", "pipeline", "copy"],
+)
+def test_no_call_waits_forever_for_a_silent_server(postgres, call):
+    with engine_over_link(postgres.engine) as (engine, link), engine.connect() as connection:
+        connection.execute(text("SELECT 1"))
+        connection.connection.driver_connection.max_silence = 0.01
+        link.spoil("half-open")
+
+        with (
+            pytest.raises(DatabaseUnavailable, match="was silent"),
+            translated(),
+            driver(connection) as raw,
+        ):
+            call(raw)
+
+        link.heal(drop=True)
+        with lent(engine) as another:
+            assert another.execute("SELECT 2").fetchall() == [(2,)]
+
+
+def test_a_long_statement_may_go_on_while_the_server_works(make):
+    with lent(make(pool_size=1)) as raw, patient(raw):
+        raw.max_silence = 0.01
+        assert raw.execute("SELECT 1 FROM pg_sleep(0.3)").fetchall() == [(1,)]
+
+
+@pytest.mark.proof
+def test_a_migration_or_backup_gives_up_on_a_frozen_server(postgres):
+    with engine_over_link(postgres.engine) as (engine, link):
+        slow = maintenance_engine(url_of(engine), silence=timedelta(milliseconds=10))
+        with slow.connect() as connection:
+            link.spoil("half-open")
+            with pytest.raises(DatabaseUnavailable, match="was silent"), translated():
+                connection.execute(text("SELECT 1"))
+
+
+def test_idle_connections_are_given_back_but_one(postgres, make):
+    engine = make(pool_size=3, idle_seconds=0.01)
+    for _ in range(2):
+        with engine.connect(), engine.connect(), engine.connect():
+            wait_until(lambda: sessions(postgres) == 3, describe="three are open")
+        wait_until(lambda: sessions(postgres) == 1, describe="one is left")
+
+
+def test_threads_take_turns_when_the_server_has_no_more_slots(postgres, make):
+    postgres.run("CREATE ROLE few LOGIN PASSWORD 'any' CONNECTION LIMIT 2")
+    engine = make(url_of(postgres.engine, username="few", password="any"), pool_size=6)
+
+    def echo(number):
+        with translated(), lent(engine) as raw:
+            return raw.execute("SELECT %s FROM pg_sleep(0.01)", [number]).fetchone()[0]
+
+    with ThreadPoolExecutor(6) as threads:
+        assert list(threads.map(echo, range(12))) == list(range(12))
+    postgres.run("DROP ROLE few")
+
+
+def test_limits_and_role_hold_in_every_transaction_behind_pgbouncer(postgres, make):
+    asked = "SELECT current_user, current_setting('transaction_read_only'), current_setting(%s)"
+    with daemons() as prepare:
+        _, url = pgbouncer(prepare, url_of(postgres.engine))
+        reader, writer = make(url, pool_size=1, read_only=True), make(url, pool_size=1)
+        for _ in range(7):  # The driver would prepare a statement at its sixth run.
+            with snapshot(reader) as connection, driver(connection) as raw:
+                row = raw.execute(asked, ["transaction_isolation"]).fetchone()
+                assert row == ("ppcfetch_reader", "on", "repeatable read")
+                assert forgotten_settings(connection) == ()
+            with lent(reader) as raw:
+                assert raw.execute(asked, ["jit"]).fetchone() == ("ppcfetch_reader", "on", "off")
+            with lent(writer) as raw:
+                assert raw.execute(asked, ["lock_timeout"]).fetchone() == ("ppcfetch", "off", "5s")
+
+
+def test_roles_of_a_data_api_are_reported_and_our_own_are_not(postgres):
+    as_login(url_of(postgres.engine), "workers")
+    postgres.run("CREATE ROLE anon; GRANT ALL ON ALL TABLES IN SCHEMA public TO anon")
+    facts = database_facts(postgres.engine)
+    postgres.run("DROP OWNED BY anon; DROP ROLE anon")
+
+    assert facts.strangers == ("anon",)
+    assert any("FROM anon" in finding.advice for finding in findings_of_database(facts))
+
+
+@pytest.mark.parametrize(
+    ("listed", "hosts", "ports"),
+    [("a:1,b:2", "a,b", "1,2"), ("a,b", "a,b", "5432,5432"), ("[::1]:1,%2Fs", "::1,/s", "1,5432")],
+)
+def test_a_list_of_hosts_leads_to_the_one_that_takes_writes(listed, hosts, ports):
+    address = address_of(f"postgresql://us:one,two@{listed}/ads?sslmode=require")
+
+    assert (address.password, address.database) == ("one,two", "ads")
+    assert address.query == {
+        "host": hosts,
+        "port": ports,
+        "sslmode": "require",
+        "target_session_attrs": "read-write",
+    }
+
+
+def test_a_comma_in_a_password_is_no_list_of_hosts():
+    assert address_of("postgresql://us:one,two/three@a/ads").host == "a"
+
+
+@pytest.mark.parametrize("listed", ["a:1,", "a:x,b:2"])
+def test_a_wrong_list_of_hosts_is_refused(listed):
+    with pytest.raises(ConfigurationError, match="list of hosts"):
+        address_of(f"postgresql://us@{listed}/ads")
+
+
+def test_a_limit_that_a_session_has_lost_is_named(make):
+    with make(pool_size=1).connect() as connection:
+        connection.execute(text("RESET lock_timeout"))
+        assert forgotten_settings(connection) == ("lock_timeout",)
