@@ -6,6 +6,7 @@ learns that the delivery is still being worked on.
 """
 
 from collections.abc import Callable, Sequence
+from time import monotonic
 
 import structlog
 
@@ -31,6 +32,7 @@ class Heartbeat:
         self._clock = ports.clock
         self._refunded: set[str] = set()
         self._refunds = True
+        self._round_began: float | None = None
 
     def round(self, *, stopping: bool) -> None:
         """Renew once: rows, deliveries, our name, in this order.
@@ -38,6 +40,18 @@ class Heartbeat:
         Raises: NameLost. An unavailable database or Redis changes nothing: handlers continue until
         their local deadline.
         """
+        self._round_began = monotonic()
+        try:
+            self._round(stopping=stopping)
+        finally:
+            self._round_began = None
+
+    def is_blocked(self) -> bool:
+        """Return whether the current round has taken half a lease; any thread may ask."""
+        began = self._round_began
+        return began is not None and monotonic() - began > self._limits.lease.total_seconds() / 2
+
+    def _round(self, *, stopping: bool) -> None:
         held = self._leases.all()
         alive = self._alive(held)
         if stopping and self._refunds:

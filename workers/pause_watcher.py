@@ -5,6 +5,7 @@ take to begin.
 """
 
 from datetime import timedelta
+from time import monotonic
 
 import structlog
 
@@ -24,13 +25,23 @@ class PauseWatcher:
         self._pauses = pauses
         self._pool = pool
         self._answered = False
+        self._answered_at = monotonic()
+        self._error = ""
+
+    def database_problem(self, patience: timedelta) -> str:
+        """Return why no poll has succeeded for so long, or an empty text; any thread may ask."""
+        if monotonic() - self._answered_at <= patience.total_seconds():
+            return ""
+        return self._error or "the database gave no answer"
 
     def poll(self) -> None:
         """Ask once; without an answer the last one still holds."""
         try:
             pause = self._pauses.pause_of(self._pool)
-        except Unavailable:
+        except Unavailable as error:
+            self._error = str(error)
             return
+        self._answered_at, self._error = monotonic(), ""
         log = structlog.get_logger().bind(pool=str(self._pool))
         if pause is None:
             if self._answered and self.paused.is_set():

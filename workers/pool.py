@@ -18,6 +18,7 @@ from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.active_leases import ActiveLeases
 from workers.admitter import Admitter
 from workers.consumer import Consumer
+from workers.health import report_problems
 from workers.heartbeat import EXIT_STUCK, Heartbeat, beat_until
 from workers.leases import Leasing
 from workers.pause_watcher import PauseWatcher
@@ -123,6 +124,8 @@ class WorkerPool:
             "pause-watcher", partial(self._pause_watcher.watch, self.stopping, self._work.poll)
         )
         self._start("end", self._end_in_time)
+        if file := self._work.alive_file:
+            self._start("health", partial(report_problems, self.stopping, self._problem, file))
         self._admitter.wake(())  # there may be jobs that nothing has admitted yet
 
     def _loop(self) -> None:
@@ -149,8 +152,17 @@ class WorkerPool:
         with suppress(OSError):  # a full disk must not end a worker
             if self._work.alive_file:
                 self._work.alive_file.touch()
-        with suppress(OSError):
-            notify_systemd()
+        if not self._heartbeat.is_blocked():
+            with suppress(OSError):
+                notify_systemd()
+
+    def _problem(self) -> str:
+        """Return why this worker can keep no lease, or an empty text."""
+        if cause := self._pause_watcher.database_problem(self._work.limits.lease):
+            return f"it can renew no lease: {cause}; it continues when the database is back"
+        if self._heartbeat.is_blocked():
+            return "its heartbeat is blocked; ppcfetch doctor says whether the servers answer"
+        return ""
 
     def _turn(self) -> None:
         """Fill free slots once, with a suspect job if it is the turn of one."""

@@ -3,6 +3,7 @@
 import os
 import sys
 import time
+from contextlib import suppress
 from pathlib import Path
 
 import click
@@ -69,14 +70,17 @@ def _data_dir() -> Path:
 
 
 def _check_age(file: Path) -> None:
-    """Raise PpcFetchError if the worker that touches the file is gone or hangs.
-
-    It also touches the file while a server is unavailable, when starting it again would not help.
-    """
+    """Raise PpcFetchError if the worker that touches the file is gone, hangs or has a problem."""
     try:
         age = time.time() - file.stat().st_mtime
     except OSError as error:
         raise PpcFetchError(f"{file}: {str(error.strerror).lower()}") from None
+    problem = ""
+    with suppress(OSError):
+        problem = Path(f"{file}.problem").read_text(encoding="utf-8") or "see its log"
     if age > MAX_SILENCE_SECONDS:
-        raise PpcFetchError(f"the worker has been silent for {age:,.0f} s: start it again")
+        advice = f"it last reported that {problem}" if problem else "start it again"
+        raise PpcFetchError(f"the worker has been silent for {age:,.0f} s: {advice}")
+    if problem:
+        raise PpcFetchError(f"the worker is unhealthy: {problem}")
     click.echo("The worker is healthy.")
