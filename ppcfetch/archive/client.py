@@ -20,7 +20,7 @@ from ppcfetch.archive.wire.question import Answer, Question
 from ppcfetch.archive.wire.refusal import refuse
 from ppcfetch.clock import Clock
 from ppcfetch.domain_name import DomainName
-from ppcfetch.errors import ArchiveUnavailable, ConfigurationError, PreviewGone
+from ppcfetch.errors import ArchiveChanged, ArchiveUnavailable, ConfigurationError, PreviewGone
 from ppcfetch.words import _
 
 KNOWN_TO_ADVERTISE = DomainName("google.com")
@@ -54,6 +54,7 @@ class ArchiveClient:
         on_extra: Callable[[str], None] = lambda _via: None,
         is_on_trial: Callable[[str], bool] = lambda _via: False,
         clock: Clock | None = None,
+        rest_after_change: timedelta | None = None,
     ) -> None:
         """Prepare an egress for each proxy, or a direct one if there are none.
 
@@ -63,6 +64,9 @@ class ArchiveClient:
             on_extra: is told the egress of each request beyond the first of a call.
             is_on_trial: says whether an egress may still be blocked. The control query then comes
                 first, so that even a silent block costs one request.
+            rest_after_change: if given, the control query follows a page that we do not understand.
+                If it fails as well, the domain is not to blame: the archive counts as unavailable
+                for this long.
         """
         self._address = checked_address(address)
         self._egresses = {
@@ -77,6 +81,7 @@ class ArchiveClient:
         self._now = now
         self._on_extra = on_extra
         self._is_on_trial = is_on_trial
+        self._rest_after_change = rest_after_change
 
     def page(self, query: Query, cursor: str | None, *, via: str | None = None) -> ArchivePage:
         """Request one page over an egress, by default the first; cursor None is the first page.
@@ -87,6 +92,16 @@ class ArchiveClient:
         Raises: the errors that the protocol `Archive` lists.
         """
         egress, by = self._begin(via)
+        try:
+            return self._believable_page(egress, query, cursor, by)
+        except ArchiveChanged:
+            if self._rest_after_change:
+                self._confirm(egress, by, afresh=True)
+            raise
+
+    def _believable_page(
+        self, egress: _Egress, query: Query, cursor: str | None, by: float
+    ) -> ArchivePage:
         try:
             found = self._page(egress, query, cursor, by)
         except EmptyBody:
@@ -145,7 +160,13 @@ class ArchiveClient:
 
         if afresh:
             egress.control.forget()
-        egress.control.confirm(search, by=by)
+        try:
+            egress.control.confirm(search, by=by)
+        except ArchiveChanged as change:
+            if self._rest_after_change is None:
+                raise
+            message = f"the archive's answers have changed for all domains ({change})"
+            raise ArchiveUnavailable(message, retry_after=self._rest_after_change) from change
 
     def _page(
         self,

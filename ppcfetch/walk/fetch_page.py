@@ -114,7 +114,7 @@ def _counted(request: Callable[[], T], clock: Clock) -> T:
 
 
 def _outcome(error: PpcFetchError) -> str:
-    match error:
+    match error.__cause__ if isinstance(error.__cause__, ArchiveChanged) else error:
         case ProxyFailed():
             return "proxy_failed"
         case ArchiveBlocked():

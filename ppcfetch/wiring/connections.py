@@ -24,6 +24,7 @@ from ppcfetch.settings import Settings
 MAX_BLOCK = timedelta(seconds=2)
 MAX_ANSWER = timedelta(seconds=5)
 MIN_ANSWER = timedelta(milliseconds=500)
+REST_AFTER_CHANGE = timedelta(seconds=30)
 PAGE_LOG_KEPT = timedelta(days=14)
 
 
@@ -74,7 +75,15 @@ def open_client(
     make = partial(
         ArchiveClient, archive, proxies=settings.ways, control=control, connect=connect, clock=clock
     )
-    client = make(on_extra=limiter.charge, is_on_trial=limiter.is_on_trial) if limiter else make()
+    client = (
+        make(
+            on_extra=limiter.charge,
+            is_on_trial=limiter.is_on_trial,
+            rest_after_change=REST_AFTER_CHANGE,
+        )
+        if limiter
+        else make()
+    )
     stack.callback(client.close)
     return client
 
