@@ -1,5 +1,5 @@
 # PostgreSQL, Redis, the site, both pools and OCR. Put PPCFETCH_SECRET_KEY, POSTGRES_PASSWORD and
-# REDIS_PASSWORD into .env, then run: docker compose up -d
+# REDIS_PASSWORD into .env (each from `openssl rand -hex 24`), then run: docker compose up -d
 # For the real archive, set PPCFETCH_ARCHIVE_URL; for the emulator, add `--profile emulator`.
 
 x-ppcfetch: &ppcfetch
@@ -32,7 +32,7 @@ services:
     volumes:
       - postgres:/var/lib/postgresql
     healthcheck:
-      test: ["CMD-SHELL", "pg_isready -U ppcfetch -d ppcfetch"]
+      test: ["CMD-SHELL", "pg_isready -h 127.0.0.1 -U ppcfetch -d ppcfetch"]
       interval: 5s
       timeout: 3s
       retries: 20
@@ -44,8 +44,9 @@ services:
     command:
       - sh
       - -c
-      - exec redis-server --appendonly yes --appendfsync everysec --maxmemory-policy noeviction
-        --requirepass "$$REDIS_PASSWORD"
+      # The image's entrypoint gives up root only when its first argument is the server.
+      - exec docker-entrypoint.sh redis-server --appendonly yes --appendfsync everysec
+        --maxmemory-policy noeviction --requirepass "$$REDIS_PASSWORD"
     environment:
       REDIS_PASSWORD: ${REDIS_PASSWORD:?set it in .env}
       REDISCLI_AUTH: ${REDIS_PASSWORD:?set it in .env}
@@ -86,7 +87,7 @@ services:
   worker-interactive:
     <<: *ppcfetch
     command: ["worker", "--pool", "interactive", "--threads", "4"]
-    # Whether the worker itself still runs; it is also healthy while a server is unavailable.
+    # Whether the worker still runs and can renew its leases.
     healthcheck:
       test: ["CMD", "ppcfetch", "worker", "--pool", "interactive", "--check"]
       interval: 30s

@@ -5,6 +5,7 @@ fractions are allowed. All mistakes are reported at once.
 """
 
 import os
+import re
 from collections.abc import Mapping
 from datetime import timedelta
 from difflib import get_close_matches
@@ -28,6 +29,8 @@ from ppcfetch.walk.checkpoint import LOOKS_AT_NOTHING
 PREFIX = "PPCFETCH_"
 ELSEWHERE = frozenset({"PPCFETCH_CRASH_AT", "PPCFETCH_USER_PASSWORD"})
 """Read by the worker of the crash tests, and by `ppcfetch user add`."""
+OF_KUBERNETES = re.compile(r"PPCFETCH_(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d+_(TCP|UDP))\w*")
+"""What Kubernetes sets for a Service with our name."""
 SECRET = frozenset(
     {
         "database_url",
@@ -36,6 +39,7 @@ SECRET = frozenset(
         "alarm_url",
         "mail_url",
         "metrics_token",
+        "previous_secret_key",
         "proxies",
         "secret_key",
     }
@@ -138,7 +142,15 @@ DatabaseUrl = Annotated[
     ),
 ]
 RedisUrl = Annotated[
-    SecretStr, _url("redis://", "rediss://", "unix://", example="redis://host:6379/0")
+    SecretStr,
+    _url(
+        "redis://",
+        "rediss://",
+        "unix://",
+        "redis+sentinel://",
+        "rediss+sentinel://",
+        example="redis://host:6379/0",
+    ),
 ]
 SiteUrl = Annotated[
     str,
@@ -175,6 +187,7 @@ class Settings(BaseSettings):
     block_rest_minutes: float | None = Field(default=None, gt=0, le=720, examples=[15])
     proxies: Annotated[SecretStr, AfterValidator(_proxies)] | None = None
     secret_key: Annotated[SecretStr, AfterValidator(_secret_key)] | None = None
+    previous_secret_key: Annotated[SecretStr, AfterValidator(_secret_key)] | None = None
     contact: (
         Annotated[str, _url("mailto:", "https://", example="mailto:ads@shop.example")] | None
     ) = None
@@ -226,6 +239,16 @@ class Settings(BaseSettings):
     ) = None
     mail_from: Annotated[str, AfterValidator(_sender)] | None = None
     webhook_networks: Annotated[str, AfterValidator(_networks)] = ""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _port_of_platform(cls, given: dict[str, Any]) -> dict[str, Any]:
+        """Ignore the address that Kubernetes puts into our variable, and fall back to PORT."""
+        if "port" in given and not str(given["port"]).startswith("tcp://"):
+            return given
+        rest = {name: value for name, value in given.items() if name != "port"}
+        port = os.environ.get("PORT", "")
+        return rest | {"port": port} if port.isascii() and port.isdigit() else rest
 
     @model_validator(mode="after")
     def _can_work(self) -> Self:
@@ -378,7 +401,7 @@ def unknown_settings() -> list[str]:
     known = {f"{PREFIX}{name.upper()}" for name in Settings.model_fields} | ELSEWHERE
     sentences = []
     for name in sorted(given - known):
-        if name.startswith(PREFIX):
+        if name.startswith(PREFIX) and not OF_KUBERNETES.fullmatch(name):
             close = get_close_matches(name, known, n=1, cutoff=0.8)
             hint = f"did you mean {close[0]}?" if close else "nothing reads it"
             sentences.append(f"unknown setting {ascii(name[:MAX_NAME_LENGTH])[1:-1]}: {hint}")

@@ -55,6 +55,12 @@ class SiteConfig:
     """What a monitoring system must send to read the metrics; None if nobody may."""
     schedule_every: timedelta | None = None
     """The age at which watched domains are refreshed automatically, if they are."""
+    previous_secret_key: str | None = field(default=None, repr=False)
+
+    @property
+    def accepted_keys(self) -> list[str]:
+        """The keys whose signatures count; the last one signs."""
+        return [key for key in (self.previous_secret_key, self.secret_key) if key is not None]
 
 
 def config_of(settings: Settings, limiter_storage: str) -> SiteConfig:
@@ -64,10 +70,11 @@ def config_of(settings: Settings, limiter_storage: str) -> SiteConfig:
     no page from elsewhere can reach it under another name.
     """
     invented = is_invented(settings)
-    token = settings.metrics_token
+    token, previous = settings.metrics_token, settings.previous_secret_key
     named = tuple(filter(None, map(str.strip, settings.trusted_hosts.split(","))))
     return SiteConfig(
         secret_key=secret_key(settings),
+        previous_secret_key=previous.get_secret_value() if previous else None,
         https=settings.https,
         trusted_hosts=named or _own_names(settings.host),
         proxy_hops=settings.proxy_hops,

@@ -9,9 +9,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
-from urllib.parse import parse_qs, urlsplit
+from urllib.parse import parse_qs
 
-from redis import Redis
+from redis import ConnectionPool, Redis
 from redis.backoff import NoBackoff
 from redis.exceptions import (
     AskError,
@@ -27,6 +27,7 @@ from redis.exceptions import TimeoutError as RedisTimeoutError
 from redis.retry import Retry
 
 from ppcfetch.errors import ConfigurationError, StreamUnavailable
+from ppcfetch.redis import sentinel
 
 ANSWER = timedelta(seconds=5)
 MARGIN = timedelta(seconds=3)
@@ -113,10 +114,17 @@ def _is_from_wrong_server(exc: RedisError) -> bool:
 
 
 def _client(url: str, *, answer: timedelta, connecting: timedelta) -> Redis:
-    _require_database(url)
+    return _Client.from_pool(make_pool(url, answer=answer, connecting=connecting))
+
+
+def make_pool(url: str, *, answer: timedelta, connecting: timedelta) -> ConnectionPool:
+    """Return connections with these deadlines. Raises: ConfigurationError."""
+    has_sentinels = url.startswith(sentinel.SCHEMES)
+    if not has_sentinels:
+        _require_database(url)
     try:
-        _refuse_options(url)
-        client = _Client.from_url(
+        _refuse_options(url, _OPTIONS | sentinel.OPTIONS if has_sentinels else _OPTIONS)
+        pool = (sentinel.sentinel_pool if has_sentinels else ConnectionPool.from_url)(
             url,
             # RESP2 on purpose: replies have one shape on all servers, and the client sends no
             # commands of its own about maintenance or caching.
@@ -127,7 +135,7 @@ def _client(url: str, *, answer: timedelta, connecting: timedelta) -> Redis:
             socket_connect_timeout=connecting.total_seconds(),
             health_check_interval=HEALTH_CHECK_SECONDS,
         )
-        client.connection_pool.make_connection()  # not connected, but all options are read
+        pool.make_connection()  # not connected, but all options are read
     except (TypeError, RedisError):
         raise ConfigurationError(
             "the Redis address has an option of TLS that is wrong, or that only rediss:// takes"
@@ -135,18 +143,19 @@ def _client(url: str, *, answer: timedelta, connecting: timedelta) -> Redis:
     except ValueError:
         # The driver's text may quote the address, and with it the password.
         raise ConfigurationError(
-            "the Redis address cannot be read: use redis://, rediss:// or unix://"
+            "the Redis address cannot be read: use redis://, rediss:// or unix://, and write"
+            " a / in the password as %2F"
         ) from None
-    return client
+    return pool
 
 
-def _refuse_options(url: str) -> None:
+def _refuse_options(url: str, allowed: frozenset[str]) -> None:
     """Refuse options that would change the client's replies or time limits. Raises: ValueError."""
-    options = urlsplit(url).query
+    options = url.partition("?")[2]
     if "@" in options:  # The question mark is a part of the password.
         raise ConfigurationError("the Redis address has a ? before its @: write it as %3F")
     for name in parse_qs(options):
-        if not name.startswith("ssl_") and name not in _OPTIONS:
+        if not name.startswith("ssl_") and name not in allowed:
             raise ConfigurationError(
                 f"the Redis address has an option that ppcfetch does not take: {name[:30]!r}"
             )

@@ -21,6 +21,18 @@ def _no_settings(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
         monkeypatch.delenv(f"PPCFETCH_{name.upper()}", raising=False)
 
 
+@pytest.mark.parametrize(
+    ("ours", "platform", "port"),
+    [("", "81", 81), ("82", "81", 82), ("tcp://10.0.0.1:80", "81", 81), ("tcp://a:1", "x", 8000)],
+)
+def test_the_port_comes_from_the_platform_unless_it_is_set(monkeypatch, ours, platform, port):
+    monkeypatch.setenv("PPCFETCH_PORT", ours)
+    monkeypatch.setenv("PPCFETCH_PORT_80_TCP_ADDR", "10.0.0.1")
+    monkeypatch.setenv("PORT", platform)
+
+    assert (load_settings().port, unknown_settings()) == (port, [])
+
+
 @pytest.mark.parametrize("lease", [60, 1])
 def test_renewal_and_stall_follow_the_lease(lease: float) -> None:
     limits = load_settings(lease_seconds=lease).limits

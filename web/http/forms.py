@@ -49,7 +49,8 @@ def form_token() -> str:
     if "form_token" not in g:
         keep_private()
         mask = secrets.token_bytes(MASK_BYTES)
-        g.form_token = urlsafe_b64encode(mask + _masked(_expected(), mask)).decode()
+        masked = _masked(_expected(site().secret_key), mask)
+        g.form_token = urlsafe_b64encode(mask + masked).decode()
     token: str = g.form_token
     return token
 
@@ -99,17 +100,19 @@ def _is_right(token: str) -> bool:
     except ValueError:
         return False
     mask, masked = sent[:MASK_BYTES], sent[MASK_BYTES:]
-    return len(masked) == MASK_BYTES and hmac.compare_digest(_masked(masked, mask), _expected())
+    return len(masked) == MASK_BYTES and any(
+        hmac.compare_digest(_masked(masked, mask), _expected(key)) for key in site().accepted_keys
+    )
 
 
-def _expected() -> bytes:
+def _expected(key: str) -> bytes:
     """Return what all tokens of this browser contain."""
     known = session_token() or cookie(COOKIE)
     if not known:
         if "form_cookie" not in g:
             g.form_cookie = secrets.token_urlsafe(MASK_BYTES)
         known = g.form_cookie
-    return hmac.digest(site().secret_key.encode(), known.encode(), "sha256")
+    return hmac.digest(key.encode(), known.encode(), "sha256")
 
 
 def _masked(text: bytes, mask: bytes) -> bytes:

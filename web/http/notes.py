@@ -54,4 +54,4 @@ def install(app: Flask) -> None:
 
 
 def _signer() -> URLSafeSerializer:
-    return URLSafeSerializer(site().secret_key, salt="note")
+    return URLSafeSerializer(site().accepted_keys, salt="note")

@@ -16,6 +16,7 @@ from werkzeug.exceptions import TooManyRequests
 
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.redis.connections import make_pool
 from ppcfetch.words import _, duration
 from web.http.visitor import current_user, key_owner, site
 
@@ -148,16 +149,11 @@ def install(app: Flask, storage: str) -> None:
 def _limiter(app: Flask, storage: str) -> Limiter:
     """Return the limiter. If its store is unavailable, it counts in this process."""
     options: dict[str, object] = {}
-    if storage.startswith("unix:"):
-        storage = f"redis+{storage}"
-    if storage.startswith("redis"):
-        # No hidden retries: a limiter that waits for a dead store would cause an outage itself.
-        options = {
-            "socket_connect_timeout": 0.2,
-            "socket_timeout": 0.2,
-            "retry": None,
-            "key_prefix": KEYS,
-        }
+    if storage.startswith(("redis", "unix:")):
+        # A limiter that waits for a dead store would cause an outage itself.
+        wait = timedelta(milliseconds=200)
+        pool = make_pool(storage.replace("redis+unix:", "unix:"), answer=wait, connecting=wait)
+        storage, options = "redis://", {"connection_pool": pool, "key_prefix": KEYS}
     return Limiter(
         visitor_network,
         app=app,
