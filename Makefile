@@ -22,7 +22,7 @@ COMPILE := $(BIN)/uv --quiet --no-config --system-certs pip compile --universal 
 .DEFAULT_GOAL := help
 CATALOGUE := ppcfetch/locale/en/LC_MESSAGES/messages.po
 
-.PHONY: help run test check package proof bench simulate soak mutants schema words screenshots lock clean
+.PHONY: help run test check package proof ha bench simulate soak mutants schema words screenshots lock clean
 
 help: ## list these commands
 	@sed -n 's/^\([a-z]*\):.*## /  make \1	/p' Makefile
@@ -34,11 +34,14 @@ test: .venv/dev.stamp ## run the tests, or one file or folder of them (T=tests/u
 	@$(PYTEST) $(if $(T),$(T) -m "not bench",$(PARALLEL) -m "not bench and not proof")
 
 proof: .venv/dev.stamp .venv/ocr/installed.lock .venv/fuzz.stamp $(SERVERS) ## run the long tests: crashes, chaos, deployments, sabotage, all servers
-	@$(PYTEST) $(PARALLEL) -m proof --ignore tests/e2e/test_chaos.py
+	@$(PYTEST) $(PARALLEL) -m "proof or hypothesis" --hypothesis-profile thorough --ignore tests/e2e/test_chaos.py
 	@$(PYTEST) tests/e2e/test_chaos.py -m proof
 
 package: .venv/dev.stamp ## install the built wheel outside the checkout and try the main job
 	@$(PYTEST) tests/e2e/installed_package.py
+
+ha: .venv/dev.stamp .venv/patroni.stamp ## break Patroni, Sentinel and PgBouncer under load, and time the recovery (ONLY=sentinel)
+	@$(BIN)/python -m pytest tests/e2e/availability/failovers.py -q -p no:randomly $(if $(ONLY),-k "$(ONLY)")
 
 check: .venv/dev.stamp ## check spelling, lint, formatting, types, import rules and the catalogue
 	@$(BIN)/codespell
@@ -93,6 +96,7 @@ lock: .venv/dev.stamp ## pin all requirements again, with hashes (UPGRADE=--upgr
 	@$(COMPILE) $(UPGRADE) --group emulator --constraints requirements-local.lock \
 		--output-file requirements-emulator.lock
 	@$(COMPILE) $(UPGRADE) --group fuzz --no-deps --output-file requirements-fuzz.lock
+	@echo 'patroni[etcd3,psycopg3]' | $(COMPILE) $(UPGRADE) - --output-file requirements-ha.lock
 
 clean: ## remove the environment and all caches, but not ./var
 	@rm -rf .venv .pytest_cache .mypy_cache .ruff_cache .import_linter_cache .hypothesis .coverage
@@ -129,6 +133,13 @@ clean: ## remove the environment and all caches, but not ./var
 	@echo "Installing the fuzzer ..."
 	@$(PIP) install --quiet --require-hashes --no-deps --target .venv/fuzz \
 		-r requirements-fuzz.lock
+	@touch $@
+
+.venv/patroni.stamp: requirements-ha.lock .venv/created.stamp
+	@echo "Installing Patroni ..."
+	@rm -rf .venv/patroni
+	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --require-hashes --no-deps \
+		--target .venv/patroni -r requirements-ha.lock
 	@touch $@
 
 .venv/conda/%.stamp: .venv/created.stamp

@@ -1,0 +1,32 @@
+"""Servers of a test's own, and the product on them."""
+
+from contextlib import ExitStack
+
+import pytest
+
+from ppcfetch.database.migrate import upgrade
+from tests.e2e.plant import Plant
+from tests.support.servers.daemons import daemons
+
+
+@pytest.fixture
+def prepare():
+    with daemons() as made:
+        yield made
+
+
+@pytest.fixture
+def install(prepare, tmp_path, born):
+    """Return a function that creates the tables and starts the emulator."""
+    with ExitStack() as stack:
+
+        def on(database, redis, **settings):
+            upgrade(database)
+            (tmp_path / "var").mkdir()
+            settings["PPCFETCH_DATABASE_URL"] = database
+            plant = Plant(tmp_path, database, redis, settings, nursery=born)
+            stack.callback(plant.stop)
+            plant.start_archive()
+            return plant
+
+        yield on

@@ -1,0 +1,121 @@
+"""Break a server during a fetch and page views, and see what survives and when it continues."""
+
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from threading import Event
+
+import httpx
+
+from tests.e2e.loopback import ask
+from tests.e2e.plant import assert_truth
+from tests.support.waiting import wait_until
+
+LATER = "ads-120.example"
+VIEW_EVERY_SECONDS = 0.5
+PATIENCE = 180
+_FIRST_PAGE_AFTER = """
+SELECT extract(epoch FROM min(written_at))::float FROM page_log WHERE written_at > to_timestamp(%s)
+"""
+_DOUBLED = """
+SELECT (SELECT sum(new) FROM page_log) - (SELECT count(*) FROM ads)
+    + (SELECT count(*) - count(DISTINCT (job_id, cursor_in)) FROM page_log)
+"""
+
+
+@dataclass(frozen=True)
+class Figures:
+    """Seconds from the fault to the promotion, and from there to the rest."""
+
+    promoted: float
+    readable: float
+    moving: float
+    views: int
+    failed_views: int
+    lost: int
+    doubled: int
+
+
+class Drill:
+    """A fetch that is under way. Site and workers are never started again."""
+
+    def __init__(self, plant, *, ads, page_ms):
+        self.plant, self.domain = plant, f"ads-{ads}.example"
+        self._visitor = plant.visitor()
+        self._running = list(plant.processes)
+        plant.behave(latency_ms=page_ms)
+        self._visitor.refresh(self.domain)
+        plant.wait_for_pages(self.domain, 2)
+
+    def run(self, fault, is_promoted, *, then=lambda: None, new_primary=None):
+        """Return the figures, after checking every stored ad against the archive."""
+        plant = self.plant
+        with self._viewing() as views, ThreadPoolExecutor(1) as watcher:
+            began = time.time()
+            promotion = watcher.submit(_time_of, is_promoted)
+            fault()
+            promoted = promotion.result()
+            then()
+            plant.database = new_primary or plant.database  # only for the test's own queries
+            moving = wait_until(
+                lambda: plant.one(_FIRST_PAGE_AFTER, promoted),
+                describe="the fetch continues",
+                timeout=PATIENCE,
+            )
+            plant.behave()
+            plant.wait_for_end(self.domain)
+            wait_until(lambda: _readable_at(views, promoted), describe="pages can be read")
+            self._visitor.refresh(LATER)
+            plant.wait_for_end(LATER)
+        wait_until(
+            lambda: ask(f"{plant.site}/readyz").json()["status"] == "ok",
+            describe="the site is ready",
+        )
+        figures = Figures(
+            promoted=promoted - began,
+            readable=_readable_at(views, promoted) - promoted,
+            moving=moving - promoted,
+            views=len(views),
+            failed_views=sum(status != 200 for _, _, status in views),
+            lost=len(plant.truth(self.domain).keys() - plant.stored(self.domain).keys()),
+            doubled=plant.one(_DOUBLED),
+        )
+        assert (figures.lost, figures.doubled) == (0, 0)
+        assert_truth(plant, self.domain)
+        assert {status for _, _, status in views} <= {200, 503}
+        assert [one.name for one in self._running if one.popen.poll() is not None] == []
+        return figures
+
+    @contextmanager
+    def _viewing(self):
+        """Open the page at a steady pace, however long earlier visitors wait."""
+        views, ending = [], Event()
+
+        def view():
+            began, status = time.time(), None
+            with suppress(httpx.HTTPError):
+                status = ask(f"{self.plant.site}/domains/{self.domain}").status_code
+            views.append((began, time.time(), status))
+
+        def arrive():
+            while not ending.wait(VIEW_EVERY_SECONDS):
+                visitors.submit(view)
+
+        with ThreadPoolExecutor(100) as visitors:
+            visitors.submit(arrive)
+            try:
+                yield views
+            finally:
+                ending.set()
+
+
+def _time_of(is_promoted):
+    wait_until(is_promoted, describe="another server is promoted")
+    return time.time()
+
+
+def _readable_at(views, promoted):
+    """Return when a page first arrived that was requested after promotion and last failure."""
+    since = max([promoted, *(began for began, _, status in views if status != 200)])
+    return min((ended for began, ended, _ in views if began > since), default=None)

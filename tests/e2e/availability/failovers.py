@@ -1,0 +1,124 @@
+"""`make ha`: the table of docs/availability.md, with the default processes and lease.
+
+It judges seconds, so it is no part of `make test` or `make proof`.
+"""
+
+import pytest
+
+from ppcfetch.embedded.installed import postgres_servers
+from tests.e2e.availability.drill import Drill
+from tests.support.servers import postgres_setups as setups
+from tests.support.servers.daemons import find
+from tests.support.servers.sentinels import Sentinels
+
+LEASE = 60
+READABLE = 5
+READABLE_AFTER_FREEZE = 15
+PAGES_BEHIND = 24
+PACKAGES = {
+    "etcd": "etcd-server",
+    "haproxy": "haproxy",
+    "pgbouncer": "pgbouncer",
+    "redis-server": "redis-server",
+}
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _programs():
+    missing = [package for name, package in PACKAGES.items() if not find(name)]
+    missing += [] if postgres_servers() else ["postgresql"]
+    if missing:
+        pytest.exit(f"programs are missing; on Debian: apt-get install {' '.join(missing)}")
+
+
+@pytest.fixture
+def start(install):
+    def on(database, redis):
+        plant = install(database, redis, PPCFETCH_SWEEP_SECONDS="")
+        plant.start_site(processes=None)
+        for pool in ("interactive", "bulk"):
+            plant.start_worker(pool, threads=4)
+        return Drill(plant, ads=6000, page_ms=250)
+
+    return on
+
+
+@pytest.fixture
+def judge(request, capsys):
+    def report(figures, fault="kill", *, leases=1):
+        with capsys.disabled():
+            print(  # noqa: T201 - the result
+                f"\n{request.node.name}: promoted in {figures.promoted:.1f} s;"
+                f" then readable in {figures.readable:.1f} s, moving in {figures.moving:.1f} s;"
+                f" {figures.failed_views} of {figures.views} views failed;"
+                f" {figures.lost} lost, {figures.doubled} doubled"
+            )
+        assert figures.readable <= (READABLE_AFTER_FREEZE if fault == "freeze" else READABLE)
+        assert figures.moving <= leases * LEASE
+
+    return report
+
+
+@pytest.mark.parametrize(
+    ("way", "fault"),
+    [("hosts", "kill"), ("hosts", "switchover"), ("hosts", "freeze"), ("haproxy", "freeze")],
+)
+def test_patroni(prepare, start, judge, redis_url, *, way, fault):
+    cluster = setups.Patroni(prepare)
+    url = cluster.behind_haproxy() if way == "haproxy" else setups.address(*cluster.ports)
+    cause = cluster.switch_over if fault == "switchover" else getattr(cluster.primary, fault)
+    drill = start(url, redis_url)
+
+    judge(
+        drill.run(cause, cluster.is_promoted, new_primary=setups.address(cluster.ports[1])), fault
+    )
+
+
+def test_lagging_standby(prepare, start, judge, redis_url):
+    primary, standby = prepare("a"), prepare("b")
+    setups.start_postgres(primary, standby)
+    drill = start(setups.address(primary.port, standby.port), redis_url)
+    plant = drill.plant
+    setups.stop_replication(primary)
+    plant.ask("ads-7.example")
+    plant.wait_for_pages(drill.domain, plant.pages(drill.domain) + PAGES_BEHIND)
+
+    def fail_over():
+        primary.kill()
+        setups.as_superuser(standby.port, "SELECT pg_promote()")
+
+    figures = drill.run(
+        fail_over, lambda: setups.is_primary(standby.port), new_primary=setups.address(standby.port)
+    )
+
+    judge(figures, leases=2)
+    # What an asynchronous standby costs: it never heard of this answered request.
+    assert plant.query("SELECT id FROM fetches WHERE domain = 'ads-7.example'") == []
+
+
+@pytest.mark.parametrize("fault", ["kill", "restart", "freeze"])
+@pytest.mark.parametrize("way", ["hosts", "haproxy"])
+def test_sentinel(prepare, start, judge, database_url, *, way, fault):
+    redis = Sentinels(prepare, tls=way == "hosts")
+    drill = start(database_url, redis.url if way == "hosts" else redis.behind_haproxy())
+
+    figures = drill.run(
+        redis.primary.freeze if fault == "freeze" else redis.primary.kill,
+        redis.is_promoted,
+        then=redis.primary.start_again if fault == "restart" else lambda: None,
+    )
+
+    judge(figures, fault)
+
+
+def test_pgbouncer(prepare, start, judge, redis_url):
+    server = prepare("a")
+    setups.start_postgres(server)
+    bouncer, url = setups.pgbouncer(prepare, setups.address(server.port))
+    drill = start(url, redis_url)
+
+    def restart():
+        bouncer.kill()
+        bouncer.start_again()
+
+    judge(drill.run(restart, lambda: bouncer.log.read_text().count("process up") == 2))
