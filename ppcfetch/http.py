@@ -91,6 +91,7 @@ class Client:
         certificates: str = certifi.where(),
     ) -> None:
         trusted = _trusting(certificates)
+        self._was_used = False
         self._is_proxied = proxy is not None
         self._transport = httpx.AsyncHTTPTransport(
             verify=trusted,
@@ -103,11 +104,13 @@ class Client:
 
         Raises: RequestFailed.
         """
+        self._was_used = True
         return _wait_for(self._send(request, within.total_seconds()))
 
     def close(self) -> None:
         """Close the connections."""
-        _wait_for(self._transport.aclose())
+        if self._was_used:
+            _wait_for(self._transport.aclose())
 
     async def _send(self, request: Request, seconds: float) -> Response:
         deadline = anyio.current_time() + seconds

@@ -65,6 +65,7 @@ class Transport:
         self._proxy = proxy
         self._certificates = certificates
         self._idle: list[http.Client] = []
+        self._idle.append(self._client())  # The first one loads libraries and certificates.
 
     @contextmanager
     def exchange(self, request: Request, *, within: timedelta) -> Iterator[Reply]:
