@@ -14,6 +14,9 @@ from ppcfetch.archive.postgres.request_count import next_midnight, requests_toda
 from ppcfetch.pool import Pool
 from ppcfetch.words import _, moment
 
+NOT_ITS_TURN = "the archive may be asked again in"
+"""How the error of a job begins that our own rate limit has postponed."""
+
 _NOTE = text("""
 INSERT INTO facts (name, value) VALUES ('pace', :plan)
 ON CONFLICT (name) DO UPDATE SET value = excluded.value

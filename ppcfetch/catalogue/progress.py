@@ -4,6 +4,7 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress, Waiting
 from ppcfetch.domain_name import DomainName
 from ppcfetch.pool import Pool
@@ -139,15 +140,17 @@ def _waiting_of(
         return Waiting()
     found = connection.execute(_JOB, {"id": fetch.job_id, "lease": lease}).mappings().one_or_none()
     if found is None:
-        return Waiting()
+        return Waiting(pace=read_pace(connection, pool=Pool.INTERACTIVE))
     job = dict(found)
     pause = read_pause(connection, Pool(job["pool"]))
+    pace = read_pace(connection, pool=Pool(job["pool"]))
     if job["due_at"] > now:
         return Waiting(
             resumes_at=job["due_at"],
             stored_at=job["progressed_at"],
             error=job["error"],
             pause=pause,
+            pace=pace,
         )
     alive = {"pool": job["pool"], "lease": lease}
     return Waiting(
@@ -159,4 +162,5 @@ def _waiting_of(
         typical=connection.execute(_TYPICAL, job).scalar_one(),
         error=job["error"],
         pause=pause,
+        pace=pace,
     )

@@ -10,6 +10,7 @@ from enum import StrEnum
 
 from ppcfetch.archive.ad import Ad, AdFormat, TotalRange
 from ppcfetch.archive.content import Source, Words
+from ppcfetch.archive.pace import Pace
 from ppcfetch.catalogue.figures import AsOf, Bounds, Figures, Shown
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.domain_name import DomainName
@@ -49,6 +50,8 @@ class Waiting:
     """Why it has to be retried."""
     pause: Pause | None = None
     """Why its pool starts nothing."""
+    pace: Pace = field(default_factory=Pace)
+    """How fast its pool may search, and when again."""
 
     def needs_consent(self, now: datetime) -> bool:
         """Return whether it waits until a person wants the rest."""

@@ -1,12 +1,14 @@
 """Whether checks work at the moment, as anyone may read it."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.archive.pace import Pace, read_pace
 from ppcfetch.operations.verification import Verification, last_verification
+from ppcfetch.pool import Pool
 from ppcfetch.refresh.fetch import FetchState
 
 MOST = 10_000
@@ -49,6 +51,9 @@ class PublicStatus:
     has_alarm: bool
     verification: Verification | None
     """Whether the archive was last found to answer as expected; None if nobody has tried."""
+    pace: Pace = field(default_factory=Pace)
+    """Of checks that nobody is waiting for; they are the first to stop."""
+    look_ups_wait: bool = False
 
     @property
     def mostly_fails(self) -> bool:
@@ -70,4 +75,6 @@ def read_status(connection: Connection) -> PublicStatus:
         pauses=connection.scalars(_PAUSES).all(),
         has_alarm=facts.has_alarm,
         verification=last_verification(connection),
+        pace=read_pace(connection),
+        look_ups_wait=bool(read_pace(connection, pool=Pool.INTERACTIVE).wait),
     )

@@ -8,6 +8,7 @@ from typing import TypeVar
 
 from ppcfetch.archive.ad import ArchivePage, Query
 from ppcfetch.archive.egress import Permit
+from ppcfetch.archive.pace import NOT_ITS_TURN
 from ppcfetch.archive.ports import Archive, RateLimiter
 from ppcfetch.clock import Clock
 from ppcfetch.counts import count, observe
@@ -134,7 +135,7 @@ def _wait_for_turn(run: Run, *, access: ArchiveAccess) -> Generator[None, None, 
     while not isinstance(permit := rate_limiter.acquire(run.lease.job.pool), Permit):
         run.check()
         if _waited(began, access) + permit > access.patience:
-            message = f"the archive may be asked again in {permit.total_seconds():.0f} s"
+            message = f"{NOT_ITS_TURN} {permit.total_seconds():.0f} s"
             raise ArchiveThrottled(message, retry_after=permit)
         clock.sleep(min(permit.total_seconds(), MAX_NAP_SECONDS))
         yield None

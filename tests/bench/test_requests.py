@@ -1,12 +1,15 @@
 """Requests for a first check and a daily refresh of 200 domains, against the fewest possible."""
 
+import re
 from collections import Counter
+from dataclasses import replace
 from datetime import timedelta
 from io import BytesIO
 from math import ceil
 from random import Random
 from urllib.parse import parse_qs, urlsplit
 
+import pytest
 from PIL import Image
 
 from fixtures.emulator.faults import Reply
@@ -28,17 +31,20 @@ DOMAINS = [*(f"ads-{size}.example" for size in SIZES), *(f"none-{n}.example" for
 
 
 class Undrawn(InProcess):
-    """Answers with a dot for every picture: drawing them would take most of the time."""
+    """Saves time with a dot for every picture, and scripts without library and styles."""
 
     def answer(self, request):
         if lane_of(request) is not Lane.PICTURES:
-            return super().answer(request)
+            reply = super().answer(request)
+            call = reply.body[max(reply.body.rfind(b"previewservice.insertPreview"), 0) :]
+            return replace(reply, body=re.sub(rb"\.r0\{margin[^\\]*+", b"", call))
         dot = BytesIO()
         Image.new("RGB", (8, 8), len(self.requests)).save(dot, "PNG")
         return Reply(200, dot.getvalue(), "image/png")
 
 
-def test_requests_for_200_domains(database_url, redis_url):
+@pytest.mark.parametrize("previews", [24, 2000])
+def test_requests_for_200_domains(database_url, redis_url, previews):
     postgres, seen, marks = RealRig(database_url), set(), {}
     worker = PacedWorker(postgres, redis_url)
     worker.stack.callback(postgres.close)
@@ -46,7 +52,7 @@ def test_requests_for_200_domains(database_url, redis_url):
         for name, day in (("first check", archive_today() - DAY), ("refresh", archive_today())):
             worker.emulator = Undrawn(day)
             # Searches keep their pace on the virtual clock, since control queries depend on it.
-            reach = worker.start(previews_per_second=10_000).settings.reach
+            reach = worker.start(previews=previews, previews_per_second=10_000).settings.reach
             for domain in Random(1).sample(DOMAINS, len(DOMAINS)):
                 postgres.fetches.request(
                     Request(DomainName(domain), FetchReason.IMPORT, force=True, reach=reach)
@@ -54,7 +60,7 @@ def test_requests_for_200_domains(database_url, redis_url):
             worker.finish()
             assert postgres.run("SELECT DISTINCT state FROM jobs") == [("done",)]
             pages = [fewest_pages(worker.emulator, one, marks, reach.overlap) for one in DOMAINS]
-            report(name, worker, pages, seen)
+            report(f"{name}, {previews} previews", worker, pages, seen)
             worker.passes(DAY)
 
 
@@ -88,6 +94,8 @@ def report(name, worker, pages, seen):
     print(f"  {controls} control queries, {sum(n > 1 for n in pages)} second looks at the top")
     twice = sum(worker.emulator.answer(request).status == 200 for request in again)
     print(f"  previews requested again: {twice} that were delivered, {len(again) - twice} missing")
+    for request in again[:3]:
+        print(f"    such as {request.url}", flush=True)
 
 
 def lane_of(request):

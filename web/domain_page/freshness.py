@@ -9,6 +9,7 @@ from markupsafe import Markup, escape
 
 from ppcfetch.accounts.users import User
 from ppcfetch.archive.ad import TotalRange
+from ppcfetch.archive.pace import NOT_ITS_TURN, Pace
 from ppcfetch.catalogue.views import DomainPage, Waiting
 from ppcfetch.catalogue.words import SHRUNK, count_ads, count_pages, public_error
 from ppcfetch.database.engine import NO_ROOM
@@ -24,6 +25,8 @@ STEPS = (24 * 3600, 3600, 60)
 SMALLEST_STEP = 5
 MARGIN = 1.8
 """How much longer than a typical run an estimate is."""
+SHARED_BY, SLOWEST_PAGE = 10, 60
+"""Among how many checks the rate may be shared, and the seconds a page may take otherwise."""
 NEARLY = 0.9
 """The share of the archive's own total that counts as complete, since that is rounded."""
 PROMPT = timedelta(seconds=3)
@@ -129,7 +132,7 @@ def wait_of(waiting: Waiting, now: datetime) -> str:
     return _("All workers are busy. This check should start within {}.").format(estimate)
 
 
-def left_of(fetch: Fetch, now: datetime) -> str:
+def left_of(fetch: Fetch, now: datetime, pace: Pace | None = None) -> str:
     """Return when a running fetch ends, as a sentence; empty if that is unknown."""
     least, most = pages_of(fetch)
     if not most or fetch.started_at is None or fetch.pages == 0:
@@ -137,6 +140,10 @@ def left_of(fetch: Fetch, now: datetime) -> str:
     if fetch.pages >= most:
         return _("Almost done.")
     per_page = (now - fetch.started_at).total_seconds() / fetch.pages
+    if pace and pace.per_second:
+        # Neither the burst at its start nor a rest says how fast the other pages come.
+        each = 1 / pace.per_second
+        per_page = max(each, min(per_page, max(each * SHARED_BY, SLOWEST_PAGE)))
     seconds = (most - fetch.pages) * per_page * (MARGIN if least == most else 1)
     return _("Done within {}.").format(_rounded(seconds))
 
@@ -167,11 +174,17 @@ def _waiting(page: DomainPage, fetch: Fetch, user: User | None) -> Bar | None:
     if waiting.pause is not None:
         why = _paused(waiting.pause, is_operator=user is not None and user.operator)
         return Bar("paused", _("Checks are paused."), _joined(why, so_far), needs_care=True)
+    if waiting.pace.continues_at:
+        detail = _joined(waiting.pace.sentence, _("You may close this page."), so_far)
+        return Bar("resting", _("Waiting for the archive."), detail, needs_care=True)
     if waiting.resumes_at is not None and waiting.resumes_at > page.now:
         retry = _("Trying again in {}.").format(duration(waiting.resumes_at - page.now))
         if (waiting.error or "").startswith(NO_ROOM):
             headline = _("Our disk is full.")
             return Bar("resting", headline, _joined(retry, so_far), needs_care=True)
+        if (waiting.error or "").startswith(NOT_ITS_TURN):
+            detail = _joined(retry, waiting.pace.sentence, so_far)
+            return Bar("resting", _("Waiting for its turn at the archive."), detail)
         reason = plain(public_error(waiting.error))
         why = _("Reason: {}.").format(reason.rstrip(".")) if reason else ""
         headline = _("Waiting for the archive.")
@@ -190,6 +203,7 @@ def _asking(page: DomainPage, fetch: Fetch) -> Bar:
     detail = _("The rest takes about {}.").format(count_pages(pages))
     if fetch.started_at and page.waiting.stored_at:
         seconds = (page.waiting.stored_at - fetch.started_at).total_seconds() / fetch.pages * pages
+        seconds = max(seconds, page.waiting.pace.time_for(pages).total_seconds())
         detail = _("The rest takes about {}, {} at the current rate.").format(
             count_pages(pages), _rounded(seconds)
         )
@@ -210,12 +224,12 @@ def _running(page: DomainPage, fetch: Fetch) -> Bar:
         headline = _("Reading the archive.")
         return Bar("starting", headline, _joined(_("The first ads appear in a moment.")))
     least, most = pages_of(fetch)
-    current = fetch.pages + 1
+    current, pace = fetch.pages + 1, page.waiting.pace
     what = _("Checking again") if page.complete else _("First check")
     return Bar(
         state="running",
         headline=f"{what}: {_page_of(current, least, most)}.",
-        detail=_joined(_so_far(page, fetch), left_of(fetch, page.now)),
+        detail=_joined(_so_far(page, fetch), left_of(fetch, page.now, pace), pace.sentence),
         progress=(fetch.pages, max(least, current)) if most else None,
     )
 
@@ -287,7 +301,9 @@ def _by_age(page: DomainPage, complete: Fetch, window: timedelta) -> Bar:
     headline = Markup(_("Checked {}.")).format(when)  # noqa: S704 - our catalogue
     if page.ads == 0:
         none = _("The archive lists no ads for this domain.")
-        hidden = _("Ads that only signed-in Google users can see are not included.")
+        hidden = _(
+            "Political ads are not included, nor ads that only signed-in Google users can see."
+        )
         return Bar("none", none, _joined(headline, hidden))
     if complete.shrunk:
         return Bar("shrunk", headline, _joined(SHRUNK), needs_care=True)

@@ -21,11 +21,14 @@ def sentence_of(status: PublicStatus) -> str:
     """Return how checks are doing."""
     if status.pauses:
         return _("Checks are paused. Stored pages can be read as usual.")
+    if status.pace.continues_at:
+        who = _("Lists and scheduled checks are waiting; look-ups still run.")
+        return f"{_('Checks are waiting.') if status.look_ups_wait else who} {status.pace.sentence}"
     if status.mostly_fails:
         return _("Most checks are failing at the moment. Stored pages can be read as usual.")
     if status.has_alarm:
         return _("Checks are running, but may take longer. The operators have been told.")
-    return _("Checks are running as usual.")
+    return status.pace.sentence or _("Checks are running as usual.")
 
 
 def privacy() -> str:

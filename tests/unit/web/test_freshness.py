@@ -66,7 +66,7 @@ def bar(
             {"ads": 0},
             (
                 "The archive lists no ads for this domain. Checked 60 minutes ago."
-                " Ads that only signed-in Google users can see are not included."
+                " Political ads are not included, nor ads that only signed-in Google users can see."
                 " Next check possible in 23 hours: at most one every 24 hours."
             ),
         ),
