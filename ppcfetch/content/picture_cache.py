@@ -1,5 +1,6 @@
 """Request each picture once, however many ads and scripts show it."""
 
+import re
 from collections.abc import Callable
 from hashlib import sha256
 from threading import Lock
@@ -9,6 +10,9 @@ from sqlalchemy import Engine, text
 from ppcfetch.archive.content import Picture
 from ppcfetch.content.store import store_pictures
 from ppcfetch.database.engine import translated
+
+_MIRROR = re.compile(r"^https://i[1-9]\.ytimg\.com/")
+"""Scripts name the same poster of a video on several hosts."""
 
 _FIND = text("""
 SELECT body, width, height, hash, look FROM picture_addresses JOIN pictures ON hash = picture
@@ -31,6 +35,7 @@ class PictureCache:
 
     def get(self, url: str, fetch: Callable[[], Picture]) -> Picture:
         """Return the stored picture, or fetch and store it. Raises: DatabaseUnavailable."""
+        url = _MIRROR.sub("https://i.ytimg.com/", url)
         address = sha256(url.encode(errors="replace")).digest()
         with self._locks[address[0]]:
             with translated(), self._database.connect() as connection:

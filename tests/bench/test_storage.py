@@ -30,10 +30,10 @@ def test_bytes_per_ad_whose_preview_was_read(database_url, redis_url, tmp_path):
         plant.start_worker("bulk")
         plant.ask("bluebird-outdoor.example")
         wait_until(lambda: plant.one(read) >= READ, describe="the previews are read", timeout=600)
+        ads = plant.one(read)
     finally:
         plant.stop()
 
-    ads = plant.one(read)
     print(f"\n{ads:,} ads whose previews were read")
     rows = print_sizes(database_url, ("ad_content", "pictures"), ads)
     assert rows["pictures"] > 0

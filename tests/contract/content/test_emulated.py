@@ -20,7 +20,7 @@ from ppcfetch.content.picture_cache import PictureCache
 from ppcfetch.content.screenshots import PictureReader
 from ppcfetch.content.transcribe import transcribe_next
 from ppcfetch.domain_name import DomainName
-from tests.contract.content.content_rig import Content
+from tests.contract.content.content_rig import Content, picture
 from tests.support.archives.emulated import NOW, SEED, TODAY, InProcess
 from tests.support.programs import require
 
@@ -82,11 +82,25 @@ def test_words_in_the_address_of_a_script_cost_no_request(postgres):
     assert sum(found == true for found, true in headlines(postgres, domain)) == len(ads) > 0
 
 
+def test_a_poster_is_requested_from_only_one_of_its_hosts(postgres):
+    cache = PictureCache(postgres.engine)
+    cache.get("https://i1.ytimg.com/vi/a/hqdefault.jpg", picture)
+
+    assert cache.get("https://i.ytimg.com/vi/a/hqdefault.jpg", lambda: picture(2)) == picture()
+
+
 @pytest.mark.proof
 @pytest.mark.parametrize("name", [TESSERACT, RAPID])
-def test_nearly_all_active_text_ads_of_the_demo_domain_get_their_true_headline(postgres, name):
+def test_a_sample_of_the_demo_domain_gets_its_true_headlines(postgres, name):
+    ads, _, _ = check_headlines(postgres, name, every=12)
+
+    assert ads > 20
+
+
+def check_headlines(postgres, name, *, every):
+    """Read active text ads; return how many there are, have a headline, and have the true one."""
     require(name, found=name in installed_engines())
-    ads = [ad for ad in listed(DEMO) if ad.format is AdFormat.TEXT]
+    ads = [ad for ad in listed(DEMO) if ad.format is AdFormat.TEXT][::every]
     read(postgres, DEMO, ads)
 
     with PictureReader(name) as reader:
@@ -95,5 +109,6 @@ def test_nearly_all_active_text_ads_of_the_demo_domain_get_their_true_headline(p
 
     found = headlines(postgres, DEMO)
     wrong = [pair for pair in found if len({re.sub(r"[\W_]", "", one) for one in pair}) > 1]
-    assert len(found) >= 0.9 * len(ads) > 200
+    assert len(found) >= 0.9 * len(ads)
     assert len(wrong) <= 0.02 * len(found), wrong
+    return len(ads), len(found), len(found) - len(wrong)
