@@ -9,6 +9,7 @@ from web import (
     api,
     lists,
     messages,
+    ops,
     own_account,
     pages,
     password_links,
@@ -67,6 +68,7 @@ def create_app(services: Services, site: SiteConfig) -> Flask:
         own_account,
         password_links,
         messages,
+        ops,
         health,
     ):
         app.register_blueprint(part.blueprint)

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
+from enum import StrEnum
 
 from ppcfetch.archive.egress import EgressFacts
 from ppcfetch.catalogue.backlog import Transcriber
@@ -12,6 +13,30 @@ from ppcfetch.operations.status import MAX_COUNTED, PoolState
 from ppcfetch.operations.sweeper import FailedChore, SweeperTurn
 from ppcfetch.operations.verification import Verification
 from ppcfetch.words import duration
+
+
+class Condition(StrEnum):
+    """How a pool is doing, in one word."""
+
+    PAUSED = "paused"
+    STOPPED = "stopped"
+    UNKNOWN = "unknown"
+    """Redis does not answer, or does not know a worker that is renewing leases."""
+    PACED = "paced"
+    BEHIND = "behind"
+    RUNNING = "running"
+
+
+def condition_of(pool: PoolState, patience: timedelta) -> Condition:
+    """Judge a pool. Patience is how long a due job may wait, and a worker may be silent."""
+    if pool.pause is not None:
+        return Condition.PAUSED
+    if not pool.workers:
+        return Condition.UNKNOWN if _is_alive(pool, patience) else Condition.STOPPED
+    if pool.is_paced:
+        return Condition.PACED
+    is_behind = pool.oldest is not None and pool.oldest > patience
+    return Condition.BEHIND if is_behind else Condition.RUNNING
 
 
 def findings_of_alarms(alarms: Sequence[Alarm], chores: Sequence[FailedChore]) -> Iterator[Finding]:
@@ -55,16 +80,17 @@ def _workers(facts: PoolState, patience: timedelta) -> Finding:
         return warn(
             check, f"paused since {since}; {state}", f"to resume it: ppcfetch resume {pool}"
         )
-    if not _is_alive(facts, patience):
+    condition = condition_of(facts, patience)
+    if condition is Condition.STOPPED:
         advice = f"start one: ppcfetch worker --pool {pool}"
         return warn(check, f"no worker is alive; {state}", advice)
-    if not facts.workers and facts.last_beat is not None:
+    if condition is Condition.UNKNOWN and facts.last_beat is not None:
         ago = f"{duration(facts.last_beat)} ago"
         found = f"Redis knows no worker, but one renewed a lease {ago}; {state}"
         return warn(check, found, f"nothing, if this passes within {duration(patience)}")
-    if facts.is_paced:
+    if condition is Condition.PACED:
         return good(check, f"{state}; they wait for the rate limit, so more workers would not help")
-    if facts.oldest is not None and facts.oldest > patience:
+    if condition is Condition.BEHIND and facts.oldest is not None:
         found = f"{state}; the oldest has waited for {duration(facts.oldest)}"
         see = f"see why (ppcfetch jobs --pool {pool}, ppcfetch explain JOB)"
         return warn(check, found, f"{see}, or start more workers")

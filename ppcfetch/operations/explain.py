@@ -144,7 +144,7 @@ def explain_job(
         row = connection.execute(_JOB, {"id": job_id, "domain": domain}).one_or_none()
     if row is None:
         raise NotFound(f"no job of {what} is stored" if domain else f"there is no job {what}")
-    [found] = _explain_rows(engine, inspector, settings, [row], broken)
+    [found] = _explain_rows(engine, inspector, settings, [row], broken=broken)
     return _with_backlog(engine, found)
 
 
@@ -154,7 +154,7 @@ def explain_jobs(
     """Explain those of the jobs that exist, newest first, without their domains' backlogs."""
     with translated(), engine.connect() as connection:
         rows = connection.execute(_JOBS, {"ids": list(job_ids)}).all()
-    return _explain_rows(engine, inspector, settings, rows, ())
+    return _explain_rows(engine, inspector, settings, rows)
 
 
 def _explain_rows(
@@ -162,7 +162,8 @@ def _explain_rows(
     inspector: RedisInspector,
     settings: Settings,
     rows: Sequence[Row[Any]],
-    broken: Sequence[Finding],
+    *,
+    broken: Sequence[Finding] = (),
 ) -> list[Explanation]:
     """Read what the jobs share once, and wait for a silent Redis once."""
     pauses = {pool: PostgresPauses(engine).pause_of(pool) for pool in Pool}

@@ -33,9 +33,9 @@ _POOLS = text(f"""
 SELECT ready.due, line.due AS waiting, ready.postponed + line.postponed AS not_yet_due,
     ready.running, (
         SELECT count(*) FROM (
-            SELECT pool, discarded_at FROM jobs WHERE state = 'dead'
-            ORDER BY id DESC LIMIT {MAX_COUNTED}
-        ) newest WHERE pool = one.pool AND discarded_at IS NULL
+            SELECT pool FROM jobs WHERE state = 'dead' AND discarded_at IS NULL
+            ORDER BY id DESC LIMIT :most
+        ) newest WHERE pool = one.pool
     ) AS dead,
     now() - least(ready.oldest, line.oldest) AS oldest,
     now() - greatest(ready.progressed, (
@@ -72,7 +72,7 @@ CROSS JOIN LATERAL (
         min(due_at) FILTER (WHERE due_at <= now()) AS oldest
     FROM (
         SELECT due_at FROM jobs WHERE pool = one.pool AND state = 'queued' AND NOT admitted
-        ORDER BY turn, id LIMIT {MAX_COUNTED}
+        ORDER BY turn, id LIMIT :most
     ) next
 ) line
 ORDER BY place
@@ -132,11 +132,16 @@ class PoolState:
         return self.due + self.running - self.messages.undelivered - self.messages.held
 
 
-def pool_states(engine: Engine, inspector: RedisInspector) -> list[PoolState]:
-    """Return the state of each pool. Raises: DatabaseUnavailable."""
+def pool_states(
+    engine: Engine, inspector: RedisInspector, *, most: int = MAX_COUNTED
+) -> list[PoolState]:
+    """Return the state of each pool, from at `most` so many dead jobs and jobs in line.
+
+    Raises: DatabaseUnavailable.
+    """
     pauses = PostgresPauses(engine)
     with translated(), engine.connect() as connection:
-        rows = connection.execute(_POOLS, {"pools": list(map(str, Pool))}).all()
+        rows = connection.execute(_POOLS, {"pools": list(map(str, Pool)), "most": most}).all()
     states = [
         PoolState(pool, pauses.pause_of(pool), *row) for pool, row in zip(Pool, rows, strict=True)
     ]

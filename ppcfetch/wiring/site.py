@@ -33,6 +33,7 @@ from ppcfetch.refresh.postgres.requesters import PostgresRequesters
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis
+from ppcfetch.wiring.console import Console, make_console
 
 PATIENCE = timedelta(seconds=1)
 """How long a click waits for Redis before it leaves publishing to a sweeper."""
@@ -74,6 +75,7 @@ class Services:
     account_mail: AccountMail | None = None
     can_mail: Callable[[str], bool] | None = None
     """Asks the mail server whether it can send to such an address."""
+    console: Console | None = None
 
 
 @contextmanager
@@ -121,5 +123,6 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             probe_stream=partial(require_writes, redis, Keys()),
             account_mail=AccountMail(writing),
             can_mail=None if mail_server is None else partial(can_send_to, mail_server),
+            console=make_console(settings, reading, writing, clients),
             limiter_storage=addresses.redis,
         )

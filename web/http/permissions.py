@@ -132,7 +132,8 @@ SIGNED_IN = frozenset(
         "watch_list.show",
     }
 )
-
+FOR_OPERATORS = "ops"
+"""The blueprint whose routes everybody else is refused."""
 
 ANY_NAME = frozenset({"health.livez", "health.metrics", "health.readyz"})
 """Monitoring asks by address, whatever the site is called."""
@@ -156,6 +157,8 @@ def install(app: Flask) -> None:
         if route is None or _is_open(route):
             return None
         keep_private()
+        if request.blueprint == FOR_OPERATORS and (user := current_user()) and user.operator:
+            return None
         is_known = route in PUBLIC | SIGNED_IN
         if is_known and current_user():
             return None

@@ -119,6 +119,8 @@ ROUTES = (
     ("messages.stop", "60 per minute", visitor_network),
     ("pages.request_preview", "60 per minute", user_or_network),
     ("pages.request_details", "60 per minute", user_or_network),
+    ("ops.change_account", "10 per minute;60 per hour", user_or_network),
+    ("ops.invite", "20 per minute;200 per hour", user_or_network),
     ("pages.search", "120 per minute", visitor_network),
     ("pages.suggestions", "600 per minute", visitor_network),
     ("domains.download", "30 per minute", visitor_network),

@@ -57,7 +57,9 @@ def use(browser: FlaskClient, route: Route) -> TestResponse:
 
 
 def test_every_route_has_a_row_and_a_permission(site: Site) -> None:
-    routes = {rule.endpoint for rule in site.app.url_map.iter_rules()}
+    """test_ops.py tries all routes below /ops."""
+    rules = site.app.url_map.iter_rules()
+    routes = {rule.endpoint for rule in rules if not rule.rule.startswith("/ops")}
 
     assert routes == set(ROUTES)
     assert {name for name, route in ROUTES.items() if route.is_private} == SIGNED_IN

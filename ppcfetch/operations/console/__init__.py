@@ -1,0 +1,1 @@
+"""What only the operators' pages show: the overview, recent activity, workers and egresses."""

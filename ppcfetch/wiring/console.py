@@ -1,0 +1,47 @@
+"""What the operators' pages are made of: the commands' services, on the site's connections."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from functools import partial
+
+from ppcfetch.archive.pace import Lane
+from ppcfetch.database.engine import Engine
+from ppcfetch.operations.console.activity import LastHour
+from ppcfetch.operations.console.overview import Overview, read_overview
+from ppcfetch.operations.explain import Explanation, explain_job, explain_jobs
+from ppcfetch.operations.stream_inspector import RedisInspector
+from ppcfetch.redis.connections import Connections
+from ppcfetch.redis.keys import PICTURES, SCRIPTS
+from ppcfetch.settings import Settings
+from ppcfetch.wiring.commands import CommandServices, command_services
+
+
+@dataclass(frozen=True, slots=True)
+class Console:
+    """Everything the operators' pages can use."""
+
+    commands: CommandServices
+    overview: Callable[[], Overview]
+    explain_job: Callable[[int], Explanation]
+    explain_jobs: Callable[[Sequence[int]], Sequence[Explanation]]
+
+
+def make_console(
+    settings: Settings, reading: Engine, writing: Engine, redis: Connections
+) -> Console:
+    """Return the console's services, which open no connections of their own."""
+    commands = command_services(settings, reading, writing, redis)
+    inspector, lease = commands.inspector, settings.limits.lease
+    lanes = {
+        Lane.SEARCHES: inspector,
+        Lane.PICTURES: RedisInspector(redis.rest, PICTURES),
+        Lane.SCRIPTS: RedisInspector(redis.rest, SCRIPTS),
+    }
+    return Console(
+        commands=commands,
+        overview=partial(read_overview, reading, lanes, commands.alarms, LastHour(), lease=lease),
+        explain_job=lambda job: explain_job(
+            reading, inspector, settings, job, broken=commands.examine_servers()
+        ),
+        explain_jobs=partial(explain_jobs, reading, inspector, settings),
+    )

@@ -1,0 +1,23 @@
+"""The audit log."""
+
+from werkzeug.wrappers import Response
+
+from ppcfetch.audit import Action
+from ppcfetch.operations.console.audit_log import read_audit_log
+from web.ops.requests import after_id, commands, field
+from web.ops.responses import PAGE_SIZE, page
+
+
+def show_audit() -> Response:
+    """Show who did what, newest first."""
+    action = field("action")
+    entries = commands().catalogue.read(
+        read_audit_log, PAGE_SIZE + 1, action=action, after=after_id()
+    )
+    return page(
+        "audit",
+        entries=entries[:PAGE_SIZE],
+        after=entries[PAGE_SIZE - 1].id if len(entries) > PAGE_SIZE else None,
+        action=action,
+        actions=sorted(set(Action) - {Action.OTHER}),
+    )

@@ -1,0 +1,56 @@
+"""Jobs, each with the explanation that `ppcfetch explain` gives."""
+
+from collections.abc import Mapping
+
+from werkzeug.wrappers import Response
+
+from ppcfetch.audit import job_target
+from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import InvalidDomain, NotAllowedNow
+from ppcfetch.operations.jobs import JobFilter
+from ppcfetch.pool import Pool
+from ppcfetch.queue.job import JobState
+from ppcfetch.words import _
+from web.ops.requests import after_id, commands, console, field, parse_id
+from web.ops.responses import PAGE_SIZE, page
+
+CHOICES = {"state": list(map(str, JobState)), "pool": list(map(str, Pool))}
+
+
+def list_jobs() -> Response:
+    """Show the newest jobs that the filters select."""
+    filters = {name: field(name) for name in (*CHOICES, "domain", "error") if field(name)}
+    try:
+        jobs, problem = commands().jobs.newest(_filter(filters), PAGE_SIZE + 1), None
+    except (InvalidDomain, NotAllowedNow) as refusal:
+        jobs, problem = [], str(refusal)
+    shown = [job.id for job in jobs[:PAGE_SIZE]]
+    return page(
+        "jobs",
+        problem,
+        explanations=console().explain_jobs(shown),
+        filters=filters,
+        choices=CHOICES,
+        after=shown[-1] if len(jobs) > PAGE_SIZE else None,
+    )
+
+
+def show_job(job: str) -> Response:
+    """Show where a job is, why, and what operators have done to it."""
+    job_id = parse_id(job)
+    found = console().explain_job(job_id)
+    return page("job", found=found, entries=commands().audit.about(job_target(job_id)))
+
+
+def _filter(filters: Mapping[str, str]) -> JobFilter:
+    for name, choices in CHOICES.items():
+        if name in filters and filters[name] not in choices:
+            raise NotAllowedNow(_("The {} must be one of: {}.").format(name, ", ".join(choices)))
+    state, pool, domain = map(filters.get, ("state", "pool", "domain"))
+    return JobFilter(
+        states=frozenset([JobState(state)] if state else []),
+        pool=Pool(pool) if pool else None,
+        domain=DomainName.parse(domain) if domain else None,
+        error=filters.get("error"),
+        after=after_id(),
+    )

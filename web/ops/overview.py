@@ -1,0 +1,115 @@
+"""The first page: what is wrong, what to do, and how the pools are doing."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import datetime
+
+from flask import url_for
+from werkzeug.wrappers import Response
+
+from ppcfetch.catalogue.backlog import describe
+from ppcfetch.operations.alarms import Alarm
+from ppcfetch.operations.console.audit_log import read_audit_log
+from ppcfetch.operations.console.overview import MAX_READ, Overview, PoolOverview
+from ppcfetch.operations.doctor import Condition
+from ppcfetch.operations.status import MAX_COUNTED
+from ppcfetch.pool import Pool
+from ppcfetch.words import _, plural
+from web.ops.requests import commands, console
+from web.ops.responses import page, sentence
+
+RECENT_ACTIONS = 5
+PAGES_OF_ALARMS = {
+    "stuck": (_("See the jobs"), "ops.list_jobs"),
+    "pending": (_("See the workers"), "ops.list_workers"),
+    "jobs_die": (_("Review dead jobs"), "ops.list_dead"),
+}
+"""By the beginning of an alarm's name."""
+
+
+@dataclass(frozen=True, slots=True)
+class Concern:
+    """Something that is wrong, and what to do about it."""
+
+    text: str
+    advice: str = ""
+    command: str = ""
+    since: datetime | None = None
+    link: tuple[str, str] | None = None
+    """Label and address."""
+    resume: Pool | None = None
+
+
+def show_overview() -> Response:
+    """Show what `status` knows."""
+    overview = console().overview()
+    return page(
+        "overview",
+        overview=overview,
+        concerns=list(_concerns(overview)),
+        backlog=describe(overview.backlog),
+        entries=commands().catalogue.read(read_audit_log, RECENT_ACTIONS),
+        most=MAX_COUNTED,
+    )
+
+
+def _concerns(overview: Overview) -> Iterator[Concern]:
+    """Yield what stops work before what only delays it, and each cause once."""
+    alarms = {alarm.name: alarm for alarm in overview.alarms}
+    if not overview.has_redis:
+        alarms.pop("redis_away", None)
+        yield Concern(
+            _("Redis does not answer, so no job can start."),
+            _("Start it, or correct PPCFETCH_REDIS_URL. Jobs wait safely in the database."),
+        )
+    for pool in overview.pools:
+        if concern := _of_pool(pool):
+            alarms.pop(f"stuck_{pool.state.pool}", None)
+            yield concern
+    yield from map(_of_alarm, alarms.values())
+    paces = (pool.pace for pool in overview.pools if "archive_away" not in alarms)
+    waits = (pace.sentence for pace in paces if pace.continues_at)
+    for wait in dict.fromkeys(waits):
+        yield Concern(wait, _("There is nothing to do: work continues by itself."))
+    dead = sum(pool.state.dead for pool in overview.pools)
+    if dead and "jobs_die" not in alarms:
+        words = plural(dead, "{} dead job needs a decision.", "{} dead jobs need a decision.")
+        least = _("At least {}").format(words) if dead >= MAX_READ else words
+        yield Concern(least, link=_link("jobs_die"))
+
+
+def _of_pool(pool: PoolOverview) -> Concern | None:
+    name, pause = pool.state.pool, pool.state.pause
+    if pause:
+        return Concern(
+            _("The {} pool is paused.").format(name),
+            sentence(_("Paused by {}: {}").format(pause.by, pause.reason or _("no reason given"))),
+            since=pause.since,
+            resume=name,
+        )
+    if pool.condition is Condition.STOPPED:
+        return Concern(
+            _("The {} pool has stopped: no worker is running.").format(name),
+            _("Nothing is lost, and its jobs start as soon as a worker does. Start one with"),
+            command=f"ppcfetch worker --pool {name}",
+        )
+    return None
+
+
+def _of_alarm(alarm: Alarm) -> Concern:
+    """Split a message, whose last clause says what to do."""
+    cause, *rest = alarm.message.rsplit("; ", 1)
+    advice = "".join(rest)
+    return Concern(
+        sentence(cause),
+        f"{advice}." if advice.startswith("ppcfetch ") else sentence(advice),
+        since=alarm.since,
+        link=_link(alarm.name),
+    )
+
+
+def _link(alarm: str) -> tuple[str, str] | None:
+    for beginning, (label, endpoint) in PAGES_OF_ALARMS.items():
+        if alarm.startswith(beginning):
+            return label, url_for(endpoint)
+    return None

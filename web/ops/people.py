@@ -1,0 +1,106 @@
+"""Invite, disable and promote people."""
+
+from contextlib import suppress
+
+from flask import request
+from werkzeug.exceptions import BadRequest
+from werkzeug.wrappers import Response
+
+from ppcfetch.accounts.administration import (
+    Person,
+    change_user,
+    create_account,
+    list_people,
+    read_person,
+    user_target,
+)
+from ppcfetch.accounts.links import LIFE
+from ppcfetch.accounts.users import EmailAddress, User
+from ppcfetch.audit import Action
+from ppcfetch.errors import NotAllowedNow
+from ppcfetch.words import _
+from web.http.visitor import require_user, services, site
+from web.ops.requests import by_this_operator, commands, field, parse_id
+from web.ops.responses import PAGE_SIZE, done, page
+from web.password_links import queue_link
+
+CHANGES = {
+    Action.MAKE_OPERATOR: _("{} is now an operator."),
+    Action.REMOVE_OPERATOR: _("{} is no longer an operator."),
+    Action.DISABLE_USER: _("{} is disabled and was signed out."),
+    Action.ENABLE_USER: _("{} can sign in again."),
+}
+NEED_PASSWORD = frozenset({Action.MAKE_OPERATOR, Action.SET_PASSWORD})
+"""With these, a stolen session could become a lasting way in."""
+
+
+def list_accounts(problem: str | None = None) -> Response:
+    """Show the accounts by address, and the form that invites."""
+    query = field("q")
+    people = commands().catalogue.read(
+        list_people, containing=query, after=field("after"), count=PAGE_SIZE + 1
+    )
+    return page(
+        "people",
+        problem,
+        people=people[:PAGE_SIZE],
+        query=query,
+        after=people[PAGE_SIZE - 1].email if len(people) > PAGE_SIZE else None,
+        email=field("email"),
+        sends_mail=services().send_mail is not None,
+    )
+
+
+def invite() -> Response:
+    """Create an ordinary account, whose owner chooses the password."""
+    action = by_this_operator(Action.ADD_USER)
+    try:
+        user = create_account(
+            commands().writing, field("email"), None, action, passwords=services().passwords
+        )
+    except NotAllowedNow as refusal:
+        return list_accounts(str(refusal))
+    return _hand_over_link(user, is_invitation=True)
+
+
+def show_account(person: str, problem: str | None = None) -> Response:
+    """Show an account and what can be done with it."""
+    found = commands().catalogue.read(read_person, parse_id(person))
+    entries = commands().audit.about(user_target(found.id))
+    return page(
+        "person",
+        problem,
+        person=found,
+        entries=entries,
+        sends_mail=services().send_mail is not None,
+    )
+
+
+def change_account(person: str) -> Response:
+    """Change the role or state of an account, or let its owner set a new password."""
+    found = commands().catalogue.read(read_person, parse_id(person))
+    action = by_this_operator(Action(field("change")))
+    if action.action in NEED_PASSWORD and not _knows_password():
+        return show_account(person, _("Your current password is incorrect."))
+    if action.action is Action.SET_PASSWORD:
+        commands().audit.note(action, user_target(found.id))
+        return _hand_over_link(found, is_invitation=False)
+    if action.action not in CHANGES:
+        raise BadRequest
+    change_user(commands().writing, EmailAddress(found.email), action)
+    return done("ops.list_accounts", CHANGES[action.action].format(found.email))
+
+
+def _knows_password() -> bool:
+    account = services().users.by_email(EmailAddress(require_user().email))
+    given = request.form.get("current", "")
+    return services().passwords.verify(account.password_hash if account else None, given)
+
+
+def _hand_over_link(owner: User | Person, *, is_invitation: bool) -> Response:
+    """Mail a link that sets the password. If no mail can go there, show it this once."""
+    with suppress(NotAllowedNow):
+        if queue_link(EmailAddress(owner.email), is_invitation=is_invitation):
+            return done("ops.list_accounts", _("A link is on its way to {}.").format(owner.email))
+    link = f"{site().address}/password/{services().links.create(owner.id)}"
+    return page("link", email=owner.email, link=link, life=LIFE)

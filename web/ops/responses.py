@@ -1,0 +1,38 @@
+"""Pages of the console, and where its forms lead."""
+
+from http import HTTPStatus
+
+from flask import make_response, redirect, render_template, request, url_for
+from werkzeug.wrappers import Response
+
+from ppcfetch.logs import without_passwords
+from ppcfetch.words import plain
+from web.http.notes import Note, leave_note
+
+PAGE_SIZE = 50
+MAX_DIAGNOSTIC_LENGTH = 1000
+
+
+def page(name: str, problem: str | None = None, **values: object) -> Response:
+    """Render a page, or only its live part for an update. `problem` says what was refused."""
+    layout = "ops/update.html" if "HX-Request" in request.headers else "ops/layout.html"
+    body = render_template(f"ops/{name}.html", layout=layout, problem=problem, **values)
+    return make_response(body, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)
+
+
+def done(endpoint: str, result: str) -> Response:
+    """Lead to a page that says what a form has done."""
+    response = redirect(url_for(endpoint), HTTPStatus.SEE_OTHER)
+    leave_note(response, Note(result))
+    return response
+
+
+def diagnostic(text: str | None) -> str:
+    """Return an error or explanation on one line, without the passwords of addresses in it."""
+    return plain(without_passwords(" ".join((text or "").split())), MAX_DIAGNOSTIC_LENGTH)
+
+
+def sentence(clause: object) -> str:
+    """Turn a clause that was written for a terminal into a sentence."""
+    text = diagnostic(str(clause))
+    return f"{text[:1].upper()}{text[1:].rstrip('.')}." if text else ""
