@@ -34,7 +34,8 @@ SELECT extract(epoch FROM pg_postmaster_start_time()) = %(started)s AND EXISTS (
 _TRY_ROLE = b"""
 SELECT replace(current_setting('search_path'), '"$user"', quote_ident(session_user)),
     set_config('role', %(role)s, true)
-WHERE has_table_privilege(to_regrole(%(role)s), to_regclass('domains'), 'SELECT') IS NOT FALSE
+WHERE pg_has_role(to_regrole(%(role)s), 'MEMBER')
+    AND has_table_privilege(to_regrole(%(role)s), to_regclass('domains'), 'SELECT') IS NOT FALSE
 """
 _FREE_SLOTS = b"""
 SELECT least(
@@ -94,7 +95,11 @@ class GuardedConnection(psycopg.Connection[Any]):
     def wait(self, gen: PQGen[Result], *args: Any, **options: Any) -> Result:
         """Wait for the server, as every call of the driver does. Raises: NoAnswer."""
         try:
-            return super().wait(self._with_deadline(gen), *args, **options)
+            waits_for = next(gen)
+        except StopIteration as end:  # as for most rows of a COPY, which have already arrived
+            return end.value  # type: ignore[no-any-return]
+        try:
+            return super().wait(self._with_deadline(gen, waits_for), *args, **options)
         except NoAnswer:
             _failed_at[self._host] = monotonic()
             self.pgconn.finish()
@@ -159,10 +164,10 @@ class GuardedConnection(psycopg.Connection[Any]):
         self.autocommit = False
         self.max_silence = usual
 
-    def _with_deadline(self, steps: PQGen[Result]) -> PQGen[Result]:
+    def _with_deadline(self, steps: PQGen[Result], waits_for: Any) -> PQGen[Result]:
         """Pass the driver's steps on; it reports several times a second that nothing has come."""
+        silent_since = None
         try:
-            waits_for, silent_since = next(steps), None
             while True:
                 ready = yield waits_for
                 if ready:
