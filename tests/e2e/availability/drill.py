@@ -16,12 +16,15 @@ LATER = "ads-120.example"
 VIEW_EVERY_SECONDS = 0.5
 PATIENCE = 180
 _FIRST_PAGE_AFTER = """
-SELECT extract(epoch FROM min(written_at))::float FROM page_log WHERE written_at > to_timestamp(%s)
+SELECT extract(epoch FROM min(written_at))::float FROM page_log
+WHERE written_at > to_timestamp(%s) AND (job_id = (SELECT min(job_id) FROM page_log)) = %s
 """
+"""Of the first fetch, or of any other."""
 _DOUBLED = """
 SELECT (SELECT sum(new) FROM page_log) - (SELECT count(*) FROM ads)
-    + (SELECT count(*) - count(DISTINCT (job_id, cursor_in)) FROM page_log)
+    + (SELECT count(cursor_in) - count(DISTINCT job_id || cursor_in) FROM page_log)
 """
+"""Ads counted twice and pages stored twice, but for the first page, which a fetch reads again."""
 
 
 @dataclass(frozen=True)
@@ -31,6 +34,7 @@ class Figures:
     promoted: float
     readable: float
     moving: float
+    new_work: float
     views: int
     failed_views: int
     lost: int
@@ -58,15 +62,15 @@ class Drill:
             promoted = promotion.result()
             then()
             plant.database = new_primary or plant.database  # only for the test's own queries
+            wait_until(lambda: _readable_at(views, promoted), describe="pages can be read")
+            self._visitor.refresh(LATER).raise_for_status()
             moving = wait_until(
-                lambda: plant.one(_FIRST_PAGE_AFTER, promoted),
+                lambda: plant.one(_FIRST_PAGE_AFTER, promoted, "yes"),
                 describe="the fetch continues",
                 timeout=PATIENCE,
             )
             plant.behave()
             plant.wait_for_end(self.domain)
-            wait_until(lambda: _readable_at(views, promoted), describe="pages can be read")
-            self._visitor.refresh(LATER)
             plant.wait_for_end(LATER)
         wait_until(
             lambda: ask(f"{plant.site}/readyz").json()["status"] == "ok",
@@ -76,14 +80,15 @@ class Drill:
             promoted=promoted - began,
             readable=_readable_at(views, promoted) - promoted,
             moving=moving - promoted,
+            new_work=plant.one(_FIRST_PAGE_AFTER, promoted, "no") - promoted,
             views=len(views),
             failed_views=sum(status != 200 for _, _, status in views),
             lost=len(plant.truth(self.domain).keys() - plant.stored(self.domain).keys()),
             doubled=plant.one(_DOUBLED),
         )
-        assert (figures.lost, figures.doubled) == (0, 0)
+        assert (figures.lost, figures.doubled) == (0, 0), figures
         assert_truth(plant, self.domain)
-        assert {status for _, _, status in views} <= {200, 503}
+        assert {status for _, _, status in views} <= {200, 503}, views
         assert [one.name for one in self._running if one.popen.poll() is not None] == []
         return figures
 

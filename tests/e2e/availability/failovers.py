@@ -49,12 +49,13 @@ def judge(request, capsys):
         with capsys.disabled():
             print(  # noqa: T201 - the result
                 f"\n{request.node.name}: promoted in {figures.promoted:.1f} s;"
-                f" then readable in {figures.readable:.1f} s, moving in {figures.moving:.1f} s;"
+                f" then readable in {figures.readable:.1f} s, moving in {figures.moving:.1f} s,"
+                f" a new check in {figures.new_work:.1f} s;"
                 f" {figures.failed_views} of {figures.views} views failed;"
                 f" {figures.lost} lost, {figures.doubled} doubled"
             )
         assert figures.readable <= (READABLE_AFTER_FREEZE if fault == "freeze" else READABLE)
-        assert figures.moving <= leases * LEASE
+        assert max(figures.moving, figures.new_work) <= leases * LEASE
 
     return report
 

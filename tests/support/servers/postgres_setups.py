@@ -161,7 +161,7 @@ class Patroni:
                 **dict.fromkeys(("listen", "connect_address"), f"127.0.0.1:{port}"),
                 "data_dir": str(node.folder / "data"),
                 "pgpass": str(node.folder / "pgpass"),
-                "bin_dir": str(postgres_servers()[0].program.parent),
+                "bin_dir": str(postgres_servers()[0].program.resolve().parent),
                 "parameters": SETTINGS,
                 "basebackup": [{"checkpoint": "fast"}, "no-sync"],
                 "pg_hba": [f"host {to} all 127.0.0.1/32 md5" for to in ("all", "replication")],
