@@ -26,7 +26,13 @@ from tests.support.waiting import wait_until
 
 _TESTS = Path(__file__).parent
 _LAYERS_WITHOUT_SOCKETS = {"unit", "simulation"}
-_LONGEST = ("test_chaos.py", "test_incident_command.py", "test_crash_matrix.py")
+_LONGEST = (
+    "test_chaos.py",
+    "test_incident_command.py",
+    "test_crash_matrix.py",
+    "test_proofs_can_fail.py",
+    "test_site_in_a_browser.py",
+)
 _SLOW_LAYERS = ("simulation", "e2e", "browser", "contract", "unit", "bench")
 _PROCESSORS = structlog.get_config()["processors"]
 _LOOPBACK = ["127.0.0.1", "::1", "localhost"]

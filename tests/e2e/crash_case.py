@@ -23,7 +23,8 @@ from tests.support.waiting import PATIENCE, wait_until
 
 LEASE_SECONDS = 1.0
 SLEEP_LEASES = 3
-MAX_LEASES = 12 if os.environ.get("SOAK") == "1" else PATIENCE / LEASE_SECONDS
+IS_SOAK = os.environ.get("SOAK") == "1"
+MAX_LEASES = 12 if IS_SOAK else PATIENCE / LEASE_SECONDS
 """On an idle machine everything ends within five. Only `make soak` expects such a machine."""
 MAX_STARTS = 5
 MAX_LEASES_OF_A_JOB = 6
@@ -34,7 +35,8 @@ STREAM = "{ppcfetch}:interactive"
 GROUP = "workers"
 SETTINGS = {
     "PPCFETCH_LEASE_SECONDS": str(LEASE_SECONDS),
-    "PPCFETCH_SWEEP_SECONDS": "0.25",
+    "PPCFETCH_SWEEP_SECONDS": "0.5",
+    "PPCFETCH_STALL_SECONDS": "60",
     "PPCFETCH_MAX_STARTS": str(MAX_STARTS),
 }
 
@@ -44,7 +46,7 @@ class NotReached(AssertionError):
 
 
 class Late(AssertionError):
-    """The jobs did not end in time: something is stuck, or the machine is too busy."""
+    """The jobs took too long or too many leases: something is wrong, or the machine is too busy."""
 
 
 @dataclass(frozen=True)
@@ -220,13 +222,14 @@ class Case:
         events = [e for process in self.plant.processes for e in process.events()]
         assert not [e for e in events if e["event"] == "handler.failed"]
         leases = {row["id"]: row["fence"] for row in self.plant.query("SELECT id, fence FROM jobs")}
-        for job, fence in leases.items():
-            causes = sum(e["event"] in CAUSES and e["job"] == job for e in events)
-            assert fence <= min(2 + causes, MAX_LEASES_OF_A_JOB), (job, fence, causes)
         stored = int(self.plant.one("SELECT count(*) FROM page_log"))
         repeats = self._asked() - asked_before - stored
         most = sum(fence - 1 for fence in leases.values())
         assert 0 <= repeats <= most, (repeats, leases)
+        for job, fence in leases.items():
+            causes = sum(e["event"] in CAUSES and e["job"] == job for e in events)
+            if fence > 2 + causes or (IS_SOAK and fence > MAX_LEASES_OF_A_JOB):
+                raise Late(f"job {job} had {fence} leases, and {causes} ended for a known reason")
 
     def _check_pages(self) -> None:
         pages = self.plant.query("SELECT * FROM page_log ORDER BY job_id, page")

@@ -20,6 +20,7 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import ppcfetch.cli
+from ppcfetch import http
 from ppcfetch.cli import main
 from tests.e2e import crashing_worker
 from tests.support.templates import share_compiled_templates
@@ -33,6 +34,8 @@ WARM = (
     "ppcfetch.wiring.worker",
     "workers.main",
     "web.wsgi",
+    "anyio._backends._asyncio",
+    "httpcore",
     "psycopg",
     "sqlalchemy.dialects.postgresql.psycopg",
 )
@@ -44,6 +47,7 @@ def serve() -> None:
     gc.disable()
     for module in WARM:
         importlib.import_module(module)
+    http.Client()  # loads the certificate authorities, and starts no thread
     gc.freeze()
     gc.enable()
     os.write(1, b"ready\n")
@@ -65,6 +69,7 @@ def serve() -> None:
             reap(children)
     for pid in children:
         with suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGKILL)  # it may not have its own group yet
             os.killpg(pid, signal.SIGKILL)
         os.waitpid(pid, 0)
 
@@ -84,12 +89,10 @@ def fork(command: dict[str, Any]) -> int:
     """Fork a child that runs the command; return its process ID."""
     pid = os.fork()
     if pid:
-        with suppress(OSError):
-            os.setpgid(pid, pid)
         return pid
     code = 1
     try:
-        os.setpgid(0, 0)
+        os.setsid()  # as under `up`; Linux shares the cores between sessions
         os.execv = os.execve = run_module
         os.chdir(command["folder"])
         log = os.open(command["log"], os.O_WRONLY | os.O_CREAT | os.O_APPEND)

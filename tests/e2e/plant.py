@@ -32,7 +32,7 @@ from tests.support.logins import as_login
 from tests.support.servers.embedded import libpq
 from tests.support.waiting import PATIENCE, wait_until
 
-SHORT_LEASES = {"PPCFETCH_LEASE_SECONDS": "2"}
+SHORT_LEASES = {"PPCFETCH_LEASE_SECONDS": "2", "PPCFETCH_STALL_SECONDS": "60"}
 """For tests that wait for a lease to expire. On a busy machine, a healthy worker can lose one."""
 SLOW_PAGE_MS = 400
 """Leaves a test ample time to interrupt a fetch; afterwards it lets the archive answer at once."""
@@ -331,7 +331,7 @@ class Plant:
         def answers() -> bool:
             assert process.popen.poll() is None, process.log.read_text()
             with suppress(httpx.HTTPError):
-                return ask(address, timeout=2).is_success
+                return ask(address).is_success
             return False
 
         wait_until(answers, describe=f"{process.name} answers; see {process.log}")

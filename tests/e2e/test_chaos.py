@@ -35,7 +35,7 @@ def test_random_faults_on_real_servers_lose_and_double_nothing() -> None:
 
     outcome = play_many(seeds, at_once=AT_ONCE, print_line=lambda _line: None, timed=False)
 
-    assert outcome.faults() == []
+    assert not outcome.faults(), "\n".join(outcome.faults())
     assert outcome.together.schedules == len(seeds)
 
 

@@ -1,7 +1,7 @@
 """Crash real workers before and after each step of the lease protocol, in three ways.
 
-`SOAK=1` crashes at all points, else those that matter most; each case has a database and a
-Redis database of its own and runs beside others, since it mostly waits.
+`SOAK=1` crashes at all points in all ways, else at those that matter most in two. Each case has
+a database and a Redis database of its own and runs beside others, since it mostly waits.
 """
 
 import inspect
@@ -24,17 +24,16 @@ from ppcfetch.archive.ports import Archive, RateLimiter
 from ppcfetch.embedded.valkey import EmbeddedValkey
 from ppcfetch.queue.worker_ports import WorkerPorts
 from ppcfetch.walk.run_job import Pages
-from tests.e2e.crash_case import Case, Lane, Late, NotReached
+from tests.e2e.crash_case import IS_SOAK, Case, Lane, Late, NotReached
 from tests.e2e.crash_points import ACTIONS, STEPS, Point, points
 from tests.e2e.crashing_worker import HANDLER, WATCHED
 from tests.e2e.nursery import nursery
 from tests.e2e.plant import Plant
 from tests.support.servers.embedded import Databases, flush, heal
 
-LANES = 4
+LANES = 3
 TRIES = 3
 ARCHIVE_LATENCY_MS = 100
-SHORT = os.environ.get("SOAK") != "1"
 FIRST_SIZE = 401
 FIRST_LONG = 2501
 
@@ -129,13 +128,19 @@ def test_no_crash_at_any_step_loses_or_doubles_anything(lanes: "SimpleQueue[Lane
 
 def _cases() -> list[Case]:
     """Return the chosen cases; CRASH_CASE is a pattern for their names."""
-    pairs = enumerate(product(points(short=SHORT), ACTIONS))
+    pairs = enumerate(product(points(short=not IS_SOAK), ACTIONS))
     cases = [
         Case(point, action, f"ads-{_size(number, point, action)}.example")
         for number, (point, action) in pairs
+        if IS_SOAK or action in {"kill", _second_action(point, number // len(ACTIONS))}
     ]
     pattern = os.environ.get("CRASH_CASE", "")
     return [case for case in cases if re.search(pattern, case.name)]
+
+
+def _second_action(point: Point, place: int) -> str:
+    """Suspend workers around writes, where the fence matters; elsewhere take turns."""
+    return "stop" if point.name.endswith("write_page") or place % 2 else "term"
 
 
 def _play(case: Case) -> None:

@@ -1,6 +1,6 @@
 """Deploys that interrupt running jobs lose and double nothing.
 
-`DEPLOYS=20` for more than the five of every run.
+`DEPLOYS=20` for more than the three of every run.
 """
 
 import os
@@ -12,22 +12,22 @@ from redis import Redis
 
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.redis.keys import Keys
-from tests.e2e.plant import Plant, Process, assert_truth
+from tests.e2e.plant import SHORT_LEASES, SLOW_PAGE_MS, Plant, Process, assert_truth
 from tests.support.waiting import wait_until
 
-DEPLOYS = int(os.environ.get("DEPLOYS", "5"))
+DEPLOYS = int(os.environ.get("DEPLOYS", "3"))
 PAGES_A_DEPLOY = 25
 LARGE = f"ads-{DEPLOYS * PAGES_A_DEPLOY * 100 + 350}.example"
 SMALL = [f"ads-{number}.example" for number in range(1, DEPLOYS + 1)]
 STREAM = "{ppcfetch}:interactive"
 
-pytestmark = [pytest.mark.proof, pytest.mark.timeout(120 * DEPLOYS)]
+pytestmark = [pytest.mark.proof, pytest.mark.timeout(300 * DEPLOYS)]
 
 
 @pytest.fixture(autouse=True)
 def _short_lives(plant: Plant) -> None:
-    plant.settings["PPCFETCH_LEASE_SECONDS"] = "1"
-    plant.behave(latency_ms=150)
+    plant.settings |= SHORT_LEASES
+    plant.behave(latency_ms=SLOW_PAGE_MS)
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])

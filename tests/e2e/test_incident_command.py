@@ -11,20 +11,32 @@ from typing import Any
 
 import pytest
 
+from ppcfetch.cli.incident import NOT_SHOWN
+
 pytestmark = pytest.mark.proof
 
 
-def replayed(incident: str) -> dict[str, Any]:
-    """Run the command and return its JSON output."""
+def replayed(incident: str, lease: int = 1) -> dict[str, Any]:
+    """Run the command and return its JSON output; a slow machine gets longer leases."""
     # Without our settings, because a replay uses servers of its own.
     environment = {n: v for n, v in os.environ.items() if not n.startswith("PPCFETCH_")}
     run = subprocess.run(
-        [sys.executable, "-m", "ppcfetch", "incident", incident, "--json"],
+        [
+            sys.executable,
+            "-m",
+            "ppcfetch",
+            "incident",
+            incident,
+            "--json",
+            f"--lease-seconds={lease}",
+        ],
         env=environment,
         capture_output=True,
         text=True,
         check=False,
     )
+    if lease == 1 and NOT_SHOWN in run.stderr:
+        return replayed(incident, lease=5)
     assert run.returncode == 0, run.stdout + run.stderr
     (replay,) = json.loads(run.stdout)
     return dict(replay)

@@ -88,7 +88,7 @@ def test_a_worker_that_is_asked_to_stop_ends_though_the_database_hangs(plant: Pl
     plant.settings |= SHORT_LEASES
     visitor = plant.visitor()
     plant.behave(latency_ms=SLOW_PAGE_MS)
-    worker = plant.start_worker()
+    worker = plant.start_worker(PPCFETCH_STALL_SECONDS="8")
     visitor.refresh(DOMAIN)
     plant.wait_for_pages(DOMAIN, 2)
     sessions = plant.query(

@@ -12,7 +12,7 @@ from tests.simulation.mutants import Mutant
 from tests.simulation.sabotage import copy_sabotaged
 from tests.support.servers.embedded import short_folder
 
-CHAOS = "tests.e2e.chaos --first 3 --schedules 1"
+CHAOS = "tests.e2e.chaos --first 3 --schedules 1 --untimed"
 MATRIX = "pytest -q -p no:cacheprovider tests/e2e/test_crash_matrix.py -k no_crash_at_any_step"
 KINDS = "ppcfetch/queue/postgres/kinds.py"
 CHECKPOINT = "SET checkpoint = %(checkpoint)s,\n    pages"

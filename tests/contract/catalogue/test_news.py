@@ -2,8 +2,10 @@
 
 from collections.abc import Sequence
 from datetime import datetime, timedelta
+from functools import cache
 from typing import Any
 
+import pytest
 from sqlalchemy import Engine, text
 
 from ppcfetch.archive.ad import Ad
@@ -20,16 +22,25 @@ from tests.contract.pages_rig import ad, fetched, lease_of, page, rows, walk
 DAY = timedelta(days=1)
 SHOES = DomainName("shoes.example")
 HATS = DomainName("hats.example")
-TODAY = datetime.now(PACIFIC)
+
+
+@cache
+def today() -> datetime:
+    return datetime.now(PACIFIC)
+
+
+@pytest.fixture(autouse=True)
+def _own_today() -> None:
+    today.cache_clear()
 
 
 def ago(days: float) -> datetime:
-    return TODAY - days * DAY
+    return today() - days * DAY
 
 
 def started(days: float, number: int, **values: Any) -> Ad:
     """Return an ad that was first shown that many days ago, and last today."""
-    return ad(number, **{"first_shown": ago(days), "last_shown": TODAY, **values})
+    return ad(number, **{"first_shown": ago(days), "last_shown": today(), **values})
 
 
 def run(engine: Engine, statement: str, **values: object) -> None:
@@ -172,7 +183,7 @@ def test_a_wording_is_new_if_only_new_ads_have_it(engine: Engine, catalogue: Cat
     assert found == [("Desk Lamps From $24", "Desk Lamps From $29"), ("Gift Cards", None)]
     assert [len(one.same.ads) for one in news.wordings] == [2, 1]
     assert (
-        headline(news, TODAY) == "Reworded: Desk Lamps From $24 (was: Desk Lamps From $29), 2 ads"
+        headline(news, today()) == "Reworded: Desk Lamps From $24 (was: Desk Lamps From $29), 2 ads"
     )
 
 
@@ -181,7 +192,7 @@ def test_a_wording_is_no_news_while_an_older_active_ad_is_unread(engine, catalog
     checked(engine, 1, started(3, 3), started(3, 4), started(3, 5))
     says(engine, "Winter Coats", 3, 4)
     says(engine, "Gift Cards", 5)
-    assert headline(since(catalogue, 5), TODAY) == "New ads saying: Winter Coats, 2 ads"
+    assert headline(since(catalogue, 5), today()) == "New ads saying: Winter Coats, 2 ads"
 
     says(engine, None, 1)
     run(engine, "UPDATE ad_content SET to_transcribe = true WHERE wording IS NULL")
@@ -223,7 +234,7 @@ def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) ->
     assert [news.is_news for news in found] == [True] * 5 + [False]
     assert [is_warning(news) for news in found] == [True] + [False] * 5
     weekday = ago(2).strftime("%A")
-    assert [headline(news, TODAY) for news in found] == [
+    assert [headline(news, today()) for news in found] == [
         f"Somebody else pays: Summit Resale, 1 ad since {weekday}",
         f"New advertiser: Summit Resale, 1 ad since {weekday}",
         "New advertiser: Owner Ltd, probably its own, 1 ad",

@@ -22,6 +22,7 @@ def main() -> int:
     parser.add_argument("--schedules", type=int, default=100)
     parser.add_argument("--at-once", type=int, default=AT_ONCE)
     parser.add_argument("--json", type=Path)
+    parser.add_argument("--untimed", action="store_true", help="as make proof: judge no speed")
     chosen = parser.parse_args()
     level = structlog.make_filtering_bound_logger(logging.ERROR)
     structlog.configure(wrapper_class=level)
@@ -32,7 +33,9 @@ def main() -> int:
             chosen.json.write_text(f"{text}\n", encoding="utf-8")
 
     seeds = range(chosen.first, chosen.first + chosen.schedules)
-    faults = play_many(seeds, at_once=chosen.at_once, print_line=_print_line, keep=keep).faults()
+    faults = play_many(
+        seeds, at_once=chosen.at_once, print_line=_print_line, keep=keep, timed=not chosen.untimed
+    ).faults()
     for fault in faults:
         _print_line(fault)
     return int(bool(faults))

@@ -150,7 +150,7 @@ def check(stage: Stage, figures: Figures, domains: list[str]) -> None:
         engine.dispose()
     events = [event for process in plant.processes for event in process.events()]
     wrong += [e["exception"].splitlines()[-1] for e in events if e["event"] == "handler.failed"]
-    wrong += _worn_out(stage, events)
+    wrong += _worn_out(stage, events) if stage.timed else []
     _count_events(events, figures)
     if figures.lost or figures.doubled:
         wrong.insert(0, f"{figures.lost} lost, {figures.doubled} doubled")

@@ -28,10 +28,12 @@ class Lane:
     databases: Databases
     nursery: Nursery
     archive: str
+    timed: bool
+    """Whether the machine is expected to keep up with leases of a second."""
 
 
 @contextmanager
-def lanes(number: int) -> Iterator["SimpleQueue[Lane]"]:
+def lanes(number: int, *, timed: bool) -> Iterator["SimpleQueue[Lane]"]:
     """Return this many free lanes; put each one back after use."""
     free: SimpleQueue[Lane] = SimpleQueue()
     with ExitStack() as stack:
@@ -43,7 +45,7 @@ def lanes(number: int) -> Iterator["SimpleQueue[Lane]"]:
             databases = Databases(stack.enter_context(server))
             tune(server)
             databases.drop(databases.migrated())  # Alembic migrates one database at a time
-            free.put(Lane(databases, born, archive))
+            free.put(Lane(databases, born, archive, timed))
         yield free
 
 

@@ -65,7 +65,7 @@ def play_many(
     the machine may have been busy. Nothing else gets a second try.
     """
     outcome, late = Outcome(), list[int]()
-    with lanes(at_once) as free, ThreadPoolExecutor(at_once) as pool:
+    with lanes(at_once, timed=timed) as free, ThreadPoolExecutor(at_once) as pool:
         for seed, figures, why in pool.map(lambda seed: _play(seed, free), seeds):
             if figures is None:
                 outcome.failed[seed] = why

@@ -104,6 +104,7 @@ def play(seed: int, *, folder: Path, lane: Lane) -> Figures:
                 player.play(schedule(seed))
             except AssertionError as wrong:
                 again = f"python -m tests.e2e.chaos --first {seed} --schedules 1"
+                again += "" if lane.timed else " --untimed"
                 message = f"schedule {seed} failed; {again} plays it again:\n{wrong}"
                 raise Failed(message) from wrong
             return player.figures

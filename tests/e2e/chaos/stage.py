@@ -41,6 +41,11 @@ SETTINGS = {
     "PPCFETCH_MAX_ATTEMPTS": "50",
 }
 """A job that kills its workers through a whole schedule has fewer starts, so none may die."""
+UNHURRIED = {
+    "PPCFETCH_STALL_SECONDS": "10",
+    "PPCFETCH_MAX_STARTS": "50",
+    "PPCFETCH_SWEEP_SECONDS": "0.5",
+}
 DOMAINS = "SELECT domain FROM fetches"
 END_SESSIONS = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '{}'"
 
@@ -69,6 +74,7 @@ class Stage:
     plant: Plant
     postgres: EmbeddedPostgres
     valkey: ClockedValkey
+    timed: bool
     posts: list[Post] = field(default_factory=list)
     older: Path | None = None
     lethal: int | None = None
@@ -248,9 +254,9 @@ def stage(folder: Path, lane: Lane) -> Iterator[Stage]:
         stack.callback(valkey.destroy)
         url = lane.databases.migrated()
         stack.callback(lane.databases.drop, url)
-        plant = Plant(folder, url, valkey.url, dict(SETTINGS))
+        plant = Plant(folder, url, valkey.url, SETTINGS | ({} if lane.timed else UNHURRIED))
         plant.archive, plant.nursery = lane.archive, lane.nursery
-        made = Stage(plant, lane.databases.server, valkey)
+        made = Stage(plant, lane.databases.server, valkey, lane.timed)
         stack.callback(_close_links, made)
         stack.callback(plant.stop)
         for number, pool in enumerate(POOLS):
