@@ -1,5 +1,6 @@
 """Requests previews: scripts and pictures, from the archive's own hosts only."""
 
+import re
 import time
 from collections.abc import Callable, Sequence
 from datetime import UTC, datetime, timedelta
@@ -32,6 +33,7 @@ _SCRIPT = "https://displayads-formats.googleusercontent.com/ads/preview/content.
 _GONE = frozenset({HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND, HTTPStatus.GONE})
 """A script whose signature has expired is a bad request."""
 _WEB_PAGE = (b"<!doctype html", b"<html")
+_POSTER_MIRROR = re.compile(r"^https://i[1-9]\.ytimg\.com/")
 _CAPTCHA = b"detected unusual traffic from your computer network"
 
 
@@ -135,7 +137,7 @@ class PreviewClient:
             body = self._get(Request(url, max_bytes=MAX_PICTURE_BYTES), via, by)
             return save_picture(body, has_text=has_text)
 
-        return self._pictures(url, fetch)
+        return self._pictures(_POSTER_MIRROR.sub("https://i.ytimg.com/", url), fetch)
 
     def _get(self, request: Request, via: str, by: float, *, is_page: bool = False) -> bytes:
         """Return a file; `by` is a time of the monotonic clock."""

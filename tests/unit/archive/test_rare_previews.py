@@ -137,3 +137,14 @@ def test_a_useless_overlay_says_nothing(name):
 )
 def test_endless_markup_is_no_ad(piece):
     assert read_html_ad("data-asoch-" + piece * 50_000) is None
+
+
+def test_a_poster_is_stored_under_one_address_whichever_mirror_names_it():
+    preview, truth = listed("finished")[0]
+    path, asked = truth["picture"]["path"], set()
+    client = PreviewClient(connect=InProcess().connect, pictures=lambda url, _: asked.add(url))
+
+    for one in (preview, Preview(PreviewKind.IMAGE, f"https://i3.ytimg.com{path}")):
+        client.read(one, via=DIRECT)
+
+    assert asked == {f"https://i.ytimg.com{path}"}
