@@ -78,6 +78,34 @@ CREATE FUNCTION pieces(words text) RETURNS text[]
     WHERE size = 3 OR place = 1 OR ascii(substr(words, place)) >= x'3040'::integer
 $$;
 
+CREATE FUNCTION revise() RETURNS trigger
+    LANGUAGE plpgsql
+    SET enable_seqscan TO 'off'
+    AS $$
+DECLARE
+    own text := pg_current_xact_id() || ' ' || extract(epoch FROM now());
+    changed text := '';
+BEGIN
+    IF TG_ARGV[0] = 'domain' THEN
+        changed := coalesce(NEW.domain, OLD.domain);
+    ELSIF TG_OP = 'INSERT' THEN
+        -- The pages of an advertiser's other domains say what else it pays for.
+        PERFORM FROM domain_advertisers
+        WHERE advertiser_id = NEW.advertiser_id AND domain <> NEW.domain LIMIT 1;
+        IF NOT FOUND THEN
+            RETURN NULL;
+        END IF;
+    END IF;
+    INSERT INTO revisions VALUES (changed, own) ON CONFLICT DO NOTHING;
+    IF FOUND THEN
+        DELETE FROM revisions WHERE domain = changed AND mark = ANY(ARRAY(
+            SELECT mark FROM revisions WHERE domain = changed AND mark <> own FOR UPDATE SKIP LOCKED
+        ));
+    END IF;
+    RETURN NULL;
+END
+$$;
+
 CREATE TABLE account_mail (
     id bigint NOT NULL,
     email text NOT NULL,
@@ -658,6 +686,17 @@ CREATE TABLE request_count (
 
 COMMENT ON TABLE request_count IS 'requests of the latest day in UTC, for the daily budget';
 
+CREATE TABLE revisions (
+    domain text NOT NULL COLLATE "C",
+    mark text NOT NULL COLLATE "C"
+);
+
+COMMENT ON TABLE revisions IS 'the rows of a domain change with what its ads say; usually there is one';
+
+COMMENT ON COLUMN revisions.domain IS 'empty for changes of advertisers, which concern any domain';
+
+COMMENT ON COLUMN revisions.mark IS 'names the transaction';
+
 CREATE TABLE sessions (
     token_hash bytea NOT NULL,
     user_id bigint NOT NULL,
@@ -892,6 +931,9 @@ ALTER TABLE ONLY preview_backlog
 ALTER TABLE ONLY request_count
     ADD CONSTRAINT request_count_pkey PRIMARY KEY (only_row);
 
+ALTER TABLE ONLY revisions
+    ADD CONSTRAINT revisions_pkey PRIMARY KEY (domain, mark);
+
 ALTER TABLE ONLY sessions
     ADD CONSTRAINT sessions_pkey PRIMARY KEY (token_hash);
 
@@ -1028,6 +1070,12 @@ CREATE TRIGGER jobs_arrive BEFORE INSERT ON jobs FOR EACH ROW EXECUTE FUNCTION j
 CREATE TRIGGER jobs_have_arrived AFTER INSERT ON jobs FOR EACH ROW WHEN ((new.fetch_id IS NOT NULL)) EXECUTE FUNCTION jobs_have_arrived();
 
 CREATE TRIGGER jobs_wait BEFORE UPDATE ON jobs FOR EACH ROW WHEN (((new.state = 'queued'::text) AND (NOT new.admitted) AND ((old.state <> 'queued'::text) OR old.admitted OR (old.pool <> new.pool)))) EXECUTE FUNCTION jobs_wait();
+
+CREATE TRIGGER revise AFTER INSERT OR DELETE OR UPDATE ON ad_content FOR EACH ROW EXECUTE FUNCTION revise('domain');
+
+CREATE TRIGGER revise AFTER UPDATE ON advertisers FOR EACH ROW WHEN ((old.name IS DISTINCT FROM new.name)) EXECUTE FUNCTION revise('all');
+
+CREATE TRIGGER revise AFTER INSERT OR DELETE ON domain_advertisers FOR EACH ROW EXECUTE FUNCTION revise('all');
 
 ALTER TABLE ONLY ad_content
     ADD CONSTRAINT ad_content_picture_fkey FOREIGN KEY (picture) REFERENCES pictures(hash) ON DELETE SET NULL;

@@ -17,6 +17,7 @@ from web import (
 )
 from web.config import SiteConfig
 from web.domain_page import views
+from web.domain_page.cache import PageCache
 from web.domain_page.watching import SharedProgress
 from web.http import (
     assets,
@@ -48,7 +49,8 @@ def create_app(services: Services, site: SiteConfig) -> Flask:
     app.extensions["ppcfetch.services"] = services
     app.extensions["ppcfetch.site"] = site
     app.extensions["ppcfetch.assets"] = assets.hashed_addresses()
-    app.extensions["ppcfetch.progress"] = SharedProgress(services.catalogue.progress)
+    app.extensions["ppcfetch.progress"] = SharedProgress(services.catalogue.state)
+    app.extensions["ppcfetch.pages"] = PageCache(services.catalogue)
     errors.install(app, account.FORMS | password_links.FORMS)
     visitor.install(app)
     responses.install(app, https=site.https)

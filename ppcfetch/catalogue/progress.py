@@ -1,12 +1,15 @@
 """What changes on a domain's page while a fetch runs: its counters, its fetches and the queue."""
 
+from dataclasses import replace
 from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import read_pace
+from ppcfetch.catalogue.backlog import read_backlog
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress, Waiting
 from ppcfetch.domain_name import DomainName
+from ppcfetch.following.verdicts import version_of
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.pauses import read_pause
 from ppcfetch.refresh.fetch import Fetch, FetchState, Freshness
@@ -14,11 +17,22 @@ from ppcfetch.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of, total_of
 
 FETCHES = 10
 
-# The left join returns the time even if the domain is unknown.
-_DOMAIN = text("""
-SELECT clock.now, domains.* FROM (SELECT clock_timestamp() AS now) clock
+# The left join returns the time even if the domain is unknown. Every page of ads that is stored
+# updates the domain's row, and so its xmin.
+_DOMAIN = text(f"""
+SELECT clock.now, domains.*,
+    concat(domains.xmin, ' ', domains.created_at, ' ', {version_of("domains.domain")}, ARRAY(
+        SELECT mark FROM revisions WHERE domain IN (domains.domain, '') ORDER BY domain, mark
+    )) AS revision,
+    (
+        SELECT pool FROM jobs
+        WHERE kind = 'previews' AND subject = :domain AND state IN ('queued', 'running')
+            AND kind <> 'walk'
+        LIMIT 1
+    ) AS previews_pool
+FROM (SELECT clock_timestamp() AS now) clock
 LEFT JOIN domains ON domain = :domain
-""")
+""")  # noqa: S608 -- our own text
 
 _FETCHES = text(f"""
 SELECT {FETCH_COLUMNS} FROM fetches WHERE domain = :domain ORDER BY id DESC LIMIT :count
@@ -26,15 +40,7 @@ SELECT {FETCH_COLUMNS} FROM fetches WHERE domain = :domain ORDER BY id DESC LIMI
 
 FETCH = text(f"SELECT {FETCH_COLUMNS} FROM fetches WHERE id = :id")  # noqa: S608 -- our own names
 
-_PREVIEWS = text("""
-SELECT count(*) FILTER (WHERE state <> 'waiting') AS read, (
-    SELECT pool FROM jobs
-    WHERE kind = 'previews' AND subject = :domain AND state IN ('queued', 'running')
-        AND kind <> 'walk'
-    LIMIT 1
-) AS pool
-FROM ad_content WHERE domain = :domain
-""")
+_READ = text("SELECT count(*) FROM ad_content WHERE domain = :domain AND state <> 'waiting'")
 
 MAX_AHEAD = 1000
 """The most jobs that are counted to find a position in the queue."""
@@ -110,14 +116,23 @@ SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY took) FROM (
 
 def read_progress(connection: Connection, domain: DomainName, lease: timedelta) -> DomainPage:
     """Return what changes on a domain's page while a fetch runs."""
+    page = read_state(connection, domain, lease)
+    read = connection.scalar(_READ, {"domain": domain.name}) if page.known else 0
+    return replace(page, previews=replace(page.previews, read=read))
+
+
+def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> DomainPage:
+    """Return the progress without the number of read ads, so at the same cost for any domain."""
     row = connection.execute(_DOMAIN, {"domain": domain.name}).one()
     if row.domain is None:
         return DomainPage(domain, row.now, known=False)
     found = connection.execute(_FETCHES, {"domain": domain.name, "count": FETCHES})
     # A retried fetch is older than the last one, and still the one that people want to see.
     fetches = sorted(map(fetch_of, found), key=lambda one: one.finished_at or row.now, reverse=True)
-    complete = connection.execute(FETCH, {"id": row.complete_fetch_id}).one_or_none()
-    previews = connection.execute(_PREVIEWS, {"domain": domain.name}).one()
+    complete = next((one for one in fetches if one.id == row.complete_fetch_id), None)
+    if complete is None and row.complete_fetch_id is not None:
+        older = connection.execute(FETCH, {"id": row.complete_fetch_id})
+        complete = next(map(fetch_of, older), None)
     return DomainPage(
         domain=domain,
         now=row.now,
@@ -126,9 +141,11 @@ def read_progress(connection: Connection, domain: DomainName, lease: timedelta) 
         ads=row.ads,
         advertiser_count=row.advertisers,
         fetches=tuple(fetches),
-        complete=None if complete is None else fetch_of(complete),
+        complete=complete,
         waiting=_waiting_of(connection, fetches[0] if fetches else None, row.now, lease),
-        previews=PreviewProgress(previews.read, previews.pool and Pool(previews.pool)),
+        previews=PreviewProgress(pool=row.previews_pool and Pool(row.previews_pool)),
+        backlog=read_backlog(connection, [domain.name]),
+        revision=row.revision,
     )
 
 

@@ -12,7 +12,7 @@ from ppcfetch.catalogue.domain_page import largest_advertisers, read_details
 from ppcfetch.catalogue.export import FileFormat, Selection, export_ads
 from ppcfetch.catalogue.pages.ad import AdPage, read_ad
 from ppcfetch.catalogue.pages.advertiser import AdvertiserPage, read_advertiser
-from ppcfetch.catalogue.progress import FETCH, read_progress
+from ppcfetch.catalogue.progress import FETCH, read_progress, read_state
 from ppcfetch.catalogue.views import (
     AdList,
     AdQuery,
@@ -105,6 +105,10 @@ class Catalogue:
         """Return the part of that page that changes while a fetch runs. Raises: NotFound."""
         with snapshot(self._engine) as connection:
             return _known(read_progress(connection, domain, self._lease))
+
+    def state(self, domain: DomainName) -> DomainPage:
+        """Return just enough of that page to know whether it has changed, also if it is unknown."""
+        return self.read(read_state, domain, self._lease)
 
     def ad(self, advertiser_id: str, creative_id: str) -> AdPage:
         """Return an ad with every domain that it leads to. Raises: NotFound."""

@@ -11,6 +11,7 @@ from enum import StrEnum
 from ppcfetch.archive.ad import Ad, AdFormat, TotalRange
 from ppcfetch.archive.content import Source, Words
 from ppcfetch.archive.pace import Pace
+from ppcfetch.catalogue.backlog import Backlog
 from ppcfetch.catalogue.figures import AsOf, Bounds, Figures, Shown
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.domain_name import DomainName
@@ -239,6 +240,11 @@ class DomainPage:
     newest: tuple[StoredAd, ...] = ()
     """The ads that were first shown most recently."""
     choice: Choice = Choice()
+
+    backlog: Backlog = field(default_factory=Backlog)
+    """Part of the progress, as is the revision."""
+    revision: str = ""
+    """Changes with the domain's ads, their content, its advertisers and their verdicts."""
 
     @property
     def latest(self) -> Fetch | None:

@@ -93,7 +93,7 @@ def _short(row: DomainRow) -> dict[str, object]:
         "new": row.new,
         "gone_quiet": row.gone_quiet,
         "ads": row.ads,
-        "advertisers": row.advertisers,
+        "advertisers": row.advertisers and f"{row.active_advertisers} of {row.advertisers} active",
         "checked": row.checked_at and f"{row.checked_at:%Y-%m-%d}",
     }
 

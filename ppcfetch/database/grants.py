@@ -47,6 +47,7 @@ RIGHTS = {
     "picture_addresses": Rights(READ, READ, WRITE),
     "pictures": Rights(READ, READ, WRITE),
     "preview_backlog": Rights(READ, WRITE, WRITE),
+    "revisions": Rights(READ, WRITE, WRITE),
     # Work
     "blocks": Rights(READ, READ, WRITE),
     "fetches": Rights(READ, WRITE, WRITE),

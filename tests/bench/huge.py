@@ -47,7 +47,7 @@ FROM (
         (ARRAY[1, 1, 1, 2, 2, 3])[1 + abs(hashint8(n * 3) %% 6)] AS format,
         1 + abs(hashint8(n * 5) %% 4) / 2 AS preview,
         abs(hashint8(n * 11) %% 300) AS days,
-        timestamptz '2026-11-29 12:00Z' - abs(hashint8(n * 13)) %% 126144000 * interval '1 second'
+        now() - abs(hashint8(n * 13)) %% 126144000 * interval '1 second'
             AS last_shown
     FROM generate_series(%(first)s::bigint, %(last)s::bigint) n
 ) drawn, fetches WHERE fetches.domain = %(domain)s
@@ -77,11 +77,11 @@ FROM (
 ) counted WHERE domains.domain = %(domain)s
 """
 
-# As much as the site looks at: words for most ads, a picture for each sixth, countries for all.
+# As much as is read unasked: words for most ads, a picture for each sixth, countries for all.
 _CONTENT = """
 INSERT INTO pictures (hash, body, width, height)
 SELECT sha256(n::text::bytea), decode(repeat('00', 20000), 'hex'), 300, 250
-FROM generate_series(1, 20) n
+FROM generate_series(1, 200) n
 ON CONFLICT DO NOTHING;
 INSERT INTO ad_content (domain, advertiser_id, creative_id, state, source, headline, description,
     display_url, landing_url, wording, picture, look, countries)
@@ -90,11 +90,11 @@ SELECT domain, advertiser_id, creative_id, 'read', source, headline, 'Free retur
     CASE WHEN source IS NULL THEN sha256(place::text::bytea) END, place * 7919, '{DE,GB}'
 FROM (
     SELECT *, CASE WHEN place %% 6 > 0 THEN 'picture' END AS source,
-        CASE WHEN place %% 6 > 0 THEN 'Jackets of kind ' || chr(65 + place %% 26) END AS headline
+        CASE WHEN place %% 6 > 0 THEN 'Jackets of kind ' || place END AS headline
     FROM (
-        SELECT *, CAST(1 + row_number() OVER () %% 20 AS integer) AS place FROM (
+        SELECT *, CAST(1 + row_number() OVER () %% 200 AS integer) AS place FROM (
             SELECT domain, advertiser_id, creative_id FROM ads WHERE domain = %(domain)s
-            ORDER BY last_shown DESC LIMIT 300
+            ORDER BY last_shown DESC LIMIT 2000
         ) newest
     ) numbered
 ) said

@@ -23,7 +23,8 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.embedded.valkey import EmbeddedValkey
 from tests.bench.huge import HUGE, SMALL, load
 from tests.support.servers.embedded import Databases, libpq
-from tests.support.site import Site, open_test_site
+from tests.support.site import ADA, Site, open_test_site
+from web.domain_page.cache import PageCache
 
 ROUNDS = 100
 WARM_UP = 20
@@ -47,6 +48,8 @@ def site(address: str, valkey_server: EmbeddedValkey) -> Iterator[Site]:
     """Return the site, without its log."""
     structlog.configure(logger_factory=structlog.ReturnLoggerFactory())
     with open_test_site(address, valkey_server.url) as opened:
+        user = "INSERT INTO users (id, email, password_hash) VALUES (:id, :email, '')"
+        opened.run(user, id=ADA.id, email=ADA.email)
         yield opened
 
 
@@ -65,6 +68,22 @@ def test_pages_over_two_million_ads_against_pages_over_three_hundred(
         )
 
 
+def test_a_strangers_view_against_a_page_without_data(site):
+    get = partial(site.visitor().get, headers={"Accept-Encoding": "gzip"})
+    for name, path in {"terms": "/terms", "unknown domain": "/domains/unknown.example"}.items():
+        bare, full = times(partial(get, path), partial(get, f"/domains/{HUGE}"))
+        print(
+            f"\npages, a stranger's view against {name}: {median(full) / median(bare):.2f} times"
+            f" ({median(full):.1f} against {median(bare):.1f} ms)"
+        )
+
+
+def after_a_change(site, browser, domain):
+    """Open a page of which nothing can be remembered."""
+    site.app.extensions["ppcfetch.pages"] = PageCache(site.services.catalogue)
+    return browser.get(f"/domains/{domain}")
+
+
 def looks(address: str, site: Site, domain: str) -> Iterator[tuple[str, Look]]:
     """Return each kind of page with what looks at it; every look is at another place."""
     name, catalogue, browser = DomainName(domain), site.services.catalogue, site.visitor()
@@ -77,6 +96,8 @@ def looks(address: str, site: Site, domain: str) -> Iterator[tuple[str, Look]]:
     }
     for kind, arguments in pages.items():
         yield kind, partial(browser.get, f"/domains/{domain}{arguments}")
+    yield "signed in, as sent", partial(site.signed_in().get, f"/domains/{domain}")
+    yield "after a change, as sent", partial(after_a_change, site, browser, domain)
     queries = {
         "the domain page": DomainQuery(name),
         "earlier ads": DomainQuery(name, Shown.EARLIER),
@@ -91,7 +112,7 @@ def looks(address: str, site: Site, domain: str) -> Iterator[tuple[str, Look]]:
         listed = AdQuery(name, sort=sort)
         yield f"deep by {sort.value}", partial(older, catalogue, listed, deep)
         yield f"back by {sort.value}", partial(newer, catalogue, listed, deep)
-    yield "progress", partial(catalogue.progress, name)
+    yield "progress", partial(catalogue.state, name)
     yield "words in ads", partial(catalogue.read, look_up, f"jackets domain:{domain}", LIMIT)
 
 

@@ -160,6 +160,7 @@ def test_a_stale_page_requests_a_refresh_and_fills_during_the_fetch(
 ) -> None:
     """The only click after registering is on *Look up*."""
     page = window(base_url=plant.site)
+    load_axe(page)
     plant.behave(latency_ms=2000)
     plant.start_worker()
     page.goto("/register")
@@ -176,11 +177,9 @@ def test_a_stale_page_requests_a_refresh_and_fills_during_the_fetch(
     plant.behave(latency_ms=0)
     expect(page.get_by_role("heading", name="Who pays")).to_be_visible()
     expect(bar).to_contain_text("1,200 ads stored")
-    load_axe(page)
-    page.reload()
 
     expect(page.get_by_role("table").last).to_contain_text("First check: 1,200 ads")
-    assert page.locator("ul.ads > li").count() > 10
+    expect(page.locator(".browse .ads > li")).to_have_count(12)
     assert plant.one("SELECT count(*) FROM fetches") == 1
     assert violations(page) == []
 
@@ -190,6 +189,8 @@ def test_nothing_moves_when_the_bar_changes_and_each_state_is_announced_once(
     window: Window, site: Site, address: str, width: int
 ) -> None:
     store(site)
+    for ad in ADS:
+        site.say(ad, state="none")  # so that nothing is left to read
     page = window(width)
     sign_in(page, address)
     page.goto(f"{address}{ADDRESS}")
@@ -197,7 +198,7 @@ def test_nothing_moves_when_the_bar_changes_and_each_state_is_announced_once(
     before = page.evaluate(four)
 
     store(site, count=251)
-    expect(page.get_by_role("link", name="Show 20 more")).to_be_visible()
+    expect(page.locator("[data-keep=payers]")).to_contain_text("251")
     during = page.evaluate(four)
     announced = page.locator("#voice").text_content()
     ended = a_fetch(id=42, asked_at=NOW - timedelta(seconds=9), finished_at=NOW)
@@ -225,7 +226,7 @@ def test_on_a_phone_visitors_see_no_space_for_buttons_they_do_not_have(
     )
 
     store(site, count=251)
-    expect(page.get_by_role("link", name="Show 20 more")).to_be_in_viewport()
+    expect(page.locator("[data-keep=payers]")).to_contain_text("251")
 
     assert box - words - bar < 64
     assert page.evaluate(tops) == before
@@ -265,7 +266,7 @@ def test_a_page_without_ads_fills_and_then_keeps_its_content(
     for name in ("Who pays", "What the ads say", "When do new ads start?"):
         expect(page.get_by_role("heading", name=name, exact=True)).to_have_count(1)
     store(site, RUNNING, count=251)
-    expect(page.get_by_role("link", name="Show 20 more")).to_be_visible()
+    expect(page.locator("[data-keep=payers]")).to_contain_text("251")
 
     expect(page.get_by_role("heading", name="Who pays")).to_have_count(1)
     expect(page.get_by_role("combobox")).to_have_value("half a wo")

@@ -148,7 +148,7 @@ class Site:
         """Delete everything but three accounts."""
         for limiter in self.app.extensions["limiter"]:
             limiter.reset()
-        progress = SharedProgress(self.services.catalogue.progress)
+        progress = SharedProgress(self.services.catalogue.state)
         self.app.extensions["ppcfetch.progress"] = progress  # the old one remembers for a moment
         with self.engine.begin() as connection:
             empty_tables(connection, first_id=100)  # above those of made accounts and fetches

@@ -5,14 +5,17 @@ from collections.abc import Iterator
 from flask import render_template, request, url_for
 
 from ppcfetch.archive.ad import AdFormat
+from ppcfetch.catalogue.backlog import describe
 from ppcfetch.catalogue.figures import ALL_ADVERTISERS, Bounds, Shown, read_as_of, read_figures
 from ppcfetch.catalogue.views import AdList, AdQuery, AdSort
 from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.catalogue.words import FORMATS, count_ads
 from ppcfetch.domain_name import DomainName
 from ppcfetch.words import _
-from web.domain_page.facets import SHOWN
+from web.domain_page.facets import SHOWN, Option
 from web.domain_page.selection import MAX_ID_LENGTH, one_of
+from web.domain_page.unread import is_missing, reading_form
+from web.domain_page.watching import interval_of
 from web.http.visitor import services
 from web.rendering.formatting import plain
 
@@ -35,6 +38,7 @@ def render(domain: DomainName) -> str:
         after=after,
         before=None if after else _token("before"),
     )
+    state = services().catalogue.state(domain)  # first, so that the last update is not missed
     found = services().catalogue.ads(query, ADS_ON_PAGE)
     chosen = {
         "domain": domain.name,
@@ -43,14 +47,23 @@ def render(domain: DomainName) -> str:
         "advertiser": query.advertiser_id,
         "sort": sort,
     }
+    form = reading_form(state, found.ads)
+    has_unread = any(map(is_missing, found.ads))
+    is_live = form or state.backlog or state.previews.pool
     return render_template(
         "every_ad.html",
+        reading_form=form,
+        has_unread=has_unread,
+        backlog=describe(state.backlog) if state.backlog else None,
+        update=_address(chosen, after=query.after, before=query.before) if is_live else None,
+        every=interval_of(state, has_asked=form is not None),
+        is_update="HX-Request" in request.headers,
         domain=domain.name,
         title=domain.unicode,
         searched=domain.unicode,
         count=count_ads(_count(query, shown)),
         ads=[SameAds((stored,)) for stored in found.ads],
-        filters=list(_filters(query, shown, found, chosen)),
+        filters=[Option(*one, None) for one in _filters(query, shown, found, chosen)],
         sorts=[
             (words, _address(chosen, sort=one), one is sort)
             for one, words in SORTS.items()

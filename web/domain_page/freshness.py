@@ -10,6 +10,7 @@ from markupsafe import Markup, escape
 from ppcfetch.accounts.users import User
 from ppcfetch.archive.ad import TotalRange
 from ppcfetch.archive.pace import NOT_ITS_TURN, Pace
+from ppcfetch.catalogue.backlog import describe
 from ppcfetch.catalogue.views import DomainPage, Waiting
 from ppcfetch.catalogue.words import SHRUNK, count_ads, count_pages, public_error
 from ppcfetch.database.engine import NO_ROOM
@@ -86,7 +87,9 @@ def bar_for(
         return _with_button(bar, page, window, user)
     if page.waiting.needs_consent(page.now):
         button = Action.SIGN_IN if user is None else Action.CHECK
-        bar = replace(_asking(page, latest), action=button, fetch_id=latest.id)
+        bar = replace(
+            _with_previews(_asking(page, latest), page), action=button, fetch_id=latest.id
+        )
         return replace(bar, label=_("Sign in to read all") if user is None else _("Read all"))
     bar = _waiting(page, latest, user) or _running(page, latest)
     bar = replace(bar, is_live=True, fetch_id=latest.id)
@@ -320,6 +323,8 @@ def _by_age(page: DomainPage, complete: Fetch, window: timedelta) -> Bar:
 
 def _with_previews(bar: Bar, page: DomainPage) -> Bar:
     """Say that not all ads can be seen yet, while their previews are read."""
+    if page.backlog:
+        return replace(bar, detail=_joined(bar.detail, describe(page.backlog)), is_live=True)
     if page.previews.pool is None:
         return bar
     reading = _("Texts and pictures of the newest ads are still being read.")

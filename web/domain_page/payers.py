@@ -35,7 +35,7 @@ class PayerRow:
 
 def payer_rows(page: DomainPage, selection: Selection, user_id: int | None) -> Sequence[PayerRow]:
     """Return the rows: a few, unless all are wanted."""
-    ads = (*page.choice.ads, *page.choice.at_other_times)
+    ads = (*page.choice.counted, *page.choice.at_other_times)
     countries: dict[str, set[str]] = {}
     for stored in ads:
         countries.setdefault(stored.ad.advertiser_id, set()).update(stored.content.countries or ())

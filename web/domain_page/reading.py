@@ -4,12 +4,13 @@ from dataclasses import replace
 
 from ppcfetch.catalogue.payers import Evidence, Payer, with_own_verdicts
 from ppcfetch.catalogue.views import DomainPage, DomainQuery
+from web.domain_page.cache import page_cache
 from web.http.visitor import current_user, may_browse, services
 
 
-def read_domain(query: DomainQuery) -> DomainPage:
-    """Return a domain's page for this visitor."""
-    page = services().catalogue.domain_page(query)
+def read_domain(query: DomainQuery, state: DomainPage | None = None) -> DomainPage:
+    """Return a domain's page for this visitor. Pass its state if that was just read."""
+    page = page_cache().page(query, state)
     if (user := current_user()) and any(payer.set_by for payer in page.payers):
         payers = services().catalogue.read(with_own_verdicts, page.domain, page.payers, user.id)
         page = replace(page, payers=tuple(payers))

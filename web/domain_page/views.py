@@ -2,6 +2,7 @@
 
 from contextlib import suppress
 from http import HTTPStatus
+from urllib.parse import parse_qsl
 
 from flask import (
     Blueprint,
@@ -18,38 +19,31 @@ from werkzeug.wrappers import Response as Answer
 from ppcfetch.catalogue.export import FileFormat
 from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.payers import read_payers
-from ppcfetch.catalogue.views import ContentState, DomainPage
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domain_name import DomainName
-from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.errors import NotFound
 from ppcfetch.following.verdicts import Verdict
-from ppcfetch.pool import Pool
-from ppcfetch.refresh.fetch import FetchState
 from ppcfetch.refresh.request import AlreadyFresh
-from ppcfetch.words import _, plain
-from web.domain_page import every_ad
-from web.domain_page.chart import chart_of
+from ppcfetch.words import plain
+from web.domain_page import every_ad, render
 from web.domain_page.download import download_ads
-from web.domain_page.facets import count_of, facets_of, filters_of, heading_of
-from web.domain_page.figures import figures_of
-from web.domain_page.freshness import Action, Bar, bar_for
-from web.domain_page.history import history_of
-from web.domain_page.payers import VERDICTS, payer_rows
-from web.domain_page.reading import read_domain
+from web.domain_page.payers import VERDICTS
 from web.domain_page.refreshing import request_check
-from web.domain_page.selection import MAX_ID_LENGTH, ORDERS, Selection, selection_from
-from web.domain_page.story import story_of
-from web.domain_page.watching import SharedProgress, update_interval, version_of
-from web.domain_page.wordings import cards_of, wordings_of
+from web.domain_page.selection import MAX_ID_LENGTH, selection_from
+from web.domain_page.unread import request_reading
+from web.domain_page.watching import (
+    SharedProgress,
+    content_of,
+    interval_of,
+    version_of,
+)
 from web.http.return_path import with_query
-from web.http.visitor import current_user, require_user, services, site
+from web.http.visitor import require_user, services
 from web.rendering.formatting import safe_path
 
-FILLS = {"HX-Retarget": "#main", "HX-Reselect": "#main", "HX-Reswap": "outerHTML"}
-"""Makes htmx replace the content of the whole page."""
-WITHDRAWN = _(
-    "Your request was withdrawn. There were other requests for this check, so it continued."
-)
+FILLS = {"HX-Retarget": "#main", "HX-Reselect": "#main", "HX-Reswap": "outerMorph"}
+"""Makes htmx change what differs in the whole page."""
+WITHDRAWN = render.WITHDRAWN
 
 blueprint = Blueprint("domains", __name__)
 
@@ -62,31 +56,31 @@ def show(domain: str) -> Answer:
         canonical = with_query(url_for("domains.show", domain=name.name))
         return redirect(canonical, HTTPStatus.MOVED_PERMANENTLY)
     selection = selection_from(name, request.args, archive_today())
-    page = read_domain(selection.query)
+    page = services().catalogue.state(name)
     status = HTTPStatus.OK if page.known else HTTPStatus.NOT_FOUND
-    return make_response(_render(page, selection), status)
+    return make_response(render.render_page(page, selection), status)
 
 
 @blueprint.get("/domains/<domain>/progress")
 def progress(domain: str) -> Answer:
-    """Return the bar of an open page, or nothing if it is still right.
-
-    A page without ads is replaced as a whole, since nothing on it could move unexpectedly.
-    """
-    name = DomainName.parse(domain)
+    """Return what is outdated on an open page: all of it, its bar, or nothing."""
+    name, sent = DomainName.parse(domain), request.args
     shared: SharedProgress = current_app.extensions["ppcfetch.progress"]
     page = shared(name)
-    shown, seen = (request.args.get(key, 0, type=int) for key in ("shown", "seen"))
-    if shown == 0 < page.ads:
-        selection = selection_from(name, {}, archive_day(page.now))
-        whole = read_domain(selection.query)
-        return make_response(_render(whole, selection), HTTPStatus.OK, FILLS)
-    every = _interval(page)
-    if request.args.get("version") == version_of(page) and request.args.get("every") == str(every):
+    if not page.known:
+        raise NotFound(f"nobody has looked up {name} yet")
+    selection = selection_from(name, dict(parse_qsl(sent.get("view", ""))), archive_day(page.now))
+    if "content" in sent:
+        is_outdated = sent["content"] != content_of(page)
+    else:
+        is_outdated = sent.get("shown", 0, type=int) == 0 < page.ads
+    if is_outdated:
+        return make_response(render.render_update(selection), HTTPStatus.OK, FILLS)
+    has_asked = "asked" in sent
+    every = interval_of(page, has_asked=has_asked)
+    if sent.get("version") == version_of(page) and sent.get("every") == str(every):
         return make_response("", HTTPStatus.NO_CONTENT)
-    return make_response(
-        render_template("parts/progress.html", **_live(page, _bar(page), shown=shown, seen=seen))
-    )
+    return make_response(render.render_bar(page, selection, has_asked=has_asked))
 
 
 @blueprint.get("/domains/<domain>/ads")
@@ -114,8 +108,7 @@ def refresh(domain: str) -> Answer:
 @blueprint.post("/domains/<domain>/previews")
 def read_previews(domain: str) -> Answer:
     """Have texts and pictures read now, for a person who has the page open."""
-    with suppress(NotAllowedNow):  # they are read later, then
-        services().content.request_previews(DomainName.parse(domain), require_user().id)
+    request_reading(DomainName.parse(domain))
     return make_response("")
 
 
@@ -187,93 +180,3 @@ def unwatch(domain: str) -> Answer:
     services().watches.remove(require_user().id, name)
     page = safe_path(request.form.get("next"), url_for("domains.show", domain=name.name))
     return redirect(page, HTTPStatus.SEE_OTHER)
-
-
-def _bar(page: DomainPage) -> Bar:
-    user, latest = current_user(), page.latest
-    requested = (
-        user is not None
-        and latest is not None
-        and latest.state is FetchState.ACTIVE
-        and services().requesters.include(latest.id, user.id)
-    )
-    return bar_for(page, site().stale_window, user, requested=requested)
-
-
-def _live(page: DomainPage, bar: Bar, *, shown: int, seen: int) -> dict[str, object]:
-    """Return what the bar needs that changes while a page is open.
-
-    `shown` and `seen` are the ads and the previews that the rest of the page knows.
-    """
-    every = _interval(page)
-    update = url_for(
-        "domains.progress",
-        domain=page.domain.name,
-        shown=shown,
-        seen=seen,
-        every=every,
-        version=version_of(page),
-    )
-    return {
-        "bar": bar,
-        "domain": page.domain.name,
-        "update": update if bar.is_live else None,
-        "every": every,
-        "more_ads": max(0, page.ads - shown),
-        "more_previews": max(0, page.previews.read - seen),
-        "needs_previews": _needs_previews(page),
-    }
-
-
-def _needs_previews(page: DomainPage) -> bool:
-    """Return whether the person sees ads that are not read, and nobody reads them right now."""
-    is_walked = page.latest is not None and page.latest.state is not FetchState.ACTIVE
-    if current_user() is None or not is_walked or page.previews.pool is Pool.INTERACTIVE:
-        return False
-    ads = page.choice.ads
-    return page.previews.pool is not None or any(
-        stored.content.state is ContentState.WAITING for stored in ads
-    )
-
-
-def _interval(page: DomainPage) -> float:
-    """Return the seconds until an open page asks again."""
-    begun = page.latest.asked_at if page.latest else page.now
-    return update_interval(page.now - begun, has_ads=page.ads > 0)
-
-
-def _render(page: DomainPage, selection: Selection) -> str:
-    bar = _bar(page)
-    user = current_user()
-    user_id = user.id if user else None
-    facets = facets_of(page, selection)
-    return render_template(
-        "domain.html",
-        page=page,
-        title=page.domain.unicode,
-        searched=page.domain.unicode,
-        done=WITHDRAWN if _was_withdrawn(bar) else None,
-        watched=user is not None and services().watches.has(user.id, page.domain),
-        watched_list=user and services().watches.list_of(user.id, page.domain),
-        selection=selection,
-        orders=ORDERS,
-        story=story_of(page, selection),
-        figures=figures_of(page, selection),
-        payers=payer_rows(page, selection, user_id),
-        verdicts=VERDICTS,
-        wordings=wordings_of(page, selection),
-        cards=cards_of(page, selection),
-        heading=heading_of(page, selection),
-        chosen=count_of(page, selection),
-        facets=facets,
-        filters=filters_of(facets),
-        history=history_of(page, user_id),
-        chart=chart_of(page.months),
-        **_live(page, bar, shown=page.ads, seen=page.previews.read),
-    )
-
-
-def _was_withdrawn(bar: Bar) -> bool:
-    """Return whether the person has just withdrawn their request, and the fetch continues."""
-    continues = bar.is_live and bar.action is not Action.STOP
-    return continues and request.args.get("withdrawn", type=int) == bar.fetch_id

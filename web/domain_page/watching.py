@@ -9,8 +9,11 @@ from collections.abc import Callable
 from datetime import timedelta
 from hashlib import blake2s
 
+from ppcfetch.catalogue.backlog import describe
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domain_name import DomainName
+from ppcfetch.pool import Pool
+from web.domain_page.cache import data_version
 
 MOMENT = 0.1
 """Seconds for which an answer is used again."""
@@ -22,6 +25,8 @@ FIRST_ADS = ((3, 0.15), (10, 0.5), (60, 1), (600, 2))
 """Up to this age of a check in seconds, a page without ads asks again after this many seconds."""
 MORE_ADS = ((10, 1), (60, 2), (600, 5))
 SELDOM = 15
+READING = 2
+"""Seconds between updates while ads are read for somebody."""
 
 
 def update_interval(age: timedelta, *, has_ads: bool) -> float:
@@ -35,10 +40,29 @@ def version_of(page: DomainPage) -> str:
     latest, waiting = page.latest, page.waiting
     facts = (
         page.ads,
-        page.previews,
+        page.previews.pool,
+        describe(page.backlog),
+        waiting.pace.sentence,
         latest and (latest.id, latest.state, latest.pages, latest.found, latest.started_at),
         (waiting.ahead, waiting.workers, waiting.is_blocked, waiting.resumes_at, waiting.pause),
     )
+    return digest(facts)
+
+
+def content_of(page: DomainPage) -> str:
+    """Return a short text that changes when more than the bar of an open page is outdated."""
+    return digest((data_version(page), page.previews.pool, bool(page.backlog)))
+
+
+def interval_of(page: DomainPage, *, has_asked: bool = False) -> float:
+    """Return the seconds until an open page asks again; it may have asked for ads to be read."""
+    begun = page.latest.asked_at if page.latest else page.now
+    every = update_interval(page.now - begun, has_ads=page.ads > 0)
+    return min(every, READING) if has_asked or page.previews.pool is Pool.INTERACTIVE else every
+
+
+def digest(facts: object) -> str:
+    """Return a short text that is equal for equal facts, in any process."""
     return blake2s(repr(facts).encode(), digest_size=6).hexdigest()
 
 

@@ -104,6 +104,8 @@ def _basis(page: DomainPage, selection: Selection) -> str:
     known = _("Words known for {} of {}.").format(number(choice.with_words), count_ads(ads))
     read = (one for one in choice.counted if one.content.state is not ContentState.WAITING)
     unread = ads - sum(one.count for one in read)
+    if page.backlog.words and not page.backlog:
+        known += " " + _("Nothing is reading the words in pictures at the moment.")
     if unread <= 0:
         return known
     return f"{known} " + plural(unread, "{} has not been read.", "{} have not been read.")

@@ -1,5 +1,6 @@
 "use strict";
-// Requests a refresh once, announces changes, copies text and keeps the theme. Everything works without it.
+// Requests a refresh once, keeps a filling page still, copies text and keeps the theme.
+// Everything works without it.
 (() => {
   const doc = document.documentElement;
 
@@ -31,6 +32,51 @@
   };
   document.addEventListener("htmx:after:swap", announce);
 
+  // While a page fills, the server is told which rows and cards are on screen, to keep their order.
+  const top = (element) => element.getBoundingClientRect().top;
+  const isOnScreen = (element) => top(element) < innerHeight && element.getBoundingClientRect().bottom > 0;
+  const onScreen = () => [...document.querySelectorAll("[data-keep]")].filter(isOnScreen).map((list) => {
+    const seen = [...list.children].filter((item) => top(item) < innerHeight);
+    return [`keep_${list.dataset.keep}`, seen.map((item) => item.dataset.key ?? "").join(" ")];
+  });
+  document.addEventListener("htmx:config:request", (event) => {
+    const { ctx } = event.detail;
+    if (!ctx.sourceElement.matches("[data-fills]")) return;
+    if (document.hidden) event.preventDefault();
+    ctx.kept = onScreen();
+    for (const [name, keys] of ctx.kept) ctx.request.body.set(name, keys);
+  });
+
+  // Whatever grows above it, what is pointed at or at eye level stays where it is.
+  const landmarks = () => {
+    const distance = (one) => (one.matches(":hover, :focus-within") ? -1 : Math.abs(top(one) - innerHeight / 4));
+    const selector = (one) => (one.id ? `#${one.id}`
+      : `[data-keep=${one.parentElement.dataset.keep}] > [data-key="${CSS.escape(one.dataset.key)}"]`);
+    return [...document.querySelectorAll("[data-keep] > [data-key], main h2[id], #figures")]
+      .filter(isOnScreen)
+      .sort((one, other) => distance(one) - distance(other))
+      .map((one) => [selector(one), top(one)]);
+  };
+  document.addEventListener("htmx:before:swap", (event) => {
+    const { ctx, tasks } = event.detail;
+    if (!ctx.kept) return;
+    // The person has scrolled to other rows meanwhile: the next update will respect those.
+    if (String(ctx.kept) !== String(onScreen())) return event.preventDefault();
+    const note = document.querySelector("#main > .note:first-child");
+    if (note) tasks[0]?.fragment.querySelector("#main")?.prepend(note.cloneNode(true));
+    doc.classList.add("filled");
+    doc.style.setProperty("--bar", `${document.querySelector(".fresh")?.offsetHeight ?? 0}px`);
+    ctx.landmarks = scrollY > 0 ? landmarks() : [];
+  });
+  document.addEventListener("htmx:after:swap", ({ detail: { ctx } }) => {
+    const [selector, before] = ctx.landmarks?.find(([one]) => document.querySelector(one)) ?? [];
+    const moved = selector ? top(document.querySelector(selector)) - before : 0;
+    if (moved) scrollBy(0, moved);
+  });
+  document.addEventListener("click", (event) => {
+    if (event.target.id === "sort-again") location.reload();
+  });
+
   const theme = (chosen) => {
     if (chosen === "light" || chosen === "dark") doc.dataset.theme = chosen;
     else delete doc.dataset.theme;
@@ -46,6 +92,10 @@
     theme(chosen);
   });
 
+  const offerCopying = () => {
+    if (navigator.clipboard) document.querySelectorAll("[data-copy]").forEach((one) => { one.hidden = false; });
+  };
+  document.addEventListener("htmx:after:swap", offerCopying);
   document.addEventListener("click", async (event) => {
     const button = event.target.closest("[data-copy]");
     if (!button) return;
@@ -114,7 +164,7 @@
     document.querySelectorAll("form[data-suggest]").forEach(suggest);
     const chooser = document.querySelector(".theme");
     if (chooser) { chooser.hidden = false; theme(doc.dataset.theme); }
-    if (navigator.clipboard) document.querySelectorAll("[data-copy]").forEach((one) => { one.hidden = false; });
+    offerCopying();
     announce();
     refresh();
   };

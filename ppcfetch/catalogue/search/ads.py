@@ -99,7 +99,7 @@ def says(stored: StoredAd, search: SearchWords) -> bool:
     """Return whether an ad has the words in its text, apart from its address and business name."""
     words = stored.content.words
     texts = (words.headline, words.description, words.call_to_action, *words.sitelinks)
-    return search.is_in(searchable(*texts))
+    return search.is_in(searchable(*texts, stored.content.picture_text))
 
 
 def read_coverage(connection: Connection, resolved: filters.Resolved) -> tuple[int, int] | None:

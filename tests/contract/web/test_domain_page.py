@@ -1,7 +1,6 @@
 """The domain page: what it shows and at which address, and how it fills during a fetch."""
 
 import re
-from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
 from html import unescape
@@ -346,24 +345,6 @@ def test_signed_in_people_correct_whose_account_it_is(site: Site) -> None:
     assert "Name matches the domain" in ada.get(ADDRESS).text
     unknown = send(ada, f"{ADDRESS}/verdicts", ADDRESS, **(form | {"advertiser": "AR9"}))
     assert unknown.status_code == 404
-
-
-def test_an_open_page_updates_its_bar_and_nothing_else(site: Site) -> None:
-    site.store(a_running_fetch(), a_fetch(), count=251)
-    browser = site.visitor()
-
-    page = browser.get(ADDRESS).text
-    [address] = re.findall(r'hx-get="([^"]+)" hx-trigger="every 1s"', page)
-    same = browser.get(unescape(address))
-    site.store(replace(a_running_fetch(), pages=4), a_fetch(), count=271)
-    wait_until(lambda: browser.get(unescape(address)).status_code == 200, describe="it has news")
-    update = browser.get(unescape(address)).text
-
-    assert '<noscript><meta http-equiv="refresh" content="5"></noscript>' in page
-    assert (same.status_code, same.data) == (204, b"")
-    assert "Show 20 more" in update
-    for part in ("<html", "<table", 'class="four'):
-        assert part not in update
 
 
 def test_a_page_without_ads_is_replaced_as_a_whole(site: Site) -> None:

@@ -128,10 +128,10 @@ def test_texts_and_pictures_are_read_first_for_people_who_look_at_them(site: Sit
 
     before = [browser.get(ADDRESS).text for browser in (ada, site.visitor())]
     answer = send(ada, f"{ADDRESS}/previews", ADDRESS)
-    after = ada.get(ADDRESS).text
+    after = ada.get(ADDRESS, headers={"HX-Request": "true"}).text
 
     assert [request in page for page in (*before, after)] == [True, False, False]
     assert answer.status_code == 200
-    assert "Texts and pictures of the newest ads are still being read." in after
+    assert "1 ad is still to be read." in after
     [job] = site.run("SELECT kind, pool FROM jobs")
     assert (job.kind, job.pool) == ("previews", "interactive")

@@ -1,0 +1,155 @@
+"""The HTML of a domain's page: as it is opened, and as an update of one that is open."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from urllib.parse import urlsplit
+
+from flask import (
+    g,
+    render_template,
+    request,
+    url_for,
+)
+
+from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.refresh.fetch import FetchState
+from ppcfetch.words import _
+from web.domain_page.cache import data_version, page_cache
+from web.domain_page.chart import chart_of
+from web.domain_page.facets import count_of, facets_of, filters_of, heading_of
+from web.domain_page.figures import figures_of
+from web.domain_page.freshness import Action, Bar, bar_for
+from web.domain_page.history import history_of
+from web.domain_page.payers import VERDICTS, payer_rows
+from web.domain_page.places import in_place
+from web.domain_page.reading import read_domain
+from web.domain_page.selection import ORDERS, Selection
+from web.domain_page.story import BESIDE, story_of
+from web.domain_page.unread import is_missing, reading_form
+from web.domain_page.watching import (
+    content_of,
+    interval_of,
+    version_of,
+)
+from web.domain_page.wordings import MOST, cards_of, wordings_of
+from web.http import notes
+from web.http.visitor import cookie, current_user, services, site
+
+WITHDRAWN = _(
+    "Your request was withdrawn. There were other requests for this check, so it continued."
+)
+
+
+def render_page(state: DomainPage, selection: Selection) -> bytes:
+    """Return the page of a domain whose state was just read. Strangers share an unchanged one."""
+    if not state.ads or current_user() or cookie(notes.COOKIE) or "HX-Request" in request.headers:
+        return _render(read_domain(selection.query, state), selection).encode()
+    cache = page_cache().html
+    key = (request.root_url, request.query_string, selection, request.cookies.get("theme"))
+    html = cache.get(key, _html_version(state))
+    if html is None:
+        page = read_domain(selection.query, state)
+        html = _render(page, selection).encode()
+        if not g.get("is_private"):
+            cache.put(key, _html_version(page), html, len(html))
+    return html
+
+
+def render_update(selection: Selection) -> str:
+    """Return the page for a browser that has it open, with what is on screen in its old order."""
+    return _render(read_domain(selection.query), selection, is_update=True)
+
+
+def render_bar(state: DomainPage, selection: Selection, *, has_asked: bool) -> str:
+    """Return the bar alone."""
+    live = _live(state, _bar(state), selection, has_asked=has_asked)
+    return render_template("parts/progress.html", **live)
+
+
+def _html_version(page: DomainPage) -> object:
+    """The bar is worked out for each request, since it says how long ago the check was."""
+    return data_version(page), _bar(page), version_of(page), interval_of(page)
+
+
+def _bar(page: DomainPage) -> Bar:
+    user, latest = current_user(), page.latest
+    requested = (
+        user is not None
+        and latest is not None
+        and latest.state is FetchState.ACTIVE
+        and services().requesters.include(latest.id, user.id)
+    )
+    return bar_for(page, site().stale_window, user, requested=requested)
+
+
+def _live(
+    page: DomainPage, bar: Bar, selection: Selection, *, has_asked: bool
+) -> dict[str, object]:
+    """Return the bar, and where and how often an open page asks for updates."""
+    every = interval_of(page, has_asked=has_asked)
+    update = url_for(
+        "domains.progress",
+        domain=page.domain.name,
+        view=urlsplit(selection.link(None, whole=selection.whole)).query or None,
+        withdrawn=request.args.get("withdrawn", type=int),
+        asked=1 if has_asked else None,
+        every=every,
+        content=content_of(page),
+        version=version_of(page),
+    )
+    return {
+        "bar": bar,
+        "domain": page.domain.name,
+        "update": update if bar.is_live or has_asked else None,
+        "every": every,
+    }
+
+
+def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) -> str:
+    def kept(name: str) -> Sequence[str]:
+        return request.args.get(f"keep_{name}", "").split(" ")[:MOST] if is_update else ()
+
+    payers = tuple(in_place(page.payers, kept("payers"), lambda one: [one.advertiser_id]))
+    newest = tuple(in_place(page.newest, kept("newest"), lambda one: one.ids))
+    wordings = wordings_of(page, selection, kept("wordings"))
+    cards = cards_of(page, selection, kept("ads"))
+    faces = [same.face for same in cards.cards]
+    form = reading_form(page, [*newest[:BESIDE], *faces], page.choice.ads)
+    bar = _bar(page)
+    user = current_user()
+    user_id = user.id if user else None
+    facets = facets_of(page, selection)
+    return render_template(
+        "domain.html",
+        page=page,
+        title=page.domain.unicode,
+        searched=page.domain.unicode,
+        done=WITHDRAWN if _was_withdrawn(bar) else None,
+        watched=user is not None and services().watches.has(user.id, page.domain),
+        watched_list=user and services().watches.list_of(user.id, page.domain),
+        selection=selection,
+        orders=ORDERS,
+        story=story_of(replace(page, newest=newest), selection),
+        figures=figures_of(page, selection),
+        payers=payer_rows(replace(page, payers=payers), selection, user_id),
+        verdicts=VERDICTS,
+        wordings=wordings,
+        cards=cards,
+        is_sorted=wordings.is_sorted and cards.is_sorted and payers == page.payers,
+        reading_form=form,
+        has_unread=any(map(is_missing, faces)),
+        heading=heading_of(page, selection),
+        chosen=count_of(page, selection),
+        facets=facets,
+        filters=filters_of(facets),
+        history=history_of(page, user_id),
+        chart=chart_of(page.months),
+        **_live(page, bar, selection, has_asked=form is not None),
+        is_update=is_update,
+    )
+
+
+def _was_withdrawn(bar: Bar) -> bool:
+    """Return whether the person has just withdrawn their request, and the fetch continues."""
+    continues = bar.is_live and bar.action is not Action.STOP
+    return continues and request.args.get("withdrawn", type=int) == bar.fetch_id
