@@ -82,8 +82,7 @@ def _row(job: JobView, *, whole: bool) -> dict[str, object]:
         "error": job.error,
     }
     if not whole:
-        why = row.pop("error")
-        return {**row, "note": why and f"{'waiting' if rests else 'error'}: {why}"}
+        return {**row, "error": f"waiting: {job.error}"} if rests and job.error else row
     return {
         **row,
         "fetch": job.fetch_id,

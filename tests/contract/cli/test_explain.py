@@ -114,7 +114,7 @@ def test_a_checked_domain_says_how_many_of_its_ads_are_still_to_be_read(commands
     assert found["next"] == "the words and pictures of the domain's ads are read"
     listed = commands.run("jobs", "--domain", "shop.example").stdout
     assert "waiting:" in listed
-    assert "error" not in listed.lower()
+    assert listed.lower().split().count("error") == 1  # the name of the column
 
 
 def test_doctor_warns_when_nothing_reads_the_words_in_pictures(commands):
