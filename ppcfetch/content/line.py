@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.ad import PreviewKind
+from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.content.window import DueAd, Plan, Priority
 from ppcfetch.database.engine import translated
 from ppcfetch.queue.job import Job
@@ -107,7 +108,13 @@ def note_left(connection: Connection, domain: str, due: Sequence[DueAd]) -> None
 
 
 def take_next(connection: Connection, lanes: int) -> Sequence[str]:
-    """Return the domains that are to get a job now, one for each free lane."""
+    """Return the domains that are to get a job now, one for each free lane.
+
+    None does during a block or without budget: each job would rest and free its lane for the next,
+    until the whole line had turned into resting jobs, which wake in no order.
+    """
+    if read_pace(connection, Lane.PICTURES).continues_at:
+        return []
     return connection.scalars(_TAKE, {"lanes": lanes}).all()
 
 

@@ -6,6 +6,7 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.archive.pace import Lane, Plan, note_plan
+from ppcfetch.archive.postgres.blocks import note_block
 from ppcfetch.catalogue.backlog import describe
 from ppcfetch.content.line import LANES
 from ppcfetch.content.previews import STEP
@@ -184,3 +185,18 @@ def test_the_backlog_says_when_reading_continues(content):
 
     assert content.backlog().time > timedelta(hours=1)
     assert "Reading continues on" in describe(content.backlog())
+
+
+def test_domains_stay_in_line_during_a_block(content):
+    engine, rest = content.postgres.engine, timedelta(hours=12)
+    with engine.begin() as connection:
+        note_plan(connection, Plan(("direct",), {}, first_rest=rest))
+        note_block(connection, "direct", of_previews=True, first=rest, asked=rest, reason="403")
+    content.walked(text_ad(1))
+
+    catch_up(engine)
+
+    assert content.queued() == []
+    assert content.backlog().resumes_at is not None
+    content.postgres.run("UPDATE blocks SET rest_until = now()")
+    assert catch_up(engine) == 1
