@@ -17,6 +17,7 @@ from ppcfetch.archive.order import reached
 from ppcfetch.content.window import CURRENT, AdKey, lock_content, window_of
 from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import ArchiveRejected
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
 from ppcfetch.walk.fetch_page import ArchiveAccess, fetch_page
@@ -50,19 +51,17 @@ def read_countries(
     window: int,
     countries: Sequence[str],
 ) -> Iterator[None]:
-    """Search each country, one step for each, then store where the ads of the window are shown.
+    """Search each country, one step a page, then store where the ads of the window are shown.
 
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
     domain = DomainName(run.lease.job.task["domain"])
     found = run.lease.job.checkpoint or _ads_of(database, domain, window)
     for country in countries:
-        if country in found["shown"]:
-            continue
-        shown = yield from _shown_in(run, Query(domain, country), found, access=access)
-        found = {**found, "shown": {**found["shown"], country: shown}}
-        steps.save(run, found)
-        yield
+        while country not in found["shown"]:
+            found = yield from _search_on(run, Query(domain, country), found, access=access)
+            steps.save(run, found)
+            yield
     write = partial(_store, domain=domain, found=found, countries=countries)
     steps.save(run, {}, write=write, ended=True)
 
@@ -77,23 +76,34 @@ def _ads_of(database: Engine, domain: DomainName, window: int) -> Mapping[str, A
     return {"ads": ads, "oldest": oldest, "shown": {}}
 
 
-def _shown_in(
+def _search_on(
     run: Run, query: Query, found: Mapping[str, Any], *, access: ArchiveAccess
-) -> Generator[None, None, Sequence[int]]:
-    """Return which of the ads a search lists, by their places in the checkpoint."""
-    oldest = found["oldest"] and datetime.fromisoformat(found["oldest"])
-    listed: set[str] = set()
-    cursor = None
-    # One page more, for ads that were shown again since the window was read.
-    for _page in range(len(found["ads"]) // PAGE + 2):
-        page = yield from fetch_page(run, query, cursor, access=access)
-        listed |= {ad.creative_id for ad in page.ads}
-        cursor = page.next_cursor
-        if cursor is None or listed.issuperset(creative for _, creative in found["ads"]):
-            break
-        if oldest and (back_to := reached(page.ads)) and back_to < oldest:
-            break
-    return [place for place, (_, creative) in enumerate(found["ads"]) if creative in listed]
+) -> Generator[None, None, Mapping[str, Any]]:
+    """Return the checkpoint after the next page of a search; it names ads by their places."""
+    search = found.get("search")
+    if not search or search["country"] != query.region:
+        search = {"country": query.region, "cursor": None, "pages": 0, "listed": []}
+    try:
+        page = yield from fetch_page(run, query, search["cursor"], access=access)
+    except ArchiveRejected:
+        if search["cursor"] is None or search.get("restarted"):
+            raise
+        # A cursor may not outlast a long rest.
+        return {**found, "search": {**search, "cursor": None, "pages": 0, "restarted": True}}
+    ads, on_page = found["ads"], {ad.creative_id for ad in page.ads}
+    places = (place for place, (_, creative) in enumerate(ads) if creative in on_page)
+    listed, pages = sorted({*search["listed"], *places}), search["pages"] + 1
+    oldest, back_to = found["oldest"], reached(page.ads)
+    if (
+        page.next_cursor is None
+        or len(listed) == len(ads)
+        or (oldest and back_to and back_to < datetime.fromisoformat(oldest))
+        # One page more, for ads that were shown again since the window was read.
+        or pages >= len(ads) // PAGE + 2
+    ):
+        return {**found, "search": None, "shown": {**found["shown"], query.region: listed}}
+    search = {**search, "cursor": page.next_cursor, "pages": pages, "listed": listed}
+    return {**found, "search": search}
 
 
 def add_countries(connection: Connection, domain: str, ads: Mapping[AdKey, Sequence[str]]) -> None:

@@ -13,7 +13,7 @@ from ppcfetch.content.countries import read_countries
 from ppcfetch.content.details import read_details
 from ppcfetch.content.request import COUNTRIES, queue_countries
 from ppcfetch.domain_name import DomainName
-from ppcfetch.errors import ArchiveBlocked, NotYet
+from ppcfetch.errors import ArchiveBlocked, ArchiveRejected, NotYet
 from ppcfetch.walk.fetch_page import ArchiveAccess
 from tests.contract.content.content_rig import DOMAIN, Content, text_ad
 from tests.support.archives.emulated import LoneRun
@@ -30,12 +30,15 @@ class Countries:
         self.shown = shown
         self.asked: list[tuple[str | None, str | None]] = []
         self.blocked: set[str] = set()
+        self.later_pages = []
 
     def page(self, query: Query, cursor: str | None, *, via: str) -> ArchivePage:
         assert query.domain == DomainName(DOMAIN)
         self.asked.append((query.region, cursor))
         if query.region in self.blocked:
             raise ArchiveBlocked("captcha", retry_after=timedelta(minutes=5))
+        if cursor and self.later_pages:
+            raise self.later_pages.pop(0)
         start, ads = int(cursor or 0), self.shown[str(query.region)]
         following = str(start + self.size) if start + self.size < len(ads) else None
         return ArchivePage(tuple(ads[start : start + self.size]), following, None)
@@ -106,6 +109,23 @@ def test_a_job_that_was_interrupted_does_not_repeat_a_country(content: Content) 
     assert known(content) == {"1": ["US", "DE"], "2": ["DE"], "3": []}
 
 
+@pytest.mark.parametrize(
+    ("errors", "cursors"), [([], ["2"]), ([ArchiveRejected("expired")], ["2", None, "2"])]
+)
+def test_a_search_continues_at_its_page_after_a_rest(content, errors, cursors):
+    content.walked(*ADS[:3])
+    archive, run = Countries(US=ADS[:3], DE=[]), queued(content)
+    archive.later_pages = [ArchiveBlocked("captcha"), *errors]
+    with pytest.raises(NotYet):
+        read(content, archive, run)
+    archive.asked = []
+
+    read(content, archive, run)
+
+    assert [cursor for country, cursor in archive.asked if country == "US"] == cursors
+    assert list(known(content).values()) == [["US"]] * 3
+
+
 def test_what_is_known_is_not_looked_up_again(content: Content) -> None:
     content.walked(*ADS[:3])
     read(content, Countries(US=[], DE=[]), queued(content))
@@ -157,3 +177,18 @@ def test_countries_from_the_page_of_an_ad_are_kept_when_the_archive_forgets_them
 
     [stored] = content.postgres.run("SELECT details FROM ad_details")
     assert sorted(stored.details["countries"]) == known(content)["1"] == ["GB", "US"]
+
+
+@pytest.mark.parametrize(("hidden", "payer"), [(False, "Erika Muster"), (True, None)])
+def test_the_page_of_an_ad_does_not_bring_a_hidden_name_back(content, hidden, payer):
+    content.walked(ADS[0])
+    content.postgres.run("UPDATE advertisers SET hidden = :hidden, name = NULL", hidden=hidden)
+    pages = SimpleNamespace(details=lambda *_ids, **_via: AdDetails(payer="Erika Muster"))
+    access = ArchiveAccess(Countries(), StageRateLimiter(), StageClock(), timedelta(seconds=60))
+    content.requests.request_details(ADS[0].advertiser_id, ADS[0].creative_id, 7)
+    run = content.leased("details")
+
+    list(read_details(run, ad_pages=pages, access=access, steps=content.steps))
+
+    [stored] = content.postgres.run("SELECT details FROM ad_details")
+    assert stored.details["payer"] == payer
