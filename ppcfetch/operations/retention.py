@@ -129,14 +129,15 @@ DELETE FROM audit WHERE id IN (
 )
 """)
 
-# Pictures of the last day go after all others: somebody may be looking at them, or their words are
-# not read yet. A hundredth more is freed, so that not every sweep has to sort all pictures.
+# Pictures of the last hour go after all others: somebody may be looking at them, or their words are
+# not read yet. Those of a whole day could fill the space, and push out all of watched domains.
+# A hundredth more is freed, so that not every sweep has to sort all pictures.
 _PICTURES = text(f"""
 WITH used AS MATERIALIZED (
     SELECT coalesce(sum(octet_length(body)), 0) - :bytes AS excess FROM pictures
 ), oldest AS MATERIALIZED (
     SELECT hash, octet_length(body) AS bytes, sum(octet_length(body)) OVER (
-        ORDER BY stored_at > now() - interval '1 day', is_wanted NULLS FIRST, stored_at, hash
+        ORDER BY stored_at > now() - interval '1 hour', is_wanted NULLS FIRST, stored_at, hash
     ) AS freed
     FROM pictures LEFT JOIN (
         SELECT picture, bool_or(is_wanted) AS is_wanted

@@ -52,7 +52,9 @@ def test_the_oldest_pictures_make_room(postgres: RealRig) -> None:
 def test_pictures_that_watched_domains_show_stay(postgres: RealRig) -> None:
     """Also when a batch has no others."""
     shown(postgres, "watched.example", 1, 2, 3)
+    postgres.passes(timedelta(days=30))
     shown(postgres, "shop.example", 4, 5)
+    postgres.passes(timedelta(hours=2))
     postgres.watches.add(postgres.person(7), DomainName("watched.example"))
 
     prune(postgres, room_for=4, batch=3)
@@ -61,10 +63,10 @@ def test_pictures_that_watched_domains_show_stay(postgres: RealRig) -> None:
     assert left(postgres) == [1, 2, 3, 5]
 
 
-def test_pictures_go_by_worth_and_those_of_today_last(postgres):
+def test_pictures_go_by_worth_and_those_of_this_hour_last(postgres):
     for number, domain in enumerate(("watched.example", "listed.example", "shop.example"), 1):
         shown(postgres, domain, number)
-    postgres.passes(timedelta(days=2))
+    postgres.passes(timedelta(hours=2))
     shown(postgres, "opened.example", 4)
     postgres.person(7)
     postgres.run("INSERT INTO lists (id, user_id, name) VALUES (1, 7, 'One'), (2, 7, 'Two')")
