@@ -50,6 +50,8 @@ SELECT least(
 
 _failed_at: dict[tuple[str, str], float] = {}
 """By host and port, for all pools of the process: each try of a frozen host costs seconds."""
+_awaited: dict[int, tuple[float, str]] = {}
+"""Since when each waiting connection has heard nothing, and from which host."""
 
 
 class NoAnswer(psycopg.OperationalError):
@@ -104,6 +106,8 @@ class GuardedConnection(psycopg.Connection[Any]):
             _failed_at[self._host] = monotonic()
             self.pgconn.finish()
             raise
+        finally:
+            _awaited.pop(id(self), None)
 
     def ping(self) -> None:
         """Raise an error of the driver unless the server answers promptly."""
@@ -174,6 +178,7 @@ class GuardedConnection(psycopg.Connection[Any]):
                     silent_since = None
                 elif silent_since is None:
                     silent_since = monotonic()
+                    _awaited[id(self)] = silent_since, ":".join(self._host)
                 elif monotonic() - silent_since > self.max_silence:
                     if not (self.is_patient and self._is_server_at_work()):
                         host = ":".join(self._host)
@@ -194,6 +199,12 @@ class GuardedConnection(psycopg.Connection[Any]):
                 return bool(other.execute(_AT_WORK, ours).fetchall()[0][0])
         except psycopg.OperationalError as error:
             return has_no_slot(error)
+
+
+def longest_wait() -> str:
+    """Say for which server this process has waited longest; empty if for none."""
+    since, host = min(_awaited.copy().values(), default=(0, ""))
+    return host and f"{host} has not answered for {monotonic() - since:.0f} s"
 
 
 def has_no_slot(error: Exception) -> bool:

@@ -15,7 +15,7 @@ from psycopg.conninfo import make_conninfo
 from sqlalchemy import URL, Connection, Engine, NullPool, create_engine, event, exc, make_url, text
 from sqlalchemy.pool import ConnectionPoolEntry
 
-from ppcfetch.database.connection import PROMPT_SECONDS, GuardedConnection
+from ppcfetch.database.connection import PROMPT_SECONDS, GuardedConnection, longest_wait
 from ppcfetch.database.elastic_pool import IDLE_SECONDS, ElasticPool
 from ppcfetch.errors import ConfigurationError, DatabaseFull, DatabaseUnavailable, DatabaseUnfit
 
@@ -52,6 +52,10 @@ _HOST_LIST = re.compile(
     r"(?P<login>[\w+]+://(?:[^@]*@)?)(?P<hosts>[^@/?,]*,[^@/?]*)(?P<rest>[^@]*)"
 )
 _HOST = re.compile(r"(?:\[(?P<ipv6>[^]]+)]|(?P<name>[^:]+))(?::(?P<port>[0-9]+))?")
+_ATTEMPT = re.compile(
+    r"^- host: '(.*?)', port: '?(\d+)'?, hostaddr: \S+: (?:.*failed: )?(.*)", re.MULTILINE
+)
+"""A line of the driver's error after it has tried several hosts."""
 _REST_SECONDS = 1.0
 _USED_AT = "used_at"
 _SETTINGS = "ppcfetch_settings"
@@ -181,7 +185,8 @@ def translated() -> Iterator[None]:
     try:
         yield
     except exc.TimeoutError as error:
-        raise DatabaseUnavailable("all connections to the database are busy") from error
+        parts = "all connections to the database are busy", longest_wait()
+        raise DatabaseUnavailable(": ".join(filter(None, parts))) from error
     except exc.DBAPIError as error:
         if advice := _UNFIT.get(_sqlstate(error) or ""):
             raise DatabaseUnfit(advice.format(_words(error))) from error
@@ -308,6 +313,8 @@ def _sqlstate(error: exc.DBAPIError) -> str | None:
 
 
 def _words(error: exc.DBAPIError) -> str:
+    if attempts := dict.fromkeys(_ATTEMPT.findall(str(error.orig))):
+        return ", ".join(f"{host}:{port} ({why})" for host, port, why in attempts)
     first_line = str(error.orig).strip().partition("\n")[0]
     state = _sqlstate(error)
     return f"{first_line} ({state})" if state else first_line

@@ -7,6 +7,7 @@ from datetime import timedelta
 import pytest
 from sqlalchemy import text
 
+from ppcfetch.database.connection import longest_wait
 from ppcfetch.database.driver import driver, lent, patient
 from ppcfetch.database.engine import (
     address_of,
@@ -171,3 +172,22 @@ def test_a_limit_that_a_session_has_lost_is_named(make):
     with make(pool_size=1).connect() as connection:
         connection.execute(text("RESET lock_timeout"))
         assert forgotten_settings(connection) == ("lock_timeout",)
+
+
+def test_each_host_of_a_list_is_named_with_its_failure(make, tmp_path):
+    engine = make(f"postgresql://us@/ads?host={tmp_path},{tmp_path}&port=1,2", pool_size=1)
+
+    with pytest.raises(DatabaseUnavailable, match=r":1 \(.+\), .+:2 \(.+\)$"), translated():
+        engine.connect()
+
+
+def test_a_busy_pool_names_the_server_that_it_waits_for(postgres, make):
+    engine = make(pool_size=1, lease=timedelta(milliseconds=4))
+    with engine_over_link(postgres.engine) as (linked, link), lent(linked) as raw, lent(engine):
+        link.spoil("half-open")
+        with ThreadPoolExecutor(1) as thread:
+            thread.submit(raw.execute, "SELECT 1")
+            wait_until(longest_wait, describe="a statement waits")
+            with pytest.raises(DatabaseUnavailable, match=r"busy: .+ not answered"), translated():
+                engine.connect()
+            link.heal(drop=False)
