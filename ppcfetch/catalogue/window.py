@@ -39,7 +39,7 @@ def read_choice(connection: Connection, page: DomainPage, query: DomainQuery, co
             tuple(chosen.matching),
             at_other_times=tuple(chosen.at_other_times),
             counts=chosen.counts,
-            known=_known(every, query, as_of),
+            known=_known(every, chosen, query, as_of),
         )
     window = _Window(connection, query, as_of, count)
     recent = window.recent()
@@ -65,15 +65,22 @@ def read_choice(connection: Connection, page: DomainPage, query: DomainQuery, co
         counts=counts,
         grouped=None if is_whole else tuple(chosen.matching),
         is_cut=len(groups) >= MOST_DIFFERENT,
-        known=_known(ads, query, as_of, counters[Facet.SHOWN][query.shown]),
+        known=_known(ads, chosen, query, as_of, total=counters[Facet.SHOWN][query.shown]),
     )
 
 
 def _known(
-    ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf, total: int | None = None
+    ads: Iterable[StoredAd],
+    chosen: "Chosen",
+    query: DomainQuery,
+    as_of: AsOf,
+    *,
+    total: int | None = None,
 ) -> Mapping[Facet, tuple[int, int]]:
     """Return of how many ads country and landing page are known, before either is filtered by."""
-    among = choose(ads, replace(query, country=None, place=None), as_of).matching
+    among = chosen.matching
+    if query.country or query.place:
+        among = choose(ads, replace(query, country=None, place=None), as_of).matching
     total = len(among) if total is None else total
     return {
         Facet.COUNTRY: (
@@ -117,7 +124,7 @@ def choose(ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf) -> Chosen:
         elif missed == [Facet.SHOWN]:
             chosen.at_other_times.append(stored)
         if len(missed) <= 1:
-            for facet in missed or Facet:
+            for facet in missed or counts:
                 for value in values[facet]:
                     counts[facet][value] += stored.count
     return chosen

@@ -45,8 +45,7 @@ def address(databases: Databases) -> Iterator[str]:
 
 @pytest.fixture(scope="module")
 def site(address: str, valkey_server: EmbeddedValkey) -> Iterator[Site]:
-    """Return the site, without its log."""
-    structlog.configure(logger_factory=structlog.ReturnLoggerFactory())
+    """Return the site."""
     with open_test_site(address, valkey_server.url) as opened:
         user = "INSERT INTO users (id, email, password_hash) VALUES (:id, :email, '')"
         opened.run(user, id=ADA.id, email=ADA.email)
@@ -152,6 +151,7 @@ def marks(address: str, domain: str, sort: AdSort) -> Sequence[str]:
 
 def times(small: Look, huge: Look) -> tuple[list[float], list[float]]:
     """Return milliseconds of both, in turn, so that whatever slows the machine slows both."""
+    structlog.configure(logger_factory=structlog.ReturnLoggerFactory())
     pairs = [(spent(small), spent(huge)) for _ in range(WARM_UP + ROUNDS)][WARM_UP:]
     return [few for few, _ in pairs], [many for _, many in pairs]
 

@@ -119,7 +119,7 @@ ROUTES: Mapping[str, Route] = {
     "domains.refresh": private(
         "/domains/new.example/refresh", "domains", "fetches", "followers", "jobs"
     ),
-    "domains.read_previews": private(f"{ADDRESS}/previews", "jobs"),
+    "domains.read_previews": private(f"{ADDRESS}/previews", "jobs", "preview_backlog"),
     "domains.stop": private(f"/domains/{BUSY}/stop", "domains", "fetches", "jobs"),
     "domains.watch": private(f"/domains/{BUSY}/watch", "watches"),
     "domains.unwatch": private(f"{ADDRESS}/unwatch", "watches"),

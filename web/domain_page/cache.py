@@ -15,6 +15,7 @@ from flask import current_app
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.views import DomainPage, DomainQuery
 from ppcfetch.days import archive_day
+from web.domain_page.wordings import Cards, Wordings
 
 MOST_ADS = 15_000
 """In the data of all remembered pages together; an ad takes about two kilobytes."""
@@ -64,6 +65,7 @@ class PageCache:
     def __init__(self, catalogue: Catalogue) -> None:
         self._catalogue = catalogue
         self._pages = VersionedCache[DomainPage](MOST_ADS)
+        self.tables = VersionedCache[tuple[Wordings, Cards]](MOST_ADS // 2)
         self.html = VersionedCache[bytes](MOST_BYTES)
 
     def page(self, query: DomainQuery, state: DomainPage | None = None) -> DomainPage:

@@ -31,7 +31,7 @@ from web.domain_page.watching import (
     interval_of,
     version_of,
 )
-from web.domain_page.wordings import MOST, cards_of, wordings_of
+from web.domain_page.wordings import MOST, Cards, Wordings, cards_of, wordings_of
 from web.http import notes
 from web.http.visitor import cookie, current_user, services, site
 
@@ -111,8 +111,11 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
 
     payers = tuple(in_place(page.payers, kept("payers"), lambda one: [one.advertiser_id]))
     newest = tuple(in_place(page.newest, kept("newest"), lambda one: one.ids))
-    wordings = wordings_of(page, selection, kept("wordings"))
-    cards = cards_of(page, selection, kept("ads"))
+    if is_update:
+        wordings = wordings_of(page, selection, kept("wordings"))
+        cards = cards_of(page, selection, kept("ads"))
+    else:
+        wordings, cards = _tables(page, selection)
     faces = [same.face for same in cards.cards]
     form = reading_form(page, [*newest[:BESIDE], *faces], page.choice.ads)
     bar = _bar(page)
@@ -147,6 +150,17 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         **_live(page, bar, selection, has_asked=form is not None),
         is_update=is_update,
     )
+
+
+def _tables(page: DomainPage, selection: Selection) -> tuple[Wordings, Cards]:
+    """Return wordings and cards, which are the same for everybody."""
+    cache, version = page_cache().tables, (data_version(page), version_of(page))
+    found = cache.get(selection, version)
+    if found is None:
+        found = wordings, cards = wordings_of(page, selection), cards_of(page, selection)
+        shown = (*cards.cards, *(row.same for row in wordings.rows))
+        cache.put(selection, version, found, 1 + sum(same.count for same in shown))
+    return found
 
 
 def _was_withdrawn(bar: Bar) -> bool:
