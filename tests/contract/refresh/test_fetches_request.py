@@ -7,10 +7,11 @@ import pytest
 from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.following.watches import PostgresWatches
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Dead, Done, Rest
-from ppcfetch.refresh.fetch import WALK, FetchReason, FetchState
+from ppcfetch.refresh.fetch import UNTIL_WANTED, WALK, FetchReason, FetchState
 from ppcfetch.refresh.postgres.budget import BudgetUsed
 from ppcfetch.refresh.postgres.bulk_request import BulkRequest, PostgresImports
 from ppcfetch.refresh.request import AlreadyFresh, RefreshResult, Request
@@ -144,3 +145,16 @@ def test_nobody_can_have_more_pages_read_in_a_day_than_the_budget(postgres: Real
     assert not postgres.ask("three.example", who=8, pages_per_day=1).joined
     postgres.passes(DAY)
     assert not postgres.ask("five.example", who=7, pages_per_day=1).joined
+
+
+def test_a_check_that_waits_for_consent_uses_the_budget_of_one_day_only(postgres):
+    [(job, _)] = postgres.ask("large.example", who=postgres.person(70)).jobs
+    postgres.write(postgres.lease(job))
+    postgres.run("UPDATE jobs SET due_at = now() + :rest", rest=UNTIL_WANTED)
+    watches = PostgresWatches(postgres.engine, postgres.engine)
+    watches.add(70, SHOP)
+    assert watches.due_for(timedelta(0), 1, pages=1) == {}
+
+    postgres.passes(DAY)
+
+    assert watches.due_for(timedelta(0), 1, pages=1) == {SHOP: 70}
