@@ -66,7 +66,7 @@ WHERE id = (
     SELECT id FROM account_mail WHERE due_at <= clock_timestamp()
     ORDER BY attempts, id LIMIT 1 FOR UPDATE SKIP LOCKED
 )
-RETURNING id, email, is_new, is_invitation
+RETURNING id, email, is_new, is_invitation, attempts
 """).bindparams(first=FIRST_DELAY, longest=MAX_DELAY)
 _END = text("DELETE FROM account_mail WHERE id = :id")
 _FAILED = text("UPDATE account_mail SET error = :error WHERE id = :id")
@@ -114,7 +114,9 @@ class AccountMail:
             self._run(_END, id=job.id)
             log.info("password_link.not_sent")
             return True
-        link = f"{site}/password/{self._links.create(account.user.id)}"
+        # A retry must not end a link that an operator has handed over, or that did arrive.
+        token = self._links.create(account.user.id, replace=job.attempts == 1)
+        link = f"{site}/password/{token}"
         try:
             send(_mail(account, link, is_invitation=job.is_invitation))
         except (MessageNotSent, MessageRefused) as failure:

@@ -14,7 +14,7 @@ LIFE = timedelta(hours=1)
 
 # Also removes what has expired, so that nobody has to clean up.
 _FORGET = text("""
-DELETE FROM password_links WHERE user_id = :user OR expires_at <= clock_timestamp()
+DELETE FROM password_links WHERE (user_id = :user AND :replace) OR expires_at <= clock_timestamp()
 """)
 
 _ADD = text("""
@@ -44,12 +44,12 @@ class PasswordLinks:
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
 
-    def create(self, user_id: int) -> str:
-        """Return the secret part of a new link. Earlier links of the person stop working."""
+    def create(self, user_id: int, *, replace: bool = True) -> str:
+        """Return the secret part of a new link. With `replace`, earlier ones stop working."""
         token = new_token()
         values = {"user": user_id, "token_hash": token_hash(token), "life": LIFE}
         with translated(), self._engine.begin() as connection:
-            connection.execute(_FORGET, values)
+            connection.execute(_FORGET, {**values, "replace": replace})
             connection.execute(_ADD, values)
         return token
 

@@ -130,3 +130,17 @@ def test_an_invitation_says_what_it_is(site):
     queue.work(sent.append, SITE)
 
     assert [one.subject for one in sent] == ["You are invited to ppcfetch"]
+
+
+def test_a_link_that_an_operator_hands_over_in_an_outage_outlasts_the_retries(site):
+    def fail(_mail):
+        raise MessageNotSent("451 down")
+
+    queue = site.services.account_mail
+    queue.request(EmailAddress(ADA.email), is_new=False)
+    queue.send_next(fail, SITE)
+    token = site.services.links.create(ADA.id)
+    passes(site, "2 minutes")
+
+    assert queue.send_next(fail, SITE)
+    assert site.services.links.owner(token).id == ADA.id
