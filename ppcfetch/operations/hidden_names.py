@@ -12,6 +12,15 @@ UPDATE advertisers SET hidden = :hidden, name = CASE WHEN NOT :hidden THEN name 
 WHERE advertiser_id = :advertiser
 """)
 _FORGET = text("DELETE FROM ad_details WHERE advertiser_id = :advertiser")
+# A message that waits for another attempt has its text in the checkpoint. It is written anew.
+_REWRITE_MESSAGES = text("""
+UPDATE jobs SET checkpoint = '{}' WHERE id IN (
+    SELECT id FROM jobs
+    WHERE kind = 'message' AND (state = 'queued' OR state = 'dead')
+        AND strpos(CAST(checkpoint AS text), :advertiser) > 0
+    ORDER BY id FOR UPDATE
+)
+""")
 _HIDDEN = text("""
 SELECT advertiser_id FROM advertisers WHERE hidden AND advertiser_id > :after
 ORDER BY advertiser_id LIMIT :count
@@ -22,6 +31,8 @@ def hide_name(engine: Engine, advertiser_id: str, action: OperatorAction, *, hid
     """Hide the name of an advertiser, or let it be shown again. Raises: NotFound."""
     with translated(), engine.begin() as connection:
         values = {"advertiser": advertiser_id, "hidden": hidden}
+        if hidden:
+            connection.execute(_REWRITE_MESSAGES, values)
         if not connection.execute(_SET, values).rowcount:
             raise NotFound(f"there is no advertiser {advertiser_id} here")
         if hidden:

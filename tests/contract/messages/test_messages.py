@@ -9,8 +9,10 @@ from ipaddress import ip_network
 
 import pytest
 
+from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.messages.rhythm import Rhythm
 from ppcfetch.messages.subscriptions import Choice
+from ppcfetch.operations.hidden_names import hide_name
 from tests.contract.database_rig import RealRig
 from tests.contract.messages.messages_rig import DAY, SITE, Dying, Reader, new_ad, says
 from tests.support.servers.mail import Mailbox
@@ -256,3 +258,21 @@ def test_a_test_message_changes_nothing_and_says_at_once_what_is_wrong(
     assert "Company 2" in body(mail)
     assert reader.subscription.problem is None
     assert reader.subscription.told_until - before.told_until < DAY / 100
+
+
+def test_a_name_that_is_hidden_during_an_outage_is_not_sent_after_it(reader, box):
+    person = new_ad(1, "Pat Doe")
+    reader.subscribed(days_ago=8)
+    reader.checked(SHOP, 0, person)
+    box.refusal = "451 down"
+    reader.comes_due()
+    assert "451 down" in reader.works()[0]
+
+    action = OperatorAction("root", Action.HIDE_NAME)
+    hide_name(reader.postgres.engine, person.advertiser_id, action, hidden=True)
+    box.refusal = ""
+    reader.works()
+
+    (mail,) = box.mails
+    assert f"{person.advertiser_id}," in body(mail)
+    assert "Doe" not in body(mail)
