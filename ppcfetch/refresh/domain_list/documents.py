@@ -20,7 +20,11 @@ _OF_MAIL = re.compile(
     rb"^(?:mime-version|content-type|return-path): ", re.IGNORECASE | re.MULTILINE
 )
 _HTML = re.compile(rb"(?:\xef\xbb\xbf)?\s*<(?:!doctype (?:html|netscape)|html[\s>])", re.IGNORECASE)
-_BLOCKS = ("p", "div", "br", "li", "tr", "dt", "h1", "h2", "h3", "h4", "h5", "h6")
+_BLOCKS = ("p", "div", "br", "li", "tr", "dt", "dd", "h1", "h2", "h3", "h4", "h5", "h6")
+_WITHIN_WORDS = ("b", "strong", "i", "em", "u", "span", "font", "mark", "small", "wbr")
+"""Every other element separates words."""
+_END_OF_PAGE = re.compile(rb"</(?:body|html)\s*>", re.IGNORECASE)
+"""The parser drops what follows, such as a quoted mail."""
 
 
 def is_mail(beginning: bytes) -> bool:
@@ -36,31 +40,42 @@ def is_html(beginning: bytes) -> bool:
     return bool(_HTML.match(beginning))
 
 
-def mail_text(content: bytes) -> str:
-    """Return what an e-mail says, without headers and attachments. Raises: NotText."""
+def read_mail(content: bytes) -> tuple[str, Sequence[str]]:
+    """Return what an e-mail says, and the names of attachments but pictures. Raises: NotText."""
     try:
-        body = message_from_bytes(content, policy=default).get_body(("plain", "html"))
+        message = message_from_bytes(content, policy=default)
+        body = message.get_body(("plain", "html"))
         text: str = "" if body is None else body.get_content()
+        encoded = text.encode()
+        attached = [
+            part.get_filename() or part.get_content_type()
+            for part in message.walk()
+            if part is not body
+            and (part.is_attachment() or part.get_filename())
+            and part.get_content_maintype() != "image"
+        ]
     except (MessageError, LookupError, ValueError, AttributeError, RecursionError):
         raise NotText(_("This e-mail cannot be read. Copy its text and paste it.")) from None
-    return html_text(text.encode()) if body and body.get_content_subtype() == "html" else text
+    return html_text(encoded) if body and body.get_content_subtype() == "html" else text, attached
 
 
 def html_text(content: bytes) -> str:
-    """Return what a page says and where it links to, with tabs between cells."""
+    """Return what a page says and where it links to, with tabs between cells. Raises: NotText."""
     from lxml import etree  # noqa: PLC0415 - slow to import, and seldom needed
 
     is_utf8 = "\ufffd" not in content.decode(errors="replace")
-    page = etree.fromstring(
-        content + b"<p>", etree.HTMLParser(encoding="utf-8" if is_utf8 else None)
-    )
+    parser = etree.HTMLParser(encoding="utf-8" if is_utf8 else None)
+    page = etree.fromstring(_END_OF_PAGE.sub(b" ", content) + b"<p>", parser)
+    if parser.error_log.filter_from_fatals():
+        raise NotText(_("This page cannot be read to its end. Copy its text and paste it."))
     if page is None:
         return ""
     etree.strip_elements(page, "head", "script", "style", etree.Comment, with_tail=False)
     for part in page.iter(etree.Element):
         link = part.get("href", "")
-        end = "\n" if part.tag in _BLOCKS else "\t" if part.tag in {"td", "th"} else ""
-        start = "\n" if part.tag in _BLOCKS else ""
+        gap = "" if part.tag in _WITHIN_WORDS else " "
+        end = "\n" if part.tag in _BLOCKS else "\t" if part.tag in {"td", "th"} else gap
+        start = "\n" if part.tag in _BLOCKS else gap
         shown = f" {_one_line(link)} " if link.startswith("http") else ""
         part.text = start + _one_line(part.text)
         part.tail = shown + end + _one_line(part.tail)
@@ -78,12 +93,13 @@ def json_object(text: str) -> dict[str, Any] | None:
 
 
 def json_records(text: str) -> Sequence[Line]:
-    """Return as JSON Lines a document that is a list of objects, or has one as the API's do."""
+    """Return as JSON Lines a document that is a list of objects, or has some as the API's do."""
     value = _json(text)
+    records = []
     for part in value.values() if isinstance(value, dict) and "domain" not in value else [value]:
         if part and isinstance(part, list) and all(isinstance(one, dict) for one in part):
-            return list(enumerate(map(json.dumps, part), 1))
-    return ()
+            records += part
+    return list(enumerate(map(json.dumps, records), 1))
 
 
 def json_rows(lines: Iterable[Line], sample: Sequence[Line]) -> Iterator[Row]:

@@ -132,6 +132,9 @@ class DomainList:
         notes = self._doubts[:MAX_NAMES]
         if self._doubts[MAX_NAMES:]:
             notes.append(_("There are more such lines."))
+        if self._source.attachments:
+            sentence = _("Attachments are not read. If there are domains in {}, import that too.")
+            notes.append(sentence.format(_quoted(self._source.attachments)))
         if self._guessed:
             sentence = _(
                 "The file does not name its encoding, so {} was guessed. Check the spelling of {};"

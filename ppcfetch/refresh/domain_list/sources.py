@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import chain
 
 from ppcfetch.refresh.domain_list import documents
@@ -49,6 +49,8 @@ class Source:
     lines: Iterable[Line] = ()
     heading: Row | None = None
     """The line of free text that names its only column."""
+    attachments: Sequence[str] = ()
+    """Names of an e-mail's files, which are not read."""
 
 
 def open_source(text: TextLines, wanted: Collection[str]) -> Source:
@@ -57,8 +59,9 @@ def open_source(text: TextLines, wanted: Collection[str]) -> Source:
     if beginning.startswith((ZIP, OLD_EXCEL)):
         return _workbook(text.read(MAX_FILE), wanted)
     if documents.is_mail(beginning):
-        lines = documents.mail_text(text.read(MAX_FILE)).splitlines()
-        return _text(enumerate(lines, 1), wanted, _("the text of an e-mail"))
+        body, attached = documents.read_mail(text.read(MAX_FILE))
+        source = _text(enumerate(body.splitlines(), 1), wanted, _("the text of an e-mail"))
+        return replace(source, attachments=[*map(short, attached)])
     if documents.is_html(beginning):
         lines = documents.html_text(text.read(MAX_FILE)).splitlines()
         return _text(enumerate(lines, 1), wanted, _("a web page"))

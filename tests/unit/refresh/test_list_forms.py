@@ -64,6 +64,10 @@ def safe_link(link):
         '{"domain": "fir.example", "payer": "elm.example"}\n{"domain": "oak.test", "payer": null}',
         json.dumps({"rows": [{"payer": "elm.example", "domain": one} for one in BOTH]}, indent=1),
         json.dumps(BOTH),
+        '{"own": [{"domain": "fir.example"}], "rivals": [{"domain": "oak.test"}]}',
+        '<html><a href="/1">fir.example</a><a href="/2">oak.test</a>',
+        "<html><select><option>fir.example<option>oak.test</select>",
+        "<html><body>fir.example</body></html>oak.test",
         (
             '<html xmlns="http://w3.example/"><style>a.link{}</style><div>fir.<b>example</b>'
             '<div><a href="https://oak.test/">Oak</a>'
@@ -245,3 +249,26 @@ def test_any_text_gives_exactly_its_domains(written, data):
     )
 
     assert Read(text).domains == [DomainName.parse(name).name for name, _ in written]
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        f"<html>fir.example{'<div>' * 3000}oak.test",
+        "Content-Type: text/html; charset=utf-7\n\n+2AA- fir.example",
+    ],
+    ids=["nested too deeply", "half a character"],
+)
+def test_a_document_that_cannot_be_read_whole_is_refused(content):
+    with pytest.raises(NotText, match="Copy its text"):
+        Read(content)
+
+
+def test_an_attachment_is_named_as_not_read():
+    message = EmailMessage()
+    message.set_content("fir.example")
+    message.add_attachment("oak.test", filename="rivals.csv")
+
+    [note] = Read(message.as_bytes()).list.notes
+
+    assert "“rivals.csv”" in note
