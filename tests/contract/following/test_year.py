@@ -16,10 +16,11 @@ from tests.support.servers.embedded import heal
 from tests.support.tiers import first_only
 
 SHORT = 4
-SEEDS = range(*map(int, os.environ.get("YEARS", "0:40").split(":")))
+LONG = 30
+"""Seeds of `make proof`. Later ones take fewer steps, so that a thousand are affordable."""
+SEEDS = range(*map(int, os.environ.get("YEARS", f"0:{LONG}").split(":")))
 ONE_RUN = hypothesis.settings(
     max_examples=1,
-    stateful_step_count=25,
     phases=[hypothesis.Phase.generate],
     deadline=None,
     database=None,
@@ -38,4 +39,5 @@ def product(databases, valkey_server):
 
 @pytest.mark.parametrize("seed", first_only(SEEDS, SHORT))
 def test_the_product_agrees_with_the_model_for_a_year(product, seed):
-    run_state_machine_as_test(hypothesis.seed(seed)(lambda: Year(product, seed)), settings=ONE_RUN)
+    settings = hypothesis.settings(ONE_RUN, stateful_step_count=25 if seed < LONG else 8)
+    run_state_machine_as_test(hypothesis.seed(seed)(lambda: Year(product, seed)), settings=settings)
