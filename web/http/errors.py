@@ -122,6 +122,11 @@ def _limit_passed() -> str:
     if 0 < (request.content_length or 0) <= most:
         return _("A form may have at most {} fields.").format(request.max_form_parts)
     size = f"{most / 2**20:g} MiB" if most >= 2**20 else f"{most / 2**10:g} KiB"
+    if request.endpoint == "lists.preview":
+        return _(
+            "That is too large: the limit is {}. Keep only the column with the domains, or copy"
+            " that column and paste it."
+        ).format(size)
     return _("That is too large: the limit is {}. Please send less at a time.").format(size)
 
 

@@ -80,3 +80,9 @@ def test_a_mistake_that_is_typed_into_the_preview_is_reported(site):
     created = send(ada, "/lists", "/lists/new", name="Clients", domains="fir.example\noak.cmo")
 
     assert "1 entry was left out. “oak.cmo”" in ada.get(created.location).text
+
+
+def test_a_file_that_is_too_large_gets_the_limit_and_advice(site):
+    page = preview(site.signed_in(), b"x" * 2_300_000)
+
+    assert "the limit is 2 MiB. Keep only the column" in page.get_text()
