@@ -9,9 +9,8 @@ from tests.bench import huge
 from tests.e2e.plant import Plant
 
 
-def test_the_peak_over_two_million_ads_against_three_hundred(database_url, redis_url, tmp_path):
-    huge.load(database_url)
-    plant = Plant(tmp_path, database_url, redis_url)
+def test_the_peak_over_two_million_ads_against_three_hundred(address, redis_url, tmp_path):
+    plant = Plant(tmp_path, address, redis_url)
     try:
         plant.start_archive()
         [site] = psutil.Process(plant.start_site().popen.pid).children()
@@ -19,8 +18,8 @@ def test_the_peak_over_two_million_ads_against_three_hundred(database_url, redis
             peaks = []
             for domain, ads in ((huge.SMALL, huge.FEW), (huge.HUGE, huge.ADS)):
                 began, lines, size, peak = perf_counter(), 0, 0, 0
-                address = f"{plant.site}/domains/{domain}/ads.{ending}"
-                with httpx.stream("GET", address, timeout=300) as response:
+                link = f"{plant.site}/domains/{domain}/ads.{ending}"
+                with httpx.stream("GET", link, timeout=300) as response:
                     for part in response.iter_bytes(2**20):
                         lines, size = lines + part.count(b"\n"), size + len(part)
                         peak = max(peak, site.memory_info().rss)

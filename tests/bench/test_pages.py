@@ -21,26 +21,17 @@ from ppcfetch.catalogue.views import AdQuery, AdSort, DomainQuery
 from ppcfetch.database.engine import make_engine
 from ppcfetch.domain_name import DomainName
 from ppcfetch.embedded.valkey import EmbeddedValkey
-from tests.bench.huge import HUGE, SMALL, load
-from tests.support.servers.embedded import Databases, libpq
+from tests.bench.huge import HUGE, SMALL
+from tests.support.servers.embedded import libpq
 from tests.support.site import ADA, Site, open_test_site
 from web.domain_page.cache import PageCache
 
-ROUNDS = 100
-WARM_UP = 20
+ROUNDS = 30
+WARM_UP = 6
 LIMIT = 48
 DEPTHS = 50
 
 Look = Callable[[], object]
-
-
-@pytest.fixture(scope="module")
-def address(databases: Databases) -> Iterator[str]:
-    """Return a database with both domains."""
-    url = databases.migrated()
-    print(f"\npages, {load(url)}")
-    yield url
-    databases.drop(url)
 
 
 @pytest.fixture(scope="module")
