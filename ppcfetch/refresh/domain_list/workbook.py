@@ -20,6 +20,8 @@ MAX_SHEETS = 100
 MAX_UNPACKED = 128 << 20
 MAX_MEMORY = 768 << 20
 SECONDS = 30
+WAIT_SECONDS = 5
+"""For another workbook to be read: whoever waits holds a thread of the site."""
 
 _ONE_AT_A_TIME = Lock()
 _UNREADABLE = _(
@@ -42,17 +44,20 @@ def read_sheets(content: bytes) -> Sequence[Sheet]:
     if content.startswith(ZIP) and _unpacked_size(content) > MAX_UNPACKED:
         raise _too_large(_("{} MiB when unpacked").format(MAX_UNPACKED >> 20))
     limits = map(str, (MAX_ROWS, MAX_UNPACKED, MAX_MEMORY))
+    if not _ONE_AT_A_TIME.acquire(timeout=WAIT_SECONDS):
+        raise NotText(_("Other workbooks are being read. Please try again in a minute."))
     try:
-        with _ONE_AT_A_TIME:
-            done = subprocess.run(
-                [sys.executable, "-P", workbook_process.__file__, *limits],
-                input=content,
-                capture_output=True,
-                timeout=SECONDS,
-                check=False,
-            )
+        done = subprocess.run(
+            [sys.executable, "-P", workbook_process.__file__, *limits],
+            input=content,
+            capture_output=True,
+            timeout=SECONDS,
+            check=False,
+        )
     except subprocess.TimeoutExpired:
         raise _too_large(_("{} seconds to read it").format(SECONDS)) from None
+    finally:
+        _ONE_AT_A_TIME.release()
     if done.returncode:
         raise _failure(done.returncode, done.stderr)
     if done.stdout.count(b"\n") > MAX_SHEETS:
