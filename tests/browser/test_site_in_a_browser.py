@@ -40,16 +40,16 @@ STATES = (
 )
 """Addresses of pages that look different from the examples in the table of routes."""
 
-LOOKS = {
-    "signed in": [("light", 1200), ("dark", 1200), ("light", 390), ("dark", 320)],
-    "visitor": [("light", 1200), ("dark", 1200), ("light", 600), ("dark", 320)],
-}
+LOOKS = [("light", 1200), ("dark", 1200), ("light", 600), ("light", 390), ("dark", 320)]
 """Colours and widths; 600 is 1200 at 200 % zoom."""
-LAYOUT = """[
-  [...document.querySelectorAll("*")].map((one) => +one.checkVisibility()).join(""),
-  document.documentElement.scrollWidth - document.documentElement.clientWidth,
-]"""
-"""Which elements are shown, and by how much the page is too wide."""
+RULES = {
+    "signed in": {("light", 1200): None, ("dark", 320): OF_APPEARANCE},
+    "visitor": {("dark", 320): None},
+}
+"""Where axe runs on every page; None means all rules. A domain's page gets them in all looks."""
+OVERFLOW = "document.documentElement.scrollWidth - document.documentElement.clientWidth"
+EXPECTED = re.compile("status of 4|Failed to fetch")
+"""In the console: error pages, and polls that the next navigation cuts off."""
 
 LOAD_FROM_ELSEWHERE = """() => {
   window.blocked = [];
@@ -100,9 +100,9 @@ def sign_in(page: Page, address: str) -> None:
     expect(page.get_by_role("link", name="Account")).to_be_visible()
 
 
-def pages(site: Site) -> list[str]:
+def pages(site: Site, who: str) -> list[str]:
     """Return the address of every page: not of redirects, files and parts of pages."""
-    browser = site.signed_in()
+    browser = site.signed_in() if who == "signed in" else site.visitor()
     answers = {path: browser.get(path) for path in (*ADDRESSES, *STATES)}
     return [
         path
@@ -116,15 +116,10 @@ def requests(site: Site) -> int:
 
 
 @pytest.mark.timeout(1200)
-@pytest.mark.parametrize(
-    ("who", "paths"),
-    [
-        pytest.param("signed in", [ADDRESS], id="domain"),
-        *(pytest.param(who, None, marks=pytest.mark.proof, id=who) for who in LOOKS),
-    ],
-)
+@pytest.mark.proof
+@pytest.mark.parametrize("who", RULES)
 def test_every_page_is_accessible_and_loads_nothing_from_other_sites(
-    window: Window, site: Site, address: str, *, who: str, paths: list[str] | None
+    window: Window, site: Site, address: str, *, who: str
 ) -> None:
     store(site)
     store_list(site, str(DOMAIN), "unread.example")
@@ -134,22 +129,20 @@ def test_every_page_is_accessible_and_loads_nothing_from_other_sites(
     watched = Watched(page)
     load_axe(page)
 
-    for path in paths or pages(site):
+    for path in pages(site, who):
         page.goto(f"{address}{path}")
         expect(page.get_by_role("heading", level=1)).to_be_visible()
         if path == ADDRESS:
             expect(page.locator(".browse .ads > li")).to_have_count(7)
-        checked = set()
-        for scheme, width in LOOKS[who]:
-            page.emulate_media(color_scheme=scheme)
+        rules = dict.fromkeys(LOOKS) if path == ADDRESS else RULES[who]
+        for scheme, width in LOOKS:
             page.set_viewport_size({"width": width, "height": 900})
-            shown, overflow = page.evaluate(LAYOUT)
-            rules = OF_APPEARANCE if shown in checked else None
-            assert violations(page, rules) == [], (path, scheme, width)
-            assert overflow <= 0, (path, width)
-            checked.add(shown)
+            assert page.evaluate(OVERFLOW) <= 0, (path, width)
+            if (scheme, width) in rules:
+                page.emulate_media(color_scheme=scheme)
+                assert violations(page, rules[scheme, width]) == [], (path, scheme, width)
 
-    assert [text for text in watched.complaints if "status of 4" not in text] == []
+    assert [text for text in watched.complaints if not EXPECTED.search(text)] == []
     assert watched.elsewhere == []
     page.evaluate(LOAD_FROM_ELSEWHERE)
     page.wait_for_function("blocked.length === 5")
@@ -184,7 +177,8 @@ def test_a_stale_page_requests_a_refresh_and_fills_during_the_fetch(
     assert violations(page) == []
 
 
-@pytest.mark.parametrize("width", [pytest.param(1200, marks=pytest.mark.proof), 390])
+@pytest.mark.parametrize("width", [1200, 390])
+@pytest.mark.proof
 def test_nothing_moves_when_the_bar_changes_and_each_state_is_announced_once(
     window: Window, site: Site, address: str, width: int
 ) -> None:

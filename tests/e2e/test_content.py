@@ -5,6 +5,8 @@ from collections.abc import Iterator
 from difflib import SequenceMatcher
 from typing import Any
 
+import pytest
+
 from ppcfetch.content.model import missing_part
 from tests.e2e.loopback import ask
 from tests.e2e.plant import SHORT_LEASES, Plant
@@ -36,9 +38,7 @@ def read_ads(plant: Plant) -> None:
     killed.kill()
     plant.start_worker("bulk")
     known = "SELECT count(countries) FROM ad_content"
-    wait_until(
-        lambda: plant.one(known) == plant.one(read) == ADS, describe="all ads are read", timeout=60
-    )
+    wait_until(lambda: plant.one(known) == plant.one(read) == ADS, describe="all ads are read")
 
 
 def with_truth(plant: Plant) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
@@ -49,6 +49,7 @@ def with_truth(plant: Plant) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
         yield row, truth[row["creative_id"]]
 
 
+@pytest.mark.proof
 def test_ads_have_their_words_pictures_and_countries(plant: Plant) -> None:
     """The words of scripts are exact, those of screenshots are read from the picture."""
     read_ads(plant)

@@ -15,6 +15,7 @@ from tests.support.waiting import wait_until
 from workers.heartbeat import EXIT_STUCK
 
 
+@pytest.mark.proof
 def test_flushall_in_the_middle_loses_nothing(plant: Plant) -> None:
     """Running jobs continue, and waiting ones are published again."""
     visitor = plant.visitor()

@@ -42,6 +42,7 @@ def test_a_fetch_continues_until_its_last_request_is_withdrawn(plant: Plant) -> 
     assert fetch["found"] == len(plant.stored(HUGE)) >= 400
 
 
+@pytest.mark.proof
 def test_an_imported_list_is_fetched_and_importing_it_again_finds_it_fresh(plant: Plant) -> None:
     """Every field of every domain, in both directions."""
     plant.start_worker("bulk")

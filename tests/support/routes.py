@@ -181,7 +181,9 @@ ROUTES: Mapping[str, Route] = {
     "pages.favicon": Route("/favicon.ico"),
     "pages.fetch": Route(f"{ADDRESS}/fetches/41"),
     "pages.home": Route("/"),
-    "pages.request_preview": private(f"{AD}/preview", "ad_content", "jobs", "preview_backlog"),
+    "pages.request_preview": private(
+        f"{AD}/preview", "ad_content", "jobs", "preview_backlog", "revisions"
+    ),
     "pages.request_details": private(f"{AD}/details", "jobs"),
     "pages.privacy": Route("/privacy"),
     "pages.removal": Route("/removal"),

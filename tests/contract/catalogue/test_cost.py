@@ -160,6 +160,7 @@ def news(catalogue: Catalogue) -> None:
 
 
 @pytest.mark.parametrize("look", [lists, domains, pages, news])
+@pytest.mark.proof
 def test_no_page_reads_more_than_it_shows(
     watched: Watched, look: Callable[[Catalogue], None]
 ) -> None:
@@ -172,6 +173,7 @@ def test_no_page_reads_more_than_it_shows(
         assert "ads" not in {n["Relation Name"] for n in scans}
 
 
+@pytest.mark.proof
 def test_the_bound_notices_a_scan(watched: Watched) -> None:
     scan = "SELECT sum(days_shown) FROM ads"
 

@@ -1,6 +1,7 @@
 """After a walk, the previews of a domain's newest ads are read and stored, a few at a time."""
 
 from datetime import timedelta
+from itertools import pairwise
 
 import pytest
 
@@ -122,12 +123,12 @@ def test_a_failed_preview_is_tried_again_later_and_given_up_in_the_end(content: 
     content.archive.answers[asked(1)] = PreviewGone("gone")
     content.walked(text_ad(1))
     waited = []
-    for hours in range(100):
+    for hours, later in pairwise([0, 1, 2, 3, 7, 8, 9, 43, 44, 45, 99, 100]):
         content.walked(text_ad(1))
         if content.queued():
             content.read()
             waited.append(hours)
-        content.postgres.passes(timedelta(hours=1))
+        content.postgres.passes(timedelta(hours=later - hours))
 
     assert waited == [0, 1, 2, 8, 44]
     assert content.stored()["1"]["tries"] == MAX_TRIES

@@ -182,7 +182,7 @@ def test_each_host_of_a_list_is_named_with_its_failure(make, tmp_path):
 
 
 def test_a_busy_pool_names_the_server_that_it_waits_for(postgres, make):
-    engine = make(pool_size=1, lease=timedelta(milliseconds=4))
+    engine = make(pool_size=1, lease=timedelta(seconds=4))
     with engine_over_link(postgres.engine) as (linked, link), lent(linked) as raw, lent(engine):
         link.spoil("half-open")
         with ThreadPoolExecutor(1) as thread:

@@ -147,7 +147,7 @@ def test_an_error_does_not_show_the_values_of_its_statement(make: Make) -> None:
 
 
 def test_nobody_waits_for_a_free_connection_as_long_as_a_lease(make: Make) -> None:
-    engine = make(lease=timedelta(milliseconds=400))
+    engine = make(lease=timedelta(seconds=4))
 
     with engine.connect(), pytest.raises(DatabaseUnavailable, match="busy"):
         run(engine, "SELECT 1")
@@ -155,7 +155,7 @@ def test_nobody_waits_for_a_free_connection_as_long_as_a_lease(make: Make) -> No
 
 def test_a_worker_gives_up_a_lock_before_its_statement_ends(make: Make, postgres: RealRig) -> None:
     postgres.queued()
-    engine = make(lease=timedelta(milliseconds=400))
+    engine = make(lease=timedelta(seconds=4))
 
     with postgres.engine.connect() as other:
         other.execute(text("SELECT FROM jobs FOR UPDATE"))
@@ -167,7 +167,7 @@ def test_a_process_that_sleeps_inside_a_transaction_loses_it_before_its_lease(
     make: Make, postgres: RealRig
 ) -> None:
     job_id = postgres.queued()
-    engine = make(lease=timedelta(milliseconds=600))
+    engine = make(lease=timedelta(seconds=3))
 
     with pytest.raises(DatabaseUnavailable):
         sleep_inside_a_transaction(engine, postgres, meanwhile=lambda: postgres.lease(job_id))

@@ -143,11 +143,11 @@ def test_checking_only_recent_ads_again_changes_nothing_about_the_others(site: S
 
 def test_the_history_names_what_changed(site: Site) -> None:
     """Ads are not shown for 30 days before they have gone quiet."""
-    old, new = an_ad(30, format=AdFormat.TEXT), an_ad(1, format=AdFormat.TEXT)
-    yesterday = a_fetch(id=43, finished_at=NOW - timedelta(days=1))
-    site.store(a_fetch(FetchState.PARTIAL, id=45, found=200), a_fetch(id=44), yesterday, ads=[old])
+    old, new = an_ad(33, format=AdFormat.TEXT), an_ad(1, format=AdFormat.TEXT)
+    earlier = a_fetch(id=43, finished_at=NOW - timedelta(days=6))
+    site.store(a_fetch(FetchState.PARTIAL, id=45, found=200), a_fetch(id=44), earlier, ads=[old])
     site.run("UPDATE ads SET first_fetch_id = 43")
-    site.store(a_fetch(id=44, new=1), yesterday, ads=[old], new=[new], count=2)
+    site.store(a_fetch(id=44, new=1), earlier, ads=[old], new=[new], count=2)
     site.say(old, headline="Last year’s tents")
     site.say(new, headline="Tents")
 

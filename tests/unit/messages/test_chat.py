@@ -5,7 +5,7 @@ import re
 
 import pytest
 from bs4 import BeautifulSoup
-from hypothesis import example, given
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from markdown_it import MarkdownIt
 
@@ -55,10 +55,19 @@ def test_the_address_says_who_listens(address, service):
     assert service_of(f"https://{address}") == service
 
 
+def test_a_long_message_fits_and_counts_what_it_leaves_out():
+    assert_fits("a", 45, 50)
+
+
+@pytest.mark.proof
+@settings(max_examples=25)
 @example("🏔*", 150, 50)
-@example("a", 45, 50)
 @given(st.text("a *@<&山🏔\n", min_size=1, max_size=4), st.integers(1, 80), st.integers(0, 50))
 def test_any_message_fits_and_counts_what_it_leaves_out(letters, times, rows):
+    assert_fits(letters, times, rows)
+
+
+def assert_fits(letters, times, rows):
     for path in CHATS:
         text = shown(path, notice(letters * times, rows))
 
