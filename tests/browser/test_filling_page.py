@@ -68,7 +68,7 @@ def test_pages_fill_at_a_slow_pace_until_they_are_complete(window, plant):
 
     assert page.evaluate("window.isSamePage")
     expect(page.locator(f"{CARDS} img").first).not_to_have_js_property("naturalWidth", 0)
-    expect(page.locator("#basis")).not_to_contain_text("not been read")
+    expect(page.locator("#basis")).not_to_contain_text("no preview yet")
     parts = page.locator(".title, #figures, #basis, .facets")
     filled = parts.all_inner_texts()
     page.reload()

@@ -34,7 +34,7 @@ def figures_of(page: DomainPage, selection: Selection) -> tuple[Figure, ...]:
         Shown.ACTIVE: _("{} a week earlier").format(number(total.before))
         if is_known(page, as_of.quieter)
         else _("complete"),
-        Shown.NEW: _newcomer(page, total.new) or _("first shown then"),
+        Shown.NEW: _newcomer(page, total.new) or _("shown for the first time"),
         Shown.QUIET: _("not shown for 30 days"),
     }
 

@@ -113,7 +113,7 @@ def _usual(page: DomainPage, total: Figures, selection: Selection) -> Story:
     elif first.figures.active * 2 > total.active:
         words = _("One advertiser pays for {} of {} active ads:").format(most, active)
     else:
-        words = _("{} advertisers pay for {} active ads, most of all:").format(
+        words = _("{} advertisers pay for {} active ads, led by").format(
             number(page.active_payers), active
         )
     return Story(words, name, link, ads=_beside(page))

@@ -108,7 +108,7 @@ def _basis(page: DomainPage, selection: Selection) -> str:
         known += " " + _("Nothing is reading the words in pictures at the moment.")
     if unread <= 0:
         return known
-    return f"{known} " + plural(unread, "{} has not been read.", "{} have not been read.")
+    return f"{known} " + plural(unread, "{} has no preview yet.", "{} have no preview yet.")
 
 
 def sorted_by(order: Order, ads: Sequence[SameAds]) -> Sequence[SameAds]:

@@ -97,7 +97,7 @@ def test_a_card_shows_an_ad_or_says_why_not(
         ([], "One advertiser pays for the only active ad: Bluebird Outdoor GmbH"),
         (
             [an_ad(2, advertiser_id="AR9", first_shown=NOW - timedelta(days=90))],
-            "2 advertisers pay for 2 active ads, most of all: Bluebird Outdoor GmbH",
+            "2 advertisers pay for 2 active ads, led by Bluebird Outdoor GmbH",
         ),
         (
             [an_ad(2, advertiser_id="AR9")],
@@ -172,7 +172,7 @@ def test_half_a_domain_is_never_shown_as_a_whole_one(site: Site) -> None:
     assert figures(page) == [
         ("Active in the last 30 days", "2", "complete"),
         ("Advertisers active", "1", "of 1 so far"),
-        ("New in the last 7 days", "1", "first shown then"),
+        ("New in the last 7 days", "1", "shown for the first time"),
         ("Gone quiet in the last 7 days", "–", "known once older ads are read"),
     ]
     assert "From the ads read so far" in page
