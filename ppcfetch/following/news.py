@@ -149,6 +149,7 @@ class _Reader:
         self._window = window
         days = {
             "domains": [row.domain for row in checks],
+            "bases": [row.base for row in checks],
             "then": [archive_day(row.compared) for row in checks],
             "now": [archive_day(row.checked_at) for row in checks],
         }

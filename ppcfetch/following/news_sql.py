@@ -42,10 +42,11 @@ CROSS JOIN LATERAL (
 ) found
 """)
 
+# Of a first check, as on its page, the ads count that went quiet in the days before it.
 FIGURES = text(f"""
 SELECT asked.domain, counted.*
-FROM unnest(CAST(:domains AS text[]), CAST(:then AS date[]), CAST(:now AS date[]))
-    AS asked (domain, "then", now)
+FROM unnest(CAST(:domains AS text[]), CAST(:then AS date[]), CAST(:now AS date[]),
+    CAST(:bases AS bigint[])) AS asked (domain, "then", now, base)
 CROSS JOIN LATERAL (
     SELECT
         CAST(coalesce(sum(ended) FILTER (WHERE day > now - {ACTIVE.days}), 0) AS bigint) AS active,
@@ -53,7 +54,8 @@ CROSS JOIN LATERAL (
         CAST(coalesce(sum(started) FILTER (WHERE day > "then" - {RECENT.days}), 0) AS bigint)
             AS started
     FROM ad_days
-    WHERE domain = asked.domain AND advertiser_id = '' AND day > "then" - {ACTIVE.days}
+    WHERE domain = asked.domain AND advertiser_id = ''
+        AND day > "then" - {ACTIVE.days} - CASE base WHEN 0 THEN {RECENT.days} ELSE 0 END
 ) counted
 """)
 

@@ -91,11 +91,11 @@ def download() -> Response:
     writer = csv.writer(file, lineterminator="\n")
     writer.writerow(COLUMNS)
     for news in found.news:
-        is_known = news.compared is not None and (news.new or not news.failing_since)
+        is_known = news.checked_at and (news.new or not news.failing_since)
         row = (
             news.domain.name,
             headline(news, found.now) if news.is_news else "",
-            news.new if news.checked_at and (news.new or not news.failing_since) else "",
+            news.new if is_known else "",
             news.quiet if is_known else "",
             news.active if news.checked_at else "",
             *(

@@ -1,5 +1,6 @@
 """The watchlist: what is new since the last visit, and the buttons that change the list."""
 
+import csv
 from dataclasses import replace
 from datetime import timedelta
 
@@ -179,3 +180,13 @@ def test_only_domains_can_be_watched(site: Site) -> None:
 
     assert answer.status_code == 400
     assert 'id="watch"' not in site.visitor().get(ADDRESS).text
+
+
+def test_after_a_first_check_the_watchlist_counts_quiet_ads_as_the_page_does(site):
+    site.store(a_fetch(), ads=[an_ad(days) for days in (1, 33, 34, 60)], count=4)
+    browser = site.signed_in()
+    send(browser, f"{ADDRESS}/watch", ADDRESS)
+
+    [row] = csv.DictReader(browser.get("/watch.csv").text.splitlines())
+
+    assert int(row["gone_quiet"]) == browser.get(f"/api/v1{ADDRESS}").json["gone_quiet"] == 2
