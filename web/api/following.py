@@ -1,11 +1,12 @@
 """A person's lists in the API, and what is new on the domains that they watch."""
 
+import re
 from collections.abc import Sequence
 from datetime import date, datetime
 from http import HTTPStatus
 
 from flask import url_for
-from pydantic import Field
+from pydantic import Field, field_validator
 
 from ppcfetch.catalogue.figures import RECENT
 from ppcfetch.domain_name import DomainName
@@ -88,6 +89,14 @@ class Since(Question):
     """Since when."""
 
     since: date | None = Field(default=None, description="a day in UTC; by default a week ago")
+
+    @field_validator("since", mode="before")
+    @classmethod
+    def _is_no_number(cls, value: object) -> object:
+        """Refuse a number such as 0, which would be read as a day in 1970."""
+        if isinstance(value, str) and not re.match(r"\d{4}-\d\d-\d\d|\d{10}", value):
+            raise ValueError("must be a day such as 2026-01-31")
+        return value
 
 
 class News(Answer):
