@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 import structlog
 from hypothesis import HealthCheck, settings
+from hypothesis.internal.conjecture import providers
 
 from ppcfetch.days import archive_day
 from ppcfetch.embedded.postgres import EmbeddedPostgres
@@ -43,6 +44,8 @@ settings.register_profile(
 )
 settings.register_profile("quick", settings.get_profile("thorough"), max_examples=25)
 settings.load_profile("quick")  # make proof chooses the other
+# Hypothesis also draws constants from whichever modules earlier tests have imported.
+providers._get_local_constants = providers.Constants  # noqa: SLF001 - it has no setting for this
 
 
 @pytest.hookimpl(tryfirst=True)
