@@ -32,6 +32,7 @@ SELECT state, count(*) AS checks FROM (
 ) ended GROUP BY state
 """)
 
+_PAUSED_POOLS = text("SELECT pool FROM pauses")
 _PAUSES = text("SELECT DISTINCT coalesce(reason, '') AS reason FROM pauses ORDER BY reason")
 
 
@@ -54,6 +55,7 @@ class PublicStatus:
     pace: Pace = field(default_factory=Pace)
     """Of checks that nobody is waiting for; they are the first to stop."""
     look_ups_wait: bool = False
+    is_only_bulk_paused: bool = False
 
     @property
     def mostly_fails(self) -> bool:
@@ -73,6 +75,7 @@ def read_status(connection: Connection) -> PublicStatus:
             FetchState(row.state): row.checks for row in connection.execute(_ENDED, {"most": MOST})
         },
         pauses=connection.scalars(_PAUSES).all(),
+        is_only_bulk_paused=connection.scalars(_PAUSED_POOLS).all() == [Pool.BULK],
         has_alarm=facts.has_alarm,
         verification=last_verification(connection),
         pace=read_pace(connection),

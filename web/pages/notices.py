@@ -19,6 +19,8 @@ def status() -> str:
 
 def sentence_of(status: PublicStatus) -> str:
     """Return how checks are doing."""
+    if status.is_only_bulk_paused and not status.look_ups_wait:
+        return _("Lists and scheduled checks are paused; look-ups still run.")
     if status.pauses:
         return _("Checks are paused. Stored pages can be read as usual.")
     if status.pace.continues_at:

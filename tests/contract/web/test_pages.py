@@ -242,3 +242,9 @@ def test_the_chosen_colours_are_part_of_the_page(site: Site) -> None:
 
     browser.set_cookie("theme", '"><script>')
     assert '<html lang="en">' in browser.get("/").text
+
+
+def test_the_status_page_tells_which_checks_are_paused(site):
+    for pool, sentence in (("bulk", "look-ups still run"), ("interactive", "Checks are paused")):
+        site.run("INSERT INTO pauses (pool, paused_by) VALUES (:pool, 'ada')", pool=pool)
+        assert sentence in site.visitor().get("/status").text

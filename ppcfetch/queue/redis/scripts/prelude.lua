@@ -1,4 +1,4 @@
--- Put before every script. Works on Redis 6.2, 7, 8 and Valkey 8, 9.
+-- Put before every script. Works on Redis 6.2, 7, 8 and Valkey 9.
 local GROUP = 'workers'
 local PAGE = 100
 
