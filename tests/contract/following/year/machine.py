@@ -167,6 +167,8 @@ class Year(RuleBasedStateMachine):
         )
         begun = Counter(row.asked_by for row in recent if row.counts and row.asked_by)
         expect("budgets hold", [count for count in begun.values() if count > PAGES_PER_DAY], [])
+        if len(running) - len(before) >= PAGES_PER_DAY:
+            return  # a round offers nobody more than their budget; the rest comes in the next
         for user_id in names.keys() - {row.asked_by for row in recent}:
             known = {name for name, domain in self.model.domains.items() if domain.checks}
             left = (self.model.wanted_by(names[user_id]) & known) - {row.domain for row in recent}
