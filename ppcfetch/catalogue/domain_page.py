@@ -1,6 +1,6 @@
-"""A domain's page: counters, and a window on its newest ads.
+"""A domain's page: counters, and the ads that were read.
 
-So two million ads cost as much as a few hundred.
+Ads that are only stored add nothing to its cost.
 """
 
 from collections.abc import Sequence
