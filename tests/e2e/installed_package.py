@@ -28,7 +28,9 @@ def installed():
     with short_folder() as folder:
         run(sys.executable, "-m", "hatchling", "build", "-t", "wheel", "-d", folder, cwd=ROOT)
         [wheel] = folder.glob("*.whl")
-        locks = "".join(lock.read_text() for lock in ROOT.glob("requirements*.lock"))
+        locks = "".join(
+            (ROOT / f"requirements-{name}.lock").read_text() for name in ("local", "ocr")
+        )
         (folder / "pins").write_text("\n".join(re.findall(r"(?m)^[\w.-]+==[^\\\n]+", locks)))
         run(sys.executable, "-m", "venv", folder / "env")
         pip = (folder / "env/bin/python", "-m", "pip", "install", "--quiet", "--no-compile")
