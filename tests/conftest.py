@@ -17,6 +17,7 @@ from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
 from ppcfetch.days import archive_day
+from ppcfetch.embedded.installed import postgres_servers
 from ppcfetch.embedded.postgres import EmbeddedPostgres
 from ppcfetch.embedded.valkey import EmbeddedValkey
 from tests.e2e.nursery import Nursery, nursery
@@ -143,7 +144,8 @@ def postgres_server(
     request: pytest.FixtureRequest, server_folder: Path
 ) -> Iterator[EmbeddedPostgres]:
     """Start the PostgreSQL of this test process."""
-    server = EmbeddedPostgres(server_folder / "postgres", durable=False)
+    installed = postgres_servers() if os.environ.get("OWN_POSTGRES") == "1" else ()
+    server = EmbeddedPostgres(server_folder / "postgres", durable=False, installed=installed)
     with server:
         if not any(item.get_closest_marker("bench") for item in request.session.items):
             tune(server)

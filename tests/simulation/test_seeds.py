@@ -7,10 +7,10 @@ from tests.simulation.run import Summary, explain, run_seeds
 from tests.simulation.world import World
 
 FEW = range(20)
-MANY = range(20, 500)
+MANY = range(20, 2000)
 MIN_HITS = 5
 
-pytestmark = pytest.mark.timeout(900)
+pytestmark = pytest.mark.timeout(1800)
 
 
 @pytest.fixture(scope="module")
