@@ -28,7 +28,9 @@ def test_an_idle_worker_keeps_its_connections_and_logs_no_trouble(plant: Plant) 
     visitor.refresh(DOMAIN)
     plant.wait_for_end(DOMAIN)
 
-    assert before <= after, "a connection was lost and made again"
+    assert before.keys() <= after.keys(), "a connection was lost"
+    # Pools give spare connections back. Where threads share one, any of its connections may stay.
+    assert all(before[name] & after[name] for name in before.keys() - {"ppcfetch interactive"})
     assert [e for e in idle if e.get("level") in {"warning", "error", "critical"}] == []
     assert {event["subject"] for event in worker.events("lease.taken")} == {
         "ads-250.example",
@@ -36,16 +38,17 @@ def test_an_idle_worker_keeps_its_connections_and_logs_no_trouble(plant: Plant) 
     }
 
 
-def connections(plant: Plant) -> set[str]:
-    """Return an ID for each connection of the worker to Redis and PostgreSQL."""
+def connections(plant: Plant) -> dict[str, set[int]]:
+    """Return the IDs of the connections: to Redis one by one, and to PostgreSQL by pool."""
     with Redis.from_url(plant.redis) as client:
         own = client.client_id()
-        redis = {f"redis {one['id']}" for one in client.client_list() if int(one["id"]) != own}
+        redis = {int(one["id"]) for one in client.client_list()} - {own}
     rows = plant.query(
-        "SELECT pid FROM pg_stat_activity WHERE application_name LIKE 'ppcfetch%%interactive'"
-        " AND datname = current_database()"
+        "SELECT application_name AS pool, array_agg(pid) AS ids FROM pg_stat_activity"
+        " WHERE application_name LIKE 'ppcfetch%%interactive'"
+        " AND datname = current_database() GROUP BY 1"
     )
-    return redis | {f"postgres {row['pid']}" for row in rows}
+    return {f"redis {one}": {one} for one in redis} | {row["pool"]: set(row["ids"]) for row in rows}
 
 
 def sweepers_turn(plant: Plant) -> float:
