@@ -16,7 +16,8 @@ def as_login(url, part):
     login = f"test_{part}"
     with _CHANGING_ROLES, psycopg.connect(libpq(url), autocommit=True) as server:
         if not server.execute("SELECT 1 FROM pg_roles WHERE rolname = %s", [login]).fetchone():
-            server.execute("SET scram_iterations = 1")  # a third of the cost of connecting
+            if server.info.server_version >= 160_000:
+                server.execute("SET scram_iterations = 1")  # a third of the cost of connecting
             server.execute(f"CREATE ROLE {login} LOGIN PASSWORD 'any'")
         grant(url, login, Part(part))
     return make_url(url).set(username=login, password="any").render_as_string(hide_password=False)

@@ -68,7 +68,8 @@ def short_folder() -> Iterator[Path]:
 def tune(server: EmbeddedPostgres) -> None:
     """Make connecting cheap, and keep plans independent of when autovacuum last ran."""
     with psycopg.connect(libpq(server.url), autocommit=True) as connection:
-        connection.execute("SET scram_iterations = 1")
+        if connection.info.server_version >= 160_000:
+            connection.execute("SET scram_iterations = 1")
         connection.execute(f"ALTER ROLE CURRENT_USER PASSWORD '{make_url(server.url).password}'")
         connection.execute("ALTER SYSTEM SET autovacuum = off")
         connection.execute("SELECT pg_reload_conf()")
