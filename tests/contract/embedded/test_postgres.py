@@ -185,7 +185,8 @@ def test_it_starts_although_its_old_process_id_belongs_to_another_process(
     wait_until(lambda: not server.alive(), describe="the killed server is gone")
     kept = server.folder / "data" / "postmaster.pid"
     uid = kept.stat().st_uid
-    with subprocess.Popen(["sleep", "60"], user=uid if _AS_ROOT else None) as other:
+    sleep = shutil.which("sleep", path=os.defpath)  # the other user may not reach our PATH
+    with subprocess.Popen([sleep, "60"], user=uid if _AS_ROOT else None) as other:
         try:
             lines = kept.read_text().splitlines()
             kept.write_text("\n".join([str(other.pid), *lines[1:]]) + "\n")
