@@ -61,13 +61,13 @@ class FakeDeliveries:
         with self._server.step() as state:
             stream, now = state.streams[self._pool], self._server.now()
             found: list[PendingDelivery] = []
-            for message_id, entry in stream.pending_after(parse(after)):
+            for read, (message_id, entry) in enumerate(stream.pending_after(parse(after)), 1):
                 if message_id in stream.entries:
                     is_idle = now - entry.since >= self._lease
                     found.append(PendingDelivery(stream.delivery(message_id), is_idle))
                 else:
                     stream.remove(message_id)
-                if len(found) == count:
+                if found and read % count == 0:  # a page is not filled up after deleted entries
                     break
             return found
 

@@ -108,6 +108,13 @@ STEPS_WITHOUT_PAYLOAD = [
         *("publish here", "delete entry", "orphans", "publish here"),
     )
 ]
+STEPS_WITH_SHORT_PAGE = [
+    *[("publish here", job, 0) for job in range(3)],
+    ("receive", 0, 2),
+    ("receive", 0, 2),
+    ("delete entry", 0, 1),
+    ("pending", 0, 1),
+]
 
 
 @settings(
@@ -124,6 +131,7 @@ STEPS_WITHOUT_PAYLOAD = [
 )
 @example(steps=[("publish here", 0, 0), ("receive", 0, 0), ("receive", 0, 0), ("settle", 0, 0)])
 @example(steps=STEPS_WITHOUT_PAYLOAD)
+@example(steps=STEPS_WITH_SHORT_PAGE)
 def test_replies_are_the_same_after_any_sequence_of_steps_and_losses(
     real: RealRig, steps: list[tuple[str, int, int]]
 ) -> None:
