@@ -41,7 +41,8 @@ _PLAIN = re.compile(rf"{_LABEL}(?:\.{_LABEL})*")
 class DomainName:
     """A registrable domain as an A-label, such as ``xn--bcher-kva.example``.
 
-    Use `parse`, unless the name comes from our own database.
+    Use `parse`, unless the name comes from our own database. There it may also be the ID of an
+    advertiser that was checked as a whole: see `ppcfetch.targets`.
     """
 
     name: str
@@ -59,8 +60,15 @@ class DomainName:
         return cls(_registrable(_ascii(_host(text))))
 
     @property
+    def advertiser_id(self) -> str | None:
+        """The advertiser that stands in place of a domain; None for a domain."""
+        return self.name if self.name.startswith("AR") else None
+
+    @property
     def unicode(self) -> str:
         """The name as people write it, or the A-label if that could deceive."""
+        if self.advertiser_id:
+            return self.name
         labels = idna.decode(self.name, display=True).split(".")
         return ".".join(labels) if all(map(_is_honest, labels)) else self.name
 

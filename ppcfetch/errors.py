@@ -154,6 +154,10 @@ class InvalidDomain(PpcFetchError):
     """The text is not a domain that can be looked up; the message says why."""
 
 
+class InvalidAdvertiser(InvalidDomain):
+    """The text is neither an advertiser's ID nor its link in the archive."""
+
+
 class NotAllowedNow(PpcFetchError):
     """The request is not allowed now; the message says why."""
 

@@ -80,13 +80,7 @@ def unwrapped(link: str) -> str:
     """
     if "/" not in link:
         return link
-    for _depth in range(MAX_DEPTH):
-        for pattern, decode in _WRAPPERS:
-            if inside := pattern.match(link):
-                link = decode(inside[1])
-                break
-        else:
-            break
+    link = innermost(link)
     if _ADVERTISER.match(link):
         raise InvalidDomain(
             _(
@@ -96,6 +90,18 @@ def unwrapped(link: str) -> str:
         )
     if _OPAQUE.match(link):
         raise _hidden()
+    return link
+
+
+def innermost(link: str) -> str:
+    """Return a link without its wrappers. Raises: InvalidDomain if one is damaged."""
+    for _depth in range(MAX_DEPTH):
+        for pattern, decode in _WRAPPERS:
+            if inside := pattern.match(link):
+                link = decode(inside[1])
+                break
+        else:
+            break
     return link
 
 

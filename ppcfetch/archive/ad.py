@@ -64,13 +64,23 @@ class TotalRange:
 
 @dataclass(frozen=True, slots=True)
 class Query:
-    """A search for all ads that lead to a domain."""
+    """A search for all ads that lead to a domain, or of the advertiser that stands in its place."""
 
     domain: DomainName
     region: str | None = None
     """Only ads shown in this country, an ISO code such as ``DE``."""
     expects_ads: bool = field(default=False, compare=False)
     """The domain had some, so an empty answer is always checked."""
+
+
+@dataclass(frozen=True, slots=True)
+class Advertiser:
+    """An account that the archive knows, with or without ads."""
+
+    advertiser_id: str
+    name: str | None
+    country: str | None = None
+    """Where it is based, as an ISO code."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,6 +5,8 @@ from enum import StrEnum
 from typing import Protocol
 
 from ppcfetch.archive.ad import Preview
+from ppcfetch.domain_name import DomainName
+from ppcfetch.targets import domain_in
 
 
 class Source(StrEnum):
@@ -33,6 +35,11 @@ class Words:
     """As in HTML, such as ``pt-BR``."""
     video_id: str | None = None
     """Of YouTube."""
+
+    @property
+    def domain(self) -> DomainName | None:
+        """The domain that the ad itself names, which the archive has not confirmed."""
+        return domain_in(self.display_url, self.landing_url)
 
 
 @dataclass(frozen=True, slots=True)
