@@ -8,13 +8,15 @@ from types import TracebackType
 from typing import Self
 from urllib.parse import urlsplit
 
-from ppcfetch.archive.ad import ArchivePage, Query, TotalRange
+from ppcfetch.archive.ad import Advertiser, ArchivePage, Query, TotalRange
 from ppcfetch.archive.control_query import Control
 from ppcfetch.archive.details import AdDetails
 from ppcfetch.archive.egress import DIRECT, Proxy
+from ppcfetch.archive.suggestions import Suggestions
 from ppcfetch.archive.transport import Request, Transport
 from ppcfetch.archive.wire.answer import EmptyBody
 from ppcfetch.archive.wire.details import details_of
+from ppcfetch.archive.wire.names import advertiser_of, suggestions_for
 from ppcfetch.archive.wire.page import PATH, read_page, request_body, says_nothing
 from ppcfetch.archive.wire.question import Answer, Question
 from ppcfetch.archive.wire.refusal import refuse
@@ -126,6 +128,37 @@ class ArchiveClient:
         if found is None:
             self._confirm(egress, by)
             raise PreviewGone(_("The archive gives no details for this ad."))
+        return found
+
+    def advertiser(self, advertiser_id: str, *, via: str | None = None) -> Advertiser | None:
+        """Return an advertiser, with or without ads; None if the archive does not know the ID.
+
+        Raises: the errors that the protocol `Archive` lists.
+        """
+        return self._look_up(advertiser_of(advertiser_id), via, afresh=True)
+
+    def suggestions(
+        self, text: str, *, via: str | None = None, expects_some: bool = False
+    ) -> Suggestions:
+        """Return the advertisers and domains whose names contain a text.
+
+        With `expects_some`, an empty answer is checked however recent the last control query was.
+        Raises: the errors that the protocol `Archive` lists.
+        """
+        return self._look_up(suggestions_for(text), via, afresh=expects_some) or Suggestions()
+
+    def _look_up(
+        self, question: Question[Answer | None], via: str | None, *, afresh: bool
+    ) -> Answer | None:
+        """Return an answer; an empty one only if the control query rules out a silent block."""
+        egress, by = self._begin(via)
+        try:
+            found = self._ask(egress, question, by)
+        except EmptyBody:
+            self._confirm(egress, by, afresh=afresh)
+            raise
+        if found is None:
+            self._confirm(egress, by, afresh=afresh)
         return found
 
     def close(self) -> None:

@@ -3,7 +3,7 @@
 from datetime import timedelta
 from typing import Protocol
 
-from ppcfetch.archive.ad import ArchivePage, Query
+from ppcfetch.archive.ad import Advertiser, ArchivePage, Query
 from ppcfetch.archive.egress import Permit
 from ppcfetch.errors import ArchiveUnreadable, Retryable
 from ppcfetch.pool import Pool
@@ -21,6 +21,10 @@ class Archive(Protocol):
         Raises: ArchiveUnavailable, ArchiveThrottled, ArchiveBlocked, ArchiveRejected or
         ArchiveChanged, always within the client's deadline.
         """
+        ...
+
+    def advertiser(self, advertiser_id: str, *, via: str) -> Advertiser | None:
+        """Request an advertiser; None if the archive does not know the ID. Raises: like `page`."""
         ...
 
 

@@ -62,16 +62,19 @@ def read(file: Path) -> None:
 @click.argument("domain")
 @click.option("--cursor", help="Request the page after this cursor.")
 def probe(domain: str, cursor: str | None) -> None:
-    """Send one request for DOMAIN to the archive and print the answer; store nothing."""
+    """Send one request for DOMAIN to the archive and print the answer; store nothing.
+
+    DOMAIN may also be an advertiser's ID, or a link to its page in the archive.
+    """
     from ppcfetch.archive.ad import Query
     from ppcfetch.cli.terminal import print_json, print_unknown_settings
-    from ppcfetch.domain_name import DomainName
     from ppcfetch.settings import load_settings
+    from ppcfetch.targets import parse_target
     from ppcfetch.wiring.addresses import find_addresses
     from ppcfetch.wiring.connections import open_client
 
     print_unknown_settings()
-    query, settings = Query(DomainName.parse(domain)), load_settings()
+    query, settings = Query(parse_target(domain)), load_settings()
     with ExitStack() as stack:
         address = settings.archive_url or find_addresses(settings).archive
         page = open_client(stack, settings, address).page(query, cursor)

@@ -65,6 +65,11 @@ class StageArchive:
         self.asked: list[str | None] = []
         self.answers: list[ArchivePage | Exception] = []
         self.ways: list[str] = []
+        self.advertisers = {}
+
+    def advertiser(self, advertiser_id, *, via=DIRECT):
+        self.ways.append(via)
+        return self.advertisers.get(advertiser_id)
 
     def page(self, _query: Query, cursor: str | None, *, via: str = DIRECT) -> ArchivePage:
         self.asked.append(cursor)

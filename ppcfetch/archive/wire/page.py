@@ -34,12 +34,14 @@ _RESOURCE_EXHAUSTED = 8
 def request_body(query: Query, cursor: str | None) -> bytes:
     """Return the form that requests one page."""
     place = {"8": [REGIONS[query.region]]} if query.region else {}
-    search = place | {"12": {"1": query.domain.name, "2": True}}
+    search: dict[str, object] = {**place, "12": {"1": query.domain.name, "2": True}}
+    if advertiser_id := query.domain.advertiser_id:
+        search |= {"12": {"1": "", "2": True}, "13": {"1": [advertiser_id]}}
     return form({"2": PAGE_SIZE, "3": search} | ({"4": cursor} if cursor else {}) | {"7": CONTEXT})
 
 
 def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> ArchivePage:
-    """Return the page in an answer, without ads for other domains than the query's.
+    """Return the page in an answer, without ads of another domain or advertiser than the query's.
 
     `query` is what was sent, or None if that is not known. `says_nothing` tells whether the answer
     is ambiguous.

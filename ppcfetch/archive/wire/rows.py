@@ -32,10 +32,10 @@ class RowReader:
     now: datetime
     """Ads cannot have been shown more than a day later."""
     domain: str | None = None
-    """The domain that was searched for, or None if unknown."""
+    """The domain or advertiser that was searched for, or None if unknown."""
     findings: Anomalies = field(default_factory=Anomalies)
     foreign: int = field(init=False, default=0)
-    """How many rows were left out because they belong to another domain."""
+    """How many rows were left out because they belong to another domain or advertiser."""
     _latest: int = field(init=False)
 
     def __post_init__(self) -> None:
@@ -73,8 +73,8 @@ class RowReader:
         if _faulty_id(row):
             self.findings.note("row without a well-formed id")
             return None
-        if self.domain and not _leads_to(row.domain, self.domain):
-            self.findings.note("row of another domain")
+        if self.domain and (mismatch := _mismatch(row, self.domain)):
+            self.findings.note(mismatch)
             self.foreign += 1
             return None
         first, last = self._dates(row)
@@ -144,6 +144,13 @@ def _faulty_id(row: Row) -> str | None:
     if not ADVERTISER.fullmatch(row.advertiser or ""):
         return "1"
     return None if _CREATIVE.fullmatch(row.creative or "") else "2"
+
+
+def _mismatch(row: Row, target: str) -> str | None:
+    """Return why a row is not one that was searched for, or None."""
+    if ADVERTISER.fullmatch(target):
+        return None if row.advertiser == target else "row of another advertiser"
+    return None if _leads_to(row.domain, target) else "row of another domain"
 
 
 def _leads_to(named: str | None, domain: str) -> bool:

@@ -15,6 +15,7 @@ from fixtures.emulator.archive import Archive as EmulatorArchive
 from fixtures.emulator.behaviour import Behaviour, Director
 from fixtures.emulator.calls import Calls
 from fixtures.emulator.cursor import Position
+from fixtures.emulator.directory import Directory
 from fixtures.emulator.server import EmulatorServer
 from ppcfetch.archive.transport import Reply
 from ppcfetch.errors import LeaseLost
@@ -24,6 +25,12 @@ from tests.support.builders import a_lease
 
 SEED, TODAY = 7, date(2026, 11, 30)
 NOW = datetime.combine(TODAY, time(23, 59), UTC)
+
+
+def advertiser_of(domain, slot=0, *, seed=SEED):
+    """Return the ID of one of a domain's advertisers. That of `solo-<n>.example` has n ads."""
+    directory = Directory(seed)
+    return directory.advertiser_id(directory.company(domain), slot)
 
 
 def answers(domain: str) -> Iterator[bytes]:
@@ -95,7 +102,7 @@ class InProcess:
             return self.calls.preview("/" + request.url.split("/", 3)[3])
         if "SearchCreatives" in request.url:
             return self.calls.search(request.form)
-        return self.calls.question("LookupService/GetCreativeById", request.form)
+        return self.calls.question(request.url.split("/rpc/")[1].split("?")[0], request.form)
 
     @contextmanager
     def exchange(self, request, **_limits):

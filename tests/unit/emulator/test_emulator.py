@@ -214,7 +214,7 @@ def test_a_cursor_that_the_archive_did_not_write_is_an_error() -> None:
             for request in (
                 fields("a.example", k2="100"),
                 fields("a.example", k3={"12": ["a"]}),
-                fields("a.example", k3={"12": {"1": "a"}, "13": {"1": ["AR"]}}),
+                fields("a.example", k3={"12": {"1": "a"}, "13": {"1": "AR"}}),
                 fields("a.example", k3={"12": {"1": "a"}, "8": "2840"}),
                 fields("a.example", k3={"12": {"1": "a"}, "6": 20261332, "7": 20261401}),
                 fields("a.example", k7=1),

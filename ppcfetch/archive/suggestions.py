@@ -1,0 +1,27 @@
+"""What the archive suggests for a name."""
+
+from dataclasses import dataclass
+
+LIMIT = 40
+"""How many advertisers, and how many domains, are requested. Larger limits are unproven."""
+
+
+@dataclass(frozen=True, slots=True)
+class SuggestedAdvertiser:
+    """An advertiser, and the range in which the archive puts its number of ads."""
+
+    advertiser_id: str
+    name: str | None
+    country: str | None = None
+    ads_min: int | None = None
+    ads_max: int | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Suggestions:
+    """Advertisers and domains whose names contain a text. Nothing links the two lists."""
+
+    advertisers: tuple[SuggestedAdvertiser, ...] = ()
+    domains: tuple[str, ...] = ()
+    truncated: bool = False
+    """A list reached the limit. The archive lists short names first, so long ones are missing."""
