@@ -155,6 +155,7 @@ CREATE TABLE ad_content (
     priority smallint DEFAULT 4 NOT NULL,
     picture_text text,
     transcribe_at timestamp with time zone,
+    named_domain text COLLATE "C",
     CONSTRAINT ad_content_source_check CHECK ((source = ANY (ARRAY['script'::text, 'picture'::text]))),
     CONSTRAINT ad_content_state_check CHECK ((state = ANY (ARRAY['waiting'::text, 'read'::text, 'failed'::text, 'gone'::text, 'none'::text])))
 );
@@ -194,6 +195,8 @@ COMMENT ON COLUMN ad_content.priority IS 'in which order pictures are transcribe
 COMMENT ON COLUMN ad_content.picture_text IS 'words in a picture without the layout of a text ad; null: not transcribed';
 
 COMMENT ON COLUMN ad_content.transcribe_at IS 'when a transcription that was interrupted is repeated';
+
+COMMENT ON COLUMN ad_content.named_domain IS 'in a check of an advertiser: the domain that the ad itself names';
 
 CREATE TABLE ad_days (
     domain text NOT NULL COLLATE "C",
@@ -400,7 +403,7 @@ CREATE TABLE domains (
     title text
 );
 
-COMMENT ON COLUMN domains.domain IS 'registrable domain as A-label';
+COMMENT ON COLUMN domains.domain IS 'registrable domain as A-label, or the ID of an advertiser that is checked as a whole';
 
 COMMENT ON COLUMN domains.checked_at IS 'end of the last complete fetch';
 

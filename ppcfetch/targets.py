@@ -53,6 +53,15 @@ def is_domain_sql(column: str) -> str:
     return f"NOT starts_with({column}, 'AR')"
 
 
+def ads_once_sql(held: str) -> str:
+    """Return the aggregate that counts one advertiser's ads in rows of `domain_advertisers`.
+
+    Its own checks find the ads of its domains again, so the two are not added.
+    """
+    by_domain = f"sum({held}.ads) FILTER (WHERE {is_domain_sql(f'{held}.domain')})"
+    return f"CAST(greatest({by_domain}, max({held}.ads), 0) AS bigint)"
+
+
 def domain_in(*addresses: str | None) -> DomainName | None:
     """Return the domain of the first address that has one, such as ``Shop.example › Sale``."""  # noqa: RUF002
     for address in addresses:

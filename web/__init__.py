@@ -28,6 +28,7 @@ from web.http import (
     permissions,
     rate_limits,
     responses,
+    targets,
     visitor,
 )
 from web.rendering import template_globals
@@ -59,6 +60,7 @@ def create_app(services: Services, site: SiteConfig) -> Flask:
     notes.install(app)
     health.install(app, services)
     template_globals.install(app)
+    targets.install(app)
     for part in (
         pages,
         views,

@@ -93,3 +93,5 @@ class ArchivePage:
     total: TotalRange | None
     warnings: tuple[str, ...] = ()
     """What was left out or repaired, one short text for each kind."""
+    advertiser: Advertiser | None = None
+    """The advertiser that was searched for, if it has no ads but the archive knows it."""

@@ -17,6 +17,7 @@ from ppcfetch.catalogue.figures import (
     read_figures,
     read_months,
 )
+from ppcfetch.catalogue.named_domains import read_named_domains
 from ppcfetch.catalogue.payers import count_active_payers, read_payers
 from ppcfetch.catalogue.views import AdQuery, AdSort, DomainPage, DomainQuery
 from ppcfetch.catalogue.window import FEW_PAYERS, PAYERS, read_choice
@@ -55,6 +56,8 @@ def read_details(
         months=read_months(connection, domain, as_of) if page.complete else {},
         newest=tuple(newest),
     )
+    if domain.advertiser_id:
+        page = replace(page, named=read_named_domains(connection, domain.advertiser_id, as_of))
     return replace(page, choice=read_choice(connection, page, query, count))
 
 

@@ -20,9 +20,11 @@ from ppcfetch.database.snapshot import snapshot
 from ppcfetch.database.spool import spooled
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domain_name import DomainName
+from ppcfetch.targets import is_domain_sql
 
 LINES = 100
 """In a part of the file. Joining more at once takes longer."""
+_HAS_ADS = b"SELECT FROM domains WHERE domain = %(domain)s AND ads > 0"
 _BEGIN = b"SET LOCAL statement_timeout = '30min'; SET LOCAL datestyle = 'ISO'"
 
 
@@ -38,6 +40,7 @@ class Selection:
     """The ads that are exported: all of them, unless a field says otherwise."""
 
     domain: DomainName | None = None
+    """Of an advertiser without ads from its own checks, those of its domains are exported."""
     advertiser_id: str | None = None
     format: AdFormat | None = None
     bounds: Bounds = Bounds()  # noqa: RUF009 - frozen
@@ -63,6 +66,7 @@ _FORMULA = r"(?:^|(?<=;))(?=[=+@\t\r-])"
 Where a comma separates decimals, a semicolon begins a new cell.
 """
 _DAY = archive_day_sql("ads.{}")
+_IS_LISTED = is_domain_sql("ads.domain")
 
 
 def _safe(source: str) -> str:
@@ -70,7 +74,11 @@ def _safe(source: str) -> str:
 
 
 COLUMNS = (
-    Column("domain", "where the ad leads, as the archive lists it", "ads.domain"),
+    Column(
+        "domain",
+        "where the ad leads",
+        f"CASE WHEN {_IS_LISTED} THEN ads.domain ELSE said.named_domain END",
+    ),
     Column("advertiser_id", "the archive's ID of the advertiser", "ads.advertiser_id"),
     Column("advertiser", "its name", "advertisers.name", "advertisers.cell"),
     Column("ad_id", "the archive's ID of the ad", "ads.creative_id"),
@@ -95,6 +103,11 @@ COLUMNS = (
         "array_to_string(said.countries, ' ')",
     ),
     Column("video", "its ID on YouTube", "said.video_id", _safe("said.video_id")),
+    Column(
+        "domain_source",
+        "`archive` if the archive lists the ad under `domain`, `ad` if the ad itself names it",
+        f"CASE WHEN {_IS_LISTED} THEN 'archive' WHEN said.named_domain IS NOT NULL THEN 'ad' END",
+    ),
 )
 
 # The driver puts the values into the text of these statements, so a condition without a value
@@ -109,7 +122,7 @@ LEFT JOIN LATERAL (
 ) advertisers ON true
 LEFT JOIN ad_content said ON said.domain = ads.domain
     AND said.advertiser_id = ads.advertiser_id AND said.creative_id = ads.creative_id
-WHERE (%(domain)s::text IS NULL OR ads.domain = %(domain)s)
+WHERE (%(domain)s::text IS NULL AND {_IS_LISTED} OR ads.domain = %(domain)s)
     AND (%(advertiser)s::text IS NULL OR ads.advertiser_id = %(advertiser)s)
     AND (%(format)s::smallint IS NULL OR ads.format = %(format)s)
     AND (%(first_after)s::timestamptz IS NULL OR ads.first_shown > %(first_after)s)
@@ -159,6 +172,9 @@ def _copied(engine: Engine, selection: Selection, file_format: FileFormat) -> Ge
         raw.cursor() as cursor,
     ):
         cursor.execute(_BEGIN)
+        advertiser = selection.domain and selection.domain.advertiser_id
+        if advertiser and not cursor.execute(_HAS_ADS, values).rowcount:
+            values |= {"domain": None, "advertiser": advertiser}
         if file_format is FileFormat.CSV:
             yield ",".join(column.name for column in COLUMNS).encode() + b"\n"
         with cursor.copy(copy, values) as rows:

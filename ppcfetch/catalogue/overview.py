@@ -10,6 +10,7 @@ from ppcfetch.catalogue.figures import ACTIVE, Figures
 from ppcfetch.catalogue.several import CHECKED_ON, figures_of_all
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domain_name import DomainName
+from ppcfetch.targets import is_domain_sql
 
 BATCH = 500
 """Domains that are read at once."""
@@ -40,10 +41,11 @@ LEFT JOIN LATERAL (
 ORDER BY asked.place
 """)  # noqa: S608 -- our own text
 
-_AFTER = text("""
-SELECT domain FROM domains WHERE domain > :after AND checked_at IS NOT NULL
+_AFTER = text(f"""
+SELECT domain FROM domains
+WHERE domain > :after AND checked_at IS NOT NULL AND {is_domain_sql("domain")}
 ORDER BY domain LIMIT :count
-""")
+""")  # noqa: S608 -- our own names
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,6 +19,7 @@ from ppcfetch.days import start_of_sql
 from ppcfetch.domain_name import DomainName
 from ppcfetch.folding import fold
 from ppcfetch.following.verdicts import Verdict, own_verdicts, seen_verdicts
+from ppcfetch.targets import is_domain_sql
 
 DAY = timedelta(days=1)
 ELSEWHERE = 20
@@ -55,6 +56,7 @@ CROSS JOIN LATERAL (
     SELECT array_agg(domain) AS domains FROM (
         SELECT domain FROM domain_advertisers
         WHERE advertiser_id = listed.advertiser_id AND domain <> :domain
+            AND {is_domain_sql("domain")}
         ORDER BY ads DESC, domain LIMIT :elsewhere
     ) others
 ) elsewhere

@@ -5,8 +5,10 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.archive.ad import Advertiser
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.backlog import read_backlog
+from ppcfetch.catalogue.titles import read_names
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress, Waiting
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.verdicts import version_of
@@ -124,8 +126,10 @@ def read_progress(connection: Connection, domain: DomainName, lease: timedelta) 
 def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> DomainPage:
     """Return the progress without the number of read ads, so at the same cost for any domain."""
     row = connection.execute(_DOMAIN, {"domain": domain.name}).one()
+    names = read_names(connection, [domain])
+    advertiser = Advertiser(domain.name, names[domain.name]) if names else None
     if row.domain is None:
-        return DomainPage(domain, row.now, known=False)
+        return DomainPage(domain, row.now, known=False, advertiser=advertiser)
     found = connection.execute(_FETCHES, {"domain": domain.name, "count": FETCHES})
     # A retried fetch is older than the last one, and still the one that people want to see.
     fetches = sorted(map(fetch_of, found), key=lambda one: one.finished_at or row.now, reverse=True)
@@ -146,6 +150,7 @@ def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> 
         previews=PreviewProgress(pool=row.previews_pool and Pool(row.previews_pool)),
         backlog=read_backlog(connection, [domain.name]),
         revision=row.revision,
+        advertiser=advertiser,
     )
 
 

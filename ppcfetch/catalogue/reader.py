@@ -26,6 +26,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.refresh.fetch import Fetch
 from ppcfetch.refresh.postgres.fetches import fetch_of
+from ppcfetch.targets import is_domain_sql
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -34,7 +35,8 @@ SUMMARY_ADVERTISERS = 100
 
 # Small tables are counted. For large ones the planner's estimate is good enough; in a partitioned
 # table only the partitions have one.
-_COUNTS = text("""
+_DOMAINS = f"domains WHERE {is_domain_sql('domain')}"
+_COUNTS = text(f"""
 WITH guessed AS MATERIALIZED (
     SELECT
         (SELECT reltuples FROM pg_class WHERE oid = CAST('domains' AS regclass)) AS domains,
@@ -47,13 +49,14 @@ WITH guessed AS MATERIALIZED (
         ) AS ads
 )
 SELECT
-    CASE WHEN domains < :small THEN (SELECT count(*) FROM domains) ELSE domains END AS domains,
+    CASE WHEN domains < :small
+        THEN (SELECT count(*) FROM {_DOMAINS}) ELSE domains END AS domains,
     CASE WHEN advertisers < :small
         THEN (SELECT count(*) FROM advertisers) ELSE advertisers END AS advertisers,
     CASE WHEN domains < :small
-        THEN (SELECT coalesce(sum(ads), 0) FROM domains) ELSE ads END AS ads
+        THEN (SELECT coalesce(sum(ads), 0) FROM {_DOMAINS}) ELSE ads END AS ads
 FROM guessed
-""")
+""")  # noqa: S608 -- our own names
 
 _PICTURE = text("SELECT body FROM pictures WHERE hash = :hash")
 

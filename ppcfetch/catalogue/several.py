@@ -15,6 +15,7 @@ from ppcfetch.catalogue.views import AdQuery, AdSort
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.days import archive_day, archive_day_sql
 from ppcfetch.domain_name import DomainName
+from ppcfetch.targets import is_domain_sql
 
 CHECKS_LOOKED_AT = 200
 """The latest checks among which those with the largest changes are looked for."""
@@ -51,13 +52,14 @@ SELECT domains.domain, domains.ads, domains.checked_at, {IS_RECENT} FROM (
         WHERE state <> 'active' ORDER BY finished_at DESC, id DESC LIMIT :looked_at
     ) ended GROUP BY domain
 ) latest JOIN domains USING (domain)
-WHERE domains.ads > 0 AND domains.checked_at IS NOT NULL
+WHERE domains.ads > 0 AND domains.checked_at IS NOT NULL AND {is_domain_sql("domain")}
 ORDER BY latest.at DESC, domains.domain
 """)  # noqa: S608 -- our own names
 
-_RUNNING = text("""
-SELECT domain, found FROM fetches WHERE state = 'active' AND reason <> 'import' LIMIT :count
-""")
+_RUNNING = text(f"""
+SELECT domain, found FROM fetches
+WHERE state = 'active' AND reason <> 'import' AND {is_domain_sql("domain")} LIMIT :count
+""")  # noqa: S608 -- our own names
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,16 +8,18 @@ from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta
 from enum import StrEnum
 
-from ppcfetch.archive.ad import Ad, AdFormat, TotalRange
+from ppcfetch.archive.ad import Ad, AdFormat, Advertiser, TotalRange
 from ppcfetch.archive.content import Source, Words
 from ppcfetch.archive.pace import Pace
 from ppcfetch.catalogue.backlog import Backlog
 from ppcfetch.catalogue.figures import AsOf, Bounds, Figures, Shown
+from ppcfetch.catalogue.named_domains import NamedDomains
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.domain_name import DomainName
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 from ppcfetch.refresh.fetch import UNTIL_WANTED, Fetch, Freshness
+from ppcfetch.words import plain
 
 
 class AdSort(StrEnum):
@@ -119,6 +121,11 @@ class StoredAd:
     content: Content = Content()
     copies: tuple[str, ...] = ()
     """IDs of equal ads that it stands for as well. Its dates then span them all."""
+
+    @property
+    def leads_to(self) -> DomainName | None:
+        """Its domain. If it is stored under its advertiser: the one that it names, if any."""
+        return self.content.words.domain if self.domain.advertiser_id else self.domain
 
     @property
     def ids(self) -> tuple[str, ...]:
@@ -245,6 +252,21 @@ class DomainPage:
     """Part of the progress, as is the revision."""
     revision: str = ""
     """Changes with the domain's ads, their content, its advertisers and their verdicts."""
+
+    advertiser: Advertiser | None = None
+    """The one that stands in place of the domain, if it is known; part of the progress."""
+    named: NamedDomains = field(default_factory=NamedDomains)
+    """Where its ads lead."""
+
+    @property
+    def title(self) -> str:
+        """What people call the domain or advertiser."""
+        return plain(self.advertiser and self.advertiser.name) or self.domain.unicode
+
+    @property
+    def is_unknown_advertiser(self) -> bool:
+        """Whether the archive was asked for an advertiser, and knows none with this ID."""
+        return bool(self.domain.advertiser_id and self.complete and not self.advertiser)
 
     @property
     def latest(self) -> Fetch | None:

@@ -1,8 +1,10 @@
 """Sentences about ads and fetches, for the site and the commands."""
 
 import re
+from collections.abc import Collection
 
 from ppcfetch.archive.ad import AdFormat
+from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import UNEXPECTED
 from ppcfetch.refresh.fetch import Fetch, FetchState
 from ppcfetch.words import _, number, plural, shown_day
@@ -79,3 +81,20 @@ def count_ads(count: int) -> str:
 def count_pages(count: int) -> str:
     """Return a number of archive pages."""
     return plural(count, "{} page", "{} pages")
+
+
+def describe_no_ads(*, is_unknown: bool) -> str:
+    """Return why a check of an advertiser has found nothing."""
+    if is_unknown:
+        return _("The archive knows no advertiser with this ID.")
+    return _("The archive knows this advertiser, but lists no ads for it.")
+
+
+def count_targets(targets: Collection[DomainName]) -> str:
+    """Return how many domains and advertisers these are, such as 2 domains and 1 advertiser."""
+    count = sum(1 for target in targets if target.advertiser_id)
+    domains = plural(len(targets) - count, "{} domain", "{} domains")
+    advertisers = plural(count, "{} advertiser", "{} advertisers")
+    if 0 < count < len(targets):
+        return _("{} and {}").format(domains, advertisers)
+    return advertisers if count else domains

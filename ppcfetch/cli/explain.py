@@ -8,11 +8,11 @@ from ppcfetch.cli.earlier_keys import job_keys
 from ppcfetch.cli.fetch import describe_fetch
 from ppcfetch.cli.status import print_broken_servers
 from ppcfetch.cli.terminal import JOB, json_option, print_json, printable
-from ppcfetch.domain_name import DomainName
 from ppcfetch.operations.explain import Explanation, explain_job, moment
 from ppcfetch.operations.servers import Verdict
 from ppcfetch.refresh.fetch import Fetch
 from ppcfetch.settings import load_settings
+from ppcfetch.targets import parse_target
 from ppcfetch.wiring.commands import open_commands
 from ppcfetch.words import duration
 
@@ -27,7 +27,7 @@ def explain(what: str, *, as_json: bool) -> None:
     what the fetch has found.
     """
     is_number = what.isascii() and what.isdigit()
-    subject = JOB.convert(int(what), None, None) if is_number else DomainName.parse(what)
+    subject = JOB.convert(int(what), None, None) if is_number else parse_target(what)
     settings = load_settings()
     with open_commands(settings) as services:
         broken = [one for one in services.examine_servers() if one.verdict is Verdict.BAD]

@@ -13,16 +13,17 @@ from ppcfetch.catalogue.words import (
     count_ads,
     count_pages,
     describe_changes,
+    describe_no_ads,
     describe_scope,
     describe_state,
 )
 from ppcfetch.cli.earlier_keys import UNSPLIT_FETCH
 from ppcfetch.cli.terminal import json_option, print_json, print_rows, progress_bar
-from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState
 from ppcfetch.refresh.request import Request, request_refresh
 from ppcfetch.settings import load_settings
+from ppcfetch.targets import parse_target
 from ppcfetch.wiring.commands import open_commands
 from ppcfetch.words import _, plural
 
@@ -38,11 +39,13 @@ POLL_SECONDS = 0.25
 def fetch(domain: str, *, wait: bool, if_stale: bool, full: bool, as_json: bool) -> None:
     """Refresh DOMAIN from the archive, or join the fetch that is already reading it.
 
+    In place of DOMAIN, an advertiser's ID (AR...) or its link in the archive reads all its ads.
+
     With --wait, the exit code is 0 only if the domain was read to its end, or if it is fresh and
-    --if-stale was given.
+    --if-stale was given. It is 1 for an advertiser that the archive does not know.
     """
     settings = load_settings()
-    name = DomainName.parse(domain)
+    name = parse_target(domain)
     request = Request(
         name,
         FetchReason.COMMAND,
@@ -74,8 +77,9 @@ def fetch(domain: str, *, wait: bool, if_stale: bool, full: bool, as_json: bool)
             click.echo(f"If this takes long: ppcfetch explain {name} says why.", err=True)
         ended = _watch(result.fetch, services.catalogue.fetch, quiet=as_json)
         summary = services.catalogue.summary(name)
-    _print_ended(ended, summary, as_json=as_json)
-    sys.exit(ended.state is not FetchState.DONE)
+        is_unknown = services.catalogue.state(name).is_unknown_advertiser
+    _print_ended(ended, summary, is_unknown=is_unknown, as_json=as_json)
+    sys.exit(ended.state is not FetchState.DONE or is_unknown)
 
 
 def _print_requested(fetch: Fetch, *, joined: bool, as_json: bool) -> None:
@@ -102,17 +106,21 @@ def _watch(fetch: Fetch, look: Callable[[int], Fetch], *, quiet: bool) -> Fetch:
     return fetch
 
 
-def _print_ended(ended: Fetch, summary: DomainSummary, *, as_json: bool) -> None:
+def _print_ended(ended: Fetch, summary: DomainSummary, *, is_unknown: bool, as_json: bool) -> None:
     if as_json:
-        print_json({"fetch": asdict(ended) | UNSPLIT_FETCH, "summary": asdict(summary)})
+        found = {"fetch": asdict(ended) | UNSPLIT_FETCH, "summary": asdict(summary)}
+        print_json({**found, "is_unknown": is_unknown})
         return
     rows = [
         {"advertiser": name or "name not given", "id": advertiser_id, "ads": ads}
         for advertiser_id, name, ads in summary.advertisers
     ]
-    print_rows(
-        rows, as_json=False, title=f"Who advertises {ended.domain}", empty="No ads are stored."
-    )
+    title, empty = f"Who advertises {ended.domain}", "No ads are stored."
+    if ended.domain.advertiser_id:
+        title = "Ads of the advertiser"
+        if ended.state is FetchState.DONE:
+            empty = describe_no_ads(is_unknown=is_unknown)
+    print_rows(rows, as_json=False, title=title, empty=empty)
     click.echo(describe_fetch(ended))
     if ended.shrunk:
         click.echo(SHRUNK)

@@ -18,13 +18,13 @@ from ppcfetch.cli.terminal import (
     print_rows,
     reason_option,
 )
-from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound, StreamUnavailable
 from ppcfetch.operations.dead_jobs import Result, discard_dead, retry_dead
 from ppcfetch.operations.jobs import JobFilter, JobView
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.settings import load_settings
+from ppcfetch.targets import parse_target
 from ppcfetch.wiring.commands import open_commands
 
 DEAD = frozenset({JobState.DEAD})
@@ -60,7 +60,7 @@ def jobs(
     wanted = JobFilter(
         states=frozenset(map(JobState, states)),
         pool=Pool(pool) if pool else None,
-        domain=DomainName.parse(domain) if domain else None,
+        domain=parse_target(domain) if domain else None,
         after=after,
     )
     with open_commands(load_settings()) as services:

@@ -18,6 +18,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.following.rows import domains_of_list
 from ppcfetch.refresh.domain_list import Stored
 from ppcfetch.settings import load_settings
+from ppcfetch.targets import parse_target
 from ppcfetch.wiring.commands import open_commands
 
 
@@ -43,7 +44,7 @@ def show(
     """
     if not (domains or file or every):
         raise click.UsageError("name a domain, or use --from FILE or --all")
-    named = [*map(DomainName.parse, domains)]
+    named = [*map(parse_target, domains)]
     with open_commands(load_settings()) as services:
         named += _listed(file, services.imports.stored)
         rows = list(_rows(services.catalogue, None if every else named))
@@ -74,7 +75,7 @@ def export(domain: str | None, *, list_id: int | None, every: bool, file_format:
     if [domain is not None, list_id is not None, every].count(True) != 1:
         raise click.UsageError("name a domain, or use --list N or --all")
     with open_commands(load_settings()) as services:
-        wanted: Sequence[DomainName | None] = [DomainName.parse(domain) if domain else None]
+        wanted: Sequence[DomainName | None] = [parse_target(domain) if domain else None]
         if list_id is not None:
             wanted = services.catalogue.read(domains_of_list, list_id)
         for number, one in enumerate(wanted):

@@ -13,7 +13,9 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Picture, Source, Words
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.content.window import DueAd, Priority, lock_content
+from ppcfetch.domain_name import DomainName
 from ppcfetch.folding import searchable, wording_key
+from ppcfetch.targets import domain_in
 
 MAX_EARLIER = 20
 """How many earlier wordings the page of an ad shows unfolded. All of them are kept."""
@@ -36,7 +38,7 @@ _TRANSCRIPTION = ("to_transcribe", "transcribe_at", "picture_text")
 _KEPT = (*_WORDS, "source", "picture", "look", *_TRANSCRIPTION, "earlier")
 """The columns that outlive a failure."""
 _TRY = ("state", "problem", "tries", "read_at", "read_from", "asked_at", "priority")
-_COLUMNS = (*_KEPT, *_TRY, "wording")
+_COLUMNS = (*_KEPT, *_TRY, "wording", "named_domain")
 
 _STORE_PICTURES = text("""
 INSERT INTO pictures (hash, body, width, height) VALUES (:hash, :body, :width, :height)
@@ -118,7 +120,7 @@ def store_readings(connection: Connection, domain: str, readings: Sequence[Readi
         advertiser, creative = reading.ad.advertiser_id, reading.ad.creative_id
         row = _row(held.get((advertiser, creative)), reading, now)
         key = {"domain": domain, "advertiser_id": advertiser, "creative_id": creative}
-        stored.append({**key, **row})
+        stored.append({**key, **row, "named_domain": named_domain(domain, row)})
     connection.execute(_STORE, stored)
 
 
@@ -136,6 +138,14 @@ def derived(values: Mapping[str, Any]) -> dict[str, str | None]:
             *(values[name] for name in texts), *values["sitelinks"], values.get("picture_text")
         ),
     }
+
+
+def named_domain(target: str, values: Mapping[str, Any]) -> str | None:
+    """Return the domain that an ad names, if it is stored under its advertiser and so has none."""
+    if not DomainName(target).advertiser_id:
+        return None
+    named = domain_in(values["display_url"], values["landing_url"])
+    return named.name if named else None
 
 
 def says_the_same(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:

@@ -20,7 +20,7 @@ from sqlalchemy import Connection, Engine, TextClause, text
 
 from ppcfetch.archive.content import Source, Words
 from ppcfetch.catalogue.backlog import TRANSCRIBER
-from ppcfetch.content.store import derived, says_the_same, words_in
+from ppcfetch.content.store import derived, named_domain, says_the_same, words_in
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.folding import distance
@@ -76,7 +76,7 @@ ORDER BY read_at DESC LIMIT :count
 """)
 
 _WITHOUT_WORDS = text("""
-SELECT domain, advertiser_id, creative_id, earlier FROM ad_content
+SELECT domain, advertiser_id, creative_id, earlier, landing_url FROM ad_content
 WHERE picture = :hash AND source IS NULL
 ORDER BY domain, advertiser_id, creative_id
 FOR UPDATE
@@ -86,7 +86,7 @@ _STORE = text("""
 UPDATE ad_content SET source = :source, headline = :headline, description = :description,
     business = :business, display_url = :display_url, sitelinks = :sitelinks, wording = :wording,
     search = to_tsvector('simple', :search), earlier = :earlier, picture_text = :picture_text,
-    to_transcribe = false, transcribe_at = NULL
+    to_transcribe = false, transcribe_at = NULL, named_domain = :named_domain
 WHERE domain = :domain AND advertiser_id = :advertiser_id AND creative_id = :creative_id
 """)
 
@@ -194,6 +194,7 @@ def _store(connection: Connection, picture: bytes, found: Words | str) -> None:
         address = corrected(words.display_url, ad.domain)
         values = words_in(replace(words, display_url=address), source) | {"picture_text": loose}
         values |= derived(values)
+        values["named_domain"] = named_domain(ad.domain, {**values, "landing_url": ad.landing_url})
         earlier: list[Any] = ad.earlier
         if earlier and _is_same(earlier[-1], values):
             earlier = earlier[:-1]  # only the picture has changed

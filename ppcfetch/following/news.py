@@ -11,7 +11,7 @@ of them may say the same.
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any
 
@@ -21,12 +21,14 @@ from ppcfetch.archive.ad_codes import FORMATS
 from ppcfetch.catalogue.ads import stored_ad
 from ppcfetch.catalogue.figures import AsOf, Shown, new_from
 from ppcfetch.catalogue.payers import Payer, read_payers, with_own_verdicts
+from ppcfetch.catalogue.titles import read_names
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds, predecessor, wordings
 from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following import news_sql
 from ppcfetch.following.verdicts import Verdict
+from ppcfetch.words import plain
 
 SAMPLE = 1_000
 """The ads of an advertiser that are looked at to find out whether it was there before."""
@@ -89,6 +91,13 @@ class DomainNews:
     """Whether the domain was first read to its end since then."""
     standing: Sequence[Payer] = ()
     """Strangers who pay, new or not. For a person who hears of the domain for the first time."""
+    name: str | None = None
+    """Of the advertiser that stands in place of the domain."""
+
+    @property
+    def title(self) -> str:
+        """What people call the domain or advertiser."""
+        return plain(self.name) or self.domain.unicode
 
     @property
     def is_news(self) -> bool:
@@ -119,7 +128,9 @@ def read_news(
         ).all()
         checked = [row for row in checks if row.latest is not None]
         found += map(_Reader(connection, checked, window, viewer).news, checks)
-    return sorted(found, key=lambda news: (_weight(news), -news.new, news.domain.unicode))
+    if named := read_names(connection, domains):
+        found = [replace(news, name=named.get(news.domain.name)) for news in found]
+    return sorted(found, key=lambda news: (_weight(news), -news.new, news.title))
 
 
 def read_now(connection: Connection) -> datetime:

@@ -7,6 +7,7 @@ from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT
 from ppcfetch.catalogue.figures import ACTIVE, RECENT
 from ppcfetch.days import archive_day_sql
+from ppcfetch.targets import is_domain_sql
 
 _TEXT = FORMAT_CODES[AdFormat.TEXT]
 _COMPLETE = "domain = asked.domain AND state = 'done' AND NOT shrunk"
@@ -146,6 +147,7 @@ CROSS JOIN LATERAL (
         ) sampled
     ) seen_first
     WHERE held.domain = asked.domain AND held.first_shown >= asked.start
+        AND {is_domain_sql("asked.domain")}
         AND found_in > asked.base AND found_in <= asked.latest
     ORDER BY ads DESC, advertiser_id LIMIT :count
 ) came

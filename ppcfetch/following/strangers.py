@@ -28,7 +28,9 @@ def read_strangers(
     connection: Connection, domains: Sequence[DomainName], viewer: int
 ) -> Sequence[tuple[DomainName, Payer]]:
     """Return active advertisers that are somebody else's or not reviewed, the newest first."""
-    names: Mapping[str, DomainName] = {domain.name: domain for domain in domains}
+    names: Mapping[str, DomainName] = {
+        domain.name: domain for domain in domains if not domain.advertiser_id
+    }
     return [
         (
             names[row.domain],

@@ -8,6 +8,7 @@ from zoneinfo import ZoneInfo
 
 from sqlalchemy import Connection, Engine, text
 
+from ppcfetch.catalogue.words import count_targets
 from ppcfetch.database.engine import translated
 from ppcfetch.database.snapshot import snapshot
 from ppcfetch.domain_name import DomainName
@@ -17,7 +18,7 @@ from ppcfetch.messages.due import DOMAINS, IS_UNTOLD
 from ppcfetch.messages.notice import Notice, compose, is_worth_telling
 from ppcfetch.messages.rhythm import is_time_zone
 from ppcfetch.messages.subscriptions import Subscription, describe_rhythm
-from ppcfetch.words import _, plural
+from ppcfetch.words import _
 
 TESTED = timedelta(days=7)
 """A test message tells the news of this time."""
@@ -53,7 +54,7 @@ def find_news(
     is_wanted = is_test or (subscription.choice.even_if_nothing and rows)
     if not is_wanted and not any(is_worth_telling(news, since) for news in every):
         return None, now
-    reason = _reason(subscription, len(rows), is_test)
+    reason = _reason(subscription, list(domains), is_test)
     zone = ZoneInfo(subscription.time_zone if is_time_zone(subscription.time_zone) else "UTC")
     return compose(every, since, now, reason=reason, zone=zone), now
 
@@ -72,11 +73,11 @@ def _with_standing(
     )
 
 
-def _reason(subscription: Subscription, domains: int, is_test: bool) -> str:  # noqa: FBT001
+def _reason(subscription: Subscription, domains: Sequence[DomainName], is_test: bool) -> str:  # noqa: FBT001
     """Return why a person gets a message."""
     if is_test:
         return _("You asked for this test message. It covers the last seven days.")
-    watched = plural(domains, "you watch {} domain", "you watch {} domains")
+    watched = _("you watch {}").format(count_targets(domains))
     if subscription.list_name:
         watched = _("you chose the list “{}”").format(subscription.list_name)
     why = _("You get this {} because {}.").format(describe_rhythm(subscription.choice), watched)

@@ -14,7 +14,7 @@ import msgspec
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import Change, changes, landing_page
-from ppcfetch.catalogue.words import count_ads
+from ppcfetch.catalogue.words import count_ads, count_targets
 from ppcfetch.days import PACIFIC
 from ppcfetch.following.news import DomainNews
 from ppcfetch.following.news_words import Line, is_warning, lines, said, since
@@ -127,10 +127,14 @@ def compose(
     unread = [news for news in rest if _is_unread(news, told_until)]
     failing = sum(news.failing_since is not None for news in rest)
     notes = (*_unread(unread, since(told_until, now, zone)), *_failing(every, now, zone))
+    unchanged = _unchanged([news for news in rest if not _is_unread(news, told_until)])
     if not told:
-        nothing = _nothing(len(every), len(unread), failing)
+        nothing = unchanged or _nothing(len(every), len(unread), failing)
+        if not unchanged and any(news.domain.advertiser_id for news in every):
+            nothing = _("Not everything that you watch was checked.")
         return Notice(nothing.removesuffix("."), nothing, notes=notes, reason=reason)
     first = told[0]
+    others = _others(len(rest) - len(unread) - failing, are_all=not failing)
     rows = [row for news in told if (row := _row(news, now, is_first=news is first))]
     return replace(
         _lead(first, now),
@@ -141,7 +145,7 @@ def compose(
         notes=(
             *_more(rows),
             *_gone(told, first),
-            *_others(len(rest) - len(unread) - failing, are_all=not failing),
+            *([unchanged] if unchanged else others),
             *notes,
         ),
         reason=reason,
@@ -151,6 +155,8 @@ def compose(
 
 def _lead(news: DomainNews, now: datetime) -> Notice:
     """Return the beginning of a message: the one thing that matters most."""
+    if news.domain.advertiser_id:
+        return _advertiser_lead(news)
     domain = news.domain.unicode
     if payers := news.newcomers or news.standing:
         return _newcomer(news, payers[0], now)
@@ -172,6 +178,22 @@ def _lead(news: DomainNews, now: datetime) -> Notice:
     else:
         words = _("{} cannot be read").format(domain)
     return Notice(words, f"{words}.", links=(Link(_("See the domain"), _path(news)),))
+
+
+def _advertiser_lead(news: DomainNews) -> Notice:
+    links = (Link(_("See the advertiser"), _path(news)),)
+    if news.wordings and said(same := news.wordings[0].same):
+        subject = _("New wording in ads by {}").format(news.title)
+        wording = f"{said(same)}, {count_ads(len(same.ads))}"
+        return Notice(subject, f"{subject}:", wording, ad=_ad_text(same.face), links=links)
+    if news.new:
+        words = _("{} by {}").format(plural(news.new, "{} new ad", "{} new ads"), news.title)
+    elif news.gone:
+        words = _("{} has gone quiet").format(news.title)
+    else:
+        words = _("The ads of {} cannot be read").format(news.title)
+    shown = next((_ad_text(one) for one in news.ads if one.content.words.headline), None)
+    return Notice(words, f"{words}.", ad=shown, links=links)
 
 
 def _newcomer(news: DomainNews, payer: Payer, now: datetime) -> Notice:
@@ -222,7 +244,7 @@ def _row(news: DomainNews, now: datetime, *, is_first: bool) -> Row | None:
     if not found:
         return None
     rows = tuple(_news(line) for line in found)
-    return Row(Link(news.domain.unicode, _path(news)), rows)
+    return Row(Link(news.title, _path(news)), rows)
 
 
 def _standing(payers: Sequence[Payer], *, but: Collection[str]) -> Iterator[Line]:
@@ -267,7 +289,7 @@ def _gone(told: Sequence[DomainNews], first: DomainNews) -> Iterator[str]:
         and len(first.gone) == 1
     )
     names = [
-        _("{} on {}").format(_name(payer), news.domain.unicode)
+        news.title if news.domain.advertiser_id else _("{} on {}").format(_name(payer), news.title)
         for news in told
         for payer in news.gone
         if not (is_said and news is first)
@@ -280,6 +302,13 @@ def _is_unread(news: DomainNews, told_until: datetime) -> bool:
     """Return whether a domain was not checked since then. Those that failed are named apart."""
     is_old = news.checked_at is None or news.checked_at <= told_until
     return is_old and not news.failing_since
+
+
+def _unchanged(checked: Sequence[DomainNews]) -> str:
+    """Return that nothing is new, if that is true of an advertiser too. Domains have more words."""
+    targets = [news.domain for news in checked if not news.failing_since]
+    has_advertiser = any(target.advertiser_id for target in targets)
+    return _("Nothing is new for {}.").format(count_targets(targets)) if has_advertiser else ""
 
 
 def _nothing(count: int, unread: int, failing: int) -> str:
@@ -309,13 +338,13 @@ def _others(count: int, *, are_all: bool) -> Iterator[str]:
 
 def _unread(unread: Sequence[DomainNews], day: str) -> Iterator[str]:
     if unread:
-        names = _list([news.domain.unicode for news in unread])
+        names = _list([news.title for news in unread])
         yield _("Not checked since {}: {}.").format(day, names)
 
 
 def _failing(every: Sequence[DomainNews], now: datetime, zone: tzinfo) -> Iterator[str]:
     names = [
-        _("{} since {}").format(news.domain.unicode, since(news.failing_since, now, zone))
+        _("{} since {}").format(news.title, since(news.failing_since, now, zone))
         for news in every
         if news.failing_since
     ]
@@ -331,7 +360,7 @@ def _list(names: Sequence[str]) -> str:
 
 def _ad_text(stored: StoredAd) -> AdText:
     words, place = stored.content.words, landing_page(stored) or ""
-    domain = stored.domain.unicode
+    domain = stored.leads_to.unicode if stored.leads_to else ""
     return AdText(
         place=f"{domain}{place}" if place.startswith("/") else place or domain,
         headline=plain(words.headline, MAX_WORDS),
@@ -341,6 +370,8 @@ def _ad_text(stored: StoredAd) -> AdText:
 
 
 def _path(news: DomainNews, payer: Payer | None = None) -> str:
+    if news.domain.advertiser_id:
+        return f"/advertisers/{news.domain.advertiser_id}"
     chosen = f"?advertiser={payer.advertiser_id}#ads" if payer else ""
     return f"/domains/{news.domain.name}{chosen}"
 
@@ -365,6 +396,7 @@ def _data(news: DomainNews) -> Mapping[str, Any]:
 
     return {
         "domain": news.domain.name,
+        "advertiser_id": news.domain.advertiser_id,
         "is_warning": is_warning(news),
         "checked_at": news.checked_at and news.checked_at.isoformat(),
         "new_ads": news.new,

@@ -167,7 +167,7 @@ DELETE FROM ad_days WHERE (domain, advertiser_id, day, format) IN (
 _NEXT_ADVERTISERS = text("""
 SELECT advertiser_id, NOT hidden AND NOT EXISTS (
     SELECT FROM domain_advertisers AS d WHERE d.advertiser_id = advertisers.advertiser_id
-) AS unused
+) AND NOT EXISTS (SELECT FROM domains WHERE domain = advertiser_id) AS unused
 FROM advertisers WHERE advertiser_id > :after ORDER BY advertiser_id LIMIT :count
 """)
 
@@ -178,7 +178,7 @@ _ADVERTISERS = text("""
 DELETE FROM advertisers
 WHERE advertiser_id = ANY(CAST(:ids AS text[])) AND NOT hidden AND NOT EXISTS (
     SELECT FROM domain_advertisers AS d WHERE d.advertiser_id = advertisers.advertiser_id
-)
+) AND NOT EXISTS (SELECT FROM domains WHERE domain = advertiser_id)
 """)
 
 _BEGINNING = (datetime.min.replace(tzinfo=UTC), 0)

@@ -48,6 +48,8 @@ class Checkpoint:
     restarted: bool = False
     """Whether the archive has rejected one of its own cursors, so that a lap began again."""
     ended: bool = False
+    identifies: bool = False
+    """Whether an advertiser has no ads, so that the last step asks whether it exists."""
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> "Checkpoint":

@@ -1,8 +1,9 @@
 """Run a walk: page by page, each stored before the archive is asked for the next one."""
 
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 from dataclasses import dataclass, replace
 from datetime import timedelta
+from functools import partial
 from typing import Protocol
 
 from ppcfetch.archive.ad import ArchivePage, Query
@@ -27,7 +28,7 @@ from ppcfetch.walk.checkpoint import (
     is_suspicious_end,
     keeps_order,
 )
-from ppcfetch.walk.fetch_page import ArchiveAccess, fetch_page
+from ppcfetch.walk.fetch_page import ArchiveAccess, ask_archive, fetch_page
 
 MAX_BARREN_PAGES = 2
 """Pages in a row that may bring no new ad, beyond those that show again what was found before."""
@@ -92,7 +93,7 @@ def run_job(
     while True:
         job = run.lease.job
         try:
-            page = yield from fetch_page(run, query, before.cursor, access=access)
+            page = yield from _next_page(run, query, before, access)
         except ArchiveRejected:
             if before.cursor is None or before.restarted:
                 raise
@@ -100,6 +101,9 @@ def run_job(
             continue
         page = _checked(job, before, page)
         after = checkpoint_after(before, page)
+        if query.domain.advertiser_id and after.ended and not (job.pages or page.ads):
+            # A step of its own: at a slow rate, no run may ever get two requests in a row.
+            after = replace(before, identifies=True)
         progress = _store(run, page, after, pages=pages, clock=clock)
         run.advanced(progress.job)
         if progress.ended:
@@ -113,6 +117,16 @@ def run_job(
             _require_consent(page, after, progress)
         before = after
         yield progress
+
+
+def _next_page(
+    run: Run, query: Query, before: Checkpoint, access: ArchiveAccess
+) -> Generator[None, None, ArchivePage]:
+    if not before.identifies:
+        return (yield from fetch_page(run, query, before.cursor, access=access))
+    request = partial(access.archive.advertiser, query.domain.name)
+    known = yield from ask_archive(run, request, access=access)
+    return ArchivePage((), None, None, advertiser=known)
 
 
 def _task_of(job: Job) -> tuple[Query, Checkpoint]:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from hashlib import sha256
 
 from ppcfetch.accounts.tokens import token_hash
+from ppcfetch.domain_name import DomainName
 from tests.support.site import (
     ADA,
     ADDRESS,
@@ -25,6 +26,8 @@ from tests.support.site import (
 AD = f"/ads/{ADVERTISER}/{an_ad(1).creative_id}"
 BUSY = "busy.example"
 """A domain with an active fetch that Ada requested."""
+CHECKED = "AR01234567890123456777"
+"""An advertiser that was checked as a whole."""
 PICTURE = b"RIFF....WEBPVP8 "
 FEED = "6f1c7a52-6a55-4f0c-9a0e-0d5b1c1f7a11"
 """The secret in the address of Ada's feed."""
@@ -87,6 +90,13 @@ ROUTES: Mapping[str, Route] = {
     "accounts.sign_out_others": private("/account/sign-out-others", "sessions"),
     "api.get_ad": Route(f"/api/v1{AD}"),
     "api.get_advertiser": Route(f"/api/v1/advertisers/{ADVERTISER}"),
+    "api.get_advertiser_check": Route(f"/api/v1/advertisers/{CHECKED}/checks/42"),
+    "api.list_advertiser_ads": Route(f"/api/v1/advertisers/{CHECKED}/ads"),
+    "api.list_advertiser_checks": Route(f"/api/v1/advertisers/{CHECKED}/checks"),
+    "api.request_advertiser_check": private(
+        f"/api/v1/advertisers/{ADVERTISER}/checks",
+        *("api_keys", "domains", "fetches", "followers", "jobs"),
+    ),
     "api.get_check": Route(f"/api/v1{ADDRESS}/checks/41"),
     "api.get_domain": Route(f"/api/v1{ADDRESS}"),
     "api.list_ads": Route(f"/api/v1{ADDRESS}/ads"),
@@ -228,6 +238,7 @@ PAGES = tuple(
 ADDRESSES = (
     *(page.address for page in PAGES),
     DOWNLOAD.address,
+    f"/advertisers/{CHECKED}",
     # redirects and errors
     "/search?q=x.example",
     "/search?q=192.0.2.1",
@@ -245,6 +256,8 @@ def store_examples(site: Site) -> None:
     """Store what the examples are about: a domain that Ada watches, and one that is being read."""
     site.store(a_fetch(), ads=[an_ad(number) for number in range(25)])
     site.say(an_ad(0), PICTURE)
+    theirs = an_ad(30, advertiser_id=CHECKED, advertiser_name="Resale Ltd")
+    site.store(a_fetch(id=42, domain=DomainName(CHECKED), found=1), ads=[theirs])
     site.run(_KEY, user=ADA.id, hash=token_hash(KEY))
     site.run(_LINK, user=BOB.id, hash=token_hash(LINK))
     site.run(

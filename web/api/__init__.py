@@ -8,7 +8,7 @@ from http import HTTPStatus
 
 from flask import Blueprint, Response
 
-from web.api import domains, following, others
+from web.api import advertisers, domains, following, others
 from web.api.answers import (
     Ad,
     Ads,
@@ -41,6 +41,19 @@ OPERATIONS = (
     Operation(domains.look_up, "/lookup", LookedUpDomains, "POST", question=ManyDomains),
     Operation(others.search, "/search", Found, question=Search),
     Operation(others.get_advertiser, "/advertisers/{advertiser}", Advertiser),
+    Operation(
+        advertisers.list_advertiser_ads, "/advertisers/{advertiser}/ads", Ads, question=AdFilter
+    ),
+    Operation(advertisers.list_advertiser_checks, "/advertisers/{advertiser}/checks", Checks),
+    Operation(
+        advertisers.request_advertiser_check,
+        "/advertisers/{advertiser}/checks",
+        Check,
+        "POST",
+        statuses=(HTTPStatus.OK, HTTPStatus.ACCEPTED),
+        needs_key=True,
+    ),
+    Operation(advertisers.get_advertiser_check, "/advertisers/{advertiser}/checks/{check}", Check),
     Operation(others.get_ad, "/ads/{advertiser}/{ad}", Ad),
     Operation(following.get_news, "/news", WatchedNews, question=Since, needs_key=True),
     Operation(following.list_lists, "/lists", Lists, needs_key=True),

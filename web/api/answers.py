@@ -2,7 +2,7 @@
 
 from datetime import date, datetime
 from enum import StrEnum
-from typing import Annotated
+from typing import Annotated, Literal
 
 from pydantic import BaseModel, ConfigDict, Field
 
@@ -77,7 +77,7 @@ class Domain(Answer):
 class Ad(Answer):
     """One ad."""
 
-    domain: str
+    domain: str = Field(description="empty if only its advertiser was checked and it names none")
     advertiser_id: str
     advertiser: str | None
     ad_id: str
@@ -92,6 +92,9 @@ class Ad(Answer):
     language: str | None
     countries: list[str] | None = Field(description="ISO codes; null: not looked up")
     video: str | None = Field(description="its ID on YouTube")
+    domain_source: Literal["archive", "ad"] | None = Field(
+        default="archive", description="whether the archive lists it under `domain` or it names it"
+    )
 
 
 class Ads(Answer):
@@ -114,10 +117,10 @@ class CheckState(StrEnum):
 
 
 class Check(Answer):
-    """One check of a domain."""
+    """One check of a domain or an advertiser."""
 
     id: int
-    domain: str
+    domain: str = Field(description="or the advertiser's ID")
     state: CheckState = Field(
         description="`active` until it ends; `asking`: the newest ads have been read, and the"
         " rest takes long, so request the check again to read it"
@@ -129,6 +132,7 @@ class Check(Answer):
     new: int
     changed: int
     error: str | None
+    is_unknown: bool = Field(default=False, description="the archive knows no such advertiser")
 
 
 class Checks(Answer):
@@ -149,6 +153,27 @@ class AdvertiserDomain(Answer):
     last_shown: date | None
 
 
+class NamedDomain(Answer):
+    """A domain that ads name themselves."""
+
+    domain: str
+    active: Active
+    ads: int
+    is_exact: bool = Field(description="false if it was only read from pictures")
+
+
+class AllAds(Answer):
+    """What checks of an advertiser as a whole have found."""
+
+    checked_at: datetime | None = Field(description="end of the last complete check")
+    active: Active
+    new: New
+    gone_quiet: GoneQuiet
+    ads: int
+    named_domains: list[NamedDomain] = Field(description="the 50 with the most active ads")
+    domains_known: int = Field(description="ads that `named_domains` are counted over")
+
+
 class Advertiser(Answer):
     """An advertiser, with the domains that were looked up here."""
 
@@ -157,6 +182,7 @@ class Advertiser(Answer):
     ads: int
     domain_count: int
     domains: list[AdvertiserDomain] = Field(description="those with the most ads")
+    all_ads: AllAds | None = Field(default=None, description="null: no check of it was requested")
 
 
 class FoundDomain(Answer):
@@ -214,8 +240,10 @@ def ad_of(stored: StoredAd) -> Ad:
     """Return an ad as the API shows it."""
     ad, content = stored.ad, stored.content
     words, countries = content.words, content.countries
+    domain = stored.leads_to
     return Ad(
-        domain=stored.domain.name,
+        domain=domain.name if domain else "",
+        domain_source="archive" if domain == stored.domain else "ad" if domain else None,
         advertiser_id=ad.advertiser_id,
         advertiser=ad.advertiser_name,
         ad_id=ad.creative_id,
@@ -261,7 +289,7 @@ def wording_of(same: SameAds) -> Wording:
     )
 
 
-def check_of(fetch: Fetch, *, is_asking: bool = False) -> Check:
+def check_of(fetch: Fetch, *, is_asking: bool = False, is_unknown: bool = False) -> Check:
     """Return a check as the API shows it."""
     return Check(
         id=fetch.id,
@@ -274,6 +302,7 @@ def check_of(fetch: Fetch, *, is_asking: bool = False) -> Check:
         new=fetch.new,
         changed=fetch.changed,
         error=public_error(fetch.error) or None,
+        is_unknown=is_unknown,
     )
 
 

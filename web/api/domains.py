@@ -68,6 +68,11 @@ def list_ads(domain: str, question: AdFilter) -> Ads:
 
     Pass `next` of a response as `after` to get the following page.
     """
+    return ads_of(DomainName.parse(domain), question)
+
+
+def ads_of(target: DomainName, question: AdFilter) -> Ads:
+    """Return a page of the ads of a domain or advertiser. Raises: NotFound, InvalidQuestion."""
     sort = order_of(question.shown, question.sort)
     if "sort" in question.model_fields_set and sort is not question.sort:
         problem = f"{question.shown} ads are listed by {sort}"
@@ -75,11 +80,11 @@ def list_ads(domain: str, question: AdFilter) -> Ads:
     if question.after and read_page_token(question.after, sort) is None:
         raise InvalidQuestion(WrongValue(name="after", problem="not from a page in this order"))
     query = AdQuery(
-        domain=_known(domain),
+        domain=services().catalogue.progress(target).domain,
         format=question.format,
         advertiser_id=question.advertiser,
         sort=sort,
-        bounds=bounds_of(DomainName.parse(domain), question.shown),
+        bounds=bounds_of(target, question.shown),
         after=question.after,
     )
     found = services().catalogue.ads(query, question.limit)
@@ -88,18 +93,21 @@ def list_ads(domain: str, question: AdFilter) -> Ads:
 
 def list_checks(domain: str) -> Checks:
     """List the latest checks of a domain, newest first."""
-    return Checks(checks=_latest(DomainName.parse(domain)))
+    return Checks(checks=latest_checks(DomainName.parse(domain)))
 
 
 def get_check(domain: str, check: str) -> Check:
     """Return how a check is doing. Ask again while `state` is `active`."""
-    name = DomainName.parse(domain)
+    return one_check(DomainName.parse(domain), check)
+
+
+def one_check(name: DomainName, check: str) -> Check:
+    """Return a check of a domain or advertiser by its number. Raises: NotFound."""
     number = int(check) if check.isascii() and check.isdigit() else 0
     with suppress(NotFound):
         found = services().catalogue.fetch(min(number, MAX_ID))
         if found.domain == name:
-            latest = _latest(name) if found.state is FetchState.ACTIVE else ()
-            return next((one for one in latest if one.id == found.id), check_of(found))
+            return _current(found)
     raise NotFound(f"there is no check {check} of {name}")
 
 
@@ -109,7 +117,12 @@ def request_check(domain: str) -> Reply:
     `Location` is where to ask how it is doing. If the domain is up to date, the last check is
     returned with status 200. Needs an API key that may request checks.
     """
-    name, user = DomainName.parse(domain), require_requests()
+    return start_check(DomainName.parse(domain))
+
+
+def start_check(name: DomainName) -> Reply:
+    """Request a check of a domain or advertiser for the owner of the API key."""
+    user = require_requests()
     try:
         return _reply(request_as_person(name, user), HTTPStatus.ACCEPTED)
     except AlreadyFresh:
@@ -144,24 +157,36 @@ def look_up(question: ManyDomains) -> LookedUpDomains:
     )
 
 
-def _latest(domain: DomainName) -> list[Check]:
+def latest_checks(domain: DomainName) -> list[Check]:
     """Return the latest checks, newest first. Raises: NotFound."""
     page = services().catalogue.progress(domain)
     is_asking = page.waiting.needs_consent(page.now)
     return [
-        check_of(fetch, is_asking=is_asking and fetch.state is FetchState.ACTIVE)
+        check_of(
+            fetch,
+            is_asking=is_asking and fetch.state is FetchState.ACTIVE,
+            is_unknown=page.is_unknown_advertiser and fetch.state is FetchState.DONE,
+        )
         for fetch in page.fetches
     ]
 
 
-def _known(domain: str) -> DomainName:
-    """Return a domain that was looked up. Raises: NotFound, InvalidDomain."""
-    return services().catalogue.progress(DomainName.parse(domain)).domain
+def _current(fetch: Fetch) -> Check:
+    """Return a check with what only the state of its target tells."""
+    may_differ = fetch.state is FetchState.ACTIVE or fetch.domain.advertiser_id
+    latest = latest_checks(fetch.domain) if may_differ else ()
+    return next((one for one in latest if one.id == fetch.id), check_of(fetch))
 
 
 def _reply(fetch: Fetch, status: int) -> Reply:
     address = url_for("api.get_check", domain=fetch.domain.name, check=fetch.id)
-    return Reply(check_of(fetch), status, {"Location": address})
+    if advertiser := fetch.domain.advertiser_id:
+        address = url_for("api.get_advertiser_check", advertiser=advertiser, check=fetch.id)
+    return Reply(
+        _current(fetch) if status == HTTPStatus.OK else check_of(fetch),
+        status,
+        {"Location": address},
+    )
 
 
 def _row(given: str, row: DomainRow) -> LookedUp:

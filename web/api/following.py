@@ -100,9 +100,10 @@ class Since(Question):
 
 
 class News(Answer):
-    """What is new on a domain."""
+    """What is new on a domain, or of an advertiser."""
 
-    domain: str
+    domain: str = Field(description="or the advertiser's ID")
+    advertiser_id: str | None = Field(default=None, description="null for a domain")
     new: int
     gone_quiet: int
     active: int
@@ -152,6 +153,7 @@ def get_news(question: Since) -> WatchedNews:
         domains=[
             News(
                 domain=news.domain.name,
+                advertiser_id=news.domain.advertiser_id,
                 new=news.new,
                 gone_quiet=news.quiet,
                 active=news.active,

@@ -1,26 +1,40 @@
 """Advertisers, single ads and searches in the API."""
 
+from dataclasses import replace
+
+from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.search.results import look_up
+from ppcfetch.catalogue.views import DomainPage, DomainQuery
+from ppcfetch.catalogue.words import describe_no_ads
+from ppcfetch.errors import NotFound
+from ppcfetch.targets import parse_advertiser
 from web.api.answers import (
     Ad,
     Advertiser,
     AdvertiserDomain,
+    AllAds,
     Found,
     FoundAdvertiser,
     FoundDomain,
+    NamedDomain,
     ad_of,
     day_of,
     numbers_of,
 )
 from web.api.questions import MAX_TYPED, Search
+from web.domain_page.reading import read_domain
 from web.http.visitor import services
 from web.rendering.formatting import plain
 
 
 def get_advertiser(advertiser: str) -> Advertiser:
     """Return an advertiser and the domains that it pays for, as far as they were looked up."""
-    page = services().catalogue.advertiser(advertiser)
+    whole = read_domain(DomainQuery(parse_advertiser(advertiser)))
+    if whole.is_unknown_advertiser:
+        raise NotFound(describe_no_ads(is_unknown=True))
+    page = services().catalogue.advertiser(whole.domain.name)
     return Advertiser(
+        all_ads=_all_ads(whole) if whole.known else None,
         advertiser_id=page.advertiser_id,
         advertiser=page.name,
         ads=page.ads,
@@ -38,9 +52,26 @@ def get_advertiser(advertiser: str) -> Advertiser:
     )
 
 
+def _all_ads(page: DomainPage) -> AllAds:
+    return AllAds(
+        **numbers_of(sum(page.figures.values(), Figures())),
+        checked_at=page.freshness.checked_at,
+        ads=page.ads,
+        named_domains=[
+            NamedDomain(
+                domain=one.domain.name, active=one.active, ads=one.ads, is_exact=one.is_exact
+            )
+            for one in page.named.rows
+        ],
+        domains_known=page.named.ads,
+    )
+
+
 def get_ad(advertiser: str, ad: str) -> Ad:
     """Return an ad, as it was last seen."""
-    return ad_of(services().catalogue.ad(advertiser, ad).newest)
+    page = services().catalogue.ad(advertiser, ad)
+    listed = max(page.sightings, key=lambda one: one.last_fetch_id, default=page.newest)
+    return ad_of(replace(page.newest, domain=listed.domain))
 
 
 def search(question: Search) -> Found:

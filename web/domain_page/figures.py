@@ -47,16 +47,27 @@ def figures_of(page: DomainPage, selection: Selection) -> tuple[Figure, ...]:
             return Figure(name, number(None), _("known once older ads are read"))
         return Figure(name, number(count), _("so far"), address)
 
+    payers = Figure(
+        _("Advertisers active"),
+        number(page.active_payers),
+        in_all.format(number(page.advertiser_count)),
+        "#payers" if page.payers else None,
+    )
     return (
         figure(_("Active {}").format(month), Shown.ACTIVE, as_of.quiet),
-        Figure(
-            _("Advertisers active"),
-            number(page.active_payers),
-            in_all.format(number(page.advertiser_count)),
-            "#payers" if page.payers else None,
-        ),
+        _named_domains(page) if page.domain.advertiser_id else payers,
         figure(_("New {}").format(week), Shown.NEW, as_of.recent),
         figure(_("Gone quiet {}").format(week), Shown.QUIET, as_of.quieter),
+    )
+
+
+def _named_domains(page: DomainPage) -> Figure:
+    named = page.named
+    return Figure(
+        _("Domains in active ads"),
+        number(named.active if named.count else None),
+        _("as far as they were read"),
+        "#named" if named.count else None,
     )
 
 

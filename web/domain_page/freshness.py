@@ -12,7 +12,7 @@ from ppcfetch.archive.ad import TotalRange
 from ppcfetch.archive.pace import NOT_ITS_TURN, Pace
 from ppcfetch.catalogue.backlog import describe
 from ppcfetch.catalogue.views import DomainPage, Waiting
-from ppcfetch.catalogue.words import SHRUNK, count_ads, count_pages, public_error
+from ppcfetch.catalogue.words import SHRUNK, count_ads, count_pages, describe_no_ads, public_error
 from ppcfetch.database.engine import NO_ROOM
 from ppcfetch.queue.pause import Pause
 from ppcfetch.refresh.fetch import Fetch, FetchState
@@ -256,6 +256,9 @@ def _page_of(current: int, least: int, most: int) -> str:
 
 def _ended(page: DomainPage, latest: Fetch | None, window: timedelta) -> Bar:
     """Return how well the domain is known, and what went wrong since."""
+    if latest is None and page.advertiser:
+        offer = _("A check reads all its ads, wherever they lead.")
+        return Bar("unknown", _("This advertiser was never checked as a whole."), _joined(offer))
     if latest is None:
         return Bar("unknown", _("Never checked."))
     if page.complete is None:
@@ -307,6 +310,11 @@ def _by_age(page: DomainPage, complete: Fetch, window: timedelta) -> Bar:
         hidden = _(
             "Political ads are not included, nor ads that only signed-in Google users can see."
         )
+        if page.domain.advertiser_id:
+            none = describe_no_ads(is_unknown=page.is_unknown_advertiser)
+        if page.is_unknown_advertiser:
+            hint = _("Compare it with the address of the advertiser’s page in the archive.")
+            return Bar("no-advertiser", none, _joined(headline, hint), needs_care=True)
         return Bar("none", none, _joined(headline, hidden))
     if complete.shrunk:
         return Bar("shrunk", headline, _joined(SHRUNK), needs_care=True)
@@ -342,6 +350,8 @@ def _with_button(bar: Bar, page: DomainPage, window: timedelta, user: User | Non
         return replace(bar, detail=_joined(bar.detail, left))
     if user is None:
         return replace(bar, action=Action.SIGN_IN, label=_("Sign in to check"))
+    if page.advertiser and not page.known:  # a click on a name should not use up the budget
+        return replace(bar, action=Action.CHECK, label=_("Check all its ads"))
     submits = page.freshness.auto_refreshes(page.now, window)
     return replace(bar, action=Action.CHECK, label=_("Check now"), submits=submits)
 

@@ -20,6 +20,7 @@ from web.domain_page.facets import count_of, facets_of, filters_of, heading_of
 from web.domain_page.figures import figures_of
 from web.domain_page.freshness import Action, Bar, bar_for
 from web.domain_page.history import history_of
+from web.domain_page.paid_domains import paid_domains
 from web.domain_page.payers import VERDICTS, payer_rows
 from web.domain_page.places import in_place
 from web.domain_page.reading import read_domain
@@ -42,7 +43,9 @@ WITHDRAWN = _(
 
 def render_page(state: DomainPage, selection: Selection) -> bytes:
     """Return the page of a domain whose state was just read. Strangers share an unchanged one."""
-    if not state.ads or current_user() or cookie(notes.COOKIE) or "HX-Request" in request.headers:
+    is_personal = current_user() or cookie(notes.COOKIE) or "HX-Request" in request.headers
+    # An advertiser's page also changes with the checks of its domains.
+    if is_personal or not state.ads or state.domain.advertiser_id:
         return _render(read_domain(selection.query, state), selection).encode()
     cache = page_cache().html
     key = (request.root_url, request.query_string, selection, request.cookies.get("theme"))
@@ -111,6 +114,7 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
 
     payers = tuple(in_place(page.payers, kept("payers"), lambda one: [one.advertiser_id]))
     newest = tuple(in_place(page.newest, kept("newest"), lambda one: one.ids))
+    named = tuple(in_place(page.named.rows, kept("named"), lambda one: [one.domain.name]))
     if is_update:
         wordings = wordings_of(page, selection, kept("wordings"))
         cards = cards_of(page, selection, kept("ads"))
@@ -123,9 +127,10 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
     user_id = user.id if user else None
     facets = facets_of(page, selection)
     return render_template(
-        "domain.html",
+        "advertiser.html" if page.domain.advertiser_id else "domain.html",
+        paid=paid_domains(page.advertiser.advertiser_id) if page.advertiser else None,
         page=page,
-        title=page.domain.unicode,
+        title=page.title,
         searched=page.domain.unicode,
         done=WITHDRAWN if _was_withdrawn(bar) else None,
         watched=user is not None and services().watches.has(user.id, page.domain),
@@ -135,10 +140,13 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         story=story_of(replace(page, newest=newest), selection),
         figures=figures_of(page, selection),
         payers=payer_rows(replace(page, payers=payers), selection, user_id),
+        named_rows=named,
         verdicts=VERDICTS,
         wordings=wordings,
         cards=cards,
-        is_sorted=wordings.is_sorted and cards.is_sorted and payers == page.payers,
+        is_sorted=wordings.is_sorted
+        and cards.is_sorted
+        and (payers, named) == (page.payers, page.named.rows),
         reading_form=form,
         has_unread=any(map(is_missing, faces)),
         heading=heading_of(page, selection),

@@ -43,7 +43,10 @@ def story_of(page: DomainPage, selection: Selection) -> Story:
     if as_of is None or not is_known(page, as_of.quiet):
         return Story(ads=_beside(page))
     total = sum(page.figures.values(), Figures())
-    if selection.query.on is not None or archive_day(page.now) - as_of.day > RECENT:
+    is_past = selection.query.on is not None or archive_day(page.now) - as_of.day > RECENT
+    if page.domain.advertiser_id and (total.active or is_past):
+        return _of_advertiser(page, total, day(as_of.day) if is_past else None)
+    if is_past:
         payers = plural(page.active_payers, "{} advertiser", "{} advertisers")
         ads = plural(total.active, "{} active ad", "{} active ads")
         words = _("On {}, {} had {} for this domain.").format(day(as_of.day), payers, ads)
@@ -54,6 +57,15 @@ def story_of(page: DomainPage, selection: Selection) -> Story:
     if newcomer is not None:
         return _news(page, newcomer, selection)
     return _usual(page, total, selection)
+
+
+def _of_advertiser(page: DomainPage, total: Figures, then: str | None) -> Story:
+    ads, named = plural(total.active, "{} active ad", "{} active ads"), page.named
+    words = _("On {}, it had {}.").format(then, ads) if then else _("Has {}.").format(ads)
+    if not named.active:
+        return Story(words, ads=_beside(page))
+    where = plural(named.active, "Its ads name {} domain:", "Its ads name {} domains, most often")
+    return Story(f"{words} {where}", named.rows[0].domain.unicode, "#named", ads=_beside(page))
 
 
 def _quiet(page: DomainPage, selection: Selection) -> Story:

@@ -20,10 +20,10 @@ from ppcfetch.catalogue.export import FileFormat
 from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.payers import read_payers
 from ppcfetch.days import archive_day, archive_today
-from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.following.verdicts import Verdict
 from ppcfetch.refresh.request import AlreadyFresh
+from ppcfetch.targets import parse_target
 from ppcfetch.words import plain
 from web.domain_page import every_ad, render
 from web.domain_page.download import download_ads
@@ -38,6 +38,7 @@ from web.domain_page.watching import (
     version_of,
 )
 from web.http.return_path import with_query
+from web.http.targets import target_of
 from web.http.visitor import require_user, services
 from web.rendering.formatting import safe_path
 
@@ -51,8 +52,8 @@ blueprint = Blueprint("domains", __name__)
 @blueprint.get("/domains/<domain>")
 def show(domain: str) -> Answer:
     """Show a domain. One that was never checked has the same page, with status 404."""
-    name = DomainName.parse(domain)
-    if name.name != domain:
+    name = parse_target(domain)
+    if name.name != domain or name.advertiser_id:
         canonical = with_query(url_for("domains.show", domain=name.name))
         return redirect(canonical, HTTPStatus.MOVED_PERMANENTLY)
     selection = selection_from(name, request.args, archive_today())
@@ -64,7 +65,7 @@ def show(domain: str) -> Answer:
 @blueprint.get("/domains/<domain>/progress")
 def progress(domain: str) -> Answer:
     """Return what is outdated on an open page: all of it, its bar, or nothing."""
-    name, sent = DomainName.parse(domain), request.args
+    name, sent = target_of(domain), request.args
     shared: SharedProgress = current_app.extensions["ppcfetch.progress"]
     page = shared(name)
     if not page.known:
@@ -86,19 +87,19 @@ def progress(domain: str) -> Answer:
 @blueprint.get("/domains/<domain>/ads")
 def list_ads(domain: str) -> Answer:
     """List every single ad of a domain, however many there are."""
-    return make_response(every_ad.render(DomainName.parse(domain)))
+    return make_response(every_ad.render(target_of(domain)))
 
 
 @blueprint.get("/domains/<domain>/ads.<any(csv, jsonl):file_format>")
 def download(domain: str, file_format: str) -> Answer:
     """Return all ads of a domain, or those chosen, as a file."""
-    return download_ads(DomainName.parse(domain), FileFormat(file_format))
+    return download_ads(target_of(domain), FileFormat(file_format))
 
 
 @blueprint.post("/domains/<domain>/refresh")
 def refresh(domain: str) -> Answer:
     """Request a fetch, or add the person to those who requested the active one."""
-    name = DomainName.parse(domain)
+    name = target_of(domain)
     g.back = url_for("domains.show", domain=name.name)
     with suppress(AlreadyFresh):  # it was checked while the page was open: show the result
         request_check(name, require_user())
@@ -108,7 +109,7 @@ def refresh(domain: str) -> Answer:
 @blueprint.post("/domains/<domain>/previews")
 def read_previews(domain: str) -> Answer:
     """Have texts and pictures read now, for a person who has the page open."""
-    request_reading(DomainName.parse(domain))
+    request_reading(target_of(domain))
     return make_response("")
 
 
@@ -119,7 +120,7 @@ def stop(domain: str) -> Answer:
     Operators can also end a fetch for everyone; the form then names it, so that a second click or
     an outdated page ends no other. In any case, what was read is kept.
     """
-    name = DomainName.parse(domain)
+    name = target_of(domain)
     user = require_user()
     latest = services().catalogue.progress(name).latest
     withdrawn = None
@@ -135,7 +136,7 @@ def stop(domain: str) -> Answer:
 @blueprint.get("/domains/<domain>/verdicts/<advertiser_id>")
 def ask_verdict(domain: str, advertiser_id: str) -> Answer:
     """Ask whose account an advertiser is, for people who come from a message."""
-    name, today = DomainName.parse(domain), AsOf(archive_today())
+    name, today = target_of(domain), AsOf(archive_today())
     chosen = [advertiser_id[:MAX_ID_LENGTH].replace("\0", "")]
     found = services().catalogue.read(read_payers, name, today, count=0, also=chosen)
     if not found:
@@ -153,7 +154,7 @@ def ask_verdict(domain: str, advertiser_id: str) -> Answer:
 @blueprint.post("/domains/<domain>/verdicts")
 def judge(domain: str) -> Answer:
     """Store whose account an advertiser is, or forget what the person said about it."""
-    name, user = DomainName.parse(domain), require_user()
+    name, user = target_of(domain), require_user()
     g.back = url_for("domains.show", domain=name.name, _anchor="payers")
     advertiser = request.form.get("advertiser", "")[:MAX_ID_LENGTH].replace("\0", "")
     verdict = next((one for one in Verdict if one == request.form.get("verdict")), None)
@@ -167,7 +168,7 @@ def judge(domain: str) -> Answer:
 @blueprint.post("/domains/<domain>/watch")
 def watch(domain: str) -> Answer:
     """Add the domain to the person's list."""
-    name = DomainName.parse(domain)
+    name = target_of(domain)
     g.back = url_for("domains.show", domain=name.name)
     services().watches.add(require_user().id, name)
     return redirect(g.back, HTTPStatus.SEE_OTHER)
@@ -176,7 +177,7 @@ def watch(domain: str) -> Answer:
 @blueprint.post("/domains/<domain>/unwatch")
 def unwatch(domain: str) -> Answer:
     """Remove the domain from the person's list, and return to the page with the button."""
-    name = DomainName.parse(domain)
+    name = target_of(domain)
     services().watches.remove(require_user().id, name)
     page = safe_path(request.form.get("next"), url_for("domains.show", domain=name.name))
     return redirect(page, HTTPStatus.SEE_OTHER)

@@ -19,7 +19,7 @@ from werkzeug.exceptions import (
 )
 from werkzeug.wrappers import Response as Answer
 
-from ppcfetch.errors import InvalidDomain, NotAllowedNow, NotFound, Unavailable
+from ppcfetch.errors import InvalidAdvertiser, InvalidDomain, NotAllowedNow, NotFound, Unavailable
 from ppcfetch.refresh.request import TooManyActive
 from ppcfetch.words import _
 from web.http.forms import SAFE_METHODS, ForeignForm, FormExpired
@@ -52,6 +52,7 @@ HEADERS = frozenset({"Allow", "Retry-After", "WWW-Authenticate"})
 RETRY_SECONDS = 10
 WRONG_HOST = _("This site is not available under this name.") + "\n"
 STATUSES = {
+    InvalidAdvertiser: 404,  # as for any ID that leads to nothing
     InvalidDomain: 400,
     InvalidQuestion: 422,
     NotAllowedNow: 409,

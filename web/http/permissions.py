@@ -12,6 +12,7 @@ from werkzeug.exceptions import Forbidden, SecurityError
 from werkzeug.wrappers import Response
 
 from web.http.return_path import here
+from web.http.targets import is_about_advertiser
 from web.http.visitor import current_user, is_api, keep_private, site, unauthorized
 
 PORT = re.compile(r":\d+$")
@@ -47,9 +48,12 @@ PUBLIC = ALWAYS_OPEN | frozenset(
     {
         "api.get_ad",
         "api.get_advertiser",
+        "api.get_advertiser_check",
         "api.get_check",
         "api.get_domain",
         "api.list_ads",
+        "api.list_advertiser_ads",
+        "api.list_advertiser_checks",
         "api.list_checks",
         "api.look_up",
         "api.search",
@@ -87,6 +91,7 @@ SIGNED_IN = frozenset(
         "api.get_list",
         "api.get_news",
         "api.list_lists",
+        "api.request_advertiser_check",
         "api.request_check",
         "domains.ask_verdict",
         "domains.judge",
@@ -172,9 +177,8 @@ def _is_open(route: str) -> bool:
     """Return whether everybody may open a route."""
     if route in ALWAYS_OPEN:
         return True
-    return (
-        route in PUBLIC and not site().signed_in_only and (site().public or route not in BROWSING)
-    )
+    is_browsing = route in BROWSING or is_about_advertiser()
+    return route in PUBLIC and not site().signed_in_only and (site().public or not is_browsing)
 
 
 def is_trusted(host: str, names: Collection[str]) -> bool:

@@ -25,6 +25,9 @@ View = Callable[..., Any]
 API_READS = (
     "get_ad",
     "get_advertiser",
+    "get_advertiser_check",
+    "list_advertiser_ads",
+    "list_advertiser_checks",
     "get_check",
     "get_domain",
     "list_ads",
@@ -82,6 +85,7 @@ ROUTES = (
     ("api.get_list", "60 per minute", user_or_network),
     ("api.get_news", "30 per minute", user_or_network),
     ("api.create_list", "10 per minute;60 per hour", user_or_network),
+    ("api.request_advertiser_check", "60 per minute;600 per hour", user_or_network),
     ("api.request_check", "60 per minute;600 per hour", user_or_network),
     ("accounts.send_sign_in", "20 per minute;100 per hour", visitor_network),
     ("accounts.send_sign_in", "5 per minute;20 per hour", network_and_account),

@@ -5,11 +5,11 @@ from collections.abc import Mapping
 from werkzeug.wrappers import Response
 
 from ppcfetch.audit import job_target
-from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotAllowedNow
 from ppcfetch.operations.jobs import JobFilter
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
+from ppcfetch.targets import parse_target
 from ppcfetch.words import _
 from web.ops.requests import after_id, commands, console, field, parse_id
 from web.ops.responses import PAGE_SIZE, page
@@ -50,7 +50,7 @@ def _filter(filters: Mapping[str, str]) -> JobFilter:
     return JobFilter(
         states=frozenset([JobState(state)] if state else []),
         pool=Pool(pool) if pool else None,
-        domain=DomainName.parse(domain) if domain else None,
+        domain=parse_target(domain) if domain else None,
         error=filters.get("error"),
         after=after_id(),
     )

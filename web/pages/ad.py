@@ -62,7 +62,7 @@ def ad(advertiser_id: str, creative_id: str) -> str:
     ):
         abort(make_response("", HTTPStatus.NO_CONTENT))  # the open page is still right
     if not may_browse():
-        page = replace(page, sightings=[stored])
+        page = replace(page, sightings=[] if stored.domain.advertiser_id else [stored])
     return render_template(
         "ad.html",
         page=page,
@@ -123,7 +123,7 @@ def citation_of(page: AdPage) -> str:
     said = ad_text(stored.content.words.headline or stored.content.words.description, 200)
     parts = [
         f"“{said}”." if said else "",
-        _("{} by {} for {}.").format(
+        (_("{} by {}.") if stored.domain.advertiser_id else _("{} by {} for {}.")).format(
             KINDS[found.format], plain(found.advertiser_name) or found.advertiser_id, stored.domain
         ),
         _shown(found),

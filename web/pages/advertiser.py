@@ -1,93 +1,28 @@
-"""The page of an advertiser: which domains it pays for, and with which words."""
+"""The page of an advertiser: all its ads once it was checked, and the domains that it pays for."""
 
-import re
-from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from http import HTTPStatus
 
-from flask import render_template
+from flask import abort, make_response, redirect, request, url_for
 
-from ppcfetch.catalogue.pages.advertiser import AdvertiserPage, PaidDomain
-from ppcfetch.catalogue.wordings import fold_ads
-from ppcfetch.folding import folded_words
-from ppcfetch.words import _, number
+from ppcfetch.days import archive_today
+from ppcfetch.targets import parse_advertiser
+from web.domain_page.paid_domains import ANY_NUMBER, CARDS, SHARED_WORDS, sentence_of, shared_words
+from web.domain_page.render import render_page
+from web.domain_page.selection import selection_from
+from web.http.return_path import with_query
 from web.http.visitor import services
-from web.rendering.formatting import ad_text, archive_advertiser
 
-CARDS = 8
-ANY_NUMBER = "…\N{WORD JOINER}"
-_NUMBER = re.compile(r"\d+(?:[.,]\d+)*")
-SHARED_WORDS = range(2, 9)
-"""How many words ads for several domains must have in common, and how many are compared."""
+__all__ = ["ANY_NUMBER", "CARDS", "SHARED_WORDS", "advertiser", "sentence_of", "shared_words"]
 
 
 def advertiser(advertiser_id: str) -> str:
-    """Show an advertiser with the domains that it pays for."""
-    page = services().catalogue.advertiser(advertiser_id)
-    dated = [paid for paid in page.domains if paid.first_shown]
-    return render_template(
-        "advertiser.html",
-        page=page,
-        sentence=sentence_of(page),
-        first=min(dated, key=lambda paid: str(paid.first_shown), default=None),
-        active=sum(paid.figures.active for paid in page.domains),
-        new=sum(paid.figures.new for paid in page.domains),
-        looked_up=services().catalogue.counts().domains,
-        cards=fold_ads(page.newest)[:CARDS],
-        outside=archive_advertiser(advertiser_id),
-    )
-
-
-def sentence_of(page: AdvertiserPage) -> str:
-    """Return what to say first: what is so now, of the domains that somebody has looked up."""
-    active = [paid for paid in page.domains if paid.figures.active]
-    if not page.domains:
-        return _("Pays for no ads to domains that were looked up here.")
-    if not page.active_domains:
-        return _("Its ads to domains known here have all gone quiet.")
-    if page.active_domains == 1 and active:
-        [paid] = active
-        named = _("Pays for ads to one domain known here: {}, which has the same name.")
-        other = _("Pays for ads to one domain known here: {}.")
-        return (named if paid.has_its_name else other).format(paid.domain.unicode)
-    count = number(page.active_domains)
-    words, domains = shared_words(active)
-    if not words:
-        return _("Pays for ads to {} domains that were looked up here.").format(count)
-    if domains == page.active_domains:
-        return _("Pays for ads to {} domains, usually with “{}”.").format(count, words)
-    return _("Pays for ads to {} domains, for {} of them usually with “{}”.").format(
-        count, number(domains), words
-    )
-
-
-def shared_words(domains: Sequence[PaidDomain]) -> tuple[str, int]:
-    """Return the words that the usual headlines for most domains share, and for how many.
-
-    That is at least half of the domains. The longest such words are returned; numbers in them may
-    differ.
-    """
-    found: dict[tuple[str, ...], list[str]] = defaultdict(list)
-    for paid in domains:
-        headline = ad_text(paid.usual.content.words.headline) if paid.usual else ""
-        for folded, written in dict(_runs(headline)).items():
-            found[folded].append(written)
-    shared = {
-        folded: written
-        for folded, written in found.items()
-        if len(written) > 1 and len(written) * 2 >= len(domains)
-    }
-    if not shared:
-        return "", 0
-    best = shared[max(shared, key=lambda one: (len(shared[one]), len(one), one))]
-    words = best[0] if len(set(best)) == 1 else _NUMBER.sub(ANY_NUMBER, best[0])
-    return words, len(best)
-
-
-def _runs(text: str) -> Iterator[tuple[tuple[str, ...], str]]:
-    """Yield words that stand beside each other, each folded and as they are written."""
-    words = list(folded_words(text))
-    for length in SHARED_WORDS:
-        for first in range(len(words) - length + 1):
-            run = words[first : first + length]
-            folded = tuple(_NUMBER.sub("0", word) for word, _begin, _end in run)
-            yield folded, text[run[0][1] : run[-1][2]]
+    """Show an advertiser. One that is not known has the same page, with status 404."""
+    target = parse_advertiser(advertiser_id)
+    if target.name != advertiser_id:
+        canonical = with_query(url_for("pages.advertiser", advertiser_id=target.name))
+        abort(redirect(canonical, HTTPStatus.MOVED_PERMANENTLY))
+    state = services().catalogue.state(target)
+    html = render_page(state, selection_from(target, request.args, archive_today()))
+    if state.is_unknown_advertiser or not (state.known or state.advertiser):
+        abort(make_response(html, HTTPStatus.NOT_FOUND))
+    return html.decode()

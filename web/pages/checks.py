@@ -6,12 +6,13 @@ from dataclasses import dataclass
 from flask import render_template
 
 from ppcfetch.catalogue.pages.check import CheckPage, Found, read_check
+from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.catalogue.words import SHRUNK, count_ads, count_pages
-from ppcfetch.domain_name import DomainName
 from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState
 from ppcfetch.words import _, day, duration, plural, shown_day
 from web.domain_page.freshness import describe_total
+from web.http.targets import target_of
 from web.http.visitor import current_user, services
 
 MAX_FETCH_ID = 2**63 - 1
@@ -27,7 +28,7 @@ REASONS = {
     FetchReason.PERSON: _("Requested by a person"),
     FetchReason.COMMAND: _("Requested by an operator’s command"),
     FetchReason.IMPORT: _("Requested with a list of domains"),
-    FetchReason.SCHEDULE: _("Automatic, because the domain is watched"),
+    FetchReason.SCHEDULE: _("Automatic, because it is watched"),
 }
 
 
@@ -48,7 +49,7 @@ class Group:
 
 def fetch(domain: str, fetch_id: int) -> str:
     """Show when and why a domain was checked, how that went, and what was new."""
-    name = DomainName.parse(domain)
+    name = target_of(domain)
     page = services().catalogue.read(read_check, name, min(fetch_id, MAX_FETCH_ID))
     found, user = page.fetch, current_user()
     is_own = user is not None and found.is_requested_by(user.id)
@@ -57,7 +58,7 @@ def fetch(domain: str, fetch_id: int) -> str:
         fetch=found,
         page=page,
         domain=name.name,
-        title=name.unicode,
+        title=services().catalogue.read(read_titles, [name])[name],
         searched=name.unicode,
         outcome=_outcome(page),
         reason=_("Requested by you") if is_own else REASONS[found.reason],

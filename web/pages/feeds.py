@@ -11,12 +11,12 @@ from xml.etree import ElementTree as ET
 from flask import Response, render_template, request, url_for
 
 from ppcfetch.catalogue.wordings import fold_ads
-from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.following.feed import Entry, read_recent
 from ppcfetch.following.news_words import headline, lines
 from ppcfetch.following.watch_list import watched_by
 from ppcfetch.words import _
+from web.http.targets import target_of
 from web.http.visitor import keep_private, services
 
 DOMAIN_DAYS, LIST_DAYS = timedelta(days=30), timedelta(days=7)
@@ -55,12 +55,13 @@ class Item:
 
 def domain_feed(domain: str, kind: str) -> Response:
     """Return what the last checks of a domain have found."""
-    name = DomainName.parse(domain)
-    services().catalogue.progress(name)  # raises for a domain that nobody has looked up
+    name = target_of(domain)
+    title = services().catalogue.progress(name).title  # raises if nobody has looked it up
     entries = services().catalogue.read(read_recent, [name], DOMAIN_DAYS)
     page = url_for("domains.show", domain=name.name, _external=True)
     items = [_item(entry, with_domain=False) for entry in entries]
-    return FORMATS[kind](Feed(_("New ads for {}").format(name.unicode), page, items))
+    heading = _("New ads by {}") if name.advertiser_id else _("New ads for {}")
+    return FORMATS[kind](Feed(heading.format(title), page, items))
 
 
 def watch_feed(feed: UUID, kind: str) -> Response:
@@ -89,7 +90,7 @@ def _item(entry: Entry, *, with_domain: bool) -> Item:
     )
     return Item(
         address=address,
-        title=f"{news.domain.unicode}: {title}" if with_domain else title,
+        title=f"{news.title}: {title}" if with_domain else title,
         updated=entry.checked_at,
         html=html,
     )

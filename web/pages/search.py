@@ -24,13 +24,12 @@ from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
+from ppcfetch.targets import parse_target
 from ppcfetch.words import _, plural
 from web.domain_page.facets import Group, Option
 from web.http.visitor import may_browse, services, site
 from web.rendering.formatting import (
     ad_text,
-    archive_ad,
-    archive_advertiser,
     marked,
     plain,
 )
@@ -92,7 +91,7 @@ def suggestions() -> Response:
 def _open_domain(typed: str) -> str | Answer:
     """Open the domain that a stranger has typed, who may not search what others looked up."""
     try:
-        domain = DomainName.parse(typed)
+        domain = parse_target(typed)
     except InvalidDomain as invalid:
         results = Results(SearchWords.parse(plain(typed, MAX_TYPED)))
         return _page(results, check=None, why=str(invalid))
@@ -108,14 +107,10 @@ def _of_archive(reference: ArchiveReference, typed: str) -> str | Answer:
         page = url_for("pages.advertiser", advertiser_id=found.advertiser_id)
     elif found:
         page = url_for("pages.search", q=found.domain)
+    elif reference.advertiser_id:
+        page = url_for("pages.advertiser", advertiser_id=reference.advertiser_id)
     else:
-        advertiser, creative = reference.advertiser_id, reference.creative_id
-        outside = None
-        if advertiser:
-            outside = (
-                archive_ad(advertiser, creative) if creative else archive_advertiser(advertiser)
-            )
-        return render_template("unknown_id.html", searched=typed, outside=outside)
+        return render_template("unknown_id.html", searched=typed)
     return redirect(page, HTTPStatus.SEE_OTHER)
 
 
@@ -174,7 +169,7 @@ def _heading(found: AdHits) -> str:
 
 def _facets(found: AdHits, search: SearchWords) -> Sequence[Group]:
     """Return the filters by which the ads differ, with the number of ads that each would leave."""
-    domains = Counter(stored.domain for stored in found.ads)
+    domains = Counter(stored.domain for stored in found.ads if not stored.domain.advertiser_id)
     advertisers = Counter(stored.ad.advertiser_id for stored in found.ads)
     names = {stored.ad.advertiser_id: plain(stored.ad.advertiser_name) for stored in found.ads}
     countries = Counter(one for stored in found.ads for one in stored.content.countries or ())
@@ -234,6 +229,6 @@ def _ad_option(stored: StoredAd) -> Mapping[str, str]:
     return {
         "group": _("Ads"),
         "words": ad_text(words.headline or words.description, 80),
-        "note": stored.domain.unicode,
+        "note": plain(ad.advertiser_name) if stored.domain.advertiser_id else stored.domain.unicode,
         "address": url_for("pages.ad", advertiser_id=ad.advertiser_id, creative_id=ad.creative_id),
     }

@@ -16,6 +16,7 @@ from web.pictures import picture_address
 from web.rendering.formatting import (
     ad_text,
     archive_ad,
+    archive_advertiser,
     exact_time_tag,
     language_tag,
     name_or,
@@ -41,6 +42,7 @@ def install(app: Flask) -> None:
         ad_text=ad_text,
         ago=ago,
         archive_ad=archive_ad,
+        archive_advertiser=archive_advertiser,
         archive_day=archive_day,
         csrf_token=form_token,
         count_ads=count_ads,

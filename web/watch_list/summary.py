@@ -4,6 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, date, datetime, timedelta
 
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
+from ppcfetch.catalogue.words import count_targets
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.news import DomainNews
 from ppcfetch.following.news_words import since as since_day
@@ -36,9 +37,12 @@ def sum_up(found: Iterable[DomainNews], since: datetime, count: int) -> str:
 
     Nothing is said of domains that were not checked since then, or cannot be read.
     """
+    found = list(found)
     checked = [news for news in found if news.checked_at and news.checked_at > since]
     compared = [news for news in checked if news.compared and not news.failing_since]
     new = sum(news.new for news in checked)
+    if any(news.domain.advertiser_id for news in found):
+        return _with_advertisers(checked, count_targets([news.domain for news in found]))
     if not checked:
         return plural(count, "Your domain was not checked", "None of your {} domains was checked")
     if not (compared or new) and (failing := sum(1 for one in checked if one.failing_since)):
@@ -58,6 +62,15 @@ def sum_up(found: Iterable[DomainNews], since: datetime, count: int) -> str:
         sentence = _("No new ads on {} of your {} domains")
         return sentence.format(number(len(compared)), number(count))
     return plural(count, "No new ads on your domain", "No new ads on your {} domains")
+
+
+def _with_advertisers(checked: Sequence[DomainNews], watched: str) -> str:
+    """Sum up without a number of ads: one may be new for both its domain and its advertiser."""
+    if new := [news.domain for news in checked if news.new]:
+        return _("You watch {}. There are new ads for {}").format(watched, count_targets(new))
+    if read := [news.domain for news in checked if not news.failing_since]:
+        return _("You watch {}. There are no new ads for {}").format(watched, count_targets(read))
+    return _("You watch {}. Nothing was read").format(watched)
 
 
 def groups_of(
@@ -96,10 +109,14 @@ def outdated(found: Iterable[DomainNews], since: datetime, limit: datetime) -> S
 
 def cards_of(found: Iterable[DomainNews]) -> Sequence[SameAds]:
     """Return the new ads that can be seen, equal ones as one card, the newest first."""
+    found = list(found)
+    listed = {one.ids for news in found if not news.domain.advertiser_id for one in news.ads}
     cards = [
         same
         for news in found
-        for same in fold_ads(news.ads)
+        for same in fold_ads(
+            one for one in news.ads if not (one.domain.advertiser_id and one.ids in listed)
+        )
         if same.content.picture or same.content.wording
     ]
     started = [(same.first_shown, same) for same in cards]

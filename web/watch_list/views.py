@@ -17,12 +17,15 @@ from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.catalogue.export import harmless
 from ppcfetch.catalogue.figures import RECENT
+from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.wordings import changes
+from ppcfetch.catalogue.words import count_targets
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotAllowedNow
 from ppcfetch.following.news_words import headline, lines
 from ppcfetch.following.visits import Visit
 from ppcfetch.following.watch_list import MOST, read_since, read_watch_list
+from ppcfetch.targets import parse_target
 from ppcfetch.words import _, number
 from web.domain_page.download import BYTE_ORDER_MARK
 from web.http.notes import Note, leave_note
@@ -56,9 +59,11 @@ def show() -> str:
     rows = [news for news in found.news if news.is_news]
     is_whole = request.args.get("all") == "ads"
     cards = cards_of(rows)
+    targets = [news.domain for news in found.news] + [one.domain for one in found.look_ups]
     return render_template(
         "watch_list.html",
         found=found,
+        titles=services().catalogue.read(read_titles, targets),
         title=title_of(since, found.now) if found.count else _("Watchlist"),
         since=since,
         is_last_visit=since == visit.before,
@@ -75,6 +80,7 @@ def show() -> str:
         lists=services().lists.visible_to(user.id)[:LISTS],
         feed=visit.feed,
         changes=changes,
+        count_targets=count_targets,
         window=site().stale_window,
         schedule=site().schedule_every,
         most_pages=site().pages_per_day,
@@ -136,7 +142,7 @@ def renew_feed() -> Answer:
 def _domains_in_form() -> Sequence[DomainName]:
     """Return the domains that were typed, each once. Raises: InvalidDomain, NotAllowedNow."""
     typed = filter(None, _BETWEEN.split(request.form.get("domains", "")))
-    domains = list(dict.fromkeys(map(DomainName.parse, typed)))
+    domains = list(dict.fromkeys(map(parse_target, typed)))
     if not domains:
         raise InvalidDomain(_("Type a domain, such as example.com."))
     if len(domains) > AT_ONCE:

@@ -50,9 +50,9 @@ class AdPage:
     """What is stored about an ad."""
 
     sightings: Sequence[StoredAd]
-    """The ad, once for each domain that it leads to."""
+    """The ad, once for each domain that the archive lists it under."""
     newest: StoredAd
-    """Its latest sighting."""
+    """Its latest sighting, which may be by a check of its advertiser."""
     checks: Mapping[int, datetime]
     """When the fetches of the sightings ended, as far as they are still stored."""
     earlier: Sequence[EarlierWords]
@@ -78,7 +78,7 @@ class AdPage:
 def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdPage:
     """Return an ad. Raises: NotFound."""
     sightings = one_ad(connection, advertiser_id, creative_id)
-    newest = max(sightings, key=lambda stored: stored.last_fetch_id)
+    newest = _newest(sightings)
     ids = {one for found in sightings for one in (found.first_fetch_id, found.last_fetch_id)}
     key = {"advertiser": advertiser_id, "creative": creative_id, "domain": newest.domain.name}
     stored = connection.execute(_DETAILS, key).one()
@@ -90,7 +90,7 @@ def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdP
         [newest, *(one for one in beside if one.ad.creative_id != creative_id)]
     )
     return AdPage(
-        sightings=sightings,
+        sightings=[one for one in sightings if not one.domain.advertiser_id],
         newest=newest,
         checks={
             row.id: row.finished_at
@@ -114,4 +114,14 @@ def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdP
         old_details_at=stored.old_at,
         lacks_words=lacks_words,
         awaits_content=bool(said and (said.asked_at or (lacks_words and said.priority == 0))),
+    )
+
+
+def _newest(sightings: Sequence[StoredAd]) -> StoredAd:
+    """Return the latest sighting by domain or by advertiser; of these two, one that was read."""
+    in_order = sorted(sightings, key=lambda stored: stored.last_fetch_id)
+    latest = {stored.domain.advertiser_id: stored for stored in in_order}
+    return max(
+        latest.values(),
+        key=lambda one: (bool(one.content.wording), bool(one.content.picture), one.last_fetch_id),
     )

@@ -18,6 +18,7 @@ from ppcfetch.days import archive_day_sql
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.folding import fold
+from ppcfetch.targets import is_domain_sql
 
 DOMAINS = 50
 """Domains that are listed."""
@@ -36,6 +37,7 @@ SELECT of_all.advertiser_id, of_all.name, CAST(coalesce(sum(held.ads), 0) AS big
     clock_timestamp() AS now
 FROM advertisers of_all
 LEFT JOIN domain_advertisers held ON held.advertiser_id = of_all.advertiser_id
+    AND {is_domain_sql("held.domain")}
 LEFT JOIN domains ON domains.domain = held.domain
 WHERE of_all.advertiser_id = :advertiser
 GROUP BY of_all.advertiser_id
@@ -45,7 +47,7 @@ GROUP BY of_all.advertiser_id
 _DOMAINS = text(f"""
 WITH paid AS MATERIALIZED (
     SELECT domain, ads, first_shown, last_shown FROM domain_advertisers
-    WHERE advertiser_id = :advertiser
+    WHERE advertiser_id = :advertiser AND {is_domain_sql("domain")}
     ORDER BY ads DESC, domain LIMIT :count
 )
 SELECT paid.domain AS paid_domain, paid.ads AS paid_ads, paid.first_shown AS since,

@@ -1,6 +1,6 @@
 """Find ads by their words, however many are stored."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from sqlalchemy import Connection, text
@@ -10,6 +10,7 @@ from ppcfetch.catalogue.search import filters
 from ppcfetch.catalogue.search.query import IN_TEXT, SearchWords
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.folding import searchable
+from ppcfetch.targets import ads_once_sql, is_domain_sql
 from ppcfetch.words import _, number
 
 MAX_MATCHES = 2_000
@@ -44,7 +45,22 @@ SELECT count(*) AS ads, count(countries) AS with_countries,
     count(*) FILTER (WHERE length(search) > 0) AS with_words
 FROM (SELECT countries, search FROM ad_content WHERE {conditions} LIMIT :looked_at) nearly
 """
-_STORED = "SELECT CAST(coalesce(sum(ads), 0) AS bigint) FROM domain_advertisers WHERE {conditions}"
+_STORED = f"""
+SELECT CAST(coalesce(sum(ads), 0) AS bigint) FROM (
+    SELECT {ads_once_sql("held")} AS ads FROM domain_advertisers held WHERE {{conditions}}
+    GROUP BY advertiser_id
+) counted
+"""  # noqa: S608 -- our own names
+
+# An ad that was read both under its advertiser and under its domain is found under the domain.
+_ONCE = f"""({is_domain_sql("domain")} OR NOT EXISTS (
+    SELECT FROM ad_content twin
+    WHERE twin.creative_id = ad_content.creative_id AND {is_domain_sql("twin.domain")}
+        AND twin.wording IS NOT DISTINCT FROM ad_content.wording
+        AND (length(twin.search) > 0 OR (length(ad_content.search) > 0) IS NOT TRUE)
+    OFFSET 0
+))"""  # noqa: S608 -- our own names
+_NOT_NAMED = "coalesce(named_domain, '') <> ALL(CAST(:not_domain AS text[]))"
 
 _CONDITIONS = {
     "words": "search @@ CAST(:words AS tsquery)",
@@ -85,7 +101,9 @@ def find_ads(
     if not search.is_specific:
         return AdHits()
     values = _values(search, filters.resolve_filters(connection, search))
-    statement = _FOUND.format(conditions=_where(values), content=CONTENT, with_content=WITH_CONTENT)
+    statement = _FOUND.format(
+        conditions=_content(values), content=CONTENT, with_content=WITH_CONTENT
+    )
     only_text = IN_TEXT in search.filters
     values |= {"search": search.expression, "most": most, "count": most if only_text else count}
     rows = connection.execute(text(statement), values).all()
@@ -108,11 +126,12 @@ def read_coverage(connection: Connection, resolved: filters.Resolved) -> tuple[i
     That is None if there are too many to count for each search.
     """
     values = _values(SearchWords(), resolved)
-    where = _where(name for name in values if name not in _COUNTRIES)
-    read = connection.execute(text(_BASIS.format(conditions=where)), values).one()
+    names = [name for name in values if name not in _COUNTRIES]
+    read = connection.execute(text(_BASIS.format(conditions=_content(names))), values).one()
     if read.ads >= MAX_LOOKED_AT:
         return None
-    return read.with_words, connection.scalar(text(_STORED.format(conditions=where)), values)
+    stored = connection.scalar(text(_STORED.format(conditions=_where(names))), values)
+    return read.with_words, max(stored, read.with_words)
 
 
 def read_gaps(
@@ -121,12 +140,12 @@ def read_gaps(
     """Yield a sentence for each reason why a search may have missed ads that were read."""
     values = _values(search, resolved)
     if search.expression != search.wanted_words:
-        nearly = connection.execute(text(_BASIS.format(conditions=_where(values))), values).one()
+        nearly = connection.execute(text(_BASIS.format(conditions=_content(values))), values).one()
         if nearly.ads >= MAX_LOOKED_AT:
             note = _("Only {} ads with these words were looked at. Add a word or a filter.")
             yield note.format(number(MAX_LOOKED_AT))
     if _COUNTRIES & values.keys():
-        where = _where(name for name in values if name not in _COUNTRIES)
+        where = _content([name for name in values if name not in _COUNTRIES])
         anywhere = connection.execute(text(_BASIS.format(conditions=where)), values).one()
         if anywhere.with_countries < anywhere.ads:
             yield _(
@@ -138,6 +157,11 @@ def read_gaps(
 def _values(search: SearchWords, resolved: filters.Resolved) -> dict[str, object]:
     words = {"words": search.wanted_words} if search.phrases else {}
     return {**words, **resolved.values, "looked_at": MAX_LOOKED_AT}
+
+
+def _content(names: Collection[str]) -> str:
+    """Return the conditions for rows of `ad_content`."""
+    return f"{_where(names)} AND {_NOT_NAMED if 'not_domain' in names else 'true'} AND {_ONCE}"
 
 
 def _where(names: Iterable[str]) -> str:

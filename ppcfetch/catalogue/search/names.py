@@ -14,6 +14,7 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.catalogue.search.spelling import LETTERS, misspelled
 from ppcfetch.domain_name import DomainName
 from ppcfetch.folding import distance
+from ppcfetch.targets import ads_once_sql, is_domain_sql
 
 MAX_CANDIDATES = 200
 """Rows with a part of the name that are compared."""
@@ -46,7 +47,7 @@ class AdvertiserHit:
 
 
 # Names with exactly this label, names that begin with it, and names that contain it.
-_DOMAINS = text("""
+_DOMAINS = text(f"""
 SELECT domain, ads, checked_at FROM (
     (
         SELECT domain, title, ads, checked_at FROM domains
@@ -59,13 +60,13 @@ SELECT domain, ads, checked_at FROM (
     ) UNION (
         SELECT domain, title, ads, checked_at FROM domains
         WHERE pieces(coalesce(title, domain)) @> CAST(:pieces AS text[])
-            AND strpos(lower(coalesce(title, domain)), :part) > 0
+            AND strpos(lower(coalesce(title, domain)), :part) > 0 AND {is_domain_sql("domain")}
         LIMIT :most
     )
 ) named
 ORDER BY split_part(coalesce(title, domain), '.', 1) = :part DESC, ads DESC, domain
 LIMIT :count
-""")
+""")  # noqa: S608 -- our own names
 
 _EXACTLY = text("""
 SELECT found.* FROM unnest(CAST(:labels AS text[])) AS wanted (label)
@@ -77,9 +78,10 @@ CROSS JOIN LATERAL (
 WHERE ads > 0
 """)
 
-_ADVERTISERS = text("""
-SELECT named.advertiser_id, named.name, CAST(coalesce(sum(held.ads), 0) AS bigint) AS ads,
-    count(held.domain) AS domains, max(held.last_shown) AS last_shown
+_ADVERTISERS = text(f"""
+SELECT named.advertiser_id, named.name, {ads_once_sql("held")} AS ads,
+    count(*) FILTER (WHERE {is_domain_sql("held.domain")}) AS domains,
+    max(held.last_shown) AS last_shown
 FROM (
     SELECT advertiser_id, name FROM advertisers
     WHERE pieces(coalesce(name, '')) @> CAST(:pieces AS text[])
@@ -89,7 +91,7 @@ FROM (
     LIMIT :most
 ) named LEFT JOIN domain_advertisers held USING (advertiser_id)
 GROUP BY 1, 2 ORDER BY ads DESC, 1 LIMIT :count
-""")
+""")  # noqa: S608 -- our own names
 
 _NOT_IN_NAMES = re.compile(r"[^\w-]")
 _LAST_CHARACTER = chr(0x10FFFF)

@@ -189,7 +189,10 @@ class PostgresPages:
                 known = _lock_and_read(raw, page.ads, values)
                 if known is None:
                     return _progress(lease, checkpoint, _written_before(raw, values))
-                counts = _store(raw, changes(page.ads, known, task.fetch_id), values)
+                changed = changes(page.ads, known, task.fetch_id)
+                if page.advertiser:
+                    changed.names[page.advertiser.advertiser_id] = page.advertiser.name
+                counts = _store(raw, changed, values)
                 if checkpoint.ended:
                     close_fetches(connection, [lease.job.id], saw_all=checkpoint.saw_all)
                     self._after_walk(connection, task.domain.name)

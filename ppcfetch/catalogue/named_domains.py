@@ -1,0 +1,76 @@
+"""Where an advertiser's ads lead by their own words: the archive lists them without a domain."""
+
+from dataclasses import dataclass
+from datetime import datetime
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.catalogue.figures import AsOf, Shown, end_of
+from ppcfetch.domain_name import DomainName
+
+MOST = 50
+
+_NAMED = text("""
+SELECT *, count(*) OVER () AS domains, count(*) FILTER (WHERE active > 0) OVER () AS active_domains,
+    CAST(sum(ads) OVER () AS bigint) AS all_ads
+FROM (
+    SELECT named_domain, count(*) AS ads, count(*) FILTER (WHERE last_shown > :quiet) AS active,
+        max(last_shown) AS last_shown, bool_or(source = 'script') IS TRUE AS is_exact,
+        mode() WITHIN GROUP (ORDER BY coalesce(headline, description) COLLATE "C") AS usual
+    FROM ad_content said
+    CROSS JOIN LATERAL (
+        SELECT first_shown, last_shown FROM ads
+        WHERE domain = :target AND advertiser_id = :target AND creative_id = said.creative_id
+        OFFSET 0
+    ) ad
+    WHERE domain = :target AND named_domain IS NOT NULL
+        AND (first_shown > CAST(:until AS timestamptz)) IS NOT TRUE
+    GROUP BY named_domain
+) named
+ORDER BY active DESC, ads DESC, named_domain LIMIT :most
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class NamedDomain:
+    """A domain in the display URL or landing page of ads."""
+
+    domain: DomainName
+    ads: int
+    active: int
+    last_shown: datetime | None
+    usual: str | None
+    """Their most frequent headline."""
+    is_exact: bool
+    """False if it was only read from pictures."""
+
+
+@dataclass(frozen=True, slots=True)
+class NamedDomains:
+    """The domains that an advertiser's read ads name."""
+
+    rows: tuple[NamedDomain, ...] = ()
+    """At most `MOST`, the most active first."""
+    count: int = 0
+    active: int = 0
+    """Domains that active ads name."""
+    ads: int = 0
+    """Ads that name any."""
+
+
+def read_named_domains(connection: Connection, advertiser_id: str, as_of: AsOf) -> NamedDomains:
+    """Count the ads of an advertiser's own checks by the domain that they name."""
+    values = {
+        "target": advertiser_id,
+        "quiet": as_of.bounds(Shown.ACTIVE).last_after,
+        "until": end_of(as_of.until),
+        "most": MOST,
+    }
+    rows = connection.execute(_NAMED, values).all()
+    if not rows:
+        return NamedDomains()
+    named = tuple(
+        NamedDomain(DomainName(r.named_domain), r.ads, r.active, r.last_shown, r.usual, r.is_exact)
+        for r in rows
+    )
+    return NamedDomains(named, rows[0].domains, rows[0].active_domains, rows[0].all_ads)

@@ -1,0 +1,34 @@
+"""Checks of advertisers in the API. They work like those of domains."""
+
+from ppcfetch.targets import parse_advertiser
+from web.api.answers import Ads, Check, Checks
+from web.api.domains import ads_of, latest_checks, one_check, start_check
+from web.api.operations import Reply
+from web.api.questions import AdFilter
+
+
+def list_advertiser_ads(advertiser: str, question: AdFilter) -> Ads:
+    """List all ads that checks of an advertiser have found, wherever they lead.
+
+    Pass `next` of a response as `after` to get the following page.
+    """
+    return ads_of(parse_advertiser(advertiser), question)
+
+
+def list_advertiser_checks(advertiser: str) -> Checks:
+    """List the latest checks of an advertiser, newest first."""
+    return Checks(checks=latest_checks(parse_advertiser(advertiser)))
+
+
+def get_advertiser_check(advertiser: str, check: str) -> Check:
+    """Return how a check of an advertiser is doing. Ask again while `state` is `active`."""
+    return one_check(parse_advertiser(advertiser), check)
+
+
+def request_advertiser_check(advertiser: str) -> Reply:
+    """Request a check of all ads of an advertiser, or join the one that is running.
+
+    It works like a check of a domain, and uses the same budget. If the archive does not know the
+    ID, the check ends with `is_unknown`.
+    """
+    return start_check(parse_advertiser(advertiser))
