@@ -261,7 +261,7 @@ class DomainPage:
     @property
     def title(self) -> str:
         """What people call the domain or advertiser."""
-        return plain(self.advertiser and self.advertiser.name) or self.domain.unicode
+        return plain(self.advertiser.name if self.advertiser else None) or self.domain.unicode
 
     @property
     def is_unknown_advertiser(self) -> bool:

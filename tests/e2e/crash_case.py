@@ -14,6 +14,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.refresh.fetch import FetchReason
 from ppcfetch.refresh.request import Request, request_refresh
 from ppcfetch.settings import load_settings
+from ppcfetch.targets import parse_target
 from ppcfetch.wiring.site import Services, open_site
 from tests.e2e.crash_points import Point
 from tests.e2e.crashing_worker import REACHED, VARIABLE
@@ -81,7 +82,8 @@ class Case:
     def name(self) -> str:
         """Return the name of the case."""
         point = self.point
-        return f"{point.name}:{point.setting}:{point.count}:{self.action}"
+        kind = "advertiser" if DomainName(self.domain).advertiser_id else "domain"
+        return f"{point.name}:{point.setting}:{point.count}:{self.action}:{kind}"
 
     def run(self) -> None:
         """Let a worker crash, and compare everything when another one has finished its jobs."""
@@ -248,7 +250,7 @@ class Case:
 
 
 def _request(domain: str) -> Request:
-    return Request(DomainName.parse(domain), FetchReason.COMMAND)
+    return Request(parse_target(domain), FetchReason.COMMAND)
 
 
 def _has_met(crashing: Process, action: str) -> bool:

@@ -15,7 +15,7 @@ class Point:
 
     `asked`: it is asked to stop; `spill`: its budget is small; `exhausted`: the starts are used up;
     `lost`: the answer to a read is lost; `abandoned`, `restarted`: another consumer, or an earlier
-    process of the same name, has held the message for long.
+    process of the same name, has held the message for long; `no ads`: an advertiser has none.
     """
     count: int = 1
     """At which of its calls the worker crashes."""
@@ -67,6 +67,10 @@ STEPS: dict[str, tuple[Point, ...]] = {
         # The other domain's only page is committed first.
         Point("commit/pages.write_page", count=3, short=True),
         Point("after/pages.write_page", count=2, short=True),
+    ),
+    "advertiser without ads": (
+        Point("before/archive.advertiser", "no ads"),
+        Point("after/archive.advertiser", "no ads", short=True),
     ),
     "end of a job": (
         Point("commit/pages.write_page", count=7),

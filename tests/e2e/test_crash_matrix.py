@@ -2,6 +2,7 @@
 
 `SOAK=1` crashes at all points in all ways, else at those that matter most in two. Each case has
 a database and a Redis database of its own and runs beside others, since it mostly waits.
+Checks of advertisers crash at the same points; without `SOAK=1` only around pages.
 """
 
 import inspect
@@ -29,6 +30,7 @@ from tests.e2e.crash_points import ACTIONS, STEPS, Point, points
 from tests.e2e.crashing_worker import HANDLER, WATCHED
 from tests.e2e.nursery import nursery
 from tests.e2e.plant import Plant
+from tests.support.archives.emulated import advertiser_of
 from tests.support.servers.embedded import Databases, flush, heal
 
 LANES = 3
@@ -129,11 +131,16 @@ def test_no_crash_at_any_step_loses_or_doubles_anything(lanes: "SimpleQueue[Lane
 def _cases() -> list[Case]:
     """Return the chosen cases; CRASH_CASE is a pattern for their names."""
     pairs = enumerate(product(points(short=not IS_SOAK), ACTIONS))
-    cases = [
-        Case(point, action, f"ads-{_size(number, point, action)}.example")
-        for number, (point, action) in pairs
-        if IS_SOAK or action in {"kill", _second_action(point, number // len(ACTIONS))}
-    ]
+    cases = []
+    for number, (point, action) in pairs:
+        size, second = _size(number, point, action), _second_action(point, number // len(ACTIONS))
+        if point.setting == "no ads":
+            cases.append(Case(point, action, f"AR{number:020}"))
+            continue
+        if IS_SOAK or action in {"kill", second}:
+            cases.append(Case(point, action, f"ads-{size}.example"))
+        if IS_SOAK or (action in {"kill", second} and point.name.endswith("page")):
+            cases.append(Case(point, action, advertiser_of(f"solo-{size}.example")))
     pattern = os.environ.get("CRASH_CASE", "")
     return [case for case in cases if re.search(pattern, case.name)]
 

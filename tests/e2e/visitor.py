@@ -53,6 +53,10 @@ class Visitor:
         """Press *Watch* on a domain's page."""
         return self._send(self.get(f"/domains/{domain}"), action=f"/domains/{domain}/watch")
 
+    def press(self, path: str, action: str) -> httpx.Response:
+        """Send one of the forms of a page, such as `watch`."""
+        return self._send(self.get(path), action=f"{path}/{action}")
+
     def create_key(self) -> str:
         """Create an API key that may request checks."""
         fields = {"name": "program", "may_request": "1"}

@@ -46,6 +46,9 @@ def resolve_filters(connection: Connection, search: SearchWords) -> Resolved:
             continue
         find = _domains if one.name == "domain" else _advertisers
         found = _countries(one.value) if one.name == "country" else find(connection, one.value)
+        if one.name == "domain" and one.excludes and not found:
+            with suppress(InvalidDomain):  # never looked up, but an advertiser's ads may name it
+                found = [DomainName.parse(one.value).name]
         values.setdefault("not_" * one.excludes + one.name, []).extend(found[:MAX_NAMED])
         if not found:
             notes.append(_NOTHING[one.name].format(one))

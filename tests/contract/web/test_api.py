@@ -137,7 +137,7 @@ def test_many_domains_are_looked_up_in_their_order(site: Site) -> None:
         ("GET /domains/never.example/checks/41", None, 404, "no check 41 of never.example"),
         (f"GET {ADDRESS}/checks/x", None, 404, f"no check x of {DOMAIN}"),
         ("GET /domains/192.0.2.1", None, 400, "is an IP address"),
-        ("GET /advertisers/AR1", None, 404, "no advertiser AR1"),
+        ("GET /advertisers/AR1", None, 404, "AR and 20 digits"),
         (f"DELETE {ADDRESS}", None, 405, "does not support"),
         (f"GET {ADDRESS}/ads?limit=101&colour=red", None, 422, "limit colour"),
         (f"GET {ADDRESS}/ads?after=x", None, 422, "after"),

@@ -184,7 +184,8 @@ def test_a_missing_page_is_a_404(site: Site, path: str) -> None:
     answer = site.visitor().get(path)
 
     assert answer.status_code == 404
-    assert "There is no page at this address" in answer.text
+    reason = "AR and 20 digits" if "/advertisers/" in path else "There is no page at this address"
+    assert reason in answer.text
 
 
 @pytest.mark.parametrize("path", ["/", "/about/data", "/login", ADDRESS, "/nowhere"])
