@@ -18,6 +18,7 @@ TABLES = {
     "password_links": "SELECT * FROM password_links WHERE user_id = :user",
     **OWN_DATA,
     "subscriptions": "SELECT * FROM subscriptions WHERE user_id = :user ORDER BY id",
+    "name_searches": "SELECT * FROM suggestion_requests WHERE user_id = :user ORDER BY id",
     "requested_checks": """
         SELECT fetches.id, domain, joined_at FROM followers
         JOIN fetches ON fetches.id = followers.fetch_id

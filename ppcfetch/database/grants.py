@@ -39,7 +39,7 @@ RIGHTS = {
     "ad_days": Rights(READ, READ, WRITE),
     "ad_details": Rights(READ, PRUNE, WRITE),
     "ads": Rights(READ, READ, WRITE),
-    "advertisers": Rights(READ, CHANGE, WRITE),
+    "advertisers": Rights(READ, f"{ADD}, UPDATE", WRITE),
     "domain_advertisers": Rights(READ, READ, WRITE),
     "domain_days": Rights(READ, READ, READ),
     "domain_summaries": Rights(READ, READ, WRITE),
@@ -48,6 +48,7 @@ RIGHTS = {
     "pictures": Rights(READ, READ, WRITE),
     "preview_backlog": Rights(READ, WRITE, WRITE),
     "revisions": Rights(READ, WRITE, WRITE),
+    "suggestions": Rights(READ, WRITE, WRITE),
     # Work
     "blocks": Rights(READ, READ, WRITE),
     "fetches": Rights(READ, WRITE, WRITE),
@@ -56,6 +57,7 @@ RIGHTS = {
     "page_log": Rights(READ, READ, WRITE),
     "pauses": Rights(READ, WRITE, WRITE),
     "request_count": Rights(READ, READ, WRITE),
+    "suggestion_requests": Rights(READ, ADD, WRITE),
     "turns": Rights(READ, WRITE, WRITE),
     "workers": Rights(READ, READ, WRITE),
     # Operations

@@ -5,6 +5,7 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.audit import OperatorAction, note
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotFound
+from ppcfetch.suggestions.forgetting import hide_suggested
 
 # The next check of one of its domains stores a name again, unless it is hidden.
 _SET = text("""
@@ -33,6 +34,7 @@ def hide_name(engine: Engine, advertiser_id: str, action: OperatorAction, *, hid
         values = {"advertiser": advertiser_id, "hidden": hidden}
         if hidden:
             connection.execute(_REWRITE_MESSAGES, values)
+            hide_suggested(connection, advertiser_id)
         if not connection.execute(_SET, values).rowcount:
             raise NotFound(f"there is no advertiser {advertiser_id} here")
         if hidden:

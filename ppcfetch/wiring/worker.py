@@ -45,6 +45,8 @@ from ppcfetch.redis.keys import Keys
 from ppcfetch.refresh.fetch import WALK
 from ppcfetch.refresh.postgres.bulk_request import PostgresImports
 from ppcfetch.settings import Settings
+from ppcfetch.suggestions.job import fetch_suggestions
+from ppcfetch.suggestions.request import SUGGESTIONS
 from ppcfetch.walk.fetch_page import ArchiveAccess
 from ppcfetch.walk.postgres.page_write import PostgresPages
 from ppcfetch.walk.run_job import run_job
@@ -138,6 +140,13 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
         COUNTRIES: countries,
         DETAILS: details,
         MESSAGE: message,
+        SUGGESTIONS: partial(
+            fetch_suggestions,
+            names=archive,
+            access=access,
+            database=tools.database,
+            steps=tools.steps,
+        ),
     }
 
 

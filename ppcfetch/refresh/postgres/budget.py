@@ -6,10 +6,16 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.refresh.fetch import UNTIL_WANTED
 from ppcfetch.words import _, number
 
-_READ = text("""
-SELECT CAST(coalesce(sum(pages), 0) AS bigint) FROM fetches
+_NAME_SEARCHES = """(
+    SELECT count(*) FROM suggestion_requests AS searched
+    WHERE searched.user_id = {} AND charged AND searched.asked_at > now() - interval '1 day'
+)"""
+"""Each counts as one page."""
+
+_READ = text(f"""
+SELECT CAST(coalesce(sum(pages), 0) AS bigint) + {_NAME_SEARCHES.format(":user")} FROM fetches
 WHERE asked_by = :user AND asked_at > clock_timestamp() - interval '1 day'
-""")
+""")  # noqa: S608 -- our own text
 
 
 class BudgetUsed(NotAllowedNow):
@@ -17,7 +23,7 @@ class BudgetUsed(NotAllowedNow):
 
 
 def pages_read(connection: Connection, user_id: int) -> int:
-    """Return how many pages were read within a day by the checks that a person has begun."""
+    """Return how many pages were read within a day for a person's checks and name searches."""
     found: int = connection.execute(_READ, {"user": user_id}).scalar_one()
     return found
 
@@ -30,7 +36,8 @@ def pages_used(person: str) -> str:
     """
     return f"""
     SELECT count(*) FILTER (WHERE is_busy) AS active,
-        CAST(coalesce(sum(greatest(pages, CAST(is_busy AS int))), 0) AS bigint) AS pages
+        CAST(coalesce(sum(greatest(pages, CAST(is_busy AS int))), 0) AS bigint)
+            + {_NAME_SEARCHES.format(person)} AS pages
     FROM (
         SELECT pages, asked_at, state = 'active' AND (
             SELECT due_at < now() + interval '{UNTIL_WANTED.days // 2} days'

@@ -1,0 +1,153 @@
+"""The kept answers to searches by name, and how far a person's search is."""
+
+import unicodedata
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass
+from datetime import datetime
+from enum import StrEnum
+
+from sqlalchemy import Connection
+from sqlalchemy import text as sql
+
+from ppcfetch.archive.pace import NOT_ITS_TURN, Lane, read_pace
+from ppcfetch.archive.suggestions import SuggestedAdvertiser
+from ppcfetch.catalogue.words import public_error
+from ppcfetch.errors import InvalidDomain
+from ppcfetch.pool import Pool
+from ppcfetch.queue.postgres.pauses import read_pause
+from ppcfetch.words import _
+
+MIN_LENGTH, MAX_LENGTH = 2, 100
+FRESH_SECONDS = 86_400
+"""How long an answer is given to everybody who asks, without another request."""
+
+
+class InvalidName(InvalidDomain):
+    """The text cannot be searched for in the archive; the message says why."""
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    """What the archive last suggested for a text, without advertisers whose names are hidden."""
+
+    text: str
+    read_at: datetime
+    advertisers: tuple[SuggestedAdvertiser, ...]
+    domains: tuple[str, ...]
+    truncated: bool
+
+
+class SearchState(StrEnum):
+    """How far a search by name is."""
+
+    NOT_REQUESTED = "not_requested"
+    WAITING = "waiting"
+    DONE = "done"
+    FAILED = "failed"
+
+
+@dataclass(frozen=True, slots=True)
+class NameSearch:
+    """A search as one person sees it. While it waits or has failed, the answer is an older one."""
+
+    text: str
+    state: SearchState = SearchState.NOT_REQUESTED
+    answer: Answer | None = None
+    is_fresh: bool = False
+    reason: str = ""
+    """Why it waits longer than usual, or why it failed."""
+
+
+def without_hidden(advertisers: str) -> str:
+    """Return the SQL of a JSON list of advertisers without those whose names are hidden."""
+    return f"""(
+        SELECT coalesce(jsonb_agg(item ORDER BY place), '[]')
+        FROM jsonb_array_elements({advertisers}) WITH ORDINALITY AS listed (item, place)
+        WHERE (
+            SELECT hidden FROM advertisers WHERE advertiser_id = item ->> 'advertiser_id'
+        ) IS NOT true
+    )"""  # noqa: S608 -- our own text
+
+
+_ANSWERS = sql(f"""
+SELECT text, read_at, domains, truncated, {without_hidden("suggestions.advertisers")} AS advertisers
+FROM suggestions WHERE text = ANY(CAST(:texts AS text[])) AND read_at IS NOT NULL
+""")  # noqa: S608 -- our own text
+
+_SEARCH = sql("""
+SELECT jobs.state, jobs.error, jobs.pool,
+    read_at > clock_timestamp() - :fresh * interval '1 second' AS is_fresh
+FROM suggestions LEFT JOIN jobs ON jobs.id = job_id
+WHERE text = :text
+    AND EXISTS (SELECT FROM suggestion_requests WHERE user_id = :user AND text = :text)
+""")
+
+
+_CHECKED = sql("""
+SELECT domain, ads FROM domains
+WHERE domain = ANY(CAST(:targets AS text[])) AND checked_at IS NOT NULL
+""")
+
+
+def search_text(typed: str) -> str:
+    """Return a name as it is sent and kept: in lower case, with single spaces."""
+    visible = "".join(char for char in typed if char.isprintable() or char.isspace())
+    return " ".join(unicodedata.normalize("NFC", visible.lower()).split())
+
+
+def checked_text(typed: str) -> str:
+    """Return the `search_text` of a name. Raises: InvalidName."""
+    text = search_text(typed) if len(typed) <= 10 * MAX_LENGTH else typed
+    if not MIN_LENGTH <= len(text) <= MAX_LENGTH:
+        raise InvalidName(_("Enter a name of {} to {} characters.").format(MIN_LENGTH, MAX_LENGTH))
+    return text
+
+
+def read_answers(connection: Connection, texts: Iterable[str]) -> dict[str, Answer]:
+    """Return the kept answers by their `search_text`, whoever requested them."""
+    return {
+        row.text: Answer(
+            text=row.text,
+            read_at=row.read_at,
+            advertisers=tuple(SuggestedAdvertiser(**one) for one in row.advertisers),
+            domains=tuple(row.domains),
+            truncated=row.truncated,
+        )
+        for row in connection.execute(_ANSWERS, {"texts": list(map(search_text, texts))})
+    }
+
+
+def read_search(connection: Connection, typed: str, user_id: int) -> NameSearch:
+    """Return a person's search; what only others have requested looks as if nobody had.
+
+    Raises: InvalidName.
+    """
+    text = checked_text(typed)
+    values = {"text": text, "user": user_id, "fresh": FRESH_SECONDS}
+    row = connection.execute(_SEARCH, values).one_or_none()
+    if row is None:
+        return NameSearch(text)
+    answer = read_answers(connection, [text]).get(text)
+    state, reason = SearchState.DONE, ""
+    if row.state in {"queued", "running"}:
+        state, reason = SearchState.WAITING, _why_waiting(connection, Pool(row.pool), row.error)
+    elif row.state == "dead":
+        state = SearchState.FAILED
+        reason = _("The search failed: {}.").format(public_error(row.error))
+    elif row.state == "cancelled" or answer is None:
+        state, reason = SearchState.FAILED, _("The search was stopped before the archive answered.")
+    return NameSearch(text, state, answer, bool(row.is_fresh), reason)
+
+
+def read_checked(connection: Connection, targets: Collection[str]) -> dict[str, int]:
+    """Return the number of stored ads for those domains and advertisers that have been checked."""
+    return {row.domain: row.ads for row in connection.execute(_CHECKED, {"targets": list(targets)})}
+
+
+def _why_waiting(connection: Connection, pool: Pool, error: str | None) -> str:
+    if read_pause(connection, pool):
+        return _("An operator has paused this work. The search continues afterwards.")
+    pace = read_pace(connection, Lane.SEARCHES, pool)
+    if pace.continues_at or not error or error.startswith(NOT_ITS_TURN):
+        return pace.sentence
+    return _("The last attempt failed: {}. It will be repeated.").format(public_error(error))
