@@ -23,6 +23,7 @@ from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.preview.overlay import overlay_parts
 from ppcfetch.archive.transport import Reply, Request, Transport
+from ppcfetch.archive.wire.names import ADVERTISER_PATH, SUGGESTIONS_PATH
 from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.days import RECORDS_BEGIN, archive_day
 from ppcfetch.domain_name import DomainName
@@ -36,7 +37,7 @@ from ppcfetch.errors import (
     Retryable,
 )
 
-MAX_REQUESTS = 15
+MAX_REQUESTS = 19
 MAX_NAME_LENGTH = 60
 COUNTRY = "DE"
 NOBODY = DomainName("ppcfetch-verifies-that-nobody-advertises.example")
@@ -49,6 +50,8 @@ _NEWEST_CURSOR = 0x3FBCFFFFFFFFFFFFFF
 _ID = re.compile(rb"\b(AR|CR)[0-9]{20}\b")
 _NAME = re.compile(rb"""("12":\s*|"22":\s*(?:\{\s*"1":\s*)?)("(?:[^"\\]|\\.)*+")""")
 """In a row of a search, and in the page of an ad."""
+_ANY_NAME = re.compile(rb"""("[0-9]+":\s*)(?!"(?:[A-Z]{2}|(?:AR)?[0-9]+)")("(?:[^"\\]|\\.)*+")""")
+"""In answers about names: every text but a country, an ID or a number."""
 _NEAR = timedelta(days=1)
 
 T = TypeVar("T")
@@ -91,7 +94,9 @@ class Journal:
     def keep(self, request: Request, reply: Reply) -> None:
         """Keep the body of an answer; those of the archive itself without names and IDs."""
         name = f"{self.requests:02}-{urlsplit(request.url).path.rpartition('/')[2]}"
-        if request.form:
+        if request.url.endswith((ADVERTISER_PATH, SUGGESTIONS_PATH)):
+            self.answers[f"{name}.json"] = _ANY_NAME.sub(_other_name, without_names(reply.body))
+        elif request.form:
             self.answers[f"{name}.json"] = without_names(reply.body)
         else:
             self.answers[name[:MAX_NAME_LENGTH]] = reply.body
@@ -104,6 +109,11 @@ def without_names(answer: bytes) -> bytes:
     """
     answer = _ID.sub(lambda found: b"%s%020d" % (found[1], _number(found[0]) << 32 | 1), answer)
     return _NAME.sub(lambda found: b'%s"Advertiser %d"' % (found[1], _number(found[2])), answer)
+
+
+def _other_name(found: re.Match[bytes]) -> bytes:
+    """Return a key with a text that can stand for an advertiser's name or a domain."""
+    return b'%s"name-%d.example"' % (found[1], _number(found[2]))
 
 
 def _number(text: bytes) -> int:
@@ -324,6 +334,36 @@ def _details(session: Session) -> Verdict:
     return dated > 0, f"{len(countries)} countries, {dated} with the last day"
 
 
+def _by_advertiser(session: Session) -> Verdict:
+    page = session.search(Query(DomainName(session.ads[0].advertiser_id)))
+    others = [text for text in page.warnings if "another advertiser" in text]
+    return bool(page.ads) and not others, "; ".join([f"{len(page.ads)} ads", *others])
+
+
+def _advertiser(session: Session) -> Verdict:
+    found = session.ask(Lane.SEARCHES, session.archive.advertiser, session.ads[0].advertiser_id)
+    if found is None:
+        return False, "an unknown ID"
+    return bool(found.name), "a name" if found.name else "no name"
+
+
+def _suggested_names(session: Session) -> Verdict:
+    ad = next((ad for ad in session.ads if ad.advertiser_name), None)
+    if ad is None:
+        return None, "the ads have no names"
+    name = (ad.advertiser_name or "").lower()
+    found = session.ask(Lane.SEARCHES, session.archive.suggestions, name)
+    complete = sum(bool(one.name and one.country and one.ads_max) for one in found.advertisers)
+    return complete > 0, f"{len(found.advertisers)} advertisers, {complete} with both"
+
+
+def _suggested_domains(session: Session) -> Verdict:
+    label = session.domain.name.partition(".")[0]
+    found = session.ask(Lane.SEARCHES, session.archive.suggestions, label)
+    count = sum(label in domain for domain in found.domains)
+    return count > 0, f"{count} domains"
+
+
 def _script(session: Session) -> Verdict:
     def read(preview: Preview) -> Verdict:
         ad = session.ask(Lane.SCRIPTS, session.previews.read_script, preview)
@@ -391,5 +431,27 @@ LINES = (
     _Line("script", "a script", "words or a picture", _script, "many ads have no words"),
     _Line("picture", "a picture", "a picture", _picture, "text ads have no picture"),
     _Line("iframe", "an ad that is a page", "a page", _web_page, "such ads have no landing page"),
+    _Line(
+        "by advertiser",
+        "an advertiser's ads",
+        "only its ads",
+        _by_advertiser,
+        "advertisers cannot be checked",
+    ),
+    _Line("advertiser", "an advertiser's ID", "a name", _advertiser, "known IDs seem unknown"),
+    _Line(
+        "names",
+        "an advertiser's name",
+        "country and size",
+        _suggested_names,
+        "no advertiser is found by name",
+    ),
+    _Line(
+        "domains",
+        "a part of a domain",
+        "domains that contain it",
+        _suggested_domains,
+        "no domain is found by name",
+    ),
 )
 """Everything that is checked, in this order."""

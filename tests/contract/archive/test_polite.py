@@ -281,5 +281,5 @@ def test_verification_respects_a_block_and_ends_it(worker, commands):
         worker.passes(16 * MINUTE)
         verifier.run()
 
-    assert commands.findings()["archive's answers"]["found"].startswith("19 of 19")
+    assert commands.findings()["archive's answers"]["found"].startswith("23 of 23")
     assert problems(commands) == {}

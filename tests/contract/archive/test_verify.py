@@ -11,6 +11,7 @@ from ppcfetch.archive.client import KNOWN_TO_ADVERTISE, ArchiveClient
 from ppcfetch.archive.egress import DIRECT
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.verify import LINES, MAX_REQUESTS, NOBODY, Check, Journal, Session, verify
+from ppcfetch.archive.wire.names import read_suggestions
 from tests.support.archives.emulated import NOW, running_emulator
 
 BROKEN = [
@@ -38,7 +39,21 @@ BROKEN = [
     (QUESTIONS, "empty_object", "details"),
     (SCRIPTS, "truncated_json", "script"),
     (PICTURES, "svg_200", "picture"),
+    (SEARCHES, "foreign_rows", "by advertiser"),
+    (QUESTIONS, "empty_object", "advertiser"),
+    (QUESTIONS, "wrong_shape", "names"),
+    (QUESTIONS, "empty_object", "domains"),
 ]
+AIMED = {
+    "nothing": {"domain": NOBODY.name},
+    "domain": {"domain": KNOWN_TO_ADVERTISE.name},
+    "details": {"for_calls": 2},
+    "by advertiser": {"after_calls": 5},
+    "advertiser": {"after_calls": 1, "for_calls": 1},
+    "names": {"after_calls": 2, "for_calls": 1},
+    "domains": {"after_calls": 3},
+}
+"""Keeps a fault from the requests of other lines."""
 
 
 @pytest.fixture(scope="module")
@@ -76,9 +91,8 @@ def test_every_line_has_a_fault_that_breaks_it() -> None:
 def test_a_fault_breaks_exactly_one_line(
     emulator: EmulatorServer, kind: str, fault: str, name: str
 ) -> None:
-    domain = NOBODY.name if name == "nothing" else None
     emulator.calls.behave_well()
-    emulator.calls.behave(kind, Behaviour(fault=fault, domain=domain))
+    emulator.calls.behave(kind, Behaviour(fault=fault, **AIMED.get(name, {})))
 
     checks, journal = verified(emulator)
 
@@ -96,3 +110,14 @@ def test_once_the_archive_refuses_us_it_is_left_alone(emulator: EmulatorServer) 
     assert checks[refused].name == "next page"
     assert {check.holds for check in checks[refused + 1 :]} == {None}
     assert journal.requests == 2
+
+
+def test_no_kept_answer_names_an_advertiser(emulator):
+    emulator.calls.behave_well()
+
+    answers = verified(emulator)[1].answers
+
+    kept = b"".join(body for name, body in answers.items() if name.endswith(".json"))
+    assert b"Lantern" not in kept
+    assert b"Wick" not in kept
+    assert read_suggestions(answers["12-SearchSuggestions.json"]).advertisers[0].ads_max
