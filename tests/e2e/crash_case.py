@@ -206,6 +206,7 @@ class Case:
             assert letters.xlen("{ppcfetch}:dead") <= int(exhausted)
         if not exhausted:
             assert_truth(plant, self.domain)
+            assert bool(plant.stored(self.domain)) == (self.point.setting != "no ads")
             assert max(row["starts"] for row in states) == 0, states
         self._check_pages()
         if self.action == "term" and self.point.setting != "asked":
@@ -225,6 +226,7 @@ class Case:
         assert not [e for e in events if e["event"] == "handler.failed"]
         leases = {row["id"]: row["fence"] for row in self.plant.query("SELECT id, fence FROM jobs")}
         stored = int(self.plant.one("SELECT count(*) FROM page_log"))
+        stored -= self.point.setting == "no ads"  # its last step is no search
         repeats = self._asked() - asked_before - stored
         most = sum(fence - 1 for fence in leases.values())
         assert 0 <= repeats <= most, (repeats, leases)

@@ -11,9 +11,9 @@ from tests.support.archives.emulated import advertiser_of
 from tests.support.waiting import wait_until
 
 BRAND, SHOP = "bluebird-outdoor.example", "summit-and-sons.example"
-RESELLER = advertiser_of(BRAND, 3)
+RESELLER = advertiser_of(BRAND, 3, seed=1)
 PAGE = f"/advertisers/{RESELLER}"
-UNKNOWN, PAUSED = f"AR{7:020}", advertiser_of("paused-pottery.example")
+UNKNOWN, PAUSED = f"AR{7:020}", advertiser_of("paused-pottery.example", seed=1)
 
 
 def words(element):
@@ -106,7 +106,7 @@ def test_an_unknown_id_is_told_apart_from_an_advertiser_without_ads(plant):
 
         check = ann.client.get(begun.headers["Location"]).json()
         page = ann.client.get(f"/advertisers/{advertiser}")
-        code, printed = plant.run("fetch", link, "--wait")
+        code, printed = plant.run("fetch", "--wait", link)
 
         assert (check["state"], check["is_unknown"]) == ("done", advertiser == UNKNOWN)
         assert ann.client.get(f"/api/v1/advertisers/{advertiser}").status_code == status

@@ -140,7 +140,7 @@ def _cases() -> list[Case]:
         if IS_SOAK or action in {"kill", second}:
             cases.append(Case(point, action, f"ads-{size}.example"))
         if IS_SOAK or (action in {"kill", second} and point.name.endswith("page")):
-            cases.append(Case(point, action, advertiser_of(f"solo-{size}.example")))
+            cases.append(Case(point, action, advertiser_of(f"solo-{size}.example", seed=1)))
     pattern = os.environ.get("CRASH_CASE", "")
     return [case for case in cases if re.search(pattern, case.name)]
 
