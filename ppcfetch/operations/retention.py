@@ -15,6 +15,7 @@ from sqlalchemy import Engine, TextClause, text
 
 from ppcfetch.database.engine import translated
 from ppcfetch.following.scope import is_kept, is_wanted
+from ppcfetch.suggestions.forgetting import prune_suggestions
 
 
 @dataclass(frozen=True, slots=True)
@@ -214,6 +215,7 @@ class Pruner:
             partial(self._delete, _PICTURES, bytes=keeping.picture_bytes),
             partial(self._delete, _EMPTY_DAYS),
             self._prune_advertisers,
+            partial(prune_suggestions, self._engine, keeping.batch),
         ]
         total = 0
         while kinds:

@@ -31,6 +31,7 @@ from ppcfetch.refresh.postgres.bulk_request import PostgresImports
 from ppcfetch.refresh.postgres.fetches import PostgresFetches
 from ppcfetch.refresh.postgres.requesters import PostgresRequesters
 from ppcfetch.settings import Settings
+from ppcfetch.suggestions.request import SuggestionRequests
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis
 from ppcfetch.wiring.console import Console, make_console
@@ -76,6 +77,7 @@ class Services:
     can_mail: Callable[[str], bool] | None = None
     """Asks the mail server whether it can send to such an address."""
     console: Console | None = None
+    suggestions: SuggestionRequests | None = None
 
 
 @contextmanager
@@ -104,6 +106,7 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
                 writing, publisher, previews=settings.previews, window=settings.window
             ),
             publisher=publisher,
+            suggestions=SuggestionRequests(writing, publisher, window=settings.window),
             watches=PostgresWatches(reading, writing),
             lists=PostgresLists(reading, writing),
             imports=PostgresImports(writing, settings.window),

@@ -350,7 +350,7 @@ ppcfetch/archive/wire/answer.py
 + return body.strip().removeprefix(_GUARD).lstrip()
 ppcfetch/archive/wire/rows.py
 * ads of another domain are not stored for this one (unit/archive/test_wire_rows.py)
-- if self.domain and not _leads_to(row.domain, self.domain):
+- if self.domain and (mismatch := _mismatch(row, self.domain)):
 + if False:
 ppcfetch/following/scope.py
 * a disabled account wants nothing (contract/following/test_year.py)

@@ -117,6 +117,13 @@ ROUTES: Mapping[str, Route] = {
     "api.get_news": Route("/api/v1/news", is_private=True, notes=KEY_USED),
     "api.list_lists": Route("/api/v1/lists", is_private=True, notes=KEY_USED),
     "api.openapi": Route("/api/v1/openapi.json"),
+    "api.get_suggestions": Route("/api/v1/suggestions?q=blue", is_private=True, notes=KEY_USED),
+    "api.request_suggestions": Route(
+        "/api/v1/suggestions",
+        frozenset(("api_keys", "jobs", "suggestion_requests", "suggestions")),
+        is_private=True,
+        question={"q": "blue"},
+    ),
     "api.search": Route("/api/v1/search?q=blue"),
     "domains.show": Route(ADDRESS),
     "domains.download": Route(f"{ADDRESS}/ads.csv"),
@@ -195,6 +202,10 @@ ROUTES: Mapping[str, Route] = {
         f"{AD}/preview", "ad_content", "jobs", "preview_backlog", "revisions"
     ),
     "pages.request_details": private(f"{AD}/details", "jobs"),
+    "pages.name_search": Route("/search/archive?q=blue", is_private=True),
+    "pages.request_name_search": private(
+        "/search/archive", "jobs", "suggestion_requests", "suggestions", q="blue"
+    ),
     "pages.privacy": Route("/privacy"),
     "pages.removal": Route("/removal"),
     "pages.robots": Route("/robots.txt"),

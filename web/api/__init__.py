@@ -8,7 +8,7 @@ from http import HTTPStatus
 
 from flask import Blueprint, Response
 
-from web.api import advertisers, domains, following, others
+from web.api import advertisers, domains, following, others, suggestions
 from web.api.answers import (
     Ad,
     Ads,
@@ -23,6 +23,7 @@ from web.api.following import ListRows, Lists, NewList, Since, WatchedNews
 from web.api.openapi import document_of
 from web.api.operations import Operation
 from web.api.questions import AdFilter, ManyDomains, Search
+from web.api.suggestions import Name, Suggestions
 from web.http.visitor import API
 
 OPERATIONS = (
@@ -40,6 +41,18 @@ OPERATIONS = (
     Operation(domains.get_check, "/domains/{domain}/checks/{check}", Check),
     Operation(domains.look_up, "/lookup", LookedUpDomains, "POST", question=ManyDomains),
     Operation(others.search, "/search", Found, question=Search),
+    Operation(
+        suggestions.get_suggestions, "/suggestions", Suggestions, question=Name, needs_key=True
+    ),
+    Operation(
+        suggestions.request_suggestions,
+        "/suggestions",
+        Suggestions,
+        "POST",
+        question=Name,
+        statuses=(HTTPStatus.OK, HTTPStatus.ACCEPTED),
+        needs_key=True,
+    ),
     Operation(others.get_advertiser, "/advertisers/{advertiser}", Advertiser),
     Operation(
         advertisers.list_advertiser_ads, "/advertisers/{advertiser}/ads", Ads, question=AdFilter

@@ -1,5 +1,6 @@
 """The use cases that start checks, with the limits of this site."""
 
+from ppcfetch.errors import ConfigurationError
 from ppcfetch.following.requests import Requests
 from web.http.visitor import services, site
 
@@ -19,3 +20,11 @@ def requests() -> Requests:
         at_once=config.fetches_at_once,
         pages_per_day=config.pages_per_day,
     )
+
+
+def ask_by_name(text: str, user_id: int) -> None:
+    """Request the archive's suggestions for a name. Raises: InvalidName, NotAllowedNow."""
+    suggestions = services().suggestions
+    if suggestions is None:
+        raise ConfigurationError("the site's services lack `suggestions`")
+    suggestions.request(text, user_id, pages_per_day=site().pages_per_day)

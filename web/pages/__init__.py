@@ -11,6 +11,7 @@ from web.pages import (
     compare,
     feeds,
     home,
+    name_search,
     notices,
     robots,
     search,
@@ -21,6 +22,7 @@ blueprint = Blueprint("pages", __name__)
 for _address, _view in (
     ("/", home.home),
     ("/search", search.search),
+    ("/search/archive", name_search.name_search),
     ("/suggest", search.suggestions),
     ("/advertisers/<advertiser_id>", advertiser.advertiser),
     ("/ads/<advertiser_id>/<creative_id>", ad.ad),
@@ -44,4 +46,7 @@ blueprint.add_url_rule(
 )
 blueprint.add_url_rule(
     "/ads/<advertiser_id>/<creative_id>/details", view_func=ad.request_details, methods=["POST"]
+)
+blueprint.add_url_rule(
+    "/search/archive", view_func=name_search.request_name_search, methods=["POST"]
 )

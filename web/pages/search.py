@@ -28,6 +28,7 @@ from ppcfetch.targets import parse_target
 from ppcfetch.words import _, plural
 from web.domain_page.facets import Group, Option
 from web.http.visitor import may_browse, services, site
+from web.pages.name_search import section_for
 from web.rendering.formatting import (
     ad_text,
     marked,
@@ -145,6 +146,7 @@ def _page(results: Results, *, check: DomainName | None, why: str) -> str:
         "search.html",
         results=results,
         searched=results.search.written(),
+        archive=section_for(results.search),
         check=check,
         why=why,
         heading=_heading(found),
