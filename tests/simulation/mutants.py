@@ -244,10 +244,11 @@ ppcfetch/queue/postgres/sweep.py
 +     WHERE pool = 'bulk' AND state = 'queued' AND admitted
 * the right to sweep expires by the database clock (contract/queue/postgres/test_sweep.py)
 -     OR turns.expires_at <= clock_timestamp()
-ppcfetch/operations/servers.py
+ppcfetch/operations/servers/postgres.py
 * a database that refuses writes is noticed (contract/web/test_health.py)
 - return not (self.standby or self.read_only or self.refusal)
 + return True
+ppcfetch/operations/servers/redis.py
 * a Redis that refuses writes is noticed (contract/cli/test_refused_writes.py)
 - refusal = refused_write(client, keys)
 + refusal = ''
