@@ -209,6 +209,8 @@ class RealRig(_Ports):
         idle = round(PAST_LEASE / timedelta(milliseconds=1))
         for row in self.client.xpending_range(self._stream, GROUP, "-", "+", 1000):
             owner, message_id = cast("bytes", row["consumer"]), row["message_id"]
+            if not self.client.xrange(self._stream, message_id, message_id):
+                continue  # since Redis 7, XCLAIM would drop it, which time alone does not
             self.client.xclaim(self._stream, GROUP, owner, 0, [message_id], idle=idle, justid=True)
 
     def advance(self, length: timedelta) -> None: ...

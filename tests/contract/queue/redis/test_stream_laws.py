@@ -113,6 +113,7 @@ STEPS_WITH_SHORT_PAGE = [
     ("receive", 0, 2),
     ("receive", 0, 2),
     ("delete entry", 0, 1),
+    ("age", 0, 0),
     ("pending", 0, 1),
 ]
 
