@@ -7,6 +7,7 @@ from ppcfetch.wiring.site import Services
 from web import (
     account,
     api,
+    brands,
     lists,
     messages,
     ops,
@@ -65,6 +66,7 @@ def create_app(services: Services, site: SiteConfig) -> Flask:
         pages,
         views,
         watch_list,
+        brands,
         lists,
         pictures,
         api,

@@ -22,6 +22,7 @@ class Sweeper:
         self._maintenance = ports.maintenance
         self._schedule = ports.schedule
         self._queue_messages = ports.queue_messages
+        self._update_alerts = ports.update_alerts
         self._watch = ports.watch
         self._note_database = ports.note_database
         self._every = every
@@ -48,6 +49,7 @@ class Sweeper:
             turn=self._every * TURN_IN_ROUNDS,
             schedule=self._schedule,
             queue_messages=self._queue_messages,
+            update_alerts=self._update_alerts,
         )
         if report is None:
             return

@@ -73,6 +73,10 @@ RIGHTS = {
     "sessions": Rights(READ, WRITE, PRUNE),
     "users": Rights(_NO_PASSWORD, WRITE, _NO_PASSWORD),
     # What people follow
+    "brand_ads": Rights(READ, PRUNE, ADD),
+    "brand_alerts": Rights(READ, WRITE, CHANGE),
+    "brand_findings": Rights(READ, WRITE, WRITE),
+    "brand_queue": Rights(READ, ADD, WRITE),
     "list_domains": Rights(READ, WRITE, READ),
     "list_watches": Rights(READ, WRITE, READ),
     "lists": Rights(READ, WRITE, READ),

@@ -12,6 +12,14 @@ OWN_DATA = {
     """,
     "list_watches": "SELECT * FROM list_watches WHERE user_id = :user ORDER BY list_id",
     "visits": "SELECT * FROM visits WHERE user_id = :user",
+    "brand_alerts": "SELECT domain, words, changed_at FROM brand_alerts WHERE user_id = :user",
+    "brand_findings": """
+        SELECT domain, target, found_at, review, ARRAY(
+            SELECT creative_id FROM brand_ads WHERE alert_id = alert.id AND advertiser_id = target
+        ) AS ads
+        FROM brand_alerts alert JOIN brand_findings ON alert_id = alert.id
+        WHERE user_id = :user ORDER BY domain, target
+    """,
     "verdicts": """
         SELECT domain, advertiser_id, verdict, set_at FROM verdicts
         WHERE set_by = :user ORDER BY domain, advertiser_id

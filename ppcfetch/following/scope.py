@@ -27,10 +27,15 @@ SELECT wishes.* FROM (
     UNION ALL
     SELECT user_id, domain, created_at, refresh_every
     FROM lists JOIN list_domains ON list_id = lists.id WHERE refresh_every IS NOT NULL
+    UNION ALL
+    SELECT user_id, domain, NULL, interval '1 day' FROM brand_alerts
+    UNION ALL
+    SELECT user_id, target, NULL, check_every
+    FROM brand_findings JOIN brand_alerts ON id = alert_id WHERE check_every IS NOT NULL
 ) wishes JOIN users ON users.id = wishes.user_id AND users.disabled_at IS NULL
 """
-"""Who wants which domain kept up to date: they watch it, or have its list refreshed `every` so
-often. A disabled account wants nothing."""
+"""Who wants which domain kept up to date: they watch it, or a list or brand alert of theirs has it
+refreshed `every` so often. A disabled account wants nothing."""
 
 
 def followed_by(person: str, list_id: str = "NULL") -> str:
@@ -54,8 +59,10 @@ def is_wanted(domain: str) -> str:
 
 
 def is_kept(domain: str) -> str:
-    """Return the condition that a domain is in any list or watchlist, wanted or not."""
+    """Return the condition that a domain is in any list, watchlist or alert, wanted or not."""
     return f"""(
         EXISTS (SELECT FROM watches WHERE watches.domain = {domain})
         OR EXISTS (SELECT FROM list_domains WHERE list_domains.domain = {domain})
+        OR EXISTS (SELECT FROM brand_alerts WHERE brand_alerts.domain = {domain})
+        OR EXISTS (SELECT FROM brand_findings WHERE target = {domain} AND check_every IS NOT NULL)
     )"""

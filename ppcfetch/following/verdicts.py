@@ -64,6 +64,27 @@ def own_verdicts(
     return {row.advertiser_id: (Verdict(row.verdict), row.set_at) for row in rows}
 
 
+def own_verdict_sql(domain: str, advertiser: str, person: str) -> str:
+    """Return SQL for what a person has said about one advertiser, or null."""
+    return f"""(
+        SELECT verdict FROM verdicts
+        WHERE (verdicts.domain, verdicts.advertiser_id, set_by) = ({domain}, {advertiser}, {person})
+    )"""
+
+
+def change_own_verdicts(
+    connection: Connection, domain: DomainName, said: Mapping[str, Verdict | None], user_id: int
+) -> None:
+    """Store verdicts on advertisers, who need no ads to the domain; None removes one.
+
+    They replace nobody else's, even if the person is an operator.
+    """
+    before = {key: one[0] for key, one in own_verdicts(connection, domain, user_id).items()}
+    for advertiser_id, verdict in sorted(said.items()):
+        if verdict is not before.get(advertiser_id):
+            _store(connection, domain, advertiser_id, verdict=verdict, user_id=user_id)
+
+
 def verdicts_target(domain: DomainName) -> str:
     """Name the verdicts of a domain as the target of an audited action."""
     return f"verdicts {domain.name}"
@@ -109,15 +130,29 @@ def _change(
     verdict: Verdict | None,
     user_id: int | None,
 ) -> None:
+    about = {"domain": domain.name, "advertiser": advertiser_id}
+    if verdict and not connection.scalar(_ADVERTISES, about):
+        raise NotFound(f"{advertiser_id} has no ads for {domain} here")
+    operator = user_id is None or bool(connection.scalar(_IS_OPERATOR, {"user": user_id}))
+    _store(connection, domain, advertiser_id, verdict=verdict, user_id=user_id, operator=operator)
+
+
+def _store(
+    connection: Connection,
+    domain: DomainName,
+    advertiser_id: str,
+    *,
+    verdict: Verdict | None,
+    user_id: int | None,
+    operator: bool = False,
+) -> None:
     values = {
         "domain": domain.name,
         "advertiser": advertiser_id,
         "verdict": verdict and verdict.value,
         "user": user_id,
-        "operator": user_id is None or bool(connection.scalar(_IS_OPERATOR, {"user": user_id})),
+        "operator": operator,
     }
-    if verdict and not connection.scalar(_ADVERTISES, values):
-        raise NotFound(f"{advertiser_id} has no ads for {domain} here")
     changes = [
         (Action.REMOVE_VERDICT, f"{row.verdict}, set by user {row.set_by}")
         for row in connection.execute(_REMOVE, values)

@@ -35,13 +35,33 @@ FROM ({DOMAINS}) AS wanted JOIN domains ON domains.domain = wanted.domain
 WHERE domains.attempted_at > subscriptions.told_until
     OR domains.checked_at IS NOT NULL AND {IS_UNTOLD}
 """
-IS_PENDING = f"(rhythm = 'at once' AND next_at IS NOT NULL AND EXISTS (SELECT {_PENDING}))"
+
+
+def covers_brand(domain: str) -> str:
+    """Return the condition that a subscription includes its owner's alert for a domain."""
+    return f"(subscriptions.list_id IS NULL OR {domain} IN (SELECT domain FROM ({DOMAINS}) listed))"  # noqa: S608 -- our own text
+
+
+ALERTS = f"""
+SELECT id, news_at, CASE WHEN (greatest(subscriptions.chosen_at, (
+    SELECT since FROM ({DOMAINS}) listed
+    WHERE subscriptions.list_id IS NOT NULL AND listed.domain = brand_alerts.domain
+)) >= subscriptions.told_until) IS NOT true THEN subscriptions.told_until END AS told
+FROM brand_alerts
+WHERE brand_alerts.user_id = subscriptions.user_id AND {covers_brand("brand_alerts.domain")}
+"""  # noqa: S608 -- our own text
+"""The brand alerts of a subscription, and until when each was `told`; null if it is new to it."""
+
+_HAS_FINDINGS = f"EXISTS (SELECT FROM ({ALERTS}) own WHERE news_at > coalesce(told, '-infinity'))"
+IS_PENDING = f"""
+(rhythm = 'at once' AND next_at IS NOT NULL AND (EXISTS (SELECT {_PENDING}) OR {_HAS_FINDINGS}))
+"""
 
 # At once is after a check, when the words of the new ads have been read as well. That may take
 # longer than people want to wait.
 _HAS_NEWS = f"""
 (
-    SELECT count(*) > 0 AND (
+    SELECT count(*) = 0 AND {_HAS_FINDINGS} OR count(*) > 0 AND (
         bool_and(NOT EXISTS (
             SELECT FROM jobs WHERE kind = 'previews' AND subject = domains.domain
                 AND state IN ('queued', 'running') AND kind <> 'walk'

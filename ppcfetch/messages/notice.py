@@ -85,6 +85,8 @@ class Notice:
     """Why the person gets this."""
     data: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)
     """The same for programs: one object for each domain with news."""
+    findings: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)
+    """And one for each finding of a brand alert."""
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> Self:
@@ -112,6 +114,7 @@ def compose(
     *,
     reason: str,
     zone: tzinfo = UTC,
+    opening: Notice | None = None,
 ) -> Notice:
     """Return the message about some domains, the weightiest news first.
 
@@ -120,6 +123,7 @@ def compose(
         told_until: the last message said what was known then.
         reason: why the person gets this.
         zone: the person's, for the days of checks and messages.
+        opening: what comes before the news of all domains.
     """
     told = [news for news in every if is_worth_telling(news, told_until)]
     data = tuple(_data(news) for news in told[:MAX_DOMAINS])
@@ -128,21 +132,22 @@ def compose(
     failing = sum(news.failing_since is not None for news in rest)
     notes = (*_unread(unread, since(told_until, now, zone)), *_failing(every, now, zone))
     unchanged = _unchanged([news for news in rest if not _is_unread(news, told_until)])
-    if not told:
+    if not told and not opening:
         nothing = unchanged or _nothing(len(every), len(unread), failing)
         if not unchanged and any(news.domain.advertiser_id for news in every):
             nothing = _("Not everything that you watch was checked.")
         return Notice(nothing.removesuffix("."), nothing, notes=notes, reason=reason)
-    first = told[0]
-    others = _others(len(rest) - len(unread) - failing, are_all=not failing)
+    first, start = (None, opening) if opening else (told[0], _lead(told[0], now))
+    others = _others(len(rest) - len(unread) - failing if told else 0, are_all=not failing)
     rows = [row for news in told if (row := _row(news, now, is_first=news is first))]
     return replace(
-        _lead(first, now),
+        start,
         heading=_("Also worth a look")
-        if any(news.standing for news in told)
+        if opening or any(news.standing for news in told)
         else _("Also new since {}").format(since(told_until, now, zone)),
-        rows=tuple(rows[:MAX_DOMAINS]),
+        rows=(*start.rows, *rows[:MAX_DOMAINS]),
         notes=(
+            *start.notes,
             *_more(rows),
             *_gone(told, first),
             *([unchanged] if unchanged else others),
@@ -282,9 +287,9 @@ def _more(rows: Sequence[Row]) -> Iterator[str]:
         )
 
 
-def _gone(told: Sequence[DomainNews], first: DomainNews) -> Iterator[str]:
+def _gone(told: Sequence[DomainNews], first: DomainNews | None) -> Iterator[str]:
     """Say who has gone quiet, unless the message has begun with it."""
-    is_said = (
+    is_said = first and (
         not (first.newcomers or first.standing or first.wordings or first.new)
         and len(first.gone) == 1
     )

@@ -11,9 +11,10 @@ from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.database.engine import translated
 from ppcfetch.database.places import count_alone
+from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.following.scope import WANTED, visible_to
-from ppcfetch.messages.due import DOMAINS, IS_ACTIVE, IS_PENDING, put_message
+from ppcfetch.messages.due import DOMAINS, IS_ACTIVE, IS_PENDING, covers_brand, put_message
 from ppcfetch.messages.rhythm import Rhythm, is_time_zone, next_time
 from ppcfetch.messages.webhook import is_webhook, new_secret
 from ppcfetch.queue.ports import Publisher
@@ -117,6 +118,11 @@ SELECT id FROM subscriptions WHERE user_id = :user AND EXISTS (
 )
 """)  # noqa: S608 -- our own text
 
+_COVERING = text(f"""
+SELECT true FROM subscriptions
+WHERE user_id = :user AND next_at IS NOT NULL AND {covers_brand(":domain")} LIMIT 1
+""")  # noqa: S608 -- our own text
+
 _ADD = text("""
 INSERT INTO subscriptions (user_id, list_id, channel, address, secret, rhythm, weekday, hour,
     even_if_nothing, stop_token, next_at)
@@ -176,6 +182,11 @@ class Subscriptions:
         """
         with translated(), self._engine.connect() as connection:
             return set(connection.scalars(_UNSCHEDULED, {"user": user, "watched": watched}))
+
+    def cover_brand(self, user: int, domain: DomainName) -> bool:
+        """Return whether any of a person's messages would report their brand alert for a domain."""
+        with translated(), self._engine.connect() as connection:
+            return bool(connection.scalar(_COVERING, {"user": user, "domain": domain.name}))
 
     def lists_of(self, user: int) -> Sequence[tuple[int, str]]:
         """Return the numbers and names of the lists that a person can choose."""

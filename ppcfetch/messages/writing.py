@@ -71,6 +71,7 @@ def write_json(
         "text": "\n".join(text),
         "links": [{"text": words, "url": url} for words, url in links],
         "domains": notice.data,
+        **({"findings": notice.findings} if notice.findings else {}),
     }
     return chat.write_body(service or chat.service_of(f"//{host}"), message, data)
 

@@ -13,6 +13,7 @@ UPDATE advertisers SET hidden = :hidden, name = CASE WHEN NOT :hidden THEN name 
 WHERE advertiser_id = :advertiser
 """)
 _FORGET = text("DELETE FROM ad_details WHERE advertiser_id = :advertiser")
+_FORGET_FINDINGS = text("UPDATE brand_findings SET name = NULL WHERE target = :advertiser")
 # A message that waits for another attempt has its text in the checkpoint. It is written anew.
 _REWRITE_MESSAGES = text("""
 UPDATE jobs SET checkpoint = '{}' WHERE id IN (
@@ -39,6 +40,7 @@ def hide_name(engine: Engine, advertiser_id: str, action: OperatorAction, *, hid
             raise NotFound(f"there is no advertiser {advertiser_id} here")
         if hidden:
             connection.execute(_FORGET, values)
+            connection.execute(_FORGET_FINDINGS, values)
         note(connection, action, f"advertiser {advertiser_id}")
 
 

@@ -21,6 +21,7 @@ CHORES = {
     "published": "publishing jobs",
     "orphans": "deleting messages that nobody receives",
     "forgotten": "removing unused consumer names",
+    "alerts": "updating brand alerts",
     "scheduled": "requesting watched domains",
     "messages": "queueing messages",
     "pruned": "deleting old records",

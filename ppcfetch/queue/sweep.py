@@ -39,6 +39,7 @@ class SweepReport:
     scheduled: int = 0
     messages: int = 0
     pruned: int = 0
+    alerts: int = 0
 
 
 def nothing_scheduled() -> int:
@@ -54,7 +55,7 @@ def longest_gap(every: timedelta) -> timedelta:
     return every * (TURN_IN_ROUNDS + 1 + JITTER)
 
 
-def sweep(
+def sweep(  # noqa: PLR0913 - one for each chore
     holder: Holder,
     *,
     due: Due,
@@ -63,6 +64,7 @@ def sweep(
     turn: timedelta,
     schedule: Schedule = nothing_scheduled,
     queue_messages: Schedule = nothing_scheduled,
+    update_alerts: Schedule = nothing_scheduled,
 ) -> SweepReport | None:
     """Do all chores, or return None if another process has the turn.
 
@@ -79,6 +81,7 @@ def sweep(
         "published": partial(_publish, due, publisher),
         "orphans": maintenance.delete_orphans,
         "forgotten": lambda: len(maintenance.forget_consumers()),
+        "alerts": update_alerts,
         "scheduled": schedule,
         "messages": queue_messages,
         "pruned": partial(due.prune, turn / 4),

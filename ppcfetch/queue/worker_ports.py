@@ -103,3 +103,4 @@ class WorkerPorts:
     """Looks for alarms after each sweep, in a thread of its own."""
     note_database: Callable[[str | None], None] = lambda _problem: None
     """Is told after each round what was wrong with the database, None if it worked."""
+    update_alerts: Schedule = nothing_scheduled

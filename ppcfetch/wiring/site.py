@@ -15,6 +15,7 @@ from ppcfetch.accounts.own_data import read_own_data
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.sessions import Sessions
 from ppcfetch.accounts.users import EmailAddress, Users
+from ppcfetch.brands.alerts import Alerts
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.content.request import ContentRequests
 from ppcfetch.following.lists import PostgresLists
@@ -78,6 +79,7 @@ class Services:
     """Asks the mail server whether it can send to such an address."""
     console: Console | None = None
     suggestions: SuggestionRequests | None = None
+    alerts: Alerts | None = None
 
 
 @contextmanager
@@ -111,6 +113,7 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             lists=PostgresLists(reading, writing),
             imports=PostgresImports(writing, settings.window),
             requesters=PostgresRequesters(reading, writing),
+            alerts=Alerts(writing),
             verdicts=PostgresVerdicts(writing),
             subscriptions=Subscriptions(writing, publisher, window=settings.window),
             database_facts=partial(database_facts, writing),

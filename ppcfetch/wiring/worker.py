@@ -11,6 +11,7 @@ from ppcfetch.archive.egress import Proxy
 from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.transport import Transport
+from ppcfetch.brands.chore import update_alerts
 from ppcfetch.clock import Clock, SystemClock
 from ppcfetch.content.countries import read_countries
 from ppcfetch.content.details import read_details
@@ -232,6 +233,9 @@ def open_worker(
             clock=tools.clock,
             schedule=_schedule(settings, work, redis),
             queue_messages=partial(queue_due, work),
+            update_alerts=partial(
+                update_alerts, work, settings.sweep_every / 4, settings.pages_per_day
+            ),
             watch=_watch(tools),
             note_database=make_database_alarm(redis, settings).note,
         )

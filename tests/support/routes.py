@@ -24,6 +24,7 @@ from tests.support.site import (
 )
 
 AD = f"/ads/{ADVERTISER}/{an_ad(1).creative_id}"
+BRAND = f"/brands/{DOMAIN}"
 BUSY = "busy.example"
 """A domain with an active fetch that Ada requested."""
 CHECKED = "AR01234567890123456777"
@@ -125,6 +126,14 @@ ROUTES: Mapping[str, Route] = {
         question={"q": "blue"},
     ),
     "api.search": Route("/api/v1/search?q=blue"),
+    "api.list_findings": Route(f"/api/v1{BRAND}/findings", is_private=True, notes=KEY_USED),
+    "brands.show": Route(BRAND, is_private=True),
+    "brands.edit": Route(f"{BRAND}/settings", is_private=True),
+    "brands.save": private(f"/brands/{BUSY}/settings", "brand_alerts", words="Busy"),
+    "brands.review": private(
+        f"{BRAND}/reviews", "brand_findings", finding="bluebird.example", review="unrelated"
+    ),
+    "brands.delete": private(f"{BRAND}/delete", "brand_alerts", "brand_findings"),
     "domains.show": Route(ADDRESS),
     "domains.download": Route(f"{ADDRESS}/ads.csv"),
     "domains.list_ads": Route(f"{ADDRESS}/ads"),
@@ -147,7 +156,7 @@ ROUTES: Mapping[str, Route] = {
     "own_account.delete": private(
         "/account/delete",
         *("api_keys", "followers", "list_domains", "lists", "sessions", "subscriptions"),
-        *("users", "visits", "watches"),
+        *("brand_alerts", "brand_findings", "users", "visits", "watches"),
         current=PASSWORD,
     ),
     "own_account.delete_key": private("/account/keys/1000/delete", "api_keys"),
@@ -240,6 +249,14 @@ _KEY = """
 INSERT INTO api_keys (id, user_id, name, prefix, key_hash, may_request)
 VALUES (1000, :user, 'example', 'ppcfetch_key', :hash, true)
 """
+_ALERT = """
+WITH alert AS (
+    INSERT INTO brand_alerts (user_id, domain, words, searches)
+    VALUES (:user, :domain, '{Bluebird}', '{bluebird}') RETURNING id
+)
+INSERT INTO brand_findings (alert_id, target, named, found_at)
+SELECT id, 'bluebird.example', 'Bluebird', now() FROM alert
+"""
 _LINK = "INSERT INTO password_links VALUES (:hash, :user, now() + interval '1 hour')"
 
 DOWNLOAD = ROUTES["domains.download"]
@@ -270,6 +287,7 @@ def store_examples(site: Site) -> None:
     theirs = an_ad(30, advertiser_id=CHECKED, advertiser_name="Resale Ltd")
     site.store(a_fetch(id=42, domain=DomainName(CHECKED), found=1), ads=[theirs])
     site.run(_KEY, user=ADA.id, hash=token_hash(KEY))
+    site.run(_ALERT, user=ADA.id, domain=DOMAIN.name)
     site.run(_LINK, user=BOB.id, hash=token_hash(LINK))
     site.run(
         "INSERT INTO subscriptions (id, user_id, channel, address, rhythm, stop_token, next_at)"

@@ -8,7 +8,7 @@ from http import HTTPStatus
 
 from flask import Blueprint, Response
 
-from web.api import advertisers, domains, following, others, suggestions
+from web.api import advertisers, brands, domains, following, others, suggestions
 from web.api.answers import (
     Ad,
     Ads,
@@ -69,6 +69,13 @@ OPERATIONS = (
     Operation(advertisers.get_advertiser_check, "/advertisers/{advertiser}/checks/{check}", Check),
     Operation(others.get_ad, "/ads/{advertiser}/{ad}", Ad),
     Operation(following.get_news, "/news", WatchedNews, question=Since, needs_key=True),
+    Operation(
+        brands.list_findings,
+        "/brands/{domain}/findings",
+        brands.BrandFindings,
+        question=brands.FindingFilter,
+        needs_key=True,
+    ),
     Operation(following.list_lists, "/lists", Lists, needs_key=True),
     Operation(
         following.create_list,

@@ -10,6 +10,7 @@ from xml.etree import ElementTree as ET
 
 from flask import Response, render_template, request, url_for
 
+from ppcfetch.brands.news import BrandNews, read_brand_feed
 from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.errors import NotFound
 from ppcfetch.following.feed import Entry, read_recent
@@ -74,6 +75,8 @@ def watch_feed(feed: UUID, kind: str) -> Response:
     entries = services().catalogue.read(read_recent, domains, LIST_DAYS, owner)
     page = url_for("watch_list.show", _external=True)
     items = [_item(entry, with_domain=True) for entry in entries]
+    items += map(_brand_item, services().catalogue.read(read_brand_feed, owner, LIST_DAYS))
+    items.sort(key=lambda item: item.updated, reverse=True)
     return FORMATS[kind](Feed(_("What is new on your domains"), page, items))
 
 
@@ -93,6 +96,18 @@ def _item(entry: Entry, *, with_domain: bool) -> Item:
         title=f"{news.title}: {title}" if with_domain else title,
         updated=entry.checked_at,
         html=html,
+    )
+
+
+def _brand_item(found: Sequence[BrandNews]) -> Item:
+    first = found[0]
+    moment = f"{first.found_at.astimezone(UTC):%Y%m%d%H%M%S%f}"
+    said = f"{first.name} {first.claim}" if len(found) == 1 else _("{} findings").format(len(found))
+    return Item(
+        address=url_for("brands.show", domain=first.domain.name, found=moment, _external=True),
+        title=_("Brand alert for {}: {}").format(first.domain.unicode, said),
+        updated=first.found_at,
+        html=render_template("parts/brand_entry.html", found=found[:ADS]),
     )
 
 

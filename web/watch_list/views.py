@@ -15,6 +15,7 @@ from io import StringIO
 from flask import Blueprint, Response, redirect, render_template, request, url_for
 from werkzeug.wrappers import Response as Answer
 
+from ppcfetch.brands.alerts import read_alerts
 from ppcfetch.catalogue.export import harmless
 from ppcfetch.catalogue.figures import RECENT
 from ppcfetch.catalogue.titles import read_titles
@@ -78,6 +79,7 @@ def show() -> str:
         is_whole=is_whole,
         watched=services().watches.of(user.id, MAX_LISTED),
         lists=services().lists.visible_to(user.id)[:LISTS],
+        alerts=services().catalogue.read(read_alerts, user.id),
         feed=visit.feed,
         changes=changes,
         count_targets=count_targets,

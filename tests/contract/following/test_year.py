@@ -10,9 +10,7 @@ import hypothesis
 import pytest
 from hypothesis.stateful import run_state_machine_as_test
 
-from tests.contract.following.year.installation import installed
 from tests.contract.following.year.machine import Year
-from tests.support.servers.embedded import heal
 from tests.support.tiers import first_only
 
 SHORT = 4
@@ -26,15 +24,6 @@ ONE_RUN = hypothesis.settings(
     database=None,
     suppress_health_check=list(hypothesis.HealthCheck),
 )
-
-
-@pytest.fixture(scope="module")
-def product(databases, valkey_server):
-    heal(valkey_server)
-    url = databases.empty()
-    with installed(url, valkey_server.url) as made:
-        yield made
-    databases.drop(url)
 
 
 @pytest.mark.parametrize("seed", first_only(SEEDS, SHORT))

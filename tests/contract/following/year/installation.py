@@ -9,17 +9,21 @@ from io import BytesIO
 from ipaddress import ip_network
 from threading import Thread
 from uuid import uuid4
-from zlib import crc32
 
 from click.testing import CliRunner
 
+from ppcfetch.archive.ad import AdFormat
+from ppcfetch.archive.content import AdContent, Picture, Words
+from ppcfetch.brands.chore import update_alerts
+from ppcfetch.catalogue.views import ContentState
 from ppcfetch.cli.results import show
 from ppcfetch.clock import SystemClock
 from ppcfetch.content.request import DETAILS
+from ppcfetch.content.store import Reading, store_readings
 from ppcfetch.content.summary import finish_walk
+from ppcfetch.content.window import DueAd
 from ppcfetch.database.backup import back_up, restore
 from ppcfetch.errors import ArchiveRejected
-from ppcfetch.folding import wording_key
 from ppcfetch.following.schedule import schedule
 from ppcfetch.following.summary import store_missing
 from ppcfetch.messages.delivery import Outlet, send_message
@@ -35,6 +39,8 @@ from ppcfetch.walk.postgres.page_write import PostgresPages
 from ppcfetch.wiring.kinds import KINDS
 from tests.contract import pages_rig
 from tests.contract.database_rig import ANNA, RealRig
+from tests.contract.following.year.alert import word_in
+from tests.contract.following.year.model import id_of
 from tests.support.archives.emulated import LoneRun
 from tests.support.fakes.tables import LIMITS
 from tests.support.logins import as_login
@@ -62,20 +68,14 @@ ALTER DATABASE {name} SET timezone = 'UTC';
 ALTER DATABASE {name} SET plan_cache_mode = force_generic_plan
 """
 
-_READ = """
-WITH picture AS (
-    INSERT INTO pictures (hash, body, width, height) VALUES (:hash, 'x', 1, 1)
-    ON CONFLICT DO NOTHING
+_SUGGEST = """
+WITH done AS (
+    UPDATE jobs SET state = 'done', finished_at = now()
+    WHERE kind = 'suggestions' AND state = 'queued' RETURNING id
 )
-INSERT INTO ad_content (domain, advertiser_id, creative_id, state, headline, wording, picture)
-VALUES (:domain, :advertiser, :creative, 'read', :words, :wording, :hash)
-ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET state = 'read',
-    headline = excluded.headline, wording = excluded.wording, picture = excluded.picture
+UPDATE suggestions SET read_at = now(), advertisers = :advertisers, domains = :domains
+FROM done WHERE job_id = done.id
 """
-
-
-def id_of(advertiser):
-    return f"AR{crc32(advertiser.encode()):020}"
 
 
 class Person:
@@ -180,17 +180,24 @@ class Installation:
 
     def read_preview(self, domain, ad):
         """Store words and a picture of one byte; return the words."""
-        words = f"Offer number {ad.number}"
-        self.run(
-            _READ,
-            domain=domain,
-            advertiser=id_of(ad.advertiser),
-            creative=f"CR{ad.number:04}",
-            words=words,
-            wording=wording_key(words, None),
-            hash=ad.number.to_bytes(32),
-        )
+        words = f"{word_in(ad)[1]} offer number {ad.number}"
+        self.read_words(domain, ad, headline=words)
         return words
+
+    def read_words(self, domain, ad, **words):
+        key = id_of(ad.advertiser), f"CR{ad.number:04}"
+        due = DueAd(*key, AdFormat.TEXT, pages_rig.PICTURE, pages_rig.PICTURE.url)
+        content = AdContent(Words(**words), Picture(b"x", 1, 1, ad.number.to_bytes(32), ad.number))
+        with self.engine.begin() as connection:
+            store_readings(connection, domain, [Reading(due, ContentState.READ, content)])
+
+    def update_alerts(self):
+        update_alerts(self.engine, DAY, PAGES_PER_DAY)
+
+    def suggest(self, advertisers, domains):
+        """Give one answer to all searches by name that wait."""
+        named = [{"advertiser_id": id_of(name), "name": name} for name in advertisers]
+        self.run(_SUGGEST, advertisers=json.dumps(named), domains=list(domains))
 
     def schedule(self):
         schedule(

@@ -7,7 +7,7 @@ from io import StringIO
 from lxml import html
 
 from tests.contract.following.year.installation import BEGINNING, DAY
-from tests.contract.following.year.model import DOMAINS, RECENT
+from tests.contract.following.year.model import BRAND, DOMAINS, RECENT, target_of
 
 KEPT_DAYS = 60
 """How long checks and jobs are kept."""
@@ -89,20 +89,33 @@ def judge_watchlist(model, who, person):
     answer = person.get(f"/api/v1/news{since}").json["domains"]
     expect("the watchlist has every domain", set(lines), set(news))
     for found in (
-        {row[0].text_content(): row[2].text_content() for row in page.xpath("//tbody/tr")},
+        {
+            target_of(row[0].text_content().strip()): row[2].text_content().strip()
+            for row in page.xpath("//tbody/tr")
+        },
         {name: line["new"] for name, line in lines.items()},
         {one["domain"]: str(one["new"]) for one in answer},
     ):
         counts = {name: int(new) for name, new in found.items() if new.isdigit() and int(new)}
         expect("the watchlist counts new ads", counts, wanted)
     [address] = page.xpath("//a[text()='JSON']/@href")
-    entries = person.get(address).json["items"]
+    entries = [one for one in person.get(address).json["items"] if "/brands/" not in one["id"]]
     for name, (_, came, _) in news.items():
         own = [entry["content_html"] for entry in entries if name in entry["id"]]
         checks = [one for one in model.domains[name].checks if one.moment > moment and one.new]
         expect("the feed has an entry for each check with news", len(own), len(checks))
         named = re.findall(r"(?:New advertiser|Somebody else pays): ([^,]+),", "".join(own))
         expect("the feed names each newcomer once", sorted(named), sorted(came))
+
+
+def judge_alert(model, who, person):
+    shown = model.alerts[who].shown()
+    for review in {"unknown", *(model.review(who, name) for name in shown)}:
+        wanted = {name: len(shown[name].ads) for name in shown if model.review(who, name) == review}
+        answer = person.get(f"/api/v1/brands/{BRAND}/findings?review={review}").json["findings"]
+        expect("an alert finds each ad once", {one["name"]: one["ads"] for one in answer}, wanted)
+        page = html.fromstring(person.get(f"/brands/{BRAND}?review={review}").text)
+        expect("the page has the findings", set(page.xpath("//th//bdi/text()")), set(wanted))
 
 
 def judge_command(model, product):
@@ -123,9 +136,15 @@ def judge_message(model, subscription, received):
             standing |= model.paying_as("other", subscription.who, name)
         if any(domain.news(told)) or standing or (domain.failing or 0) > told:
             wanted[name] = (*domain.news(told), standing)
+    findings = model.findings_for(subscription)
+    heard = [
+        (one["name"], one["ads"]) for message in received for one in message.get("findings", ())
+    ]
+    expect("each finding is told once", sorted(heard), sorted(findings.items()))
     if model.today - model.days[subscription.told] >= KEPT_DAYS:
         return  # the checks to compare with are gone
-    is_sent = wanted or (subscription.even_if_nothing and followed)
+    has_alert = subscription.list_id is None and subscription.who in model.alerts
+    is_sent = wanted or findings or (subscription.even_if_nothing and (followed or has_alert))
     expect("a message is sent when there is news", len(received), int(bool(is_sent)))
     for message in received:
         kinds = ("new_advertisers", "gone_quiet", "standing")

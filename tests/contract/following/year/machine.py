@@ -20,18 +20,24 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.postgres.kinds import put
 from tests.contract.following.year import judge
-from tests.contract.following.year.installation import DAY, PAGES_PER_DAY, Person, id_of
+from tests.contract.following.year.alert import Alert
+from tests.contract.following.year.installation import DAY, PAGES_PER_DAY, Person
 from tests.contract.following.year.judge import KEPT_DAYS, expect
 from tests.contract.following.year.model import (
+    ADVERTISERS,
+    BRAND,
     DOMAINS,
     OPERATOR,
     PEOPLE,
     STRANGERS,
+    TARGETS,
     Archive,
     Domain,
     List,
     Model,
     Subscription,
+    id_of,
+    target_of,
 )
 
 FATES = ("finishes", "finishes", "finishes", "fails", "stops halfway", "waits")
@@ -45,6 +51,9 @@ picks = st.sampled_from(range(6))
 rhythms = st.sampled_from(("daily", "weekly", "at once"))
 verdicts = st.sampled_from(("other", "partner", "own", ""))
 fates = st.tuples(*[st.sampled_from(FATES)] * len(DOMAINS))
+brand_words = st.sampled_from((("Alder",), ("Alder", "Quartz"), ("Birch", "Maple")))
+reviews = st.sampled_from(("unrelated", "other", "partner", "own", "unknown"))
+with_alerts = precondition(lambda year: year.model.alerts)
 with_lists = precondition(lambda year: year.model.lists)
 
 _OVERDUE = """
@@ -59,7 +68,7 @@ UNION ALL SELECT 'waiting job' FROM jobs WHERE state = 'queued'
 
 
 class Year(RuleBasedStateMachine):
-    """Three people, one of them an operator, and four domains."""
+    """Three people, one of them an operator, four domains and their advertisers."""
 
     def __init__(self, product, seed):
         super().__init__()
@@ -79,6 +88,10 @@ class Year(RuleBasedStateMachine):
         self.list_is_changed("ada", 0, shared=True, daily=daily)
         self.list_is_watched("ada", 0, watch=True)
         self.somebody_subscribes("bob", 0, rhythm, even_if_nothing=True)
+        if self.chance.random() < 0.6:
+            self.somebody_subscribes("ada", 1, rhythm, even_if_nothing=False)
+            self.alert_is_saved("ada", ("Alder",))
+            self.advertiser_is_watched_or_not("ada", STRANGERS[0])
         self.checks_run(fates)
 
     # The archive and the workers
@@ -94,7 +107,7 @@ class Year(RuleBasedStateMachine):
     @rule(fates=fates)
     def checks_run(self, fates):
         for name, fetch in self.product.running().items():
-            if (outcome := fates[DOMAINS.index(name)]) != "waits":
+            if (outcome := fates[TARGETS.index(name) % len(fates)]) != "waits":
                 self._check(name, fetch.job_id, outcome)
 
     def _check(self, name, job_id, outcome):
@@ -113,11 +126,13 @@ class Year(RuleBasedStateMachine):
         domain.complete(self.model.moment(), self.model.today)
         for ad in ads[:1]:
             self.words[f"CR{ad.number:04}"] = self.product.read_preview(name, ad)
+            self.model.read[name, ad.number] = ad
 
     @rule(days=st.sampled_from(DAYS), fates=fates)
     def days_pass(self, days, fates):
         self.product.wait(days)
         self.model.today += days
+        self._update_alerts()
         self._send_messages()
         self.schedule_runs()
         self.checks_run(fates)
@@ -169,8 +184,17 @@ class Year(RuleBasedStateMachine):
         expect("budgets hold", [count for count in begun.values() if count > PAGES_PER_DAY], [])
         if len(running) - len(before) >= PAGES_PER_DAY:
             return  # a round offers nobody more than their budget; the rest comes in the next
+        searches = "SELECT user_id FROM suggestion_requests WHERE asked_at > now() - :day"
+        searched = Counter(
+            row.user_id for row in self.product.run(f"{searches} AND charged", day=DAY)
+        )
         for user_id in names.keys() - {row.asked_by for row in recent}:
-            known = {name for name, domain in self.model.domains.items() if domain.checks}
+            if len(running) - len(before) + searched[user_id] >= PAGES_PER_DAY:
+                continue
+            weekly = {
+                one for one in self.model.alerted(names[user_id]) if not self.model.domains[one].ads
+            }
+            known = {name for name, domain in self.model.domains.items() if domain.checks} - weekly
             left = (self.model.wanted_by(names[user_id]) & known) - {row.domain for row in recent}
             expect("what is wanted is checked", left, set())
 
@@ -281,6 +305,56 @@ class Year(RuleBasedStateMachine):
         for place, kept in enumerate(list(self.model.lists.values())[:1]):
             self.list_is_read(kept.owner, place)
 
+    # Advertisers and brand alerts
+
+    @rule(who=people, name=st.sampled_from(STRANGERS))
+    def advertiser_is_watched_or_not(self, who, name):
+        action = "unwatch" if id_of(name) in self.model.watches[who] else "watch"
+        if self._post(who, f"/advertisers/{id_of(name)}/{action}"):
+            self._toggle(self.model.watches[who], id_of(name))
+
+    @rule(name=st.sampled_from(STRANGERS), fates=fates, domain=domains)
+    def advertiser_is_checked(self, name, fates, domain):
+        self.product.postgres.ask(id_of(name))
+        self.checks_run(fates)
+        self.domain_is_read(OPERATOR, domain)
+
+    @rule(who=users, words=brand_words)
+    def alert_is_saved(self, who, words):
+        if self._post(who, f"/brands/{BRAND}/settings", words=", ".join(words)):
+            self.model.alerts.setdefault(who, Alert()).reword(words, self.model.today)
+            self.model.plan(who)
+
+    def _update_alerts(self):
+        self.product.update_alerts()
+        self.product.suggest(ADVERTISERS.values(), DOMAINS)
+        self.product.update_alerts()
+        answered = self.product.run("SELECT text FROM suggestions WHERE read_at IS NOT NULL")
+        self.model.sweep({row.text for row in answered})
+
+    @with_alerts
+    @rule(pick=picks, review=reviews)
+    def finding_is_reviewed(self, pick, review):
+        model = self.model
+        found = sorted((who, name) for who, alert in model.alerts.items() for name in alert.shown())
+        if not found:
+            return
+        who, name = found[pick % len(found)]
+        if self._post(who, f"/brands/{BRAND}/reviews", finding=target_of(name), review=review):
+            is_verdict = name not in DOMAINS and review not in {"unrelated", "unknown"}
+            model.judge(who, BRAND, name, review if is_verdict else "")
+            model.alerts[who].findings[name].review = (
+                None if is_verdict or review == "unknown" else review
+            )
+            model.plan(who)
+            judge.judge_alert(model, who, self.people[who])
+
+    @with_alerts
+    @rule(who=people)
+    def alert_is_deleted(self, who):
+        if self._post(who, f"/brands/{BRAND}/delete"):
+            self.model.alerts.pop(who, None)
+
     # Operators
 
     @rule(who=users)
@@ -322,13 +396,15 @@ class Year(RuleBasedStateMachine):
         expect("what was read stays", dict(map(tuple, read)), self.words)
         expect("nothing outlives its time", run(_OVERDUE, age=age), [])
         kept = set().union(
-            *self.model.watches.values(), *(one.domains for one in self.model.lists.values())
+            *self.model.watches.values(),
+            *map(self.model.alerted, PEOPLE),
+            *(one.domains for one in self.model.lists.values()),
         )
-        for name in set(DOMAINS) - kept:
+        for name in set(TARGETS) - kept:
             self.model.domains[name].forget_until(self.model.today - KEPT_DAYS)
-        for name in set(DOMAINS) - kept - {row.domain for row in run("SELECT domain FROM domains")}:
+        for name in set(TARGETS) - kept - {row.domain for row in run("SELECT domain FROM domains")}:
             expect("only a domain without ads is forgotten", self.model.domains[name].ads, {})
-            self.model.domains[name] = Domain()
+            self.model.domains[name] = Domain(is_advertiser=name in ADVERTISERS)
 
     @precondition(lambda year: year.may_restore)
     @rule()
@@ -363,12 +439,17 @@ class Year(RuleBasedStateMachine):
             return
         if self.model.lists:
             self.list_is_read(self._pick(0)[1].owner, 0)
+        self.finding_is_reviewed(
+            self.chance.randrange(6), self.chance.choice(("unrelated", "other"))
+        )
         self.days_pass(7, ("fails",) * len(DOMAINS))
         self.days_pass(7, ("waits",) * len(DOMAINS))
         self.days_pass(max(7, 365 - self.model.today), ("finishes",) * len(DOMAINS))
         if self.may_restore:
             self.backup_is_restored()
         self.retention_runs()
+        for who in self.model.alerts.keys() - self.model.disabled:
+            judge.judge_alert(self.model, who, self.people[who])
         looks = (
             lambda: self.watchlist_is_read("ada"),
             lambda: self.domain_is_read("ada", DOMAINS[0]),

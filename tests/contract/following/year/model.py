@@ -5,6 +5,9 @@ Days are numbers. `moment` orders what happens within a day.
 
 from dataclasses import dataclass, field, replace
 from random import Random
+from zlib import crc32
+
+from tests.contract.following.year.alert import SUSPECT, Alert
 
 DOMAINS = ("alder.example", "birch.example", "cedar.example", "maple.example")
 STRANGERS = ("Summit Deals", "Harbor Media", "Quartz Ads", "Violet Agency")
@@ -15,6 +18,19 @@ ACTIVE, RECENT = 30, 7
 
 def owner_of(domain):
     return f"{domain.partition('.')[0].title()} Ltd"
+
+
+def id_of(advertiser):
+    return f"AR{crc32(advertiser.encode()):020}"
+
+
+def target_of(name):
+    return name if name in DOMAINS else id_of(name)
+
+
+ADVERTISERS = {id_of(name): name for name in (*STRANGERS, *map(owner_of, DOMAINS))}
+TARGETS = (*DOMAINS, *ADVERTISERS)
+BRAND = DOMAINS[0]
 
 
 @dataclass(frozen=True)
@@ -45,7 +61,12 @@ class Archive:
 
     def listed(self, domain, today):
         """Return what a check finds today, the last shown first."""
-        ads = [ad for ad in self.ads[domain] if ad.first + ad.late <= today]
+        ads = [
+            ad
+            for name in DOMAINS
+            for ad in self.ads[name]
+            if domain in {name, id_of(ad.advertiser)} and ad.first + ad.late <= today
+        ]
         return sorted(
             (replace(ad, last=min(ad.last, today)) for ad in ads), key=lambda ad: -ad.last
         )
@@ -77,6 +98,7 @@ class Domain:
     checks: list[Check] = field(default_factory=list)
     failing: int | None = None
     """The moment of the first failure since then."""
+    is_advertiser: bool = False
 
     def complete(self, moment, today):
         before = self.checks[-1] if self.checks else None
@@ -112,6 +134,7 @@ class Domain:
             return 0, set(), set()
         base = self.checks[max(0, len(self.checks) - len(later) - 1)]
         came = set().union(*(check.newcomers for check in later)) & self.paying()
+        came = set() if self.is_advertiser else came
         return sum(check.new for check in later), came, self.paying(base) - self.paying()
 
 
@@ -146,7 +169,11 @@ class Model:
         self.today = 0
         self.days = [0]
         """The day of each moment."""
-        self.domains = {name: Domain() for name in DOMAINS}
+        self.domains = {name: Domain(is_advertiser=name in ADVERTISERS) for name in TARGETS}
+        self.alerts: dict[str, Alert] = {}
+        """By owner. All are about `BRAND`."""
+        self.read, self.swept = {}, set()
+        """Ads with words by target and number, and the keys that a sweep has seen."""
         self.lists: dict[int, List] = {}
         self.watches = {who: {} for who in PEOPLE}
         self.subscriptions: dict[str, Subscription] = {}
@@ -173,7 +200,45 @@ class Model:
         if who in self.disabled:
             return set()
         daily = [one.domains for one in self.lists.values() if one.daily and one.owner == who]
-        return set(self.watched_by(who)).union(*daily)
+        return set(self.watched_by(who)).union(*daily, self.alerted(who))
+
+    def alerted(self, who):
+        return {BRAND, *self.alerts[who].checked} if who in self.alerts else set()
+
+    def review(self, who, name):
+        """Return what the owner of an alert has said. A domain follows its advertisers."""
+        finding = self.alerts[who].findings.get(name)
+        said = self.verdicts.get((BRAND, name), {}).get(who) or (finding and finding.review)
+        if said or name not in DOMAINS:
+            return said or "unknown"
+        payers = {self.review(who, ad.advertiser) for ad in self.domains[name].ads.values()}
+        return min(payers) if payers and payers.isdisjoint(SUSPECT) else "unknown"
+
+    def plan(self, who):
+        suspects = (one for one in self.alerts[who].shown() if self.review(who, one) in SUSPECT)
+        self.alerts[who].checked = set(map(target_of, suspects))
+
+    def sweep(self, answered):
+        moment = self.moment()
+        for who, alert in self.alerts.items():
+            for key, ad in reversed(self.read.items()):
+                alert.see_ad(ad, moment, is_fresh=key not in self.swept)
+            is_enabled = who not in self.disabled
+            if is_enabled and answered & {word.lower() for word in alert.words}:
+                for name in (*ADVERTISERS.values(), *DOMAINS[1:]):
+                    alert.see_name(name, moment)
+            if is_enabled or any(one.said == moment for one in alert.findings.values()):
+                self.plan(who)
+        self.swept = set(self.read)
+
+    def findings_for(self, subscription):
+        """Return what a subscription has not heard of its owner's alert."""
+        who, told = subscription.who, subscription.told
+        since = self.followed_by(subscription).get(BRAND) if subscription.list_id else 0
+        if since is None or who not in self.alerts:
+            return {}
+        news = self.alerts[who].news(0 if subscription.is_first or since > told else told)
+        return {name: ads for name, ads in news.items() if self.review(who, name) in SUSPECT}
 
     def wanted(self):
         return set().union(*map(self.wanted_by, PEOPLE))
@@ -203,7 +268,7 @@ class Model:
         )
 
     def paying_as(self, account, who, domain):
-        paying = self.domains[domain].paying()
+        paying = self.domains[domain].paying() if domain in DOMAINS else ()
         return {one for one in paying if self.account(who, domain, one) == account}
 
     def delete_list(self, list_id):
@@ -218,6 +283,7 @@ class Model:
             name: one for name, one in self.subscriptions.items() if one.who != who
         }
         self.watches[who] = {}
+        self.alerts.pop(who, None)
         self.disabled.discard(who)
         for list_id, one in list(self.lists.items()):
             one.watchers.pop(who, None)

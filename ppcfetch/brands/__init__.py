@@ -1,0 +1,1 @@
+"""Brand alerts: who else uses a name, in ads or as their own."""

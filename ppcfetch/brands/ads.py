@@ -1,0 +1,165 @@
+"""Compare ads with the words of alerts.
+
+A trigger queues an ad whenever its words change, so the order of commits does not matter and stored
+ads cost nothing. Only an alert with new words goes through all of them, once.
+"""
+
+import json
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from functools import lru_cache
+from typing import Any
+
+from sqlalchemy import Connection, Row, text
+
+from ppcfetch.brands.matching import is_named, says
+from ppcfetch.brands.suspects import plan_checks
+from ppcfetch.catalogue.figures import RECENT
+from ppcfetch.following.news import read_now
+from ppcfetch.targets import domain_in
+from ppcfetch.words import plain
+
+QUEUE_BATCH, SCAN_BATCH = 200, 2_000
+MAX_ADVERTISERS = 1_000
+"""Whose ads one alert keeps track of."""
+MAX_QUOTE = 300
+
+_KEY = "domain, advertiser_id, creative_id"
+_WORDS = f"""
+{_KEY}, display_url, business, picture_text, source, read_at,
+earlier -> -1 ->> 'until' AS reworded_at,
+array_remove(ARRAY[headline, description, call_to_action] || sitelinks || picture_text, NULL)
+    AS texts
+"""
+
+_TAKE = text(f"""
+WITH taken AS (
+    DELETE FROM brand_queue WHERE id = ANY(ARRAY(
+        SELECT id FROM brand_queue ORDER BY id LIMIT {QUEUE_BATCH} FOR UPDATE SKIP LOCKED
+    ))
+    RETURNING {_KEY}
+)
+SELECT said.* FROM taken CROSS JOIN LATERAL (
+    SELECT {_WORDS} FROM ad_content
+    WHERE ({_KEY}) = (taken.domain, taken.advertiser_id, taken.creative_id) OFFSET 0
+) said
+""")
+_ALERTS = text("SELECT id, domain, words, changed_at FROM brand_alerts ORDER BY id")
+_LOCK = text("SELECT words FROM brand_alerts WHERE id = :alert FOR NO KEY UPDATE")
+
+_SCANNING = text("""
+SELECT * FROM brand_alerts WHERE scan_after IS NOT NULL ORDER BY scanned, id LIMIT 1
+FOR NO KEY UPDATE SKIP LOCKED
+""")
+_STORED = text(f"""
+SELECT {_WORDS} FROM ad_content WHERE ({_KEY}) > (:domain, :advertiser, :creative)
+ORDER BY {_KEY} LIMIT {SCAN_BATCH}
+""")
+_SCANNED = text("""
+UPDATE brand_alerts SET scan_after = :after, scanned = scanned + :count WHERE id = :alert
+""")
+
+_KNOWN = text("SELECT target FROM brand_findings WHERE alert_id = :alert AND said_at IS NOT NULL")
+_ADD_ADVERTISERS = text("""
+INSERT INTO brand_findings (alert_id, target, found_at, said_at)
+SELECT :alert, unnest(CAST(:advertisers AS text[])), :now, :now
+ON CONFLICT (alert_id, target) DO UPDATE SET said_at = excluded.said_at
+""")
+
+# An old ad is no news just because it is read late, as in the first check of a suspect.
+_ADD_ADS = text(f"""
+INSERT INTO brand_ads
+    (alert_id, advertiser_id, creative_id, word, quote, from_picture, found_at, is_new)
+SELECT :alert, advertiser, creative, word, quote, from_picture, :now,
+    (is_fresh AND (reworded_at > :since OR (
+        SELECT coalesce(first_shown, last_shown, :now) + interval '{RECENT.days} days' > :since
+        FROM ads WHERE ({_KEY}) = (hit.target, hit.advertiser, hit.creative)
+    ))) IS true
+FROM jsonb_to_recordset(CAST(:hits AS jsonb)) AS hit (
+    target text, advertiser text, creative text, word text, quote text, from_picture boolean,
+    is_fresh boolean, reworded_at timestamptz
+)
+ON CONFLICT DO NOTHING RETURNING is_new
+""")
+_HAS_NEWS = text("UPDATE brand_alerts SET news_at = :now WHERE id = :alert")
+
+_Hit = dict[str, Any]
+
+
+def match_queued(connection: Connection) -> int:
+    """Compare a batch of ads that have new words with all alerts; return its size."""
+    ads = connection.execute(_TAKE).all()
+    # Read after the ads: words that are saved later find them in their own scan.
+    alerts = connection.execute(_ALERTS).all() if ads else ()
+    hits = defaultdict[int, list[_Hit]](list)
+    for ad in ads:
+        for alert in alerts:
+            if hit := _hit(ad, alert, is_fresh=True):
+                hits[alert.id].append(hit)
+    for alert in alerts:
+        if hits[alert.id]:
+            words = connection.scalar(_LOCK, {"alert": alert.id}) or ()
+            _record(connection, alert, [hit for hit in hits[alert.id] if hit["word"] in words])
+    return len(ads)
+
+
+def match_stored(connection: Connection) -> int:
+    """Compare a batch of stored ads with an alert that has new words; return 0 if none has."""
+    alert = connection.execute(_SCANNING).one_or_none()
+    if alert is None:
+        return 0
+    start = dict(zip(("domain", "advertiser", "creative"), alert.scan_after, strict=True))
+    ads = connection.execute(_STORED, start).all()
+    hits = (
+        _hit(ad, alert, is_fresh=bool(ad.read_at and ad.read_at > alert.changed_at)) for ad in ads
+    )
+    _record(connection, alert, list(filter(None, hits)))
+    after = list(ads[-1][:3]) if len(ads) == SCAN_BATCH else None
+    connection.execute(_SCANNED, {"alert": alert.id, "after": after, "count": len(ads)})
+    return 1
+
+
+def _hit(ad: Row[Any], alert: Row[Any], *, is_fresh: bool) -> _Hit | None:
+    for word, said in _uses(ad, alert):
+        return {
+            "target": ad.domain,
+            "advertiser": ad.advertiser_id,
+            "creative": ad.creative_id,
+            "word": word,
+            "quote": plain(" ".join(said.split()), MAX_QUOTE),
+            "from_picture": ad.source == "picture" or said == ad.picture_text,
+            "is_fresh": is_fresh,
+            "reworded_at": ad.reworded_at,
+        }
+    return None
+
+
+def _uses(ad: Row[Any], alert: Row[Any]) -> Iterator[tuple[str, str]]:
+    """Yield brand words with the text that has them. The brand's own address does not count."""
+    for said in ad.texts:
+        yield from ((word, said) for word in alert.words if says(said, word))
+    for said in filter(None, (ad.business, ad.display_url)):
+        domain = _domain_in(said)
+        if domain is None or domain.name != alert.domain:
+            for word in alert.words:
+                if says(said, word) or (domain and is_named(domain, word)):
+                    yield word, said
+
+
+_domain_in = lru_cache(maxsize=1_000)(domain_in)
+
+
+def _record(connection: Connection, alert: Row[Any], hits: Sequence[_Hit]) -> None:
+    """Store hits of a locked alert. A message takes that lock too, so it misses none of them."""
+    if not hits:
+        return
+    values = {"alert": alert.id, "now": read_now(connection), "since": alert.changed_at}
+    known = set(connection.scalars(_KNOWN, values))
+    added = sorted({hit["advertiser"] for hit in hits} - known)[: MAX_ADVERTISERS - len(known)]
+    if added:
+        connection.execute(_ADD_ADVERTISERS, values | {"advertisers": added})
+        plan_checks(connection, alert.id)
+        known.update(added)
+    kept = json.dumps([hit for hit in hits if hit["advertiser"] in known])
+    if any(connection.scalars(_ADD_ADS, values | {"hits": kept}).all()) or added:
+        connection.execute(_HAS_NEWS, values)

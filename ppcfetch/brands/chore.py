@@ -1,0 +1,35 @@
+"""What a sweep does for brand alerts."""
+
+import time
+from collections.abc import Callable
+from datetime import timedelta
+from functools import partial
+
+from sqlalchemy import Connection, Engine
+
+from ppcfetch.brands.ads import match_queued, match_stored
+from ppcfetch.brands.suspects import update_suspects
+from ppcfetch.database.engine import translated
+
+
+def update_alerts(engine: Engine, length: timedelta, pages_per_day: int | None = None) -> int:
+    """Work in batches for this long, at least one of each kind; return how many there were.
+
+    Raises: DatabaseUnavailable.
+    """
+
+    def has_worked(step: Callable[[Connection], int]) -> bool:
+        with translated(), engine.begin() as connection:
+            return step(connection) > 0
+
+    end, batches = time.monotonic() + length.total_seconds(), 0
+    steps: list[Callable[[Connection], int]] = [
+        match_queued,
+        match_stored,
+        partial(update_suspects, pages_per_day=pages_per_day),
+    ]
+    while steps := list(filter(has_worked, steps)):
+        batches += len(steps)
+        if time.monotonic() >= end:
+            break
+    return batches

@@ -1,0 +1,157 @@
+"""Read what alerts have found: advertisers and domains, each with its review."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from enum import StrEnum
+from typing import Any
+
+from sqlalchemy import Connection, Row, text
+
+from ppcfetch.domain_name import DomainName
+from ppcfetch.following.verdicts import own_verdict_sql
+from ppcfetch.targets import is_domain_sql
+from ppcfetch.words import plain
+
+PAGE = 25
+SHOWN = 3
+"""Quotations and payers of a finding."""
+
+
+class Review(StrEnum):
+    """What the owner of an alert has said about a finding."""
+
+    UNKNOWN = "unknown"
+    OTHER = "other"
+    OWN = "own"
+    PARTNER = "partner"
+    UNRELATED = "unrelated"
+    """A namesake. This is no verdict: it says nothing about who may advertise the domain."""
+
+
+@dataclass(frozen=True, slots=True)
+class Quote:
+    """The part of an ad that had a brand word when it was found."""
+
+    creative_id: str
+    word: str
+    text: str
+    from_picture: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """An advertiser or a domain that uses a brand."""
+
+    target: DomainName
+    name: str
+    review: Review
+    named: str | None
+    """The brand word in its name, if the archive has suggested it."""
+    found_at: datetime
+    ads: int
+    """Those with a brand word."""
+    quotes: Sequence[Quote]
+    payers: Mapping[str, str]
+    """The names of a domain's largest advertisers, by ID."""
+    stored_ads: int
+    checked_at: datetime | None
+    is_failing: bool
+    check_every: timedelta | None
+
+
+SUSPECT = "('unknown', 'other')"
+"""The reviews with which a finding is still checked and reported."""
+
+# A domain without a review follows its advertisers, once all of them are cleared.
+_BY_PAYERS = f"""
+SELECT CASE WHEN bool_and(review NOT IN {SUSPECT}) THEN min(review) END FROM (
+    SELECT coalesce({own_verdict_sql("alert.domain", "paying.advertiser_id", "alert.user_id")}, (
+        SELECT review FROM brand_findings
+        WHERE alert_id = alert.id AND target = paying.advertiser_id
+    ), 'unknown') AS review
+    FROM domain_advertisers paying
+    WHERE paying.domain = found.target AND {is_domain_sql("found.target")}
+) payers
+"""
+
+FINDINGS = f"""
+SELECT alert_id, target, found.found_at, said_at, check_every,
+    CASE WHEN hidden IS NOT true THEN coalesce(known.name, found.name) END AS name,
+    CASE WHEN hidden IS NOT true THEN named END AS named,
+    coalesce(
+        {own_verdict_sql("alert.domain", "found.target", "alert.user_id")},
+        found.review, ({_BY_PAYERS}), 'unknown'
+    ) AS review
+FROM brand_findings found JOIN brand_alerts alert ON alert.id = alert_id
+LEFT JOIN LATERAL (
+    SELECT name, hidden FROM advertisers WHERE advertiser_id = target OFFSET 0
+) known ON true
+WHERE said_at IS NOT NULL OR named IS NOT NULL AND hidden IS NOT true
+"""
+"""Findings as their owner sees them. Nobody else's verdict counts."""
+
+ITS_ADS = "brand_ads WHERE alert_id = finding.alert_id AND advertiser_id = finding.target"
+QUOTE = "jsonb_build_array(creative_id, word, quote, from_picture)"
+
+_PAGE = text(f"""
+SELECT finding.*, checked_at, coalesce(domains.ads, 0) AS stored_ads,
+    attempted_at > coalesce(checked_at, '-infinity') AS is_failing,
+    (SELECT count(*) FROM {ITS_ADS}) AS ads,
+    ARRAY(
+        SELECT {QUOTE} FROM (
+            SELECT DISTINCT ON (quote) * FROM {ITS_ADS} ORDER BY quote, found_at DESC, creative_id
+        ) different ORDER BY is_new DESC, found_at DESC, from_picture, creative_id LIMIT {SHOWN}
+    ) AS quotes,
+    ARRAY(
+        SELECT jsonb_build_array(advertiser_id, advertisers.name)
+        FROM domain_advertisers paying LEFT JOIN advertisers USING (advertiser_id)
+        WHERE paying.domain = target AND {is_domain_sql("target")}
+        ORDER BY paying.ads DESC, advertiser_id LIMIT {SHOWN}
+    ) AS payers
+FROM (
+    SELECT * FROM ({FINDINGS}) every WHERE alert_id = :alert AND review = :review
+    ORDER BY found_at DESC, target LIMIT {PAGE} OFFSET :skipped
+) finding LEFT JOIN domains ON domains.domain = target
+ORDER BY found_at DESC, target
+""")
+
+_COUNTS = text(
+    f"SELECT review, count(*) FROM ({FINDINGS}) every WHERE alert_id = :alert GROUP BY 1"
+)
+
+
+def count_findings(connection: Connection, alert_id: int) -> Mapping[Review, int]:
+    """Return how many findings have each review."""
+    counts = {row[0]: row[1] for row in connection.execute(_COUNTS, {"alert": alert_id})}
+    return {review: counts.get(review, 0) for review in Review}
+
+
+def read_findings(
+    connection: Connection, alert_id: int, review: Review, page: int = 1
+) -> Sequence[Finding]:
+    """Return a page of the findings with one review, the newest first."""
+    values = {"alert": alert_id, "review": review.value, "skipped": (page - 1) * PAGE}
+    return [_finding(row) for row in connection.execute(_PAGE, values)]
+
+
+def name_in(row: Row[Any]) -> str:
+    """Return what a row of `FINDINGS` is called."""
+    return plain(row.name) or DomainName(row.target).unicode
+
+
+def _finding(row: Row[Any]) -> Finding:
+    return Finding(
+        target=DomainName(row.target),
+        name=name_in(row),
+        review=Review(row.review),
+        named=row.named,
+        found_at=row.found_at,
+        ads=row.ads,
+        quotes=[Quote(*one) for one in row.quotes],
+        payers={advertiser: plain(name) or advertiser for advertiser, name in row.payers},
+        stored_ads=row.stored_ads,
+        checked_at=row.checked_at,
+        is_failing=bool(row.is_failing),
+        check_every=row.check_every,
+    )

@@ -1,0 +1,107 @@
+"""Find suspects among the archive's suggestions, and choose those that the schedule checks."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from typing import Any
+
+from sqlalchemy import Connection, Row, text
+
+from ppcfetch.brands.findings import FINDINGS, SUSPECT
+from ppcfetch.brands.matching import is_named, parts_of, says
+from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import InvalidDomain
+from ppcfetch.following.news import read_now
+from ppcfetch.pool import Pool
+from ppcfetch.refresh.postgres.budget import checks_left
+from ppcfetch.suggestions.answers import Answer, read_answers, search_text
+from ppcfetch.suggestions.request import request_suggestions
+
+MAX_CHECKED = 50
+"""Suspects of one alert."""
+
+# The hourly turn also notices verdicts from other pages, and answers that were committed late.
+_NEXT = text("""
+SELECT alert.* FROM brand_alerts alert JOIN users ON users.id = user_id
+WHERE disabled_at IS NULL AND (
+    planned_at IS NULL OR planned_at < now() - interval '1 hour' OR EXISTS (
+        SELECT FROM suggestions WHERE text = ANY(searches) AND read_at > planned_at
+    )
+)
+ORDER BY planned_at NULLS FIRST, alert.id LIMIT 1
+FOR NO KEY UPDATE OF alert SKIP LOCKED
+""")
+
+_NAMED = text("""
+INSERT INTO brand_findings (alert_id, target, name, named, found_at)
+VALUES (:alert, :target, :name, :word, :now)
+ON CONFLICT (alert_id, target) DO UPDATE SET name = excluded.name, named = excluded.named
+WHERE brand_findings.named IS NULL
+""")
+
+_PLANNED = text("""
+UPDATE brand_alerts SET planned_at = :now,
+    news_at = greatest(news_at, (SELECT max(found_at) FROM brand_findings WHERE alert_id = :alert))
+WHERE id = :alert
+""")
+
+_PLAN = text(f"""
+WITH chosen AS MATERIALIZED (
+    SELECT target, CASE WHEN is_empty THEN interval '7 days' ELSE interval '1 day' END AS every
+    FROM ({FINDINGS}) finding, LATERAL (
+        SELECT (SELECT ads = 0 AND checked_at IS NOT NULL FROM domains WHERE domain = target)
+            IS true AS is_empty
+    ) checked
+    WHERE alert_id = :alert AND review IN {SUSPECT}
+    ORDER BY review = 'other' DESC, is_empty, named IS NULL, found_at DESC, target
+    LIMIT {MAX_CHECKED}
+)
+UPDATE brand_findings found SET check_every = (SELECT every FROM chosen WHERE target = found.target)
+WHERE alert_id = :alert
+    AND check_every IS DISTINCT FROM (SELECT every FROM chosen WHERE target = found.target)
+""")
+
+
+def searches_for(words: Sequence[str]) -> list[str]:
+    """Return what to ask the archive: each word as it is, and as domains spell it."""
+    spellings = (
+        spelling
+        for word in words
+        for spelling in (word, "".join(parts_of(word)), "-".join(parts_of(word)))
+    )
+    return list(dict.fromkeys(map(search_text, spellings)))
+
+
+def plan_checks(connection: Connection, alert_id: int) -> None:
+    """Choose which findings of a locked alert are checked, and how often."""
+    connection.execute(_PLAN, {"alert": alert_id})
+
+
+def update_suspects(connection: Connection, pages_per_day: int | None) -> int:
+    """Take in the suggestions of one alert and ask for newer ones; return 0 if none is due."""
+    alert = connection.execute(_NEXT).one_or_none()
+    if alert is None:
+        return 0
+    values = {"alert": alert.id, "now": read_now(connection)}
+    answers = read_answers(connection, alert.searches).values()
+    if named := [values | one for one in _named(alert, answers)]:
+        connection.execute(_NAMED, named)
+    plan_checks(connection, alert.id)
+    connection.execute(_PLANNED, values)
+    for search in sorted(alert.searches):
+        if checks_left(connection, alert.user_id, pages_per_day) != 0:
+            request_suggestions(connection, search, user_id=alert.user_id, pool=Pool.BULK)
+    return 1
+
+
+def _named(alert: Row[Any], answers: Iterable[Answer]) -> Iterator[dict[str, str | None]]:
+    """Yield the suggestions that have a brand word. The archive also suggests parts of words."""
+    for answer in answers:
+        for one in answer.advertisers:
+            if words := [word for word in alert.words if says(one.name or "", word)]:
+                yield {"target": one.advertiser_id, "name": one.name, "word": words[0]}
+        for suggested in answer.domains:
+            with suppress(InvalidDomain):
+                domain = DomainName.parse(suggested)
+                words = [word for word in alert.words if is_named(domain, word)]
+                if words and domain.name != alert.domain:
+                    yield {"target": domain.name, "name": None, "word": words[0]}

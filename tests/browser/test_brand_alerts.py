@@ -1,0 +1,153 @@
+"""From a brand's domain to evidence against a look-alike, with real workers and the emulator."""
+
+import shutil
+import subprocess
+from zipfile import ZipFile
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.e2e.loopback import ask
+from tests.e2e.plant import Plant
+from tests.support.programs import require
+from tests.support.servers.mail import mailbox
+from tests.support.site import DOMAIN, PASSWORD
+from tests.support.waiting import wait_until
+
+RESELLER = "Summit & Sons Resale"
+LOOK_ALIKE, ITS_PAYER = "bluebird-outlet.example", "Harbour Peak Trading Pte. Ltd."
+NAMESAKE, ITS_DOMAIN = "Bluebird Bakery Ltd", "bluebird-bakery.example"
+HEADLINE = "Genuine BLUEBÍRD Parkas, 80% Off"
+
+_BUSY = """
+SELECT FROM jobs WHERE state IN ('queued', 'running')
+UNION ALL SELECT FROM preview_backlog WHERE ads > 0
+UNION ALL SELECT FROM brand_queue
+UNION ALL SELECT FROM brand_alerts WHERE scan_after IS NOT NULL
+    OR (planned_at > (SELECT max(read_at) FROM suggestions)) IS NOT true
+UNION ALL SELECT FROM brand_findings LEFT JOIN domains ON domain = target
+    WHERE check_every IS NOT NULL AND (attempted_at > now() - check_every) IS NOT true
+"""
+
+
+@pytest.fixture
+def box():
+    with mailbox() as made:
+        yield made
+
+
+@pytest.fixture
+def plant(database_url, redis_url, tmp_path, born, *, box):
+    made = Plant(tmp_path, database_url, redis_url, nursery=born)
+    made.settings |= {
+        "PPCFETCH_MAIL_URL": f"smtp://127.0.0.1:{box.port}",
+        "PPCFETCH_MAIL_FROM": "ads@agency.example",
+        "PPCFETCH_SITE_URL": "http://127.0.0.1",
+        "PPCFETCH_PREVIEWS": "40",
+        "PPCFETCH_SWEEP_SECONDS": "0.5",
+    }
+    try:
+        made.start_archive()
+        made.start_site()
+        made.start_worker()
+        made.start_worker("bulk")
+        yield made
+    finally:
+        made.stop()
+
+
+def settle(plant):
+    idle = f"SELECT NOT EXISTS ({_BUSY})"
+    wait_until(lambda: plant.one(idle), describe="the workers have nothing left to do")
+
+
+def two_days_pass(plant):
+    plant.query(
+        "UPDATE domains SET checked_at = checked_at - interval '2 days', walked_at = NULL,"
+        " attempted_at = attempted_at - interval '2 days' WHERE domain <> %s RETURNING 1",
+        DOMAIN.name,
+    )
+    settle(plant)
+
+
+def next_mails(plant, box):
+    """Skip the pause between two messages; return what is sent then."""
+    before = len(box.mails)
+    plant.query("UPDATE subscriptions SET next_at = now() RETURNING 1")
+    told = "SELECT told_until > news_at FROM subscriptions, brand_alerts"
+    wait_until(lambda: plant.one(told), describe="all findings are told")
+    return box.mails[before:]
+
+
+def text_of(mail):
+    return " ".join(mail.get_body(("plain",)).get_content().split())
+
+
+def register(page, box):
+    page.goto("/register")
+    page.get_by_label("E-mail address").fill("ann@mail.example")
+    page.get_by_role("main").get_by_role("button").click()
+    wait_until(lambda: box.mails, describe="the link has come")
+    page.goto("/password/" + text_of(box.mails[0]).partition("/password/")[2].split()[0])
+    page.locator("[name=password]").fill(PASSWORD)
+    page.get_by_role("main").get_by_role("button").click()
+    expect(page.get_by_role("button", name="Sign out")).to_be_visible()
+
+
+def mark(page, name, review):
+    page.get_by_label(name).check()
+    page.get_by_role("button", name=review).click()
+    expect(page.get_by_label(name)).to_have_count(0)
+
+
+@pytest.mark.proof
+def test_a_brands_domain_leads_to_suspects_a_message_and_evidence(window, plant, box, tmp_path):
+    require("Debian's coreutils", found=bool(shutil.which("sha256sum")))
+    page = window(1280, base_url=plant.site)
+    register(page, box)
+    page.goto(f"/domains/{DOMAIN}")
+    plant.wait_for_end(DOMAIN.name)
+    page.get_by_role("link", name="Brand alert").click()
+    expect(page.get_by_label("Brand words")).to_have_value("Bluebird")
+    expect(page.get_by_label("Bluebird Outdoor, Inc.")).to_be_checked()
+    page.get_by_role("button", name="Create alert").click()
+    expect(page.get_by_text("never all ads")).to_be_visible()
+
+    settle(plant)
+    page.reload()
+    for name in (RESELLER, LOOK_ALIKE, NAMESAKE):
+        expect(page.get_by_label(name)).to_be_visible()
+    mark(page, NAMESAKE, "Unrelated")
+    expect(page.get_by_label(ITS_DOMAIN)).to_have_count(0)
+    mark(page, ITS_PAYER, "Somebody else")
+    [standing] = next_mails(plant, box)
+    assert RESELLER in text_of(standing)
+    assert NAMESAKE not in text_of(standing)
+
+    for domain, advertiser in ((LOOK_ALIKE, ITS_PAYER), (ITS_DOMAIN, NAMESAKE)):
+        new = {"domain": domain, "advertiser": advertiser, "headline": HEADLINE}
+        ask(f"{plant.archive}/_emulator/ads", method="POST", json=new).raise_for_status()
+    two_days_pass(plant)
+    [mail] = next_mails(plant, box)
+    assert mail["Subject"] == f"Brand alert for {DOMAIN}: {ITS_PAYER} uses “Bluebird” in 1 new ad"
+    assert HEADLINE in text_of(mail)
+    assert NAMESAKE not in text_of(mail)
+
+    creative = plant.one("SELECT creative_id FROM brand_ads WHERE quote = %s", HEADLINE)
+    gone = {"target": LOOK_ALIKE, "creative": creative}
+    ask(f"{plant.archive}/_emulator/removals", method="POST", json=gone).raise_for_status()
+    two_days_pass(plant)
+    assert creative not in plant.truth(LOOK_ALIKE)
+    assert next_mails(plant, box) == []
+
+    page.get_by_role("link", name="Somebody else").click()
+    expect(page.get_by_label(ITS_PAYER)).to_be_visible()
+    with page.expect_download() as download:
+        page.get_by_role("link", name="Download evidence").click()
+    with ZipFile(download.value.path()) as file:
+        file.extractall(tmp_path / "evidence")
+    [sums] = tmp_path.rglob("SHA256SUMS")
+    subprocess.run(["sha256sum", "--strict", "-c", sums.name], cwd=sums.parent, check=True)
+    assert list(sums.parent.rglob("*.webp"))
+    page.goto((sums.parent / "index.html").as_uri())
+    expect(page.get_by_text(HEADLINE).first).to_be_visible()

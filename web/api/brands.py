@@ -1,0 +1,85 @@
+"""A person's brand alerts and their findings in the API."""
+
+from datetime import datetime
+
+from pydantic import Field
+
+from ppcfetch.brands.alerts import read_alerts
+from ppcfetch.brands.findings import PAGE, Finding, Review, read_findings
+from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import NotFound
+from web.api.answers import Answer
+from web.api.questions import Question
+from web.http.visitor import require_user, services
+
+
+class FindingFilter(Question):
+    """Which findings are wanted."""
+
+    review: Review = Field(
+        default=Review.UNKNOWN, description="`unknown`, `other`, `own`, `partner` or `unrelated`"
+    )
+    page: int = Field(default=1, ge=1, le=10_000, description=f"of {PAGE} findings")
+
+
+class BrandQuote(Answer):
+    """The part of an ad that has a brand word."""
+
+    creative_id: str
+    word: str
+    text: str
+    from_picture: bool
+
+
+class BrandFinding(Answer):
+    """An advertiser or a domain that uses a brand."""
+
+    advertiser_id: str | None
+    domain: str | None
+    name: str
+    word_in_name: str | None
+    ads: int = Field(description="an advertiser's ads with a brand word")
+    quotes: list[BrandQuote] = Field(description="up to three")
+    found_at: datetime
+    checked_at: datetime | None
+
+
+class BrandFindings(Answer):
+    """A page of findings, the newest first."""
+
+    words: list[str]
+    total: int = Field(description="findings with this review")
+    is_full: bool = Field(description="whether the ads of further advertisers are ignored")
+    findings: list[BrandFinding]
+
+
+def list_findings(domain: str, question: FindingFilter) -> BrandFindings:
+    """List the findings of your brand alert for a domain.
+
+    The archive has no search by text, so these are never all ads that use the brand.
+    Raises: NotFound.
+    """
+    read = services().catalogue.read
+    alerts = read(read_alerts, require_user().id, DomainName.parse(domain))
+    if not alerts:
+        raise NotFound("You have no brand alert for this domain. Create one on the domain’s page.")
+    [alert] = alerts
+    return BrandFindings(
+        words=list(alert.words),
+        total=alert.counts[question.review],
+        is_full=alert.is_full,
+        findings=list(map(_finding, read(read_findings, alert.id, question.review, question.page))),
+    )
+
+
+def _finding(found: Finding) -> BrandFinding:
+    return BrandFinding(
+        advertiser_id=found.target.advertiser_id,
+        domain=None if found.target.advertiser_id else found.target.name,
+        name=found.name,
+        word_in_name=found.named,
+        ads=found.ads,
+        quotes=[BrandQuote.model_validate(one, from_attributes=True) for one in found.quotes],
+        found_at=found.found_at,
+        checked_at=found.checked_at,
+    )

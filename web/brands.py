@@ -1,0 +1,173 @@
+"""Brand alerts: their form, and the page where findings are reviewed."""
+
+import re
+from collections.abc import Mapping, Sequence
+from http import HTTPStatus
+
+from flask import Blueprint, make_response, redirect, render_template, request, url_for
+from werkzeug.exceptions import BadRequest
+from werkzeug.wrappers import Response
+
+from ppcfetch.brands.accounts import MAX_OFFERED, Account, read_accounts
+from ppcfetch.brands.ads import MAX_ADVERTISERS
+from ppcfetch.brands.alerts import Alert, Alerts, read_alerts
+from ppcfetch.brands.findings import PAGE, Review, read_findings
+from ppcfetch.brands.matching import DISTINCTIVE, MAX_WORDS
+from ppcfetch.brands.suspects import MAX_CHECKED
+from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import InvalidAdvertiser, NotAllowedNow, NotFound
+from ppcfetch.following.verdicts import Verdict
+from ppcfetch.messages.rhythm import Rhythm
+from ppcfetch.messages.subscriptions import Choice
+from ppcfetch.suggestions.answers import read_answers
+from ppcfetch.targets import parse_advertiser, parse_target
+from ppcfetch.words import _, plural
+from web.domain_page.selection import one_of
+from web.http.notes import Note, leave_note
+from web.http.visitor import require_user, services, site
+
+REVIEWS = {
+    Review.UNKNOWN: _("To review"),
+    Review.OTHER: _("Somebody else"),
+    Review.OWN: _("Ours"),
+    Review.PARTNER: _("Partner"),
+    Review.UNRELATED: _("Unrelated"),
+}
+
+blueprint = Blueprint("brands", __name__, url_prefix="/brands/<domain>")
+
+
+@blueprint.get("")
+def show(domain: str) -> Response:
+    """List the findings with one review, or offer the form if there is no alert yet."""
+    name, read = DomainName.parse(domain), services().catalogue.read
+    if (alert := _alert(name)) is None:
+        return _form(name)
+    chosen = one_of(Review, request.args.get("review")) or Review.UNKNOWN
+    pages = max(1, -(-alert.counts[chosen] // PAGE))
+    page = min(max(1, request.args.get("page", 1, type=int)), pages)
+    return make_response(
+        render_template(
+            "brand_findings.html",
+            alert=alert,
+            findings=read(read_findings, alert.id, chosen, page),
+            answers=read(read_answers, alert.searches),
+            is_sent=services().subscriptions.cover_brand(require_user().id, name),
+            chosen=chosen,
+            reviews=REVIEWS,
+            page=page,
+            pages=pages,
+            max_advertisers=MAX_ADVERTISERS,
+            max_checked=MAX_CHECKED,
+        )
+    )
+
+
+@blueprint.get("/settings")
+def edit(domain: str) -> Response:
+    """Show the form."""
+    return _form(DomainName.parse(domain))
+
+
+@blueprint.post("/settings")
+def save(domain: str) -> Response:
+    """Create or change the alert. A refused form keeps what was typed."""
+    name, user = DomainName.parse(domain), require_user().id
+    accounts = services().catalogue.read(read_accounts, name, user)
+    try:
+        _alerts().save(user, name, request.form.get("words", ""), _verdicts(accounts))
+        if "mail" in request.form and _offers_mail(name):
+            services().subscriptions.add(user, Choice(rhythm=Rhythm.AT_ONCE))
+    except (NotAllowedNow, InvalidAdvertiser) as refused:
+        return _form(name, str(refused))
+    return _done(url_for("brands.show", domain=name.name), _("Saved."))
+
+
+@blueprint.post("/reviews")
+def review(domain: str) -> Response:
+    """Store one review of the selected findings."""
+    name, said = DomainName.parse(domain), one_of(Review, request.form.get("review"))
+    selected = set(request.form.getlist("finding"))
+    if said is None or len(selected) > PAGE:
+        raise BadRequest
+    _alerts().review(require_user().id, name, list(map(parse_target, selected)), said)
+    shown, page = request.args.get("review"), request.args.get("page")
+    saved = plural(len(selected), "{} finding was marked.", "{} findings were marked.")
+    return _done(
+        url_for("brands.show", domain=name.name, review=shown, page=page),
+        saved if selected else _("Select at least one finding first."),
+    )
+
+
+@blueprint.post("/delete")
+def delete(domain: str) -> Response:
+    """Delete the alert."""
+    _alerts().delete(require_user().id, DomainName.parse(domain))
+    return _done(url_for("watch_list.show"), _("Deleted."))
+
+
+def _form(domain: DomainName, problem: str | None = None) -> Response:
+    alert = _alert(domain)
+    accounts = services().catalogue.read(read_accounts, domain, require_user().id)
+    words = ", ".join(alert.words) if alert else _first_guess(domain)
+    allowed = [
+        one.advertiser_id
+        for one in accounts
+        if one.is_allowed or (alert is None and one.has_name and one.verdict is None)
+    ]
+    page = render_template(
+        "brand_form.html",
+        domain=domain,
+        alert=alert,
+        accounts=accounts,
+        words=request.form.get("words", words),
+        allowed=request.form.getlist("allowed") if problem else allowed,
+        offers_mail=_offers_mail(domain),
+        wants_mail="mail" in request.form if problem else alert is None,
+        problem=problem,
+        max_words=MAX_WORDS,
+    )
+    return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)
+
+
+def _first_guess(domain: DomainName) -> str:
+    """Return the first word of a domain if that can stand alone, or else all of them."""
+    words = domain.unicode.partition(".")[0].title().split("-")
+    return words[0] if len(words[0]) > DISTINCTIVE else " ".join(words)
+
+
+def _verdicts(accounts: Sequence[Account]) -> Mapping[str, Verdict | None]:
+    """Return the verdicts that the form changes. Raises: InvalidAdvertiser, NotAllowedNow."""
+    typed = re.findall(r"[^\s,;]+", request.form.get("accounts", ""))
+    if len(typed) > MAX_OFFERED:
+        raise NotAllowedNow(_("Please add at most {} accounts at once.").format(MAX_OFFERED))
+    changes: dict[str, Verdict | None] = {}
+    for one in accounts:
+        if one.advertiser_id in request.form.getlist("allowed"):
+            likely = Verdict.OWN if one.has_name else Verdict.PARTNER
+            changes[one.advertiser_id] = one.verdict if one.is_allowed else likely
+        elif one.is_allowed and one.advertiser_id in request.form.getlist("was_allowed"):
+            changes[one.advertiser_id] = None
+    for added in map(parse_advertiser, typed):
+        changes[added.name] = changes.get(added.name) or Verdict.PARTNER
+    return changes
+
+
+def _offers_mail(domain: DomainName) -> bool:
+    return site().sends_mail and not services().subscriptions.cover_brand(require_user().id, domain)
+
+
+def _alert(domain: DomainName) -> Alert | None:
+    return next(iter(services().catalogue.read(read_alerts, require_user().id, domain)), None)
+
+
+def _alerts() -> Alerts:
+    if (alerts := services().alerts) is None:
+        raise NotFound("this site has no brand alerts")
+    return alerts
+
+
+def _done(address: str, words: str) -> Response:
+    response = redirect(address, HTTPStatus.SEE_OTHER)
+    leave_note(response, Note(words))
+    return response
