@@ -20,6 +20,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import ArchiveRejected
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
+from ppcfetch.walk.checkpoint import MAX_RESTARTS
 from ppcfetch.walk.fetch_page import ArchiveAccess, fetch_page
 
 PAGE = 100
@@ -86,10 +87,12 @@ def _search_on(
     try:
         page = yield from fetch_page(run, query, search["cursor"], access=access)
     except ArchiveRejected:
-        if search["cursor"] is None or search.get("restarted"):
+        rejected = search.get("rejected_after", [])
+        if search["cursor"] is None or search["pages"] in rejected or len(rejected) >= MAX_RESTARTS:
             raise
         # A cursor may not outlast a long rest.
-        return {**found, "search": {**search, "cursor": None, "pages": 0, "restarted": True}}
+        again = {"cursor": None, "pages": 0, "rejected_after": [*rejected, search["pages"]]}
+        return {**found, "search": {**search, **again}}
     ads, on_page = found["ads"], {ad.creative_id for ad in page.ads}
     places = (place for place, (_, creative) in enumerate(ads) if creative in on_page)
     listed, pages = sorted({*search["listed"], *places}), search["pages"] + 1

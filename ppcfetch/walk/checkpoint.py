@@ -20,6 +20,8 @@ MAX_LAPS = 20
 NOTHING_LEFT = "the archive answered nothing for a cursor that it gave"
 LOOKS_AT_NOTHING = 3
 """How often the archive must say so, each time later than before, to be believed."""
+MAX_RESTARTS = 5
+"""After rejected cursors, in one walk. Each repeats the requests of its lap."""
 
 _TIMES = frozenset({"oldest", "newest", "until"})
 
@@ -48,6 +50,9 @@ class Checkpoint:
     restarted: bool = False
     """Whether the archive has rejected one of its own cursors, so that a lap began again."""
     ended: bool = False
+    restarts: int = 0
+    rejected_after: int = 0
+    """How many pages this lap had when its cursor was last rejected."""
     identifies: bool = False
     """Whether an advertiser has no ads, so that the last step asks whether it exists."""
 
@@ -71,10 +76,22 @@ class Checkpoint:
         """Whether an ad that this ended walk did not find is not in the archive."""
         return self.whole and not self.dirty and self.lap_pages == 1
 
+    @property
+    def may_restart(self) -> bool:
+        """Whether a rejected cursor may have expired; twice at the same page is another fault."""
+        is_elsewhere = not self.restarted or self.lap_pages != self.rejected_after
+        return self.cursor is not None and is_elsewhere and self.restarts < MAX_RESTARTS
+
     def restart(self) -> "Checkpoint":
         """Return the beginning of the same lap, after the archive has rejected its cursor."""
         return Checkpoint(
-            until=self.until, lap=self.lap, whole=self.whole, dirty=self.dirty, restarted=True
+            until=self.until,
+            lap=self.lap,
+            whole=self.whole,
+            dirty=self.dirty,
+            restarted=True,
+            restarts=self.restarts + 1,
+            rejected_after=self.lap_pages,
         )
 
     def is_cycle(self, next_cursor: str | None) -> bool:
@@ -114,6 +131,8 @@ def checkpoint_after(before: Checkpoint, page: ArchivePage) -> Checkpoint:
             whole=before.whole if before.lap else until is None,
             dirty=dirty,
             restarted=before.restarted,
+            restarts=before.restarts,
+            rejected_after=before.rejected_after,
             ended=at_end or arrived,
         )
     )
@@ -145,4 +164,10 @@ def _next_lap(walked: Checkpoint) -> Checkpoint:
     top = walked.newest or walked.until
     if is_still or top is None:
         return walked
-    return Checkpoint(until=top, lap=walked.lap + 1, whole=walked.whole, restarted=walked.restarted)
+    return Checkpoint(
+        until=top,
+        lap=walked.lap + 1,
+        whole=walked.whole,
+        restarted=walked.restarted,
+        restarts=walked.restarts,
+    )

@@ -83,7 +83,7 @@ def run_job(
     Yields the progress after each stored page, and None at other moments when it may be stopped
     without losing work. patience is the longest wait for the rate limit; beyond it the job rests.
     An archive without an end is read completely once it has brought as many ads as it counts. If it
-    rejects the cursor of a later page, the walk starts again from the top, once. The
+    rejects the cursor of a later page, the walk starts again from the top, a few times. The
     first read of a domain that has more than `ask_above` pages rests there until somebody wants it.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
@@ -95,7 +95,7 @@ def run_job(
         try:
             page = yield from _next_page(run, query, before, access)
         except ArchiveRejected:
-            if before.cursor is None or before.restarted:
+            if not before.may_restart:
                 raise
             before = before.restart()
             continue

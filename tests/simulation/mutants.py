@@ -338,8 +338,8 @@ ppcfetch/queue/sweep.py
 -     except PpcFetchError as error:
 +     except ZeroDivisionError as error:
 ppcfetch/walk/run_job.py
-* a refused cursor starts the walk again once (unit/walk/test_run_job.py)
-- if before.cursor is None or before.restarted:
+* a refused cursor starts the walk again (unit/walk/test_run_job.py)
+- if not before.may_restart:
 + if True:
 * a page is stored before its cursor is judged (unit/walk/test_run_job.py)
 -         progress = _store(run, page, after, pages=pages, clock=clock)

@@ -351,3 +351,20 @@ def test_a_rejected_cursor_restarts_the_walk_from_its_beginning_once() -> None:
 
     assert restarted == [None, "1", None]
     assert stage.database.get(1).found == 2
+
+
+@pytest.mark.parametrize(
+    ("expiries", "outcome"),
+    [([1, 2, 4], Done()), ([4, 2], Done()), ([1, 2] * 3, Dead("expired"))],
+)
+def test_cursors_may_expire_a_few_times_at_different_pages(expiries, outcome):
+    stage = Stage(pages=5)
+    stage.request()
+    for pages in expiries:
+        stage.archive.answers += [
+            *(a_page(*stage.archive.ads_of(n), next_cursor=str(n + 1)) for n in range(pages)),
+            ArchiveRejected("expired"),
+        ]
+
+    assert stage.worker().work() == [outcome]
+    assert stage.archive.answers == []
