@@ -8,6 +8,7 @@ PpcFetchError
 │       ├── NeedsConsent               the rest is long: a person has to say that it is wanted
 │       ├── ArchiveThrottled           429, perhaps with the archive's own delay
 │       └── ArchiveBlocked             captcha, 403, HTML instead of JSON: pause this egress
+│           ├── PreviewForbidden           403 for a preview: perhaps for this one only
 │           └── ProxyFailed                the proxy refuses or cannot be reached: pause it as well
 ├── Permanent                   → the job is dead
 │   ├── MessageRefused             a mail server or webhook that will never take this message
@@ -75,6 +76,10 @@ class ArchiveThrottled(NotYet):
 
 class ArchiveBlocked(NotYet):
     """The archive blocks this egress: captcha, 403, or HTML instead of JSON."""
+
+
+class PreviewForbidden(ArchiveBlocked):
+    """Status 403 for a preview: a block, or a file that nobody may read."""
 
 
 class ProxyFailed(ArchiveBlocked):

@@ -17,6 +17,8 @@ from ppcfetch.queue.job import Job
 
 LANES = 2
 """Domains that are read unasked at the same time, over one egress."""
+JOBS_A_LANE = 3
+"""Resting ones included: in an outage each job rests, and the whole line would become jobs."""
 
 _ACTIVE = "kind = 'previews' AND state IN ('queued', 'running') AND kind <> 'walk'"
 _WAITS = f"""
@@ -46,9 +48,12 @@ UPDATE preview_backlog SET due_at = clock_timestamp() + interval '6 hours'
 WHERE domain = ANY(ARRAY(
     SELECT domain FROM preview_backlog WHERE {_WAITS}
     ORDER BY priority, due_at
-    LIMIT greatest(0, :lanes - (
-        SELECT count(*) FROM jobs
-        WHERE {_ACTIVE} AND pool = 'bulk' AND due_at <= statement_timestamp()
+    LIMIT greatest(0, (
+        SELECT least(
+            :lanes - count(*) FILTER (WHERE due_at <= statement_timestamp()),
+            :lanes * {JOBS_A_LANE} - count(*)
+        )
+        FROM jobs WHERE {_ACTIVE} AND pool = 'bulk'
     ))
     FOR UPDATE SKIP LOCKED
 ))

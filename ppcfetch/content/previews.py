@@ -19,9 +19,17 @@ from ppcfetch.clock import Clock, SystemClock
 from ppcfetch.content.line import LANES, note_left, rivals_of
 from ppcfetch.content.request import pass_on
 from ppcfetch.content.store import Reading, picture_at, script_at, store_readings
-from ppcfetch.content.window import UNANSWERED, DueAd, Priority, due_ads
+from ppcfetch.content.window import FORBIDDEN, UNANSWERED, DueAd, Priority, due_ads
 from ppcfetch.database.engine import translated
-from ppcfetch.errors import DatabaseUnavailable, NotYet, PreviewGone, PreviewUnreadable, Retryable
+from ppcfetch.errors import (
+    ArchiveUnavailable,
+    DatabaseUnavailable,
+    NotYet,
+    PreviewForbidden,
+    PreviewGone,
+    PreviewUnreadable,
+    Retryable,
+)
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
@@ -84,9 +92,12 @@ def read_preview(ad: DueAd, pool: Pool, *, access: PreviewAccess) -> Reading | t
     except DatabaseUnavailable:
         raise  # of the picture cache: no fault of the preview
     except Retryable as failure:
+        is_forbidden = isinstance(failure, PreviewForbidden)
+        # The same 403 again proves no block. If there is one, the next preview meets it.
+        is_known = is_forbidden and ad.was_forbidden
         # If the egress rests from now on, the next ad learns it.
-        rate_limiter.failed(permit, failure)
-        return Reading(ad, ContentState.FAILED, problem=UNANSWERED)
+        rate_limiter.failed(permit, ArchiveUnavailable(str(failure)) if is_known else failure)
+        return Reading(ad, ContentState.FAILED, problem=FORBIDDEN if is_forbidden else UNANSWERED)
     except PreviewGone as gone:
         reading = Reading(ad, ContentState.GONE, problem=str(gone))
     except PreviewUnreadable as unreadable:

@@ -25,6 +25,8 @@ MAX_TRIES = 5
 """Then a preview is given up, until the archive names another one for the ad."""
 UNANSWERED = _("The archive did not show its preview.")
 """The problem that is never given up, and retried without waiting for the domain's next check."""
+FORBIDDEN = _("The archive refused to show its preview.")
+"""Status 403. It is retried in the same way."""
 SCREEN = 24
 """About as many ads as a page shows."""
 MAX_ADVERTISERS = 200
@@ -95,7 +97,8 @@ CROSS JOIN LATERAL (SELECT {_ADDRESS} AS address OFFSET 0) named
 LEFT JOIN LATERAL (
     SELECT state, problem, read_from, asked_at,
         state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_pruned,
-        CASE WHEN state IN ('failed', 'gone') AND (tries < {MAX_TRIES} OR problem = :unanswered)
+        CASE WHEN state IN ('failed', 'gone')
+                AND (tries < {MAX_TRIES} OR problem IN (:unanswered, :forbidden))
             THEN read_at + CAST(:first_delay AS interval) * power(6, tries - 1) END AS retry_at
     FROM ad_content
     WHERE domain = chosen.domain AND advertiser_id = chosen.advertiser_id
@@ -111,7 +114,7 @@ ORDER BY held.asked_at DESC NULLS LAST, last_shown DESC NULLS LAST, chosen.adver
     chosen.creative_id
 """  # noqa: S608 -- our own names
 
-_RETRIES = {"first_delay": FIRST_DELAY, "unanswered": UNANSWERED}
+_RETRIES = {"first_delay": FIRST_DELAY, "unanswered": UNANSWERED, "forbidden": FORBIDDEN}
 
 _ONE_BY_ONE = """
 CROSS JOIN LATERAL (
@@ -198,6 +201,7 @@ class DueAd:
     address: str | None
     """What stays the same in the address of the preview as long as it shows the same."""
     priority: Priority = Priority.ACTIVE
+    was_forbidden: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -225,7 +229,7 @@ def plan_reading(connection: Connection, domain: str, window: int) -> Plan:
         row = rows[key]
         if row.is_due:
             due.setdefault(key, _due(row, priority))
-        elif row.retry_at and row.problem == UNANSWERED:
+        elif row.retry_at and row.problem in {UNANSWERED, FORBIDDEN}:
             retries.append(row.retry_at)
     return Plan(list(due.values()), min(retries, default=None))
 
@@ -330,4 +334,5 @@ def _due(row: Row[Any], priority: Priority) -> DueAd:
         Preview(kind, row.preview_url, row.preview_width, row.preview_height),
         row.address,
         priority,
+        was_forbidden=row.problem == FORBIDDEN,
     )

@@ -22,6 +22,7 @@ from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveUnavailable,
     ArchiveUnreadable,
+    PreviewForbidden,
     PreviewGone,
     PreviewUnreadable,
 )
@@ -158,6 +159,8 @@ class PreviewClient:
         """Raise unless the answer can be a preview."""
         if reply.status in _GONE:
             raise PreviewGone(_("The archive no longer shows this ad."))
+        if reply.status == HTTPStatus.FORBIDDEN:
+            raise PreviewForbidden("the archive refuses this address (403)")
         if reply.status != HTTPStatus.OK:
             refuse(reply, now=self._now())
         if not reply.body:

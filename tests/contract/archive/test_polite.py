@@ -5,8 +5,9 @@ from time import monotonic
 
 import pytest
 
+from fixtures.emulator.added import NewAd
 from fixtures.emulator.behaviour import Behaviour
-from fixtures.emulator.calls import KINDS, QUESTIONS, SEARCHES
+from fixtures.emulator.calls import KINDS, PICTURES, QUESTIONS, SCRIPTS, SEARCHES
 from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.archive.pace import Lane, Pace
 from ppcfetch.errors import ArchiveBlocked, ArchiveThrottled, ArchiveUnavailable, ProxyFailed
@@ -283,3 +284,52 @@ def test_verification_respects_a_block_and_ends_it(worker, commands):
 
     assert commands.findings()["archive's answers"]["found"].startswith("23 of 23")
     assert problems(commands) == {}
+
+
+def hours_of_work(worker, hours):
+    for _ in range(hours * 2):
+        worker.work()
+        worker.passes(HOUR / 2)
+
+
+@pytest.mark.parametrize(("fault", "blocks"), [("forbidden_403", 1), ("captcha_redirect", 3)])
+def test_one_forbidden_preview_rests_the_others_only_once(worker, postgres, fault, blocks):
+    calls = worker.emulator.calls
+    calls.archive.add(NewAd(domain="a.example", advertiser="A", headline="Hats", as_picture=True))
+    calls.behave(PICTURES, Behaviour(fault=fault, domain="a.example"))
+    postgres.ask("a.example")
+
+    hours_of_work(worker, 3)
+
+    assert postgres.run("SELECT tries, strikes FROM ad_content, blocks") == [(3, blocks)]
+    calls.behave_well()
+    worker.passes(DAY)
+    worker.finish()
+    assert postgres.run("SELECT state FROM ad_content") == [("read",)]
+
+
+def test_403_for_all_previews_is_still_a_block(worker, postgres):
+    for kind in (PICTURES, SCRIPTS):
+        worker.emulator.calls.behave(kind, Behaviour(fault="forbidden_403"))
+    postgres.ask("ads-40.example")
+
+    hours_of_work(worker, 12)
+
+    assert postgres.run("SELECT strikes FROM blocks")[0].strikes >= 4
+    assert len(worker.emulator.calls.requests()["others"]) <= 20
+
+
+def test_domains_stay_in_line_while_the_hosts_of_previews_are_down(worker, postgres):
+    for kind in (PICTURES, SCRIPTS):
+        worker.emulator.calls.behave(kind, Behaviour(fault="unavailable_503"))
+    for ads in range(10, 22):
+        postgres.ask(f"ads-{ads}.example")
+
+    for _ in range(12):
+        worker.work()
+
+    [(jobs,)] = postgres.run(
+        "SELECT count(*) FROM jobs WHERE kind = 'previews' AND state = 'queued'"
+    )
+    assert 0 < jobs <= 6
+    assert postgres.run("SELECT count(*) FROM preview_backlog") == [(12,)]

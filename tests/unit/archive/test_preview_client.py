@@ -14,6 +14,7 @@ from ppcfetch.errors import (
     ArchiveThrottled,
     ArchiveUnavailable,
     PpcFetchError,
+    PreviewForbidden,
     PreviewGone,
     PreviewUnreadable,
 )
@@ -103,7 +104,7 @@ ANSWERS: list[tuple[Reply | Exception, type[PpcFetchError]]] = [
     (Reply(410), PreviewGone),
     (Reply(400, {}, b"Invalid signature"), PreviewGone),
     (Reply(302, {"location": "https://www.google.com/sorry/index"}), ArchiveBlocked),
-    (Reply(403), ArchiveBlocked),
+    (Reply(403), PreviewForbidden),
     (WALL, ArchiveBlocked),
     (Reply(429), ArchiveThrottled),
     (Reply(503), ArchiveUnavailable),
