@@ -134,11 +134,11 @@ class FakeRedis:
 
     def delete_orphans(self) -> int:
         with self.step() as state:
+            kept = {j: at for j, at in state.live.items() if at[1] in state.streams[at[0]].entries}
+            state.live = kept
             found = [(stream, one) for stream in state.streams.values() for one in stream.orphans()]
             for stream, message_id in found:
                 stream.remove(message_id)
-            kept = {j: at for j, at in state.live.items() if at[1] in state.streams[at[0]].entries}
-            state.live = kept
             return len(found)
 
     def forget_consumers(self) -> Sequence[str]:

@@ -116,6 +116,9 @@ STEPS_WITH_SHORT_PAGE = [
     ("age", 0, 0),
     ("pending", 0, 1),
 ]
+STEPS_WITH_ORPHAN = [
+    (step, 0, 0) for step in ("publish here", "receive", "receive", "lose consumer", "orphans")
+]
 
 
 @settings(
@@ -133,6 +136,7 @@ STEPS_WITH_SHORT_PAGE = [
 @example(steps=[("publish here", 0, 0), ("receive", 0, 0), ("receive", 0, 0), ("settle", 0, 0)])
 @example(steps=STEPS_WITHOUT_PAYLOAD)
 @example(steps=STEPS_WITH_SHORT_PAGE)
+@example(steps=STEPS_WITH_ORPHAN)
 def test_replies_are_the_same_after_any_sequence_of_steps_and_losses(
     real: RealRig, steps: list[tuple[str, int, int]]
 ) -> None:
