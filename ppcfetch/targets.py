@@ -7,6 +7,7 @@ domain. The two cannot be confused: domains are stored in lower case.
 
 import re
 from contextlib import suppress
+from functools import lru_cache
 
 from ppcfetch.domain_name import MAX_LENGTH, DomainName
 from ppcfetch.errors import InvalidAdvertiser, InvalidDomain
@@ -62,6 +63,7 @@ def ads_once_sql(held: str) -> str:
     return f"CAST(greatest({by_domain}, max({held}.ads), 0) AS bigint)"
 
 
+@lru_cache(maxsize=4096)
 def domain_in(*addresses: str | None) -> DomainName | None:
     """Return the domain of the first address that has one, such as ``Shop.example › Sale``."""  # noqa: RUF002
     for address in addresses:

@@ -48,7 +48,8 @@ FROM (
         ) AS ids
     FROM {{source}} AND (state <> 'waiting' OR num_nonnulls(wording, look, countries) > 0)
     GROUP BY content.advertiser_id, format, wording, headline COLLATE "C", state, source, countries,
-        CASE WHEN wording IS NULL THEN look END, split_part(landing_url, '?', 1) COLLATE "C"
+        CASE WHEN wording IS NULL THEN look END, split_part(landing_url, '?', 1) COLLATE "C",
+        named_domain
     ORDER BY last DESC NULLS LAST, ids LIMIT :most
 ) same
 CROSS JOIN LATERAL (

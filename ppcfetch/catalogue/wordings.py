@@ -102,7 +102,7 @@ def fold_ads(ads: Iterable[StoredAd]) -> Sequence[SameAds]:
     groups: dict[Hashable, list[StoredAd]] = defaultdict(list)
     looks: dict[Hashable, list[int]] = defaultdict(list)
     for stored in ads:
-        account = (stored.ad.advertiser_id, stored.ad.format)
+        account = (stored.ad.advertiser_id, stored.ad.format, _named(stored))
         content = stored.content
         if content.wording is not None:
             groups[*account, _said(content)].append(stored)
@@ -138,7 +138,8 @@ def predecessor(wording: SameAds, others: Iterable[SameAds]) -> SameAds | None:
         ended = other.last_shown
         if ended is None or not wording.advertisers & other.advertisers:
             continue
-        if started - MAX_GAP <= ended <= min(started + MAX_OVERLAP, shown - MAX_OVERLAP):
+        is_in_time = started - MAX_GAP <= ended <= min(started + MAX_OVERLAP, shown - MAX_OVERLAP)
+        if is_in_time and not _lead_apart(wording, other):
             found.append((_likeness(words, _words_of(other)), other))
     likeness, best = max(found, key=itemgetter(0), default=(0.0, None))
     return best if likeness >= SIMILAR else None
@@ -178,6 +179,16 @@ def _place(landing_url: str, domain: str) -> str | None:
     path = "".join(filter(str.isprintable, unquote(url.path))).rstrip("/") or "/"
     shown = path if host == domain else host + path.rstrip("/")
     return shown if len(shown) <= MAX_PLACE_LENGTH else shown[: MAX_PLACE_LENGTH - 1] + "…"
+
+
+def _named(stored: StoredAd) -> Hashable:
+    """Return what tells the domains apart among the ads of an advertiser's own checks."""
+    return stored.leads_to if stored.domain.advertiser_id else None
+
+
+def _lead_apart(one: SameAds, other: SameAds) -> bool:
+    ours, theirs = (set(map(_named, same.ads)) - {None} for same in (one, other))
+    return bool(ours and theirs) and ours.isdisjoint(theirs)
 
 
 def _said(content: Content) -> Hashable:

@@ -1,5 +1,6 @@
 """Which ads say the same, and which wording replaced which."""
 
+from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 
@@ -16,6 +17,7 @@ from ppcfetch.catalogue.wordings import (
     predecessor,
     wordings,
 )
+from ppcfetch.domain_name import DomainName
 from ppcfetch.folding import wording_key
 from tests.support.site import DOMAIN, NOW, an_ad
 
@@ -162,3 +164,17 @@ def test_a_change_is_shown_word_by_word(old: str, new: str, shown: str) -> None:
 )
 def test_a_landing_page_is_a_path_or_another_host(url: str | None, place: str | None) -> None:
     assert landing_page(stored(1, "Tents", landing_url=url)) == place
+
+
+@pytest.mark.parametrize(("domain", "is_same"), [("boots.example", True), ("bikes.example", False)])
+def test_an_advertisers_ads_for_another_domain_are_neither_copies_nor_rewordings(domain, is_same):
+    def of_advertiser(number, headline, leads_to, **ad):
+        found = stored(number, headline, landing_url=f"https://{leads_to}/", **ad)
+        return replace(found, domain=DomainName(found.ad.advertiser_id))
+
+    new = of_advertiser(0, "Sale, up to 60% off", "boots.example", first_shown=NOW - 9 * DAY)
+    copy = of_advertiser(1, "Sale, up to 60% off", domain)
+    old = of_advertiser(10, "Sale, up to 45% off", domain)
+
+    assert counts(fold_ads([new, copy])) == ([2] if is_same else [1, 1])
+    assert bool(predecessor(SameAds((new,)), [SameAds((old,))])) is is_same
