@@ -95,11 +95,13 @@ def json_object(text: str) -> dict[str, Any] | None:
 def json_records(text: str) -> Sequence[Line]:
     """Return as JSON Lines a document that is a list of objects, or has some as the API's do."""
     value = _json(text)
-    records = []
+    records, others = [], []
     for part in value.values() if isinstance(value, dict) and "domain" not in value else [value]:
         if part and isinstance(part, list) and all(isinstance(one, dict) for one in part):
             records += part
-    return list(enumerate(map(json.dumps, records), 1))
+        elif isinstance(part, list):
+            others += part
+    return list(enumerate(map(json.dumps, records + others), 1)) if records else []
 
 
 def json_rows(lines: Iterable[Line], sample: Sequence[Line]) -> Iterator[Row]:

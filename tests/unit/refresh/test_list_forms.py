@@ -272,3 +272,10 @@ def test_an_attachment_is_named_as_not_read():
     [note] = Read(message.as_bytes()).list.notes
 
     assert "“rivals.csv”" in note
+
+
+def test_domains_in_a_json_list_beside_records_are_reported():
+    found = Read(json.dumps({"rivals": ["elm.example"], "rows": [{"domain": one} for one in BOTH]}))
+
+    assert found.domains == BOTH
+    assert "elm.example" in found.refused
