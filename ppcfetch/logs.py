@@ -13,6 +13,8 @@ import structlog
 MAX_VALUE_LENGTH = 2_000
 WARNING = logging.WARNING
 _CREDENTIALS = re.compile(r"(?<=://)[^/\s@]*:[^/\s@]*(?=@)")
+_REPORT_LINK = re.compile(r"(?<=/reports/)[0-9a-f]{16,}")
+"""Gunicorn quotes the path of a request that it cannot handle."""
 
 _ENCODER = json.JSONEncoder(ensure_ascii=True, default=repr)
 """Created once: a job writes two lines, and creating it costs more than using it."""
@@ -83,7 +85,7 @@ def _completing(context: dict[str, object]) -> Any:
         if "exc_info" in event:
             event = structlog.processors.format_exc_info(logger, method, event)
         for name, value in event.items():
-            if isinstance(value, str) and (len(value) > MAX_VALUE_LENGTH or "://" in value):
+            if isinstance(value, str) and (len(value) > MAX_VALUE_LENGTH or "/" in value):
                 event[name] = _shown(value)
         return event
 
@@ -105,7 +107,7 @@ def _shown(value: str) -> str:
 
     A trace ends with its reason.
     """
-    hidden = without_passwords(value)
+    hidden = _REPORT_LINK.sub("***", without_passwords(value))
     if len(hidden) <= MAX_VALUE_LENGTH:
         return hidden
     half = MAX_VALUE_LENGTH // 2

@@ -8,6 +8,7 @@ from web import (
     account,
     api,
     brands,
+    evidence,
     lists,
     messages,
     ops,
@@ -15,6 +16,7 @@ from web import (
     pages,
     password_links,
     pictures,
+    reports,
 )
 from web.config import SiteConfig
 from web.domain_page import views
@@ -69,6 +71,8 @@ def create_app(services: Services, site: SiteConfig) -> Flask:
         brands,
         lists,
         pictures,
+        evidence,
+        reports,
         api,
         account,
         own_account,

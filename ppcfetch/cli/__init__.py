@@ -23,6 +23,7 @@ _LISTED = {
     "import": ("import_list:import_list", "Refresh the outdated domains in a file."),
     "show": ("results:show", "Show what is stored of domains."),
     "export": ("results:export", "Write stored ads as CSV or JSON Lines."),
+    "evidence": ("evidence:evidence", "Write an advertiser's ads and pictures to a ZIP."),
     "status": ("status:status", "Show alarms, pools and egresses."),
     "explain": ("explain:explain", "Say where a job is and what happens next."),
     "jobs": ("jobs:jobs", "List jobs, newest first."),

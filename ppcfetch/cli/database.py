@@ -1,16 +1,11 @@
 """`ppcfetch db`, `backup` and `restore`: the whole database."""
 
-import os
-from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import asdict
 from pathlib import Path
-from tempfile import NamedTemporaryFile
-from typing import IO
 
 import click
 
-from ppcfetch.cli.terminal import json_option, naming, print_json
+from ppcfetch.cli.terminal import json_option, naming, new_file, print_json
 from ppcfetch.database import migrate
 from ppcfetch.database.backup import back_up, verify
 from ppcfetch.database.backup import restore as restore_from
@@ -76,7 +71,7 @@ def backup(file: Path, *, as_json: bool) -> None:
     Only your user can read the file, since it holds e-mail addresses and password hashes. An older
     FILE is replaced when the new one is complete. Redis needs no backup.
     """
-    with running_database(load_settings()) as url, naming(file), _new_file(file) as out:
+    with running_database(load_settings()) as url, naming(file), new_file(file) as out:
         made = back_up(url, out)
     if as_json:
         print_json({"file": str(file), "bytes": file.stat().st_size, **asdict(made)})
@@ -107,19 +102,3 @@ def restore(file: Path, *, check: bool = False, as_json: bool) -> None:
         click.echo(f"The backup is intact: {made.rows:,} rows as they were at {made.made_at}.")
     else:
         click.echo(f"Restored {made.rows:,} rows as they were at {made.made_at}.")
-
-
-@contextmanager
-def _new_file(path: Path) -> Iterator[IO[bytes]]:
-    """Write a file that only its owner can read, completely or not at all."""
-    with NamedTemporaryFile(
-        dir=path.absolute().parent, prefix=f"{path.name}.", suffix=".part", delete=False
-    ) as file:
-        try:
-            yield file
-            file.flush()
-            os.fsync(file.fileno())
-            Path(file.name).replace(path)
-        except BaseException:
-            Path(file.name).unlink(missing_ok=True)
-            raise

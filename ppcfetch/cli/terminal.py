@@ -8,6 +8,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import date, datetime, timedelta
 from pathlib import Path
+from tempfile import NamedTemporaryFile
+from typing import IO
 
 import click
 import structlog
@@ -68,6 +70,22 @@ def naming(file: Path) -> Iterator[None]:
         raise
     except PpcFetchError as error:
         raise PpcFetchError(f"{file}: {error}") from None
+
+
+@contextmanager
+def new_file(path: Path) -> Iterator[IO[bytes]]:
+    """Write a file that only its owner can read, completely or not at all."""
+    with NamedTemporaryFile(
+        dir=path.absolute().parent, prefix=f"{path.name}.", suffix=".part", delete=False
+    ) as file:
+        try:
+            yield file
+            file.flush()
+            os.fsync(file.fileno())
+            Path(file.name).replace(path)
+        except BaseException:
+            Path(file.name).unlink(missing_ok=True)
+            raise
 
 
 def console() -> Console:

@@ -20,6 +20,9 @@ from ppcfetch.targets import domain_in
 MAX_EARLIER = 20
 """How many earlier wordings the page of an ad shows unfolded. All of them are kept."""
 
+CAPTURED_AT = "CASE WHEN state = 'read' THEN read_at ELSE captured_at END"
+"""When the words and the picture in a row of `ad_content` were read, whatever failed since."""
+
 
 @dataclass(frozen=True, slots=True)
 class Reading:
@@ -34,10 +37,11 @@ class Reading:
 
 
 _WORDS = tuple(field.name for field in fields(Words))
+_EXTRAS = ("display_url", "business", "call_to_action", "sitelinks", "video_id")
 _TRANSCRIPTION = ("to_transcribe", "transcribe_at", "picture_text")
 _KEPT = (*_WORDS, "source", "picture", "look", *_TRANSCRIPTION, "earlier")
 """The columns that outlive a failure."""
-_TRY = ("state", "problem", "tries", "read_at", "read_from", "asked_at", "priority")
+_TRY = ("state", "problem", "tries", "read_at", "captured_at", "read_from", "asked_at", "priority")
 _COLUMNS = (*_KEPT, *_TRY, "wording", "named_domain")
 
 _STORE_PICTURES = text("""
@@ -61,7 +65,9 @@ LIMIT 1
 """)  # noqa: S608 -- our own names
 
 _HELD = text(f"""
-SELECT advertiser_id, creative_id, tries, read_from, asked_at, {", ".join(_KEPT)} FROM ad_content
+SELECT advertiser_id, creative_id, tries, read_from, asked_at, {", ".join(_KEPT)},
+    {CAPTURED_AT} AS captured_at
+FROM ad_content
 WHERE domain = :domain AND creative_id = ANY(CAST(:creatives AS text[]))
 ORDER BY advertiser_id, creative_id
 FOR UPDATE
@@ -74,6 +80,14 @@ VALUES (:domain, :advertiser_id, :creative_id, {", ".join(f":{name}" for name in
 ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET
     {", ".join(f"{name} = excluded.{name}" for name in (*_COLUMNS, "search"))}
 """)  # noqa: S608 -- our own names
+
+# A picture that is locked is being pruned, and waiting for it would deadlock.
+_NOTE_REPLACED = text("""
+INSERT INTO earlier_pictures (advertiser_id, creative_id, picture, captured_at, replaced_at)
+SELECT :advertiser_id, :creative_id, hash, :captured_at, :now
+FROM pictures WHERE hash = :picture FOR KEY SHARE SKIP LOCKED
+ON CONFLICT DO NOTHING
+""")
 
 _NOTHING: Mapping[str, Any] = {
     **dict.fromkeys(_KEPT),
@@ -118,7 +132,10 @@ def store_readings(connection: Connection, domain: str, readings: Sequence[Readi
     stored = []
     for reading in sorted(readings, key=lambda one: (one.ad.advertiser_id, one.ad.creative_id)):
         advertiser, creative = reading.ad.advertiser_id, reading.ad.creative_id
-        row = _row(held.get((advertiser, creative)), reading, now)
+        before = held.get((advertiser, creative))
+        row = _row(before, reading, now)
+        if before and before["picture"] not in {None, row["picture"]}:
+            connection.execute(_NOTE_REPLACED, {**before, "now": now})
         key = {"domain": domain, "advertiser_id": advertiser, "creative_id": creative}
         stored.append({**key, **row, "named_domain": named_domain(domain, row)})
     connection.execute(_STORE, stored)
@@ -179,6 +196,7 @@ def _row(held: Mapping[str, Any] | None, reading: Reading, now: datetime) -> dic
         "problem": reading.problem,
         "tries": 0 if reading.content else 1 + (before["tries"] if held and is_same else 0),
         "read_at": now,
+        "captured_at": None if reading.state is ContentState.READ else before.get("captured_at"),
         "read_from": reading.ad.address,
         "asked_at": None,
         "priority": int(Priority.OPENED) if before.get("asked_at") else _priority(reading.ad),
@@ -215,10 +233,15 @@ def _earlier(before: Mapping[str, Any], after: Mapping[str, Any], now: datetime)
     """Return what an ad said before, oldest first."""
     said = {name: before[name] for name in ("headline", "description")}
     said["description"] = said["description"] or before["picture_text"] or None
+    is_exact = before["source"] == after["source"] == Source.SCRIPT
+    compared = ("landing_url", "picture_text", *(_EXTRAS if is_exact else ()))
     is_kept = says_the_same(before, after) and all(
-        not before[name] or before[name] == after[name] for name in ("landing_url", "picture_text")
+        not before[name] or before[name] == after[name] for name in compared
     )
-    if is_kept or not (any(said.values()) or before["landing_url"]):
+    has_said = any(said.values()) or any(before[name] for name in ("landing_url", *_EXTRAS))
+    if is_kept or not has_said:
         return list(before["earlier"])
     rest = {name: before[name] for name in _WORDS if before[name]}
+    rest["words_from"] = before["source"] or Source.PICTURE
+    rest["captured_at"] = before["captured_at"] and before["captured_at"].isoformat()
     return [*before["earlier"], {**rest, **said, "until": now.isoformat()}]

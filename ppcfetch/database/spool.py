@@ -13,7 +13,7 @@ from ppcfetch.errors import Unavailable
 MAX_READ_BYTES = 1_048_576
 
 
-def spooled(parts: Generator[bytes]) -> Iterator[bytes]:
+def spooled(parts: Generator[bytes]) -> Generator[bytes]:
     """Yield the bytes of `parts`, which runs in a thread and never waits for the reader.
 
     What the reader has not taken yet is in a temporary file. An error of `parts` is raised after

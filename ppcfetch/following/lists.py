@@ -58,6 +58,8 @@ _NAMED = text("SELECT id FROM lists WHERE user_id = :user AND name = :name")
 _CHANGE = text("""
 UPDATE lists SET name = :name, shared = :shared, refresh_every = :refresh_every WHERE id = :list
 """)
+# For good: sharing the list again must not revive the links.
+_END_REPORTS = text("DELETE FROM reports WHERE list_id = :list AND user_id <> :user")
 _NAMES = text("SELECT domain FROM list_domains WHERE list_id = :list")
 _DELETE = text("DELETE FROM lists WHERE id = :list")
 _OWNED = text("SELECT count(*) FROM lists WHERE user_id = :user")
@@ -162,6 +164,8 @@ class PostgresLists:
             with translated(), self._writing.begin() as connection:
                 _require_owner(connection, list_id, user_id)
                 connection.execute(_CHANGE, values)
+                if not shared:
+                    connection.execute(_END_REPORTS, {"list": list_id, "user": user_id})
         except exc.IntegrityError:
             raise _taken(name) from None
 

@@ -53,6 +53,13 @@ def followed_by(person: str, list_id: str = "NULL") -> str:
     """
 
 
+def listed_for(person: str) -> str:
+    """Return a query of the domains in each list that a person sees. Its rows can be locked."""
+    return f"""
+    SELECT list_id, domain FROM ({visible_to(person)}) seen JOIN list_domains ON list_id = seen.id
+    """
+
+
 def is_wanted(domain: str) -> str:
     """Return the condition that anybody wants a domain."""
     return f"EXISTS (SELECT FROM ({WANTED}) wanted_by WHERE wanted_by.domain = {domain})"

@@ -27,6 +27,9 @@ class Verdict(StrEnum):
     OTHER = "other"
 
 
+MARKED_OTHER = "SELECT domain, advertiser_id FROM verdicts WHERE verdict = 'other'"
+"""The advertisers that anybody has marked as somebody else, and for which domains."""
+
 _IS_OPERATOR = text("SELECT operator FROM users WHERE id = :user")
 _ABOUT = "domain = :domain AND advertiser_id = :advertiser"
 _ADVERTISES = text(f"SELECT true FROM domain_advertisers WHERE {_ABOUT}")

@@ -19,6 +19,7 @@ from ppcfetch.accounts.account_mail import lasting_failure
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.database.engine import NO_ROOM, translated
 from ppcfetch.errors import PpcFetchError, StreamUnavailable
+from ppcfetch.evidence.kept import marked_for, read_kept_space
 from ppcfetch.operations.ledger import Kind, Ledger, read_books
 from ppcfetch.operations.monitoring.alarm_news import Post, news_of
 from ppcfetch.operations.planned_waiting import waits_as_planned
@@ -251,6 +252,7 @@ def causes(
     lease: timedelta,
     egresses: Sequence[str],
     folder: Path | None = None,
+    pictures_mb: int = 1024,
 ) -> dict[str, Cause]:
     """Return all causes by the names of their alarms.
 
@@ -269,6 +271,7 @@ def causes(
     found["mail_fails"] = partial(_failing_mail, engine)
     found["redis_away"] = partial(_refusing_redis, redis)
     found["disk_full"] = partial(_full_disk, engine, folder)
+    found["evidence_large"] = partial(_large_evidence, engine, pictures_mb)
     found["archive_away"] = partial(_silent_archive, engine, inspector, egresses)
     found["archive_changed"] = partial(_changed_archive, engine)
     return found
@@ -395,6 +398,19 @@ def _full_disk(engine: Engine, folder: Path | None) -> Problem | None:
             _FULL, {"begin": f"{NO_ROOM}%", "pools": list(map(str, Pool))}
         )
     return Problem(f"{refused}; checks continue once there is room") if refused else None
+
+
+def _large_evidence(engine: Engine, pictures_mb: int) -> Problem | None:
+    with translated(), engine.connect() as connection:
+        kept = read_kept_space(connection)
+        if kept is None or kept.bytes <= pictures_mb * 2**20:
+            return None
+        domain = marked_for(connection, kept.largest)
+    return Problem(
+        f"pictures that are kept as evidence take {kept.bytes / 2**20:,.0f} MiB, the most for"
+        f" {kept.largest}, marked as somebody else for {domain}; raise PPCFETCH_PICTURES_MB if the"
+        " disk has room, or remove such verdicts"
+    )
 
 
 def _silent_archive(

@@ -12,7 +12,9 @@ _SET = text("""
 UPDATE advertisers SET hidden = :hidden, name = CASE WHEN NOT :hidden THEN name END
 WHERE advertiser_id = :advertiser
 """)
-_FORGET = text("DELETE FROM ad_details WHERE advertiser_id = :advertiser")
+_FORGET = text("""
+UPDATE ad_details SET details = details - 'payer' WHERE advertiser_id = :advertiser
+""")
 _FORGET_FINDINGS = text("UPDATE brand_findings SET name = NULL WHERE target = :advertiser")
 # A message that waits for another attempt has its text in the checkpoint. It is written anew.
 _REWRITE_MESSAGES = text("""

@@ -2,7 +2,7 @@
 
 docs/operations.md lists the retention time of every table. The last fetch and the last complete one
 of a domain with ads stay for ever, because its page shows them. Ads may name a fetch that has been
-deleted: the numbers still tell older from newer.
+deleted: the numbers still tell older from newer, and `fetch_times` says when it ended.
 """
 
 import time
@@ -14,6 +14,7 @@ from functools import partial
 from sqlalchemy import Engine, TextClause, text
 
 from ppcfetch.database.engine import translated
+from ppcfetch.evidence.kept import KEPT_PICTURES
 from ppcfetch.following.scope import is_kept, is_wanted
 from ppcfetch.suggestions.forgetting import prune_suggestions
 
@@ -29,7 +30,7 @@ class RetentionPolicy:
     batch: int = 1000
     """The most rows of one kind that are looked at or deleted at once."""
     picture_bytes: int = 2**30
-    """Disk space for all pictures. Those of lists and watched domains go last."""
+    """Disk space for pictures that are no evidence. Those of lists and watched domains go last."""
 
 
 _PAGE_LOG = text("""
@@ -113,8 +114,15 @@ FOR UPDATE SKIP LOCKED
 """)
 
 _FETCHES = text("""
-DELETE FROM fetches WHERE id = ANY(CAST(:ids AS bigint[])) AND state <> 'active'
-    AND NOT EXISTS (SELECT FROM jobs WHERE jobs.id = fetches.job_id)
+WITH deleted AS (
+    DELETE FROM fetches WHERE id = ANY(CAST(:ids AS bigint[])) AND state <> 'active'
+        AND NOT EXISTS (SELECT FROM jobs WHERE jobs.id = fetches.job_id)
+    RETURNING id, finished_at, found
+), noted AS (
+    INSERT INTO fetch_times SELECT id, finished_at FROM deleted WHERE found > 0
+    ON CONFLICT DO NOTHING
+)
+SELECT id FROM deleted
 """)
 
 _DOMAINS = text("""
@@ -133,14 +141,17 @@ DELETE FROM audit WHERE id IN (
 # Pictures of the last hour go after all others: somebody may be looking at them, or their words are
 # not read yet. Those of a whole day could fill the space, and push out all of watched domains.
 # A hundredth more is freed, so that not every sweep has to sort all pictures.
+# Evidence does not count, since it could leave no room for any other picture.
 _PICTURES = text(f"""
-WITH used AS MATERIALIZED (
-    SELECT coalesce(sum(octet_length(body)), 0) - :bytes AS excess FROM pictures
+WITH evidence AS MATERIALIZED ({KEPT_PICTURES}), ordinary AS NOT MATERIALIZED (
+    SELECT * FROM pictures WHERE NOT EXISTS (SELECT FROM evidence WHERE picture = hash)
+), used AS MATERIALIZED (
+    SELECT coalesce(sum(octet_length(body)), 0) - :bytes AS excess FROM ordinary
 ), oldest AS MATERIALIZED (
     SELECT hash, octet_length(body) AS bytes, sum(octet_length(body)) OVER (
         ORDER BY stored_at > now() - interval '1 hour', is_wanted NULLS FIRST, stored_at, hash
     ) AS freed
-    FROM pictures LEFT JOIN (
+    FROM ordinary LEFT JOIN (
         SELECT picture, bool_or(is_wanted) AS is_wanted
         FROM ad_content JOIN (
             SELECT domain, {is_wanted("domains.domain")} AS is_wanted FROM domains
@@ -148,7 +159,7 @@ WITH used AS MATERIALIZED (
             OFFSET 0
         ) listed USING (domain)
         WHERE picture IS NOT NULL GROUP BY picture
-    ) kept ON kept.picture = pictures.hash
+    ) kept ON kept.picture = ordinary.hash
     WHERE (SELECT excess FROM used) > 0
     ORDER BY freed LIMIT :count
 )
@@ -244,7 +255,7 @@ class Pruner:
             ids, domains = {"ids": [row.id for row in ripe]}, {row.domain for row in ripe}
             connection.execute(_JOBS_OF_FETCHES, ids)
             locked = connection.scalars(_LOCK_DOMAINS, {"domains": sorted(domains)}).all()
-            deleted = connection.execute(_FETCHES, ids).rowcount
+            deleted = len(connection.execute(_FETCHES, ids).all())
             return deleted + connection.execute(_DOMAINS, {"domains": locked}).rowcount
 
     def _prune_advertisers(self) -> int:

@@ -99,6 +99,7 @@ def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarm
             lease=lease,
             egresses=settings.egresses,
             folder=folder if settings.database_url is None and folder.is_dir() else None,
+            pictures_mb=settings.pictures_mb,
         ),
         patience=lease,
         post=poster(settings),

@@ -1,6 +1,6 @@
 """What the site is made of: reads apart from writes, and no archive client."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Generator, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from datetime import timedelta
@@ -18,6 +18,7 @@ from ppcfetch.accounts.users import EmailAddress, Users
 from ppcfetch.brands.alerts import Alerts
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.content.request import ContentRequests
+from ppcfetch.evidence.bundle import write_evidence
 from ppcfetch.following.lists import PostgresLists
 from ppcfetch.following.verdicts import PostgresVerdicts
 from ppcfetch.following.visits import Visits
@@ -31,6 +32,7 @@ from ppcfetch.redis.keys import Keys
 from ppcfetch.refresh.postgres.bulk_request import PostgresImports
 from ppcfetch.refresh.postgres.fetches import PostgresFetches
 from ppcfetch.refresh.postgres.requesters import PostgresRequesters
+from ppcfetch.reports.links import ReportLinks
 from ppcfetch.settings import Settings
 from ppcfetch.suggestions.request import SuggestionRequests
 from ppcfetch.wiring.addresses import find_addresses
@@ -78,6 +80,8 @@ class Services:
     can_mail: Callable[[str], bool] | None = None
     """Asks the mail server whether it can send to such an address."""
     console: Console | None = None
+    write_evidence: Callable[..., Generator[bytes]] | None = None
+    reports: ReportLinks | None = None
     suggestions: SuggestionRequests | None = None
     alerts: Alerts | None = None
 
@@ -130,5 +134,7 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             account_mail=AccountMail(writing),
             can_mail=None if mail_server is None else partial(can_send_to, mail_server),
             console=make_console(settings, reading, writing, clients),
+            write_evidence=partial(write_evidence, reading),
+            reports=ReportLinks(writing),
             limiter_storage=addresses.redis,
         )

@@ -29,6 +29,7 @@ OPTIONAL = {
     "redis-server",
     "systemd-analyze",
     "tesseract",
+    "unzip",
     "valkey-server",
 }
 

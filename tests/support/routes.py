@@ -149,6 +149,10 @@ ROUTES: Mapping[str, Route] = {
     "domains.stop": private(f"/domains/{BUSY}/stop", "domains", "fetches", "jobs"),
     "domains.watch": private(f"/domains/{BUSY}/watch", "watches"),
     "domains.unwatch": private(f"{ADDRESS}/unwatch", "watches"),
+    "evidence.complete": private(f"/advertisers/{ADVERTISER}/evidence", "jobs", what="countries"),
+    "evidence.of_ad": Route(f"{AD}/evidence.zip", is_private=True),
+    "evidence.of_advertiser": Route(f"/advertisers/{ADVERTISER}/evidence.zip", is_private=True),
+    "evidence.prepare": Route(f"/advertisers/{ADVERTISER}/evidence", is_private=True),
     "health.livez": Route("/livez"),
     "health.metrics": METRICS,
     "health.readyz": Route("/readyz"),
@@ -156,7 +160,7 @@ ROUTES: Mapping[str, Route] = {
     "own_account.delete": private(
         "/account/delete",
         *("api_keys", "followers", "list_domains", "lists", "sessions", "subscriptions"),
-        *("brand_alerts", "brand_findings", "users", "visits", "watches"),
+        *("brand_alerts", "brand_findings", "reports", "users", "visits", "watches"),
         current=PASSWORD,
     ),
     "own_account.delete_key": private("/account/keys/1000/delete", "api_keys"),
@@ -178,7 +182,7 @@ ROUTES: Mapping[str, Route] = {
     ),
     "lists.remove": private("/lists/5/remove", "list_domains", domains=BUSY),
     "lists.change": private("/lists/5/change", "lists", refresh="weekly"),
-    "lists.delete": private("/lists/5/delete", "list_domains", "lists"),
+    "lists.delete": private("/lists/5/delete", "list_domains", "lists", "reports"),
     "lists.check": private("/lists/5/check", "domains", "fetches", "jobs"),
     "lists.review": Route("/lists/5/review", is_private=True),
     "lists.judge": private(
@@ -232,6 +236,14 @@ ROUTES: Mapping[str, Route] = {
     "passwords.show_forgotten": Route("/password"),
     "passwords.show_new": Route(f"/password/{LINK}"),
     "pages.watch_feed": Route(f"/watch/{FEED}.json"),
+    "reports.compose": Route(f"/lists/5/report?client={DOMAIN}", is_private=True),
+    "reports.revoke": private("/lists/5/report/links/3/revoke", "reports"),
+    "reports.share": private(
+        "/lists/5/report/links",
+        "reports",
+        **{"client": BUSY, "from": "2024-01-01", "to": "2024-01-31"},
+    ),
+    "reports.show": Route("/reports/secret"),
     "watch_list.add": private(
         "/watch", "watches", "domains", "fetches", "followers", "jobs", domains="new.example"
     ),
@@ -261,7 +273,11 @@ _LINK = "INSERT INTO password_links VALUES (:hash, :user, now() + interval '1 ho
 
 DOWNLOAD = ROUTES["domains.download"]
 PAGES = tuple(
-    route for route in ROUTES.values() if route.changes is None and route not in (DOWNLOAD, METRICS)
+    route
+    for route in ROUTES.values()
+    if route.changes is None
+    and not route.address.endswith(".zip")
+    and route not in (DOWNLOAD, METRICS)
 )
 ADDRESSES = (
     *(page.address for page in PAGES),
@@ -299,6 +315,12 @@ def store_examples(site: Site) -> None:
     for path in (f"{ADDRESS}/watch", f"/domains/{BUSY}/refresh"):
         assert send(ada, path, "/account").status_code == 303
     store_list(site, str(DOMAIN), BUSY, "unread.example")
+    site.run(
+        "INSERT INTO reports"
+        " VALUES (3, :ada, 5, :client, current_date - 9, current_date, 'secret')",
+        ada=ADA.id,
+        client=str(DOMAIN),
+    )
 
 
 def store_list(site: Site, *domains: str) -> None:

@@ -38,11 +38,12 @@ ALWAYS_OPEN = frozenset(
         "passwords.show_forgotten",
         "passwords.show_new",
         "pictures.show",
+        "reports.show",
     }
 )
 """Also if pages can only be read by people who are signed in.
 
-The address of a picture or of a person's feed is known only to those who were meant to see it.
+The address of a picture, a report or a person's feed is known only to those meant to see it.
 """
 PUBLIC = ALWAYS_OPEN | frozenset(
     {
@@ -108,6 +109,10 @@ SIGNED_IN = frozenset(
         "domains.stop",
         "domains.unwatch",
         "domains.watch",
+        "evidence.complete",
+        "evidence.of_ad",
+        "evidence.of_advertiser",
+        "evidence.prepare",
         "lists.add",
         "lists.cancel",
         "lists.change",
@@ -140,6 +145,9 @@ SIGNED_IN = frozenset(
         "pages.request_details",
         "pages.request_name_search",
         "pages.request_preview",
+        "reports.compose",
+        "reports.revoke",
+        "reports.share",
         "watch_list.add",
         "watch_list.check",
         "watch_list.download",

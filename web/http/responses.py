@@ -18,6 +18,8 @@ POLICY = (
 YEAR_SECONDS = 365 * 24 * 60 * 60
 GIVEN_ID = re.compile(r"[0-9A-Za-z-]{8,64}")
 QUIET_PATHS = frozenset({"/livez", "/metrics", "/readyz"})
+SECRET_PATH = "/reports/"  # noqa: S105 - what follows it is the secret
+UNLISTED = {"Referrer-Policy": "no-referrer", "X-Robots-Tag": "noindex, nofollow, noarchive"}
 COMPRESSED_TYPES = frozenset(
     {
         "application/atom+xml",
@@ -72,6 +74,8 @@ def install(app: Flask, *, https: bool) -> None:
     def complete(response: Response) -> Response:
         _compress(response)
         response.headers.update(headers)
+        if request.path.startswith(SECRET_PATH):
+            response.headers.update(UNLISTED)
         response.headers["X-Request-ID"] = request_id()
         _log(response)
         return response

@@ -6,6 +6,7 @@ from flask import request
 from werkzeug.exceptions import RequestEntityTooLarge
 
 from web.http.forms import SAFE_METHODS
+from web.http.responses import SECRET_PATH
 from web.rendering.formatting import safe_path
 
 SIGNING_IN = frozenset(
@@ -33,6 +34,8 @@ def here() -> str | None:
 
     A form and a part of a page were requested by a page, which the browser names.
     """
+    if request.path.startswith(SECRET_PATH):
+        return None  # an error page would put the secret in its link to sign in
     if request.endpoint in SIGNING_IN:
         return safe_path(_passed_on(), "") or None
     if request.method not in SAFE_METHODS or "HX-Request" in request.headers:

@@ -15,6 +15,8 @@ from ppcfetch.catalogue.wordings import SameAds, fold_ads
 LOOKED_AT = 60
 """Newest ads of the advertiser among which equal and other ones are looked for."""
 
+_EXTRAS = ("display_url", "business", "call_to_action")
+
 _CHECKS = text("SELECT id, finished_at FROM fetches WHERE id = ANY(CAST(:ids AS bigint[]))")
 
 _CONTENT = text("""
@@ -43,6 +45,8 @@ class EarlierWords:
     until: datetime
     """When we noticed that it says something else."""
     landing_url: str | None = None
+    extras: str = ""
+    """Its display URL, business, button and sitelinks."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,6 +107,7 @@ def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdP
                 one["description"],
                 datetime.fromisoformat(one["until"]),
                 one.get("landing_url"),
+                " · ".join(filter(None, [*map(one.get, _EXTRAS), *one.get("sitelinks", ())])),
             )
             for one in (said.earlier if said else ())
         ],

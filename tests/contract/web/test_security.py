@@ -50,7 +50,8 @@ GUARDS = {
 
 
 def assert_guarded(headers: dict[str, str]) -> None:
-    assert {name: headers.get(name) for name in GUARDS} == GUARDS
+    stricter = {"Referrer-Policy": "no-referrer"} if "X-Robots-Tag" in headers else {}
+    assert {name: headers.get(name) for name in GUARDS} == GUARDS | stricter
 
 
 def test_a_proxy_that_the_settings_do_not_mention_is_counted(site: Site) -> None:

@@ -1,0 +1,66 @@
+"""`ppcfetch evidence`: what is stored of an advertiser, as a ZIP to hand over."""
+
+import signal
+import sys
+from collections.abc import Generator
+from contextlib import ExitStack, closing
+from hashlib import sha256
+from pathlib import Path
+
+import click
+
+from ppcfetch.cli.terminal import json_option, naming, new_file, print_json
+from ppcfetch.evidence.bundle import write_evidence
+from ppcfetch.settings import load_settings
+from ppcfetch.targets import parse_advertiser
+from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE, find_addresses, is_invented
+from ppcfetch.wiring.connections import open_engine
+
+
+@click.command()
+@click.argument("advertiser")
+@click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
+@click.option("--ad", metavar="ID", help="Include only this ad.")
+@click.option("--force", is_flag=True, help="Replace FILE if it exists.")
+@json_option
+def evidence(advertiser: str, file: Path, *, ad: str | None, force: bool, as_json: bool) -> None:
+    """Write the stored ads of ADVERTISER, an ID or its link in the archive, to the ZIP FILE.
+
+    FILE appears only once it is complete. Nothing is requested from the archive.
+    """
+    advertiser_id = parse_advertiser(advertiser).name
+    with naming(file):
+        if file == Path("-") or (file.exists() and not file.is_file()):
+            raise click.UsageError("FILE must be a regular file, such as evidence.zip")
+        if file.exists() and not force:
+            raise click.UsageError(f"{file} exists: choose another name, or use --force")
+    settings = load_settings()
+    with ExitStack() as stack:
+        # A plain kill would leave the unfinished file behind.
+        before = signal.signal(signal.SIGTERM, lambda number, _frame: sys.exit(128 + number))
+        stack.callback(signal.signal, signal.SIGTERM, before)
+        url = find_addresses(settings).database
+        engine = open_engine(stack, url, "ppcfetch evidence", size=1, read_only=True)
+        parts = write_evidence(
+            engine, advertiser_id, ad, archive=PUBLIC_ARCHIVE, invented=is_invented(settings)
+        )
+        digest = _save(parts, file)
+    size = file.stat().st_size
+    if as_json:
+        print_json({"file": str(file), "bytes": size, "sha256": digest})
+    else:
+        click.echo(f"Wrote {file} ({size / 2**20:,.1f} MiB). Unpack it and open index.html.")
+        click.echo(f"SHA-256 of the ZIP: {digest}")
+
+
+def _save(parts: Generator[bytes], file: Path) -> str:
+    """Write the file and return its SHA-256."""
+    with closing(parts):
+        first = next(parts)  # an unknown advertiser is no fault of the file
+        digest = sha256(first)
+        with naming(file), new_file(file) as out:
+            out.write(first)
+            for part in parts:
+                digest.update(part)
+                out.write(part)
+    return digest.hexdigest()

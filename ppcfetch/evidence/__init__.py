@@ -1,0 +1,1 @@
+"""Evidence: all that is stored of an ad or an advertiser, as one file to hand over."""

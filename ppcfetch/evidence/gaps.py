@@ -1,0 +1,91 @@
+"""What the evidence of an advertiser still lacks, and having that read."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.content.request import ADS_AT_ONCE, JOBS_AT_ONCE, ContentRequests
+from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import NotAllowedNow
+
+_STORED = text("SELECT max(ads) FROM domain_advertisers WHERE advertiser_id = :advertiser")
+
+# An ad is read if it is under any of its targets.
+_GAPS = text(f"""
+WITH each AS MATERIALIZED (
+    SELECT creative_id, min(domain) AS domain, max(last_shown) AS last_shown,
+        bool_and(coalesce(is_unread, true)) AS is_unread, bool_or(asked_at IS NOT NULL) AS is_asked,
+        creative_id NOT IN (
+            SELECT creative_id FROM ad_details WHERE advertiser_id = :advertiser
+        ) AS lacks_countries,
+        creative_id IN (
+            SELECT subject FROM jobs
+            WHERE kind = 'details' AND state IN ('queued', 'running') AND kind <> 'walk'
+        ) AS has_job
+    FROM ads LEFT JOIN LATERAL (
+        SELECT asked_at, state = 'waiting'
+            OR state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_unread
+        FROM ad_content
+        WHERE domain = ads.domain AND advertiser_id = :advertiser AND creative_id = ads.creative_id
+        OFFSET 0
+    ) said ON true
+    WHERE advertiser_id = :advertiser GROUP BY creative_id
+)
+SELECT count(*) FILTER (WHERE is_unread), count(*) FILTER (WHERE lacks_countries),
+    count(*) FILTER (WHERE is_asked OR has_job),
+    ARRAY(
+        SELECT ARRAY[domain, creative_id] FROM each WHERE is_unread AND NOT is_asked
+        ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {ADS_AT_ONCE}
+    ),
+    ARRAY(
+        SELECT creative_id FROM each WHERE lacks_countries AND NOT has_job
+        ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {JOBS_AT_ONCE}
+    )
+FROM each
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class Gaps:
+    """Ads of an advertiser about which the archive may know more than we do."""
+
+    advertiser_id: str
+    unread: int
+    """Never read, or their picture was pruned."""
+    without_countries: int
+    under_way: int
+    next_unread: Sequence[tuple[str, str]]
+    """The target and the ID of those that one request covers."""
+    next_countries: Sequence[str]
+
+
+def count_at_least(connection: Connection, advertiser_id: str) -> int:
+    """Return a lower bound of an advertiser's ads, at a cost that does not depend on them."""
+    return connection.scalar(_STORED, {"advertiser": advertiser_id.replace("\0", "")}) or 0
+
+
+def read_gaps(connection: Connection, advertiser_id: str) -> Gaps:
+    """Return what is missing."""
+    return Gaps(advertiser_id, *connection.execute(_GAPS, {"advertiser": advertiser_id}).one())
+
+
+def request_unread(gaps: Gaps, content: ContentRequests, person: int) -> None:
+    """Have the next unread ads read. Raises: NotAllowedNow once the person has too many jobs."""
+    targets = defaultdict(list)
+    for target, creative_id in gaps.next_unread:
+        targets[target].append((gaps.advertiser_id, creative_id))
+    for target, ads in targets.items():
+        content.request_ads(DomainName(target), ads, person)
+
+
+def request_countries(gaps: Gaps, content: ContentRequests, person: int) -> None:
+    """Have the countries of the next ads read. Raises: NotAllowedNow if there is room for none."""
+    for requested, creative_id in enumerate(gaps.next_countries):
+        try:
+            content.request_details(gaps.advertiser_id, creative_id, person)
+        except NotAllowedNow:
+            if requested:
+                return
+            raise

@@ -1,0 +1,113 @@
+"""A ZIP file that is written in one pass, with a list of SHA-256 checksums as its last member.
+
+`zipfile` keeps an object for every member until it writes the central directory. Here the
+directory waits in a temporary file, so memory does not grow with the number of members.
+"""
+
+import zlib
+from collections.abc import Iterator
+from datetime import UTC, datetime
+from hashlib import sha256
+from stat import S_IFREG
+from struct import pack
+from tempfile import SpooledTemporaryFile
+from typing import IO
+from zipfile import ZIP_DEFLATED, ZIP_STORED
+
+from ppcfetch.errors import PpcFetchError
+
+CHECKSUMS = "SHA256SUMS"
+BLOCK_BYTES = 1 << 16
+
+_MAX_16, _MAX_32 = 0xFFFF, 0xFFFF_FFFF
+_VERSION, _VERSION_64 = 20, 45
+_MADE_ON_UNIX = 3 << 8 | _VERSION_64
+_MODE = (S_IFREG | 0o644) << 16
+
+
+def scratch_file() -> IO[bytes]:
+    """Return a temporary file that stays in memory while it is small."""
+    return SpooledTemporaryFile(BLOCK_BYTES)
+
+
+class Member:
+    """A file of a ZIP, collected in a scratch file. Its name must be ASCII."""
+
+    def __init__(self, name: str, scratch: IO[bytes], *, compress: bool = True) -> None:
+        self.name, self.scratch = name, scratch
+        self.size = self.crc = 0
+        self.digest = sha256()
+        self.deflate = zlib.compressobj(wbits=-zlib.MAX_WBITS) if compress else None
+
+    def write(self, content: str | bytes) -> None:
+        """Append bytes, or text as UTF-8. Raises: PpcFetchError beyond 4 GiB."""
+        data = content.encode() if isinstance(content, str) else content
+        self.size += len(data)
+        if self.size >= _MAX_32:
+            raise PpcFetchError(f"{self.name} would be larger than 4 GiB")
+        self.crc = zlib.crc32(data, self.crc)
+        self.digest.update(data)
+        self.scratch.write(self.deflate.compress(data) if self.deflate else data)
+
+
+class ZipStream:
+    """Its methods yield the next bytes of the file."""
+
+    def __init__(self, made_at: datetime) -> None:
+        at = made_at.astimezone(UTC)
+        self._time = at.hour << 11 | at.minute << 5 | at.second // 2
+        self._date = (at.year - 1980) << 9 | at.month << 5 | at.day
+        self._directory = scratch_file()
+        self._checksums = Member(CHECKSUMS, scratch_file())
+        self._offset = self._count = 0
+
+    def add(self, member: Member) -> Iterator[bytes]:
+        """Yield a member that is complete."""
+        self._checksums.write(f"{member.digest.hexdigest()}  {member.name}\n")
+        yield from self._write(member)
+
+    def add_file(self, name: str, content: str | bytes) -> Iterator[bytes]:
+        """Yield a small file. Only text is compressed."""
+        with scratch_file() as scratch:
+            member = Member(name, scratch, compress=isinstance(content, str))
+            member.write(content)
+            yield b"".join(self.add(member))
+
+    def finish(self) -> Iterator[bytes]:
+        """Yield the checksums and the central directory, without which the file does not open."""
+        yield from self._write(self._checksums)
+        count, size, start = self._count, self._directory.tell(), self._offset
+        yield from _blocks(self._directory)
+        if count >= _MAX_16 or start >= _MAX_32:
+            yield pack("<4sQ2H2L", b"PK\6\6", 44, _MADE_ON_UNIX, _VERSION_64, 0, 0)
+            yield pack("<4Q", count, count, size, start)
+            yield pack("<4sLQL", b"PK\6\7", 0, start + size, 1)
+        count, size, start = min(count, _MAX_16), min(size, _MAX_32), min(start, _MAX_32)
+        yield pack("<4s4H2LH", b"PK\5\6", 0, 0, count, count, size, start, 0)
+
+    def close(self) -> None:
+        """Delete the temporary files."""
+        self._directory.close()
+        self._checksums.scratch.close()
+
+    def _write(self, member: Member) -> Iterator[bytes]:
+        if member.deflate:
+            member.scratch.write(member.deflate.flush())
+        name, stored = member.name.encode("ascii"), member.scratch.tell()
+        zip64 = pack("<2HQ", 1, 8, self._offset) if self._offset >= _MAX_32 else b""
+        method = ZIP_DEFLATED if member.deflate else ZIP_STORED
+        fields = pack("<5H", _VERSION_64 if zip64 else _VERSION, 0, method, self._time, self._date)
+        fields += pack("<3LH", member.crc, stored, member.size, len(name))
+        place = pack("<4H2L", len(zip64), 0, 0, 0, _MODE, min(self._offset, _MAX_32))
+        self._directory.write(b"PK\1\2" + pack("<H", _MADE_ON_UNIX) + fields + place + name + zip64)
+        header = b"PK\3\4" + fields + pack("<H", 0) + name
+        self._offset += len(header) + stored
+        self._count += 1
+        yield header
+        yield from _blocks(member.scratch)
+
+
+def _blocks(file: IO[bytes]) -> Iterator[bytes]:
+    file.seek(0)
+    while block := file.read(BLOCK_BYTES):
+        yield block

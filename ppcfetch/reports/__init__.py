@@ -1,0 +1,1 @@
+"""Client reports: one domain of a list against the others, over a period."""

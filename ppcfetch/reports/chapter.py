@@ -1,0 +1,155 @@
+"""One domain in a report: who paid, and with which ads. Nothing is read of any other domain."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any
+
+from sqlalchemy import Connection, Row, text
+
+from ppcfetch.archive.ad_codes import FORMATS
+from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
+from ppcfetch.catalogue.figures import SUMS
+from ppcfetch.catalogue.payers import has_name_of
+from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.catalogue.wordings import fold_ads
+from ppcfetch.days import end_of, start_of
+from ppcfetch.domain_name import DomainName
+from ppcfetch.following.verdicts import Verdict, seen_verdicts
+from ppcfetch.reports.period import Period
+
+PAYERS = 100
+"""So many of the largest advertisers are counted, and as many of the newest."""
+LOOKED_AT = 5_000
+"""Ads of each format among which words are counted and examples are chosen."""
+EXAMPLES = 24
+
+_OVERLAPS = "last_shown >= :start AND (first_shown > :end) IS NOT TRUE"
+
+_PAYERS = text(f"""
+WITH held AS MATERIALIZED (SELECT * FROM domain_advertisers WHERE domain = :domain AND {_OVERLAPS})
+SELECT advertiser_id, name, first_shown, counted.active, counted.new,
+    CASE WHEN said.is_trusted THEN said.verdict END AS verdict,
+    EXISTS (
+        SELECT FROM ad_days WHERE domain = :domain AND advertiser_id = listed.advertiser_id
+            AND day = '-infinity' AND started > 0
+    ) AS undated
+FROM (
+    (SELECT * FROM held ORDER BY ads DESC, advertiser_id LIMIT {PAYERS})
+    UNION (SELECT * FROM held ORDER BY first_shown DESC NULLS LAST, advertiser_id LIMIT {PAYERS})
+) listed
+LEFT JOIN advertisers USING (advertiser_id)
+LEFT JOIN ({seen_verdicts("domain = :domain")}) said USING (advertiser_id)
+CROSS JOIN LATERAL (
+    SELECT {SUMS} FROM ad_days
+    WHERE domain = :domain AND advertiser_id = listed.advertiser_id AND day > :quiet
+) counted
+WHERE counted.active > 0 ORDER BY counted.active DESC, advertiser_id
+""")
+
+# Advertisers take turns, so that a large one cannot hide a small one, and so do their formats.
+_ADS = text(f"""
+WITH latest AS MATERIALIZED (
+    SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
+    CROSS JOIN LATERAL (
+        SELECT * FROM ads WHERE domain = :domain AND format = wanted.format AND last_shown >= :start
+        ORDER BY last_shown DESC NULLS LAST LIMIT {LOOKED_AT}
+    ) found
+), shown AS MATERIALIZED (
+    SELECT latest.*, said.*, coalesce(first_shown >= :start, false) AS is_new
+    FROM latest LEFT JOIN LATERAL (
+        SELECT coalesce(wording, encode(picture, 'hex')) AS face, wording IS NOT NULL AS has_words
+        FROM ad_content
+        WHERE domain = :domain AND advertiser_id = latest.advertiser_id
+            AND creative_id = latest.creative_id
+        OFFSET 0
+    ) said ON true
+    WHERE {_OVERLAPS}
+), different AS (
+    SELECT DISTINCT ON (is_new, advertiser_id, face) * FROM shown WHERE face IS NOT NULL
+    ORDER BY is_new, advertiser_id, face, first_shown DESC NULLS LAST, creative_id
+), by_format AS (
+    SELECT *, row_number() OVER (
+        PARTITION BY is_new, advertiser_id, format ORDER BY first_shown DESC NULLS LAST, creative_id
+    ) AS round FROM different
+), by_advertiser AS (
+    SELECT *, row_number() OVER (
+        PARTITION BY is_new, advertiser_id ORDER BY round, first_shown DESC NULLS LAST, creative_id
+    ) AS turn FROM by_format
+), kept AS (
+    SELECT *, row_number() OVER (
+        PARTITION BY is_new ORDER BY turn, first_shown DESC NULLS LAST, creative_id
+    ) AS place FROM by_advertiser
+)
+SELECT kept.*, advertisers.name, {CONTENT}, totals.* FROM (
+    SELECT count(*) AS looked_at, count(*) FILTER (WHERE has_words) AS with_words FROM shown
+) totals
+LEFT JOIN kept ON place <= {EXAMPLES}
+LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+{WITH_CONTENT}
+ORDER BY place
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class PeriodPayer:
+    """An advertiser with ads to the domain in the period."""
+
+    name: str
+    """Its ID if the name is hidden or unknown."""
+    verdict: Verdict | None
+    ads: int
+    new: int
+    first_shown: datetime | None
+    may_be_earlier: bool
+    is_new: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Chapter:
+    """What happened at a domain."""
+
+    payers: Sequence[PeriodPayer]
+    """Somebody else and newcomers first, then by their ads."""
+    new: Sequence[StoredAd]
+    """Different ads that began in the period and were read."""
+    continuing: Sequence[StoredAd]
+    """Likewise of those that began earlier."""
+    looked_at: int
+    with_words: int
+
+
+def read_chapter(
+    connection: Connection, domain: DomainName, period: Period, author: int
+) -> Chapter:
+    """Return a domain's advertisers as the author sees them, and examples of its ads."""
+    start = start_of(period.first)
+    values = {
+        "domain": domain.name,
+        "viewer": author,
+        "formats": sorted(FORMATS),
+        "start": start,
+        "end": end_of(period.last),
+        **period.values,
+    }
+    payers = [_payer(domain, row, start) for row in connection.execute(_PAYERS, values)]
+    rows = connection.execute(_ADS, values).all()
+    new, continuing = (
+        [same.face for same in fold_ads(stored_ad(row) for row in rows if row.is_new is is_new)]
+        for is_new in (True, False)
+    )
+    payers.sort(key=lambda payer: (payer.verdict is not Verdict.OTHER, not payer.is_new))
+    return Chapter(payers, new, continuing, rows[0].looked_at, rows[0].with_words)
+
+
+def _payer(domain: DomainName, row: Row[Any], start: datetime) -> PeriodPayer:
+    by_name = Verdict.OWN if has_name_of(row.name, domain) else None
+    return PeriodPayer(
+        name=row.name or row.advertiser_id,
+        verdict=Verdict(row.verdict) if row.verdict else by_name,
+        ads=row.active,
+        new=row.new,
+        first_shown=row.first_shown,
+        may_be_earlier=row.undated,
+        is_new=not row.undated and row.first_shown is not None and row.first_shown >= start,
+    )

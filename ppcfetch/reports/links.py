@@ -1,0 +1,100 @@
+"""Secret links to reports.
+
+PostgreSQL draws the secret and finds it by its hash, so it is in no statement that could be logged.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from sqlalchemy import Engine, Row, text
+
+from ppcfetch.accounts.tokens import token_hash
+from ppcfetch.database.engine import translated
+from ppcfetch.database.places import count_alone
+from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import NotAllowedNow
+from ppcfetch.following.scope import listed_for, visible_to
+from ppcfetch.reports.period import Period
+from ppcfetch.reports.report import Brief, not_listed
+from ppcfetch.words import _
+
+MAX_LINKS = 200
+"""Of one person for one list."""
+
+_LOCK = text(f"""
+SELECT true FROM ({listed_for(":user")}) listed
+WHERE list_id = :list AND domain = :client FOR SHARE
+""")
+
+_CREATE = text(f"""
+INSERT INTO reports (user_id, list_id, client, first_day, last_day)
+SELECT :user, :list, :client, :first, :last
+WHERE (SELECT count(*) FROM reports WHERE user_id = :user AND list_id = :list) < {MAX_LINKS}
+""")
+
+_OWN = text("SELECT * FROM reports WHERE user_id = :user AND list_id = :list ORDER BY id DESC")
+
+_FIND = text(f"""
+SELECT reports.* FROM reports JOIN users ON users.id = user_id AND disabled_at IS NULL
+WHERE sha256(decode(secret, 'escape')) = :hash
+    AND list_id IN (SELECT id FROM ({visible_to("reports.user_id")}) seen)
+""")
+
+_REVOKE = text("DELETE FROM reports WHERE id = :id AND user_id = :user AND list_id = :list")
+
+
+@dataclass(frozen=True, slots=True)
+class Link:
+    """A report that anybody with the secret can read."""
+
+    id: int
+    brief: Brief
+    secret: str = field(repr=False)
+
+
+class ReportLinks:
+    """The links of all people. Raises: DatabaseUnavailable from every method."""
+
+    def __init__(self, engine: Engine) -> None:
+        self._engine = engine
+
+    def create(self, brief: Brief) -> None:
+        """Store a new link. Raises: NotAllowedNow, which says why not."""
+        values = {
+            "user": brief.user_id,
+            "list": brief.list_id,
+            "client": brief.client.name,
+            "first": brief.period.first,
+            "last": brief.period.last,
+        }
+        with translated(), self._engine.begin() as connection:
+            count_alone(connection, brief.user_id)
+            if not connection.scalar(_LOCK, values):
+                raise not_listed(brief.client)
+            if not connection.execute(_CREATE, values).rowcount:
+                sentence = _("You already have {} links for this list. Revoke one first.")
+                raise NotAllowedNow(sentence.format(MAX_LINKS))
+
+    def of_list(self, list_id: int, user_id: int) -> Sequence[Link]:
+        """Return a person's own links for a list, newest first."""
+        with translated(), self._engine.connect() as connection:
+            rows = connection.execute(_OWN, {"list": list_id, "user": user_id})
+            return [Link(row.id, _brief(row), row.secret) for row in rows]
+
+    def find(self, secret: str) -> Brief | None:
+        """Return what a link shows, None unless its author could open the report too."""
+        with translated(), self._engine.connect() as connection:
+            row = connection.execute(_FIND, {"hash": token_hash(secret)}).one_or_none()
+        return None if row is None else _brief(row)
+
+    def revoke(self, list_id: int, user_id: int, link_id: int) -> bool:
+        """Delete one of a person's links; return whether they had it."""
+        with translated(), self._engine.begin() as connection:
+            values = {"id": link_id, "list": list_id, "user": user_id}
+            return bool(connection.execute(_REVOKE, values).rowcount)
+
+
+def _brief(row: Row[Any]) -> Brief:
+    period = Period(row.first_day, row.last_day)
+    return Brief(row.user_id, row.list_id, DomainName(row.client), period, row.created_at)

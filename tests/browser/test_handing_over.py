@@ -1,0 +1,66 @@
+"""What a client or a lawyer sees of a report and of evidence."""
+
+from io import BytesIO
+
+import pytest
+from PIL import Image
+from playwright.sync_api import expect
+
+from tests.browser.accessibility import load_axe, violations
+from tests.browser.test_site_in_a_browser import OVERFLOW, sign_in
+from tests.contract.web.test_reports import store_report
+from tests.support.evidence import unpack
+from tests.support.site import ADVERTISER, an_ad
+
+pytestmark = pytest.mark.proof
+
+
+@pytest.fixture
+def author(window, site, address):
+    store_report(site)
+    picture = BytesIO()
+    Image.new("RGB", (300, 250)).save(picture, "WEBP")
+    site.run("UPDATE pictures SET body = :body", body=picture.getvalue())
+    page = window()
+    sign_in(page, address)
+    return page
+
+
+def receive(page, link):
+    """Open a page, check that it can be read, and return its requests."""
+    requests = []
+    page.on("request", lambda request: requests.append(request))  # noqa: PLW0108 - no built-ins
+    load_axe(page)
+    page.goto(link)
+    assert page.locator("img").evaluate("image => image.naturalWidth") == 300
+    assert page.evaluate(OVERFLOW) <= 0
+    assert violations(page) == []
+    return requests
+
+
+def test_a_report_is_shared_printed_and_revoked(author, window, address):
+    author.goto(f"{address}/lists/5")
+    for name in ("Client report", "Show report", "Create secret link"):
+        author.get_by_text(name, exact=True).click()
+    client = window(390)
+
+    requests = receive(client, author.locator(".hist a").get_attribute("href"))
+
+    assert not any(request.headers.get("referer") for request in requests)
+    client.emulate_media(media="print", color_scheme="dark")
+    expect(client.locator("body")).to_have_css("background-color", "rgb(255, 255, 255)")
+    author.get_by_role("button", name="Revoke").click()
+    expect(author.get_by_role("status")).to_contain_text("The link is revoked")
+    client.reload()
+    expect(client.locator("main")).to_contain_text("It has been revoked")
+
+
+def test_evidence_opens_offline(author, window, address, tmp_path):
+    author.goto(f"{address}/ads/{ADVERTISER}/{an_ad(3).creative_id}")
+    with author.expect_download() as download:
+        author.get_by_role("link", name="Download evidence").click()
+    folder = unpack(download.value.path(), tmp_path / "evidence").as_uri()
+
+    requests = receive(window(390, offline=True), f"{folder}/index.html")
+
+    assert {request.url.startswith(folder) for request in requests} == {True}

@@ -1,0 +1,1 @@
+"""Evidence, through the site and the command."""

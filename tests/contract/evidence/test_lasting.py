@@ -1,0 +1,105 @@
+"""Evidence outlives the ad in the archive, retention, and the person who marked its advertiser."""
+
+from datetime import timedelta
+
+from ppcfetch.accounts.users import EmailAddress
+from ppcfetch.archive.content import AdContent, Words
+from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import PreviewGone, PreviewUnreadable
+from ppcfetch.operations.alarms import causes
+from tests.contract.content.content_rig import DOMAIN, picture, script, text_ad
+from tests.contract.database_rig import KEEPING, LEASE
+from tests.contract.evidence.test_download import ADVERTISER, answer
+from tests.contract.operations.test_retention_of_content import prune
+from tests.support.evidence import rows_in
+from tests.support.site import ADA, send
+
+
+def mark(site):
+    form = {"advertiser": ADVERTISER, "verdict": "other"}
+    send(site.signed_in(), f"/domains/{DOMAIN}/verdicts", "/account", **form)
+
+
+def shows(content, version, shown):
+    answer(content, script(1, version), shown)
+    content.walked(text_ad(1, script(1, version)))
+    content.read_all()
+
+
+def test_later_attempts_and_pruned_checks_change_no_content_and_no_time(
+    content, postgres, download
+):
+    content.walked(text_ad(1))
+    content.read_all()
+    postgres.passes(KEEPING.fetches + timedelta(days=1))
+    [before] = rows_in(download())
+    lasting = ("headline", "picture", "captured_at", "first_found_at")
+
+    for version, shown in enumerate((PreviewUnreadable("?"), AdContent(), PreviewGone("gone")), 2):
+        shows(content, version, shown)
+    prune(postgres, room_for=1)
+
+    [after] = rows_in(download())
+    assert len(postgres.run("SELECT FROM fetches")) == 3
+    assert [after[name] for name in lasting] == [before[name] for name in lasting]
+    assert after["preview"] == "gone"
+    assert "" < after["captured_at"] < after["preview_tried_at"]
+    assert "" < after["first_found_at"] < after["last_found_at"]
+
+
+def test_all_pictures_of_somebody_else_stay_until_the_verdict_goes(
+    site, content, postgres, download
+):
+    shows(content, 1, AdContent(Words("Brand sale"), picture(11)))
+    shows(content, 2, AdContent(Words("Sale", sitelinks=("Brand",)), picture(12)))
+    shows(content, 3, AdContent(Words("Sale"), picture(12)))
+    content.walked(text_ad(2), domain=ADVERTISER)
+    content.walked(text_ad(3), text_ad(4, advertiser_id=f"AR{9:020}"), domain="other.example")
+    content.read_all()
+    mark(site)
+
+    assert prune(postgres, room_for=0.1) == 0  # room for the one that is no evidence
+    assert prune(postgres, room_for=0) == 1
+
+    files = download()
+    second, first = rows_in(files, "earlier.csv")
+    assert (first["headline"], files[first["picture"]]) == ("Brand sale", picture(11).body)
+    assert (second["sitelinks"], second["words_from"]) == ("Brand", "script")
+    assert "" < first["captured_at"] <= first["replaced_at"]
+    site.services.delete_user(EmailAddress.parse(ADA.email))
+    assert prune(postgres, room_for=0) == 0
+    site.services.verdicts.remove(DomainName(DOMAIN), ADVERTISER)
+    assert prune(postgres, room_for=0) == 4
+
+
+def test_evidence_beyond_the_limit_raises_an_alarm(site, content, postgres, commands):
+    content.walked(text_ad(1))
+    site.say(text_ad(1), bytes(2**20 + 1), domain=DOMAIN)
+
+    def problem(limit):
+        found = causes(
+            postgres.engine, commands.redis.rest, lease=LEASE, egresses=[], pictures_mb=limit
+        )
+        return found["evidence_large"]()
+
+    assert problem(1) is None
+    mark(site)
+    assert problem(2) is None
+    assert f"{ADVERTISER}, marked as somebody else for {DOMAIN}" in problem(1).message
+
+
+def test_hiding_a_name_keeps_the_countries(site, content, commands, download):
+    name = text_ad(1).advertiser_name
+    shows(content, 1, AdContent(Words("Sale", business=name)))
+    shows(content, 2, AdContent(Words("Offer", business=name)))
+    site.say_where(
+        text_ad(1), '{"payer": "Jo Doe", "countries": {"DE": {"last_day": "2026-03-04"}}}'
+    )
+    assert rows_in(download())[0]["payer"] == "Jo Doe"
+
+    assert commands.run("hide", ADVERTISER).exit_code == 0
+
+    everything = b"".join(download().values()).decode()
+    assert name not in everything
+    assert "Jo Doe" not in everything + str(site.run("SELECT details FROM ad_details"))
+    assert "Germany until 4 Mar 2026" in everything

@@ -1,0 +1,99 @@
+"""Client reports: the page on which one is made, and its secret link."""
+
+from collections.abc import Mapping
+from http import HTTPStatus
+
+from flask import Blueprint, g, redirect, render_template, request, url_for
+from werkzeug.wrappers import Response as Answer
+
+from ppcfetch.days import archive_today
+from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import InvalidDomain, NotAllowedNow, NotFound
+from ppcfetch.reports.links import ReportLinks
+from ppcfetch.reports.period import Period
+from ppcfetch.reports.report import Brief, read_choices, read_report
+from ppcfetch.words import _
+from web.domain_page.payers import VERDICTS
+from web.http.notes import Note, leave_note
+from web.http.visitor import keep_private, require_user, services
+
+blueprint = Blueprint("reports", __name__)
+
+
+@blueprint.get("/lists/<int:list_id>/report")
+def compose(list_id: int) -> tuple[str, int]:
+    """Show the form and the person's links, and the report once a client is chosen."""
+    user, read = require_user(), services().catalogue.read
+    kept = services().lists.get(list_id, user.id)
+    usual = Period.until(archive_today())
+    form = {"client": "", "from": str(usual.first), "to": str(usual.last), **request.args}
+    report, problem = None, None
+    if "client" in request.args:
+        try:
+            report = read(read_report, _brief(list_id, form))
+        except (InvalidDomain, NotAllowedNow) as refusal:
+            problem = str(refusal)
+    page = render_template(
+        "reports/compose.html",
+        kept=kept,
+        form=form,
+        today=usual.last,
+        choices=read(read_choices, list_id, user.id),
+        links=_links().of_list(list_id, user.id),
+        report=report,
+        problem=problem,
+        verdicts=VERDICTS,
+    )
+    return page, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK
+
+
+@blueprint.post("/lists/<int:list_id>/report/links")
+def share(list_id: int) -> Answer:
+    """Create a secret link."""
+    _enter(list_id)
+    _links().create(_brief(list_id, request.form))
+    return _back(_("The link is ready: it is the first one below."))
+
+
+@blueprint.post("/lists/<int:list_id>/report/links/<int:link_id>/revoke")
+def revoke(list_id: int, link_id: int) -> Answer:
+    """End a link for good."""
+    _enter(list_id)
+    if _links().revoke(list_id, require_user().id, link_id):
+        return _back(_("The link is revoked. It no longer opens the report."))
+    return _back(_("You have no such link. It may have been revoked already."))
+
+
+@blueprint.get("/reports/<path:secret>")
+def show(secret: str) -> tuple[str, int]:
+    """Show a report to whoever has its link, without anything else of the site."""
+    keep_private()
+    brief = _links().find(secret)
+    report = brief and services().catalogue.read(read_report, brief)
+    page = render_template("reports/shared.html", report=report, verdicts=VERDICTS)
+    return page, HTTPStatus.OK if report else HTTPStatus.NOT_FOUND
+
+
+def _brief(list_id: int, form: Mapping[str, str]) -> Brief:
+    client = DomainName.parse(form.get("client", ""))
+    period = Period.parse(form.get("from", ""), form.get("to", ""), archive_today())
+    return Brief(require_user().id, list_id, client, period)
+
+
+def _links() -> ReportLinks:
+    links = services().reports
+    if links is None:
+        raise NotFound("this site has no reports")
+    return links
+
+
+def _enter(list_id: int) -> None:
+    """Let a form lead back to its page. Raises: NotFound if the person cannot see the list."""
+    services().lists.get(list_id, require_user().id)
+    g.back = url_for("reports.compose", list_id=list_id)
+
+
+def _back(note: str) -> Answer:
+    response = redirect(g.back, HTTPStatus.SEE_OTHER)
+    leave_note(response, Note(note))
+    return response
