@@ -13,7 +13,7 @@ from ppcfetch.brands.ads import MAX_ADVERTISERS
 from ppcfetch.brands.alerts import Alert, Alerts, read_alerts
 from ppcfetch.brands.findings import PAGE, Review, read_findings
 from ppcfetch.brands.matching import DISTINCTIVE, MAX_WORDS
-from ppcfetch.brands.suspects import MAX_CHECKED
+from ppcfetch.brands.suspects import GIANT, MAX_CHECKED
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidAdvertiser, NotAllowedNow, NotFound
 from ppcfetch.following.verdicts import Verdict
@@ -59,6 +59,7 @@ def show(domain: str) -> Response:
             pages=pages,
             max_advertisers=MAX_ADVERTISERS,
             max_checked=MAX_CHECKED,
+            giant=GIANT,
         )
     )
 

@@ -1,18 +1,21 @@
 """A person's alerts, one for each domain: saving them, and reviewing what they find."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
+from itertools import product
 
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.brands.ads import MAX_ADVERTISERS
 from ppcfetch.brands.findings import Review, count_findings
-from ppcfetch.brands.matching import parse_words
+from ppcfetch.brands.matching import parse_words, parts_of
 from ppcfetch.brands.suspects import plan_checks, searches_for
 from ppcfetch.database.engine import translated
 from ppcfetch.database.places import count_alone
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.following.cancelling import cancel_orphans
 from ppcfetch.following.verdicts import Verdict, change_own_verdicts
 from ppcfetch.words import _
 
@@ -47,6 +50,10 @@ WHERE user_id = :user AND domain = coalesce(:domain, domain) ORDER BY domain
 """)
 _LOCK = text(f"SELECT id, words FROM brand_alerts WHERE {_OWN} FOR NO KEY UPDATE")
 _DELETE = text(f"DELETE FROM brand_alerts WHERE {_OWN}")
+_CHECKED = text(f"""
+SELECT target FROM brand_alerts JOIN brand_findings ON alert_id = id
+WHERE {_OWN} AND check_every IS NOT NULL
+""")
 _ADD = text(f"""
 INSERT INTO brand_alerts (user_id, domain, words, searches)
 SELECT :user, :domain, :words, :searches
@@ -70,6 +77,10 @@ _REWORD = (
     """,
     "DELETE FROM brand_findings WHERE alert_id = :alert AND (named, said_at, review) IS NULL",
 )
+_RESPELL = text("""
+WITH ads AS (UPDATE brand_ads SET word = :new WHERE alert_id = :alert AND word = :old)
+UPDATE brand_findings SET named = :new WHERE alert_id = :alert AND named = :old
+""")
 _REVIEW = text("""
 UPDATE brand_findings SET review = :review WHERE alert_id = :alert AND target = :target
 """)
@@ -111,7 +122,7 @@ class Alerts:
             "words": words,
             "searches": searches_for(words),
         }
-        with translated(), self._engine.begin() as connection:
+        with self._changing(user_id, domain) as connection:
             count_alone(connection, user_id)
             alert = connection.execute(_LOCK, values).first()
             alert = alert or connection.execute(_ADD, values).first()
@@ -119,6 +130,7 @@ class Alerts:
                 sentence = _("You already have {} brand alerts, the maximum.")
                 raise NotAllowedNow(sentence.format(MAX_ALERTS))
             if set(alert.words) != set(words):
+                _respell(connection, alert.id, alert.words, words)
                 for statement in _REWORD:
                     connection.execute(text(statement), values | {"alert": alert.id})
             change_own_verdicts(connection, domain, accounts, user_id)
@@ -129,7 +141,7 @@ class Alerts:
     ) -> None:
         """Store one review of some findings, all or none. Raises: NotFound."""
         verdict = next((one for one in Verdict if one.value == review.value), None)
-        with translated(), self._engine.begin() as connection:
+        with self._changing(user_id, domain) as connection:
             alert = connection.scalar(_LOCK, {"user": user_id, "domain": domain.name})
             for target in targets:
                 is_kept = review is not Review.UNKNOWN and not (target.advertiser_id and verdict)
@@ -143,5 +155,20 @@ class Alerts:
 
     def delete(self, user_id: int, domain: DomainName) -> None:
         """Delete an alert with its findings. Verdicts stay."""
-        with translated(), self._engine.begin() as connection:
+        with self._changing(user_id, domain) as connection:
             connection.execute(_DELETE, {"user": user_id, "domain": domain.name})
+
+    @contextmanager
+    def _changing(self, user_id: int, domain: DomainName) -> Iterator[Connection]:
+        """Lend a transaction, then cancel the alert's checks that nobody wants any more."""
+        with translated(), self._engine.begin() as connection:
+            checked = connection.scalars(_CHECKED, {"user": user_id, "domain": domain.name}).all()
+            yield connection
+        cancel_orphans(self._engine, user_id, [domain.name, *checked])
+
+
+def _respell(connection: Connection, alert: int, before: Sequence[str], now: Sequence[str]) -> None:
+    """Let a word keep its findings if only case or accents have changed."""
+    for old, new in product(before, now):
+        if old != new and parts_of(old) == parts_of(new):
+            connection.execute(_RESPELL, {"alert": alert, "old": old, "new": new})

@@ -8,7 +8,7 @@ from functools import partial
 from sqlalchemy import Connection, Engine
 
 from ppcfetch.brands.ads import match_queued, match_stored
-from ppcfetch.brands.suspects import update_suspects
+from ppcfetch.brands.suspects import stop_giants, update_suspects
 from ppcfetch.database.engine import translated
 
 
@@ -22,6 +22,7 @@ def update_alerts(engine: Engine, length: timedelta, pages_per_day: int | None =
         with translated(), engine.begin() as connection:
             return step(connection) > 0
 
+    stop_giants(engine)
     end, batches = time.monotonic() + length.total_seconds(), 0
     steps: list[Callable[[Connection], int]] = [
         match_queued,

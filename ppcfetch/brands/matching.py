@@ -41,6 +41,8 @@ _UNSPACED = (
 _LETTER = f"(?:[^\\W_{_UNSPACED}]|[\u0900-\u0963\u0966-\u0dff])"
 """Of any other script. Indic vowel signs are no letters for `re`."""
 _PART = re.compile(f"(?:{_LETTER}|[{_UNSPACED}])+")
+_BETWEEN = f"(?:(?!{_PART.pattern})[\\W_])*+"
+"""Separates the words of a phrase. It takes no letter and gives nothing back, so it stays fast."""
 _SEPARATORS = re.compile("[,;\r\n\u3001\uff0c]")
 
 _DIGITS = {"i": "1", "l": "1", "o": "0"}
@@ -101,7 +103,7 @@ _normalised = lru_cache(maxsize=256)(normalise)
 def _in_text(word: str) -> re.Pattern[str]:
     parts = parts_of(word)
     is_long = len("".join(parts)) >= DISTINCTIVE
-    phrase = r"[\W_]{0,5}".join(_spelling(part, f"{_GAP}*", is_long=is_long) for part in parts)
+    phrase = _BETWEEN.join(_spelling(part, f"{_GAP}*", is_long=is_long) for part in parts)
     start = f"(?<!{_LETTER})" if re.match(_LETTER, parts[0]) else ""
     end = f"(?!{_LETTER})" if re.match(_LETTER, parts[-1][-1]) else ""
     no_number = "" if parts[0].isdecimal() else r"(?![0-9]+\b)"

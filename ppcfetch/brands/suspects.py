@@ -4,12 +4,14 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.brands.findings import FINDINGS, SUSPECT
 from ppcfetch.brands.matching import is_named, parts_of, says
+from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
+from ppcfetch.following.cancelling import cancel_orphans
 from ppcfetch.following.news import read_now
 from ppcfetch.pool import Pool
 from ppcfetch.refresh.postgres.budget import checks_left
@@ -18,6 +20,9 @@ from ppcfetch.suggestions.request import request_suggestions
 
 MAX_CHECKED = 50
 """Suspects of one alert."""
+GIANT = 10_000
+"""From this many ads on, a suspect is only checked once it is marked as somebody else. Otherwise
+one ad of a marketplace would keep the workers busy for days."""
 
 # The hourly turn also notices verdicts from other pages, and answers that were committed late.
 _NEXT = text("""
@@ -51,13 +56,24 @@ WITH chosen AS MATERIALIZED (
         SELECT (SELECT ads = 0 AND checked_at IS NOT NULL FROM domains WHERE domain = target)
             IS true AS is_empty
     ) checked
-    WHERE alert_id = :alert AND review IN {SUSPECT}
+    WHERE alert_id = :alert AND review IN {SUSPECT} AND (
+        review = 'other'
+        OR (SELECT total_lower >= {GIANT} FROM domains WHERE domain = target) IS NOT true
+    )
     ORDER BY review = 'other' DESC, is_empty, named IS NULL, found_at DESC, target
     LIMIT {MAX_CHECKED}
 )
 UPDATE brand_findings found SET check_every = (SELECT every FROM chosen WHERE target = found.target)
 WHERE alert_id = :alert
     AND check_every IS DISTINCT FROM (SELECT every FROM chosen WHERE target = found.target)
+""")
+
+_GIANTS = text(f"""
+SELECT alert.id, user_id, target FROM fetches
+JOIN brand_alerts alert ON user_id = asked_by
+JOIN brand_findings ON alert_id = alert.id AND target = fetches.domain
+WHERE state = 'active' AND reason = 'schedule' AND total_lower >= {GIANT}
+ORDER BY alert.id FOR NO KEY UPDATE OF alert SKIP LOCKED
 """)
 
 
@@ -74,6 +90,16 @@ def searches_for(words: Sequence[str]) -> list[str]:
 def plan_checks(connection: Connection, alert_id: int) -> None:
     """Choose which findings of a locked alert are checked, and how often."""
     connection.execute(_PLAN, {"alert": alert_id})
+
+
+def stop_giants(engine: Engine) -> None:
+    """Cancel checks whose first page has shown a suspect to be too large, unless wanted."""
+    with translated(), engine.begin() as connection:
+        giants = connection.execute(_GIANTS).all()
+        for alert_id in {row.id for row in giants}:
+            plan_checks(connection, alert_id)
+    for row in giants:
+        cancel_orphans(engine, row.user_id, [row.target])
 
 
 def update_suspects(connection: Connection, pages_per_day: int | None) -> int:

@@ -21,7 +21,8 @@ WITH listed AS (
         first_fetch_id, last_fetch_id)
     SELECT n % 500 || '.example', 'AR' || lpad(CAST(n % 100 AS text), 20, '0'), 'CR' || n, 1, 2,
         now(), n, n
-    FROM generate_series(CAST(:first AS int), :first + :count - 1) n RETURNING *
+    FROM generate_series(CAST(:first AS int), CAST(:first AS int) + :count - 1) n
+    RETURNING *
 )
 INSERT INTO ad_content
     (domain, advertiser_id, creative_id, source, headline, description, display_url)

@@ -62,10 +62,13 @@ def settle(plant):
 
 
 def two_days_pass(plant):
+    """Let the checks of the look-alike and the namesake grow old."""
     plant.query(
         "UPDATE domains SET checked_at = checked_at - interval '2 days', walked_at = NULL,"
-        " attempted_at = attempted_at - interval '2 days' WHERE domain <> %s RETURNING 1",
-        DOMAIN.name,
+        " attempted_at = attempted_at - interval '2 days' WHERE domain IN ("
+        "SELECT domain FROM domain_advertisers JOIN advertisers USING (advertiser_id)"
+        " WHERE name = ANY(%s)) RETURNING 1",
+        [ITS_PAYER, NAMESAKE],
     )
     settle(plant)
 
@@ -110,6 +113,7 @@ def test_a_brands_domain_leads_to_suspects_a_message_and_evidence(window, plant,
     page.get_by_role("link", name="Brand alert").click()
     expect(page.get_by_label("Brand words")).to_have_value("Bluebird")
     expect(page.get_by_label("Bluebird Outdoor, Inc.")).to_be_checked()
+    page.get_by_label("Nine Rivers Media").check()
     page.get_by_role("button", name="Create alert").click()
     expect(page.get_by_text("never all ads")).to_be_visible()
 

@@ -8,14 +8,16 @@ import pytest
 from lxml import html
 from sqlalchemy import text
 
+from ppcfetch.archive.ad import TotalRange
 from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.brands.ads import MAX_ADVERTISERS, SCAN_BATCH, match_queued
 from ppcfetch.brands.alerts import MAX_ALERTS
 from ppcfetch.brands.chore import update_alerts
-from ppcfetch.brands.suspects import MAX_CHECKED
+from ppcfetch.brands.suspects import GIANT, MAX_CHECKED
 from ppcfetch.messages.rhythm import Rhythm
 from ppcfetch.messages.subscriptions import Choice
 from ppcfetch.operations.hidden_names import hide_name
+from tests.contract import pages_rig
 from tests.contract.following.year.installation import PAGES_PER_DAY, Person
 from tests.contract.following.year.model import Ad, id_of
 from tests.support.waiting import wait_until
@@ -163,7 +165,7 @@ def test_other_words_keep_reviews_and_tell_nothing_twice(ada):
     ada.save()
     assert len(ada.told()) == 2
     ada.mark(id_of("Bakery"), "unrelated")
-    ada.save("Bluebird, Skytent")
+    ada.save("BLUEBIRD, Skytent")
     assert ada.told() == [("Harbor", 1, 0)]
     ada.save("Skytent")
     assert (ada.findings(), ada.findings("unrelated")) == ({"Harbor": 1}, {})
@@ -229,6 +231,33 @@ def test_searches_and_checks_keep_to_the_budget(product, ada):
     product.update_alerts()
     product.schedule()
     assert len(product.run("SELECT FROM jobs")) == PAGES_PER_DAY
+
+
+def test_a_giant_is_only_read_to_its_end_while_it_is_marked_as_somebody_else(product, ada):
+    market = id_of("Market")
+
+    def goes_on_after_its_first_page():
+        product.wait(2)
+        product.schedule()
+        page = pages_rig.page(
+            pages_rig.ad(advertiser_id=market), total=TotalRange(GIANT, 2 * GIANT)
+        )
+        pages_rig.write(product.pages, product.lease(product.running()[market].job_id), page)
+        product.update_alerts()
+        return market in product.running()
+
+    ada.ad("Market", "Bluebird")
+    ada.save()
+    product.update_alerts()
+    assert not goes_on_after_its_first_page()
+    assert market not in ada.due_after(2)
+    assert "not scheduled" in ada.get(PAGE).text
+    ada.mark(market, "other")
+    assert goes_on_after_its_first_page()
+    ada.mark(market, "partner")
+    assert set(product.running()) == {BRAND}
+    ada.post(f"{PAGE}/delete")
+    assert not product.running()
 
 
 def test_a_hidden_name_is_neither_shown_nor_kept(product, ada):
