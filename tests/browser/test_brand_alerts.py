@@ -1,15 +1,11 @@
 """From a brand's domain to evidence against a look-alike, with real workers and the emulator."""
 
-import shutil
-import subprocess
-from zipfile import ZipFile
-
 import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.loopback import ask
 from tests.e2e.plant import Plant
-from tests.support.programs import require
+from tests.support.evidence import unpack
 from tests.support.servers.mail import mailbox
 from tests.support.site import DOMAIN, PASSWORD
 from tests.support.waiting import wait_until
@@ -105,7 +101,6 @@ def mark(page, name, review):
 
 @pytest.mark.proof
 def test_a_brands_domain_leads_to_suspects_a_message_and_evidence(window, plant, box, tmp_path):
-    require("Debian's coreutils", found=bool(shutil.which("sha256sum")))
     page = window(1280, base_url=plant.site)
     register(page, box)
     page.goto(f"/domains/{DOMAIN}")
@@ -148,10 +143,7 @@ def test_a_brands_domain_leads_to_suspects_a_message_and_evidence(window, plant,
     expect(page.get_by_label(ITS_PAYER)).to_be_visible()
     with page.expect_download() as download:
         page.get_by_role("link", name="Download evidence").click()
-    with ZipFile(download.value.path()) as file:
-        file.extractall(tmp_path / "evidence")
-    [sums] = tmp_path.rglob("SHA256SUMS")
-    subprocess.run(["sha256sum", "--strict", "-c", sums.name], cwd=sums.parent, check=True)
-    assert list(sums.parent.rglob("*.webp"))
-    page.goto((sums.parent / "index.html").as_uri())
+    folder = unpack(download.value.path(), tmp_path / "evidence")
+    assert list(folder.rglob("*.webp"))
+    page.goto((folder / "index.html").as_uri())
     expect(page.get_by_text(HEADLINE).first).to_be_visible()

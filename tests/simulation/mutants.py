@@ -373,6 +373,18 @@ ppcfetch/following/news_sql.py
 * an unfinished check announces no advertiser (contract/following/test_year.py)
 - found_in > asked.base AND found_in <= asked.latest
 + found_in > asked.base
+ppcfetch/brands/news.py
+* an ad with a brand word is told once (contract/following/test_year.py)
+- {ITS_ADS} AND found_at > since AND
++ {ITS_ADS} AND
+ppcfetch/brands/suspects.py
+* a cleared finding is no longer checked (contract/following/test_year.py)
+- :alert AND review IN {SUSPECT} AND (
++ :alert AND (
+ppcfetch/messages/finding.py
+* a message waits for findings that are being stored (contract/following/test_brand_alerts.py)
+- ORDER BY own.id FOR SHARE OF brand_alerts
++ ORDER BY own.id
 ppcfetch/messages/notice.py
 * what cannot be read is not called nothing new (contract/following/test_year.py)
 - _nothing(len(every), len(unread), failing)

@@ -388,10 +388,16 @@ class Year(RuleBasedStateMachine):
         shown = "SELECT picture FROM ad_content WHERE domain = ANY(:names) AND picture IS NOT NULL"
         wanted = list(self.model.wanted())
         pictures = set(run(shown, names=wanted))
+        evidence = (
+            "SELECT picture FROM ad_content JOIN verdicts USING (advertiser_id)"
+            " WHERE verdict = 'other' AND picture IS NOT NULL"
+        )
+        pinned = set(run(evidence))
         fresh = run("SELECT hash FROM pictures WHERE stored_at > now() - :day", day=DAY)
-        policy = RetentionPolicy(age, age, age, picture_bytes=len(pictures.union(fresh)))
+        policy = RetentionPolicy(age, age, age, picture_bytes=len(pictures.union(fresh) - pinned))
         Pruner(self.product.engine, policy).prune(DAY)
         expect("wanted pictures go last", set(run(shown, names=wanted)), pictures)
+        expect("pictures of somebody else stay", set(run(evidence)), pinned)
         read = run("SELECT creative_id, headline FROM ad_content WHERE headline IS NOT NULL")
         expect("what was read stays", dict(map(tuple, read)), self.words)
         expect("nothing outlives its time", run(_OVERDUE, age=age), [])
