@@ -207,4 +207,6 @@ def _store(connection: Connection, picture: bytes, found: Words | str) -> None:
 
 
 def _is_same(before: dict[str, Any], now: dict[str, Any]) -> bool:
+    if before.get("words_from") == Source.SCRIPT:
+        return False  # exact words are better evidence, and may have more
     return says_the_same(before, {**now, "description": now["description"] or now["picture_text"]})

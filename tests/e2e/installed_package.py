@@ -11,6 +11,7 @@ import pytest
 from ppcfetch.wiring.local_stack import free_port
 from tests.e2e.test_up import Up
 from tests.e2e.visitor import Visitor
+from tests.support.evidence import files_in
 from tests.support.servers.embedded import short_folder
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
@@ -59,9 +60,11 @@ def test_a_person_opens_a_domain_and_exports_its_ads_with_words(installed):
         visitor.refresh(DOMAIN)
         wait_until(is_read, describe="all ads are stored, some with words", timeout=300)
         downloaded = visitor.client.get(f"/domains/{DOMAIN}/ads.jsonl").text
+        run(program, "evidence", re.search(r"AR\d+", downloaded)[0], "evidence.zip", **place)
     finally:
         visitor.close()
         code = up.stop()
 
     assert (downloaded.count("\n"), code) == (250, 0)
+    assert b"<article" in files_in((empty / "evidence.zip").read_bytes())["index.html"]
     assert not list(installed.glob("env/lib/*/site-packages/fixtures"))

@@ -61,3 +61,12 @@ def test_failures_are_counted_and_long_values_keep_their_end() -> None:
     assert failed == {"event": "log.failed", "times": 2}
     assert line["text"].startswith("Traceback")
     assert line["text"].endswith("the reason")
+
+
+def test_the_secret_of_a_report_is_taken_out():
+    stream = StringIO()
+    logs.configure(stream=stream)
+
+    structlog.get_logger().error("Error handling request GET /reports/" + "0f" * 16)
+
+    assert json.loads(stream.getvalue())["event"].endswith("GET /reports/***")

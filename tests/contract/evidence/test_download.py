@@ -126,6 +126,7 @@ def test_what_is_missing_can_be_read_first(site, postgres, download):
     content, ada, page = Content(postgres, window=0), site.signed_in(), f"{PAGE}/evidence"
     content.walked(*map(text_ad, range(1, 12)))
     content.walked(text_ad(11), text_ad(12), domain=ADVERTISER)
+    assert re.findall('href="([^"]*evidence[^"]*)"', ada.get(PAGE).text) == [f"{page}.zip", page]
     assert "Read 12 ads" in ada.get(page).text
 
     send(ada, page, what="ads")

@@ -4,10 +4,11 @@ from datetime import timedelta
 
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.content import AdContent, Words
+from ppcfetch.content.transcribe import transcribe_next
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import PreviewGone, PreviewUnreadable
 from ppcfetch.operations.alarms import causes
-from tests.contract.content.content_rig import DOMAIN, picture, script, text_ad
+from tests.contract.content.content_rig import DOMAIN, image, picture, script, text_ad
 from tests.contract.database_rig import KEEPING, LEASE
 from tests.contract.evidence.test_download import ADVERTISER, answer
 from tests.contract.operations.test_retention_of_content import prune
@@ -70,6 +71,16 @@ def test_all_pictures_of_somebody_else_stay_until_the_verdict_goes(
     assert prune(postgres, room_for=0) == 0
     site.services.verdicts.remove(DomainName(DOMAIN), ADVERTISER)
     assert prune(postgres, room_for=0) == 4
+
+
+def test_exact_words_stay_when_the_archive_turns_them_into_a_picture(content, postgres, download):
+    shows(content, 1, AdContent(Words("Sale", sitelinks=("Brand",))))
+    content.walked(text_ad(1, image(1)))
+    content.read_all()
+
+    transcribe_next(postgres.engine, lambda _picture: Words("Sale"))
+
+    assert [row["sitelinks"] for row in rows_in(download(), "earlier.csv")] == ["Brand"]
 
 
 def test_evidence_beyond_the_limit_raises_an_alarm(site, content, postgres, commands):
