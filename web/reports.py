@@ -26,7 +26,9 @@ def compose(list_id: int) -> tuple[str, int]:
     user, read = require_user(), services().catalogue.read
     kept = services().lists.get(list_id, user.id)
     usual = Period.until(archive_today())
-    form = {"client": "", "from": str(usual.first), "to": str(usual.last), **request.args}
+    links = _links().of_list(list_id, user.id)
+    client = links[0].brief.client.name if links else ""
+    form = {"client": client, "from": str(usual.first), "to": str(usual.last), **request.args}
     report, problem = None, None
     if "client" in request.args:
         try:
@@ -39,7 +41,7 @@ def compose(list_id: int) -> tuple[str, int]:
         form=form,
         today=usual.last,
         choices=read(read_choices, list_id, user.id),
-        links=_links().of_list(list_id, user.id),
+        links=links,
         report=report,
         problem=problem,
         verdicts=VERDICTS,

@@ -94,7 +94,7 @@ def merge(rows: Sequence[Row[Any]], replaced: Iterable[Version], *, is_hidden: b
     first = min(rows, key=lambda row: row.first_found_at or _NEVER)
     last = max(rows, key=lambda row: row.last_fetch_id)
     tried = max(rows, key=lambda row: row.read_at or _NEVER)
-    versions = sorted(map(_current, rows), key=_worth, reverse=True)
+    versions = sorted(_captures(rows), key=_worth, reverse=True)
     versions += _earlier(rows, replaced)
     if is_hidden:
         versions = [replace(one, words=replace(one.words, business=None)) for one in versions]
@@ -137,6 +137,17 @@ def _current(row: Row[Any]) -> Version:
         is_pruned=row.picture is None and row.look is not None,
         captured_at=row.captured_at,
     )
+
+
+def _captures(rows: Sequence[Row[Any]]) -> Iterable[Version]:
+    """Return the first capture of each content, since a second target mostly copies it."""
+    first: dict[object, Version] = {}
+    for one in sorted(map(_current, rows), key=lambda one: (not one.has_words, _worth(one))):
+        # OCR corrects the display URL by the target, so one picture can have two readings.
+        is_picture = one.picture and one.source is not Source.SCRIPT
+        key = one.picture if is_picture else replace(one, captured_at=None)
+        first.setdefault(key, one)
+    return first.values()
 
 
 def _worth(version: Version) -> tuple[bool, datetime]:

@@ -83,6 +83,21 @@ def test_exact_words_stay_when_the_archive_turns_them_into_a_picture(content, po
     assert [row["sitelinks"] for row in rows_in(download(), "earlier.csv")] == ["Brand"]
 
 
+def test_a_copy_under_a_second_target_is_no_new_capture(content, postgres, download):
+    content.walked(text_ad(1, image(1)), text_ad(2), domain=ADVERTISER)
+    content.read_all()
+    postgres.passes(timedelta(days=9))
+    before = [row["captured_at"] for row in rows_in(download())]
+
+    content.walked(text_ad(1, image(1)), text_ad(2))
+    content.read_all()
+    transcribe_next(postgres.engine, lambda _picture: Words("Sale", display_url="sh0p.example"))
+
+    files = download()
+    assert [row["captured_at"] for row in rows_in(files)] == before
+    assert "earlier.csv" not in files
+
+
 def test_evidence_beyond_the_limit_raises_an_alarm(site, content, postgres, commands):
     content.walked(text_ad(1))
     site.say(text_ad(1), bytes(2**20 + 1), domain=DOMAIN)

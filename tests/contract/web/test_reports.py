@@ -75,7 +75,7 @@ def test_it_says_who_pays_what_is_new_and_what_is_not_known(site):
     page = read(site, share(site))
 
     assert lines(page, ".lead") == [
-        f"4 ads led to {DOMAIN}, 3 of them new. Somebody else paid for 1 ad."
+        f"4 ads led to {DOMAIN}, 3 of them new in this period. Somebody else paid for 1 ad."
     ]
     assert lines(page, ".bars tbody tr") == [f"{RIVAL} 6 6", f"{DOMAIN} 4 3"]
     reseller, owner = lines(page, "#payers tbody tr")
