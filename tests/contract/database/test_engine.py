@@ -265,10 +265,11 @@ def test_a_reader_reads_every_table_but_no_password_hashes_or_webhooks(
         for row in postgres.run("SELECT tablename FROM pg_tables WHERE schemaname = 'public'")
     }
 
-    run(reader, *(f"SELECT count(*) FROM {table}" for table in tables - {"subscriptions"}))  # noqa: S608 -- names of ours
+    tables -= {"subscriptions", "reports"}
+    run(reader, *(f"SELECT count(*) FROM {table}" for table in tables))  # noqa: S608 -- names of ours
 
     assert len(tables) > 10
-    for secret in ("password_hash FROM users", "address FROM subscriptions"):
+    for secret in ("password_hash FROM users", "address FROM subscriptions", "* FROM reports"):
         with pytest.raises(DatabaseUnavailable, match="permission denied"):
             run(reader, f"SELECT {secret}")
 

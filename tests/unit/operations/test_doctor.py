@@ -193,4 +193,4 @@ def test_an_outage_may_pass_but_a_wrong_setting_does_not(
 
 
 def test_every_chore_of_a_sweep_has_a_name_for_people() -> None:
-    assert list(CHORES) == [field.name for field in fields(SweepReport)]
+    assert set(CHORES) == {field.name for field in fields(SweepReport)}
