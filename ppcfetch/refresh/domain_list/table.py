@@ -30,6 +30,8 @@ _NOT_IN_HEADER = frozenset(
 """Words of a sentence, and of a column with addresses of something else."""
 _OF_PEOPLE = frozenset({"owner", "contact", "kontakt", "manager", "user", "username", "login"})
 """Such columns have names like k.bauer, and some surnames are endings as well."""
+_OF_ADS = frozenset({"domain", "advertiser id", "ad id"})
+"""Our own downloads of ads. Where `domain` is empty, no other column stands in for it."""
 _GREETING = re.compile(r"(?:hi|hello|hey|dear|hallo|thanks)\b", re.IGNORECASE)
 _PAGE = re.compile(r"\w/[^/]")
 
@@ -166,6 +168,8 @@ def _choose(
     names: Sequence[str], body: Sequence[tuple[Sequence[str], Mapping[int, _Cell]]]
 ) -> tuple[Collection[int], bool]:
     """Return the best named column, or else all that consist of domains; and which of the two."""
+    if _OF_ADS.issubset(header := [*map(folded, names)]):
+        return {header.index("domain")}, True
     columns: dict[int, list[_Cell]] = {}
     filled: Counter[int] = Counter()
     for cells, domains in body:
