@@ -16,10 +16,12 @@ from ppcfetch.following.news import read_now
 from ppcfetch.pool import Pool
 from ppcfetch.refresh.postgres.budget import checks_left
 from ppcfetch.suggestions.answers import Answer, read_answers, search_text
-from ppcfetch.suggestions.request import request_suggestions
+from ppcfetch.suggestions.request import count_waiting, request_suggestions
 
 MAX_CHECKED = 50
 """Suspects of one alert."""
+MAX_WAITING = 100
+"""Searches of one person. Words can be changed faster than the archive answers."""
 GIANT = 10_000
 """From this many ads on, a suspect is only checked once it is marked as somebody else. Otherwise
 one ad of a marketplace would keep the workers busy for days."""
@@ -113,9 +115,10 @@ def update_suspects(connection: Connection, pages_per_day: int | None) -> int:
         connection.execute(_NAMED, named)
     plan_checks(connection, alert.id)
     connection.execute(_PLANNED, values)
+    room = MAX_WAITING - count_waiting(connection, alert.user_id, Pool.BULK)
     for search in sorted(alert.searches):
-        if checks_left(connection, alert.user_id, pages_per_day) != 0:
-            request_suggestions(connection, search, user_id=alert.user_id, pool=Pool.BULK)
+        if room > 0 and checks_left(connection, alert.user_id, pages_per_day) != 0:
+            room -= request_suggestions(connection, search, user_id=alert.user_id, pool=Pool.BULK)
     return 1
 
 

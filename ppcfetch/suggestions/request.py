@@ -57,7 +57,7 @@ WHERE text = :text AND pool = 'bulk' AND state = 'queued'
 
 _WAITING = sql("""
 SELECT count(*) FROM jobs
-WHERE pool = 'interactive' AND requester = :requester AND state IN ('queued', 'running')
+WHERE pool = :pool AND requester = :requester AND state IN ('queued', 'running')
 """)
 
 
@@ -88,6 +88,12 @@ def request_suggestions(
     return is_due
 
 
+def count_waiting(connection: Connection, user_id: int, pool: Pool) -> int:
+    """Return how many of a person's searches are queued or running in a pool."""
+    values = {"pool": pool.value, "requester": _requester(user_id)}
+    return int(connection.execute(_WAITING, values).scalar_one())
+
+
 class SuggestionRequests:
     """Searches by name for people who wait for the answer."""
 
@@ -116,8 +122,7 @@ class SuggestionRequests:
             )
             if not is_new and not promoted:
                 return
-            waiting = connection.execute(_WAITING, {"requester": requester}).scalar_one()
-            if waiting > SEARCHES_AT_ONCE:
+            if count_waiting(connection, user_id, Pool.INTERACTIVE) > SEARCHES_AT_ONCE:
                 sentence = _("{} of your searches are waiting for the archive. Please try later.")
                 raise NotAllowedNow(sentence.format(SEARCHES_AT_ONCE))
         try:
