@@ -33,6 +33,7 @@ _LISTED = {
     "resume": ("pools:resume", "Resume a paused pool."),
     "user": ("people:user", "Manage accounts."),
     "hide": ("people:hide", "Hide the name of an advertiser."),
+    "unmark": ("evidence:unmark", "Stop keeping an advertiser's pictures as evidence."),
     "mail": ("mail:mail", "Try the settings for mail."),
     "archive": ("archive:archive", "Run the archive emulator, or see what the archive answers."),
     "doctor": ("status:doctor", "Say what is wrong and how to fix it."),

@@ -1,4 +1,4 @@
-"""`ppcfetch evidence`: what is stored of an advertiser, as a ZIP to hand over."""
+"""`ppcfetch evidence` hands over what is stored of an advertiser; `unmark` stops keeping it."""
 
 import signal
 import sys
@@ -9,11 +9,21 @@ from pathlib import Path
 
 import click
 
-from ppcfetch.cli.terminal import json_option, naming, new_file, print_json
+from ppcfetch.audit import Action
+from ppcfetch.cli.terminal import (
+    by_this_user,
+    json_option,
+    naming,
+    new_file,
+    print_json,
+    reason_option,
+)
 from ppcfetch.evidence.bundle import write_evidence
+from ppcfetch.following.verdicts import unmark_advertiser
 from ppcfetch.settings import load_settings
 from ppcfetch.targets import parse_advertiser
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE, find_addresses, is_invented
+from ppcfetch.wiring.commands import open_commands
 from ppcfetch.wiring.connections import open_engine
 
 
@@ -51,6 +61,25 @@ def evidence(advertiser: str, file: Path, *, ad: str | None, force: bool, as_jso
     else:
         click.echo(f"Wrote {file} ({size / 2**20:,.1f} MiB). Unpack it and open index.html.")
         click.echo(f"SHA-256 of the ZIP: {digest}")
+
+
+@click.command()
+@click.argument("advertiser")
+@reason_option
+@json_option
+def unmark(advertiser: str, reason: str | None, *, as_json: bool) -> None:
+    """Remove everybody's verdict "somebody else" on ADVERTISER, for all domains.
+
+    The next sweep may delete its pictures. Save them first with `ppcfetch evidence`.
+    """
+    advertiser_id = parse_advertiser(advertiser).name
+    action = by_this_user(Action.REMOVE_VERDICT, reason)
+    with open_commands(load_settings()) as services:
+        removed = unmark_advertiser(services.writing, advertiser_id, action)
+    if as_json:
+        print_json({"advertiser": advertiser_id, "removed": removed})
+    else:
+        click.echo(f"Verdicts removed: {removed:,}. Its pictures are no longer kept as evidence.")
 
 
 def _save(parts: Generator[bytes], file: Path) -> str:

@@ -6,6 +6,7 @@ advertiser, so a reassuring verdict of another person is shown but not trusted: 
 """
 
 from collections.abc import Collection, Mapping
+from dataclasses import replace
 from datetime import datetime
 from enum import StrEnum
 
@@ -44,6 +45,10 @@ VALUES (:domain, :advertiser, :verdict, :user, clock_timestamp(), :operator)
 ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
     verdict = excluded.verdict, set_at = excluded.set_at, by_operator = excluded.by_operator
 WHERE (verdicts.verdict, verdicts.by_operator) <> (excluded.verdict, excluded.by_operator)
+""")
+_UNMARK = text("""
+DELETE FROM verdicts WHERE advertiser_id = :advertiser AND verdict = 'other'
+RETURNING domain, set_by
 """)
 _OWN = text("SELECT * FROM verdicts WHERE domain = :domain AND set_by = :user")
 
@@ -86,6 +91,22 @@ def change_own_verdicts(
     for advertiser_id, verdict in sorted(said.items()):
         if verdict is not before.get(advertiser_id):
             _store(connection, domain, advertiser_id, verdict=verdict, user_id=user_id)
+
+
+def unmark_advertiser(engine: Engine, advertiser_id: str, action: OperatorAction) -> int:
+    """Remove everybody's verdict "somebody else" on an advertiser; return how many.
+
+    Raises: NotFound.
+    """
+    with translated(), engine.begin() as connection:
+        removed = connection.execute(_UNMARK, {"advertiser": advertiser_id}).all()
+        for row in removed:
+            what = f"{advertiser_id}: other, set by user {row.set_by}"
+            done = replace(action, reason="; ".join(filter(None, (what, action.reason))))
+            note(connection, done, verdicts_target(DomainName(row.domain)))
+    if not removed:
+        raise NotFound(f"nobody has marked {advertiser_id} as somebody else")
+    return len(removed)
 
 
 def verdicts_target(domain: DomainName) -> str:

@@ -409,7 +409,7 @@ def _large_evidence(engine: Engine, pictures_mb: int) -> Problem | None:
     return Problem(
         f"pictures that are kept as evidence take {kept.bytes / 2**20:,.0f} MiB, the most for"
         f" {kept.largest}, marked as somebody else for {domain}; raise PPCFETCH_PICTURES_MB if the"
-        " disk has room, or remove such verdicts"
+        f" disk has room, or run `ppcfetch unmark {kept.largest}`"
     )
 
 

@@ -4,9 +4,11 @@ from datetime import timedelta
 
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.content import AdContent, Words
+from ppcfetch.brands.alerts import Alerts
 from ppcfetch.content.transcribe import transcribe_next
 from ppcfetch.domain_name import DomainName
-from ppcfetch.errors import PreviewGone, PreviewUnreadable
+from ppcfetch.errors import NotFound, PreviewGone, PreviewUnreadable
+from ppcfetch.following.verdicts import Verdict
 from ppcfetch.operations.alarms import causes
 from tests.contract.content.content_rig import DOMAIN, image, picture, script, text_ad
 from tests.contract.database_rig import KEEPING, LEASE
@@ -112,6 +114,23 @@ def test_evidence_beyond_the_limit_raises_an_alarm(site, content, postgres, comm
     mark(site)
     assert problem(2) is None
     assert f"{ADVERTISER}, marked as somebody else for {DOMAIN}" in problem(1).message
+
+
+def test_an_operator_removes_verdicts_that_no_page_shows(site, content, postgres, commands):
+    shows(content, 1, AdContent(Words("Brand sale"), picture(11)))
+    mark(site)
+    [(ada,)] = site.run("SELECT set_by FROM verdicts")
+    for brand, verdict in (("brand.example", Verdict.OTHER), ("ally.example", Verdict.PARTNER)):
+        Alerts(site.engine).save(ada, DomainName(brand), "Brand", {ADVERTISER: verdict})
+    site.services.delete_user(EmailAddress.parse(ADA.email))
+    assert prune(postgres, room_for=0) == 0
+
+    assert commands.json("unmark", ADVERTISER, "--reason", "disk")["removed"] == 2
+
+    assert prune(postgres, room_for=0) == 1
+    assert site.run("SELECT verdict FROM verdicts") == [("partner",)]
+    assert len(site.run("SELECT 1 FROM audit WHERE right(reason, 4) = 'disk'")) == 2
+    assert isinstance(commands.run("unmark", ADVERTISER).exception, NotFound)
 
 
 def test_hiding_a_name_keeps_the_countries(site, content, commands, download):
