@@ -12,7 +12,7 @@ from ppcfetch.audit import Action, OperatorAction, PostgresAudit, note
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.following.cancelling import cancel_orphans
-from ppcfetch.following.people import hand_on_lists
+from ppcfetch.following.people import hand_on_lists, lock_alerts
 from ppcfetch.words import _
 
 _LIST = text("""
@@ -115,6 +115,7 @@ def delete_user(engine: Engine, email: EmailAddress, action: OperatorAction | No
     recorded.
     """
     with translated(), engine.begin() as connection:
+        lock_alerts(connection, email.text)
         user_id = _find(connection, email)
         hand_on_lists(connection, user_id)
         connection.execute(_DELETE, {"id": user_id})

@@ -44,6 +44,17 @@ FROM (
 WHERE lists.id = heir.list_id AND lists.user_id = :user AND lists.shared
 """)
 
+_LOCK_OWNER = text("SELECT id FROM users WHERE email = :email FOR NO KEY UPDATE")
+_LOCK_ALERTS = text("SELECT FROM brand_alerts WHERE user_id = :user ORDER BY id FOR UPDATE")
+
+
+def lock_alerts(connection: Connection, email: str) -> None:
+    """Lock a person's brand alerts, before the account is locked for deletion.
+
+    Whoever holds an alert may still add rows that refer to its owner.
+    """
+    connection.execute(_LOCK_ALERTS, {"user": connection.scalar(_LOCK_OWNER, {"email": email})})
+
 
 def hand_on_lists(connection: Connection, user_id: int) -> None:
     """Give each shared list of a person to the oldest account that watches or subscribes to it."""
