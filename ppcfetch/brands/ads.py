@@ -8,6 +8,7 @@ import json
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
+from math import ceil
 from typing import Any
 
 from sqlalchemy import Connection, Row, text
@@ -20,6 +21,8 @@ from ppcfetch.targets import domain_in
 from ppcfetch.words import plain
 
 QUEUE_BATCH, SCAN_BATCH = 200, 2_000
+COMPARISONS = 20_000
+"""Ads times words in a batch of the queue. One that outlasted its transaction would never end."""
 MAX_ADVERTISERS = 1_000
 """Whose ads one alert keeps track of."""
 MAX_QUOTE = 300
@@ -35,7 +38,7 @@ array_remove(ARRAY[headline, description, call_to_action] || sitelinks || pictur
 _TAKE = text(f"""
 WITH taken AS (
     DELETE FROM brand_queue WHERE id = ANY(ARRAY(
-        SELECT id FROM brand_queue ORDER BY id LIMIT {QUEUE_BATCH} FOR UPDATE SKIP LOCKED
+        SELECT id FROM brand_queue ORDER BY id LIMIT :count FOR UPDATE SKIP LOCKED
     ))
     RETURNING {_KEY}
 )
@@ -44,6 +47,7 @@ SELECT said.* FROM taken CROSS JOIN LATERAL (
     WHERE ({_KEY}) = (taken.domain, taken.advertiser_id, taken.creative_id) OFFSET 0
 ) said
 """)
+_WORD_COUNT = text("SELECT sum(cardinality(words)) FROM brand_alerts")
 _ALERTS = text("SELECT id, domain, words, changed_at FROM brand_alerts ORDER BY id")
 _LOCK = text("SELECT words FROM brand_alerts WHERE id = :alert FOR NO KEY UPDATE")
 
@@ -88,7 +92,8 @@ _Hit = dict[str, Any]
 
 def match_queued(connection: Connection) -> int:
     """Compare a batch of ads that have new words with all alerts; return its size."""
-    ads = connection.execute(_TAKE).all()
+    count = min(QUEUE_BATCH, ceil(COMPARISONS / (connection.scalar(_WORD_COUNT) or 1)))
+    ads = connection.execute(_TAKE, {"count": count}).all()
     # Read after the ads: words that are saved later find them in their own scan.
     alerts = connection.execute(_ALERTS).all() if ads else ()
     hits = defaultdict[int, list[_Hit]](list)

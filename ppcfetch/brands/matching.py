@@ -85,7 +85,8 @@ def parts_of(word: str) -> list[str]:
 
 def says(text: str, word: str) -> bool:
     """Return whether a text has a brand word as a whole word."""
-    return bool(_in_text(word).search(_normalised(text)))
+    text = _normalised(text)
+    return bool(_longest_part(word).search(text) and _in_text(word).search(text))
 
 
 def is_named(domain: DomainName, word: str) -> bool:
@@ -99,6 +100,14 @@ def is_named(domain: DomainName, word: str) -> bool:
 _normalised = lru_cache(maxsize=256)(normalise)
 
 
+@lru_cache(maxsize=50_000)
+def _longest_part(word: str) -> re.Pattern[str]:
+    """Return a piece of `_in_text` that rules out most texts, and is far quicker to compile."""
+    parts = parts_of(word)
+    is_long = len("".join(parts)) >= DISTINCTIVE
+    return re.compile(_spelling(max(parts, key=len), f"{_GAP}*", is_long=is_long))
+
+
 @lru_cache(maxsize=10_000)
 def _in_text(word: str) -> re.Pattern[str]:
     parts = parts_of(word)
@@ -110,7 +119,7 @@ def _in_text(word: str) -> re.Pattern[str]:
     return re.compile(start + no_number + phrase + end)
 
 
-@lru_cache(maxsize=10_000)
+@lru_cache(maxsize=50_000)
 def _in_domain(word: str) -> re.Pattern[str]:
     letters = "".join(parts_of(word))
     if len(letters) < MIN_PREFIX:

@@ -7,6 +7,7 @@ from sqlalchemy import text
 
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.audit import Action, OperatorAction
+from ppcfetch.brands.ads import COMPARISONS, match_queued
 from ppcfetch.brands.chore import update_alerts
 from ppcfetch.brands.suspects import update_suspects
 from ppcfetch.clock import SystemClock
@@ -101,3 +102,18 @@ def test_changing_words_piles_up_no_searches_and_the_last_words_get_their_turn(p
     product.suggest([], [])
     product.wait(0.05)
     assert queued() == 30
+
+
+def test_many_words_make_the_batches_of_new_ads_smaller(product, ada):
+    ada.save()
+    for _ in range(3):
+        ada.ad("Summit", "Bluebird")
+    product.run(
+        "INSERT INTO brand_alerts (user_id, domain, words, searches)"
+        " VALUES (:user, 'many.example', :words, '{}')",
+        user=ada.id,
+        words=["tent"] * (COMPARISONS // 2),
+    )
+    with product.engine.begin() as sweep:
+        assert [match_queued(sweep) for _ in range(3)] == [2, 1, 0]
+    assert len(product.run("SELECT FROM brand_ads")) == 3
