@@ -113,6 +113,9 @@ def test_an_unknown_id_is_told_apart_from_an_advertiser_without_ads(plant):
         assert (page.status_code, code) == (status, int(advertiser == UNKNOWN))
         assert sentence in page.text
         assert sentence in printed
+        assert ("Follow these ads" in page.text) == (advertiser == PAUSED)
+    for mistyped in ("AR123", "https://adstransparency.google.com/advertiser/xx"):
+        assert "An ID is AR and 20 digits" in words(ann.get(f"/search?q={mistyped}"))
     assert plant.one("SELECT count(*) FROM jobs WHERE state <> 'done'") == 0
 
 

@@ -58,7 +58,7 @@ def search() -> str | Answer:
         return _of_archive(reference, plain(typed, MAX_TYPED))
     domain, why = None, ""
     try:
-        domain = DomainName.parse(typed)
+        domain = parse_target(typed)
     except InvalidDomain as invalid:
         why = str(invalid)
     if domain and catalogue.read(meant_instead, domain) is None:

@@ -188,6 +188,22 @@ def test_only_the_owners_verdict_silences_an_advertiser(product, ada):
     assert set(ada.findings()) == {"Agency", "Bluebird Inc", "Summit"}
 
 
+def test_a_marked_domain_leads_to_its_advertiser_whose_pictures_are_not_kept_yet(product, ada):
+    outlet, payer = "bluebird-outlet.example", f"/advertisers/{id_of('Harbor')}"
+    ada.save()
+    product.update_alerts()
+    product.suggest([], [outlet])
+    product.update_alerts()
+    ada.ad("Harbor", "Parkas", to=outlet)
+
+    ada.mark(outlet, "other")
+
+    page = html.fromstring(ada.get(f"{PAGE}?review=other").text)
+    assert page.xpath(f"//a[@href='{payer}']/bdi/text()") == ["Harbor"]
+    assert "only if the advertiser is marked too" in page.text_content()
+    assert "under “Who pays”" in ada.get(f"{payer}/evidence").text
+
+
 def test_suggested_names_are_checked_until_they_are_cleared(product, ada):
     bakery, its_domain, parked = (
         id_of("Bluebird Bakery"),
