@@ -34,7 +34,7 @@ def ad_row(record: Record, *, name: str | None, archive: str, page: str) -> dict
         "ad_id": record.creative_id,
         "format": record.format.value,
         "domain": " ".join(record.domains),
-        "domain_from": record.origin,
+        "domain_source": record.origin,
         "first_shown": record.first_shown and archive_day(record.first_shown),
         "last_shown": record.last_shown and archive_day(record.last_shown),
         "days_shown": record.days_shown,

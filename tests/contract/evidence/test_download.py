@@ -42,7 +42,7 @@ def test_each_ad_comes_once_and_says_how_it_is_known(content, postgres, download
     files = download()
 
     rows = rows_in(files)
-    told = ("domain", "domain_from", "words_from", "picture_state", "preview")
+    told = ("domain", "domain_source", "words_from", "picture_state", "preview")
     assert [tuple(row[name] for name in told) for row in rows] == [
         ("shop.example", "archive", "script", "re-encoded", "read"),
         ("shop.example", "archive", "picture", "re-encoded", "read"),
