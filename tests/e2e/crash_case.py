@@ -82,8 +82,8 @@ class Case:
     def name(self) -> str:
         """Return the name of the case."""
         point = self.point
-        kind = "advertiser" if DomainName(self.domain).advertiser_id else "domain"
-        return f"{point.name}:{point.setting}:{point.count}:{self.action}:{kind}"
+        kind = ":advertiser" if DomainName(self.domain).advertiser_id else ""
+        return f"{point.name}:{point.setting}:{point.count}:{self.action}{kind}"
 
     def run(self) -> None:
         """Let a worker crash, and compare everything when another one has finished its jobs."""
