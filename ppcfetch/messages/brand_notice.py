@@ -20,13 +20,14 @@ def brand_notice(found: Sequence[BrandNews], full: Sequence[str] = ()) -> Notice
         return Notice(nothing, f"{nothing}.", notes=tuple(_notes(0, full)))
     first, *others = told = found[:MAX_FINDINGS]
     brand = first.domain.unicode
+    unreviewed = (one for one in told if (one.domain, one.review) == (first.domain, Review.UNKNOWN))
     return Notice(
         subject=_("Brand alert for {}: {} {}").format(brand, _unlinked(first.name), first.claim),
         lead=_("Brand alert for {}:").format(brand),
         name=f"{_unlinked(first.name)} {first.claim}",
         is_warning=first.review is Review.OTHER,
         ad=_ad_text(first),
-        links=(Link(_("Review the findings"), _path(first)),),
+        links=(Link(_("Review the findings"), _path(next(unreviewed, first))),),
         heading=_("Also worth a look"),
         rows=tuple(_rows(others)),
         notes=tuple(_notes(len(found) - len(told), full)),

@@ -38,7 +38,8 @@ class Period:
             sentence = _("The period must end by {}, which is today in Pacific time.")
             raise NotAllowedNow(sentence.format(day(today)))
         if period.first < earliest:
-            raise NotAllowedNow(_("The archive has no dates before {}.").format(day(earliest)))
+            sentence = _("The archive has no exact dates before {}.")
+            raise NotAllowedNow(sentence.format(day(earliest)))
         if (period.last - period.first).days >= MAX_DAYS:
             raise NotAllowedNow(_("A period can have at most {} days.").format(MAX_DAYS))
         return period

@@ -316,6 +316,12 @@ def _by_age(page: DomainPage, complete: Fetch, window: timedelta) -> Bar:
             hint = _("Compare it with the address of the advertiser’s page in the archive.")
             return Bar("no-advertiser", none, _joined(headline, hint), needs_care=True)
         return Bar("none", none, _joined(headline, hidden))
+    if complete.shrunk and page.domain.advertiser_id:
+        gone = _(
+            "Almost none of its known ads were returned: they were taken down, or the archive has"
+            " a fault. We kept what we had. The next check reads everything again."
+        )
+        return Bar("shrunk", headline, _joined(gone), needs_care=True)
     if complete.shrunk:
         return Bar("shrunk", headline, _joined(SHRUNK), needs_care=True)
     held = _("{} stored.").format(count_ads(page.ads))

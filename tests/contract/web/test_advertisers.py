@@ -75,3 +75,9 @@ def test_a_notification_does_not_call_it_a_domain_or_a_newcomer(site, age, subje
     news = site.services.catalogue.read(read_news, [TARGET], since)
 
     assert compose(news, since, now, reason="").subject == subject
+
+
+def test_ads_that_all_vanish_may_have_been_taken_down(site):
+    site.store(a_fetch(domain=TARGET, found=0, shrunk=True), ads=[an_ad(1)], count=30)
+
+    assert "they were taken down, or the archive has a fault" in site.visitor().get(PAGE).text

@@ -184,7 +184,7 @@ def test_a_wrong_client_or_period_is_explained(site):
         ({"from": "\0"}, "Enter both dates"),
         ({"to": "2024-01-01"}, "ends before it begins"),
         ({"to": "9999-12-31"}, "must end by"),
-        ({"from": "0001-01-01"}, "no dates before"),
+        ({"from": "0001-01-01"}, "no exact dates before"),
         (brief(site, days=367), "at most 366 days"),
     ):
         form = brief(site) | wrong

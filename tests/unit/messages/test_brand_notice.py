@@ -1,0 +1,17 @@
+"""Where a notification about findings leads."""
+
+from ppcfetch.brands.findings import Review
+from ppcfetch.brands.news import BrandNews
+from ppcfetch.domain_name import DomainName
+from ppcfetch.messages.brand_notice import brand_notice
+from tests.support.site import DOMAIN, NOW
+
+
+def test_its_link_opens_what_is_still_to_review():
+    marked, fresh = (
+        BrandNews(DOMAIN, DomainName(f"{one}.example"), one, one, "Bluebird", NOW, 0, 0, None)
+        for one in (Review.OTHER, Review.UNKNOWN)
+    )
+
+    assert brand_notice([marked, fresh]).links[0].path.endswith("?review=unknown")
+    assert brand_notice([marked]).links[0].path.endswith("?review=other")
