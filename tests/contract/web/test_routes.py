@@ -26,7 +26,7 @@ HOSTILE = (
 
 LINK = re.compile(r'(?:href|hx-get)="(/[^"#]*)')
 WRITING = [name for name, route in ROUTES.items() if route.changes or route.notes]
-MAX_PAGES = 120
+MAX_PAGES = 4 * len(ADDRESSES)
 PROBE = Keys().probe.encode()
 
 
