@@ -116,6 +116,13 @@ BEGIN
 END
 $$;
 
+CREATE FUNCTION united(one text[], other text[]) RETURNS text[]
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    AS $$
+    SELECT CASE WHEN one IS NULL THEN other
+        ELSE one || ARRAY(SELECT value FROM unnest(other) value WHERE value <> ALL(one)) END
+$$;
+
 CREATE TABLE account_mail (
     id bigint NOT NULL,
     email text NOT NULL,
@@ -167,6 +174,8 @@ CREATE TABLE ad_content (
     transcribe_at timestamp with time zone,
     named_domain text COLLATE "C",
     captured_at timestamp with time zone,
+    platforms text[],
+    looked_up text[] DEFAULT '{}'::text[] NOT NULL,
     CONSTRAINT ad_content_source_check CHECK ((source = ANY (ARRAY['script'::text, 'picture'::text]))),
     CONSTRAINT ad_content_state_check CHECK ((state = ANY (ARRAY['waiting'::text, 'read'::text, 'failed'::text, 'gone'::text, 'none'::text])))
 );
@@ -195,7 +204,7 @@ COMMENT ON COLUMN ad_content.wording IS 'equal for ads that say the same';
 
 COMMENT ON COLUMN ad_content.search IS 'its words, folded as searches are';
 
-COMMENT ON COLUMN ad_content.countries IS 'ISO codes of configured countries where it was shown; null: unknown';
+COMMENT ON COLUMN ad_content.countries IS 'ISO codes of countries where it is known to have been shown; null: unknown';
 
 COMMENT ON COLUMN ad_content.earlier IS 'what it said before: list of headline, description and until';
 
@@ -210,6 +219,10 @@ COMMENT ON COLUMN ad_content.transcribe_at IS 'when a transcription that was int
 COMMENT ON COLUMN ad_content.named_domain IS 'in a check of an advertiser: the domain that the ad itself names';
 
 COMMENT ON COLUMN ad_content.captured_at IS 'when its words and picture were read, if a later try brought none; otherwise see read_at';
+
+COMMENT ON COLUMN ad_content.platforms IS 'where it is known to have been shown, such as search; null: unknown';
+
+COMMENT ON COLUMN ad_content.looked_up IS 'countries and platforms of which it is known whether it was shown there; * for all countries';
 
 CREATE TABLE ad_days (
     domain text NOT NULL COLLATE "C",
@@ -1231,6 +1244,8 @@ CREATE INDEX jobs_dead ON jobs USING btree (id DESC) WHERE (state = 'dead'::text
 CREATE INDEX jobs_ended ON jobs USING btree (finished_at, id) WHERE (state = ANY (ARRAY['done'::text, 'cancelled'::text]));
 
 CREATE INDEX jobs_in_line ON jobs USING btree (pool, turn, id) WHERE ((state = 'queued'::text) AND (NOT admitted));
+
+CREATE INDEX jobs_of_placements ON jobs USING btree (((task ->> 'person'::text)), created_at) WHERE (kind = 'countries'::text);
 
 CREATE INDEX jobs_parts_waiting ON jobs USING btree (fetch_id, id) WHERE ((state = 'queued'::text) AND (NOT admitted) AND (parent_id IS NOT NULL));
 

@@ -25,6 +25,7 @@ PpcFetchError
 ├── LeaseLost                   → stop quietly: another worker has the job
 ├── NameLost                    → hand back all jobs and exit: another process has our name
 ├── InvalidDomain               → 400, with what was wrong
+├── InvalidFilter               → 400, with what was wrong
 ├── NotAllowedNow               → 409 or 429, with the reason
 ├── NotFound                    → 404
 └── ConfigurationError          → exit with code 2, naming every wrong setting
@@ -161,6 +162,10 @@ class InvalidDomain(PpcFetchError):
 
 class InvalidAdvertiser(InvalidDomain):
     """The text is neither an advertiser's ID nor its link in the archive."""
+
+
+class InvalidFilter(PpcFetchError, ValueError):
+    """A day, a period, a country or a platform that ads cannot be chosen by."""
 
 
 class NotAllowedNow(PpcFetchError):

@@ -18,7 +18,7 @@ from pydantic_settings import BaseSettings, DotEnvSettingsSource, SettingsConfig
 
 from ppcfetch.accounts.registration import Registration
 from ppcfetch.archive.egress import Proxy, egress_names, parse_proxies
-from ppcfetch.archive.regions import REGIONS
+from ppcfetch.archive.placements import parse_countries, parse_platform
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.mail import MailServer, parse_address
 from ppcfetch.pool import Pool
@@ -102,15 +102,14 @@ def _networks(value: str) -> str:
 
 
 def _countries(value: str) -> str:
-    codes = value.upper().replace(",", " ").split()
-    unknown = [code for code in codes if code not in REGIONS]
-    if unknown:
-        raise ValueError(
-            f"{unknown[0][:MAX_NAME_LENGTH]!r} is not a country; use ISO codes such as US,GB,DE"
-        )
+    codes = parse_countries(value)
     if len(codes) > MAX_COUNTRIES:
         raise ValueError(f"are {len(codes)}, at most {MAX_COUNTRIES} are allowed")
-    return ",".join(dict.fromkeys(codes))
+    return ",".join(codes)
+
+
+def _platforms(value: str) -> str:
+    return ",".join(dict.fromkeys(map(parse_platform, value.replace(",", " ").split())))
 
 
 def _registration(value: str) -> str:
@@ -202,6 +201,7 @@ class Settings(BaseSettings):
     pictures_mb: int = Field(default=1024, ge=1)
     transcribe: bool | None = Field(default=None, examples=[True])
     countries: Annotated[str, AfterValidator(_countries)] = ""
+    platforms: Annotated[str, AfterValidator(_platforms)] = ""
     stale_hours: float = Field(default=24, gt=0, le=87_600)
     schedule_hours: float | None = Field(default=None, gt=0, le=87_600, examples=[24])
     fetches_at_once: int = Field(default=20, ge=1)
@@ -371,6 +371,11 @@ class Settings(BaseSettings):
     def country_codes(self) -> tuple[str, ...]:
         """The ISO codes of the countries that ads are looked up in."""
         return tuple(self.countries.split(",")) if self.countries else ()
+
+    @property
+    def placements(self) -> tuple[str, ...]:
+        """The countries and platforms that active ads are looked up in after each check."""
+        return (*self.country_codes, *filter(None, self.platforms.split(",")))
 
 
 def load_settings(**overrides: object) -> Settings:

@@ -71,6 +71,8 @@ class Query:
     """Only ads shown in this country, an ISO code such as ``DE``."""
     expects_ads: bool = field(default=False, compare=False)
     """The domain had some, so an empty answer is always checked."""
+    platform: str | None = None
+    """Only ads shown on this platform, such as ``youtube``."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -20,6 +20,7 @@ from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.egress import Proxy
 from ppcfetch.archive.order import times_of, without_strays
 from ppcfetch.archive.pace import Lane
+from ppcfetch.archive.placements import search_in
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.preview.overlay import overlay_parts
 from ppcfetch.archive.transport import Reply, Request, Transport
@@ -37,9 +38,10 @@ from ppcfetch.errors import (
     Retryable,
 )
 
-MAX_REQUESTS = 19
+MAX_REQUESTS = 20
 MAX_NAME_LENGTH = 60
 COUNTRY = "DE"
+PLATFORM = "youtube"
 NOBODY = DomainName("ppcfetch-verifies-that-nobody-advertises.example")
 MOST = 0.75
 """The part of the ads that must have a value: in the archive, some always lack one."""
@@ -311,12 +313,12 @@ def _nothing(session: Session) -> Verdict:
     return not page.ads and not more, f"{len(page.ads)} ads{more}"
 
 
-def _country(session: Session) -> Verdict:
-    page = session.search(Query(session.domain, COUNTRY))
+def _placement(placement: str, session: Session) -> Verdict:
+    page = session.search(search_in(session.domain, placement))
     if not page.ads:
         return False, "no ads"
     is_other = {ad.creative_id for ad in page.ads} != {ad.creative_id for ad in session.ads}
-    return is_other, f"{len(page.ads)} ads" if is_other else "the same ads as without a country"
+    return is_other, f"{len(page.ads)} ads" if is_other else "the same ads as without this filter"
 
 
 def _details(session: Session) -> Verdict:
@@ -426,7 +428,13 @@ LINES = (
     ),
     _Line("next page", "second page", "other ads", _next_page, "only the newest ads are found"),
     _Line("nothing", "unknown domain", "no ads", _nothing, "such domains cannot be checked"),
-    _Line("country", f"first page, {COUNTRY}", "other ads", _country, "countries are wrong"),
+    *(
+        _Line(name, f"first page, {one}", "other ads", partial(_placement, one), breaks)
+        for name, one, breaks in (
+            ("country", COUNTRY, "countries are wrong"),
+            ("platform", PLATFORM, "platforms are wrong"),
+        )
+    ),
     _Line("details", "an ad's page", "countries with days", _details, "ads' own pages lack them"),
     _Line("script", "a script", "words or a picture", _script, "many ads have no words"),
     _Line("picture", "a picture", "a picture", _picture, "text ads have no picture"),

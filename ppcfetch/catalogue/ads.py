@@ -49,7 +49,8 @@ _PARTS = 4
 CONTENT = """
 said.state, said.problem, said.source, said.headline, said.description, said.display_url,
 said.business, said.call_to_action, said.sitelinks, said.landing_url, said.language, said.video_id,
-said.look, said.wording, said.countries, said.picture_text, seen.hash, seen.width, seen.height
+said.look, said.wording, said.countries, said.platforms, said.looked_up, said.picture_text,
+seen.hash, seen.width, seen.height
 """
 """Columns that `stored_ad` reads, with the joins of `WITH_CONTENT`."""
 
@@ -318,6 +319,8 @@ def _content(row: Row[Any]) -> Content:
         wording=row.wording,
         countries=None if row.countries is None else tuple(row.countries),
         picture_text=row.picture_text or None,
+        platforms=None if row.platforms is None else tuple(row.platforms),
+        looked_up=tuple(row.looked_up),
     )
 
 

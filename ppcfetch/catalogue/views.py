@@ -11,6 +11,7 @@ from enum import StrEnum
 from ppcfetch.archive.ad import Ad, AdFormat, Advertiser, TotalRange
 from ppcfetch.archive.content import Source, Words
 from ppcfetch.archive.pace import Pace
+from ppcfetch.archive.placements import is_looked_up
 from ppcfetch.catalogue.backlog import Backlog
 from ppcfetch.catalogue.figures import AsOf, Bounds, Figures, Shown
 from ppcfetch.catalogue.named_domains import NamedDomains
@@ -107,6 +108,16 @@ class Content:
     """ISO codes of countries where it was shown, None if nobody asked."""
     picture_text: str | None = None
     """Words that were read in a picture without the layout of a text ad, such as a banner."""
+    platforms: tuple[str, ...] | None = None
+    """Where it is known to have been shown, such as ``youtube``; None if nobody asked."""
+    looked_up: tuple[str, ...] = ()
+    """The countries and platforms that it was looked up in."""
+
+    def was_shown_in(self, placement: str) -> bool | None:
+        """Return whether it was shown in a country or on a platform; None if that is not known."""
+        if placement in (*(self.countries or ()), *(self.platforms or ())):
+            return True
+        return False if is_looked_up(placement, self.looked_up) else None
 
 
 @dataclass(frozen=True, slots=True)

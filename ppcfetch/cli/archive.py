@@ -99,7 +99,7 @@ def probe(domain: str, cursor: str | None) -> None:
 def verify(save: Path | None, *, as_json: bool) -> None:
     """Find out whether the archive still answers as this release expects.
 
-    This takes up to 19 requests at the usual rate. `doctor` repeats the result.
+    This takes up to 20 requests at the usual rate. `doctor` repeats the result.
 
     \b
     Exit codes:

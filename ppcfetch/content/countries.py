@@ -1,20 +1,21 @@
-"""Find out in which countries a domain's active ads are shown.
+"""Find out in which countries and on which platforms a domain's newest ads are shown.
 
-A search can be limited to a country, and lists the most recently shown ads first, as all searches
-do. So it has every ad of the window that is shown there, once it is back at the window's oldest ad.
+A search can be limited to such a placement, and lists the most recently shown ads first, as all
+searches do. So an ad that it has passed without listing it was not shown there.
 """
 
 import json
-from collections.abc import Generator, Iterator, Mapping, Sequence
-from datetime import datetime
+from collections.abc import Collection, Generator, Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass
 from functools import partial
+from math import inf
 from typing import Any
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.archive.ad import Query
 from ppcfetch.archive.order import reached
-from ppcfetch.content.window import CURRENT, AdKey, lock_content, window_of
+from ppcfetch.archive.placements import PLATFORMS_BEGIN, is_platform, search_in
+from ppcfetch.content.window import CURRENT, NEWEST, AdKey, lock_content, window_of
 from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import ArchiveRejected
@@ -26,21 +27,38 @@ from ppcfetch.walk.fetch_page import ArchiveAccess, fetch_page
 PAGE = 100
 """Ads on a full page of the archive."""
 
-_WINDOW = text(f"""
+_CURRENT = text(f"""
 SELECT advertiser_id, creative_id, last_shown FROM ({CURRENT}) newest
 """)  # noqa: S608 -- our own names
 
+_NEWEST = text(NEWEST)
+
 # The preview of an ad may not have been read yet. Where it was once shown, it stays shown.
 _STORE = text("""
-INSERT INTO ad_content (domain, advertiser_id, creative_id, countries)
-SELECT :domain, advertiser_id, creative_id, countries
+INSERT INTO ad_content AS held (domain, advertiser_id, creative_id, countries, platforms, looked_up)
+SELECT :domain, advertiser_id, creative_id, countries, platforms, looked_up
 FROM json_populate_recordset(NULL::ad_content, CAST(:ads AS json))
 ORDER BY advertiser_id, creative_id
 ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE
-SET countries = excluded.countries || ARRAY(
-    SELECT code FROM unnest(ad_content.countries) code WHERE code <> ALL(excluded.countries)
-)
+SET countries = united(excluded.countries, held.countries),
+    platforms = united(excluded.platforms, held.platforms),
+    looked_up = united(excluded.looked_up, held.looked_up)
 """)
+
+
+@dataclass(frozen=True, slots=True)
+class Placements:
+    """Where an ad was found to be shown; None says nothing."""
+
+    countries: Sequence[str] | None = None
+    platforms: Sequence[str] | None = None
+    looked_up: Sequence[str] = ()
+    """The placements of which it is now known whether the ad was shown there."""
+
+
+def most_pages(ads: int) -> int:
+    """Return how many pages are read at most to look up this many ads in one placement."""
+    return ads // PAGE + 2  # one more, for ads that were shown again since they were stored
 
 
 def read_countries(
@@ -52,38 +70,50 @@ def read_countries(
     window: int,
     countries: Sequence[str],
 ) -> Iterator[None]:
-    """Search each country, one step a page, then store where the ads of the window are shown.
+    """Search each placement, one step a page, then store where the ads are shown.
 
+    A job that a person asked for names its placements and its number of ads. Any other looks up
+    the active ads of the `window` in `countries`, among which there may be platforms.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
-    domain = DomainName(run.lease.job.task["domain"])
-    found = run.lease.job.checkpoint or _ads_of(database, domain, window)
-    for country in countries:
-        while country not in found["shown"]:
-            found = yield from _search_on(run, Query(domain, country), found, access=access)
+    task, found = run.lease.job.task, run.lease.job.checkpoint
+    domain, placements = DomainName(task["domain"]), task.get("placements", countries)
+    if "times" not in found:  # also the checkpoint of an earlier release
+        found = _ads_of(database, domain, window, task.get("ads"))
+    left = [placement for placement in placements if placement not in found["shown"]]
+    while left:
+        found = yield from _search_on(run, domain, left[0], found, access=access)
+        left = [placement for placement in left if placement not in found["shown"]]
+        if left:
             steps.save(run, found)
             yield
-    write = partial(_store, domain=domain, found=found, countries=countries)
+    write = partial(_store, domain=domain, found=found, placements=placements)
     steps.save(run, {}, write=write, ended=True)
 
 
-def _ads_of(database: Engine, domain: DomainName, window: int) -> Mapping[str, Any]:
-    """Return the first checkpoint: the ads, the oldest of their dates, and nothing found yet."""
+def _ads_of(
+    database: Engine, domain: DomainName, window: int, asked: int | None
+) -> Mapping[str, Any]:
+    """Return the first checkpoint: the ads, when each was last shown, and nothing found yet."""
+    statement = _CURRENT if asked is None else _NEWEST
     with translated(), database.connect() as connection:
-        rows = connection.execute(_WINDOW, window_of(domain.name, window)).all()
-    dates = [row.last_shown for row in rows]
-    oldest = min(dates).isoformat() if dates and None not in dates else None
-    ads = [[row.advertiser_id, row.creative_id] for row in rows]
-    return {"ads": ads, "oldest": oldest, "shown": {}}
+        rows = connection.execute(statement, window_of(domain.name, asked or window)).all()
+    return {
+        "ads": [[row.advertiser_id, row.creative_id] for row in rows],
+        "times": [row.last_shown and row.last_shown.timestamp() for row in rows],
+        "shown": {},
+        "reached": {},
+    }
 
 
 def _search_on(
-    run: Run, query: Query, found: Mapping[str, Any], *, access: ArchiveAccess
+    run: Run, domain: DomainName, placement: str, found: Mapping[str, Any], *, access: ArchiveAccess
 ) -> Generator[None, None, Mapping[str, Any]]:
     """Return the checkpoint after the next page of a search; it names ads by their places."""
     search = found.get("search")
-    if not search or search["country"] != query.region:
-        search = {"country": query.region, "cursor": None, "pages": 0, "listed": []}
+    if not search or search["placement"] != placement:
+        search = {"placement": placement, "cursor": None, "pages": 0, "listed": []}
+    query = search_in(domain, placement)
     try:
         page = yield from fetch_page(run, query, search["cursor"], access=access)
     except ArchiveRejected:
@@ -96,35 +126,71 @@ def _search_on(
     ads, on_page = found["ads"], {ad.creative_id for ad in page.ads}
     places = (place for place, (_, creative) in enumerate(ads) if creative in on_page)
     listed, pages = sorted({*search["listed"], *places}), search["pages"] + 1
-    oldest, back_to = found["oldest"], reached(page.ads)
+    back_to = reached(page.ads)
+    # Seconds since 1970. An ad without a date is only passed at the end.
+    passed = -1 if page.next_cursor is None else back_to.timestamp() if back_to else None
     if (
-        page.next_cursor is None
-        or len(listed) == len(ads)
-        or (oldest and back_to and back_to < datetime.fromisoformat(oldest))
-        # One page more, for ads that were shown again since the window was read.
-        or pages >= len(ads) // PAGE + 2
+        len(listed) == len(ads)
+        or (passed is not None and all((time or 0) > passed for time in found["times"]))
+        or pages >= most_pages(len(ads))
     ):
-        return {**found, "search": None, "shown": {**found["shown"], query.region: listed}}
+        return {
+            **found,
+            "search": None,
+            "shown": {**found["shown"], placement: listed},
+            "reached": {**found["reached"], placement: passed},
+        }
     search = {**search, "cursor": page.next_cursor, "pages": pages, "listed": listed}
     return {**found, "search": search}
 
 
-def add_countries(connection: Connection, domain: str, ads: Mapping[AdKey, Sequence[str]]) -> None:
-    """Add countries to those in which some ads of a domain are known to have been shown."""
+def add_placements(connection: Connection, domain: str, ads: Mapping[AdKey, Placements]) -> None:
+    """Add to what is known about where some ads of a domain were shown."""
     rows = [
-        {"advertiser_id": advertiser, "creative_id": creative, "countries": codes}
-        for (advertiser, creative), codes in ads.items()
+        {"advertiser_id": advertiser, "creative_id": creative, **asdict(placements)}
+        for (advertiser, creative), placements in ads.items()
     ]
     lock_content(connection, domain)
     connection.execute(_STORE, {"domain": domain, "ads": json.dumps(rows)})
 
 
+def add_countries(connection: Connection, domain: str, ads: Mapping[AdKey, Sequence[str]]) -> None:
+    """Add countries to those in which some ads of a domain are known to have been shown."""
+    add_placements(connection, domain, {ad: Placements(codes) for ad, codes in ads.items()})
+
+
 def _store(
-    connection: Connection, domain: DomainName, found: Mapping[str, Any], countries: Sequence[str]
+    connection: Connection, domain: DomainName, found: Mapping[str, Any], placements: Sequence[str]
 ) -> None:
-    shown = {country: set(places) for country, places in found["shown"].items()}
-    ads = {
-        (advertiser, creative): [country for country in countries if place in shown[country]]
-        for place, (advertiser, creative) in enumerate(found["ads"])
-    }
-    add_countries(connection, domain.name, ads)
+    shown = {placement: set(found["shown"][placement]) for placement in placements}
+    ads = {}
+    for place, (advertiser, creative) in enumerate(found["ads"]):
+        answers = {
+            placement: place in listed
+            for placement, listed in shown.items()
+            if place in listed
+            or _would_list(placement, found["reached"][placement], found["times"][place])
+        }
+        if answers:
+            ads[advertiser, creative] = _placements(answers)
+    add_placements(connection, domain.name, ads)
+
+
+def _would_list(placement: str, passed: float | None, last_shown: float | None) -> bool:
+    """Return whether a search would have listed an ad, had it been shown in the placement."""
+    if is_platform(placement) and (last_shown or inf) < PLATFORMS_BEGIN.timestamp():
+        return False
+    return passed is not None and (last_shown or 0) > passed
+
+
+def _placements(answers: Mapping[str, bool]) -> Placements:
+    """Return what follows from whether an ad was shown in each of some placements."""
+
+    def shown_among(asked: Collection[str]) -> Sequence[str] | None:
+        return [one for one in asked if answers[one]] if asked else None
+
+    return Placements(
+        countries=shown_among([one for one in answers if not is_platform(one)]),
+        platforms=shown_among([one for one in answers if is_platform(one)]),
+        looked_up=list(answers),
+    )

@@ -8,8 +8,9 @@ from typing import Protocol
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.archive.details import AdDetails
-from ppcfetch.content.countries import add_countries
+from ppcfetch.archive.details import AdDetails, Exposure
+from ppcfetch.archive.placements import ALL_COUNTRIES
+from ppcfetch.content.countries import Placements, add_placements
 from ppcfetch.errors import PreviewGone
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
@@ -73,6 +74,20 @@ def _store(connection: Connection, ad: Mapping[str, str], details: AdDetails) ->
         details = replace(details, payer=None)
     connection.execute(_STORE, {**ad, "details": json.dumps(details.to_json())})
     if details.countries:
-        shown = {(ad["advertiser"], ad["creative"]): sorted(details.countries)}
+        shown = {(ad["advertiser"], ad["creative"]): _placements(details.countries)}
         for domain in connection.scalars(_DOMAINS, ad).all():
-            add_countries(connection, domain, shown)
+            add_placements(connection, domain, shown)
+
+
+def _placements(countries: Mapping[str, Exposure]) -> Placements:
+    """Return all countries of an ad, and the platforms on which it was certainly shown.
+
+    Platforms are only named for Europe, so those that are missing stay unknown.
+    """
+    platforms = {
+        platform
+        for exposure in countries.values()
+        for platform, impressions in (exposure.platforms or {}).items()
+        if impressions.lower
+    }
+    return Placements(sorted(countries), sorted(platforms) or None, [ALL_COUNTRIES])

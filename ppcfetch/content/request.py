@@ -4,15 +4,16 @@ Such jobs have requesters of their own. So they take turns with look-ups and nev
 more than one job.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from itertools import islice
+from typing import Any
 
 import structlog
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.content.line import LANES, join_line, take_next
+from ppcfetch.content.placements import unknown_placements
 from ppcfetch.content.window import (
-    CURRENT,
     AdKey,
     Plan,
     Priority,
@@ -21,7 +22,6 @@ from ppcfetch.content.window import (
     transcribe_first,
     unread_among,
     want_pictures_again,
-    window_of,
 )
 from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
@@ -31,12 +31,13 @@ from ppcfetch.queue.job import Job, NewJob
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.queue.postgres.admission import admit
 from ppcfetch.queue.postgres.kinds import promote, put
+from ppcfetch.refresh.postgres.budget import keep_budget
 from ppcfetch.words import plural
 
 PREVIEWS = "previews"
 """The kind of job that reads the previews of a domain's ads."""
 COUNTRIES = "countries"
-"""The kind of job that finds out in which countries these ads are shown."""
+"""The kind of job that finds out in which countries and on which platforms ads are shown."""
 DETAILS = "details"
 """The kind of job that reads what the archive's own page of an ad says."""
 
@@ -62,12 +63,12 @@ SELECT count(*) FROM jobs
 WHERE pool IN ('interactive', 'bulk') AND requester = :requester AND state IN ('queued', 'running')
 """)
 
-_UNKNOWN_COUNTRIES = text(f"""
-SELECT EXISTS (
-    SELECT FROM ({CURRENT}) newest LEFT JOIN ad_content USING (domain, advertiser_id, creative_id)
-    WHERE countries IS NULL
-)
-""")  # noqa: S608 -- our own names
+# A job that nobody asked for names no placements.
+_BEING_LOOKED_UP = text("""
+SELECT task -> 'placements' AS placements, task -> 'ads' AS ads FROM jobs
+WHERE kind = 'countries' AND subject = :subject AND state IN ('queued', 'running')
+    AND kind <> 'walk'
+""")
 
 _NEEDS_DETAILS = text("""
 SELECT NOT EXISTS (
@@ -116,20 +117,32 @@ def pass_on(connection: Connection, job: Job, *, window: int, lanes: int) -> Non
     queue_next(connection, lanes)
 
 
-def queue_countries(connection: Connection, domain: str, window: int) -> None:
-    """Queue a job that finds out where a domain's newest ads are shown, unless that is known."""
-    if connection.scalar(_UNKNOWN_COUNTRIES, window_of(domain, window)):
-        _put_once(connection, NewJob(COUNTRIES, {"domain": domain}, domain, COUNTRIES, Pool.BULK))
+def queue_countries(
+    connection: Connection, domain: str, window: int, placements: Sequence[str] = ()
+) -> None:
+    """Queue a job that finds out where a domain's active ads are shown, unless that is known.
+
+    `placements` are those that workers look up unasked; without them, any country will do.
+    """
+    if unknown_placements(connection, domain, placements, window, only_active=True) and all(
+        job.placements for job in _being_looked_up(connection, domain)
+    ):
+        put(connection, [NewJob(COUNTRIES, {"domain": domain}, domain, COUNTRIES, Pool.BULK)])
 
 
 def queue_content(
-    connection: Connection, domain: str, *, previews: int, with_countries: bool
+    connection: Connection,
+    domain: str,
+    *,
+    previews: int,
+    with_countries: bool,
+    placements: Sequence[str] = (),
 ) -> None:
     """Queue what has to be read of a domain's ads after a walk."""
     if _line_up(connection, domain, previews).due:
         queue_next(connection)
-    if with_countries:
-        queue_countries(connection, domain, previews)
+    if with_countries or placements:
+        queue_countries(connection, domain, previews, placements)
 
 
 class ContentRequests:
@@ -199,6 +212,35 @@ class ContentRequests:
                 job_id = _put_once(connection, job)
         return self._publish(job_id)
 
+    def request_placements(
+        self,
+        domain: DomainName,
+        placements: Sequence[str],
+        ads: int,
+        person: int,
+        *,
+        pages_per_day: int | None = None,
+    ) -> bool:
+        """Have a domain's most recently shown ads looked up in some countries or on platforms.
+
+        Each page counts against the person's budget. What is known or under way costs nothing.
+        Return whether any is being looked up; False means that all are known.
+        Raises: BudgetUsed; NotAllowedNow if too many requests of this person are active.
+        """
+        with translated(), self._engine.begin() as connection:
+            jobs = _being_looked_up(connection, domain.name)
+            begun = {one for job in jobs if (job.ads or 0) >= ads for one in job.placements}
+            unknown = unknown_placements(connection, domain.name, placements, ads)
+            wanted = [placement for placement in unknown if placement not in begun]
+            if not wanted:
+                return bool(unknown)
+            _refuse_too_many(connection, person)
+            keep_budget(connection, person, pages_per_day)
+            task = {"domain": domain.name, "placements": wanted, "ads": ads, "person": person}
+            job = NewJob(COUNTRIES, task, domain.name, _requester(person), Pool.BULK)
+            [job_id] = put(connection, [job])
+        return self._publish(job_id)
+
     def _queue(self, connection: Connection, domain: DomainName, person: int) -> int | None:
         requester = _requester(person)
         return queue_previews(
@@ -222,6 +264,12 @@ def _line_up(connection: Connection, domain: str, window: int) -> Plan:
     plan = plan_reading(connection, domain, window)
     join_line(connection, domain, plan)
     return plan
+
+
+def _being_looked_up(connection: Connection, domain: str) -> Sequence[Row[Any]]:
+    """Return the active jobs for a domain's placements. Nobody else adds one until the commit."""
+    connection.execute(_ONE_BY_ONE, {"kind": COUNTRIES, "subject": domain})
+    return connection.execute(_BEING_LOOKED_UP, {"subject": domain}).all()
 
 
 def _requester(person: int) -> str:

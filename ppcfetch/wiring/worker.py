@@ -106,7 +106,10 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
         clock=tools.clock,
     )
     finish = partial(
-        finish_walk, previews=settings.previews, with_countries=bool(settings.countries)
+        finish_walk,
+        previews=settings.previews,
+        with_countries=False,
+        placements=settings.placements,
     )
     walk = partial(
         run_job,
@@ -124,7 +127,7 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
         database=tools.database,
         steps=tools.steps,
         window=settings.previews,
-        countries=settings.country_codes,
+        countries=settings.placements,
     )
     previews = partial(
         read_previews,

@@ -18,7 +18,7 @@ from ppcfetch.archive.details import (
 from ppcfetch.archive.regions import COUNTRIES
 from ppcfetch.archive.wire.anomalies import Anomalies
 from ppcfetch.archive.wire.answer import Content, decode, decode_as
-from ppcfetch.archive.wire.page import COUNT, refuse_error
+from ppcfetch.archive.wire.page import COUNT, PLATFORM_CODES, refuse_error
 from ppcfetch.archive.wire.preview import read_preview
 from ppcfetch.archive.wire.question import CONTEXT, Question, form
 from ppcfetch.archive.wire.rows import MAX_NAME_LENGTH
@@ -26,13 +26,7 @@ from ppcfetch.archive.wire.rows import MAX_NAME_LENGTH
 PATH = "/anji/_/rpc/LookupService/GetCreativeById?authuser=0"
 MAX_VARIANTS = 100
 
-PLATFORMS = {
-    1: Platform.PLAY,
-    2: Platform.MAPS,
-    3: Platform.SEARCH,
-    4: Platform.SHOPPING,
-    5: Platform.YOUTUBE,
-}
+PLATFORMS = {code: Platform(name) for name, code in PLATFORM_CODES.items()}
 
 
 class _Used(msgspec.Struct):

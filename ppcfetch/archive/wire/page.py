@@ -25,6 +25,7 @@ PATH = "/anji/_/rpc/SearchService/SearchCreatives?authuser=0"
 PAGE_SIZE = 100
 MAX_ROWS = 1_000
 MAX_CURSOR_LENGTH = 4_096
+PLATFORM_CODES = {"play": 1, "maps": 2, "search": 3, "shopping": 4, "youtube": 5}
 
 COUNT = re.compile(r"[0-9]{1,18}")
 _INVALID_ARGUMENT = 3
@@ -37,6 +38,8 @@ def request_body(query: Query, cursor: str | None) -> bytes:
     search: dict[str, object] = {**place, "12": {"1": query.domain.name, "2": True}}
     if advertiser_id := query.domain.advertiser_id:
         search |= {"12": {"1": "", "2": True}, "13": {"1": [advertiser_id]}}
+    if query.platform:
+        search["14"] = [PLATFORM_CODES[query.platform]]
     return form({"2": PAGE_SIZE, "3": search} | ({"4": cursor} if cursor else {}) | {"7": CONTEXT})
 
 

@@ -6,14 +6,18 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.refresh.fetch import UNTIL_WANTED
 from ppcfetch.words import _, number
 
-_NAME_SEARCHES = """(
+_OTHER_PAGES = """((
     SELECT count(*) FROM suggestion_requests AS searched
-    WHERE searched.user_id = {} AND charged AND searched.asked_at > now() - interval '1 day'
-)"""
-"""Each counts as one page."""
+    WHERE searched.user_id = {0} AND charged AND searched.asked_at > now() - interval '1 day'
+) + (
+    SELECT CAST(coalesce(sum(greatest(looked.pages, 1)), 0) AS bigint) FROM jobs AS looked
+    WHERE looked.kind = 'countries' AND looked.task ->> 'person' = CAST(CAST({0} AS bigint) AS text)
+        AND looked.created_at > now() - interval '1 day'
+))"""
+"""One for each name search, and those that were read to look up countries and platforms."""
 
 _READ = text(f"""
-SELECT CAST(coalesce(sum(pages), 0) AS bigint) + {_NAME_SEARCHES.format(":user")} FROM fetches
+SELECT CAST(coalesce(sum(pages), 0) AS bigint) + {_OTHER_PAGES.format(":user")} FROM fetches
 WHERE asked_by = :user AND asked_at > clock_timestamp() - interval '1 day'
 """)  # noqa: S608 -- our own text
 
@@ -23,7 +27,7 @@ class BudgetUsed(NotAllowedNow):
 
 
 def pages_read(connection: Connection, user_id: int) -> int:
-    """Return how many pages were read within a day for a person's checks and name searches."""
+    """Return how many pages were read within a day for a person's checks and other searches."""
     found: int = connection.execute(_READ, {"user": user_id}).scalar_one()
     return found
 
@@ -37,7 +41,7 @@ def pages_used(person: str) -> str:
     return f"""
     SELECT count(*) FILTER (WHERE is_busy) AS active,
         CAST(coalesce(sum(greatest(pages, CAST(is_busy AS int))), 0) AS bigint)
-            + {_NAME_SEARCHES.format(person)} AS pages
+            + {_OTHER_PAGES.format(person)} AS pages
     FROM (
         SELECT pages, asked_at, state = 'active' AND (
             SELECT due_at < now() + interval '{UNTIL_WANTED.days // 2} days'

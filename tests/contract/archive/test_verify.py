@@ -33,6 +33,7 @@ BROKEN = [
     (SEARCHES, "repeat_page", "next page"),
     (SEARCHES, "missing_404", "nothing"),
     (SEARCHES, "ignored_region", "country"),
+    (SEARCHES, "ignored_platform", "platform"),
     (SEARCHES, "utc_days", "days"),
     (SEARCHES, "damaged_overlay", "overlay"),
     (SEARCHES, "moved_bundles", "iframe"),
@@ -48,7 +49,7 @@ AIMED = {
     "nothing": {"domain": NOBODY.name},
     "domain": {"domain": KNOWN_TO_ADVERTISE.name},
     "details": {"for_calls": 2},
-    "by advertiser": {"after_calls": 5},
+    "by advertiser": {"after_calls": 6},
     "advertiser": {"after_calls": 1, "for_calls": 1},
     "names": {"after_calls": 2, "for_calls": 1},
     "domains": {"after_calls": 3},
@@ -120,4 +121,4 @@ def test_no_kept_answer_names_an_advertiser(emulator):
     kept = b"".join(body for name, body in answers.items() if name.endswith(".json"))
     assert b"Lantern" not in kept
     assert b"Wick" not in kept
-    assert read_suggestions(answers["12-SearchSuggestions.json"]).advertisers[0].ads_max
+    assert read_suggestions(answers["13-SearchSuggestions.json"]).advertisers[0].ads_max

@@ -62,6 +62,19 @@ def last_day(ad: Ad, calls: Calls) -> date:
     return datetime.fromtimestamp(last_us // 10**6, PACIFIC).date()
 
 
+def test_platforms_overlap_and_two_of_them_are_not_enforced(calls):
+    def found(*platforms):
+        return {row["2"] for row in search(calls, BLUEBIRD, k14=platforms)["1"]}
+
+    every = found()
+    in_search, in_shopping, on_youtube = found(3), found(4), found(5)
+
+    assert in_search | in_shopping | on_youtube == every
+    assert set() < in_search & on_youtube < in_search < every
+    assert found(3, 4) == in_search | in_shopping
+    assert found(1) == found(2) == every
+
+
 @pytest.mark.parametrize("domain", [BLUEBIRD, MANY])
 @pytest.mark.parametrize("country", ["US", "DE", "GB", "KR"])
 def test_a_region_finds_exactly_the_ads_shown_there(

@@ -1,0 +1,63 @@
+"""Placements: the countries and platforms that a search of the archive can be limited to.
+
+A placement is an ISO code such as ``DE``, or the name of a platform such as ``youtube``.
+"""
+
+from collections.abc import Collection
+from datetime import date
+
+from ppcfetch.archive.ad import Query
+from ppcfetch.archive.details import Platform
+from ppcfetch.archive.regions import REGIONS
+from ppcfetch.days import start_of
+from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import InvalidFilter
+from ppcfetch.words import _
+
+PLATFORM_NAMES = {
+    Platform.SEARCH: _("Google Search"),
+    Platform.YOUTUBE: _("YouTube"),
+    Platform.SHOPPING: _("Google Shopping"),
+}
+"""The platforms that can be looked up. The archive accepts the others, and may ignore them."""
+PLATFORMS_BEGIN = start_of(date(2023, 9, 4))
+"""A search for a platform lists no ad that was last shown earlier."""
+ALL_COUNTRIES = "*"
+"""Stands for every country among the placements that an ad was looked up in."""
+_QUOTED = 40
+
+
+def parse_platform(typed: str) -> Platform:
+    """Return the platform with a name. Raises: InvalidFilter unless it can be looked up."""
+    name = typed.strip().lower()
+    if name not in PLATFORM_NAMES:
+        problem = _("{} is not a platform to filter by; use search, youtube or shopping.")
+        raise InvalidFilter(problem.format(repr(typed[:_QUOTED])))
+    return Platform(name)
+
+
+def parse_countries(typed: str) -> tuple[str, ...]:
+    """Return the ISO codes in a text such as ``us, de``, each once. Raises: InvalidFilter."""
+    codes = tuple(dict.fromkeys(typed.upper().replace(",", " ").split()))
+    for code in codes:
+        if code not in REGIONS:
+            problem = _("{} is not a country; use ISO codes such as US,GB,DE.")
+            raise InvalidFilter(problem.format(repr(code[:_QUOTED])))
+    return codes
+
+
+def is_platform(placement: str) -> bool:
+    """Return whether a placement is a platform rather than a country."""
+    return placement.islower()
+
+
+def is_looked_up(placement: str, looked_up: Collection[str]) -> bool:
+    """Return whether a placement is among those that an ad was looked up in."""
+    return placement in looked_up or (ALL_COUNTRIES in looked_up and not is_platform(placement))
+
+
+def search_in(domain: DomainName, placement: str) -> Query:
+    """Return the search for the ads of a domain that were shown in a placement."""
+    if is_platform(placement):
+        return Query(domain, platform=placement)
+    return Query(domain, region=placement)

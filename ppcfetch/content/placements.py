@@ -1,0 +1,44 @@
+"""Which countries and platforms are still to be looked up for a domain's newest ads."""
+
+from collections.abc import Sequence
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.archive.placements import ALL_COUNTRIES, PLATFORMS_BEGIN, is_looked_up, is_platform
+from ppcfetch.content.window import CURRENT, NEWEST, window_of
+
+_STATES = """
+SELECT DISTINCT countries IS NOT NULL AS has_countries,
+    array_cat(array_cat(looked_up, countries), platforms) AS known,
+    last_shown < :platforms_begin AS is_too_old
+FROM ({}) newest LEFT JOIN ad_content USING (domain, advertiser_id, creative_id)
+"""
+_OF_ACTIVE = text(_STATES.format(CURRENT))
+_OF_NEWEST = text(_STATES.format(NEWEST))
+
+
+def unknown_placements(
+    connection: Connection,
+    domain: str,
+    placements: Sequence[str],
+    window: int,
+    *,
+    only_active: bool = False,
+) -> Sequence[str]:
+    """Return the placements in which a search would tell something new about an ad of the window.
+
+    Without `placements`, that is `ALL_COUNTRIES` if an ad was never looked up in any.
+    """
+    values = {**window_of(domain, window), "platforms_begin": PLATFORMS_BEGIN}
+    states = connection.execute(_OF_ACTIVE if only_active else _OF_NEWEST, values).all()
+    if not placements:
+        return [] if all(state.has_countries for state in states) else [ALL_COUNTRIES]
+    return [
+        placement
+        for placement in placements
+        if not all(
+            is_looked_up(placement, state.known or ())
+            or (state.is_too_old and is_platform(placement))
+            for state in states
+        )
+    ]
