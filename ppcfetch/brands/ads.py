@@ -1,7 +1,8 @@
 """Compare ads with the words of alerts.
 
 A trigger queues an ad whenever its words change, so the order of commits does not matter and stored
-ads cost nothing. Only an alert with new words goes through all of them, once.
+ads cost nothing. Only an alert with new words goes through all of them, once. If only our reading
+of an ad has changed, it is queued as quiet: findings are corrected, and nothing is announced.
 """
 
 import json
@@ -40,9 +41,9 @@ WITH taken AS (
     DELETE FROM brand_queue WHERE id = ANY(ARRAY(
         SELECT id FROM brand_queue ORDER BY id LIMIT :count FOR UPDATE SKIP LOCKED
     ))
-    RETURNING {_KEY}
+    RETURNING {_KEY}, is_quiet
 )
-SELECT said.* FROM taken CROSS JOIN LATERAL (
+SELECT said.*, is_quiet FROM taken CROSS JOIN LATERAL (
     SELECT {_WORDS} FROM ad_content
     WHERE ({_KEY}) = (taken.domain, taken.advertiser_id, taken.creative_id) OFFSET 0
 ) said
@@ -64,9 +65,11 @@ UPDATE brand_alerts SET scan_after = :after, scanned = scanned + :count WHERE id
 """)
 
 _KNOWN = text("SELECT target FROM brand_findings WHERE alert_id = :alert AND said_at IS NOT NULL")
+# Whoever is found quietly has said it since before any message or feed.
 _ADD_ADVERTISERS = text("""
 INSERT INTO brand_findings (alert_id, target, found_at, said_at)
-SELECT :alert, unnest(CAST(:advertisers AS text[])), :now, :now
+SELECT :alert, unnest(CAST(:advertisers AS text[])), :now,
+    CASE WHEN :is_quiet THEN timestamptz 'epoch' ELSE :now END
 ON CONFLICT (alert_id, target) DO UPDATE SET said_at = excluded.said_at
 """)
 
@@ -87,6 +90,31 @@ ON CONFLICT DO NOTHING RETURNING is_new
 """)
 _HAS_NEWS = text("UPDATE brand_alerts SET news_at = :now WHERE id = :alert")
 
+# What was quoted from an earlier wording is not affected.
+_MISREAD = text("""
+SELECT alert_id, advertiser_id, creative_id
+FROM unnest(CAST(:alerts AS bigint[])) AS alert_id
+CROSS JOIN unnest(
+    CAST(:advertisers AS text[]), CAST(:creatives AS text[]), CAST(:reworded AS timestamptz[])
+) AS ad (advertiser_id, creative_id, reworded_at)
+JOIN brand_ads USING (alert_id, advertiser_id, creative_id)
+WHERE from_picture AND found_at >= coalesce(reworded_at, '-infinity')
+""")
+_ONE_AD = "alert_id = :alert AND advertiser_id = :advertiser AND creative_id = :creative"
+_REQUOTE = text(f"UPDATE brand_ads SET word = :word, quote = :quote WHERE {_ONE_AD}")
+_WITHDRAW = (
+    f"DELETE FROM brand_ads WHERE {_ONE_AD}",
+    """
+    UPDATE brand_findings SET said_at = NULL
+    WHERE alert_id = :alert AND target = :advertiser
+        AND NOT EXISTS (SELECT FROM brand_ads WHERE alert_id = :alert AND advertiser_id = target)
+    """,
+    """
+    DELETE FROM brand_findings
+    WHERE alert_id = :alert AND target = :advertiser AND (named, said_at, review) IS NULL
+    """,
+)
+
 _Hit = dict[str, Any]
 
 
@@ -99,12 +127,16 @@ def match_queued(connection: Connection) -> int:
     hits = defaultdict[int, list[_Hit]](list)
     for ad in ads:
         for alert in alerts:
-            if hit := _hit(ad, alert, is_fresh=True):
-                hits[alert.id].append(hit)
+            if hit := _hit(ad, alert, is_fresh=not ad.is_quiet):
+                hits[alert.id].append(hit | {"is_quiet": ad.is_quiet})
+    misread = _misread(connection, [ad for ad in ads if ad.is_quiet], alerts)
     for alert in alerts:
-        if hits[alert.id]:
+        if hits[alert.id] or misread[alert.id]:
             words = connection.scalar(_LOCK, {"alert": alert.id}) or ()
-            _record(connection, alert, [hit for hit in hits[alert.id] if hit["word"] in words])
+            kept = [hit for hit in hits[alert.id] if hit["word"] in words]
+            _correct(connection, alert, misread[alert.id], kept)
+            _record(connection, alert, [hit for hit in kept if not hit["is_quiet"]])
+            _record(connection, alert, [hit for hit in kept if hit["is_quiet"]], is_quiet=True)
     return len(ads)
 
 
@@ -154,7 +186,41 @@ def _uses(ad: Row[Any], alert: Row[Any]) -> Iterator[tuple[str, str]]:
 _domain_in = lru_cache(maxsize=1_000)(domain_in)
 
 
-def _record(connection: Connection, alert: Row[Any], hits: Sequence[_Hit]) -> None:
+def _misread(
+    connection: Connection, ads: Sequence[Row[Any]], alerts: Sequence[Row[Any]]
+) -> defaultdict[int, set[tuple[str, str]]]:
+    """Return which of these ads each alert has quoted from a picture."""
+    values = {
+        "alerts": [alert.id for alert in alerts],
+        "advertisers": [ad.advertiser_id for ad in ads],
+        "creatives": [ad.creative_id for ad in ads],
+        "reworded": [ad.reworded_at for ad in ads],
+    }
+    found = defaultdict[int, set[tuple[str, str]]](set)
+    for row in connection.execute(_MISREAD, values) if ads and alerts else ():
+        found[row.alert_id].add((row.advertiser_id, row.creative_id))
+    return found
+
+
+def _correct(
+    connection: Connection, alert: Row[Any], ads: set[tuple[str, str]], hits: Sequence[_Hit]
+) -> None:
+    """Quote these ads of a locked alert as they are read now, or withdraw them."""
+    said = {(hit["advertiser"], hit["creative"]): hit for hit in hits}
+    for advertiser, creative in ads:
+        ad = {"alert": alert.id, "advertiser": advertiser, "creative": creative}
+        if hit := said.get((advertiser, creative)):
+            connection.execute(_REQUOTE, hit | ad)
+        else:
+            for statement in _WITHDRAW:
+                connection.execute(text(statement), ad)
+    if ads - said.keys():
+        plan_checks(connection, alert.id)
+
+
+def _record(
+    connection: Connection, alert: Row[Any], hits: Sequence[_Hit], *, is_quiet: bool = False
+) -> None:
     """Store hits of a locked alert. A message takes that lock too, so it misses none of them."""
     if not hits:
         return
@@ -162,9 +228,9 @@ def _record(connection: Connection, alert: Row[Any], hits: Sequence[_Hit]) -> No
     known = set(connection.scalars(_KNOWN, values))
     added = sorted({hit["advertiser"] for hit in hits} - known)[: MAX_ADVERTISERS - len(known)]
     if added:
-        connection.execute(_ADD_ADVERTISERS, values | {"advertisers": added})
+        connection.execute(_ADD_ADVERTISERS, values | {"advertisers": added, "is_quiet": is_quiet})
         plan_checks(connection, alert.id)
         known.update(added)
     kept = json.dumps([hit for hit in hits if hit["advertiser"] in known])
-    if any(connection.scalars(_ADD_ADS, values | {"hits": kept}).all()) or added:
+    if any(connection.scalars(_ADD_ADS, values | {"hits": kept}).all()) or (added and not is_quiet):
         connection.execute(_HAS_NEWS, values)

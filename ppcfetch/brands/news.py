@@ -59,7 +59,7 @@ JOIN ({FINDINGS}) finding ON alert_id = brand.id
 CROSS JOIN LATERAL (
     SELECT {_SUMS} FROM {ITS_ADS} AND found_at > since AND (is_new OR said_at > since)
 ) said
-WHERE review IN {SUSPECT} AND (ads > 0 OR finding.found_at > since)
+WHERE review IN {SUSPECT} AND (ads > 0 OR named IS NOT NULL AND finding.found_at > since)
 ORDER BY new_ads DESC, ads DESC, brand.domain, target
 """)
 

@@ -50,7 +50,7 @@ CONTENT = """
 said.state, said.problem, said.source, said.headline, said.description, said.display_url,
 said.business, said.call_to_action, said.sitelinks, said.landing_url, said.language, said.video_id,
 said.look, said.wording, said.countries, said.platforms, said.looked_up, said.picture_text,
-seen.hash, seen.width, seen.height
+said.read_by, said.unread, seen.hash, seen.width, seen.height
 """
 """Columns that `stored_ad` reads, with the joins of `WITH_CONTENT`."""
 
@@ -321,6 +321,8 @@ def _content(row: Row[Any]) -> Content:
         picture_text=row.picture_text or None,
         platforms=None if row.platforms is None else tuple(row.platforms),
         looked_up=tuple(row.looked_up),
+        read_by=row.read_by,
+        unread=row.unread,
     )
 
 

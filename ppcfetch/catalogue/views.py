@@ -112,6 +112,10 @@ class Content:
     """Where it is known to have been shown, such as ``youtube``; None if nobody asked."""
     looked_up: tuple[str, ...] = ()
     """The countries and platforms that it was looked up in."""
+    read_by: str | None = None
+    """The model and the version of the reader that read its picture: ``Tesseract Greek/1``."""
+    unread: str | None = None
+    """Why its picture gave no words: see `catalogue.unread`."""
 
     def was_shown_in(self, placement: str) -> bool | None:
         """Return whether it was shown in a country or on a platform; None if that is not known."""

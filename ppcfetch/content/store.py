@@ -38,7 +38,8 @@ class Reading:
 
 _WORDS = tuple(field.name for field in fields(Words))
 _EXTRAS = ("display_url", "business", "call_to_action", "sitelinks", "video_id")
-_TRANSCRIPTION = ("to_transcribe", "transcribe_at", "picture_text")
+_READER = ("read_by", "unread", "tried_version", "tried_models")
+_TRANSCRIPTION = ("to_transcribe", "transcribe_at", "picture_text", *_READER)
 _KEPT = (*_WORDS, "source", "picture", "look", *_TRANSCRIPTION, "earlier")
 """The columns that outlive a failure."""
 _TRY = ("state", "problem", "tries", "read_at", "captured_at", "read_from", "asked_at", "priority")
@@ -218,6 +219,8 @@ def _shown(before: Mapping[str, Any], content: AdContent, *, is_same: bool) -> d
     if words is not None:
         values |= words_in(words, Source.SCRIPT)
     is_unread = values["source"] is None and values["picture_text"] is None
+    if is_unread or values["source"] == Source.SCRIPT:
+        values |= dict.fromkeys(_READER)
     return values | {
         "landing_url": values["landing_url"] or before["landing_url"],
         "to_transcribe": is_unread and values["picture"] is not None,

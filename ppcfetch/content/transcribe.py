@@ -2,45 +2,52 @@
 
 This needs no job: whatever process has time takes the most urgent picture. If the process dies, the
 picture is taken once more and then never again, so that one on which the engine crashes cannot stop
-the others.
+the others. When no picture waits, kept ones are read again if the reader has improved.
 """
 
-import json
 import time
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import replace
 from statistics import fmean
 from threading import Event, Thread
 from typing import Any
 
 import structlog
-from sqlalchemy import Connection, Engine, TextClause, text
+from sqlalchemy import Engine, Row, TextClause, text
 
-from ppcfetch.archive.content import Source, Words
+from ppcfetch.archive.content import Words
 from ppcfetch.catalogue.backlog import TRANSCRIBER
-from ppcfetch.content.store import derived, named_domain, says_the_same, words_in
+from ppcfetch.content.transcript import (
+    IS_OUTDATED,
+    TRIED,
+    VERSION,
+    Transcript,
+    read_before,
+    store_transcript,
+)
+from ppcfetch.content.transcript import MAX_MISREAD as MAX_MISREAD  # noqa: PLC0414 - released here
+from ppcfetch.content.transcript import corrected as corrected  # noqa: PLC0414 - released here
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import DatabaseUnavailable
-from ppcfetch.folding import distance
 
-MAX_MISREAD = 2
-"""Letters of a domain that may have been read wrong."""
 IDLE_SECONDS = 2.0
 """How long to wait when there is nothing to do, or no database."""
 REPORT_SECONDS = 15.0
+REREAD_SECONDS = 3600.0
+"""How often kept pictures are looked through: one that was deleted may have come back."""
 
-_TAKE = text("""
+_IS_FREE = "(transcribe_at IS NULL OR transcribe_at <= clock_timestamp())"
+_RETRY_AT = "clock_timestamp() + interval '2 minutes'"
+
+_TAKE = text(f"""
 WITH next AS MATERIALIZED (
     SELECT picture FROM ad_content
-    WHERE to_transcribe AND picture IS NOT NULL
-        AND (transcribe_at IS NULL OR transcribe_at <= clock_timestamp())
+    WHERE to_transcribe AND picture IS NOT NULL AND {_IS_FREE}
     ORDER BY priority, read_at LIMIT 1
     FOR UPDATE SKIP LOCKED
 ), taken AS (
-    UPDATE ad_content SET to_transcribe = transcribe_at IS NULL,
-        transcribe_at = clock_timestamp() + interval '2 minutes'
+    UPDATE ad_content SET to_transcribe = transcribe_at IS NULL, transcribe_at = {_RETRY_AT}
     WHERE (domain, advertiser_id, creative_id) IN (
         SELECT domain, advertiser_id, creative_id FROM ad_content
         WHERE picture = (SELECT picture FROM next) AND to_transcribe
@@ -48,18 +55,43 @@ WITH next AS MATERIALIZED (
     )
 )
 SELECT hash, body FROM pictures JOIN next ON next.picture = pictures.hash
-""")
+""")  # noqa: S608 -- our own names
 
-_READ_BEFORE = text("""
-SELECT source, headline, description, display_url, business, sitelinks, picture_text FROM ad_content
-WHERE picture = :hash AND (source = 'picture' OR source IS NULL AND picture_text IS NOT NULL)
+# Returns the next picture to read again, or else how far it has looked.
+_LOOK = text(f"""
+WITH step AS NOT MATERIALIZED (
+    SELECT picture, {IS_OUTDATED} AND {_IS_FREE} AS is_due FROM ad_content
+    WHERE picture > :after ORDER BY picture LIMIT :step
+)
+(SELECT picture FROM step WHERE is_due ORDER BY picture LIMIT 1)
+UNION ALL (SELECT picture FROM step ORDER BY picture DESC LIMIT 1)
 LIMIT 1
-""")
+""")  # noqa: S608 -- our own names
+
+_TAKE_AGAIN = text(f"""
+WITH due AS (
+    SELECT domain, advertiser_id, creative_id, transcribe_at FROM ad_content
+    WHERE picture = :hash AND {IS_OUTDATED} AND {_IS_FREE}
+    FOR UPDATE SKIP LOCKED
+), taken AS (
+    UPDATE ad_content SET transcribe_at = {_RETRY_AT}
+    WHERE (domain, advertiser_id, creative_id)
+        IN (SELECT domain, advertiser_id, creative_id FROM due)
+)
+SELECT hash, body, EXISTS (SELECT FROM due WHERE transcribe_at IS NOT NULL) AS is_last_try
+FROM pictures WHERE hash = :hash AND EXISTS (SELECT FROM due)
+""")  # noqa: S608 -- our own names
+
+_LAST_TRY = text(f"""
+UPDATE ad_content SET {TRIED}
+WHERE picture = :hash AND {IS_OUTDATED} AND transcribe_at IS NOT NULL
+""")  # noqa: S608 -- our own names
 
 _REPORT = text("""
 INSERT INTO facts (name, value)
 VALUES (:name, json_build_object(
-    'engine', CAST(:engine AS text), 'seconds', CAST(:seconds AS float), 'at', clock_timestamp()
+    'engine', CAST(:engine AS text), 'seconds', CAST(:seconds AS float), 'at', clock_timestamp(),
+    'rereads', CAST(:rereads AS integer)
 ))
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
@@ -75,47 +107,44 @@ WHERE source IS DISTINCT FROM 'script' AND EXISTS (
 ORDER BY read_at DESC LIMIT :count
 """)
 
-_WITHOUT_WORDS = text("""
-SELECT domain, advertiser_id, creative_id, earlier, landing_url FROM ad_content
-WHERE picture = :hash AND source IS NULL
-ORDER BY domain, advertiser_id, creative_id
-FOR UPDATE
-""")
-
-_STORE = text("""
-UPDATE ad_content SET source = :source, headline = :headline, description = :description,
-    business = :business, display_url = :display_url, sitelinks = :sitelinks, wording = :wording,
-    search = to_tsvector('simple', :search), earlier = :earlier, picture_text = :picture_text,
-    to_transcribe = false, transcribe_at = NULL, named_domain = :named_domain
-WHERE domain = :domain AND advertiser_id = :advertiser_id AND creative_id = :creative_id
-""")
-
 
 Reader = Callable[[bytes], Words | None]
 """Returns the words in a picture, or None if they cannot be read."""
-AnyReader = Callable[[bytes], Words | str | None]
-"""May also return plain text, for a picture without the layout of a text ad."""
+AnyReader = Callable[[bytes], Transcript | Words | str | None]
+"""May also return a whole transcript, or plain text for what is not laid out as a text ad."""
 
 
-def transcribe_all(engine: Engine, read: AnyReader, stopping: Event, *, name: str = "OCR") -> None:
+def transcribe_all(
+    engine: Engine,
+    read: AnyReader,
+    stopping: Event,
+    *,
+    name: str = "OCR",
+    models: Callable[[], Sequence[str]] = tuple,
+) -> None:
     """Transcribe one picture after the other until `stopping` is set.
 
     Meanwhile `doctor` and the site can see that the OCR engine of this name runs, and how fast.
+    `models` returns those that `read` can use now; without any, no picture is read again.
     """
     wait, report_at = 0.0, 0.0
     took = deque([1.0], maxlen=20)
+    rereading = Rereading(engine, read)
     while not stopping.wait(wait):
-        began = time.monotonic()
+        began, usable = time.monotonic(), models()
         try:
             if began >= report_at:
-                _note(engine, _REPORT, {"engine": name, "seconds": fmean(took)})
+                said = {"seconds": fmean(took), "rereads": VERSION if usable else None}
+                _note(engine, _REPORT, {"engine": name, **said})
                 report_at = began + REPORT_SECONDS
-            wait = 0.0 if transcribe_next(engine, read) else IDLE_SECONDS
+            if transcribe_next(engine, read, usable):
+                took.append(time.monotonic() - began)
+                wait = 0.0
+            else:
+                wait = 0.0 if usable and rereading.next(usable) else IDLE_SECONDS
         except DatabaseUnavailable as silent:
             structlog.get_logger().warning("transcribe.waits", error=str(silent))
             wait = IDLE_SECONDS
-        if not wait:
-            took.append(time.monotonic() - began)
     with suppress(DatabaseUnavailable):
         _note(engine, _LEAVE, {})
 
@@ -128,7 +157,7 @@ def announced(engine: Engine, name: str) -> Iterator[None]:
     def report() -> None:
         while not done.is_set():
             with suppress(DatabaseUnavailable):
-                _note(engine, _REPORT, {"engine": name, "seconds": 1})
+                _note(engine, _REPORT, {"engine": name, "seconds": 1, "rereads": None})
             done.wait(REPORT_SECONDS)
 
     reporter = Thread(target=report, daemon=True)
@@ -140,18 +169,44 @@ def announced(engine: Engine, name: str) -> Iterator[None]:
         reporter.join()
 
 
-def transcribe_next(engine: Engine, read: AnyReader) -> bool:
-    """Transcribe the most urgent picture that nobody has taken; return False if there is none."""
+def transcribe_next(engine: Engine, read: AnyReader, models: Sequence[str] = ()) -> bool:
+    """Transcribe the most urgent picture that nobody has taken; return False if there is none.
+
+    `models` are those that `read` can use.
+    """
     with translated(), engine.begin() as connection:
         taken = connection.execute(_TAKE).one_or_none()
-        if taken is None:
+    if taken is not None:
+        _transcribe(engine, read, taken, models)
+    return taken is not None
+
+
+class Rereading:
+    """Goes through the kept pictures for those that a better reader or a new model may read."""
+
+    def __init__(self, engine: Engine, read: AnyReader, *, step: int = 1_000) -> None:
+        """Look at up to `step` ads at a time."""
+        self._engine, self._read, self._step = engine, read, step
+        self._models: Sequence[str] = ()
+        self._after: bytes | None = None
+        self._again_at = 0.0
+
+    def next(self, models: Sequence[str]) -> bool:
+        """Read at most one picture again; return False if all have been looked at lately."""
+        if models != self._models or (self._after is None and time.monotonic() >= self._again_at):
+            self._models, self._after = models, b""
+        if self._after is None:
             return False
-        found = _read_before(connection, taken.hash)
-    if found is None:
-        found = read(taken.body) or ""
-    with translated(), engine.begin() as connection:
-        _store(connection, taken.hash, found)
-    return True
+        values = {"models": list(models), "after": self._after, "step": self._step}
+        with translated(), self._engine.begin() as connection:
+            picture = connection.scalar(_LOOK, values)
+            taken = connection.execute(_TAKE_AGAIN, values | {"hash": picture}).one_or_none()
+            if taken is not None and taken.is_last_try:
+                connection.execute(_LAST_TRY, values | {"hash": picture})
+        self._after, self._again_at = picture, time.monotonic() + REREAD_SECONDS
+        if taken is not None:
+            _transcribe(self._engine, self._read, taken, models)
+        return picture is not None
 
 
 def read_sample(engine: Engine, read: Reader, count: int) -> list[Words | None]:
@@ -161,52 +216,15 @@ def read_sample(engine: Engine, read: Reader, count: int) -> list[Words | None]:
     return [read(body) for body in bodies]
 
 
-def corrected(address: str | None, domain: str) -> str | None:
-    """Return the address that an ad shows, with its domain if that was nearly read."""
-    host, slash, path = (address or "").partition("/")
-    begin = "www." if host.startswith("www.") else ""
-    if distance(host.removeprefix("www."), domain) > MAX_MISREAD:
-        return address
-    return f"{begin}{domain}{slash}{path}"
-
-
 def _note(engine: Engine, statement: TextClause, values: dict[str, object]) -> None:
     with translated(), engine.begin() as connection:
         connection.execute(statement, {**values, "name": TRANSCRIBER})
 
 
-def _read_before(connection: Connection, picture: bytes) -> Words | str | None:
-    """Return what was read in this picture for another ad."""
-    ad = connection.execute(_READ_BEFORE, {"hash": picture}).one_or_none()
-    if ad is None:
-        return None
-    if ad.source is None:
-        return str(ad.picture_text)
-    links = tuple(ad.sitelinks)
-    return Words(ad.headline, ad.description, ad.display_url, ad.business, sitelinks=links)
-
-
-def _store(connection: Connection, picture: bytes, found: Words | str) -> None:
-    """Store the words of a picture with every ad that shows it."""
-    words, loose = (found, None) if isinstance(found, Words) else (Words(), found)
-    source = Source.PICTURE if loose is None else None
-    for ad in connection.execute(_WITHOUT_WORDS, {"hash": picture}).all():
-        address = corrected(words.display_url, ad.domain)
-        values = words_in(replace(words, display_url=address), source) | {"picture_text": loose}
-        values |= derived(values)
-        values["named_domain"] = named_domain(ad.domain, {**values, "landing_url": ad.landing_url})
-        earlier: list[Any] = ad.earlier
-        if earlier and _is_same(earlier[-1], values):
-            earlier = earlier[:-1]  # only the picture has changed
-        key = {
-            "domain": ad.domain,
-            "advertiser_id": ad.advertiser_id,
-            "creative_id": ad.creative_id,
-        }
-        connection.execute(_STORE, {**values, **key, "earlier": json.dumps(earlier)})
-
-
-def _is_same(before: dict[str, Any], now: dict[str, Any]) -> bool:
-    if before.get("words_from") == Source.SCRIPT:
-        return False  # exact words are better evidence, and may have more
-    return says_the_same(before, {**now, "description": now["description"] or now["picture_text"]})
+def _transcribe(engine: Engine, read: AnyReader, picture: Row[Any], models: Sequence[str]) -> None:
+    with translated(), engine.begin() as connection:
+        found = read_before(connection, picture.hash, models)
+    said = found or read(picture.body) or ""
+    transcript = said if isinstance(said, Transcript) else Transcript(said)
+    with translated(), engine.begin() as connection:
+        store_transcript(connection, picture.hash, transcript, models)

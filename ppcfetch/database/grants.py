@@ -75,7 +75,7 @@ RIGHTS = {
     "sessions": Rights(READ, WRITE, PRUNE),
     "users": Rights(_NO_PASSWORD, WRITE, _NO_PASSWORD),
     # What people follow
-    "brand_ads": Rights(READ, WRITE, ADD),
+    "brand_ads": Rights(READ, WRITE, WRITE),
     "brand_alerts": Rights(READ, WRITE, CHANGE),
     "brand_findings": Rights(READ, WRITE, WRITE),
     "brand_queue": Rights(READ, ADD, WRITE),

@@ -5,12 +5,21 @@ from sqlalchemy import text
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT
+from ppcfetch.catalogue.backlog import TRANSCRIBER
 from ppcfetch.catalogue.figures import ACTIVE, RECENT
 from ppcfetch.days import archive_day_sql
 from ppcfetch.targets import is_domain_sql
 
 _TEXT = FORMAT_CODES[AdFormat.TEXT]
 _COMPLETE = "domain = asked.domain AND state = 'done' AND NOT shrunk"
+# Until then its words may differ from those of a new ad with the same picture.
+_AWAITS_REREADING = f"""
+old.format = {_TEXT} AND picture IS NOT NULL AND source IS DISTINCT FROM 'script'
+AND coalesce(tried_version, 0) < (
+    SELECT CAST(CAST(value AS json) ->> 'rereads' AS integer) FROM facts
+    WHERE name = '{TRANSCRIBER}'
+)
+"""
 
 # Without an earlier check nothing was known, and days are counted from the first one.
 CHECKS = text(f"""
@@ -126,6 +135,7 @@ CROSS JOIN LATERAL (
                     AND (wording IS NOT NULL OR (
                         state <> 'waiting' AND NOT (to_transcribe AND old.format = {_TEXT})
                     ))
+                    AND ({_AWAITS_REREADING}) IS NOT true
                 OFFSET 0
             )
         ORDER BY last_shown NULLS FIRST LIMIT 1

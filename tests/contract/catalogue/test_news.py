@@ -254,3 +254,17 @@ def test_more_new_ads_than_are_looked_at_are_still_counted(
 
     assert (len(news.ads), news.new) == (3, 7)
     assert len(rows(engine, "SELECT FROM ads")) == 8
+
+
+def test_a_wording_is_no_news_while_an_older_picture_is_going_to_be_read_again(engine, catalogue):
+    checked(engine, 10, started(60, 1))
+    checked(engine, 1, started(3, 3))
+    says(engine, "Winter Coats Rating (270)", 1)
+    run(engine, "INSERT INTO pictures (hash, body, width, height) VALUES ('a', 'a', 1, 1)")
+    run(engine, "UPDATE ad_content SET source = 'picture', picture = 'a'")
+    says(engine, "Winter Coats", 3)
+    run(engine, """INSERT INTO facts (name, value) VALUES ('transcriber', '{"rereads": 1}')""")
+    assert not since(catalogue, 5).wordings
+
+    run(engine, "UPDATE ad_content SET tried_version = 1")
+    assert since(catalogue, 5).wordings

@@ -13,6 +13,7 @@ from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.brands.ads import MAX_ADVERTISERS, SCAN_BATCH, match_queued
 from ppcfetch.brands.alerts import MAX_ALERTS
 from ppcfetch.brands.chore import update_alerts
+from ppcfetch.brands.news import read_brand_feed
 from ppcfetch.brands.suspects import GIANT, MAX_CHECKED
 from ppcfetch.messages.rhythm import Rhythm
 from ppcfetch.messages.subscriptions import Choice
@@ -360,3 +361,28 @@ def test_a_person_has_a_limited_number_of_alerts(product, ada):
     assert ada.post("/brands/1.example/settings", words="Blue\0bird").status_code == 303
     own = ada.get("/account/data.json").json["brand_alerts"]
     assert [one["words"] for one in own if one["words"]] == [["Bluebird"]]
+
+
+def test_a_picture_that_is_read_again_corrects_findings_and_is_no_news(product, ada):
+    ada.save()
+    read = {"Summit": "Bluebird Tents", "Harbor": "Bluebird Boots", "Ridge": "Blue-d Stoves"}
+    for advertiser, headline in read.items():
+        ada.ad(advertiser, headline)
+    product.run("INSERT INTO pictures (hash, body, width, height) VALUES ('a', 'a', 1, 1)")
+    product.run("UPDATE ad_content SET source = 'picture', picture = 'a'")
+    assert len(ada.told()) == 2
+
+    product.run("""
+        UPDATE ad_content SET headline = CASE headline
+            WHEN 'Bluebird Tents' THEN 'Bluebell Tents' WHEN 'Bluebird Boots' THEN 'Bluebird Boats'
+            ELSE 'Bluebird Stoves' END
+    """)
+
+    assert ada.messages() == []
+    page = ada.get(PAGE).text
+    assert [said in page for said in ("Summit", "Boots", "Boats", "Stoves")] == [0, 0, 1, 1]
+    with product.postgres.engine.connect() as connection:
+        [entry] = read_brand_feed(connection, ada.id, timedelta(days=1))
+    assert [news.name for news in entry] == ["Harbor"]
+    ada.ad("Lake", "Bluebird Maps")
+    assert ada.told() == [("Lake", 1, 1)]
