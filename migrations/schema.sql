@@ -298,12 +298,25 @@ CREATE TABLE advertisers (
     advertiser_id text NOT NULL COLLATE "C",
     name text,
     first_seen_at timestamp with time zone DEFAULT now() NOT NULL,
-    hidden boolean DEFAULT false NOT NULL
+    hidden boolean DEFAULT false NOT NULL,
+    legal_name text,
+    country text,
+    verified boolean,
+    political boolean DEFAULT false NOT NULL,
+    profile_at timestamp with time zone
 );
 
 COMMENT ON COLUMN advertisers.name IS 'as the archive last gave it; null when it never did';
 
 COMMENT ON COLUMN advertisers.hidden IS 'a person who does not want to be named: the name stays null';
+
+COMMENT ON COLUMN advertisers.country IS 'ISO code of where it is based';
+
+COMMENT ON COLUMN advertisers.verified IS 'whether the archive marks it as verified; null: unknown';
+
+COMMENT ON COLUMN advertisers.political IS 'whether the archive counts it as a political advertiser';
+
+COMMENT ON COLUMN advertisers.profile_at IS 'when the archive was last asked for these columns';
 
 CREATE TABLE alarms (
     name text NOT NULL,
@@ -1321,7 +1334,7 @@ CREATE TRIGGER queue_reworded AFTER UPDATE ON ad_content FOR EACH ROW WHEN (((((
 
 CREATE TRIGGER revise AFTER INSERT OR DELETE OR UPDATE ON ad_content FOR EACH ROW EXECUTE FUNCTION revise('domain');
 
-CREATE TRIGGER revise AFTER UPDATE ON advertisers FOR EACH ROW WHEN ((old.name IS DISTINCT FROM new.name)) EXECUTE FUNCTION revise('all');
+CREATE TRIGGER revise AFTER UPDATE ON advertisers FOR EACH ROW WHEN (((old.name IS DISTINCT FROM new.name) OR (old.legal_name IS DISTINCT FROM new.legal_name))) EXECUTE FUNCTION revise('all');
 
 CREATE TRIGGER revise AFTER INSERT OR DELETE ON domain_advertisers FOR EACH ROW EXECUTE FUNCTION revise('all');
 

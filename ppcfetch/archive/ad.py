@@ -83,6 +83,11 @@ class Advertiser:
     name: str | None
     country: str | None = None
     """Where it is based, as an ISO code."""
+    legal_name: str | None = None
+    is_verified: bool | None = None
+    """Whether the archive marks its identity as verified; None if it was not asked."""
+    is_political: bool = False
+    """Whether the archive counts it as a political advertiser. Our searches miss such ads."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -133,9 +133,19 @@ class ArchiveClient:
     def advertiser(self, advertiser_id: str, *, via: str | None = None) -> Advertiser | None:
         """Return an advertiser, with or without ads; None if the archive does not know the ID.
 
+        It says so with `{}` or with an empty body, and `page` describes when each is believed.
         Raises: the errors that the protocol `Archive` lists.
         """
-        return self._look_up(advertiser_of(advertiser_id), via, afresh=True)
+        egress, by = self._begin(via)
+        question = advertiser_of(advertiser_id)
+        try:
+            return self._look_up(egress, question, by, afresh=True)
+        except EmptyBody:
+            self._on_extra(egress.name)
+        try:
+            return self._ask(egress, question, by)
+        except EmptyBody:
+            return None
 
     def suggestions(
         self, text: str, *, via: str | None = None, expects_some: bool = False
@@ -145,13 +155,14 @@ class ArchiveClient:
         With `expects_some`, an empty answer is checked however recent the last control query was.
         Raises: the errors that the protocol `Archive` lists.
         """
-        return self._look_up(suggestions_for(text), via, afresh=expects_some) or Suggestions()
+        egress, by = self._begin(via)
+        found = self._look_up(egress, suggestions_for(text), by, afresh=expects_some)
+        return found or Suggestions()
 
     def _look_up(
-        self, question: Question[Answer | None], via: str | None, *, afresh: bool
+        self, egress: _Egress, question: Question[Answer | None], by: float, *, afresh: bool
     ) -> Answer | None:
         """Return an answer; an empty one only if the control query rules out a silent block."""
-        egress, by = self._begin(via)
         try:
             found = self._ask(egress, question, by)
         except EmptyBody:

@@ -21,7 +21,10 @@ class Platform(StrEnum):
 
 
 class Criterion(StrEnum):
-    """What an audience can be chosen by."""
+    """What an audience can be chosen by.
+
+    The last two may be the other way round in the archive, so show `AdDetails.audience_by`.
+    """
 
     DEMOGRAPHY = "demography"
     PLACES = "places"
@@ -30,12 +33,29 @@ class Criterion(StrEnum):
     INTERESTS = "interests"
 
 
+class Targeting(StrEnum):
+    """What an audience was chosen by, in terms that hold however the archive numbers them."""
+
+    DEMOGRAPHY = "demographics"
+    PLACES = "location"
+    CONTEXT = "context"
+    """The words of a search, or the content of a page."""
+    CUSTOMER_LISTS = "customer_lists"
+    INTERESTS = "interests"
+    CUSTOMER_LISTS_OR_INTERESTS = "customer_lists_or_interests"
+
+
 @dataclass(frozen=True, slots=True)
 class Impressions:
     """How often an ad was shown, as a range."""
 
     lower: int | None = None
     upper: int | None = None
+
+    @property
+    def is_some(self) -> bool:
+        """Whether it excludes zero. The lowest range is also given where an ad was never shown."""
+        return bool(self.lower)
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +67,10 @@ class Exposure:
     impressions: Impressions | None = None
     """Only given for Europe."""
     platforms: dict[Platform, Impressions] | None = None
+    counted_from: date | None = None
+    """When the count of impressions begins. Without `first_day`, the ad may be older."""
+    count_due: date | None = None
+    """When the archive will publish the impressions, if it has not yet."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,6 +92,35 @@ class AdDetails:
     total: Exposure | None = None
     audience: dict[Criterion, Selection] | None = None
     payer: str | None = None
+    """The name on the page. It is unproven whether that is the payer or the advertiser."""
+    topic: str | None = None
+    """Google's own label, such as Apparel."""
+
+    @property
+    def platforms(self) -> dict[Platform, Impressions]:
+        """The impressions on each listed platform; without a total, its most in one country."""
+        in_countries = [
+            listed
+            for shown in (self.countries or {}).values()
+            for listed in (shown.platforms or {}).items()
+        ]
+        at_least = {
+            platform: Impressions(count.lower) if count.is_some else Impressions()
+            for platform, count in sorted(in_countries, key=lambda listed: listed[1].lower or 0)
+        }
+        return at_least | ((self.total and self.total.platforms) or {})
+
+    def audience_by(self, *, excluded: bool) -> list[Targeting]:
+        """Return by what people were included, or else excluded."""
+        used = {
+            criterion
+            for criterion, how in (self.audience or {}).items()
+            if (how.excluded if excluded else how.included)
+        }
+        uncertain = used & {Criterion.CUSTOMER_LISTS, Criterion.INTERESTS}
+        if len(uncertain) == 1:
+            return [*_targeting(used - uncertain), Targeting.CUSTOMER_LISTS_OR_INTERESTS]
+        return _targeting(used)
 
     def to_json(self) -> dict[str, Any]:
         """Return the details as they are stored."""
@@ -78,3 +131,7 @@ class AdDetails:
     def from_json(cls, stored: object) -> "AdDetails":
         """Return stored details."""
         return msgspec.convert(stored, cls)
+
+
+def _targeting(used: set[Criterion]) -> list[Targeting]:
+    return [Targeting[criterion.name] for criterion in Criterion if criterion in used]

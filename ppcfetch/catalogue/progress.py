@@ -5,10 +5,9 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.archive.ad import Advertiser
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.backlog import read_backlog
-from ppcfetch.catalogue.titles import read_names
+from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress, Waiting
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.verdicts import version_of
@@ -126,8 +125,8 @@ def read_progress(connection: Connection, domain: DomainName, lease: timedelta) 
 def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> DomainPage:
     """Return the progress without the number of read ads, so at the same cost for any domain."""
     row = connection.execute(_DOMAIN, {"domain": domain.name}).one()
-    names = read_names(connection, [domain])
-    advertiser = Advertiser(domain.name, names[domain.name]) if names else None
+    ids = [domain.name] if domain.advertiser_id else []
+    advertiser = read_profiles(connection, ids).get(domain.name)
     if row.domain is None:
         return DomainPage(domain, row.now, known=False, advertiser=advertiser)
     found = connection.execute(_FETCHES, {"domain": domain.name, "count": FETCHES})

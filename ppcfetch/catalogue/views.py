@@ -284,6 +284,11 @@ class DomainPage:
         return bool(self.domain.advertiser_id and self.complete and not self.advertiser)
 
     @property
+    def is_political(self) -> bool:
+        """Whether it is about a political advertiser, whose political ads no check finds."""
+        return self.advertiser is not None and self.advertiser.is_political
+
+    @property
     def latest(self) -> Fetch | None:
         """The newest fetch, whatever its outcome."""
         return self.fetches[0] if self.fetches else None

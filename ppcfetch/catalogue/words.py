@@ -4,10 +4,11 @@ import re
 from collections.abc import Collection
 
 from ppcfetch.archive.ad import AdFormat
+from ppcfetch.archive.details import Exposure
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import UNEXPECTED
 from ppcfetch.refresh.fetch import Fetch, FetchState
-from ppcfetch.words import _, number, plural, shown_day
+from ppcfetch.words import _, day, number, plural, shown_day
 
 FORMATS = {
     AdFormat.TEXT: _("text"),
@@ -31,6 +32,7 @@ SHRUNK = _(
     "Almost none of the known ads were returned. This is more likely an archive fault than a real"
     " change, so we kept what we had. The next check reads everything again."
 )
+POLITICAL = _("This is a political advertiser, and political ads are not covered.")
 HIDDEN = _("an unexpected error; operators can see it")
 UNREADABLE = _("the archive answered in a way that we do not understand yet")
 _FIELD = re.compile("the archive's field .*", re.DOTALL)
@@ -73,6 +75,13 @@ def describe_changes(fetch: Fetch) -> str:
     return ", ".join(parts)
 
 
+def describe_first_day(shown: Exposure) -> str:
+    """Return since when an ad was shown in a country; empty if the archive does not say."""
+    if shown.first_day:
+        return day(shown.first_day)
+    return _("{} or earlier").format(day(shown.counted_from)) if shown.counted_from else ""
+
+
 def count_ads(count: int) -> str:
     """Return a number of ads, such as 2,350 ads."""
     return plural(count, "{} ad", "{} ads")
@@ -83,10 +92,12 @@ def count_pages(count: int) -> str:
     return plural(count, "{} page", "{} pages")
 
 
-def describe_no_ads(*, is_unknown: bool) -> str:
+def describe_no_ads(*, is_unknown: bool, is_political: bool = False) -> str:
     """Return why a check of an advertiser has found nothing."""
     if is_unknown:
         return _("The archive knows no advertiser with this ID.")
+    if is_political:
+        return POLITICAL
     return _("The archive knows this advertiser, but lists no ads for it.")
 
 

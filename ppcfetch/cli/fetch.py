@@ -7,7 +7,7 @@ from dataclasses import asdict, replace
 
 import click
 
-from ppcfetch.catalogue.views import DomainSummary
+from ppcfetch.catalogue.views import DomainPage, DomainSummary
 from ppcfetch.catalogue.words import (
     SHRUNK,
     count_ads,
@@ -77,9 +77,9 @@ def fetch(domain: str, *, wait: bool, if_stale: bool, full: bool, as_json: bool)
             click.echo(f"If this takes long: ppcfetch explain {name} says why.", err=True)
         ended = _watch(result.fetch, services.catalogue.fetch, quiet=as_json)
         summary = services.catalogue.summary(name)
-        is_unknown = services.catalogue.state(name).is_unknown_advertiser
-    _print_ended(ended, summary, is_unknown=is_unknown, as_json=as_json)
-    sys.exit(ended.state is not FetchState.DONE or is_unknown)
+        state = services.catalogue.state(name)
+    _print_ended(ended, summary, state, as_json=as_json)
+    sys.exit(ended.state is not FetchState.DONE or state.is_unknown_advertiser)
 
 
 def _print_requested(fetch: Fetch, *, joined: bool, as_json: bool) -> None:
@@ -106,10 +106,11 @@ def _watch(fetch: Fetch, look: Callable[[int], Fetch], *, quiet: bool) -> Fetch:
     return fetch
 
 
-def _print_ended(ended: Fetch, summary: DomainSummary, *, is_unknown: bool, as_json: bool) -> None:
+def _print_ended(ended: Fetch, summary: DomainSummary, state: DomainPage, *, as_json: bool) -> None:
+    why_none = {"is_unknown": state.is_unknown_advertiser, "is_political": state.is_political}
     if as_json:
         found = {"fetch": asdict(ended) | UNSPLIT_FETCH, "summary": asdict(summary)}
-        print_json({**found, "is_unknown": is_unknown})
+        print_json(found | why_none)
         return
     rows = [
         {"advertiser": name or "name not given", "id": advertiser_id, "ads": ads}
@@ -119,7 +120,7 @@ def _print_ended(ended: Fetch, summary: DomainSummary, *, is_unknown: bool, as_j
     if ended.domain.advertiser_id:
         title = "Ads of the advertiser"
         if ended.state is FetchState.DONE:
-            empty = describe_no_ads(is_unknown=is_unknown)
+            empty = describe_no_ads(**why_none)
     print_rows(rows, as_json=False, title=title, empty=empty)
     click.echo(describe_fetch(ended))
     if ended.shrunk:

@@ -40,6 +40,8 @@ COUNTRIES = "countries"
 """The kind of job that finds out in which countries and on which platforms ads are shown."""
 DETAILS = "details"
 """The kind of job that reads what the archive's own page of an ad says."""
+PROFILE = "profile"
+"""The kind of job that reads what the archive says about an advertiser's account."""
 
 JOBS_AT_ONCE = 10
 """The most active jobs of these kinds that one person may have."""
@@ -75,6 +77,11 @@ SELECT NOT EXISTS (
     SELECT FROM ad_details WHERE advertiser_id = :advertiser AND creative_id = :creative
         AND read_at > clock_timestamp() - interval '1 day'
 ) FROM ads WHERE advertiser_id = :advertiser AND creative_id = :creative LIMIT 1
+""")
+
+_NEEDS_PROFILE = text("""
+SELECT (profile_at > clock_timestamp() - interval '30 days') IS NOT true
+FROM advertisers WHERE advertiser_id = :advertiser
 """)
 
 
@@ -130,6 +137,13 @@ def queue_countries(
         put(connection, [NewJob(COUNTRIES, {"domain": domain}, domain, COUNTRIES, Pool.BULK)])
 
 
+def queue_profile(connection: Connection, advertiser_id: str) -> None:
+    """Queue a job that reads a known advertiser's profile, unless that is recent."""
+    if connection.scalar(_NEEDS_PROFILE, {"advertiser": advertiser_id}):
+        task = {"advertiser": advertiser_id}
+        _put_once(connection, NewJob(PROFILE, task, advertiser_id, PROFILE, Pool.BULK))
+
+
 def queue_content(
     connection: Connection,
     domain: str,
@@ -143,6 +157,8 @@ def queue_content(
         queue_next(connection)
     if with_countries or placements:
         queue_countries(connection, domain, previews, placements)
+    if advertiser_id := DomainName(domain).advertiser_id:
+        queue_profile(connection, advertiser_id)
 
 
 class ContentRequests:
@@ -210,6 +226,7 @@ class ContentRequests:
                 _refuse_too_many(connection, person)
                 job = NewJob(DETAILS, task, creative_id, _requester(person), Pool.INTERACTIVE)
                 job_id = _put_once(connection, job)
+                queue_profile(connection, advertiser_id)
         return self._publish(job_id)
 
     def request_placements(

@@ -13,7 +13,7 @@ from sqlalchemy import Connection, Engine
 
 from ppcfetch.archive.content import Source
 from ppcfetch.catalogue.views import ContentState
-from ppcfetch.catalogue.words import KINDS, count_ads
+from ppcfetch.catalogue.words import KINDS, count_ads, describe_first_day
 from ppcfetch.database.driver import driver, patient
 from ppcfetch.database.snapshot import snapshot
 from ppcfetch.errors import Unavailable
@@ -126,6 +126,7 @@ def _page() -> jinja2.Template:
         count_ads=count_ads,
         country=country,
         day=day,
+        first_day=describe_first_day,
         kinds=KINDS,
         moment=moment,
         number=number,

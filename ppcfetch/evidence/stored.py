@@ -20,7 +20,8 @@ advertiser_id = :advertiser AND (CAST(:creative AS text) IS NULL OR creative_id 
 _SUBJECT = text(f"""
 SELECT name, hidden, now() AS read_at,
     (SELECT count(DISTINCT creative_id) FROM ads WHERE {_CHOSEN}) AS ads,
-    (SELECT checked_at FROM domains WHERE domain = :advertiser) AS checked_at
+    (SELECT checked_at FROM domains WHERE domain = :advertiser) AS checked_at,
+    legal_name, verified, political, profile_at
 FROM advertisers WHERE advertiser_id = :advertiser
 """)
 
@@ -84,6 +85,11 @@ class Subject:
     ads: int
     checked_at: datetime | None
     """When all ads of the advertiser were last checked; None if only those of some domains were."""
+    legal_name: str | None = None
+    is_verified: bool | None = None
+    is_political: bool = False
+    profile_at: datetime | None = None
+    """When the archive was last asked for these three."""
 
 
 def read_subject(connection: Connection, advertiser_id: str, creative_id: str | None) -> Subject:

@@ -10,7 +10,8 @@ from ppcfetch.suggestions.forgetting import hide_suggested
 
 # The next check of one of its domains stores a name again, unless it is hidden.
 _SET = text("""
-UPDATE advertisers SET hidden = :hidden, name = CASE WHEN NOT :hidden THEN name END
+UPDATE advertisers SET hidden = :hidden, name = CASE WHEN NOT :hidden THEN name END,
+    legal_name = CASE WHEN NOT :hidden THEN legal_name END
 WHERE advertiser_id = :advertiser
 """)
 _FORGET = text("""

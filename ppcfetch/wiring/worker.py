@@ -18,7 +18,8 @@ from ppcfetch.content.details import read_details
 from ppcfetch.content.line import LANES
 from ppcfetch.content.picture_cache import PictureCache
 from ppcfetch.content.previews import STEP, PreviewAccess, read_previews
-from ppcfetch.content.request import COUNTRIES, DETAILS, PREVIEWS, catch_up
+from ppcfetch.content.profile import read_profile
+from ppcfetch.content.request import COUNTRIES, DETAILS, PREVIEWS, PROFILE, catch_up
 from ppcfetch.content.summary import finish_walk
 from ppcfetch.database.engine import Engine
 from ppcfetch.embedded.running import Addresses
@@ -143,6 +144,7 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
         PREVIEWS: previews,
         COUNTRIES: countries,
         DETAILS: details,
+        PROFILE: partial(read_profile, access=access, steps=tools.steps),
         MESSAGE: message,
         SUGGESTIONS: partial(
             fetch_suggestions,

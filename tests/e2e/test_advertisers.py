@@ -14,6 +14,7 @@ BRAND, SHOP = "bluebird-outdoor.example", "summit-and-sons.example"
 RESELLER = advertiser_of(BRAND, 3, seed=1)
 PAGE = f"/advertisers/{RESELLER}"
 UNKNOWN, PAUSED = f"AR{7:020}", advertiser_of("paused-pottery.example", seed=1)
+POLITICAL = advertiser_of("lantern-voters.example", seed=1)
 
 
 def words(element):
@@ -88,6 +89,7 @@ def test_page_file_and_api_agree_on_the_domains_that_ads_name(plant):
     assert f"{SHOP} (named in the ad)" in words(ann.get("/search?q=quokka"))
     assert ann.client.get(f"/api/v1/search?q=quokka+-domain:{SHOP}").json()["ads"] == []
     assert ann.client.get(f"/domains/{SHOP}").status_code == 404
+    wait_until(lambda: ann.get(PAGE).select("#profile"), describe="its profile is read")
     assert check(SHOP) == [(SHOP, "archive")]
 
 
@@ -98,6 +100,7 @@ def test_an_unknown_id_is_told_apart_from_an_advertiser_without_ads(plant):
     for advertiser, status, sentence in (
         (UNKNOWN, 404, "knows no advertiser with this ID"),
         (PAUSED, 200, "knows this advertiser, but lists no ads"),
+        (POLITICAL, 200, "political ads are not covered"),
     ):
         link = f"https://adstransparency.google.com/advertiser/{advertiser}?region=US"
         assert ann.get(f"/search?q={link}").select("form[data-refresh]")
@@ -113,7 +116,8 @@ def test_an_unknown_id_is_told_apart_from_an_advertiser_without_ads(plant):
         assert (page.status_code, code) == (status, int(advertiser == UNKNOWN))
         assert sentence in page.text
         assert sentence in printed
-        assert ("Follow these ads" in page.text) == (advertiser == PAUSED)
+        assert ("Follow these ads" in page.text) == (advertiser != UNKNOWN)
+        assert ("no ads" in page.text + printed) == (advertiser == PAUSED)
     for mistyped in ("AR123", "https://adstransparency.google.com/advertiser/xx"):
         assert "An ID is AR and 20 digits" in words(ann.get(f"/search?q={mistyped}"))
     assert plant.one("SELECT count(*) FROM jobs WHERE state <> 'done'") == 0

@@ -80,7 +80,12 @@ class PageCache:
             return page
         previews = replace(state.previews, read=page.previews.read)
         return replace(
-            page, now=state.now, waiting=state.waiting, backlog=state.backlog, previews=previews
+            page,
+            now=state.now,
+            waiting=state.waiting,
+            backlog=state.backlog,
+            previews=previews,
+            advertiser=state.advertiser,
         )
 
 

@@ -12,7 +12,14 @@ from ppcfetch.archive.ad import TotalRange
 from ppcfetch.archive.pace import NOT_ITS_TURN, Pace
 from ppcfetch.catalogue.backlog import describe
 from ppcfetch.catalogue.views import DomainPage, Waiting
-from ppcfetch.catalogue.words import SHRUNK, count_ads, count_pages, describe_no_ads, public_error
+from ppcfetch.catalogue.words import (
+    POLITICAL,
+    SHRUNK,
+    count_ads,
+    count_pages,
+    describe_no_ads,
+    public_error,
+)
 from ppcfetch.database.engine import NO_ROOM
 from ppcfetch.queue.pause import Pause
 from ppcfetch.refresh.fetch import Fetch, FetchState
@@ -310,6 +317,8 @@ def _by_age(page: DomainPage, complete: Fetch, window: timedelta) -> Bar:
         hidden = _(
             "Political ads are not included, nor ads that only signed-in Google users can see."
         )
+        if page.is_political:
+            return Bar("political", POLITICAL, _joined(headline))
         if page.domain.advertiser_id:
             none = describe_no_ads(is_unknown=page.is_unknown_advertiser)
         if page.is_unknown_advertiser:

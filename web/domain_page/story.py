@@ -71,7 +71,9 @@ def _of_advertiser(page: DomainPage, total: Figures, then: str | None) -> Story:
 def _quiet(page: DomainPage, selection: Selection) -> Story:
     last = max((payer.last_shown for payer in page.payers if payer.last_shown), default=None)
     words = _("No ads at the moment.")
-    if last is not None:
+    if page.is_political:
+        words = _("None of the ads that are covered is active.")
+    elif last is not None:
         words = _("No ads at the moment. The last one was shown on {}.").format(shown_day(last))
     return Story(
         words, _("See earlier ads"), selection.link(shown=Shown.EARLIER), ads=_beside(page)

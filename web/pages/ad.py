@@ -1,6 +1,6 @@
 """The page of an ad, and the forms that have its preview and its details read."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from http import HTTPStatus
 
@@ -9,15 +9,15 @@ from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.archive.ad import Ad
 from ppcfetch.archive.content import Source
-from ppcfetch.archive.details import AdDetails, Criterion, Exposure, Impressions, Platform
+from ppcfetch.archive.details import AdDetails, Exposure, Impressions, Platform, Targeting
 from ppcfetch.catalogue.backlog import read_backlog
 from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.catalogue.words import KINDS
+from ppcfetch.catalogue.words import KINDS, describe_first_day
 from ppcfetch.content.store import MAX_EARLIER
 from ppcfetch.content.window import unread_among
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.words import UNKNOWN, _, country, moment, number, shown_day
+from ppcfetch.words import UNKNOWN, _, country, day, moment, number, shown_day
 from web.http.visitor import may_browse, require_user, services
 from web.rendering.formatting import ad_text, archive_ad, plain
 from web.rendering.template_globals import archive_name
@@ -29,12 +29,13 @@ PLATFORMS: Mapping[Platform, str] = {
     Platform.PLAY: _("Google Play"),
     Platform.YOUTUBE: _("YouTube"),
 }
-CRITERIA: Mapping[Criterion, str] = {
-    Criterion.DEMOGRAPHY: _("age or gender"),
-    Criterion.PLACES: _("location"),
-    Criterion.CONTEXT: _("page content"),
-    Criterion.CUSTOMER_LISTS: _("customer lists"),
-    Criterion.INTERESTS: _("interests"),
+CRITERIA: Mapping[Targeting, str] = {
+    Targeting.DEMOGRAPHY: _("demographics"),
+    Targeting.PLACES: _("location"),
+    Targeting.CONTEXT: _("context, such as search keywords or page content"),
+    Targeting.CUSTOMER_LISTS: _("customer lists"),
+    Targeting.INTERESTS: _("interests"),
+    Targeting.CUSTOMER_LISTS_OR_INTERESTS: _("customer lists or interests"),
 }
 CARDS = 4
 
@@ -46,6 +47,7 @@ class Place:
     name: str
     shown: Exposure
     impressions: str
+    first_day: str = ""
 
 
 def ad(advertiser_id: str, creative_id: str) -> str:
@@ -78,7 +80,8 @@ def ad(advertiser_id: str, creative_id: str) -> str:
         outside=archive_ad(advertiser_id, creative_id),
         places=_places(page.details),
         platforms=_platforms(page.details),
-        audience=_audience(page.details),
+        included=_audience(page.details, excluded=False),
+        excluded=_audience(page.details, excluded=True),
         cards=[same for same in page.others if same.content.picture or same.content.wording][
             :CARDS
         ],
@@ -163,20 +166,29 @@ def describe_impressions(shown: Impressions | None) -> str:
 def _places(details: AdDetails | None) -> Sequence[Place]:
     countries = (details and details.countries) or {}
     places = (
-        Place(country(code), shown, describe_impressions(shown.impressions))
+        Place(country(code), shown, _count(shown), describe_first_day(shown))
         for code, shown in countries.items()
     )
     return sorted(places, key=lambda place: place.name)
 
 
-def _platforms(details: AdDetails | None) -> str:
-    total = details and details.total
-    return _listed(PLATFORMS[one] for one in (total and total.platforms) or ())
+def _count(shown: Exposure) -> str:
+    if shown.impressions is None and shown.count_due:
+        return _("due on {}").format(day(shown.count_due))
+    return describe_impressions(shown.impressions)
 
 
-def _audience(details: AdDetails | None) -> str:
-    return _listed(CRITERIA[one] for one in (details and details.audience) or ())
+def _platforms(details: AdDetails | None) -> Sequence[str]:
+    """Return a line for each listed platform, the most used first."""
+    listed = details.platforms if details else {}
+    lines = []
+    for platform, count in sorted(listed.items(), key=lambda one: -(one[1].lower or 0)):
+        line = _("{}: {} times") if count.is_some else _("{}: {} times, possibly never")
+        if count == Impressions():
+            line = _("{}: possibly never")
+        lines.append(line.format(PLATFORMS[platform], describe_impressions(count)))
+    return lines
 
 
-def _listed(words: Iterable[str]) -> str:
-    return ", ".join(sorted(words))
+def _audience(details: AdDetails | None, *, excluded: bool) -> Sequence[str]:
+    return [CRITERIA[one] for one in details.audience_by(excluded=excluded)] if details else ()

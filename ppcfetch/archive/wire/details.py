@@ -27,6 +27,31 @@ PATH = "/anji/_/rpc/LookupService/GetCreativeById?authuser=0"
 MAX_VARIANTS = 100
 
 PLATFORMS = {code: Platform(name) for name, code in PLATFORM_CODES.items()}
+TOPICS = {
+    10001: "Autos & Vehicles",
+    10002: "Family & Community",
+    10003: "Real Estate",
+    10004: "Business & Industrial",
+    10005: "Beauty & Personal Care",
+    10006: "Occasions & Gifts",
+    10007: "Internet & Telecom",
+    10009: "Home & Garden",
+    10010: "Food & Groceries",
+    10011: "Health",
+    10012: "Finance",
+    10013: "Arts & Entertainment",
+    10014: "Sports & Fitness",
+    10015: "Hobbies, Games & Leisure",
+    10016: "Jobs & Education",
+    10017: "Travel & Tourism",
+    10018: "Law & Government",
+    10019: "Computers & Consumer Electronics",
+    10020: "Dining & Nightlife",
+    10021: "Apparel",
+    10108: "News, Books & Publications",
+    13934: "Mobile App Utilities",
+}
+"""Google's labels of what an ad is about."""
 
 
 class _Used(msgspec.Struct):
@@ -54,6 +79,8 @@ class _Shown(msgspec.Struct):
     upper: str | None = field(name="3", default=None)
     first_day: int | None = field(name="4", default=None)
     last_day: int | None = field(name="5", default=None)
+    count_due: int | None = field(name="6", default=None)
+    counted_from: int | None = field(name="7", default=None)
     platforms: "list[_Shown] | None" = field(name="8", default=None)
 
 
@@ -61,9 +88,18 @@ class _Payer(msgspec.Struct):
     name: str | None = field(name="1", default=None)
 
 
+class _Topic(msgspec.Struct):
+    id: int | None = field(name="1", default=None)
+
+
+class _Labels(msgspec.Struct):
+    topic: _Topic | None = field(name="1", default=None)
+
+
 class _Creative(msgspec.Struct):
     variants: list[Content] | None = field(name="5", default=None)
     audience: _Audience | None = field(name="13", default=None)
+    labels: _Labels | None = field(name="16", default=None)
     countries: list[_Shown] | None = field(name="17", default=None)
     total: _Shown | None = field(name="19", default=None)
     payer: _Payer | str | None = field(name="22", default=None)
@@ -91,12 +127,14 @@ def read_details(body: bytes) -> AdDetails | None:
         return None
     variants = (read_preview(one, findings) for one in (creative.variants or [])[:MAX_VARIANTS])
     name = creative.payer.name if isinstance(creative.payer, _Payer) else creative.payer
+    topic = creative.labels.topic if creative.labels else None
     return AdDetails(
         variants=tuple(dict.fromkeys(one for one in variants if one.url)),
         countries=_countries(creative.countries),
         total=_exposure(creative.total) if creative.total else None,
         audience=_audience(creative.audience),
         payer=findings.text(name, longest=MAX_NAME_LENGTH, name="payer") if name else None,
+        topic=TOPICS.get(topic.id or 0) if topic else None,
     )
 
 
@@ -118,6 +156,8 @@ def _exposure(shown: _Shown) -> Exposure:
         last_day=_day(shown.last_day),
         impressions=_impressions(shown),
         platforms=platforms or None,
+        counted_from=_day(shown.counted_from),
+        count_due=_day(shown.count_due),
     )
 
 

@@ -22,13 +22,22 @@ ADVERTISER_PATH = "/anji/_/rpc/LookupService/GetAdvertiserById?authuser=0"
 SUGGESTIONS_PATH = "/anji/_/rpc/SearchService/SearchSuggestions?authuser=0"
 
 _COMMERCIAL = {"1": 1}
+_POLITICAL = 2
+_VERIFIED = 1
 _COUNTRY = re.compile(r"[A-Z]{2}")
+
+
+class _Identity(msgspec.Struct):
+    legal_name: str | None = field(name="1", default=None)
+    status: int | None = field(name="4", default=None)
 
 
 class _Profile(msgspec.Struct):
     id: str | None = field(name="1", default=None)
     name: str | None = field(name="2", default=None)
     country: str | None = field(name="3", default=None)
+    identity: _Identity | None = field(name="9", default=None)
+    topics: list[int] | None = field(name="15", default=None)
 
 
 class _ProfileAnswer(msgspec.Struct):
@@ -67,7 +76,7 @@ class _SuggestionsAnswer(msgspec.Struct):
 
 
 def advertiser_of(advertiser_id: str) -> Question[Advertiser | None]:
-    """Return what requests an advertiser's name and country."""
+    """Return what requests an advertiser's profile."""
     request = form({"1": advertiser_id, "3": _COMMERCIAL})
     return Question(ADVERTISER_PATH, request, partial(read_advertiser, advertiser_id=advertiser_id))
 
@@ -83,7 +92,15 @@ def read_advertiser(body: bytes, *, advertiser_id: str) -> Advertiser | None:
         return None
     if profile.id != advertiser_id:
         raise ArchiveUnreadable("the archive's answer is about another advertiser", field="1.1")
-    return Advertiser(advertiser_id, _name(profile.name), _country(profile.country))
+    identity = profile.identity or _Identity()
+    return Advertiser(
+        advertiser_id,
+        _name(profile.name),
+        _country(profile.country),
+        legal_name=_name(identity.legal_name),
+        is_verified=identity.status == _VERIFIED,
+        is_political=_POLITICAL in (profile.topics or ()),
+    )
 
 
 def suggestions_for(text: str) -> Question[Suggestions | None]:

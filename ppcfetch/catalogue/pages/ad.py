@@ -6,9 +6,11 @@ from datetime import datetime
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.archive.ad import Advertiser
 from ppcfetch.archive.details import AdDetails
 from ppcfetch.catalogue.ads import newest_ads, one_ad
 from ppcfetch.catalogue.backlog import read_transcriber
+from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.views import AdQuery, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 
@@ -77,6 +79,7 @@ class AdPage:
     """Whether its picture waits for a transcriber that is running."""
     awaits_content: bool = False
     """Whether its preview or the words in its picture are read next, because it was opened."""
+    advertiser: Advertiser | None = None
 
 
 def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdPage:
@@ -119,6 +122,7 @@ def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdP
         old_details_at=stored.old_at,
         lacks_words=lacks_words,
         awaits_content=bool(said and (said.asked_at or (lacks_words and said.priority == 0))),
+        advertiser=read_profiles(connection, [advertiser_id]).get(advertiser_id),
     )
 
 

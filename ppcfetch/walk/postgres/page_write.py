@@ -28,6 +28,7 @@ from ppcfetch.refresh.fetch import WalkTask
 from ppcfetch.refresh.postgres.ends import close_fetches
 from ppcfetch.walk.checkpoint import Checkpoint
 from ppcfetch.walk.page_changes import Known, PageChanges, StoredAd, changes
+from ppcfetch.walk.postgres.profile_write import store_profile
 from ppcfetch.walk.run_job import Progress
 
 _PLAN_AT_EACH_RUN = b"SET LOCAL plan_cache_mode = force_custom_plan"
@@ -191,7 +192,7 @@ class PostgresPages:
                     return _progress(lease, checkpoint, _written_before(raw, values))
                 changed = changes(page.ads, known, task.fetch_id)
                 if page.advertiser:
-                    changed.names[page.advertiser.advertiser_id] = page.advertiser.name
+                    store_profile(connection, page.advertiser)
                 counts = _store(raw, changed, values)
                 if checkpoint.ended:
                     close_fetches(connection, [lease.job.id], saw_all=checkpoint.saw_all)

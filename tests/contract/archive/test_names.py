@@ -91,8 +91,50 @@ def test_an_unknown_id_is_told_from_an_advertiser_without_ads(client):
     paused = advertiser_of("paused-pottery.example")
 
     assert walk(client, paused) == walk(client, UNKNOWN) == []
-    assert client.advertiser(paused) == Advertiser(paused, "Paused Pottery Ltd", "GB")
+    assert client.advertiser(paused) == Advertiser(
+        paused, "Paused Pottery Ltd", "GB", "Paused Pottery Ltd", is_verified=True
+    )
     assert client.advertiser(UNKNOWN) is None
+
+
+@pytest.mark.parametrize(
+    ("domain", "facts"),
+    [
+        ("woolly-thistle.example", ("M. Strachan & Daughters Ltd", True, False)),
+        ("bluebird-outlet.example", ("Harbour Peak Trading Pte. Ltd.", False, False)),
+        ("lantern-voters.example", ("Committee for Brighter Streets, Inc.", True, True)),
+    ],
+)
+def test_a_profile_has_the_legal_name_the_verification_and_the_kind(client, domain, facts):
+    found = client.advertiser(advertiser_of(domain))
+
+    assert (found.legal_name, found.is_verified, found.is_political) == facts
+
+
+def test_an_empty_body_means_an_unknown_id_only_if_it_comes_twice(server, client):
+    server.calls.behave(QUESTIONS, Behaviour(fault="empty_for_nothing"))
+    assert client.advertiser(UNKNOWN) is None
+
+    server.calls.behave(QUESTIONS, Behaviour(fault="empty_body", for_calls=1))
+    assert client.advertiser(RESELLER).name == "Summit & Sons Resale"
+
+
+def test_details_explain_missing_counts_and_first_days(server, client):
+    ads = walk(client, "xn--bcherstube-9db.example")
+    newest, *_, oldest = sorted(
+        (ad for ad in ads if ad.first_shown and ad.preview.url),
+        key=lambda ad: ad.first_shown,
+        reverse=True,
+    )
+    server.calls.behave(QUESTIONS, Behaviour(fault="floor_dates"))
+
+    recent, old = (client.details(ad.advertiser_id, ad.creative_id) for ad in (newest, oldest))
+
+    due, counted = recent.countries["DE"], old.countries["DE"]
+    assert (due.impressions, (due.count_due - due.first_day).days) == (None, 90)
+    assert (counted.first_day, str(counted.counted_from)) == (None, "2023-03-01")
+    assert counted.impressions.upper >= 1000
+    assert recent.topic == old.topic == "News, Books & Publications"
 
 
 @pytest.mark.parametrize(

@@ -15,6 +15,7 @@ from ppcfetch.content.request import (
     COUNTRIES,
     DETAILS,
     PREVIEWS,
+    PROFILE,
     ContentRequests,
     queue_content,
     queue_previews,
@@ -101,7 +102,7 @@ class Content:
         self.clock = StageClock()
         self.steps = Steps(postgres.engine, self.clock, KINDS)
         self.jobs = PostgresJobs(
-            postgres.engine, LIMITS, KINDS, runs={PREVIEWS, COUNTRIES, DETAILS}
+            postgres.engine, LIMITS, KINDS, runs={PREVIEWS, COUNTRIES, DETAILS, PROFILE}
         )
         self.patience = timedelta(0)
         after_walk = (

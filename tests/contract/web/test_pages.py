@@ -112,7 +112,7 @@ def test_a_signed_in_person_can_find_out_where_an_ad_was_shown(site: Site) -> No
     }, "audience": {"places": {"included": true}}}"""
     site.say_where(ad, details)
     page = site.visitor().get(address).text
-    for said in ("Germany", "2 Nov 2026", "1,000 to 2,000", "up to 1,000", "<dd>location</dd>"):
+    for said in ("Germany", "2 Nov 2026", "1,000 to 2,000", "up to 1,000", "<div>location</div>"):
         assert said in page
 
 

@@ -1,0 +1,18 @@
+"""What the archive says about advertisers' accounts, as far as it was asked."""
+
+from collections.abc import Collection, Mapping
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.archive.ad import Advertiser
+
+_PROFILES = text("""
+SELECT advertiser_id, name, country, legal_name, verified AS is_verified, political AS is_political
+FROM advertisers WHERE advertiser_id = ANY(:ids)
+""")
+
+
+def read_profiles(connection: Connection, ids: Collection[str]) -> Mapping[str, Advertiser]:
+    """Return the known advertisers among these, by ID."""
+    rows = connection.execute(_PROFILES, {"ids": list(ids)}).mappings() if ids else ()
+    return {row["advertiser_id"]: Advertiser(**row) for row in rows}

@@ -1,0 +1,36 @@
+"""Read an advertiser's profile: its legal name, its verification, and whether it is political.
+
+That takes a request of its own, so it is a job of its own: a check neither waits for it nor fails
+with it.
+"""
+
+from collections.abc import Iterator
+from functools import partial
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.archive.ad import Advertiser
+from ppcfetch.queue.postgres.kinds import Steps
+from ppcfetch.queue.worker_ports import Run
+from ppcfetch.walk.fetch_page import ArchiveAccess, ask_archive
+from ppcfetch.walk.postgres.profile_write import store_profile
+
+_ASKED = text("UPDATE advertisers SET profile_at = now() WHERE advertiser_id = :advertiser")
+
+
+def read_profile(run: Run, *, access: ArchiveAccess, steps: Steps) -> Iterator[None]:
+    """Store the profile of one advertiser. What is stored stays if the archive has dropped it.
+
+    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
+    """
+    advertiser_id = run.lease.job.task["advertiser"]
+    request = partial(access.archive.advertiser, advertiser_id)
+    found = yield from ask_archive(run, request, access=access)
+    steps.save(run, {}, write=partial(_store, advertiser_id=advertiser_id, found=found), ended=True)
+
+
+def _store(connection: Connection, advertiser_id: str, found: Advertiser | None) -> None:
+    if found is None:
+        connection.execute(_ASKED, {"advertiser": advertiser_id})
+    else:
+        store_profile(connection, found)

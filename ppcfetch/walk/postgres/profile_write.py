@@ -1,0 +1,26 @@
+"""Store an advertiser's profile: what the archive says about the account itself."""
+
+from dataclasses import asdict
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.archive.ad import Advertiser
+
+_STORE = text("""
+INSERT INTO advertisers AS stored
+    (advertiser_id, name, legal_name, country, verified, political, profile_at)
+VALUES (:advertiser_id, :name, :legal_name, :country, :is_verified, :is_political, now())
+ON CONFLICT (advertiser_id) DO UPDATE SET
+    name = CASE WHEN NOT stored.hidden THEN coalesce(excluded.name, stored.name) END,
+    legal_name = CASE WHEN NOT stored.hidden
+        THEN coalesce(excluded.legal_name, stored.legal_name) END,
+    country = coalesce(excluded.country, stored.country),
+    verified = excluded.verified,
+    political = excluded.political,
+    profile_at = excluded.profile_at
+""")
+
+
+def store_profile(connection: Connection, advertiser: Advertiser) -> None:
+    """Store a profile. Names and the country stay if the archive has left them out."""
+    connection.execute(_STORE, asdict(advertiser))
