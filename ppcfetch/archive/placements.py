@@ -3,7 +3,7 @@
 A placement is an ISO code such as ``DE``, or the name of a platform such as ``youtube``.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from datetime import date
 
 from ppcfetch.archive.ad import Query
@@ -14,7 +14,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.words import _
 
-PLATFORM_NAMES = {
+PLATFORM_NAMES: Mapping[str, str] = {
     Platform.SEARCH: _("Google Search"),
     Platform.YOUTUBE: _("YouTube"),
     Platform.SHOPPING: _("Google Shopping"),

@@ -3,7 +3,10 @@
 The indexes keep formats apart, newest first and unknown dates last. From the page token on, a few
 rows are read for each format, known and unknown dates apart, and then merged. So no filter reads
 ads that it does not show. If an advertiser has few of the domain's ads, they are collected first;
-otherwise the same indexes find them quickly.
+otherwise the same indexes find them quickly. So are the ads of a platform.
+
+A period limits one date through the index, and the other row by row. Its last page may therefore
+pass many ads that are over.
 """
 
 import base64
@@ -21,6 +24,7 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS, PREVIEWS
 from ppcfetch.archive.content import Source, Words
+from ppcfetch.catalogue.period import OVERLAPS
 from ppcfetch.catalogue.views import (
     AdList,
     AdQuery,
@@ -74,14 +78,14 @@ SELECT kept.*, advertisers.name, {content} FROM (
     CROSS JOIN LATERAL (
         (
             SELECT * FROM {source}
-            WHERE domain = :domain AND format = wanted.format AND {advertiser}
+            WHERE domain = :domain AND format = wanted.format AND {chosen}
                 AND {shown} > :since AND {shown} <= :shown
                 AND ({shown} < :shown OR (advertiser_id, creative_id) > (:after, :creative))
             ORDER BY {shown} DESC NULLS LAST, advertiser_id, creative_id LIMIT :count
         ) UNION ALL (
             SELECT * FROM {source}
-            WHERE domain = :domain AND format = wanted.format AND {advertiser}
-                AND :since = '-infinity' AND {shown} IS NULL
+            WHERE domain = :domain AND format = wanted.format AND {chosen}
+                AND :with_undated AND {shown} IS NULL
                 AND (:dated OR (advertiser_id, creative_id) > (:after, :creative))
             ORDER BY advertiser_id, creative_id LIMIT :count
         )
@@ -98,13 +102,13 @@ SELECT kept.*, advertisers.name, {content} FROM (
     CROSS JOIN LATERAL (
         (
             SELECT * FROM {source}
-            WHERE domain = :domain AND format = wanted.format AND {advertiser}
+            WHERE domain = :domain AND format = wanted.format AND {chosen}
                 AND NOT :dated AND {shown} IS NULL
                 AND (advertiser_id, creative_id) < (:after, :creative)
             ORDER BY advertiser_id DESC, creative_id DESC LIMIT :count
         ) UNION ALL (
             SELECT * FROM {source}
-            WHERE domain = :domain AND format = wanted.format AND {advertiser}
+            WHERE domain = :domain AND format = wanted.format AND {chosen}
                 AND {shown} >= :shown AND {shown} <= :until
                 AND ({shown} > :shown OR (advertiser_id, creative_id) < (:after, :creative))
             ORDER BY {shown} NULLS FIRST, advertiser_id DESC, creative_id DESC LIMIT :count
@@ -119,6 +123,18 @@ ORDER BY {shown} DESC NULLS LAST, kept.advertiser_id, kept.creative_id
 _COLLECTED = """
 WITH mine AS MATERIALIZED (
     SELECT * FROM ads WHERE domain = :domain AND advertiser_id = :advertiser
+)
+"""
+
+_ON_PLATFORM = """
+WITH mine AS MATERIALIZED (
+    SELECT ad.* FROM ad_content content CROSS JOIN LATERAL (
+        SELECT * FROM ads
+        WHERE domain = :domain AND advertiser_id = content.advertiser_id
+            AND creative_id = content.creative_id
+        OFFSET 0
+    ) ad
+    WHERE content.domain = :domain AND CAST(:platform AS text) = ANY(platforms)
 )
 """
 
@@ -226,10 +242,15 @@ def _read(
     collect: bool,
     count: int,
 ) -> Sequence[Row[Any]]:
-    bounds = query.bounds
-    is_first = query.sort is AdSort.FIRST_SHOWN
-    since = bounds.first_after if is_first else bounds.last_after
-    until = (None if is_first else bounds.last_until) or "infinity"
+    bounds, period = query.bounds, query.period
+    if query.sort is AdSort.FIRST_SHOWN:
+        since, until = bounds.first_after, period.end or "infinity"
+        with_undated = since is None
+    else:
+        since, until = bounds.last_after, bounds.last_until or "infinity"
+        with_undated = since is None
+        if period.start and (since is None or since < period.start):
+            since = period.start - _MICROSECOND
     values = {
         "domain": query.domain.name,
         "advertiser": query.advertiser_id,
@@ -240,17 +261,22 @@ def _read(
         "shown": until if token is None else token.shown or "-infinity",
         "since": since or "-infinity",
         "until": until,
+        "with_undated": with_undated,
+        "platform": query.platform,
+        **period.values,
         "after": token.advertiser_id if token else "",
         "creative": token.creative_id if token else "",
     }
+    collected = _ON_PLATFORM if query.platform else _COLLECTED if collect else ""
+    advertiser = "true" if query.advertiser_id is None else "advertiser_id = :advertiser"
     read = statement.format(
-        source="mine" if collect else "ads",
-        advertiser="true" if query.advertiser_id is None else "advertiser_id = :advertiser",
+        source="mine" if collected else "ads",
+        chosen=f"{advertiser} AND {OVERLAPS}" if period else advertiser,
         shown=query.sort.value,
         content=CONTENT,
         with_content=WITH_CONTENT,
     )
-    return connection.execute(text(_COLLECTED + read if collect else read), values).all()
+    return connection.execute(text(collected + read), values).all()
 
 
 def _is_rare(connection: Connection, query: AdQuery, few: int) -> bool:

@@ -6,15 +6,18 @@ snapshot.
 
 import re
 from collections.abc import Collection, Generator, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from enum import StrEnum
 from itertools import islice
+from typing import Any
 
 from sqlalchemy import Engine
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.catalogue.figures import Bounds
+from ppcfetch.catalogue.period import Period
 from ppcfetch.database.driver import driver, patient
 from ppcfetch.database.snapshot import snapshot
 from ppcfetch.database.spool import spooled
@@ -46,6 +49,20 @@ class Selection:
     bounds: Bounds = Bounds()  # noqa: RUF009 - frozen
     ads: Collection[str] | None = None
     """IDs of the archive, if only these are wanted."""
+    period: Period = Period()  # noqa: RUF009 - frozen
+    platform: str | None = None
+    """Only ads that are known to have been shown there."""
+
+
+@dataclass(frozen=True, slots=True)
+class Gaps:
+    """The ads that match in everything but the platform."""
+
+    ads: int
+    known: int
+    """Those of which it is known whether they were shown on the platform."""
+    undated: int
+    """Those that lack a first or a last day."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,8 +146,17 @@ WHERE (%(domain)s::text IS NULL AND {_IS_LISTED} OR ads.domain = %(domain)s)
     AND (%(last_after)s::timestamptz IS NULL OR ads.last_shown > %(last_after)s)
     AND (%(last_until)s::timestamptz IS NULL OR (ads.last_shown > %(last_until)s) IS NOT TRUE)
     AND (%(ads)s::text[] IS NULL OR ads.creative_id = ANY(%(ads)s))
+    AND (ads.last_shown < %(period_start)s::timestamptz) IS NOT TRUE
+    AND (ads.first_shown > %(period_end)s::timestamptz) IS NOT TRUE
+    AND (%(platform)s::text IS NULL OR %(platform)s::text = ANY(said.platforms))
 ORDER BY ads.domain, ads.last_shown DESC NULLS LAST, ads.advertiser_id, ads.creative_id
 """  # noqa: S608 -- our own names
+
+_GAPS = f"""
+SELECT count(*), count(*) FILTER (WHERE %(asked)s::text = ANY(said.platforms || said.looked_up)),
+    count(*) FILTER (WHERE ads.first_shown IS NULL OR ads.last_shown IS NULL)
+{_ROWS.rpartition("ORDER BY")[0]}
+""".encode()
 
 _CSV_CELLS = ", ".join(column.cell or column.source for column in COLUMNS)
 _JSON_FIELDS = ", ".join(f"{column.source} AS {column.name}" for column in COLUMNS)
@@ -154,8 +180,27 @@ def export_ads(engine: Engine, selection: Selection, file_format: FileFormat) ->
     return spooled(_copied(engine, selection, file_format))
 
 
+def export_gaps(engine: Engine, selection: Selection) -> Gaps:
+    """Return what the period and the platform of an export cannot tell."""
+    with _reading(engine, selection) as (cursor, values):
+        values |= {"platform": None, "asked": selection.platform}
+        return Gaps(*cursor.execute(_GAPS, values).fetchone())
+
+
 def _copied(engine: Engine, selection: Selection, file_format: FileFormat) -> Generator[bytes]:
-    values = {
+    with _reading(engine, selection) as (cursor, values):
+        if file_format is FileFormat.CSV:
+            yield ",".join(column.name for column in COLUMNS).encode() + b"\n"
+        with cursor.copy(_COPY[file_format].encode(), values) as rows:
+            lines = iter(rows)
+            while part := b"".join(islice(lines, LINES)):
+                yield part
+
+
+@contextmanager
+def _reading(engine: Engine, selection: Selection) -> Iterator[tuple[Any, dict[str, object]]]:
+    """Yield a cursor that may take long, and the values that `_ROWS` needs."""
+    values: dict[str, object] = {
         "domain": selection.domain and selection.domain.name,
         "advertiser": selection.advertiser_id,
         "format": None if selection.format is None else FORMAT_CODES[selection.format],
@@ -163,8 +208,9 @@ def _copied(engine: Engine, selection: Selection, file_format: FileFormat) -> Ge
         "last_after": selection.bounds.last_after,
         "last_until": selection.bounds.last_until,
         "ads": None if selection.ads is None else list(selection.ads),
+        "platform": selection.platform,
+        **selection.period.values,
     }
-    copy = _COPY[file_format].encode()
     with (
         snapshot(engine) as connection,
         driver(connection) as raw,
@@ -175,9 +221,4 @@ def _copied(engine: Engine, selection: Selection, file_format: FileFormat) -> Ge
         advertiser = selection.domain and selection.domain.advertiser_id
         if advertiser and not cursor.execute(_HAS_ADS, values).rowcount:
             values |= {"domain": None, "advertiser": advertiser}
-        if file_format is FileFormat.CSV:
-            yield ",".join(column.name for column in COLUMNS).encode() + b"\n"
-        with cursor.copy(copy, values) as rows:
-            lines = iter(rows)
-            while part := b"".join(islice(lines, LINES)):
-                yield part
+        yield cursor, values

@@ -30,7 +30,12 @@ SELECT clock.now, domains.*,
         WHERE kind = 'previews' AND subject = :domain AND state IN ('queued', 'running')
             AND kind <> 'walk'
         LIMIT 1
-    ) AS previews_pool
+    ) AS previews_pool,
+    EXISTS (
+        SELECT FROM jobs
+        WHERE kind = 'countries' AND subject = :domain AND state IN ('queued', 'running')
+            AND kind <> 'walk' AND task -> 'person' IS NOT NULL
+    ) AS is_looking_up
 FROM (SELECT clock_timestamp() AS now) clock
 LEFT JOIN domains ON domain = :domain
 """)  # noqa: S608 -- our own text
@@ -146,7 +151,9 @@ def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> 
         fetches=tuple(fetches),
         complete=complete,
         waiting=_waiting_of(connection, fetches[0] if fetches else None, row.now, lease),
-        previews=PreviewProgress(pool=row.previews_pool and Pool(row.previews_pool)),
+        previews=PreviewProgress(
+            pool=row.previews_pool and Pool(row.previews_pool), is_looking_up=row.is_looking_up
+        ),
         backlog=read_backlog(connection, [domain.name]),
         revision=row.revision,
         advertiser=advertiser,

@@ -9,9 +9,11 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
+from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
 from ppcfetch.catalogue.figures import AsOf, end_of
+from ppcfetch.catalogue.period import OVERLAPS
 from ppcfetch.catalogue.views import Content, ContentState, DomainQuery, StoredAd
 
 MOST_DIFFERENT = 10_000
@@ -26,7 +28,7 @@ CROSS JOIN LATERAL (
 ) content
 WHERE true
 """
-_FROM_CONTENT = """
+FROM_CONTENT = """
 ad_content content
 CROSS JOIN LATERAL (
     SELECT format, first_shown, last_shown, days_shown FROM ads
@@ -36,6 +38,7 @@ CROSS JOIN LATERAL (
 ) ad
 WHERE domain = :domain AND {chosen}
 """
+"""The rows of `ad_content` whose ads meet the conditions of `conditions_of`."""
 
 _GROUPS = f"""
 SELECT kept.*, advertisers.name, {CONTENT}, same.ids, same.first, same.last, same.days
@@ -46,10 +49,11 @@ FROM (
             content.creative_id
             ORDER BY picture IS NULL, last_shown DESC NULLS LAST, content.creative_id
         ) AS ids
-    FROM {{source}} AND (state <> 'waiting' OR num_nonnulls(wording, look, countries) > 0)
+    FROM {{source}}
+        AND (state <> 'waiting' OR num_nonnulls(wording, look, countries, platforms) > 0)
     GROUP BY content.advertiser_id, format, wording, headline COLLATE "C", state, source, countries,
         CASE WHEN wording IS NULL THEN look END, split_part(landing_url, '?', 1) COLLATE "C",
-        named_domain
+        named_domain, platforms, looked_up
     ORDER BY last DESC NULLS LAST, ids LIMIT :most
 ) same
 CROSS JOIN LATERAL (
@@ -69,6 +73,7 @@ _CONDITIONS = {
     "first_until": "(first_shown > :first_until) IS NOT TRUE",
     "last_after": "last_shown > :last_after",
     "last_until": "(last_shown <= :last_until OR last_shown IS NULL)",
+    "period": OVERLAPS,
 }
 
 
@@ -79,24 +84,35 @@ def read_groups(
 
     A period `is_short` if it has fewer ads than were read in all: then older ones are not touched.
     """
+    chosen, values = conditions_of(query, as_of)
+    is_recent = values["first_after"] or values["last_after"]
+    source = _FROM_ADS if is_short and query.on is None and is_recent else FROM_CONTENT
+    statement = text(_GROUPS.format(source=source.format(chosen=chosen)))
+    return [_group(row) for row in connection.execute(statement, values | {"most": MOST_DIFFERENT})]
+
+
+def conditions_of(query: DomainQuery, as_of: AsOf) -> tuple[str, dict[str, Any]]:
+    """Return SQL for the time, format and advertiser of a query, and the values that it needs."""
     values = {
         **asdict(as_of.bounds(query.shown)),
         "first_until": end_of(as_of.until),
-        "formats": sorted(FORMATS) if query.format is None else [FORMAT_CODES[query.format]],
+        "formats": format_codes(query.format),
         "advertiser": query.advertiser_id,
+        "period": True if query.period else None,
     }
     chosen = " AND ".join(_CONDITIONS[name] for name, value in values.items() if value is not None)
-    is_recent = values["first_after"] or values["last_after"]
-    source = _FROM_ADS if is_short and query.on is None and is_recent else _FROM_CONTENT
-    statement = text(_GROUPS.format(source=source.format(chosen=chosen)))
-    values |= {"domain": query.domain.name, "most": MOST_DIFFERENT}
-    return [_group(row) for row in connection.execute(statement, values)]
+    return chosen, {**values, **query.period.values, "domain": query.domain.name}
+
+
+def format_codes(ad_format: AdFormat | None) -> list[int]:
+    """Return the stored code of a format, or those of all."""
+    return sorted(FORMATS) if ad_format is None else [FORMAT_CODES[ad_format]]
 
 
 def is_blank(content: Content) -> bool:
     """Return whether nothing is known of an ad, so that `read_groups` leaves it out."""
-    known = (content.wording, content.look, content.countries)
-    return content.state is ContentState.WAITING and known == (None, None, None)
+    known = (content.wording, content.look, content.countries, content.platforms)
+    return content.state is ContentState.WAITING and all(one is None for one in known)
 
 
 def _group(row: Row[Any]) -> StoredAd:

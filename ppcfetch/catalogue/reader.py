@@ -1,6 +1,6 @@
 """The catalogue: every page is read from one snapshot, and nothing is ever written."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from datetime import timedelta
 from typing import Concatenate, ParamSpec, TypeVar, overload
@@ -8,8 +8,10 @@ from typing import Concatenate, ParamSpec, TypeVar, overload
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.catalogue.ads import list_ads
+from ppcfetch.catalogue.coverage import Coverage, read_coverage
 from ppcfetch.catalogue.domain_page import largest_advertisers, read_details
-from ppcfetch.catalogue.export import FileFormat, Selection, export_ads
+from ppcfetch.catalogue.export import FileFormat, Selection, export_ads, export_gaps
+from ppcfetch.catalogue.figures import read_as_of
 from ppcfetch.catalogue.pages.ad import AdPage, read_ad
 from ppcfetch.catalogue.pages.advertiser import AdvertiserPage, read_advertiser
 from ppcfetch.catalogue.progress import FETCH, read_progress, read_state
@@ -21,6 +23,7 @@ from ppcfetch.catalogue.views import (
     DomainQuery,
     DomainSummary,
 )
+from ppcfetch.catalogue.words import describe_gaps
 from ppcfetch.database.snapshot import snapshot
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
@@ -99,10 +102,26 @@ class Catalogue:
         with snapshot(self._engine) as connection:
             return list_ads(connection, query, limit)
 
+    def coverage(self, query: DomainQuery) -> Coverage:
+        """Return how many ads a list has, and for how many its period and platform are known."""
+        query = replace(query, advertiser_id=_storable(query.advertiser_id))
+        with snapshot(self._engine) as connection:
+            return read_coverage(connection, query, read_as_of(connection, query.domain))
+
     def export(self, selection: Selection, file_format: FileFormat) -> Iterator[bytes]:
         """Yield a file with ads in parts, however many there are."""
         selection = replace(selection, advertiser_id=_storable(selection.advertiser_id))
         return export_ads(self._engine, selection, file_format)
+
+    def export_gaps(self, selections: Iterable[Selection]) -> Sequence[str]:
+        """Return, in sentences, for how many ads the filters of some exports are not known."""
+        ads = known = undated = 0
+        for one in selections:
+            if one.period or one.platform:
+                found = export_gaps(self._engine, one)
+                ads, known = ads + found.ads, known + (found.known if one.platform else found.ads)
+                undated += found.undated if one.period else 0
+        return describe_gaps(undated, platform=(known, ads))
 
     def progress(self, domain: DomainName) -> DomainPage:
         """Return the part of that page that changes while a fetch runs. Raises: NotFound."""

@@ -16,6 +16,7 @@ from ppcfetch.catalogue.backlog import Backlog
 from ppcfetch.catalogue.figures import AsOf, Bounds, Figures, Shown
 from ppcfetch.catalogue.named_domains import NamedDomains
 from ppcfetch.catalogue.payers import Payer
+from ppcfetch.catalogue.period import Period
 from ppcfetch.domain_name import DomainName
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
@@ -28,6 +29,12 @@ class AdSort(StrEnum):
 
     LAST_SHOWN = "last_shown"
     FIRST_SHOWN = "first_shown"
+
+    @classmethod
+    def natural(cls, shown: Shown, period: Period) -> "AdSort":
+        """Return the order in which the ads of some time are closest together."""
+        is_by_start = shown is Shown.NEW or (shown is Shown.ALL and period.last is not None)
+        return cls.FIRST_SHOWN if is_by_start else cls.LAST_SHOWN
 
 
 @dataclass(frozen=True, slots=True)
@@ -172,6 +179,8 @@ class PreviewProgress:
     """Also those that nobody can read."""
     pool: Pool | None = None
     """Where they are read at the moment: interactive if somebody waits for them."""
+    is_looking_up: bool = False
+    """Whether countries or platforms are being looked up for somebody."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -187,6 +196,13 @@ class DomainQuery:
     """The landing page, as `ppcfetch.catalogue.wordings.landing_page` writes it."""
     on: date | None = None
     """A day in the past, to see what was shown then."""
+    period: Period = Period()  # noqa: RUF009 - frozen
+    platform: str | None = None
+
+    @property
+    def needs_content(self) -> bool:
+        """Whether it asks for something that is only known of ads that were read or looked up."""
+        return bool(self.country or self.place or self.platform)
 
 
 class Facet(StrEnum):
@@ -197,6 +213,7 @@ class Facet(StrEnum):
     COUNTRY = "country"
     ADVERTISER = "advertiser_id"
     PLACE = "place"
+    PLATFORM = "platform"
 
 
 @dataclass(frozen=True, slots=True)
@@ -216,7 +233,11 @@ class Choice:
     is_cut: bool = False
     """Whether there were too many different ads to count them all."""
     known: Mapping[Facet, tuple[int, int]] = field(default_factory=dict)
-    """For country and landing page: of how many ads it is known, and how many there are."""
+    """For country, platform and landing page: of how many ads it is known, and of how many."""
+    undated: int = 0
+    """With a period: ads that lack a first or a last day."""
+    is_undercounted: bool = False
+    """Whether more ads may be in the period than `counts` says."""
 
     @property
     def counted(self) -> tuple[StoredAd, ...]:
@@ -309,6 +330,9 @@ class AdQuery:
     """Only those of the date that the order is about."""
     after: str | None = None
     before: str | None = None
+    period: Period = Period()  # noqa: RUF009 - frozen
+    platform: str | None = None
+    """Only ads that are known to have been shown there."""
 
 
 @dataclass(frozen=True, slots=True)

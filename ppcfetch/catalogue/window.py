@@ -8,8 +8,10 @@ from datetime import date
 from sqlalchemy import Connection
 
 from ppcfetch.archive.ad import AdFormat
+from ppcfetch.archive.placements import PLATFORM_NAMES
 from ppcfetch.catalogue.ads import newest_ads
-from ppcfetch.catalogue.figures import AsOf, Shown, end_of, read_figures
+from ppcfetch.catalogue.coverage import count_by_format, count_undated, read_horizon
+from ppcfetch.catalogue.figures import AsOf, Bounds, Shown, end_of, read_figures
 from ppcfetch.catalogue.payers import read_payers
 from ppcfetch.catalogue.read_ads import MOST_DIFFERENT, is_blank, read_groups
 from ppcfetch.catalogue.views import (
@@ -32,6 +34,7 @@ FEW_PAYERS = 15
 def read_choice(connection: Connection, page: DomainPage, query: DomainQuery, count: int) -> Choice:
     """Return the newest ads that match, at most `count`, with the numbers beside the filters."""
     as_of = page.as_of or AsOf(archive_day(page.now))
+    undated = count_undated(connection, query)
     if page.ads <= count:
         every = newest_ads(connection, AdQuery(page.domain), count)
         chosen = choose(every, query, as_of)
@@ -40,6 +43,7 @@ def read_choice(connection: Connection, page: DomainPage, query: DomainQuery, co
             at_other_times=tuple(chosen.at_other_times),
             counts=chosen.counts,
             known=_known(every, chosen, query, as_of),
+            undated=undated,
         )
     window = _Window(connection, query, as_of, count)
     recent = window.recent()
@@ -53,10 +57,13 @@ def read_choice(connection: Connection, page: DomainPage, query: DomainQuery, co
         ads = (*groups, *(stored for stored in ads if is_blank(stored.content)))
         chosen = choose(ads, query, as_of)
     counts: dict[Facet, Mapping[str, int]] = {
-        facet: chosen.counts[facet] for facet in (Facet.COUNTRY, Facet.PLACE)
+        facet: chosen.counts[facet] for facet in (Facet.COUNTRY, Facet.PLATFORM, Facet.PLACE)
     }
-    counters = _counted(connection, page, query, as_of)
-    if query.country is None and query.place is None:
+    if query.period:
+        counters, is_undercounted = _counted_in_period(connection, query, as_of)
+    else:
+        counters, is_undercounted = _counted(connection, page, query, as_of), False
+    if not query.needs_content:
         counts.update(counters)
     return Choice(
         tuple(newest.matching),
@@ -66,6 +73,8 @@ def read_choice(connection: Connection, page: DomainPage, query: DomainQuery, co
         grouped=None if is_whole else tuple(chosen.matching),
         is_cut=len(groups) >= MOST_DIFFERENT,
         known=_known(ads, chosen, query, as_of, total=counters[Facet.SHOWN][query.shown]),
+        undated=undated,
+        is_undercounted=is_undercounted,
     )
 
 
@@ -77,17 +86,28 @@ def _known(
     *,
     total: int | None = None,
 ) -> Mapping[Facet, tuple[int, int]]:
-    """Return of how many ads country and landing page are known, before either is filtered by."""
+    """Return of how many ads country, platform and landing page are known, before any is chosen.
+
+    Of a chosen country or platform, that is whether they were shown in just that one.
+    """
     among = chosen.matching
-    if query.country or query.place:
-        among = choose(ads, replace(query, country=None, place=None), as_of).matching
+    if query.needs_content:
+        among = choose(ads, replace(query, country=None, platform=None, place=None), as_of).matching
+    placements = {Facet.COUNTRY: query.country, Facet.PLATFORM: query.platform}
+    known: Counter[Facet] = Counter()
+    for stored in among:
+        content = stored.content
+        answers = {
+            Facet.COUNTRY: content.countries,
+            Facet.PLATFORM: content.platforms,
+            Facet.PLACE: landing_page(stored),
+            **{facet: content.was_shown_in(one) for facet, one in placements.items() if one},
+        }
+        known.update({facet: stored.count for facet, one in answers.items() if one is not None})
     total = len(among) if total is None else total
     return {
-        Facet.COUNTRY: (
-            sum(one.count for one in among if one.content.countries is not None),
-            total,
-        ),
-        Facet.PLACE: (sum(one.count for one in among if landing_page(one)), total),
+        facet: (known[facet], max(total, known[facet]))
+        for facet in (Facet.COUNTRY, Facet.PLATFORM, Facet.PLACE)
     }
 
 
@@ -109,14 +129,16 @@ def choose(ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf) -> Chosen:
     wanted = [(facet, value) for facet in Facet if (value := getattr(query, facet.value))]
     chosen = Chosen()
     counts = chosen.counts
+    counts[Facet.SHOWN].update(dict.fromkeys(Shown, 0))
     for stored in ads:
         place = landing_page(stored)
         values: Mapping[Facet, Collection[str]] = {
-            Facet.SHOWN: as_of.kinds(stored.ad),
+            Facet.SHOWN: as_of.kinds(stored.ad) if query.period.has(stored.ad) else (),
             Facet.FORMAT: (stored.ad.format,),
             Facet.COUNTRY: stored.content.countries or (),
             Facet.ADVERTISER: (stored.ad.advertiser_id,),
             Facet.PLACE: (place,) if place else (),
+            Facet.PLATFORM: stored.content.platforms or (),
         }
         missed = [facet for facet, value in wanted if value not in values[facet]]
         if not missed:
@@ -127,6 +149,9 @@ def choose(ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf) -> Chosen:
             for facet in missed or counts:
                 for value in values[facet]:
                     counts[facet][value] += stored.count
+        if missed in ([], [Facet.PLATFORM]):
+            for value in PLATFORM_NAMES.keys() & stored.content.looked_up:
+                counts[Facet.PLATFORM][value] += 0  # a number only for those that were looked up
     return chosen
 
 
@@ -147,6 +172,8 @@ class _Window:
 
     def matching(self, recent: tuple[StoredAd, ...]) -> tuple[tuple[StoredAd, ...], bool]:
         """Return ads in which those that match come first, and whether all of these are there."""
+        if self._query.period:
+            return self._in_period()
         shown, ads = self._query.shown, recent
         if self._query.on is None and shown is Shown.NEW:
             ads = self._newest(AdSort.FIRST_SHOWN)
@@ -156,9 +183,35 @@ class _Window:
             return ads, True
         return ads, self._query.on is None and shown not in self._as_of.kinds(ads[-1].ad)
 
+    def _in_period(self) -> tuple[tuple[StoredAd, ...], bool]:
+        """Return ads of the period from among a limited number, and whether there are no others."""
+        asked, bounds = self._query, self._as_of.bounds(self._query.shown)
+        sort = AdSort.natural(asked.shown, asked.period)
+        is_first = sort is AdSort.FIRST_SHOWN
+        until = asked.period.last if is_first else bounds.last_until and self._as_of.quiet
+        horizon = read_horizon(self._connection, asked, sort, until or date.max)
+        since = bounds.first_after if is_first else bounds.last_after or asked.period.start
+        is_cut = horizon is not None and (since is None or since < horizon)
+        if is_cut:
+            bounds = Bounds(horizon, horizon, bounds.last_until)
+        query = AdQuery(
+            asked.domain, asked.format, asked.advertiser_id, sort, bounds, period=asked.period
+        )
+        ads = tuple(newest_ads(self._connection, query, self._count))
+        return ads, len(ads) < self._count and not is_cut
+
     def _newest(self, sort: AdSort, *, until: date = date.max) -> tuple[StoredAd, ...]:
         query = AdQuery(self._query.domain, self._query.format, self._query.advertiser_id, sort)
         return tuple(newest_ads(self._connection, query, self._count, before=end_of(until)))
+
+
+def _counted_in_period(
+    connection: Connection, query: DomainQuery, as_of: AsOf
+) -> tuple[Mapping[Facet, Mapping[str, int]], bool]:
+    """Return the numbers of ads in a period of a large domain, and whether they may be too low."""
+    by_format, is_cut = count_by_format(connection, query, as_of)
+    ads = sum(count for kind, count in by_format.items() if query.format in {None, kind})
+    return {Facet.SHOWN: {query.shown: ads}, Facet.FORMAT: dict(by_format.items())}, is_cut
 
 
 def _counted(

@@ -87,6 +87,36 @@ def count_ads(count: int) -> str:
     return plural(count, "{} ad", "{} ads")
 
 
+def describe_gaps(
+    undated: int,
+    *,
+    platform: tuple[int, int] | None = None,
+    country: tuple[int, int] | None = None,
+) -> list[str]:
+    """Return what filters cannot tell; a pair says for how many of how many ads one is known."""
+    partly = (
+        (
+            _("This platform is known for {} of {}. The others are left out, but may match."),
+            platform,
+        ),
+        (_("This country is known for {} of {}. The others are left out, but may match."), country),
+    )
+    gaps = [
+        sentence.format(number(counts[0]), count_ads(counts[1]))
+        for sentence, counts in partly
+        if counts and counts[0] < counts[1]
+    ]
+    if undated:
+        gaps.append(
+            plural(
+                undated,
+                "{} ad lacks a first or last day, and counts unless its other day rules it out.",
+                "{} ads lack a first or last day, and count unless their other day rules them out.",
+            )
+        )
+    return gaps
+
+
 def count_pages(count: int) -> str:
     """Return a number of archive pages."""
     return plural(count, "{} page", "{} pages")

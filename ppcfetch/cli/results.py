@@ -3,18 +3,21 @@
 import csv
 import sys
 from collections.abc import Iterator, Sequence
-from dataclasses import asdict, fields
+from dataclasses import asdict, fields, replace
 from itertools import chain, islice
 from pathlib import Path
 
 import click
 
+from ppcfetch.archive.placements import parse_platform
 from ppcfetch.catalogue.export import FileFormat, Selection, harmless
 from ppcfetch.catalogue.overview import BATCH, DomainRow, checked_domains, read_rows
+from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.cli.import_list import print_reading, reading
 from ppcfetch.cli.terminal import json_option, print_json, print_rows
 from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import InvalidFilter
 from ppcfetch.following.rows import domains_of_list
 from ppcfetch.refresh.domain_list import Stored
 from ppcfetch.settings import load_settings
@@ -70,20 +73,43 @@ def show(
     default=FileFormat.CSV.value,
     show_default=True,
 )
-def export(domain: str | None, *, list_id: int | None, every: bool, file_format: str) -> None:
-    """Write the stored ads of DOMAIN to standard output. Nothing is requested from the archive."""
+@click.option("--from", "first", metavar="DAY", help="Only ads shown on or after this Pacific day.")
+@click.option("--to", "last", metavar="DAY", help="Only ads shown on or before this Pacific day.")
+@click.option("--platform", help="Only ads known to have been on search, youtube or shopping.")
+def export(
+    domain: str | None,
+    *,
+    list_id: int | None,
+    every: bool,
+    file_format: str,
+    first: str | None = None,
+    last: str | None = None,
+    platform: str | None = None,
+) -> None:
+    """Write the stored ads of DOMAIN to standard output. Nothing is requested from the archive.
+
+    Write days like 2026-11-30. Standard error says for how many ads a filter is not known.
+    """
     if [domain is not None, list_id is not None, every].count(True) != 1:
         raise click.UsageError("name a domain, or use --list N or --all")
+    try:
+        platform = None if platform is None else parse_platform(platform)
+        filtered = Selection(period=Period.parse(first, last), platform=platform)
+    except InvalidFilter as invalid:
+        raise click.UsageError(str(invalid)) from None
     with open_commands(load_settings()) as services:
         wanted: Sequence[DomainName | None] = [parse_target(domain) if domain else None]
         if list_id is not None:
             wanted = services.catalogue.read(domains_of_list, list_id)
-        for number, one in enumerate(wanted):
-            parts = services.catalogue.export(Selection(one), FileFormat(file_format))
-            first = next(parts, b"")
+        selections = [replace(filtered, domain=one) for one in wanted]
+        for number, one in enumerate(selections):
+            parts = services.catalogue.export(one, FileFormat(file_format))
+            start = next(parts, b"")
             if number and file_format == FileFormat.CSV:
-                first = first.partition(b"\n")[2]  # the names of the columns are there already
-            sys.stdout.buffer.writelines(chain([first], parts))
+                start = start.partition(b"\n")[2]  # the names of the columns are there already
+            sys.stdout.buffer.writelines(chain([start], parts))
+        for gap in services.catalogue.export_gaps(selections):
+            click.echo(gap, err=True)
 
 
 def _short(row: DomainRow) -> dict[str, object]:

@@ -15,6 +15,8 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.order import reached
 from ppcfetch.archive.placements import PLATFORMS_BEGIN, is_platform, search_in
+from ppcfetch.content.placements import PAGE as PAGE  # noqa: PLC0414 - also imported from here
+from ppcfetch.content.placements import most_pages
 from ppcfetch.content.window import CURRENT, NEWEST, AdKey, lock_content, window_of
 from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
@@ -23,9 +25,6 @@ from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
 from ppcfetch.walk.checkpoint import MAX_RESTARTS
 from ppcfetch.walk.fetch_page import ArchiveAccess, fetch_page
-
-PAGE = 100
-"""Ads on a full page of the archive."""
 
 _CURRENT = text(f"""
 SELECT advertiser_id, creative_id, last_shown FROM ({CURRENT}) newest
@@ -54,11 +53,6 @@ class Placements:
     platforms: Sequence[str] | None = None
     looked_up: Sequence[str] = ()
     """The placements of which it is now known whether the ad was shown there."""
-
-
-def most_pages(ads: int) -> int:
-    """Return how many pages are read at most to look up this many ads in one placement."""
-    return ads // PAGE + 2  # one more, for ads that were shown again since they were stored
 
 
 def read_countries(

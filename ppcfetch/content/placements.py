@@ -1,4 +1,4 @@
-"""Which countries and platforms are still to be looked up for a domain's newest ads."""
+"""Which countries and platforms of a domain's ads are still to be looked up, at what cost."""
 
 from collections.abc import Sequence
 
@@ -6,6 +6,11 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.placements import ALL_COUNTRIES, PLATFORMS_BEGIN, is_looked_up, is_platform
 from ppcfetch.content.window import CURRENT, NEWEST, window_of
+
+PAGE = 100
+"""Ads on a full page of the archive."""
+MOST_ADS = 2_000
+"""That a person can have looked up in one domain."""
 
 _STATES = """
 SELECT DISTINCT countries IS NOT NULL AS has_countries,
@@ -15,6 +20,11 @@ FROM ({}) newest LEFT JOIN ad_content USING (domain, advertiser_id, creative_id)
 """
 _OF_ACTIVE = text(_STATES.format(CURRENT))
 _OF_NEWEST = text(_STATES.format(NEWEST))
+
+
+def most_pages(ads: int) -> int:
+    """Return how many pages are read at most to look up this many ads in one placement."""
+    return ads // PAGE + 2  # one more, for ads that were shown again since they were stored
 
 
 def unknown_placements(

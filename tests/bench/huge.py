@@ -84,10 +84,11 @@ SELECT sha256(n::text::bytea), decode(repeat('00', 20000), 'hex'), 300, 250
 FROM generate_series(1, 200) n
 ON CONFLICT DO NOTHING;
 INSERT INTO ad_content (domain, advertiser_id, creative_id, state, source, headline, description,
-    display_url, landing_url, wording, picture, look, countries)
+    display_url, landing_url, wording, picture, look, countries, platforms, looked_up)
 SELECT domain, advertiser_id, creative_id, 'read', source, headline, 'Free returns for 100 days',
     domain || '/' || place, 'https://' || domain || '/' || place, headline,
-    CASE WHEN source IS NULL THEN sha256(place::text::bytea) END, place * 7919, '{DE,GB}'
+    CASE WHEN source IS NULL THEN sha256(place::text::bytea) END, place * 7919, '{DE,GB}',
+    ARRAY[CASE WHEN source IS NULL THEN 'youtube' ELSE 'search' END], '{DE,GB,search,youtube}'
 FROM (
     SELECT *, CASE WHEN place %% 6 > 0 THEN 'picture' END AS source,
         CASE WHEN place %% 6 > 0 THEN 'Jackets of kind ' || place END AS headline
@@ -135,6 +136,13 @@ def load(url: str, ads: int = ADS) -> Loaded:
         ).fetchall()
         (table,) = connection.execute("SELECT pg_table_size('ads')").fetchall()[0]
     return Loaded(spent, written, table, dict(sizes), ads)
+
+
+def add_domain(url: str, domain: str, ads: int) -> None:
+    """Fill one more domain in the same way."""
+    with psycopg.connect(libpq(url), autocommit=True) as connection:
+        _fill(connection, domain, ads)
+        connection.execute("ANALYZE")
 
 
 def _fill(connection: psycopg.Connection, domain: str, ads: int) -> None:

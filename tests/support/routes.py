@@ -145,6 +145,7 @@ ROUTES: Mapping[str, Route] = {
     "domains.refresh": private(
         "/domains/new.example/refresh", "domains", "fetches", "followers", "jobs"
     ),
+    "domains.look_up_placements": private(f"{ADDRESS}/placements", "jobs"),
     "domains.read_previews": private(f"{ADDRESS}/previews", "jobs", "preview_backlog"),
     "domains.stop": private(f"/domains/{BUSY}/stop", "domains", "fetches", "jobs"),
     "domains.watch": private(f"/domains/{BUSY}/watch", "watches"),

@@ -97,11 +97,29 @@ class Ad(Answer):
     )
 
 
+class Coverage(Answer):
+    """How many ads the filters leave, and for how many they are known."""
+
+    matching: int = Field(description="ads on all pages together")
+    ads: int = Field(description="ads that match in everything but `platform`")
+    platform_known: int | None = Field(
+        description="of `ads`, those known to have been shown on `platform` or not; the others are"
+        " left out, but may match"
+    )
+    undated: int = Field(
+        description="ads without a first or last day; they are listed unless the other rules it out"
+    )
+    is_cut: bool = Field(description="true if counting stopped early, so that `ads` may be too low")
+
+
 class Ads(Answer):
     """One page of a list of ads."""
 
     ads: list[Ad]
     next: str | None = Field(description="pass it as `after` to get the next page; null: the end")
+    coverage: Coverage | None = Field(
+        default=None, description="null without `from`, `to` and `platform`"
+    )
 
 
 class CheckState(StrEnum):

@@ -1,6 +1,7 @@
 """Domains in the API: the same facts and rules as on their pages."""
 
 from contextlib import suppress
+from dataclasses import replace
 from http import HTTPStatus
 
 from flask import url_for
@@ -8,16 +9,18 @@ from flask import url_for
 from ppcfetch.catalogue.ads import read_page_token
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.overview import BATCH, DomainRow, read_rows
-from ppcfetch.catalogue.views import AdQuery, DomainQuery
+from ppcfetch.catalogue.period import Period
+from ppcfetch.catalogue.views import DomainQuery
 from ppcfetch.catalogue.wordings import wordings
 from ppcfetch.domain_name import DomainName
-from ppcfetch.errors import InvalidDomain, NotFound
+from ppcfetch.errors import InvalidDomain, InvalidFilter, NotFound
 from ppcfetch.refresh.fetch import Fetch, FetchState
 from ppcfetch.refresh.request import AlreadyFresh
 from web.api.answers import (
     Ads,
     Check,
     Checks,
+    Coverage,
     Domain,
     LookedUp,
     LookedUpDomains,
@@ -29,7 +32,7 @@ from web.api.answers import (
 )
 from web.api.operations import Reply
 from web.api.questions import AdFilter, ManyDomains
-from web.domain_page.every_ad import bounds_of, order_of
+from web.domain_page.every_ad import list_query
 from web.domain_page.reading import read_domain
 from web.domain_page.refreshing import request_check as request_as_person
 from web.http.problems import InvalidQuestion, WrongValue
@@ -73,22 +76,43 @@ def list_ads(domain: str, question: AdFilter) -> Ads:
 
 def ads_of(target: DomainName, question: AdFilter) -> Ads:
     """Return a page of the ads of a domain or advertiser. Raises: NotFound, InvalidQuestion."""
-    sort = order_of(question.shown, question.sort)
-    if "sort" in question.model_fields_set and sort is not question.sort:
-        problem = f"{question.shown} ads are listed by {sort}"
-        raise InvalidQuestion(WrongValue(name="sort", problem=problem))
-    if question.after and read_page_token(question.after, sort) is None:
-        raise InvalidQuestion(WrongValue(name="after", problem="not from a page in this order"))
-    query = AdQuery(
-        domain=services().catalogue.progress(target).domain,
+    try:
+        period = Period(question.first_day, question.last_day)
+    except InvalidFilter as invalid:
+        raise InvalidQuestion(WrongValue(name="to", problem=str(invalid))) from None
+    asked = DomainQuery(
+        domain=target,
+        shown=question.shown,
         format=question.format,
         advertiser_id=question.advertiser,
-        sort=sort,
-        bounds=bounds_of(target, question.shown),
-        after=question.after,
+        period=period,
+        platform=question.platform,
     )
+    sort = question.sort if "sort" in question.model_fields_set else None
+    query = replace(list_query(asked, sort), after=question.after)
+    if sort not in {None, query.sort}:
+        problem = f"{question.shown} ads are listed by {query.sort}"
+        raise InvalidQuestion(WrongValue(name="sort", problem=problem))
+    if question.after and read_page_token(question.after, query.sort) is None:
+        raise InvalidQuestion(WrongValue(name="after", problem="not from a page in this order"))
+    services().catalogue.progress(target)  # an unknown one is not found
     found = services().catalogue.ads(query, question.limit)
-    return Ads(ads=[ad_of(stored) for stored in found.ads], next=found.older)
+    return Ads(
+        ads=[ad_of(stored) for stored in found.ads],
+        next=found.older,
+        coverage=_coverage(asked) if period or asked.platform else None,
+    )
+
+
+def _coverage(asked: DomainQuery) -> Coverage:
+    found = services().catalogue.coverage(asked)
+    return Coverage(
+        matching=found.matching,
+        ads=found.ads,
+        platform_known=found.known,
+        undated=found.undated,
+        is_cut=found.is_cut,
+    )
 
 
 def list_checks(domain: str) -> Checks:

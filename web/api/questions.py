@@ -1,15 +1,22 @@
 """What can be sent to the API. Anything else is refused with its name."""
 
-from pydantic import BaseModel, ConfigDict, Field
+from datetime import date
+from typing import Annotated, Literal
+
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.figures import Shown
+from ppcfetch.catalogue.period import parse_day
 from ppcfetch.catalogue.views import AdSort
 from web.domain_page.selection import MAX_ID_LENGTH
 
 MOST_DOMAINS = 1_000
 MOST_ADS = 100
 MAX_TYPED = 200
+
+
+Day = Annotated[date | None, BeforeValidator(lambda given: parse_day(given and str(given)))]
 
 
 class Question(BaseModel):
@@ -31,8 +38,19 @@ class AdFilter(Question):
         default=Shown.ALL,
         description="`active`, `new`, `quiet`, `earlier` or `all`; all but the last fix the order",
     )
+    first_day: Day = Field(
+        default=None, alias="from", description="ads still shown on or after this Pacific day"
+    )
+    last_day: Day = Field(
+        default=None, alias="to", description="ads first shown on or before this Pacific day"
+    )
+    platform: Literal["search", "youtube", "shopping"] | None = Field(
+        default=None,
+        description="ads known to have been on `search`, `youtube` or `shopping`",
+    )
     sort: AdSort = Field(
-        default=AdSort.LAST_SHOWN, description="`last_shown` or `first_shown`, newest first"
+        default=AdSort.LAST_SHOWN,
+        description="`last_shown` or `first_shown`, newest first; with `to`, the second by default",
     )
     after: str | None = Field(default=None, description="`next` of the previous page")
     limit: int = Field(default=MOST_ADS, ge=1, le=MOST_ADS, description="up to 100 ads")

@@ -25,7 +25,7 @@ _free = BoundedSemaphore(2)
 
 
 def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
-    """Return the ads that the query string chooses as a file. Raises: NotAllowedNow."""
+    """Return the ads that the address chooses as a file. Raises: InvalidFilter, NotAllowedNow."""
     chosen = selection_from(domain, {"shown": Shown.ALL, **request.args}, archive_today())
     query, ads = chosen.query, None
     if query.country or query.place:  # only known of the ads that were read
@@ -37,6 +37,8 @@ def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
         format=query.format,
         bounds=bounds_of(domain, query.shown),
         ads=ads,
+        period=query.period,
+        platform=query.platform,
     )
     if not _free.acquire(blocking=False):
         raise NotAllowedNow(_("Other downloads are running. Please try again in a minute."))

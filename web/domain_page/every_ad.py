@@ -1,19 +1,22 @@
 """The list of every single ad of a domain, which has no end for pages to reach."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from flask import render_template, request, url_for
 
-from ppcfetch.archive.ad import AdFormat
+from ppcfetch.archive.placements import PLATFORM_NAMES
 from ppcfetch.catalogue.backlog import describe
-from ppcfetch.catalogue.figures import ALL_ADVERTISERS, Bounds, Shown, read_as_of, read_figures
-from ppcfetch.catalogue.views import AdList, AdQuery, AdSort
+from ppcfetch.catalogue.figures import Bounds, Shown, read_as_of
+from ppcfetch.catalogue.period import Period
+from ppcfetch.catalogue.views import AdList, AdQuery, AdSort, DomainQuery
 from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.catalogue.words import FORMATS, count_ads
+from ppcfetch.days import archive_today
 from ppcfetch.domain_name import DomainName
 from ppcfetch.words import _
 from web.domain_page.facets import SHOWN, Option
-from web.domain_page.selection import MAX_ID_LENGTH, one_of
+from web.domain_page.selection import one_of, period_and_platform, selection_from
 from web.domain_page.unread import is_missing, reading_form
 from web.domain_page.watching import interval_of
 from web.http.visitor import services
@@ -25,26 +28,27 @@ SORTS = {AdSort.LAST_SHOWN: _("Last shown"), AdSort.FIRST_SHOWN: _("Newest")}
 
 
 def render(domain: DomainName) -> str:
-    """Return a page of the list. Invalid arguments are ignored."""
+    """Return a page of the list. Raises: InvalidFilter; other invalid arguments are ignored."""
+    given = selection_from(domain, request.args, archive_today()).query
     shown = one_of(Shown, request.args.get("shown")) or Shown.ALL
-    sort = order_of(shown, one_of(AdSort, request.args.get("sort")) or AdSort.LAST_SHOWN)
+    asked = replace(given, shown=shown, country=None, place=None, on=None)
     after = _token("after")
-    query = AdQuery(
-        domain=domain,
-        format=one_of(AdFormat, request.args.get("format")),
-        advertiser_id=request.args.get("advertiser", "")[:MAX_ID_LENGTH] or None,
-        sort=sort,
-        bounds=bounds_of(domain, shown),
+    query = replace(
+        list_query(asked, one_of(AdSort, request.args.get("sort"))),
         after=after,
         before=None if after else _token("before"),
     )
+    sort = query.sort
     state = services().catalogue.state(domain)  # first, so that the last update is not missed
     found = services().catalogue.ads(query, ADS_ON_PAGE)
+    coverage = services().catalogue.coverage(asked)
+    count = count_ads(coverage.matching)
     chosen = {
         "domain": domain.name,
         "shown": None if shown is Shown.ALL else shown,
         "format": query.format,
         "advertiser": query.advertiser_id,
+        **period_and_platform(asked),
         "sort": sort,
     }
     form = reading_form(state, found.ads)
@@ -62,7 +66,8 @@ def render(domain: DomainName) -> str:
         is_advertiser=bool(domain.advertiser_id),
         title=state.title,
         searched=domain.unicode,
-        count=count_ads(_count(query, shown)),
+        count=_("At least {}").format(count) if coverage.is_cut and not query.platform else count,
+        gaps=coverage.gaps,
         ads=[SameAds((stored,)) for stored in found.ads],
         filters=[Option(*one, None) for one in _filters(query, shown, found, chosen)],
         sorts=[
@@ -80,7 +85,20 @@ def order_of(shown: Shown, wanted: AdSort) -> AdSort:
     """Return the order of a list. The ads of a period are side by side in only one."""
     if shown is Shown.ALL:
         return wanted
-    return AdSort.FIRST_SHOWN if shown is Shown.NEW else AdSort.LAST_SHOWN
+    return AdSort.natural(shown, Period())
+
+
+def list_query(asked: DomainQuery, sort: AdSort | None) -> AdQuery:
+    """Return what lists the ads that were asked for, if possible in the wanted order."""
+    return AdQuery(
+        domain=asked.domain,
+        format=asked.format,
+        advertiser_id=asked.advertiser_id,
+        sort=order_of(asked.shown, sort or AdSort.natural(asked.shown, asked.period)),
+        bounds=bounds_of(asked.domain, asked.shown),
+        period=asked.period,
+        platform=asked.platform,
+    )
 
 
 def bounds_of(domain: DomainName, shown: Shown) -> Bounds:
@@ -88,13 +106,6 @@ def bounds_of(domain: DomainName, shown: Shown) -> Bounds:
     if shown is Shown.ALL:
         return Bounds()
     return services().catalogue.read(read_as_of, domain).bounds(shown)
-
-
-def _count(query: AdQuery, shown: Shown) -> int:
-    read, domain = services().catalogue.read, query.domain
-    as_of = read(read_as_of, domain)
-    figures = read(read_figures, domain, as_of, query.advertiser_id or ALL_ADVERTISERS)
-    return sum(found.of(shown) for kind, found in figures.items() if query.format in {None, kind})
 
 
 def _token(name: str) -> str | None:
@@ -107,6 +118,10 @@ def _filters(
     """Yield what is chosen, each with the address of the list without it."""
     if shown is not Shown.ALL:
         yield SHOWN[shown], _address(chosen, shown=None)
+    if query.period:
+        yield str(query.period), _address(chosen, **{"from": None, "to": None})
+    if query.platform is not None:
+        yield PLATFORM_NAMES[query.platform], _address(chosen, platform=None)
     if query.format is not None:
         yield FORMATS[query.format], _address(chosen, format=None)
     if query.advertiser_id is not None:

@@ -4,9 +4,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ppcfetch.archive.placements import PLATFORM_NAMES
 from ppcfetch.catalogue.figures import Shown
+from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainPage, Facet
-from ppcfetch.catalogue.words import FORMATS
+from ppcfetch.catalogue.words import FORMATS, describe_gaps
 from ppcfetch.words import _, number, plural
 from web.domain_page.figures import is_known
 from web.domain_page.selection import Selection
@@ -46,9 +48,11 @@ class Group:
 def facets_of(page: DomainPage, selection: Selection) -> Sequence[Group]:
     """Return the facets in which there is something to choose."""
     names = {payer.advertiser_id: plain(payer.name) for payer in page.payers}
+    platforms = _options(page, selection, Facet.PLATFORM, PLATFORM_NAMES)
     groups = (
         Group(_("Shown"), _options(page, selection, Facet.SHOWN, SHOWN)),
         Group(_("Format"), _options(page, selection, Facet.FORMAT, FORMATS)),
+        Group(_("Platform"), platforms, _known(page, Facet.PLATFORM)),
         Group(_("Country"), _options(page, selection, Facet.COUNTRY), _known(page, Facet.COUNTRY)),
         Group(_("Advertiser"), _options(page, selection, Facet.ADVERTISER, names)),
         Group(_("Landing page"), _options(page, selection, Facet.PLACE), _known(page, Facet.PLACE)),
@@ -67,9 +71,27 @@ def filters_of(groups: Sequence[Group]) -> Sequence[Option]:
     return [option for group in groups[1:] for option in group.options if option.is_on]
 
 
+def period_filter(selection: Selection) -> Sequence[Option]:
+    """Return the period, if one is chosen, so that it can be removed."""
+    period = selection.query.period
+    return (
+        [Option(str(period), selection.link(period=Period()), None, is_on=True)] if period else []
+    )
+
+
+def gaps_of(page: DomainPage, selection: Selection) -> Sequence[str]:
+    """Return a sentence for each chosen filter that is not known for all ads."""
+    query, known = selection.query, page.choice.known
+    platform = known.get(Facet.PLATFORM) if query.platform else None
+    country = known.get(Facet.COUNTRY) if query.country else None
+    return describe_gaps(page.choice.undated, platform=platform, country=country)
+
+
 def heading_of(page: DomainPage, selection: Selection) -> str:
     """Return how many ads are chosen, in words."""
     words = _count(page, selection)
+    if page.choice.is_undercounted and not selection.query.needs_content:
+        return _("At least {}").format(words)
     return words if _is_known(page, selection.query.shown) else _("{} so far").format(words)
 
 
@@ -112,18 +134,21 @@ def _options(
     unknown = [shown for shown in Shown if facet is Facet.SHOWN and not _is_known(page, shown)]
     if facet is Facet.SHOWN:
         values: Sequence[str] = list(Shown)
+    elif facet is Facet.PLATFORM:
+        values = list(PLATFORM_NAMES)
     elif counts is None:
         values = list(names or ())[:MOST]
     else:
         found = [value for value, count in counts.items() if count or value == chosen]
         values = sorted(found, key=lambda value: (-counts[value], value))[:MOST]
+    missing = None if facet in {Facet.SHOWN, Facet.PLATFORM, Facet.COUNTRY} else 0
     if chosen and chosen not in values:
         values = [chosen, *values]
     return [
         Option(
             words=(names or {}).get(value) or value,
             address=selection.link(**{facet.value: _other(facet, value, chosen)}),
-            count=None if counts is None or value in unknown else counts.get(value, 0),
+            count=None if counts is None or value in unknown else counts.get(value, missing),
             is_on=value == chosen,
         )
         for value in values

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from datetime import date, timedelta
 
 from ppcfetch.catalogue.figures import AsOf, Figures, Shown
+from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
 from ppcfetch.words import _, day, number
@@ -40,7 +41,7 @@ def figures_of(page: DomainPage, selection: Selection) -> tuple[Figure, ...]:
 
     def figure(name: str, shown: Shown, since: date) -> Figure:
         count = total.of(shown)
-        address = selection.link(shown=shown) if count else None
+        address = selection.link(shown=shown, period=Period()) if count else None
         if is_known(page, since):
             return Figure(name, number(count), notes[shown], address)
         if shown is Shown.QUIET:

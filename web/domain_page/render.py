@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
-from urllib.parse import urlsplit
 
 from flask import (
     g,
@@ -16,12 +15,20 @@ from ppcfetch.refresh.fetch import FetchState
 from ppcfetch.words import _
 from web.domain_page.cache import data_version, page_cache
 from web.domain_page.chart import chart_of
-from web.domain_page.facets import count_of, facets_of, filters_of, heading_of
+from web.domain_page.facets import (
+    count_of,
+    facets_of,
+    filters_of,
+    gaps_of,
+    heading_of,
+    period_filter,
+)
 from web.domain_page.figures import figures_of
 from web.domain_page.freshness import Action, Bar, bar_for
 from web.domain_page.history import history_of
 from web.domain_page.paid_domains import paid_domains
 from web.domain_page.payers import VERDICTS, payer_rows
+from web.domain_page.placements import offer_of
 from web.domain_page.places import in_place
 from web.domain_page.reading import read_domain
 from web.domain_page.selection import ORDERS, Selection
@@ -93,7 +100,7 @@ def _live(
     update = url_for(
         "domains.progress",
         domain=page.domain.name,
-        view=urlsplit(selection.link(None, whole=selection.whole)).query or None,
+        view=selection.query_string or None,
         withdrawn=request.args.get("withdrawn", type=int),
         asked=1 if has_asked else None,
         every=every,
@@ -103,7 +110,7 @@ def _live(
     return {
         "bar": bar,
         "domain": page.domain.name,
-        "update": update if bar.is_live or has_asked else None,
+        "update": update if bar.is_live or has_asked or page.previews.is_looking_up else None,
         "every": every,
     }
 
@@ -152,7 +159,9 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         heading=heading_of(page, selection),
         chosen=count_of(page, selection),
         facets=facets,
-        filters=filters_of(facets),
+        filters=[*period_filter(selection), *filters_of(facets)],
+        gaps=gaps_of(page, selection),
+        offer=offer_of(page, selection),
         history=history_of(page, user_id),
         chart=chart_of(page.months),
         **_live(page, bar, selection, has_asked=form is not None),

@@ -1,15 +1,18 @@
 """Which ads a page is about: the query string, and the links that change it."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, fields, replace
 from datetime import date
 from enum import StrEnum
-from typing import TypeVar
+from typing import Any, TypeVar
+from urllib.parse import parse_qsl, urlsplit
 
 from flask import url_for
 
 from ppcfetch.archive.ad import AdFormat
+from ppcfetch.archive.placements import parse_platform
 from ppcfetch.catalogue.figures import Shown
+from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainQuery
 from ppcfetch.domain_name import DomainName
 from ppcfetch.words import _
@@ -80,7 +83,19 @@ class Selection:
             "advertiser": query.advertiser_id,
             "country": query.country,
             "place": query.place,
+            **period_and_platform(query),
         }
+
+    @property
+    def query_string(self) -> str:
+        """What `selection_from` makes this selection of again."""
+        return urlsplit(self.link(None, whole=self.whole)).query
+
+    @property
+    def beside_period(self) -> Sequence[tuple[str, str]]:
+        """The arguments that stay when a period is entered; it replaces any other time."""
+        time = {"from", "to", "shown", "on", "all"}
+        return [(name, value) for name, value in parse_qsl(self.query_string) if name not in time]
 
     def link(self, anchor: str | None = "ads", **changes: object) -> str:
         """Return the address of this selection with changes. All parts are short again."""
@@ -90,12 +105,13 @@ class Selection:
         return url_for(
             "domains.show",
             domain=query.domain.name,
-            shown=None if query.shown is Shown.ACTIVE else query.shown,
+            shown=None if query.shown is _usual(query.period) else query.shown,
             format=query.format,
             advertiser=query.advertiser_id,
             country=query.country,
             place=query.place,
             on=query.on and query.on.isoformat(),
+            **period_and_platform(query),
             sort=None if order is Order.LONGEST else order,
             all=whole,
             _anchor=anchor,
@@ -106,18 +122,35 @@ _QUERY = frozenset(field.name for field in fields(DomainQuery))
 
 
 def selection_from(domain: DomainName, arguments: Mapping[str, str], today: date) -> Selection:
-    """Read the query string. Invalid values are ignored."""
+    """Read the query string. Other invalid values are ignored.
+
+    Raises: InvalidFilter for a period or a platform, since all ads would pass for the answer.
+    """
+    period = Period.parse(arguments.get("from"), arguments.get("to"))
+    platform = arguments.get("platform")
     query = DomainQuery(
         domain=domain,
-        shown=one_of(Shown, arguments.get("shown")) or Shown.ACTIVE,
+        shown=one_of(Shown, arguments.get("shown")) or _usual(period),
         format=one_of(AdFormat, arguments.get("format")),
         advertiser_id=arguments.get("advertiser", "")[:MAX_ID_LENGTH] or None,
         country=arguments.get("country", "")[:COUNTRY_LENGTH] or None,
         place=arguments.get("place", "")[:MAX_PLACE_LENGTH] or None,
         on=_past_day(arguments.get("on", ""), today),
+        period=period,
+        platform=parse_platform(platform) if platform else None,
     )
     order = one_of(Order, arguments.get("sort")) or Order.LONGEST
     return Selection(query, order, one_of(Section, arguments.get("all")))
+
+
+def period_and_platform(query: DomainQuery) -> dict[str, Any]:
+    """Return these two filters as arguments of an address."""
+    return {"from": query.period.first, "to": query.period.last, "platform": query.platform}
+
+
+def _usual(period: Period) -> Shown:
+    """Return which ads are meant if the address does not say: all of a period, else active ones."""
+    return Shown.ALL if period else Shown.ACTIVE
 
 
 def one_of(kinds: type[_Kind], text: str | None) -> _Kind | None:

@@ -28,6 +28,7 @@ from ppcfetch.words import plain
 from web.domain_page import every_ad, render
 from web.domain_page.download import download_ads
 from web.domain_page.payers import VERDICTS
+from web.domain_page.placements import request_placements
 from web.domain_page.refreshing import request_check
 from web.domain_page.selection import MAX_ID_LENGTH, selection_from
 from web.domain_page.unread import request_reading
@@ -111,6 +112,12 @@ def read_previews(domain: str) -> Answer:
     """Have texts and pictures read now, for a person who has the page open."""
     request_reading(target_of(domain))
     return make_response("")
+
+
+@blueprint.post("/domains/<domain>/placements")
+def look_up_placements(domain: str) -> Answer:
+    """Have the platforms of the newest ads looked up, or some countries."""
+    return redirect(request_placements(target_of(domain)), HTTPStatus.SEE_OTHER)
 
 
 @blueprint.post("/domains/<domain>/stop")

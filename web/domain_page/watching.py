@@ -41,6 +41,7 @@ def version_of(page: DomainPage) -> str:
     facts = (
         page.ads,
         page.previews.pool,
+        page.previews.is_looking_up,
         describe(page.backlog),
         waiting.pace.sentence,
         latest and (latest.id, latest.state, latest.pages, latest.found, latest.started_at),
@@ -51,7 +52,8 @@ def version_of(page: DomainPage) -> str:
 
 def content_of(page: DomainPage) -> str:
     """Return a short text that changes when more than the bar of an open page is outdated."""
-    return digest((data_version(page), page.previews.pool, bool(page.backlog)))
+    reading = page.previews.pool, page.previews.is_looking_up
+    return digest((data_version(page), *reading, bool(page.backlog)))
 
 
 def interval_of(page: DomainPage, *, has_asked: bool = False) -> float:

@@ -19,7 +19,14 @@ from werkzeug.exceptions import (
 )
 from werkzeug.wrappers import Response as Answer
 
-from ppcfetch.errors import InvalidAdvertiser, InvalidDomain, NotAllowedNow, NotFound, Unavailable
+from ppcfetch.errors import (
+    InvalidAdvertiser,
+    InvalidDomain,
+    InvalidFilter,
+    NotAllowedNow,
+    NotFound,
+    Unavailable,
+)
 from ppcfetch.refresh.request import TooManyActive
 from ppcfetch.words import _
 from web.http.forms import SAFE_METHODS, ForeignForm, FormExpired
@@ -54,6 +61,7 @@ WRONG_HOST = _("This site is not available under this name.") + "\n"
 STATUSES = {
     InvalidAdvertiser: 404,  # as for any ID that leads to nothing
     InvalidDomain: 400,
+    InvalidFilter: 400,
     InvalidQuestion: 422,
     NotAllowedNow: 409,
     NotFound: 404,
@@ -109,7 +117,7 @@ def _status_of(error: Exception) -> int:
 
 def _reason(error: Exception) -> str | None:
     """Return what people read about this error in particular."""
-    if isinstance(error, InvalidDomain | NotAllowedNow):
+    if isinstance(error, InvalidDomain | InvalidFilter | NotAllowedNow):
         return str(error)
     if isinstance(error, FormExpired | ForeignForm | TooManyRequests):
         return error.description

@@ -104,6 +104,7 @@ SIGNED_IN = frozenset(
         "brands.show",
         "domains.ask_verdict",
         "domains.judge",
+        "domains.look_up_placements",
         "domains.read_previews",
         "domains.refresh",
         "domains.stop",

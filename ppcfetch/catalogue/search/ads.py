@@ -149,8 +149,8 @@ def read_gaps(
         anywhere = connection.execute(text(_BASIS.format(conditions=where)), values).one()
         if anywhere.with_countries < anywhere.ads:
             yield _(
-                "Countries are known for {} of the {} ads looked at. They are collected only with"
-                " “Find out” on an ad’s page, or for the countries that the operator has chosen."
+                "Countries are known for {} of the {} ads looked at. They are collected only when"
+                " somebody asks on the page of a domain or an ad, or the operator has chosen some."
             ).format(number(anywhere.with_countries), number(anywhere.ads))
 
 

@@ -40,6 +40,27 @@ def test_stored_ads_are_exported_without_a_request(commands: Commands) -> None:
     assert commands.run("export").exit_code == commands.run("show").exit_code == 2
 
 
+def test_an_export_is_filtered_and_says_what_it_cannot_tell(commands):
+    fetched(commands.database.engine, ad(1), ad(2), ad(3), domain=SHOP)
+    commands.database.run(
+        "INSERT INTO ad_content (domain, advertiser_id, creative_id, platforms)"
+        " SELECT domain, advertiser_id, creative_id, '{search}' FROM ads LIMIT 1"
+    )
+
+    found = commands.run("export", SHOP, "--platform", "Search", "--from", "2018-01-01")
+
+    assert found.stdout.count(f"\n{SHOP},") == 1
+    assert "This platform is known for 1 of 3 ads." in found.stderr
+    assert commands.run("export", "--all", "--to", "2018-01-01").stdout.count("\n") == 1
+    for wrong, words in {
+        "--platform maps": "use search, youtube or shopping",
+        "--to yesterday": "'yesterday' is not a day",
+        "--from 2026-02-02 --to 2026-02-01": "before it begins",
+    }.items():
+        refused = commands.run("export", SHOP, *wrong.split())
+        assert (refused.exit_code, words in refused.stderr) == (2, True)
+
+
 def test_the_ads_of_a_list_are_one_file(commands: Commands) -> None:
     for number, domain in enumerate((SHOP, "hats.example", "other.example")):
         fetched(commands.database.engine, ad(number), domain=domain)

@@ -7,8 +7,9 @@ import pytest
 
 from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.archive.details import AdDetails, Exposure, Impressions, Platform
-from ppcfetch.content.countries import most_pages, read_countries
+from ppcfetch.content.countries import read_countries
 from ppcfetch.content.details import read_details
+from ppcfetch.content.placements import most_pages
 from ppcfetch.content.request import COUNTRIES, JOBS_AT_ONCE, queue_countries
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow

@@ -33,6 +33,7 @@ def site(shared_site):
                 headline="Tents" if place % 2 else "Parkas",
                 source="script" if place % 2 else "picture",
                 countries=["US"] if place in {16, 18} else None,
+                looked_up=["*"] if place in {16, 18} else [],
                 landing_url=f"https://{DOMAIN}/{place % 2}?click={place}",
             )
     catalogue = Catalogue(shared_site.engine, window=5)

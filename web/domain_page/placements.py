@@ -1,0 +1,77 @@
+"""People ask where a domain's ads are shown: the form with its cost, and its request."""
+
+from dataclasses import dataclass
+from urllib.parse import parse_qsl
+
+from flask import g, request
+
+from ppcfetch.archive.placements import PLATFORM_NAMES, parse_countries
+from ppcfetch.catalogue.figures import Figures, Shown
+from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.content.placements import MOST_ADS, most_pages
+from ppcfetch.days import archive_today
+from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import InvalidFilter, NotAllowedNow, NotFound
+from ppcfetch.words import _
+from web.domain_page.selection import Selection, selection_from
+from web.http.visitor import require_user, services, site
+
+MOST_COUNTRIES = 5
+"""Of one request."""
+
+
+@dataclass(frozen=True, slots=True)
+class Offer:
+    """What a person can have looked up, and what that costs at most."""
+
+    ads: int
+    """This many of the most recently shown."""
+    is_all: bool
+    """Whether the domain has no others."""
+    most_countries: int = MOST_COUNTRIES
+
+    @property
+    def per_country(self) -> int:
+        """Searches for each country."""
+        return most_pages(self.ads)
+
+    @property
+    def for_platforms(self) -> int:
+        """Searches for all platforms together."""
+        return most_pages(self.ads) * len(PLATFORM_NAMES)
+
+
+def offer_of(page: DomainPage, selection: Selection) -> Offer:
+    """Return the offer for a view. Active ads are the most recently shown, so they cost least."""
+    query = selection.query
+    only_active = query.shown in {Shown.ACTIVE, Shown.NEW} and query.on is None
+    active = sum(page.figures.values(), Figures()).active
+    ads = min(active if only_active and active else page.ads, MOST_ADS)
+    return Offer(ads, is_all=ads == page.ads)
+
+
+def request_placements(domain: DomainName) -> str:
+    """Have what the form names looked up; return the address of the view that it was sent from.
+
+    Raises: InvalidFilter, NotAllowedNow, NotFound.
+    """
+    user, form = require_user(), request.form
+    view = dict(parse_qsl(form.get("view", "")))
+    g.back = back = selection_from(domain, view, archive_today()).link()
+    stored = services().catalogue.state(domain).ads
+    if not stored:
+        raise NotFound(f"there are no ads of {domain} here")
+    placements = _countries(form["countries"]) if "countries" in form else list(PLATFORM_NAMES)
+    # The form says for how many ads the person has seen the cost.
+    ads = min(max(form.get("count", 1, type=int), 1), stored, MOST_ADS)
+    content, budget = services().content, site().pages_per_day
+    if not content.request_placements(domain, placements, ads, user.id, pages_per_day=budget):
+        raise NotAllowedNow(_("That was looked up already. Nothing was requested."))
+    return back
+
+
+def _countries(typed: str) -> list[str]:
+    codes = parse_countries(typed)
+    if not 0 < len(codes) <= MOST_COUNTRIES:
+        raise InvalidFilter(_("Enter 1 to {} countries, such as US, DE.").format(MOST_COUNTRIES))
+    return list(codes)
