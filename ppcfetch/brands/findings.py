@@ -77,17 +77,16 @@ SELECT CASE WHEN bool_and(review NOT IN {SUSPECT}) THEN min(review) END FROM (
 
 FINDINGS = f"""
 SELECT alert_id, target, found.found_at, said_at, check_every,
-    CASE WHEN hidden IS NOT true THEN coalesce(known.name, found.name) END AS name,
-    CASE WHEN hidden IS NOT true THEN named END AS named,
+    coalesce(known.name, found.name) AS name, named,
     coalesce(
         {own_verdict_sql("alert.domain", "found.target", "alert.user_id")},
         found.review, ({_BY_PAYERS}), 'unknown'
     ) AS review
 FROM brand_findings found JOIN brand_alerts alert ON alert.id = alert_id
 LEFT JOIN LATERAL (
-    SELECT name, hidden FROM advertisers WHERE advertiser_id = target OFFSET 0
+    SELECT name FROM advertisers WHERE advertiser_id = target OFFSET 0
 ) known ON true
-WHERE said_at IS NOT NULL OR named IS NOT NULL AND hidden IS NOT true
+WHERE said_at IS NOT NULL OR named IS NOT NULL
 """
 """Findings as their owner sees them. Nobody else's verdict counts."""
 

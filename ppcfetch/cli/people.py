@@ -251,4 +251,4 @@ def hide(advertiser: str, reason: str | None, *, undo: bool, as_json: bool) -> N
     elif undo:
         click.echo(f"The name of {advertiser} will be shown after the next check of its ads.")
     else:
-        click.echo(f"The name of {advertiser} is hidden. Words and pictures of its ads stay.")
+        click.echo(f"The name of {advertiser} is hidden. Its ads stay, without the name.")

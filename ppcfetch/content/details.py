@@ -20,8 +20,6 @@ _HELD = text("""
 SELECT details FROM ad_details WHERE advertiser_id = :advertiser AND creative_id = :creative
 """)
 
-_IS_HIDDEN = text("SELECT hidden FROM advertisers WHERE advertiser_id = :advertiser")
-
 _DOMAINS = text("""
 SELECT domain FROM ads WHERE advertiser_id = :advertiser AND creative_id = :creative ORDER BY domain
 """)
@@ -70,8 +68,6 @@ def _store(connection: Connection, ad: Mapping[str, str], details: AdDetails) ->
         before = AdDetails.from_json(held)
         countries = {**(before.countries or {}), **(details.countries or {})}
         details = before if details == AdDetails() else replace(details, countries=countries)
-    if connection.scalar(_IS_HIDDEN, ad):
-        details = replace(details, payer=None)
     connection.execute(_STORE, {**ad, "details": json.dumps(details.to_json())})
     if details.countries:
         shown = {(ad["advertiser"], ad["creative"]): _placements(details.countries)}

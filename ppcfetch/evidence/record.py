@@ -89,15 +89,18 @@ def picture_file(digest: bytes) -> str:
     return f"pictures/{digest.hex()}.webp"
 
 
-def merge(rows: Sequence[Row[Any]], replaced: Iterable[Version], *, is_hidden: bool) -> Record:
+def merge(
+    rows: Sequence[Row[Any]],
+    replaced: Iterable[Version],
+    *,
+    is_hidden: bool = False,  # noqa: ARG001 - released; no row has a hidden name
+) -> Record:
     """Return the record of an ad from its row under each target, and its replaced pictures."""
     first = min(rows, key=lambda row: row.first_found_at or _NEVER)
     last = max(rows, key=lambda row: row.last_fetch_id)
     tried = max(rows, key=lambda row: row.read_at or _NEVER)
     versions = sorted(_captures(rows), key=_worth, reverse=True)
     versions += _earlier(rows, replaced)
-    if is_hidden:
-        versions = [replace(one, words=replace(one.words, business=None)) for one in versions]
     content, *earlier = _distinct(versions)
     domains, origin = _domains(rows, content)
     details = AdDetails.from_json(last.details or {})
@@ -119,7 +122,7 @@ def merge(rows: Sequence[Row[Any]], replaced: Iterable[Version], *, is_hidden: b
         earlier=earlier,
         countries=dict(sorted({**searched, **(details.countries or {})}.items())),
         countries_at=last.details_at,
-        payer=None if is_hidden else details.payer,
+        payer=details.payer,
     )
 
 

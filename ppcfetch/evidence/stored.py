@@ -133,4 +133,4 @@ def _records(connection: Connection, subject: Subject, creatives: Sequence[str])
     for row in connection.execute(_REPLACED, values):
         version = Version(picture=row.picture, captured_at=row.captured_at, until=row.replaced_at)
         replaced[row.creative_id].append(version)
-    return [merge(rows[one], replaced[one], is_hidden=subject.is_hidden) for one in creatives]
+    return [merge(rows[one], replaced[one]) for one in creatives]

@@ -1,4 +1,8 @@
-"""Names that people wanted removed: the advertiser stays, and pages show its ID instead."""
+"""Names that people wanted removed: the advertiser stays, and pages show its ID instead.
+
+Only `advertisers.hidden` is set here. The triggers `hide_name` and `apply_hidden` in the schema
+remove the name from what is stored and from all that is written later, so no other code checks it.
+"""
 
 from sqlalchemy import Connection, Engine, text
 
@@ -8,22 +12,15 @@ from ppcfetch.errors import NotFound
 from ppcfetch.following.scope import WATCHED
 from ppcfetch.suggestions.forgetting import hide_suggested
 
-# The next check of one of its domains stores a name again, unless it is hidden.
-_SET = text("""
-UPDATE advertisers SET hidden = :hidden, name = CASE WHEN NOT :hidden THEN name END,
-    legal_name = CASE WHEN NOT :hidden THEN legal_name END
-WHERE advertiser_id = :advertiser
-""")
-_FORGET = text("""
-UPDATE ad_details SET details = details - 'payer' WHERE advertiser_id = :advertiser
-""")
+# Waits for all who are writing names, and has later ones wait: see `hidden_pattern`.
+_LOCK = text("SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.hidden names', 0))")
+_SET = text("UPDATE advertisers SET hidden = :hidden WHERE advertiser_id = :advertiser")
 # A finding outlives the suggestion that named it.
 _HIDE_FOUND = text("""
 INSERT INTO advertisers (advertiser_id, hidden)
 SELECT target, true FROM brand_findings WHERE target = :advertiser AND name IS NOT NULL LIMIT 1
 ON CONFLICT DO NOTHING
 """)
-_FORGET_FINDINGS = text("UPDATE brand_findings SET name = NULL WHERE target = :advertiser")
 # A message that waits for another attempt has its text in the checkpoint. It is written anew.
 # Its notes name watched advertisers without their IDs.
 _REWRITE_MESSAGES = text(f"""
@@ -48,14 +45,12 @@ def hide_name(engine: Engine, advertiser_id: str, action: OperatorAction, *, hid
     with translated(), engine.begin() as connection:
         values = {"advertiser": advertiser_id, "hidden": hidden}
         if hidden:
+            connection.execute(_LOCK)
             connection.execute(_REWRITE_MESSAGES, values)
             hide_suggested(connection, advertiser_id)
             connection.execute(_HIDE_FOUND, values)
         if not connection.execute(_SET, values).rowcount:
             raise NotFound(f"there is no advertiser {advertiser_id} here")
-        if hidden:
-            connection.execute(_FORGET, values)
-            connection.execute(_FORGET_FINDINGS, values)
         note(connection, action, f"advertiser {advertiser_id}")
 
 

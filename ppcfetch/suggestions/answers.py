@@ -59,20 +59,14 @@ class NameSearch:
 
 
 def without_hidden(advertisers: str) -> str:
-    """Return the SQL of a JSON list of advertisers without those whose names are hidden."""
-    return f"""(
-        SELECT coalesce(jsonb_agg(item ORDER BY place), '[]')
-        FROM jsonb_array_elements({advertisers}) WITH ORDINALITY AS listed (item, place)
-        WHERE (
-            SELECT hidden FROM advertisers WHERE advertiser_id = item ->> 'advertiser_id'
-        ) IS NOT true
-    )"""  # noqa: S608 -- our own text
+    """Return the SQL of a JSON list without hidden advertisers, as every stored answer is."""
+    return f"without_hidden({advertisers})"
 
 
-_ANSWERS = sql(f"""
-SELECT text, read_at, domains, truncated, {without_hidden("suggestions.advertisers")} AS advertisers
+_ANSWERS = sql("""
+SELECT text, read_at, domains, truncated, advertisers
 FROM suggestions WHERE text = ANY(CAST(:texts AS text[])) AND read_at IS NOT NULL
-""")  # noqa: S608 -- our own text
+""")
 
 _SEARCH = sql("""
 SELECT jobs.state, jobs.error, jobs.pool,

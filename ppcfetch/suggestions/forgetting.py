@@ -1,11 +1,10 @@
-"""Delete old searches by name, and take hidden names out of the kept answers."""
+"""Delete old searches by name, and hide advertisers that only they know."""
 
 import json
 
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.database.engine import translated
-from ppcfetch.suggestions.answers import without_hidden
 
 KEEP_DAYS = 30
 
@@ -31,13 +30,8 @@ _HIDE = text("""
 INSERT INTO advertisers (advertiser_id, hidden)
 SELECT :advertiser, true
 WHERE EXISTS (SELECT FROM suggestions WHERE advertisers @> CAST(:entry AS jsonb))
-ON CONFLICT (advertiser_id) DO UPDATE SET hidden = true, name = NULL
+ON CONFLICT (advertiser_id) DO UPDATE SET hidden = true
 """)
-
-_REWRITE = text(f"""
-UPDATE suggestions SET advertisers = {without_hidden("suggestions.advertisers")}
-WHERE advertisers @> CAST(:entry AS jsonb)
-""")  # noqa: S608 -- our own text
 
 
 def prune_suggestions(engine: Engine, count: int) -> int:
@@ -51,4 +45,3 @@ def hide_suggested(connection: Connection, advertiser_id: str) -> None:
     """Hide an advertiser that a kept answer names, even if none of its ads is stored."""
     values = {"advertiser": advertiser_id, "entry": json.dumps([{"advertiser_id": advertiser_id}])}
     connection.execute(_HIDE, values)
-    connection.execute(_REWRITE, values)

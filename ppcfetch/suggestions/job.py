@@ -12,7 +12,6 @@ from ppcfetch.archive.suggestions import Suggestions
 from ppcfetch.database.engine import translated
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
-from ppcfetch.suggestions.answers import without_hidden
 from ppcfetch.walk.fetch_page import ArchiveAccess, ask_archive
 
 _WANTED = text("""
@@ -20,12 +19,11 @@ SELECT text, advertisers <> '[]' OR cardinality(domains) > 0 AS had_some FROM su
 WHERE id = :id AND job_id = :job
 """)
 
-_STORE = text(f"""
+_STORE = text("""
 UPDATE suggestions SET read_at = clock_timestamp(), truncated = :truncated,
-    domains = CAST(:domains AS text[]),
-    advertisers = {without_hidden("CAST(:advertisers AS jsonb)")}
+    domains = CAST(:domains AS text[]), advertisers = CAST(:advertisers AS jsonb)
 WHERE id = :id
-""")  # noqa: S608 -- our own text
+""")
 
 
 class Names(Protocol):

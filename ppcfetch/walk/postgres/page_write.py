@@ -101,8 +101,7 @@ _STORE_NAMES = b"""
 INSERT INTO advertisers (advertiser_id, name)
 SELECT advertiser_id, name FROM json_populate_recordset(NULL::advertisers, %(rows)s)
 ORDER BY advertiser_id
-ON CONFLICT (advertiser_id) DO UPDATE
-SET name = CASE WHEN NOT advertisers.hidden THEN coalesce(excluded.name, advertisers.name) END
+ON CONFLICT (advertiser_id) DO UPDATE SET name = coalesce(excluded.name, advertisers.name)
 """
 
 _COUNT_ADVERTISERS = b"""

@@ -11,9 +11,8 @@ INSERT INTO advertisers AS stored
     (advertiser_id, name, legal_name, country, verified, political, profile_at)
 VALUES (:advertiser_id, :name, :legal_name, :country, :is_verified, :is_political, now())
 ON CONFLICT (advertiser_id) DO UPDATE SET
-    name = CASE WHEN NOT stored.hidden THEN coalesce(excluded.name, stored.name) END,
-    legal_name = CASE WHEN NOT stored.hidden
-        THEN coalesce(excluded.legal_name, stored.legal_name) END,
+    name = coalesce(excluded.name, stored.name),
+    legal_name = coalesce(excluded.legal_name, stored.legal_name),
     country = coalesce(excluded.country, stored.country),
     verified = excluded.verified,
     political = excluded.political,

@@ -294,6 +294,24 @@ def test_a_hidden_name_is_neither_shown_nor_kept(product, ada):
     assert "in its name" not in ada.get(PAGE).text
 
 
+def test_no_notification_quotes_a_hidden_name_and_none_rests_on_it(product, ada):
+    name = "Jane Bluebird"
+    ada.save()
+    ada.ad(name, "Tents", business="J. Bluebird")
+    ada.ad(name, f"Tents by {name}")
+    ada.ad(name, f"{name} sells Bluebird tents")
+    assert ada.findings() == {name: 3}
+    action = OperatorAction("root", Action.HIDE_NAME)
+    hide_name(product.postgres.engine, id_of(name), action, hidden=True)
+    ada.ad(name, f"Boots by {name}", business=name)
+
+    told = f"{ada.messages()} {ada.feed()}"
+
+    assert ada.findings() == {id_of(name): 1}
+    assert "[…] sells Bluebird tents" in told
+    assert "Jane" not in told
+
+
 def test_a_lists_subscription_hears_only_of_its_own_brands(product, ada):
     ada.ad("Summit", "Bluebird")
     ada.save()
