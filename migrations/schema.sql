@@ -22,6 +22,124 @@ BEGIN
 END
 $$;
 
+CREATE TABLE ad_content (
+    domain text NOT NULL COLLATE "C",
+    advertiser_id text NOT NULL COLLATE "C",
+    creative_id text NOT NULL COLLATE "C",
+    state text DEFAULT 'waiting'::text NOT NULL,
+    problem text,
+    tries integer DEFAULT 0 NOT NULL,
+    read_at timestamp with time zone,
+    read_from text,
+    source text,
+    headline text,
+    description text,
+    display_url text,
+    business text,
+    call_to_action text,
+    sitelinks text[] DEFAULT '{}'::text[] NOT NULL,
+    landing_url text,
+    language text,
+    video_id text,
+    picture bytea,
+    look bigint,
+    to_transcribe boolean DEFAULT false NOT NULL,
+    wording text COLLATE "C",
+    search tsvector,
+    countries text[],
+    earlier jsonb DEFAULT '[]'::jsonb NOT NULL,
+    asked_at timestamp with time zone,
+    priority smallint DEFAULT 4 NOT NULL,
+    picture_text text,
+    transcribe_at timestamp with time zone,
+    named_domain text COLLATE "C",
+    captured_at timestamp with time zone,
+    platforms text[],
+    looked_up text[] DEFAULT '{}'::text[] NOT NULL,
+    read_by text,
+    unread text,
+    tried_version smallint,
+    tried_models text[],
+    CONSTRAINT ad_content_source_check CHECK ((source = ANY (ARRAY['script'::text, 'picture'::text]))),
+    CONSTRAINT ad_content_state_check CHECK ((state = ANY (ARRAY['waiting'::text, 'read'::text, 'failed'::text, 'gone'::text, 'none'::text])))
+);
+
+COMMENT ON TABLE ad_content IS 'what an ad says and looks like; kept for good';
+
+COMMENT ON COLUMN ad_content.state IS 'of its preview; none: the archive shows nothing';
+
+COMMENT ON COLUMN ad_content.problem IS 'why the preview could not be read, for people';
+
+COMMENT ON COLUMN ad_content.tries IS 'failures in a row, of the preview at read_from';
+
+COMMENT ON COLUMN ad_content.read_at IS 'when the preview was last tried';
+
+COMMENT ON COLUMN ad_content.read_from IS 'which preview was last tried: its address, or what stays the same in it';
+
+COMMENT ON COLUMN ad_content.source IS 'script: exact words; picture: words read from a picture';
+
+COMMENT ON COLUMN ad_content.picture IS 'null without one, or when it was deleted to make room: then look is known';
+
+COMMENT ON COLUMN ad_content.look IS 'difference hash of the picture, to find similar ones';
+
+COMMENT ON COLUMN ad_content.to_transcribe IS 'whether its words are still to be read from the picture';
+
+COMMENT ON COLUMN ad_content.wording IS 'equal for ads that say the same';
+
+COMMENT ON COLUMN ad_content.search IS 'its words, folded as searches are';
+
+COMMENT ON COLUMN ad_content.countries IS 'ISO codes of countries where it is known to have been shown; null: unknown';
+
+COMMENT ON COLUMN ad_content.earlier IS 'what it said before: list of headline, description and until';
+
+COMMENT ON COLUMN ad_content.asked_at IS 'when somebody opened it; null once its preview was tried';
+
+COMMENT ON COLUMN ad_content.priority IS 'in which order pictures are transcribed; 0 comes first';
+
+COMMENT ON COLUMN ad_content.picture_text IS 'words in a picture without the layout of a text ad; null: not transcribed';
+
+COMMENT ON COLUMN ad_content.transcribe_at IS 'when a transcription that was interrupted is repeated';
+
+COMMENT ON COLUMN ad_content.named_domain IS 'the domain that the ad itself names; it counts only in a check of an advertiser';
+
+COMMENT ON COLUMN ad_content.captured_at IS 'when its words and picture were read, if a later try brought none; otherwise see read_at';
+
+COMMENT ON COLUMN ad_content.platforms IS 'where it is known to have been shown, such as search; null: unknown';
+
+COMMENT ON COLUMN ad_content.looked_up IS 'countries and platforms of which it is known whether it was shown there; * for all countries';
+
+COMMENT ON COLUMN ad_content.read_by IS 'the OCR model that read its words, a slash, and the version of the reader';
+
+COMMENT ON COLUMN ad_content.unread IS 'why its picture gave no words: unclear, unsupported, or the writing system whose model is missing';
+
+COMMENT ON COLUMN ad_content.tried_version IS 'of the reader that last tried its picture; a later one tries again';
+
+COMMENT ON COLUMN ad_content.tried_models IS 'the OCR models that were installed for those tries';
+
+CREATE FUNCTION copy_content(said ad_content, target text) RETURNS void
+    LANGUAGE plpgsql
+    SET enable_seqscan TO 'off'
+    AS $_$
+BEGIN
+    said.domain := target;
+    -- A picture that is locked is being pruned, and waiting for it would deadlock. The site may
+    -- lock none, but it never gives an ad another picture either.
+    IF said.picture IS NOT NULL AND has_table_privilege('pictures', 'UPDATE') THEN
+        said.picture := (
+            SELECT hash FROM pictures WHERE hash = said.picture FOR KEY SHARE SKIP LOCKED
+        );
+    END IF;
+    EXECUTE format(
+        'INSERT INTO ad_content SELECT ($1).* ON CONFLICT (domain, advertiser_id, creative_id)'
+            ' DO UPDATE SET (%s) = ROW(excluded.*) WHERE ad_content IS DISTINCT FROM excluded',
+        (
+            SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FROM pg_attribute
+            WHERE attrelid = 'ad_content'::regclass AND attnum > 0 AND NOT attisdropped
+        )
+    ) USING said;
+END
+$_$;
+
 CREATE FUNCTION hidden_pattern(advertiser text) RETURNS text
     LANGUAGE plpgsql
     AS $_$
@@ -135,6 +253,38 @@ BEGIN
 END
 $$;
 
+CREATE FUNCTION inherit_content() RETURNS trigger
+    LANGUAGE plpgsql
+    SET enable_seqscan TO 'off'
+    SET plan_cache_mode TO 'force_custom_plan'
+    AS $$
+DECLARE
+    known record;
+    said ad_content;
+BEGIN
+    PERFORM lock_content(ARRAY(SELECT advertiser_id FROM added), false);
+    FOR known IN
+        SELECT DISTINCT ON (added.domain, added.advertiser_id, added.creative_id)
+            added.domain AS target, other.content
+        FROM added CROSS JOIN LATERAL (
+            SELECT ad_content AS content FROM ad_content WHERE creative_id = added.creative_id
+            OFFSET 0
+        ) other
+        WHERE (other.content).advertiser_id = added.advertiser_id
+    LOOP
+        said := known.content;
+        -- The transcriber corrects a misread display URL by the domain that is known from now on.
+        said.to_transcribe := said.to_transcribe OR (
+            said.source = 'picture' AND said.display_url IS NOT NULL
+            AND NOT starts_with(known.target, 'AR')
+            AND said.named_domain IS DISTINCT FROM known.target
+        ) IS true;
+        PERFORM copy_content(said, known.target);
+    END LOOP;
+    RETURN NULL;
+END
+$$;
+
 CREATE FUNCTION jobs_arrive() RETURNS trigger
     LANGUAGE plpgsql
     AS $$
@@ -172,6 +322,22 @@ CREATE FUNCTION jobs_wait() RETURNS trigger
 BEGIN
     NEW.turn := next_turn(NEW.pool, NEW.requester, NEW.id);
     RETURN NEW;
+END
+$$;
+
+CREATE FUNCTION lock_content(advertisers text[], is_writing boolean) RETURNS void
+    LANGUAGE plpgsql
+    AS $$
+DECLARE
+    number integer;
+BEGIN
+    FOR number IN SELECT DISTINCT hashtext(id) & 255 FROM unnest(advertisers) id ORDER BY 1 LOOP
+        IF is_writing THEN
+            PERFORM pg_advisory_xact_lock(hashtext('ppcfetch.content'), number);
+        ELSE
+            PERFORM pg_advisory_xact_lock_shared(hashtext('ppcfetch.content'), number);
+        END IF;
+    END LOOP;
 END
 $$;
 
@@ -286,6 +452,29 @@ BEGIN
 END
 $$;
 
+CREATE FUNCTION share_content() RETURNS trigger
+    LANGUAGE plpgsql
+    SET enable_seqscan TO 'off'
+    SET plan_cache_mode TO 'force_custom_plan'
+    AS $$
+DECLARE
+    target text;
+BEGIN
+    PERFORM lock_content(ARRAY[NEW.advertiser_id], true);
+    FOR target IN
+        SELECT domain FROM ads
+        WHERE advertiser_id = NEW.advertiser_id AND creative_id = NEW.creative_id
+            AND domain <> NEW.domain
+    LOOP
+        -- Not NEW: if one statement has changed several copies, all end up like the first.
+        PERFORM copy_content(said, target) FROM ad_content said
+        WHERE domain = NEW.domain AND advertiser_id = NEW.advertiser_id
+            AND creative_id = NEW.creative_id;
+    END LOOP;
+    RETURN NULL;
+END
+$$;
+
 CREATE FUNCTION united(one text[], other text[]) RETURNS text[]
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     AS $$
@@ -307,100 +496,6 @@ CREATE FUNCTION without_name(said text, pattern text) RETURNS text
     AS $$
     SELECT regexp_replace(said, pattern, U&'[\2026]', 'gi')
 $$;
-
-CREATE TABLE ad_content (
-    domain text NOT NULL COLLATE "C",
-    advertiser_id text NOT NULL COLLATE "C",
-    creative_id text NOT NULL COLLATE "C",
-    state text DEFAULT 'waiting'::text NOT NULL,
-    problem text,
-    tries integer DEFAULT 0 NOT NULL,
-    read_at timestamp with time zone,
-    read_from text,
-    source text,
-    headline text,
-    description text,
-    display_url text,
-    business text,
-    call_to_action text,
-    sitelinks text[] DEFAULT '{}'::text[] NOT NULL,
-    landing_url text,
-    language text,
-    video_id text,
-    picture bytea,
-    look bigint,
-    to_transcribe boolean DEFAULT false NOT NULL,
-    wording text COLLATE "C",
-    search tsvector,
-    countries text[],
-    earlier jsonb DEFAULT '[]'::jsonb NOT NULL,
-    asked_at timestamp with time zone,
-    priority smallint DEFAULT 4 NOT NULL,
-    picture_text text,
-    transcribe_at timestamp with time zone,
-    named_domain text COLLATE "C",
-    captured_at timestamp with time zone,
-    platforms text[],
-    looked_up text[] DEFAULT '{}'::text[] NOT NULL,
-    read_by text,
-    unread text,
-    tried_version smallint,
-    tried_models text[],
-    CONSTRAINT ad_content_source_check CHECK ((source = ANY (ARRAY['script'::text, 'picture'::text]))),
-    CONSTRAINT ad_content_state_check CHECK ((state = ANY (ARRAY['waiting'::text, 'read'::text, 'failed'::text, 'gone'::text, 'none'::text])))
-);
-
-COMMENT ON TABLE ad_content IS 'what an ad says and looks like; kept for good';
-
-COMMENT ON COLUMN ad_content.state IS 'of its preview; none: the archive shows nothing';
-
-COMMENT ON COLUMN ad_content.problem IS 'why the preview could not be read, for people';
-
-COMMENT ON COLUMN ad_content.tries IS 'failures in a row, of the preview at read_from';
-
-COMMENT ON COLUMN ad_content.read_at IS 'when the preview was last tried';
-
-COMMENT ON COLUMN ad_content.read_from IS 'which preview was last tried: its address, or what stays the same in it';
-
-COMMENT ON COLUMN ad_content.source IS 'script: exact words; picture: words read from a picture';
-
-COMMENT ON COLUMN ad_content.picture IS 'null without one, or when it was deleted to make room: then look is known';
-
-COMMENT ON COLUMN ad_content.look IS 'difference hash of the picture, to find similar ones';
-
-COMMENT ON COLUMN ad_content.to_transcribe IS 'whether its words are still to be read from the picture';
-
-COMMENT ON COLUMN ad_content.wording IS 'equal for ads that say the same';
-
-COMMENT ON COLUMN ad_content.search IS 'its words, folded as searches are';
-
-COMMENT ON COLUMN ad_content.countries IS 'ISO codes of countries where it is known to have been shown; null: unknown';
-
-COMMENT ON COLUMN ad_content.earlier IS 'what it said before: list of headline, description and until';
-
-COMMENT ON COLUMN ad_content.asked_at IS 'when somebody opened it; null once its preview was tried';
-
-COMMENT ON COLUMN ad_content.priority IS 'in which order pictures are transcribed; 0 comes first';
-
-COMMENT ON COLUMN ad_content.picture_text IS 'words in a picture without the layout of a text ad; null: not transcribed';
-
-COMMENT ON COLUMN ad_content.transcribe_at IS 'when a transcription that was interrupted is repeated';
-
-COMMENT ON COLUMN ad_content.named_domain IS 'in a check of an advertiser: the domain that the ad itself names';
-
-COMMENT ON COLUMN ad_content.captured_at IS 'when its words and picture were read, if a later try brought none; otherwise see read_at';
-
-COMMENT ON COLUMN ad_content.platforms IS 'where it is known to have been shown, such as search; null: unknown';
-
-COMMENT ON COLUMN ad_content.looked_up IS 'countries and platforms of which it is known whether it was shown there; * for all countries';
-
-COMMENT ON COLUMN ad_content.read_by IS 'the OCR model that read its words, a slash, and the version of the reader';
-
-COMMENT ON COLUMN ad_content.unread IS 'why its picture gave no words: unclear, unsupported, or the writing system whose model is missing';
-
-COMMENT ON COLUMN ad_content.tried_version IS 'of the reader that last tried its picture; a later one tries again';
-
-COMMENT ON COLUMN ad_content.tried_models IS 'the OCR models that were installed for those tries';
 
 CREATE FUNCTION words_of(ad ad_content) RETURNS jsonb
     LANGUAGE sql STABLE
@@ -1045,6 +1140,17 @@ COMMENT ON COLUMN preview_backlog.priority IS 'of its most urgent ad; 0 comes fi
 
 COMMENT ON COLUMN preview_backlog.due_at IS 'from when it may get a job';
 
+CREATE TABLE preview_claims (
+    advertiser_id text NOT NULL COLLATE "C",
+    creative_id text NOT NULL COLLATE "C",
+    job_id bigint NOT NULL,
+    fence bigint NOT NULL
+);
+
+COMMENT ON TABLE preview_claims IS 'ads under several targets whose preview a job has requested and not stored yet';
+
+COMMENT ON COLUMN preview_claims.fence IS 'a claim ends with this lease of its job';
+
 CREATE TABLE reports (
     id bigint NOT NULL,
     user_id bigint NOT NULL,
@@ -1368,6 +1474,9 @@ ALTER TABLE ONLY pictures
 ALTER TABLE ONLY preview_backlog
     ADD CONSTRAINT preview_backlog_pkey PRIMARY KEY (domain);
 
+ALTER TABLE ONLY preview_claims
+    ADD CONSTRAINT preview_claims_pkey PRIMARY KEY (advertiser_id, creative_id);
+
 ALTER TABLE ONLY reports
     ADD CONSTRAINT reports_pkey PRIMARY KEY (id);
 
@@ -1557,6 +1666,8 @@ CREATE TRIGGER hide_name BEFORE INSERT OR UPDATE OF name, named ON brand_finding
 
 CREATE TRIGGER hide_name BEFORE INSERT OR UPDATE OF advertisers ON suggestions FOR EACH ROW EXECUTE FUNCTION hide_in_copy();
 
+CREATE TRIGGER inherit_content AFTER INSERT ON ads REFERENCING NEW TABLE AS added FOR EACH STATEMENT EXECUTE FUNCTION inherit_content();
+
 CREATE TRIGGER jobs_arrive BEFORE INSERT ON jobs FOR EACH ROW EXECUTE FUNCTION jobs_arrive();
 
 CREATE TRIGGER jobs_have_arrived AFTER INSERT ON jobs FOR EACH ROW WHEN ((new.fetch_id IS NOT NULL)) EXECUTE FUNCTION jobs_have_arrived();
@@ -1572,6 +1683,10 @@ CREATE TRIGGER revise AFTER INSERT OR DELETE OR UPDATE ON ad_content FOR EACH RO
 CREATE TRIGGER revise AFTER UPDATE ON advertisers FOR EACH ROW WHEN (((old.name IS DISTINCT FROM new.name) OR (old.legal_name IS DISTINCT FROM new.legal_name))) EXECUTE FUNCTION revise('all');
 
 CREATE TRIGGER revise AFTER INSERT OR DELETE ON domain_advertisers FOR EACH ROW EXECUTE FUNCTION revise('all');
+
+CREATE TRIGGER share_added AFTER INSERT ON ad_content FOR EACH ROW WHEN ((pg_trigger_depth() = 0)) EXECUTE FUNCTION share_content();
+
+CREATE TRIGGER share_changed AFTER UPDATE ON ad_content FOR EACH ROW WHEN (((pg_trigger_depth() = 0) AND ((to_jsonb(old.*) - '{to_transcribe,transcribe_at,priority}'::text[]) <> (to_jsonb(new.*) - '{to_transcribe,transcribe_at,priority}'::text[])))) EXECUTE FUNCTION share_content();
 
 ALTER TABLE ONLY ad_content
     ADD CONSTRAINT ad_content_picture_fkey FOREIGN KEY (picture) REFERENCES pictures(hash) ON DELETE SET NULL;

@@ -53,7 +53,7 @@ FROM (
         AND (state <> 'waiting' OR num_nonnulls(wording, look, countries, platforms) > 0)
     GROUP BY content.advertiser_id, format, wording, headline COLLATE "C", state, source, countries,
         CASE WHEN wording IS NULL THEN look END, split_part(landing_url, '?', 1) COLLATE "C",
-        named_domain, platforms, looked_up
+        CASE WHEN content.domain = content.advertiser_id THEN named_domain END, platforms, looked_up
     ORDER BY last DESC NULLS LAST, ids LIMIT :most
 ) same
 CROSS JOIN LATERAL (

@@ -17,7 +17,7 @@ from ppcfetch.archive.order import reached
 from ppcfetch.archive.placements import PLATFORMS_BEGIN, is_platform, search_in
 from ppcfetch.content.placements import PAGE as PAGE  # noqa: PLC0414 - also imported from here
 from ppcfetch.content.placements import most_pages
-from ppcfetch.content.window import CURRENT, NEWEST, AdKey, lock_content, window_of
+from ppcfetch.content.window import CURRENT, NEWEST, AdKey, lock_advertisers, window_of
 from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import ArchiveRejected
@@ -144,7 +144,7 @@ def add_placements(connection: Connection, domain: str, ads: Mapping[AdKey, Plac
         {"advertiser_id": advertiser, "creative_id": creative, **asdict(placements)}
         for (advertiser, creative), placements in ads.items()
     ]
-    lock_content(connection, domain)
+    lock_advertisers(connection, (advertiser for advertiser, _creative in ads))
     connection.execute(_STORE, {"domain": domain, "ads": json.dumps(rows)})
 
 

@@ -16,6 +16,7 @@ from ppcfetch.archive.ports import RateLimiter
 from ppcfetch.archive.preview.overlay import read_overlay
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.clock import Clock, SystemClock
+from ppcfetch.content.copies import Claims
 from ppcfetch.content.line import LANES, note_left, rivals_of
 from ppcfetch.content.request import pass_on
 from ppcfetch.content.store import Reading, picture_at, script_at, store_readings
@@ -72,7 +73,7 @@ def read_previews(run: Run, *, access: PreviewAccess, steps: Steps, window: int)
     with translated(), access.database.connect() as connection:
         due = due_ads(connection, run.lease.job.task["domain"], window)
     if due:
-        yield from _Turn(run, due, access, steps).read()
+        yield from _Turn(run, due, access, steps, window=window).read()
     finish = partial(pass_on, job=run.lease.job, window=window, lanes=access.lanes)
     steps.save(run, run.lease.job.checkpoint, write=finish, ended=True)
 
@@ -134,9 +135,13 @@ def _in_overlay(ad: DueAd) -> AdContent | None:
 class _Turn:
     """One run of a job. Each host has a queue, so that neither waits for the other's rate."""
 
-    def __init__(self, run: Run, due: Sequence[DueAd], access: PreviewAccess, steps: Steps) -> None:
-        self._run, self._access, self._steps = run, access, steps
+    def __init__(
+        self, run: Run, due: Sequence[DueAd], access: PreviewAccess, steps: Steps, *, window: int
+    ) -> None:
+        self._run, self._access, self._steps, self._window = run, access, steps, window
         self._job = run.lease.job
+        self._claims = Claims(access.database, run.lease)
+        self._has_left_to_others = False
         sharing = defaultdict(list)
         for ad in due:
             sharing[ad.address, _in_overlay(ad)].append(ad)
@@ -167,6 +172,10 @@ class _Turn:
             if self._is_over():
                 break
         yield from self._save()
+        if self._has_left_to_others and not self._saved:
+            # Another job for this domain would find the same until they are stored.
+            pause = timedelta(seconds=STEP_SECONDS)
+            raise NotYet("another job is reading the same previews", retry_after=pause)
 
     def _next_kinds(self) -> Sequence[PreviewKind]:
         """Return the queues whose first ad has its turn, the most urgent first."""
@@ -201,13 +210,26 @@ class _Turn:
         for kind in kinds:
             if self._free_at.get(kind, now) > now:
                 continue
-            queue = self._queues[kind]
-            reading = read_preview(queue[0][0], self._job.pool, access=self._access)
-            if isinstance(reading, Reading):
-                self._unsaved += [replace(reading, ad=ad) for ad in queue.popleft()]
+            wait = self._read_first(self._queues[kind])
+            if wait is None:
                 return None
-            self._free_at[kind] = now + reading.total_seconds()
+            self._free_at[kind] = now + wait.total_seconds()
         return timedelta(seconds=max(min(self._free_at[kind] for kind in kinds) - now, 0.001))
+
+    def _read_first(self, queue: deque[list[DueAd]]) -> timedelta | None:
+        """Read the first preview of a queue unless another job does, or return how long to wait."""
+        ads = self._claims.take(queue[0])
+        if ads is None:
+            self._has_left_to_others = True
+        elif ads:
+            reading = read_preview(ads[0], self._job.pool, access=self._access)
+            if not isinstance(reading, Reading):
+                self._claims.give_back(ads)
+                return reading
+            self._unsaved += [replace(reading, ad=ad) for ad in ads]
+        passed = [ad for ad in queue.popleft() if ads is not None and ad not in ads]
+        self._opened -= sum(ad.priority is Priority.OPENED for ad in passed)
+        return None
 
     def _wait(self, wait: timedelta) -> Iterator[None]:
         access = self._access
@@ -228,6 +250,7 @@ class _Turn:
             return
         count = self._run.lease.job.checkpoint.get("previews", 0) + len(self._unsaved)
         self._steps.save(self._run, {"previews": count}, write=self._write)
+        self._claims.recount_others(self._window)
         self._saved += len(self._unsaved)
         self._opened -= sum(one.ad.priority is Priority.OPENED for one in self._unsaved)
         self._unsaved, self._saved_at = [], self._access.clock.monotonic()
@@ -236,5 +259,6 @@ class _Turn:
     def _write(self, connection: Connection) -> None:
         domain = self._job.task["domain"]
         store_readings(connection, domain, self._unsaved)
+        self._claims.release(connection, [reading.ad for reading in self._unsaved])
         left = [ad for queue in self._queues.values() for ads in queue for ad in ads]
         note_left(connection, domain, left)

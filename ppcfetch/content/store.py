@@ -12,7 +12,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Picture, Source, Words
 from ppcfetch.catalogue.views import ContentState
-from ppcfetch.content.window import DueAd, Priority, lock_content
+from ppcfetch.content.window import DueAd, Priority, lock_advertisers
 from ppcfetch.domain_name import DomainName
 from ppcfetch.folding import searchable, wording_key
 from ppcfetch.targets import domain_in
@@ -125,7 +125,7 @@ def store_readings(connection: Connection, domain: str, readings: Sequence[Readi
     """Store what became of the previews of some of a domain's ads."""
     pictures = [r.content.picture for r in readings if r.content and r.content.picture]
     store_pictures(connection, pictures)
-    lock_content(connection, domain)
+    lock_advertisers(connection, (reading.ad.advertiser_id for reading in readings))
     creatives = [reading.ad.creative_id for reading in readings]
     rows = connection.execute(_HELD, {"domain": domain, "creatives": creatives}).mappings()
     held = {(row["advertiser_id"], row["creative_id"]): dict(row) for row in rows}
@@ -138,7 +138,7 @@ def store_readings(connection: Connection, domain: str, readings: Sequence[Readi
         if before and before["picture"] not in {None, row["picture"]}:
             connection.execute(_NOTE_REPLACED, {**before, "now": now})
         key = {"domain": domain, "advertiser_id": advertiser, "creative_id": creative}
-        stored.append({**key, **row, "named_domain": named_domain(domain, row)})
+        stored.append({**key, **row, "named_domain": domain_named_in(row)})
     connection.execute(_STORE, stored)
 
 
@@ -158,12 +158,15 @@ def derived(values: Mapping[str, Any]) -> dict[str, str | None]:
     }
 
 
-def named_domain(target: str, values: Mapping[str, Any]) -> str | None:
-    """Return the domain that an ad names, if it is stored under its advertiser and so has none."""
-    if not DomainName(target).advertiser_id:
-        return None
+def domain_named_in(values: Mapping[str, Any]) -> str | None:
+    """Return the domain that an ad with these words names."""
     named = domain_in(values["display_url"], values["landing_url"])
     return named.name if named else None
+
+
+def named_domain(target: str, values: Mapping[str, Any]) -> str | None:
+    """Return the domain that an ad names, if it is stored under its advertiser and so has none."""
+    return domain_named_in(values) if DomainName(target).advertiser_id else None
 
 
 def says_the_same(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:

@@ -23,6 +23,7 @@ from ppcfetch.content.transcript import (
     TRIED,
     VERSION,
     Transcript,
+    lock_picture,
     read_before,
     store_transcript,
 )
@@ -200,6 +201,7 @@ class Rereading:
         values = {"models": list(models), "after": self._after, "step": self._step}
         with translated(), self._engine.begin() as connection:
             picture = connection.scalar(_LOOK, values)
+            lock_picture(connection, picture)
             taken = connection.execute(_TAKE_AGAIN, values | {"hash": picture}).one_or_none()
             if taken is not None and taken.is_last_try:
                 connection.execute(_LAST_TRY, values | {"hash": picture})

@@ -9,7 +9,8 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.content import Source, Words
 from ppcfetch.catalogue.unread import UNCLEAR
-from ppcfetch.content.store import derived, named_domain, says_the_same, words_in
+from ppcfetch.content.store import derived, domain_named_in, says_the_same, words_in
+from ppcfetch.content.window import lock_advertisers
 from ppcfetch.folding import distance
 
 VERSION = 1
@@ -45,8 +46,14 @@ WHERE picture = :hash AND (source = 'picture' OR source IS NULL AND picture_text
 LIMIT 1
 """)  # noqa: S608 -- our own names
 
+_ADVERTISERS = text("SELECT DISTINCT advertiser_id FROM ad_content WHERE picture = :hash")
+
 _ADS = text(f"""
-SELECT domain, advertiser_id, creative_id, earlier, landing_url, source, picture_text, read_by
+SELECT domain, advertiser_id, creative_id, earlier, landing_url, source, picture_text, read_by,
+    ARRAY(
+        SELECT domain FROM ad_content copy WHERE copy.creative_id = ad_content.creative_id
+        ORDER BY domain
+    ) AS targets
 FROM ad_content
 WHERE picture = :hash AND source IS DISTINCT FROM 'script'
     AND (to_transcribe OR transcribe_at IS NOT NULL OR {IS_OUTDATED})
@@ -87,6 +94,11 @@ def corrected(address: str | None, domain: str) -> str | None:
     return f"{begin}{domain}{slash}{path}"
 
 
+def lock_picture(connection: Connection, picture: bytes | None) -> None:
+    """Lock the advertisers whose ads show a picture, as `lock_advertisers` does."""
+    lock_advertisers(connection, connection.scalars(_ADVERTISERS, {"hash": picture}))
+
+
 def read_before(connection: Connection, picture: bytes, models: Sequence[str]) -> Transcript | None:
     """Return what was read in this picture for another ad, unless these models may do better."""
     ad = connection.execute(_READ_BEFORE, {"hash": picture, "models": list(models)}).one_or_none()
@@ -106,6 +118,7 @@ def store_transcript(
     nothing was found and the model that read them is not among `models`.
     """
     tried = {"models": list(models)}
+    lock_picture(connection, picture)
     for ad in connection.execute(_ADS, {"hash": picture, **tried}).all():
         key = {name: getattr(ad, name) for name in ("domain", "advertiser_id", "creative_id")}
         if not transcript.found and ad.read_by and _model(ad) not in models:
@@ -117,7 +130,9 @@ def store_transcript(
 def _columns(ad: Row[Any], transcript: Transcript) -> dict[str, Any]:
     found = transcript.found
     words, loose = (found, None) if isinstance(found, Words) else (Words(), found)
-    words = replace(words, display_url=corrected(words.display_url, ad.domain))
+    host = (words.display_url or "").partition("/")[0].removeprefix("www.")
+    nearest = min(ad.targets, key=lambda target: distance(host, target))
+    words = replace(words, display_url=corrected(words.display_url, nearest))
     values = words_in(words, Source.PICTURE if loose is None else None) | {"picture_text": loose}
     earlier: list[Any] = ad.earlier
     if earlier and _is_same(earlier[-1], values):
@@ -125,7 +140,7 @@ def _columns(ad: Row[Any], transcript: Transcript) -> dict[str, Any]:
     return {
         **values,
         **derived(values),
-        "named_domain": named_domain(ad.domain, {**values, "landing_url": ad.landing_url}),
+        "named_domain": domain_named_in({**values, "landing_url": ad.landing_url}),
         "earlier": json.dumps(earlier),
         "read_by": f"{transcript.model}/{VERSION}" if found and transcript.model else None,
         "unread": None if found else transcript.unread,

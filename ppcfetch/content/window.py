@@ -4,7 +4,7 @@ What somebody has opened is always read. The *window* is the most ads that are r
 """
 
 from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import IntEnum
@@ -55,7 +55,7 @@ _ADDRESS = r"""
 CASE preview_kind WHEN 2 THEN coalesce(
     substring(preview_url FROM '[?&](creativeId=[^&]*)')
         || coalesce(substring(preview_url FROM '&versionId=[^&]*'), ''),
-    'ad=' || chosen.creative_id
+    'ad=' || creative_id
 ) ELSE preview_url END
 """
 
@@ -86,16 +86,22 @@ WHERE place <= {SCREEN} OR last_shown > {_ACTIVE_SINCE}
 """  # noqa: S608 -- our own names
 """Those of `NEWEST` that are active or on the first screen."""
 
-# Joins some ads with what became of their previews.
+# Joins some ads with what became of their previews. Of an ad under several targets, the preview
+# that was seen last counts, or their checks would take turns in reading an old and a new one.
 _STATES = f"""
 WITH chosen AS MATERIALIZED ({{}})
-SELECT chosen.advertiser_id, chosen.creative_id, format, preview_kind, preview_width,
-    preview_height, address, held.problem, held.is_pruned, held.retry_at, is_due,
-    CASE WHEN is_due THEN preview_url END AS preview_url
+SELECT chosen.advertiser_id, chosen.creative_id, format, seen.preview_kind, seen.preview_width,
+    seen.preview_height, address, held.problem, held.is_pruned, held.retry_at, is_due,
+    CASE WHEN is_due THEN seen.preview_url END AS preview_url
 FROM chosen
-CROSS JOIN LATERAL (SELECT {_ADDRESS} AS address OFFSET 0) named
+CROSS JOIN LATERAL (
+    SELECT preview_kind, preview_url, preview_width, preview_height, {_ADDRESS} AS address FROM ads
+    WHERE advertiser_id = chosen.advertiser_id AND creative_id = chosen.creative_id
+    ORDER BY preview_kind = 0, last_fetch_id DESC LIMIT 1
+) seen
 LEFT JOIN LATERAL (
     SELECT state, problem, read_from, asked_at,
+        -- Only a picture that was deleted leaves its look behind.
         state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_pruned,
         CASE WHEN state IN ('failed', 'gone')
                 AND (tries < {MAX_TRIES} OR problem IN (:unanswered, :forbidden))
@@ -129,6 +135,7 @@ unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
 """
 
 _CURRENT = text(_STATES.format(CURRENT))
+_NEWEST = text(_STATES.format(NEWEST))
 _NAMED = text(_STATES.format(f"SELECT found.* FROM {_KEYS} {_ONE_BY_ONE}"))  # noqa: S608 -- our own names
 _OPENED = text(
     _STATES.format(f"""
@@ -161,9 +168,9 @@ WHERE domain = :domain AND held.last_shown > {_ACTIVE_SINCE}
 ORDER BY held.first_shown DESC NULLS LAST, held.advertiser_id LIMIT {MAX_ADVERTISERS}
 """)  # noqa: S608 -- our own names
 
-_LOCK = text("""
-SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.content ' || CAST(:domain AS text), 0))
-""")
+_LOCK = text("SELECT lock_content(CAST(:advertisers AS text[]), true)")
+
+_ALL_ADVERTISERS = text("SELECT advertiser_id FROM domain_advertisers WHERE domain = :domain")
 
 _MARK_OPENED = text(f"""
 INSERT INTO ad_content (domain, advertiser_id, creative_id, asked_at)
@@ -182,13 +189,6 @@ WHERE domain = :domain AND (advertiser_id, creative_id) IN (
 )
 """)  # noqa: S608 -- our own names
 
-# Only a picture that was deleted leaves its look behind.
-_WANT_PICTURES_AGAIN = text(f"""
-UPDATE ad_content SET asked_at = now()
-WHERE domain = :domain AND state = 'read' AND picture IS NULL AND look IS NOT NULL
-    AND (advertiser_id, creative_id) IN (SELECT advertiser_id, creative_id FROM ({NEWEST}) newest)
-""")  # noqa: S608 -- our own names
-
 
 @dataclass(frozen=True, slots=True)
 class DueAd:
@@ -202,6 +202,11 @@ class DueAd:
     """What stays the same in the address of the preview as long as it shows the same."""
     priority: Priority = Priority.ACTIVE
     was_forbidden: bool = False
+
+    @property
+    def key(self) -> AdKey:
+        """Its IDs."""
+        return self.advertiser_id, self.creative_id
 
 
 @dataclass(frozen=True, slots=True)
@@ -247,14 +252,28 @@ def unread_among(connection: Connection, domain: str, ads: Collection[AdKey]) ->
     return [_key(row) for row in rows if row.is_due or row.is_pruned]
 
 
+def due_among(connection: Connection, domain: str, ads: Collection[AdKey]) -> Sequence[AdKey]:
+    """Return those of these ads whose preview is due."""
+    rows = connection.execute(_NAMED, {**_named(domain, ads), **_RETRIES})
+    return [_key(row) for row in rows if row.is_due]
+
+
+def lock_advertisers(connection: Connection, advertisers: Iterable[str]) -> None:
+    """Wait for others who store these advertisers' ads or what they say, under any target.
+
+    A write to `ad_content` takes this lock anyway, but too late to rule out a deadlock.
+    """
+    connection.execute(_LOCK, {"advertisers": list(set(advertisers))})
+
+
 def lock_content(connection: Connection, domain: str) -> None:
-    """Wait for others who add rows of the domain to `ad_content`, so that none can deadlock."""
-    connection.execute(_LOCK, {"domain": domain})
+    """Lock all advertisers of a domain, as `lock_advertisers` does."""
+    lock_advertisers(connection, connection.scalars(_ALL_ADVERTISERS, {"domain": domain}))
 
 
 def mark_opened(connection: Connection, domain: str, ads: Collection[AdKey]) -> None:
     """Put the previews of these ads first, however old they are."""
-    lock_content(connection, domain)
+    lock_advertisers(connection, (advertiser for advertiser, _creative in ads))
     connection.execute(_MARK_OPENED, _named(domain, ads))
 
 
@@ -265,8 +284,8 @@ def transcribe_first(connection: Connection, domain: str, ads: Collection[AdKey]
 
 def want_pictures_again(connection: Connection, domain: str) -> None:
     """Have the pictures of the first screen read again that were deleted to make room."""
-    lock_content(connection, domain)
-    connection.execute(_WANT_PICTURES_AGAIN, window_of(domain, SCREEN))
+    rows = connection.execute(_NEWEST, {**window_of(domain, SCREEN), **_RETRIES})
+    mark_opened(connection, domain, [_key(row) for row in rows if row.is_pruned])
 
 
 def forget_others(connection: Connection, domain: str, window: int) -> None:

@@ -49,6 +49,7 @@ RIGHTS = {
     "picture_addresses": Rights(READ, READ, WRITE),
     "pictures": Rights(READ, READ, WRITE),
     "preview_backlog": Rights(READ, WRITE, WRITE),
+    "preview_claims": Rights(READ, READ, WRITE),
     "revisions": Rights(READ, WRITE, WRITE),
     "suggestions": Rights(READ, WRITE, WRITE),
     # Work

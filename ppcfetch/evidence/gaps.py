@@ -12,7 +12,6 @@ from ppcfetch.errors import NotAllowedNow
 
 _STORED = text("SELECT max(ads) FROM domain_advertisers WHERE advertiser_id = :advertiser")
 
-# An ad is read if it is under any of its targets.
 _GAPS = text(f"""
 WITH each AS MATERIALIZED (
     SELECT creative_id, min(domain) AS domain, max(last_shown) AS last_shown,

@@ -98,13 +98,11 @@ def merge(
     """Return the record of an ad from its row under each target, and its replaced pictures."""
     first = min(rows, key=lambda row: row.first_found_at or _NEVER)
     last = max(rows, key=lambda row: row.last_fetch_id)
-    tried = max(rows, key=lambda row: row.read_at or _NEVER)
-    versions = sorted(_captures(rows), key=_worth, reverse=True)
-    versions += _earlier(rows, replaced)
+    versions = [_current(last), *_earlier(last, replaced)]
     content, *earlier = _distinct(versions)
     domains, origin = _domains(rows, content)
     details = AdDetails.from_json(last.details or {})
-    searched = {code: Exposure() for row in rows for code in row.countries or ()}
+    searched = {code: Exposure() for code in last.countries or ()}
     return Record(
         advertiser_id=last.advertiser_id,
         creative_id=last.creative_id,
@@ -116,8 +114,8 @@ def merge(
         last_found_at=last.last_found_at,
         domains=domains,
         origin=origin,
-        state=ContentState(tried.state or ContentState.WAITING),
-        tried_at=tried.read_at,
+        state=ContentState(last.state or ContentState.WAITING),
+        tried_at=last.read_at,
         content=content,
         earlier=earlier,
         countries=dict(sorted({**searched, **(details.countries or {})}.items())),
@@ -142,26 +140,11 @@ def _current(row: Row[Any]) -> Version:
     )
 
 
-def _captures(rows: Sequence[Row[Any]]) -> Iterable[Version]:
-    """Return the first capture of each content, since a second target mostly copies it."""
-    first: dict[object, Version] = {}
-    for one in sorted(map(_current, rows), key=lambda one: (not one.has_words, _worth(one))):
-        # OCR corrects the display URL by the target, so one picture can have two readings.
-        is_picture = one.picture and one.source is not Source.SCRIPT
-        key = one.picture if is_picture else replace(one, captured_at=None)
-        first.setdefault(key, one)
-    return first.values()
-
-
-def _worth(version: Version) -> tuple[bool, datetime]:
-    return version.has_words or version.picture is not None, version.captured_at or _NEVER
-
-
-def _earlier(rows: Sequence[Row[Any]], replaced: Iterable[Version]) -> list[Version]:
+def _earlier(row: Row[Any], replaced: Iterable[Version]) -> list[Version]:
     """Return earlier words, each with the picture that was replaced with them, newest first."""
     pictures = {one.until: one for one in replaced}
     found = []
-    for said in (said for row in rows for said in row.earlier or ()):
+    for said in row.earlier or ():
         until, captured = datetime.fromisoformat(said["until"]), said.get("captured_at")
         found.append(
             replace(

@@ -30,7 +30,8 @@ INSERT INTO ads (
     domain, advertiser_id, creative_id, format, first_shown, last_shown, days_shown,
     preview_kind, preview_url, preview_width, preview_height, first_fetch_id, last_fetch_id
 )
-SELECT %(domain)s, 'AR' || lpad((1 + advertiser)::text, 20, '0'), 'CR' || lpad(n::text, 20, '0'),
+SELECT %(domain)s, 'AR' || lpad((1 + advertiser)::text, 20, '0'),
+    'CR' || lpad((%(ads)s * 10 + n)::text, 20, '0'),
     format, last_shown - days * interval '1 day', last_shown, days, preview,
     CASE preview
         WHEN 1 THEN 'https://tpc.googlesyndication.com/archive/simgad/' || lpad(hash, 19, '7')

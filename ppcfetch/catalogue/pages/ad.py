@@ -85,7 +85,7 @@ class AdPage:
 def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdPage:
     """Return an ad. Raises: NotFound."""
     sightings = one_ad(connection, advertiser_id, creative_id)
-    newest = _newest(sightings)
+    newest = max(sightings, key=lambda stored: stored.last_fetch_id)
     ids = {one for found in sightings for one in (found.first_fetch_id, found.last_fetch_id)}
     key = {"advertiser": advertiser_id, "creative": creative_id, "domain": newest.domain.name}
     stored = connection.execute(_DETAILS, key).one()
@@ -123,14 +123,4 @@ def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdP
         lacks_words=lacks_words,
         awaits_content=bool(said and (said.asked_at or (lacks_words and said.priority == 0))),
         advertiser=read_profiles(connection, [advertiser_id]).get(advertiser_id),
-    )
-
-
-def _newest(sightings: Sequence[StoredAd]) -> StoredAd:
-    """Return the latest sighting by domain or by advertiser; of these two, one that was read."""
-    in_order = sorted(sightings, key=lambda stored: stored.last_fetch_id)
-    latest = {stored.domain.advertiser_id: stored for stored in in_order}
-    return max(
-        latest.values(),
-        key=lambda one: (bool(one.content.wording), bool(one.content.picture), one.last_fetch_id),
     )

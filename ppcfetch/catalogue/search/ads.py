@@ -52,15 +52,15 @@ SELECT CAST(coalesce(sum(ads), 0) AS bigint) FROM (
 ) counted
 """  # noqa: S608 -- our own names
 
-# An ad that was read both under its advertiser and under its domain is found under the domain.
+# An ad that is stored both under its advertiser and under its domain is found under the domain.
 _ONCE = f"""({is_domain_sql("domain")} OR NOT EXISTS (
     SELECT FROM ad_content twin
     WHERE twin.creative_id = ad_content.creative_id AND {is_domain_sql("twin.domain")}
-        AND twin.wording IS NOT DISTINCT FROM ad_content.wording
-        AND (length(twin.search) > 0 OR (length(ad_content.search) > 0) IS NOT TRUE)
     OFFSET 0
-))"""  # noqa: S608 -- our own names
-_NOT_NAMED = "coalesce(named_domain, '') <> ALL(CAST(:not_domain AS text[]))"
+))"""
+_NOT_NAMED = f"""(
+    {is_domain_sql("domain")} OR coalesce(named_domain, '') <> ALL(CAST(:not_domain AS text[]))
+)"""
 
 _CONDITIONS = {
     "words": "search @@ CAST(:words AS tsquery)",

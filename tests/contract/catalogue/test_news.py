@@ -210,7 +210,7 @@ def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) ->
     own = {"advertiser_id": "AR08", "advertiser_name": "Owner Ltd"}
     second: dict[str, Sequence[Ad]] = {
         "nothing.example": [],
-        "ads.example": [started(2, 2), started(2, 3)],
+        "ads.example": [started(2, 4), started(2, 3)],
         "words.example": [started(2, 2)],
         "owner.example": [started(2, 2, **own)],
         "unknown.example": [started(2, 2, **stranger)],
@@ -221,7 +221,7 @@ def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) ->
         checked(engine, 1, *ads, domain=DomainName(name))
     says(engine, "Free Returns", 1, domain=DomainName("words.example"))
     says(engine, "Gift Cards", 2, domain=DomainName("words.example"))
-    says(engine, "Free Returns", 1, 2, domain=DomainName("ads.example"))
+    says(engine, "Free Returns", 4, domain=DomainName("ads.example"))
     run(
         engine,
         "INSERT INTO verdicts (domain, advertiser_id, verdict, set_by)"

@@ -218,12 +218,12 @@ def test_ads_that_have_left_the_window_keep_their_words(postgres: RealRig) -> No
     assert content.stored()["3"] == before
 
 
-def test_the_script_of_an_ad_with_two_domains_is_requested_once(content):
-    for domain in (DOMAIN, "other.example"):
-        content.walked(text_ad(1, script(1, signature=domain)), domain=domain)
+def test_a_script_that_ads_of_two_domains_show_is_requested_once(content):
+    for number, domain in enumerate((DOMAIN, "other.example"), 1):
+        content.walked(text_ad(number, script(1, signature=domain)), domain=domain)
         content.read()
 
-    ad = content.stored("other.example")["1"]
+    ad = content.stored("other.example")["2"]
     assert content.archive.asked == [asked(1)]
     assert (ad["headline"], ad["picture"]) == ("Offer I", picture(1).hash)
 

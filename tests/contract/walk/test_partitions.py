@@ -52,7 +52,7 @@ def stored(engine: Engine) -> list[object]:
 
 
 def described(engine: Engine) -> list[object]:
-    """Return the columns, the key and the indexes of the table."""
+    """Return the columns, the key, the indexes and the triggers of the table."""
     inspector = inspect(engine)
     columns = [{**column, "type": str(column["type"])} for column in inspector.get_columns("ads")]
     indexes = rows(
@@ -60,7 +60,11 @@ def described(engine: Engine) -> list[object]:
         "SELECT indexname, regexp_replace(indexdef, ' ON (ONLY )?', ' ON ') AS indexdef"
         " FROM pg_indexes WHERE tablename = 'ads' ORDER BY 1",
     )
-    return [columns, inspector.get_pk_constraint("ads"), indexes]
+    triggers = rows(
+        engine,
+        "SELECT pg_get_triggerdef(oid) FROM pg_trigger WHERE tgrelid = 'ads'::regclass ORDER BY 1",
+    )
+    return [columns, inspector.get_pk_constraint("ads"), indexes, triggers]
 
 
 @pytest.mark.proof

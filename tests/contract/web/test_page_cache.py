@@ -81,7 +81,7 @@ def test_nobody_gets_the_view_of_another(site):
 
 
 def test_writers_do_not_wait_for_each_other_and_a_late_commit_counts(site):
-    ads = [an_ad(1), an_ad(2)]
+    ads = [an_ad(1), replace(an_ad(2), advertiser_id="AR2")]
     site.store(HOURS_AGO, ads=ads, count=2)
     site.say(ads[0], headline="Tents")
 
