@@ -563,10 +563,13 @@ CREATE TABLE ad_details (
     advertiser_id text NOT NULL COLLATE "C",
     creative_id text NOT NULL COLLATE "C",
     read_at timestamp with time zone DEFAULT now() NOT NULL,
-    details jsonb NOT NULL
+    details jsonb NOT NULL,
+    summary jsonb
 );
 
 COMMENT ON TABLE ad_details IS 'what the archive''s own page of an ad says: countries, variants, audience';
+
+COMMENT ON COLUMN ad_details.summary IS 'what exports give of the details';
 
 CREATE TABLE ads (
     domain text NOT NULL COLLATE "C",

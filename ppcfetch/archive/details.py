@@ -82,6 +82,48 @@ class Selection:
 
 
 @dataclass(frozen=True, slots=True)
+class Range:
+    """Impressions for programs. `max` is None for the highest range."""
+
+    min: int
+    max: int | None
+
+
+@dataclass(frozen=True, slots=True)
+class CountryImpressions:
+    """Impressions in one country. Until the archive publishes them, only `due` is known."""
+
+    min: int | None
+    max: int | None
+    due: date | None
+    platforms: dict[Platform, Range]
+
+
+@dataclass(frozen=True, slots=True)
+class Summary:
+    """An ad's details for programs; None means unknown. A change of it needs a migration."""
+
+    topic: str | None = None
+    audience_included: list[Targeting] | None = None
+    audience_excluded: list[Targeting] | None = None
+    impressions: dict[str, CountryImpressions] | None = None
+
+    @property
+    def impressions_text(self) -> str | None:
+        """The published impressions on one line, such as ``AT:0-1000 DE:2000-3000``."""
+        counted = (
+            f"{code}:{count.min}-{count.max or ''}"
+            for code, count in (self.impressions or {}).items()
+            if count.min is not None
+        )
+        return " ".join(counted) or None
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the summary as it is stored for exports, which PostgreSQL writes by itself."""
+        return {**msgspec.to_builtins(self), "impressions_text": self.impressions_text}
+
+
+@dataclass(frozen=True, slots=True)
 class AdDetails:
     """All that the archive says about an ad beyond its row; None means that it says nothing."""
 
@@ -122,6 +164,22 @@ class AdDetails:
             return [*_targeting(used - uncertain), Targeting.CUSTOMER_LISTS_OR_INTERESTS]
         return _targeting(used)
 
+    @property
+    def summary(self) -> Summary:
+        """What the API and exports give of the details."""
+        counts = {
+            code: _count(shown)
+            for code, shown in sorted((self.countries or {}).items())
+            if shown.impressions or shown.count_due
+        }
+        is_known = self.audience is not None
+        return Summary(
+            topic=self.topic,
+            audience_included=self.audience_by(excluded=False) if is_known else None,
+            audience_excluded=self.audience_by(excluded=True) if is_known else None,
+            impressions=counts or None,
+        )
+
     def to_json(self) -> dict[str, Any]:
         """Return the details as they are stored."""
         stored: dict[str, Any] = msgspec.to_builtins(self)
@@ -131,6 +189,14 @@ class AdDetails:
     def from_json(cls, stored: object) -> "AdDetails":
         """Return stored details."""
         return msgspec.convert(stored, cls)
+
+
+def _count(shown: Exposure) -> CountryImpressions:
+    listed = (shown.platforms or {}).items()
+    platforms = {platform: Range(one.lower or 0, one.upper) for platform, one in listed}
+    if count := shown.impressions:
+        return CountryImpressions(count.lower or 0, count.upper, None, platforms)
+    return CountryImpressions(None, None, shown.count_due, platforms)
 
 
 def _targeting(used: set[Criterion]) -> list[Targeting]:

@@ -74,7 +74,7 @@ class Column:
     source: str
     """An SQL expression."""
     cell: str | None = None
-    """The same for a CSV file, if its text could begin like a formula."""
+    """The same for a CSV file, if its text could begin like a formula or it is no text."""
 
 
 _FORMULA = r"(?:^|(?<=;))(?=[=+@\t\r-])"
@@ -88,6 +88,15 @@ _IS_LISTED = is_domain_sql("ads.domain")
 
 def _safe(source: str) -> str:
     return f"regexp_replace({source}, '{_FORMULA}', '''', 'g')"
+
+
+def _detail(name: str) -> str:
+    return f"page.summary -> '{name}'"
+
+
+def _spaced(names: str) -> str:
+    """Return a JSON list of plain words as a cell."""
+    return f"nullif(translate(CAST({names} AS text), '[]\",', ''), 'null')"
 
 
 COLUMNS = (
@@ -125,6 +134,38 @@ COLUMNS = (
         "`archive` if the archive lists the ad under `domain`, `ad` if the ad itself names it",
         f"CASE WHEN {_IS_LISTED} THEN 'archive' WHEN said.named_domain IS NOT NULL THEN 'ad' END",
     ),
+    Column(
+        "platforms",
+        "where it is known to have been shown, such as `search`",
+        "said.platforms",
+        "array_to_string(said.platforms, ' ')",
+    ),
+    Column(
+        "impressions",
+        "how often it was shown in each country",
+        _detail("impressions"),
+        "page.summary ->> 'impressions_text'",
+    ),
+    *(
+        Column(name, meaning, _detail(name), _spaced(_detail(name)))
+        for name, meaning in (
+            ("audience_included", "by what people were included in its audience"),
+            ("audience_excluded", "by what people were excluded from it"),
+        )
+    ),
+    Column("topic", "Google's label of what it is about", "page.summary ->> 'topic'"),
+    Column(
+        "legal_name",
+        "the advertiser's legal name",
+        "advertisers.legal_name",
+        "advertisers.legal_cell",
+    ),
+    Column(
+        "is_verified",
+        "whether Google marks the advertiser as verified",
+        "advertisers.verified",
+        "CAST(advertisers.verified AS text)",
+    ),
 )
 
 # The driver puts the values into the text of these statements, so a condition without a value
@@ -133,12 +174,15 @@ _ROWS = f"""
 FROM ads
 LEFT JOIN LATERAL (
     -- Written once for each advertiser, since PostgreSQL remembers the rows of such a join.
-    SELECT name, {_safe("name")} AS cell FROM advertisers
+    SELECT name, {_safe("name")} AS cell, legal_name, {_safe("legal_name")} AS legal_cell, verified
+    FROM advertisers
     WHERE advertiser_id = ads.advertiser_id
     OFFSET 0
 ) advertisers ON true
 LEFT JOIN ad_content said ON said.domain = ads.domain
     AND said.advertiser_id = ads.advertiser_id AND said.creative_id = ads.creative_id
+LEFT JOIN ad_details page
+    ON page.advertiser_id = ads.advertiser_id AND page.creative_id = ads.creative_id
 WHERE (%(domain)s::text IS NULL AND {_IS_LISTED} OR ads.domain = %(domain)s)
     AND (%(advertiser)s::text IS NULL OR ads.advertiser_id = %(advertiser)s)
     AND (%(format)s::smallint IS NULL OR ads.format = %(format)s)

@@ -8,7 +8,7 @@ from typing import Protocol
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.archive.details import AdDetails, Exposure
+from ppcfetch.archive.details import AdDetails
 from ppcfetch.archive.placements import ALL_COUNTRIES
 from ppcfetch.content.countries import Placements, add_placements
 from ppcfetch.errors import PreviewGone
@@ -25,10 +25,10 @@ SELECT domain FROM ads WHERE advertiser_id = :advertiser AND creative_id = :crea
 """)
 
 _STORE = text("""
-INSERT INTO ad_details (advertiser_id, creative_id, details)
-VALUES (:advertiser, :creative, :details)
+INSERT INTO ad_details (advertiser_id, creative_id, details, summary)
+VALUES (:advertiser, :creative, :details, :summary)
 ON CONFLICT (advertiser_id, creative_id) DO UPDATE
-SET read_at = clock_timestamp(), details = excluded.details
+SET read_at = clock_timestamp(), details = excluded.details, summary = excluded.summary
 """)
 
 
@@ -59,31 +59,27 @@ def read_details(
             return AdDetails()  # that nothing is known is worth keeping as well
 
     details = yield from ask_archive(run, request, access=access)
-    steps.save(run, {}, write=partial(_store, ad=dict(task), details=details), ended=True)
+    steps.save(run, {}, write=partial(store_details, ad=dict(task), details=details), ended=True)
 
 
-def _store(connection: Connection, ad: Mapping[str, str], details: AdDetails) -> None:
+def store_details(connection: Connection, ad: Mapping[str, str], details: AdDetails) -> None:
     """Store details without forgetting a country, also where filters and exports find them."""
     if (held := connection.scalar(_HELD, ad)) is not None:
         before = AdDetails.from_json(held)
         countries = {**(before.countries or {}), **(details.countries or {})}
         details = before if details == AdDetails() else replace(details, countries=countries)
-    connection.execute(_STORE, {**ad, "details": json.dumps(details.to_json())})
+    stored, summary = json.dumps(details.to_json()), json.dumps(details.summary.to_json())
+    connection.execute(_STORE, {**ad, "details": stored, "summary": summary})
     if details.countries:
-        shown = {(ad["advertiser"], ad["creative"]): _placements(details.countries)}
+        shown = {(ad["advertiser"], ad["creative"]): _placements(details)}
         for domain in connection.scalars(_DOMAINS, ad).all():
             add_placements(connection, domain, shown)
 
 
-def _placements(countries: Mapping[str, Exposure]) -> Placements:
+def _placements(details: AdDetails) -> Placements:
     """Return all countries of an ad, and the platforms on which it was certainly shown.
 
     Platforms are only named for Europe, so those that are missing stay unknown.
     """
-    platforms = {
-        platform
-        for exposure in countries.values()
-        for platform, impressions in (exposure.platforms or {}).items()
-        if impressions.lower
-    }
-    return Placements(sorted(countries), sorted(platforms) or None, [ALL_COUNTRIES])
+    platforms = sorted(one for one, count in details.platforms.items() if count.is_some)
+    return Placements(sorted(details.countries or ()), platforms or None, [ALL_COUNTRIES])

@@ -68,6 +68,13 @@ def _write_ads(
         invented=invented,
         pages=ceil(subject.ads / ADS_A_PAGE),
     )
+    row_of = partial(
+        ad_row,
+        name=subject.name,
+        archive=archive,
+        legal_name=subject.legal_name,
+        is_verified=subject.is_verified,
+    )
     totals: Counter[str] = Counter()
     first: list[Record] = []
     with (
@@ -79,7 +86,7 @@ def _write_ads(
         for page, records in enumerate(batches, 1):
             for record in records:
                 totals.update(_counts(record))
-                ads.add(ad_row(record, name=subject.name, archive=archive, page=_path(page)))
+                ads.add(row_of(record, page=_path(page)))
                 for old in record.earlier:
                     earlier.add(earlier_row(record, old))
             if page == 1:

@@ -12,7 +12,7 @@ from sqlalchemy import Row
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMATS
 from ppcfetch.archive.content import Source, Words
-from ppcfetch.archive.details import AdDetails, Exposure
+from ppcfetch.archive.details import AdDetails, Exposure, Summary
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.domain_name import DomainName
 
@@ -77,6 +77,8 @@ class Record:
     countries_at: datetime | None
     """When the archive was last asked for all of them."""
     payer: str | None
+    platforms: Sequence[str] = ()
+    summary: Summary = Summary()  # noqa: RUF009 - frozen
 
     def link(self, archive: str) -> str:
         """Return the ad's page on the archive's website."""
@@ -121,6 +123,8 @@ def merge(
         countries=dict(sorted({**searched, **(details.countries or {})}.items())),
         countries_at=last.details_at,
         payer=details.payer,
+        platforms=sorted({name for row in rows for name in row.platforms or ()}),
+        summary=details.summary,
     )
 
 

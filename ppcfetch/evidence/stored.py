@@ -46,7 +46,7 @@ CROSS JOIN LATERAL (
 LEFT JOIN LATERAL (
     SELECT state, read_at, {CAPTURED_AT} AS captured_at, source, headline, description,
         display_url, business, call_to_action, sitelinks, landing_url, language, video_id,
-        picture, look, picture_text, countries, earlier
+        picture, look, picture_text, countries, platforms, earlier
     FROM ad_content
     WHERE domain = ad.domain AND advertiser_id = :advertiser AND creative_id = wanted.id
     OFFSET 0

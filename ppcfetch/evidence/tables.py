@@ -25,8 +25,17 @@ class Table:
         self._writer.writerow(map(_cell, row.values()))
 
 
-def ad_row(record: Record, *, name: str | None, archive: str, page: str) -> dict[str, object]:
+def ad_row(
+    record: Record,
+    *,
+    name: str | None,
+    archive: str,
+    page: str,
+    legal_name: str | None = None,
+    is_verified: bool | None = None,
+) -> dict[str, object]:
     """Return a row of ads.csv."""
+    summary = record.summary
     return {
         "advertiser_id": record.advertiser_id,
         "advertiser": name,
@@ -47,6 +56,13 @@ def ad_row(record: Record, *, name: str | None, archive: str, page: str) -> dict
         "last_found_at": record.last_found_at,
         "archive_url": record.link(archive),
         "page": page,
+        "platforms": " ".join(record.platforms),
+        "impressions": summary.impressions_text,
+        "audience_included": " ".join(summary.audience_included or ()),
+        "audience_excluded": " ".join(summary.audience_excluded or ()),
+        "topic": summary.topic,
+        "legal_name": legal_name,
+        "is_verified": None if is_verified is None else str(is_verified).lower(),
     }
 
 

@@ -1,5 +1,6 @@
 """What the API answers, by the names of the export: times are in UTC, days in Pacific time."""
 
+from collections.abc import Sequence
 from datetime import date, datetime
 from enum import StrEnum
 from typing import Annotated, Literal
@@ -7,14 +8,19 @@ from typing import Annotated, Literal
 from pydantic import BaseModel, ConfigDict, Field
 
 from ppcfetch.archive.ad import AdFormat
+from ppcfetch.archive.ad import Advertiser as Profile
+from ppcfetch.archive.details import AdDetails, CountryImpressions, Targeting
+from ppcfetch.catalogue.details import read_ad_details
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.payers import Payer
+from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds, landing_page
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.days import archive_day
 from ppcfetch.following.verdicts import Verdict
 from ppcfetch.refresh.fetch import Fetch, FetchState
+from web.http.visitor import services
 
 
 class Answer(BaseModel):
@@ -26,6 +32,10 @@ class Answer(BaseModel):
 Active = Annotated[int, Field(description="ads shown within 30 days before the last check")]
 New = Annotated[int, Field(description="ads first shown within 7 days before it")]
 GoneQuiet = Annotated[int, Field(description="ads active a week earlier but no longer")]
+LegalName = Annotated[str | None, Field(description="the advertiser's; null: unknown")]
+IsVerified = Annotated[
+    bool | None, Field(description="whether Google marks the advertiser as verified; null: unknown")
+]
 
 
 class DomainAdvertiser(Answer):
@@ -95,6 +105,21 @@ class Ad(Answer):
     domain_source: Literal["archive", "ad"] | None = Field(
         default="archive", description="whether the archive lists it under `domain` or it names it"
     )
+    platforms: list[str] | None = Field(
+        default=None,
+        description="where it is known to have been shown, maybe among others; null: not looked up",
+    )
+    impressions: dict[str, CountryImpressions] | None = Field(
+        default=None,
+        description="by ISO code, in Europe only; a platform with `min` 0 may never have shown it",
+    )
+    audience_included: list[Targeting] | None = Field(
+        default=None, description="by what people were included in its audience; null: unknown"
+    )
+    audience_excluded: list[Targeting] | None = None
+    topic: str | None = Field(default=None, description="Google's label, such as `Apparel`")
+    legal_name: LegalName = None
+    is_verified: IsVerified = None
 
 
 class Coverage(Answer):
@@ -151,6 +176,9 @@ class Check(Answer):
     changed: int
     error: str | None
     is_unknown: bool = Field(default=False, description="the archive knows no such advertiser")
+    is_political: bool = Field(
+        default=False, description="of a political advertiser, whose political ads no check finds"
+    )
 
 
 class Checks(Answer):
@@ -201,6 +229,12 @@ class Advertiser(Answer):
     domain_count: int
     domains: list[AdvertiserDomain] = Field(description="those with the most ads")
     all_ads: AllAds | None = Field(default=None, description="null: no check of it was requested")
+    legal_name: LegalName = None
+    is_verified: IsVerified = None
+    country: str | None = Field(default=None, description="ISO code of where it is based")
+    is_political: bool = Field(
+        default=False, description="true if it is known to be; political ads are not covered"
+    )
 
 
 class FoundDomain(Answer):
@@ -254,9 +288,20 @@ class LookedUpDomains(Answer):
     domains: list[LookedUp]
 
 
-def ad_of(stored: StoredAd) -> Ad:
+def with_details(found: Sequence[StoredAd]) -> list[Ad]:
+    """Return ads as the API shows them, with their details and their advertisers' profiles."""
+    ads, read = [stored.ad for stored in found], services().catalogue.read
+    details = read(read_ad_details, ads)
+    profiles = read(read_profiles, {ad.advertiser_id for ad in ads})
+    return [
+        ad_of(one, details.get(one.ad.creative_id), profiles.get(one.ad.advertiser_id))
+        for one in found
+    ]
+
+
+def ad_of(stored: StoredAd, details: AdDetails | None = None, profile: Profile | None = None) -> Ad:
     """Return an ad as the API shows it."""
-    ad, content = stored.ad, stored.content
+    ad, content, summary = stored.ad, stored.content, (details or AdDetails()).summary
     words, countries = content.words, content.countries
     domain = stored.leads_to
     return Ad(
@@ -276,6 +321,13 @@ def ad_of(stored: StoredAd) -> Ad:
         language=words.language,
         countries=None if countries is None else list(countries),
         video=words.video_id,
+        platforms=None if content.platforms is None else list(content.platforms),
+        impressions=summary.impressions,
+        audience_included=summary.audience_included,
+        audience_excluded=summary.audience_excluded,
+        topic=summary.topic,
+        legal_name=profile.legal_name if profile else None,
+        is_verified=profile.is_verified if profile else None,
     )
 
 
@@ -307,7 +359,9 @@ def wording_of(same: SameAds) -> Wording:
     )
 
 
-def check_of(fetch: Fetch, *, is_asking: bool = False, is_unknown: bool = False) -> Check:
+def check_of(
+    fetch: Fetch, *, is_asking: bool = False, is_unknown: bool = False, is_political: bool = False
+) -> Check:
     """Return a check as the API shows it."""
     return Check(
         id=fetch.id,
@@ -321,6 +375,7 @@ def check_of(fetch: Fetch, *, is_asking: bool = False, is_unknown: bool = False)
         changed=fetch.changed,
         error=public_error(fetch.error) or None,
         is_unknown=is_unknown,
+        is_political=is_political,
     )
 
 

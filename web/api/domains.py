@@ -24,10 +24,10 @@ from web.api.answers import (
     Domain,
     LookedUp,
     LookedUpDomains,
-    ad_of,
     advertiser_of,
     check_of,
     numbers_of,
+    with_details,
     wording_of,
 )
 from web.api.operations import Reply
@@ -98,7 +98,7 @@ def ads_of(target: DomainName, question: AdFilter) -> Ads:
     services().catalogue.progress(target)  # an unknown one is not found
     found = services().catalogue.ads(query, question.limit)
     return Ads(
-        ads=[ad_of(stored) for stored in found.ads],
+        ads=with_details(found.ads),
         next=found.older,
         coverage=_coverage(asked) if period or asked.platform else None,
     )
@@ -190,6 +190,7 @@ def latest_checks(domain: DomainName) -> list[Check]:
             fetch,
             is_asking=is_asking and fetch.state is FetchState.ACTIVE,
             is_unknown=page.is_unknown_advertiser and fetch.state is FetchState.DONE,
+            is_political=page.is_political,
         )
         for fetch in page.fetches
     ]

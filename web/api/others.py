@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from ppcfetch.archive.ad import Advertiser as Profile
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.search.results import look_up
 from ppcfetch.catalogue.views import DomainPage, DomainQuery
@@ -17,9 +18,9 @@ from web.api.answers import (
     FoundAdvertiser,
     FoundDomain,
     NamedDomain,
-    ad_of,
     day_of,
     numbers_of,
+    with_details,
 )
 from web.api.questions import MAX_TYPED, Search
 from web.domain_page.reading import read_domain
@@ -33,7 +34,12 @@ def get_advertiser(advertiser: str) -> Advertiser:
     if whole.is_unknown_advertiser:
         raise NotFound(describe_no_ads(is_unknown=True))
     page = services().catalogue.advertiser(whole.domain.name)
+    profile = whole.advertiser or Profile(page.advertiser_id, page.name)
     return Advertiser(
+        legal_name=profile.legal_name,
+        is_verified=profile.is_verified,
+        country=profile.country,
+        is_political=profile.is_political,
         all_ads=_all_ads(whole) if whole.known else None,
         advertiser_id=page.advertiser_id,
         advertiser=page.name,
@@ -71,7 +77,7 @@ def get_ad(advertiser: str, ad: str) -> Ad:
     """Return an ad, as it was last seen."""
     page = services().catalogue.ad(advertiser, ad)
     listed = max(page.sightings, key=lambda one: one.last_fetch_id, default=page.newest)
-    return ad_of(replace(page.newest, domain=listed.domain))
+    return with_details([replace(page.newest, domain=listed.domain)])[0]
 
 
 def search(question: Search) -> Found:
@@ -91,7 +97,7 @@ def search(question: Search) -> Found:
             )
             for hit in found.advertisers
         ],
-        ads=[ad_of(stored) for stored in found.ads.ads],
+        ads=with_details(found.ads.ads),
         ad_count=found.ads.count,
         notes=list(found.notes),
     )

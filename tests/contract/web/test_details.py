@@ -1,16 +1,23 @@
-"""Pages say of an ad and its advertiser only what the archive says."""
+"""Pages, files and the API say of an ad and its advertiser only what the archive says."""
 
+import csv
 import json
 from dataclasses import replace
+from io import BytesIO, StringIO
+from zipfile import ZipFile
 
+import psycopg
 import pytest
 from bs4 import BeautifulSoup
 
 from ppcfetch.archive.ad import Advertiser
 from ppcfetch.archive.wire.details import read_details
+from ppcfetch.content.details import store_details
+from ppcfetch.database import migrate
 from ppcfetch.domain_name import DomainName
 from ppcfetch.walk.postgres.profile_write import store_profile
-from tests.support.site import ADVERTISER, NAME, a_fetch, an_ad
+from tests.support.servers.embedded import libpq
+from tests.support.site import ADDRESS, ADVERTISER, NAME, a_fetch, an_ad
 
 AD = an_ad(1)
 PAGE = f"/ads/{ADVERTISER}/{AD.creative_id}"
@@ -25,10 +32,11 @@ def words(site, address):
     return " ".join(main.get_text(" ").split())
 
 
-def store_details(site, response):
+def the_archive_says(site, response):
     site.store(a_fetch(), ads=[AD])
     details = read_details(json.dumps({"1": response}).encode())
-    site.say_where(AD, json.dumps(details.to_json()))
+    with site.engine.begin() as connection:
+        store_details(connection, {"advertiser": ADVERTISER, "creative": AD.creative_id}, details)
 
 
 def store(site, profile):
@@ -64,7 +72,7 @@ def store(site, profile):
     ],
 )
 def test_the_page_of_an_ad_has_a_label_that_is_true(site, response, said):
-    store_details(site, response)
+    the_archive_says(site, response)
 
     assert said in words(site, PAGE)
 
@@ -90,5 +98,84 @@ def test_a_political_advertiser_is_never_said_to_have_no_ads(site, ads):
 
     page = words(site, f"/advertisers/{ADVERTISER}")
 
+    api = f"/api/v1/advertisers/{ADVERTISER}"
+    assert site.visitor().get(api).json["is_political"] is True
+    assert site.visitor().get(f"{api}/checks/41").json["is_political"] is True
     assert page.count("political ads are not covered") == 1
     assert "no ads" not in page.lower().replace("no ads match these filters", "")
+
+
+KNOWN = {
+    "platforms": ["search", "youtube"],
+    "impressions": {
+        "DE": {
+            "min": 2000,
+            "max": 3000,
+            "due": None,
+            "platforms": {
+                "search": {"min": 2000, "max": 3000},
+                "shopping": {"min": 0, "max": 1000},
+            },
+        },
+        "FR": {"min": None, "max": None, "due": "2027-01-30", "platforms": {}},
+    },
+    "audience_included": ["context", "customer_lists_or_interests"],
+    "audience_excluded": [],
+    "topic": "Hobbies, Games & Leisure",
+    "legal_name": "=Vogel, GmbH",
+    "is_verified": True,
+}
+CELLS = [
+    *("search youtube", "DE:2000-3000", "context customer_lists_or_interests", ""),
+    *("Hobbies, Games & Leisure", "'=Vogel, GmbH", "true"),
+]
+
+
+@pytest.mark.parametrize("is_known", [True, False])
+def test_the_api_and_all_files_give_the_same_details(site, is_known):
+    site.store(a_fetch(), ads=[AD])
+    if is_known:
+        countries = [
+            {"1": GERMANY, "2": "2000", "3": "3000", "8": [SEARCH, SHOPPING]},
+            {"1": FRANCE, "6": 20270130},
+            {"1": 2840, "5": 20261101},
+        ]
+        audience = {"4": {"3": INCLUDED, "5": INCLUDED}}
+        the_archive_says(site, {"13": audience, "16": {"1": {"1": 10015}}, "17": countries})
+        store(site, replace(PROFILE, legal_name=KNOWN["legal_name"]))
+        site.run("UPDATE ad_content SET platforms = platforms || '{youtube}'")  # from a search
+    get = site.signed_in().get
+
+    objects = [
+        get(f"/api/v1{PAGE}").json,
+        *get(f"/api/v1{ADDRESS}/ads").json["ads"],
+        json.loads(get(f"{ADDRESS}/ads.jsonl").text),
+    ]
+    advertiser = get(f"/api/v1/advertisers/{ADVERTISER}").json
+    evidence = ZipFile(BytesIO(get(f"{PAGE}/evidence.zip").data)).read("ads.csv")
+
+    expected = KNOWN if is_known else dict.fromkeys(KNOWN)
+    assert [{name: one[name] for name in KNOWN} for one in objects] == [expected] * 3
+    assert all(advertiser[name] == expected[name] for name in ("legal_name", "is_verified"))
+    for file in (get(f"{ADDRESS}/ads.csv").data, evidence):
+        last = [row[-len(KNOWN) :] for row in csv.reader(StringIO(file.decode()))]
+        assert last == [list(KNOWN), CELLS if is_known else [""] * len(KNOWN)]
+
+
+def test_details_of_an_earlier_release_get_their_summary(empty_database_url):
+    stored = {
+        "countries": {"DE": {"impressions": {"lower": None, "upper": 1000}}},
+        "audience": {"customer lists": {"included": True}, "places": {"included": False}},
+    }
+    migrate.upgrade(empty_database_url, to="0022")
+    with psycopg.connect(libpq(empty_database_url), autocommit=True) as connection:
+        connection.execute(
+            "INSERT INTO ad_details SELECT 'AR1', n, now(), %s FROM generate_series(1, 1001) n",
+            [json.dumps(stored)],
+        )
+
+        migrate.upgrade(empty_database_url)
+
+        [(summary,)] = connection.execute("SELECT DISTINCT summary FROM ad_details")
+    assert summary["audience_included"] == ["customer_lists_or_interests"]
+    assert summary["impressions_text"] == "DE:0-1000"
