@@ -16,21 +16,22 @@ from ppcfetch.brands.matching import DISTINCTIVE, MAX_WORDS
 from ppcfetch.brands.suspects import GIANT, MAX_CHECKED
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidAdvertiser, NotAllowedNow, NotFound
-from ppcfetch.following.verdicts import Verdict
 from ppcfetch.messages.rhythm import Rhythm
 from ppcfetch.messages.subscriptions import Choice
 from ppcfetch.suggestions.answers import read_answers
 from ppcfetch.targets import parse_advertiser, parse_target
+from ppcfetch.verdicts import Verdict
+from ppcfetch.verdicts.words import VERDICTS
 from ppcfetch.words import _, plural
 from web.domain_page.selection import one_of
 from web.http.notes import Note, leave_note
 from web.http.visitor import require_user, services, site
 
 REVIEWS = {
-    Review.UNKNOWN: _("To review"),
-    Review.OTHER: _("Somebody else"),
-    Review.OWN: _("Ours"),
-    Review.PARTNER: _("Partner"),
+    Review.UNKNOWN: VERDICTS[None],
+    Review.OTHER: VERDICTS[Verdict.OTHER],
+    Review.OWN: VERDICTS[Verdict.OWN],
+    Review.PARTNER: VERDICTS[Verdict.PARTNER],
     Review.UNRELATED: _("Unrelated"),
 }
 
@@ -55,6 +56,7 @@ def show(domain: str) -> Response:
             is_sent=services().subscriptions.cover_brand(require_user().id, name),
             chosen=chosen,
             reviews=REVIEWS,
+            verdicts=VERDICTS,
             page=page,
             pages=pages,
             max_advertisers=MAX_ADVERTISERS,
@@ -114,13 +116,14 @@ def _form(domain: DomainName, problem: str | None = None) -> Response:
     allowed = [
         one.advertiser_id
         for one in accounts
-        if one.is_allowed or (alert is None and one.has_name and one.verdict is None)
+        if one.is_allowed or (alert is None and one.seen_as in {Verdict.OWN, Verdict.PARTNER})
     ]
     page = render_template(
         "brand_form.html",
         domain=domain,
         alert=alert,
         accounts=accounts,
+        verdicts=VERDICTS,
         words=request.form.get("words", words),
         allowed=request.form.getlist("allowed") if problem else allowed,
         offers_mail=_offers_mail(domain),
@@ -145,8 +148,7 @@ def _verdicts(accounts: Sequence[Account]) -> Mapping[str, Verdict | None]:
     changes: dict[str, Verdict | None] = {}
     for one in accounts:
         if one.advertiser_id in request.form.getlist("allowed"):
-            likely = Verdict.OWN if one.has_name else Verdict.PARTNER
-            changes[one.advertiser_id] = one.verdict if one.is_allowed else likely
+            changes[one.advertiser_id] = one.verdict if one.is_allowed else one.if_allowed
         elif one.is_allowed and one.advertiser_id in request.form.getlist("was_allowed"):
             changes[one.advertiser_id] = None
     for added in map(parse_advertiser, typed):

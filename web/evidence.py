@@ -13,7 +13,7 @@ from werkzeug.wrappers import Response as Answer
 from ppcfetch.database.spool import spooled
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.evidence.gaps import count_at_least, read_gaps, request_countries, request_unread
-from ppcfetch.evidence.kept import marked_for
+from ppcfetch.evidence.kept import MAX_KEPT, read_keeping
 from ppcfetch.evidence.stored import Subject, read_subject
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
 from ppcfetch.words import _, number
@@ -48,7 +48,8 @@ def prepare(advertiser_id: str) -> str:
         "evidence.html",
         subject=_subject(advertiser_id),
         gaps=read(read_gaps, advertiser_id),
-        is_kept=read(marked_for, advertiser_id) is not None,
+        keeping=read(read_keeping, advertiser_id, require_user().id),
+        max_kept=MAX_KEPT,
     )
 
 

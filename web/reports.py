@@ -1,9 +1,10 @@
 """Client reports: the page on which one is made, and its secret link."""
 
-from collections.abc import Mapping
+import re
 from http import HTTPStatus
 
 from flask import Blueprint, g, redirect, render_template, request, url_for
+from werkzeug.datastructures import MultiDict
 from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.days import archive_today
@@ -11,9 +12,17 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotAllowedNow, NotFound
 from ppcfetch.reports.links import ReportLinks
 from ppcfetch.reports.period import Period
-from ppcfetch.reports.report import Brief, read_choices, read_report
+from ppcfetch.reports.report import (
+    MAX_COMMENT,
+    MAX_SENDER,
+    Brief,
+    parse_comment,
+    parse_sender,
+    read_choices,
+    read_report,
+)
+from ppcfetch.verdicts.words import VERDICTS
 from ppcfetch.words import _
-from web.domain_page.payers import VERDICTS
 from web.http.notes import Note, leave_note
 from web.http.visitor import keep_private, require_user, services
 
@@ -23,30 +32,13 @@ blueprint = Blueprint("reports", __name__)
 @blueprint.get("/lists/<int:list_id>/report")
 def compose(list_id: int) -> tuple[str, int]:
     """Show the form and the person's links, and the report once a client is chosen."""
-    user, read = require_user(), services().catalogue.read
-    kept = services().lists.get(list_id, user.id)
-    usual = Period.until(archive_today())
-    links = _links().of_list(list_id, user.id)
-    client = links[0].brief.client.name if links else ""
-    form = {"client": client, "from": str(usual.first), "to": str(usual.last), **request.args}
-    report, problem = None, None
-    if "client" in request.args:
-        try:
-            report = read(read_report, _brief(list_id, form))
-        except (InvalidDomain, NotAllowedNow) as refusal:
-            problem = str(refusal)
-    page = render_template(
-        "reports/compose.html",
-        kept=kept,
-        form=form,
-        today=usual.last,
-        choices=read(read_choices, list_id, user.id),
-        links=links,
-        report=report,
-        problem=problem,
-        verdicts=VERDICTS,
-    )
-    return page, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK
+    return _page(list_id, request.args)
+
+
+@blueprint.post("/lists/<int:list_id>/report")
+def preview(list_id: int) -> tuple[str, int]:
+    """Show the same for a form, whose rivals and comment may not fit into an address."""
+    return _page(list_id, request.form)
 
 
 @blueprint.post("/lists/<int:list_id>/report/links")
@@ -76,10 +68,53 @@ def show(secret: str) -> tuple[str, int]:
     return page, HTTPStatus.OK if report else HTTPStatus.NOT_FOUND
 
 
-def _brief(list_id: int, form: Mapping[str, str]) -> Brief:
+def _page(list_id: int, sent: MultiDict[str, str]) -> tuple[str, int]:
+    user, read = require_user(), services().catalogue.read
+    kept = services().lists.get(list_id, user.id)
+    usual = Period.until(archive_today())
+    links = _links().of_list(list_id, user.id)
+    latest = (
+        {"client": links[0].brief.client.name, "sender": links[0].brief.sender} if links else {}
+    )
+    form = MultiDict({**latest, "from": str(usual.first), "to": str(usual.last)})
+    for name, values in sent.lists():
+        form.setlist(name, values)
+    report, problem = None, None
+    if "client" in sent:
+        try:
+            report = read(read_report, _brief(list_id, form))
+        except (InvalidDomain, NotAllowedNow) as refusal:
+            problem = str(refusal)
+    page = render_template(
+        "reports/compose.html",
+        kept=kept,
+        form=form,
+        today=usual.last,
+        choices=read(read_choices, list_id, user.id),
+        links=links,
+        report=report,
+        problem=problem,
+        max_sender=MAX_SENDER,
+        max_comment=MAX_COMMENT,
+        verdicts=VERDICTS,
+    )
+    return page, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK
+
+
+def _brief(list_id: int, form: MultiDict[str, str]) -> Brief:
     client = DomainName.parse(form.get("client", ""))
     period = Period.parse(form.get("from", ""), form.get("to", ""), archive_today())
-    return Brief(require_user().id, list_id, client, period)
+    typed = re.findall(r"[^\s,;]+", " ".join(form.getlist("rival") + form.getlist("rivals")))
+    rivals = sorted(set(map(DomainName.parse, typed)) - {client}, key=str)
+    return Brief(
+        user_id=require_user().id,
+        list_id=list_id,
+        client=client,
+        period=period,
+        rivals=rivals,
+        sender=parse_sender(form.get("sender", "")),
+        comment=parse_comment(form.get("comment", "")),
+    )
 
 
 def _links() -> ReportLinks:

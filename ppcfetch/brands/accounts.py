@@ -5,9 +5,12 @@ from dataclasses import dataclass
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.payers import has_name_of
+from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.verdicts import Verdict, own_verdicts
+from ppcfetch.verdicts import accounts as whose
+from ppcfetch.verdicts.names import Likeness
+from ppcfetch.verdicts.rule import Verdict, suggest
+from ppcfetch.verdicts.store import own_verdicts
 from ppcfetch.words import plain
 
 MAX_OFFERED = 30
@@ -35,6 +38,10 @@ class Account:
     """The person's own."""
     has_name: bool
     """Whether it is named like the domain, which an impostor can be too."""
+    seen_as: Verdict | None = None
+    """Whose account it is for the person, also without a verdict of their own."""
+    if_allowed: Verdict = Verdict.PARTNER
+    """The verdict that allowing it stands for."""
 
     @property
     def is_allowed(self) -> bool:
@@ -46,8 +53,25 @@ def read_accounts(connection: Connection, domain: DomainName, user_id: int) -> S
     """Return the accounts, those with the most ads first."""
     said = {key: one[0] for key, one in own_verdicts(connection, domain, user_id).items()}
     allowed = [key for key, verdict in said.items() if verdict is not Verdict.OTHER]
-    rows = connection.execute(_ACCOUNTS, {"domain": domain.name, "allowed": allowed})
-    return [
-        Account(key, plain(name) or key, ads, said.get(key), has_name_of(name, domain))
-        for key, name, ads in rows
-    ]
+    rows = connection.execute(_ACCOUNTS, {"domain": domain.name, "allowed": allowed}).all()
+    ids = [row.advertiser_id for row in rows]
+    seen = whose.read_accounts(connection, [(domain.name, key) for key in ids], user_id)
+    twins = read_twins(connection, ids)
+    offered = []
+    for key, name, ads in rows:
+        account = seen[domain.name, key]
+        has_name = account.record.likeness is Likeness.SAME
+        likely = account.verdict or suggest(account.record, 0)
+        is_own = likely is Verdict.OWN or (likely is Verdict.OTHER and has_name)
+        offered.append(
+            Account(
+                advertiser_id=key,
+                name=twins.get(key) or plain(name) or key,
+                ads=ads,
+                verdict=said.get(key),
+                has_name=has_name,
+                seen_as=account.verdict,
+                if_allowed=Verdict.OWN if is_own else Verdict.PARTNER,
+            )
+        )
+    return offered

@@ -16,7 +16,8 @@ from ppcfetch.database.places import count_alone
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.following.cancelling import cancel_orphans
-from ppcfetch.following.verdicts import Verdict, change_own_verdicts
+from ppcfetch.verdicts import Verdict
+from ppcfetch.verdicts.store import change_own_verdicts
 from ppcfetch.words import _
 
 MAX_ALERTS = 50
@@ -140,7 +141,7 @@ class Alerts:
         self, user_id: int, domain: DomainName, targets: Collection[DomainName], review: Review
     ) -> None:
         """Store one review of some findings, all or none. Raises: NotFound."""
-        verdict = next((one for one in Verdict if one.value == review.value), None)
+        verdict = review.verdict
         with self._changing(user_id, domain) as connection:
             alert = connection.scalar(_LOCK, {"user": user_id, "domain": domain.name})
             for target in targets:

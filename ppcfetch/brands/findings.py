@@ -1,16 +1,19 @@
 """Read what alerts have found: advertisers and domains, each with its review."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
+from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.verdicts import own_verdict_sql
 from ppcfetch.targets import is_domain_sql
+from ppcfetch.verdicts.accounts import read_accounts
+from ppcfetch.verdicts.rule import Account, Verdict
+from ppcfetch.verdicts.store import own_verdict_sql
 from ppcfetch.words import plain
 
 PAGE = 25
@@ -22,11 +25,16 @@ class Review(StrEnum):
     """What the owner of an alert has said about a finding."""
 
     UNKNOWN = "unknown"
-    OTHER = "other"
-    OWN = "own"
-    PARTNER = "partner"
+    OTHER = Verdict.OTHER.value
+    OWN = Verdict.OWN.value
+    PARTNER = Verdict.PARTNER.value
     UNRELATED = "unrelated"
     """A namesake. This is no verdict: it says nothing about who may advertise the domain."""
+
+    @property
+    def verdict(self) -> Verdict | None:
+        """The verdict that this mark gives to an advertiser."""
+        return None if self in {Review.UNKNOWN, Review.UNRELATED} else Verdict(self.value)
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +66,10 @@ class Finding:
     checked_at: datetime | None
     is_failing: bool
     check_every: timedelta | None
+    account: Account = Account()
+    """Whose account an advertiser is for the brand's domain. Only `review` silences the alert."""
+    twin_name: str | None = None
+    """Its name with a part of its ID, if another advertiser has the same."""
 
 
 SUSPECT = "('unknown', 'other')"
@@ -88,7 +100,7 @@ LEFT JOIN LATERAL (
 ) known ON true
 WHERE said_at IS NOT NULL OR named IS NOT NULL
 """
-"""Findings as their owner sees them. Nobody else's verdict counts."""
+"""Findings as their owner sees them. Only their own mark clears one."""
 
 ITS_ADS = "brand_ads WHERE alert_id = finding.alert_id AND advertiser_id = finding.target"
 QUOTE = "jsonb_build_array(creative_id, word, quote, from_picture)"
@@ -115,6 +127,7 @@ FROM (
 ORDER BY found_at DESC, target
 """)
 
+_ALERT = text("SELECT domain, user_id FROM brand_alerts WHERE id = :alert")
 _COUNTS = text(
     f"SELECT review, count(*) FROM ({FINDINGS}) every WHERE alert_id = :alert GROUP BY 1"
 )
@@ -131,7 +144,23 @@ def read_findings(
 ) -> Sequence[Finding]:
     """Return a page of the findings with one review, the newest first."""
     values = {"alert": alert_id, "review": review.value, "skipped": (page - 1) * PAGE}
-    return [_finding(row) for row in connection.execute(_PAGE, values)]
+    findings = [_finding(row) for row in connection.execute(_PAGE, values)]
+    alert = connection.execute(_ALERT, values).first()
+    if alert is None:
+        return []
+    names = {one.target.name: one.name for one in findings if one.target.advertiser_id}
+    accounts = read_accounts(connection, [(alert.domain, key) for key in names], alert.user_id)
+    payers = {key: name for one in findings for key, name in one.payers.items()}
+    twins = read_twins(connection, payers | names)
+    return [
+        replace(
+            one,
+            account=accounts.get((alert.domain, one.target.name), Account()),
+            twin_name=twins.get(one.target.name),
+            payers={key: twins.get(key, name) for key, name in one.payers.items()},
+        )
+        for one in findings
+    ]
 
 
 def name_in(row: Row[Any]) -> str:

@@ -12,6 +12,7 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.brands.findings import FINDINGS, ITS_ADS, QUOTE, SUSPECT, Quote, Review, name_in
+from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.feed import MOST
 from ppcfetch.words import _, plural
@@ -85,23 +86,27 @@ def read_brand_news(
 ) -> Sequence[BrandNews]:
     """Return the news of alerts, new ads first. Without a moment, that is all that stands."""
     values = {"alerts": list(since), "since": list(since.values())}
-    return [_news(row) for row in connection.execute(_SINCE, values)] if since else ()
+    rows = connection.execute(_SINCE, values).all() if since else ()
+    twins = read_twins(connection, {row.target for row in rows})
+    return [_news(row, twins) for row in rows]
 
 
 def read_brand_feed(
     connection: Connection, user_id: int, age: timedelta
 ) -> Sequence[Sequence[BrandNews]]:
     """Return a person's latest news, grouped by the alert and the moment that found it."""
-    rows = connection.execute(_RECENT, {"user": user_id, "age": age})
-    return [list(map(_news, same)) for _entry, same in groupby(rows, lambda row: row.entry)]
+    rows = connection.execute(_RECENT, {"user": user_id, "age": age}).all()
+    twins = read_twins(connection, {row.target for row in rows})
+    entries = groupby(rows, lambda row: row.entry)
+    return [[_news(row, twins) for row in same] for _entry, same in entries]
 
 
-def _news(row: Row[Any]) -> BrandNews:
+def _news(row: Row[Any], twins: Mapping[str, str]) -> BrandNews:
     quote = row.quote and Quote(*row.quote)
     return BrandNews(
         domain=DomainName(row.domain),
         target=DomainName(row.target),
-        name=name_in(row),
+        name=twins.get(row.target) or name_in(row),
         review=Review(row.review),
         word=quote.word if quote else row.named,
         found_at=row.found_at,

@@ -10,11 +10,11 @@ from ppcfetch.catalogue.backlog import read_backlog
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress, Waiting
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.verdicts import version_of
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.pauses import read_pause
 from ppcfetch.refresh.fetch import Fetch, FetchState, Freshness
 from ppcfetch.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of, total_of
+from ppcfetch.verdicts.store import version_of
 
 FETCHES = 10
 

@@ -19,9 +19,9 @@ from ppcfetch.cli.terminal import (
     reason_option,
 )
 from ppcfetch.evidence.bundle import write_evidence
-from ppcfetch.following.verdicts import unmark_advertiser
 from ppcfetch.settings import load_settings
 from ppcfetch.targets import parse_advertiser
+from ppcfetch.verdicts.store import unmark_advertiser
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE, find_addresses, is_invented
 from ppcfetch.wiring.commands import open_commands
 from ppcfetch.wiring.connections import open_engine

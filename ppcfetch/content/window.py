@@ -15,8 +15,7 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.archive.ad import AdFormat, Preview
 from ppcfetch.archive.ad_codes import FORMATS, PREVIEWS
 from ppcfetch.catalogue.figures import ACTIVE, RECENT
-from ppcfetch.catalogue.payers import has_name_of
-from ppcfetch.domain_name import DomainName
+from ppcfetch.verdicts.accounts import read_records
 from ppcfetch.words import _
 
 FIRST_DELAY = timedelta(minutes=10)
@@ -161,9 +160,9 @@ ORDER BY place, found.advertiser_id LIMIT :window
 )
 
 _ADVERTISERS = text(f"""
-SELECT held.advertiser_id, name, held.ads,
+SELECT held.advertiser_id, held.ads,
     held.first_shown > now() - interval '{RECENT.days} days' AS is_new
-FROM domain_advertisers held LEFT JOIN advertisers USING (advertiser_id)
+FROM domain_advertisers held
 WHERE domain = :domain AND held.last_shown > {_ACTIVE_SINCE}
 ORDER BY held.first_shown DESC NULLS LAST, held.advertiser_id LIMIT {MAX_ADVERTISERS}
 """)  # noqa: S608 -- our own names
@@ -300,12 +299,12 @@ def window_of(domain: str, window: int) -> dict[str, object]:
 def _other_advertisers(connection: Connection, domain: str) -> Sequence[str]:
     """Return the active advertisers who are new or not the owner, the newest first.
 
-    If none is named like the domain, the largest is taken for its owner. Verdicts do not count:
+    If the evidence shows no own account, the largest is taken for its owner. Verdicts do not count:
     nobody should be able to put an advertiser's ads last.
     """
     rows = connection.execute(_ADVERTISERS, {"domain": domain}).all()
-    name = DomainName(domain)
-    owners = [row for row in rows if has_name_of(row.name, name)]
+    records = read_records(connection, [(domain, row.advertiser_id) for row in rows])
+    owners = [row for row in rows if records[domain, row.advertiser_id].proof]
     owners = owners or sorted(rows, key=lambda row: row.ads)[-1:]
     return [row.advertiser_id for row in rows if row.is_new or row not in owners]
 

@@ -1,28 +1,51 @@
 """The pictures that are never pruned: those of advertisers marked "somebody else".
 
-A verdict counts for as long as it stands, also after its author's account is disabled or deleted:
-colleagues still see it and rely on it.
+A verdict keeps them for as long as it stands, also after its author's account is disabled or
+deleted. Anybody may have an account, so only an operator's verdicts keep any number.
 """
 
 from dataclasses import dataclass
+from enum import StrEnum
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.following.verdicts import MARKED_OTHER
+from ppcfetch.verdicts.store import MARKED_OTHER
 
-_MARKED = f"advertiser_id IN (SELECT advertiser_id FROM ({MARKED_OTHER}) marked)"
+MAX_KEPT = 10_000
+"""Pictures that one account's verdicts keep: the oldest, of the advertisers it marked first."""
 
-KEPT_PICTURES = f"""
-SELECT advertiser_id, picture FROM domain_advertisers held
-CROSS JOIN LATERAL (
-    SELECT picture FROM ad_content
-    WHERE domain = held.domain AND advertiser_id = held.advertiser_id AND picture IS NOT NULL
-    OFFSET 0
-) shown
-WHERE {_MARKED}
-UNION SELECT advertiser_id, picture FROM earlier_pictures WHERE {_MARKED}
+_PINNED = f"""
+WITH marks AS (
+    SELECT set_by, advertiser_id, min(set_at) AS set_at, bool_or(by_operator) AS by_operator
+    FROM ({MARKED_OTHER}) marked GROUP BY set_by, advertiser_id
+), shown AS (
+    SELECT advertiser_id, picture FROM domain_advertisers held
+    CROSS JOIN LATERAL (
+        SELECT picture FROM ad_content
+        WHERE domain = held.domain AND advertiser_id = held.advertiser_id AND picture IS NOT NULL
+        OFFSET 0
+    ) own
+    WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
+    UNION SELECT advertiser_id, picture FROM earlier_pictures
+    WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
+)
+SELECT set_by, by_operator, advertiser_id, picture, by_operator OR row_number() OVER (
+    PARTITION BY set_by ORDER BY set_at, advertiser_id, stored_at, picture
+) <= {MAX_KEPT} AS is_kept
+FROM marks JOIN shown USING (advertiser_id) JOIN pictures ON hash = picture
 """
+
+KEPT_PICTURES = f"SELECT DISTINCT advertiser_id, picture FROM ({_PINNED}) pinned WHERE is_kept"
 """Under every target, including pictures that an ad has since replaced."""
+
+_KEEPS = text(f"""
+SELECT NOT bool_or(by_operator) AND EXISTS (
+    SELECT FROM ({_PINNED}) pinned
+    WHERE set_by = :user AND advertiser_id = :advertiser AND NOT is_kept
+) AS is_over_limit
+FROM ({MARKED_OTHER}) marked WHERE advertiser_id = :advertiser AND (set_by = :user OR by_operator)
+HAVING count(*) > 0
+""")
 
 _USE = text(f"""
 SELECT CAST(sum(sum(bytes)) OVER () AS bigint) AS bytes, advertiser_id FROM (
@@ -35,6 +58,14 @@ GROUP BY advertiser_id ORDER BY sum(bytes) DESC LIMIT 1
 _MARKED_FOR = text(f"""
 SELECT min(domain) FROM ({MARKED_OTHER}) marked WHERE advertiser_id = :advertiser
 """)
+
+
+class Keeping(StrEnum):
+    """What a person can rely on for the pictures of an advertiser."""
+
+    UNMARKED = "unmarked"
+    KEPT = "kept"
+    OVER_LIMIT = "over limit"
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,6 +81,14 @@ def read_kept_space(connection: Connection) -> KeptSpace | None:
     """Return the space of kept pictures, None without any."""
     row = connection.execute(_USE).one_or_none()
     return None if row is None else KeptSpace(*row)
+
+
+def read_keeping(connection: Connection, advertiser_id: str, user_id: int) -> Keeping:
+    """Return whether a person's own verdict or an operator's keeps an advertiser's pictures."""
+    row = connection.execute(_KEEPS, {"advertiser": advertiser_id, "user": user_id}).first()
+    if row is None:
+        return Keeping.UNMARKED
+    return Keeping.OVER_LIMIT if row.is_over_limit else Keeping.KEPT
 
 
 def marked_for(connection: Connection, advertiser_id: str) -> str | None:

@@ -8,7 +8,7 @@ from typing import Any
 from sqlalchemy import Connection
 
 from ppcfetch.following.rows import ListedDomain, domains_shown_in
-from ppcfetch.following.verdicts import Verdict
+from ppcfetch.verdicts import Verdict
 from ppcfetch.words import LOCALE
 
 

@@ -20,14 +20,14 @@ from sqlalchemy import Connection, Row, TextClause, text
 from ppcfetch.archive.ad_codes import FORMATS
 from ppcfetch.catalogue.ads import stored_ad
 from ppcfetch.catalogue.figures import AsOf, Shown, new_from
-from ppcfetch.catalogue.payers import Payer, read_payers, with_own_verdicts
-from ppcfetch.catalogue.titles import read_names
+from ppcfetch.catalogue.payers import Payer, read_payers
+from ppcfetch.catalogue.titles import read_names, read_twins
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds, predecessor, wordings
 from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following import news_sql
-from ppcfetch.following.verdicts import Verdict
+from ppcfetch.verdicts import Verdict
 from ppcfetch.words import plain
 
 SAMPLE = 1_000
@@ -93,11 +93,13 @@ class DomainNews:
     """Strangers who pay, new or not. For a person who hears of the domain for the first time."""
     name: str | None = None
     """Of the advertiser that stands in place of the domain."""
+    twins: Mapping[str, str] = field(default_factory=dict, hash=False)
+    """What to call advertisers with equal names. All news that were read together share it."""
 
     @property
     def title(self) -> str:
         """What people call the domain or advertiser."""
-        return plain(self.name) or self.domain.unicode
+        return self.twins.get(self.domain.name) or plain(self.name) or self.domain.unicode
 
     @property
     def is_news(self) -> bool:
@@ -117,7 +119,7 @@ def read_news(
     """Return what is new on each domain since a moment, those with the weightiest news first.
 
     That is a stranger who pays, then other new advertisers, then new wordings. Domains without
-    news come last. Verdicts are those that the viewer can trust. Unless `with_first`, nothing is
+    news come last. Verdicts are those that count for the viewer. Unless `with_first`, nothing is
     new in a first check.
     """
     found: list[DomainNews] = []
@@ -128,8 +130,11 @@ def read_news(
         ).all()
         checked = [row for row in checks if row.latest is not None]
         found += map(_Reader(connection, checked, window, viewer).news, checks)
-    if named := read_names(connection, domains):
-        found = [replace(news, name=named.get(news.domain.name)) for news in found]
+    named = read_names(connection, domains)
+    ids = {stored.ad.advertiser_id for news in found for stored in news.ads}
+    twins = read_twins(connection, ids.union(named))
+    if named or twins:
+        found = [replace(news, name=named.get(news.domain.name), twins=twins) for news in found]
     return sorted(found, key=lambda news: (_weight(news), -news.new, news.title))
 
 
@@ -241,9 +246,9 @@ class _Reader:
         if not new and not gone:
             return (), ()
         domain, as_of = DomainName(check.domain), AsOf(archive_day(check.checked_at))
-        payers = read_payers(self._connection, domain, as_of, count=0, also=new | gone)
-        payers = with_own_verdicts(self._connection, domain, payers, self._viewer)
-        payers = [payer.without_hearsay(domain) for payer in payers]
+        payers = read_payers(
+            self._connection, domain, as_of, count=0, also=new | gone, viewer=self._viewer
+        )
         came = [one for one in payers if one.advertiser_id in new and one.figures.active]
         came = [one for one in came if not one.may_be_earlier]
         came.sort(key=lambda one: _WEIGHTS[one.verdict])

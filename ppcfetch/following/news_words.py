@@ -11,7 +11,8 @@ from ppcfetch.catalogue.wordings import SameAds, wordings
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import PACIFIC
 from ppcfetch.following.news import DomainNews, Wording
-from ppcfetch.following.verdicts import Verdict
+from ppcfetch.verdicts import Verdict
+from ppcfetch.verdicts.words import VERDICTS
 from ppcfetch.words import LOCALE, _, plain, plural
 
 WEEKDAY = timedelta(days=6)
@@ -53,7 +54,7 @@ def lines(news: DomainNews, now: datetime) -> Sequence[Line]:
     if news.new and not found:
         found.append(_more(news))
     found += [
-        Line(_("Gone quiet:"), _name(payer), advertiser_id=payer.advertiser_id)
+        Line(_("Gone quiet:"), payer.label, advertiser_id=payer.advertiser_id)
         for payer in news.gone
     ]
     if news.failing_since:
@@ -82,13 +83,11 @@ def _newcomer(payer: Payer, now: datetime) -> Line:
     event, rest = _("New advertiser:"), _(", {} since {}")
     if payer.verdict is Verdict.OTHER:
         event = _("Somebody else pays:")
-    elif payer.verdict is Verdict.PARTNER:
-        rest = _(", a partner, {}")
-    elif payer.verdict is Verdict.OWN:
-        rest = _(", probably its own, {}")
+    elif payer.verdict:
+        rest = f" ({VERDICTS[payer.verdict].lower()}){rest}"
     return Line(
         event,
-        _name(payer),
+        payer.label,
         rest.format(ads, since(payer.first_shown or now, now, PACIFIC)),
         advertiser_id=payer.advertiser_id,
         is_warning=payer.verdict is Verdict.OTHER,
@@ -114,7 +113,3 @@ def _failing(when: datetime, now: datetime) -> str:
     if when.astimezone(UTC).date() == now.astimezone(UTC).date():
         return _("Could not be read completely today")
     return _("Could not be read completely since {}").format(since(when, now))
-
-
-def _name(payer: Payer) -> str:
-    return plain(payer.name) or payer.advertiser_id

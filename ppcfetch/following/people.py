@@ -2,6 +2,8 @@
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.verdicts.store import OWN_VERDICTS
+
 OWN_DATA = {
     "watches": "SELECT * FROM watches WHERE user_id = :user ORDER BY domain",
     "lists": """
@@ -20,10 +22,7 @@ OWN_DATA = {
         FROM brand_alerts alert JOIN brand_findings ON alert_id = alert.id
         WHERE user_id = :user ORDER BY domain, target
     """,
-    "verdicts": """
-        SELECT domain, advertiser_id, verdict, set_at FROM verdicts
-        WHERE set_by = :user ORDER BY domain, advertiser_id
-    """,
+    "verdicts": OWN_VERDICTS,
 }
 
 # If the heir has another list of that name, this one gets a new name, which nobody can take

@@ -3,8 +3,8 @@
 All numbers of a domain are about the day of its own last complete check.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from enum import StrEnum
 from typing import Any
@@ -12,11 +12,14 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
+from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.following.summary import ACTIVE_ADS, IS_MISSING, WITH_SUMMARY, Summary, summarise
-from ppcfetch.following.verdicts import Verdict, seen_verdicts
 from ppcfetch.refresh.fetch import UNTIL_WANTED
+from ppcfetch.verdicts.rule import Verdict, whose
+from ppcfetch.verdicts.store import seen_verdicts
+from ppcfetch.words import plain
 
 MAX_NAMES = 20
 """Advertisers that a row names as not reviewed."""
@@ -51,7 +54,7 @@ WHERE listed.list_id = :list
 _ALL_ROWS = text(f"{_ROWS} ORDER BY listed.domain")
 _SOME_ROWS = text(f"{_ROWS} AND listed.domain = ANY(CAST(:domains AS text[]))")
 
-# The largest first.
+# The largest first. Only of somebody else are the active ads counted.
 _SAID = text(f"""
 SELECT domain, advertiser_id, verdict, advertisers.name,
     CASE verdict WHEN 'other' THEN {ACTIVE_ADS} END AS active
@@ -59,7 +62,7 @@ FROM ({seen_verdicts("domain = ANY(CAST(:domains AS text[]))")}) said
 JOIN domain_advertisers held USING (domain, advertiser_id)
 JOIN domains USING (domain)
 JOIN advertisers USING (advertiser_id)
-WHERE is_trusted ORDER BY domain, held.ads DESC, advertiser_id
+ORDER BY domain, held.ads DESC, advertiser_id
 """)
 
 _ADVERTISERS = text("""
@@ -124,7 +127,7 @@ class ListedDomain:
     payers: int = 0
     """Advertisers with active ads."""
     verdict: Verdict | None = None
-    """Whose account that advertiser is; None if that is unknown."""
+    """Whose account that advertiser is; None if it is not reviewed."""
     active_of_other: int | None = None
     """How many of the active ads somebody else pays for, if that advertiser is named."""
     first_shown: datetime | None = None
@@ -133,9 +136,24 @@ class ListedDomain:
     new: int | None = None
     """Ads first shown in the 7 days before the check."""
     unreviewed: int | None = None
-    """Active advertisers that are not named like the domain and have no verdict."""
+    """Active advertisers of which neither a verdict nor the evidence says whose they are."""
     unreviewed_names: Sequence[str] = ()
     """The newest of them first."""
+    unreviewed_ids: Sequence[str] = ()
+    twins: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
+    """What to call advertisers whose name another one has too."""
+
+    @property
+    def payer_label(self) -> str | None:
+        """What people read as the name of the one who pays."""
+        return (
+            self.twins.get(self.advertiser_id or "") or plain(self.advertiser) or self.advertiser_id
+        )
+
+    @property
+    def unreviewed_label(self) -> str:
+        """Likewise of the newest one that is not reviewed."""
+        return self.twins.get(self.unreviewed_ids[0]) or plain(self.unreviewed_names[0])
 
     @property
     def is_warning(self) -> bool:
@@ -153,7 +171,7 @@ class ListRows:
 
 
 def read_list_rows(connection: Connection, list_id: int, viewer: int | None = None) -> ListRows:
-    """Return a row for each domain of a list, without countries, with verdicts that one trusts."""
+    """Return a row for each domain of a list, without countries, as a person sees it."""
     found = connection.execute(_ALL_ROWS, {"list": list_id}).all()
     return ListRows(found[0].now if found else None, _rows(connection, found, viewer))
 
@@ -176,19 +194,14 @@ def _rows(
     said: dict[str, dict[str, Row[Any]]] = {domain: {} for domain in summaries}
     for verdict in connection.execute(_SAID, {"domains": list(summaries), "viewer": viewer}):
         said[verdict.domain][verdict.advertiser_id] = verdict
-    unreviewed = {
-        domain: [one for one in summary.strangers if one not in said[domain]]
+    ids = [
+        one
         for domain, summary in summaries.items()
-    }
-    ids = list({one for each in unreviewed.values() for one in each[:MAX_NAMES]})
+        for one in _unreviewed(summary, said[domain])[:MAX_NAMES]
+    ]
     names = {row.advertiser_id: row.name for row in connection.execute(_ADVERTISERS, {"ids": ids})}
     return [
-        _row(
-            row,
-            summaries[row.domain],
-            said[row.domain].values(),
-            [names.get(one) or one for one in unreviewed[row.domain]],
-        )
+        _row(row, summaries[row.domain], said[row.domain], names)
         if row.checked_at
         else _unread(row)
         for row in found
@@ -221,6 +234,13 @@ def with_countries(connection: Connection, rows: Sequence[ListedDomain]) -> Sequ
     return [replace(row, countries=found.get(row.domain.name, ())) for row in rows]
 
 
+def with_twins(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
+    """Return the rows with equal names told apart."""
+    ids = {one for row in rows for one in (row.advertiser_id, *row.unreviewed_ids[:1]) if one}
+    twins = read_twins(connection, ids)
+    return [replace(row, twins=twins) for row in rows]
+
+
 def _unread(row: Row[Any]) -> ListedDomain:
     return ListedDomain(
         DomainName(row.domain),
@@ -231,19 +251,20 @@ def _unread(row: Row[Any]) -> ListedDomain:
     )
 
 
+def _unreviewed(summary: Row[Any] | Summary, said: Mapping[str, Row[Any]]) -> Sequence[str]:
+    return [one for one in summary.strangers if one not in said]
+
+
 def _row(
-    row: Row[Any], summary: Row[Any] | Summary, said: Iterable[Row[Any]], unreviewed: Sequence[str]
+    row: Row[Any],
+    summary: Row[Any] | Summary,
+    said: Mapping[str, Row[Any]],
+    names: Mapping[str, str | None],
 ) -> ListedDomain:
-    advertiser_id, name = summary.advertiser_id, summary.name
-    verdict = Verdict.OWN if summary.own else None
-    active_of_other = None
-    for one in said:
-        if one.verdict == Verdict.OTHER and one.active:
-            advertiser_id, name, verdict = one.advertiser_id, one.name, Verdict.OTHER
-            active_of_other = one.active
-            break
-        if one.advertiser_id == advertiser_id:
-            verdict = Verdict(one.verdict)
+    other = next((one for one in said.values() if one.active), None)
+    payer = other or summary
+    verdict = said.get(payer.advertiser_id or "")
+    unreviewed = _unreviewed(summary, said)
     return ListedDomain(
         DomainName(row.domain),
         _standing(row, summary.active),
@@ -253,16 +274,17 @@ def _row(
         is_asking=row.is_asking,
         active=summary.active,
         ads=row.ads,
-        advertiser_id=advertiser_id,
-        advertiser=name,
+        advertiser_id=payer.advertiser_id,
+        advertiser=payer.name,
         payers=summary.payers,
-        verdict=verdict,
-        active_of_other=active_of_other,
+        verdict=whose(Verdict(verdict.verdict) if verdict else None, is_proven=summary.own),
+        active_of_other=other.active if other else None,
         first_shown=summary.first_shown,
         last_shown=summary.last_shown,
         new=summary.new,
         unreviewed=len(unreviewed),
-        unreviewed_names=tuple(unreviewed[:MAX_NAMES]),
+        unreviewed_names=tuple(names.get(one) or one for one in unreviewed[:MAX_NAMES]),
+        unreviewed_ids=tuple(unreviewed[:MAX_NAMES]),
     )
 
 

@@ -1,26 +1,34 @@
 """Who pays for ads to domains and is not known to be their owner or a partner."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
 from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.figures import Figures
-from ppcfetch.catalogue.payers import Payer, has_name_of
+from ppcfetch.catalogue.payers import Payer, identify, other_domains_sql
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.rows import domains_of_list
 from ppcfetch.following.summary import ACTIVE_ADS, IS_ACTIVE, NEWEST_FIRST
-from ppcfetch.following.verdicts import Verdict, seen_verdicts
+from ppcfetch.verdicts import Verdict
+from ppcfetch.verdicts.store import MARKED_OTHER, seen_verdicts
 
-_ASKED = "domain = ANY(CAST(:domains AS text[]))"
-_STRANGERS = text(f"""
-SELECT held.*, advertisers.name, verdict, {ACTIVE_ADS} AS active
+_ACTIVE = text(f"""
+SELECT held.*, advertisers.name, {ACTIVE_ADS} AS active, {other_domains_sql("held")} AS elsewhere
 FROM domains
 JOIN domain_advertisers held USING (domain)
 LEFT JOIN advertisers USING (advertiser_id)
-LEFT JOIN (SELECT * FROM ({seen_verdicts(_ASKED)}) seen WHERE is_trusted) said
-    USING (domain, advertiser_id)
-WHERE {_ASKED} AND checked_at IS NOT NULL AND {IS_ACTIVE} AND coalesce(verdict = 'other', true)
+WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at IS NOT NULL AND {IS_ACTIVE}
 ORDER BY {NEWEST_FIRST}, domain
+""")
+
+_LISTED = "domain IN (SELECT domain FROM list_domains WHERE list_id = :list)"
+_HAS_FLAGGED = text(f"""
+SELECT EXISTS (
+    SELECT domain, marked.advertiser_id
+    FROM ({MARKED_OTHER}) marked JOIN domain_summaries USING (domain)
+    WHERE {_LISTED} AND marked.advertiser_id = ANY(namesakes)
+    EXCEPT SELECT domain, advertiser_id FROM ({seen_verdicts(_LISTED)}) seen
+)
 """)
 
 
@@ -28,10 +36,38 @@ def read_strangers(
     connection: Connection, domains: Sequence[DomainName], viewer: int
 ) -> Sequence[tuple[DomainName, Payer]]:
     """Return active advertisers that are somebody else's or not reviewed, the newest first."""
-    names: Mapping[str, DomainName] = {
-        domain.name: domain for domain in domains if not domain.advertiser_id
-    }
-    return [
+    active = _read_active(connection, domains, viewer)
+    return [(domain, one) for domain, one in active if one.verdict in {Verdict.OTHER, None}]
+
+
+def read_unreviewed(
+    connection: Connection, list_id: int, viewer: int, part: str = ""
+) -> Sequence[tuple[DomainName, Payer]]:
+    """Return a list's advertisers for review: first own accounts that another user doubts.
+
+    `part` is one of its domains, or part of the name of a domain or an advertiser.
+    """
+    domains, wanted = domains_of_list(connection, list_id), part.casefold()
+    named = [domain for domain in domains if domain.name == wanted]
+    found = [
+        (domain, payer)
+        for domain, payer in _read_active(connection, named or domains, viewer)
+        if payer.account.is_for_review
+        and (named or wanted in f"{domain.unicode} {payer.label}".casefold())
+    ]
+    return sorted(found, key=lambda one: one[1].verdict is None)
+
+
+def has_flagged(connection: Connection, list_id: int, viewer: int) -> bool:
+    """Return whether another user's mark brings an own account in a list up for review."""
+    return bool(connection.scalar(_HAS_FLAGGED, {"list": list_id, "viewer": viewer}))
+
+
+def _read_active(
+    connection: Connection, domains: Sequence[DomainName], viewer: int
+) -> Sequence[tuple[DomainName, Payer]]:
+    names = {domain.name: domain for domain in domains if not domain.advertiser_id}
+    payers = [
         (
             names[row.domain],
             Payer(
@@ -41,26 +77,9 @@ def read_strangers(
                 Figures(held=row.ads, active=row.active),
                 row.first_shown,
                 row.last_shown,
-                verdict=row.verdict and Verdict.OTHER,
+                elsewhere=tuple(map(DomainName, row.elsewhere)),
             ),
         )
-        for row in connection.execute(_STRANGERS, {"domains": list(names), "viewer": viewer})
-        if row.verdict or not has_name_of(row.name, names[row.domain])
+        for row in connection.execute(_ACTIVE, {"domains": list(names)})
     ]
-
-
-def read_unreviewed(
-    connection: Connection, list_id: int, viewer: int, part: str = ""
-) -> Sequence[tuple[DomainName, Payer]]:
-    """Return a list's advertisers that are not reviewed.
-
-    `part` is one of its domains, or part of the name of a domain or an advertiser.
-    """
-    domains, wanted = domains_of_list(connection, list_id), part.casefold()
-    named = [domain for domain in domains if domain.name == wanted]
-    return [
-        (domain, payer)
-        for domain, payer in read_strangers(connection, named or domains, viewer)
-        if payer.verdict is None
-        and (named or wanted in f"{domain.unicode} {payer.name or ''}".casefold())
-    ]
+    return identify(connection, payers, viewer)

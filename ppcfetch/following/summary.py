@@ -4,7 +4,7 @@ The end of each check stores it, because finding it out takes too long for thous
 once. A check that stops halfway outdates it; then readers find it out until a sweep has stored it.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import asdict, dataclass
 from datetime import datetime
 from typing import Any
@@ -12,11 +12,11 @@ from typing import Any
 from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.catalogue.figures import ACTIVE, ALL_ADVERTISERS, RECENT
-from ppcfetch.catalogue.payers import has_name_of
 from ppcfetch.catalogue.several import CHECKED_ON
 from ppcfetch.database.engine import translated
 from ppcfetch.days import archive_day_sql
-from ppcfetch.domain_name import DomainName
+from ppcfetch.verdicts.accounts import read_records
+from ppcfetch.verdicts.store import Key
 
 IS_ACTIVE = f"""
 coalesce({archive_day_sql("held.last_shown")} > {CHECKED_ON} - {ACTIVE.days}, false)
@@ -56,10 +56,8 @@ CROSS JOIN LATERAL (
         AND day > {CHECKED_ON} - {ACTIVE.days}
 ) counted
 CROSS JOIN LATERAL (
-    SELECT array_agg(ARRAY[
-            held.advertiser_id,
-            (SELECT name FROM advertisers WHERE advertiser_id = held.advertiser_id)
-        ] ORDER BY {NEWEST_FIRST}) FILTER (WHERE {IS_ACTIVE}) AS payers,
+    SELECT array_agg(held.advertiser_id ORDER BY {NEWEST_FIRST})
+            FILTER (WHERE {IS_ACTIVE}) AS payers,
         min(first_shown) AS first_shown, max(last_shown) AS last_shown
     FROM domain_advertisers held WHERE held.domain = asked.domain AND held.ads > 0
 ) paid
@@ -113,21 +111,25 @@ class Summary:
     """The one with the most active ads."""
     name: str | None
     own: bool
-    """Whether it is named like the domain."""
+    """Whether the evidence shows that it is the own account."""
     first_shown: datetime | None
     last_shown: datetime | None
     attempted_at: datetime | None = None
     """End of the last check of any outcome."""
     new: int = 0
     namesakes: Sequence[str] = ()
-    """Active advertisers that are named like the domain."""
+    """Active advertisers of which the evidence shows that."""
     strangers: Sequence[str] = ()
     """All other active advertisers, the newest first."""
 
 
 def summarise(connection: Connection, domains: Sequence[str]) -> Sequence[Summary]:
     """Return the summaries of these domains."""
-    return [_summary(row) for row in connection.execute(_SUMMARIES, {"domains": list(domains)})]
+    rows = connection.execute(_SUMMARIES, {"domains": list(domains)}).all()
+    keys = {(row.domain, one) for row in rows for one in (*(row.payers or ()), row.advertiser_id)}
+    records = read_records(connection, [key for key in keys if key[1]])
+    proven = {key for key, record in records.items() if record.proof}
+    return [_summary(row, proven) for row in rows]
 
 
 def store_summaries(connection: Connection, domains: Sequence[str]) -> None:
@@ -145,21 +147,20 @@ def store_missing(engine: Engine) -> int:
     return len(missing)
 
 
-def _summary(row: Row[Any]) -> Summary:
-    domain = DomainName(row.domain)
-    is_named = {advertiser: has_name_of(name, domain) for advertiser, name in row.payers or ()}
+def _summary(row: Row[Any], proven: Collection[Key]) -> Summary:
+    payers = row.payers or ()
     return Summary(
         domain=row.domain,
         fetch_id=row.fetch_id,
         active=row.active,
-        payers=len(is_named),
+        payers=len(payers),
         advertiser_id=row.advertiser_id,
         name=row.name,
-        own=has_name_of(row.name, domain),
+        own=(row.domain, row.advertiser_id) in proven,
         first_shown=row.first_shown,
         last_shown=row.last_shown,
         attempted_at=row.attempted_at,
         new=row.new,
-        namesakes=[one for one in is_named if is_named[one]],
-        strangers=[one for one in is_named if not is_named[one]],
+        namesakes=[one for one in payers if (row.domain, one) in proven],
+        strangers=[one for one in payers if (row.domain, one) not in proven],
     )

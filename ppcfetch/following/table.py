@@ -20,8 +20,9 @@ from ppcfetch.following.rows import (
     read_list_rows,
     read_some_rows,
     with_countries,
+    with_twins,
 )
-from ppcfetch.following.verdicts import seen_verdicts
+from ppcfetch.verdicts.store import seen_verdicts
 
 PAGE = 100
 """Rows on a page."""
@@ -54,7 +55,7 @@ WITH said AS (
     SELECT domain, array_agg(advertiser_id) AS judged,
         array_agg(advertiser_id) FILTER (WHERE verdict = 'other') AS others
     FROM ({seen_verdicts("domain IN (SELECT domain FROM list_domains WHERE list_id = :list)")}) seen
-    WHERE is_trusted GROUP BY domain
+    GROUP BY domain
 ), every AS MATERIALIZED (
     SELECT {STATE}, active, new, first_shown, last_shown,
         others && strangers OR others && namesakes AS is_warning,
@@ -139,11 +140,15 @@ def read_table(
         if not is_missing:
             totals = Totals(now, dict(zip(_TABS, counts, strict=True)), *numbers)
             rows = read_some_rows(connection, choice.list_id, viewer, domains) if domains else ()
-            return Table(with_countries(connection, rows), totals.tabs[choice.tab], totals)
+            return Table(_completed(connection, rows), totals.tabs[choice.tab], totals)
     every = read_list_rows(connection, choice.list_id, viewer)
     rows = choose(connection, every.rows, choice)
-    page = with_countries(connection, rows[start : start + count])
+    page = _completed(connection, rows[start : start + count])
     return Table(page, len(rows), totals_of(every, window))
+
+
+def _completed(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
+    return with_twins(connection, with_countries(connection, rows))
 
 
 def totals_of(found: ListRows, window: timedelta = timedelta.max) -> Totals:

@@ -18,7 +18,7 @@ from ppcfetch.catalogue.words import count_ads, count_targets
 from ppcfetch.days import PACIFIC
 from ppcfetch.following.news import DomainNews
 from ppcfetch.following.news_words import Line, is_warning, lines, said, since
-from ppcfetch.following.verdicts import Verdict
+from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _, number, plain, plural
 
 MAX_DOMAINS = 50
@@ -178,7 +178,7 @@ def _lead(news: DomainNews, now: datetime) -> Notice:
         subject = plural(news.new, "{} new ad", "{} new ads")
         words = _("{} for {}").format(subject, domain)
     elif news.gone:
-        name = _name(news.gone[0])
+        name = news.gone[0].label
         words = _("{} has gone quiet on {}").format(name, domain)
     else:
         words = _("{} cannot be read").format(domain)
@@ -214,7 +214,7 @@ def _newcomer(news: DomainNews, payer: Payer, now: datetime) -> Notice:
         ),
         Verdict.OWN: (
             _("New account for ads to {}"),
-            _("Since {}, another account, probably its own, has been paying for ads to {}:"),
+            _("Since {}, a new account, counted as its own, has been paying for ads to {}:"),
         ),
         None: (
             _("Another advertiser is paying for ads to {}"),
@@ -223,15 +223,15 @@ def _newcomer(news: DomainNews, payer: Payer, now: datetime) -> Notice:
     }[payer.verdict]
     ads = count_ads(payer.figures.active)
     links = [Link(_("See the {}").format(ads), _path(news, payer))]
-    if payer.verdict in {Verdict.OTHER, None}:
+    if payer.verdict is Verdict.OTHER or payer.set_by is None:
         verdict = f"/domains/{news.domain.name}/verdicts/{payer.advertiser_id}"
-        links.append(Link(_("It is ours, or a partner’s"), verdict))
+        links.append(Link(_("Say whose account it is"), verdict))
     theirs = [one for one in news.ads if one.ad.advertiser_id == payer.advertiser_id]
     shown = next((_ad_text(one) for one in theirs if one.content.words.headline), None)
     return Notice(
         subject.format(domain),
         lead.format(since(payer.first_shown or now, now, PACIFIC), domain),
-        f"{_name(payer)}, {ads}",
+        f"{payer.label}, {ads}",
         is_warning=payer.verdict is Verdict.OTHER,
         ad=shown,
         links=tuple(links),
@@ -255,7 +255,7 @@ def _row(news: DomainNews, now: datetime, *, is_first: bool) -> Row | None:
 def _standing(payers: Sequence[Payer], *, but: Collection[str]) -> Iterator[Line]:
     for verdict, event in ((Verdict.OTHER, _("Somebody else pays:")), (None, _("Not reviewed:"))):
         names = [
-            f"{_name(payer)}, {count_ads(payer.figures.active)}"
+            f"{payer.label}, {count_ads(payer.figures.active)}"
             for payer in payers
             if payer.verdict is verdict and payer.advertiser_id not in but
         ]
@@ -294,7 +294,7 @@ def _gone(told: Sequence[DomainNews], first: DomainNews | None) -> Iterator[str]
         and len(first.gone) == 1
     )
     names = [
-        news.title if news.domain.advertiser_id else _("{} on {}").format(_name(payer), news.title)
+        news.title if news.domain.advertiser_id else _("{} on {}").format(payer.label, news.title)
         for news in told
         for payer in news.gone
         if not (is_said and news is first)
@@ -379,10 +379,6 @@ def _path(news: DomainNews, payer: Payer | None = None) -> str:
         return f"/advertisers/{news.domain.advertiser_id}"
     chosen = f"?advertiser={payer.advertiser_id}#ads" if payer else ""
     return f"/domains/{news.domain.name}{chosen}"
-
-
-def _name(payer: Payer) -> str:
-    return plain(payer.name) or payer.advertiser_id
 
 
 def _data(news: DomainNews) -> Mapping[str, Any]:

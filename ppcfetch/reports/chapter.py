@@ -1,7 +1,7 @@
 """One domain in a report: who paid, and with which ads. Nothing is read of any other domain."""
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
@@ -10,13 +10,14 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.archive.ad_codes import FORMATS
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
 from ppcfetch.catalogue.figures import SUMS
-from ppcfetch.catalogue.payers import has_name_of
+from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.days import end_of, start_of
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.verdicts import Verdict, seen_verdicts
 from ppcfetch.reports.period import Period
+from ppcfetch.verdicts import Verdict
+from ppcfetch.verdicts.accounts import read_accounts
 
 PAYERS = 100
 """So many of the largest advertisers are counted, and as many of the newest."""
@@ -29,7 +30,6 @@ _OVERLAPS = "last_shown >= :start AND (first_shown > :end) IS NOT TRUE"
 _PAYERS = text(f"""
 WITH held AS MATERIALIZED (SELECT * FROM domain_advertisers WHERE domain = :domain AND {_OVERLAPS})
 SELECT advertiser_id, name, first_shown, counted.active, counted.new,
-    CASE WHEN said.is_trusted THEN said.verdict END AS verdict,
     EXISTS (
         SELECT FROM ad_days WHERE domain = :domain AND advertiser_id = listed.advertiser_id
             AND day = '-infinity' AND started > 0
@@ -39,7 +39,6 @@ FROM (
     UNION (SELECT * FROM held ORDER BY first_shown DESC NULLS LAST, advertiser_id LIMIT {PAYERS})
 ) listed
 LEFT JOIN advertisers USING (advertiser_id)
-LEFT JOIN ({seen_verdicts("domain = :domain")}) said USING (advertiser_id)
 CROSS JOIN LATERAL (
     SELECT {SUMS} FROM ad_days
     WHERE domain = :domain AND advertiser_id = listed.advertiser_id AND day > :quiet
@@ -47,7 +46,8 @@ CROSS JOIN LATERAL (
 WHERE counted.active > 0 ORDER BY counted.active DESC, advertiser_id
 """)
 
-# Advertisers take turns, so that a large one cannot hide a small one, and so do their formats.
+# Among new ads advertisers take turns, so that a large one cannot hide a small one, and so do their
+# formats. Of the older ones, those come first that had run longest by the end of the period.
 _ADS = text(f"""
 WITH latest AS MATERIALIZED (
     SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
@@ -56,7 +56,8 @@ WITH latest AS MATERIALIZED (
         ORDER BY last_shown DESC NULLS LAST LIMIT {LOOKED_AT}
     ) found
 ), shown AS MATERIALIZED (
-    SELECT latest.*, said.*, coalesce(first_shown >= :start, false) AS is_new
+    SELECT latest.*, said.*, coalesce(first_shown >= :start, false) AS is_new,
+        CASE WHEN first_shown < :start THEN least(last_shown, :end) - first_shown END AS age
     FROM latest LEFT JOIN LATERAL (
         SELECT coalesce(wording, encode(picture, 'hex')) AS face, wording IS NOT NULL AS has_words
         FROM ad_content
@@ -67,7 +68,8 @@ WITH latest AS MATERIALIZED (
     WHERE {_OVERLAPS}
 ), different AS (
     SELECT DISTINCT ON (is_new, advertiser_id, face) * FROM shown WHERE face IS NOT NULL
-    ORDER BY is_new, advertiser_id, face, first_shown DESC NULLS LAST, creative_id
+    ORDER BY is_new, advertiser_id, face,
+        age DESC NULLS LAST, first_shown DESC NULLS LAST, creative_id
 ), by_format AS (
     SELECT *, row_number() OVER (
         PARTITION BY is_new, advertiser_id, format ORDER BY first_shown DESC NULLS LAST, creative_id
@@ -78,7 +80,8 @@ WITH latest AS MATERIALIZED (
     ) AS turn FROM by_format
 ), kept AS (
     SELECT *, row_number() OVER (
-        PARTITION BY is_new ORDER BY turn, first_shown DESC NULLS LAST, creative_id
+        PARTITION BY is_new
+        ORDER BY age DESC NULLS LAST, turn, first_shown DESC NULLS LAST, creative_id
     ) AS place FROM by_advertiser
 )
 SELECT kept.*, advertisers.name, {CONTENT}, totals.* FROM (
@@ -96,7 +99,7 @@ class PeriodPayer:
     """An advertiser with ads to the domain in the period."""
 
     name: str
-    """Its ID if the name is hidden or unknown."""
+    """Its ID if the name is hidden or unknown, and with a part of it if another has the same."""
     verdict: Verdict | None
     ads: int
     new: int
@@ -114,9 +117,11 @@ class Chapter:
     new: Sequence[StoredAd]
     """Different ads that began in the period and were read."""
     continuing: Sequence[StoredAd]
-    """Likewise of those that began earlier."""
+    """Likewise of those that began earlier, the longest running first."""
     looked_at: int
     with_words: int
+    twins: Mapping[str, str] = field(default_factory=dict, hash=False)
+    """What to call advertisers whose name another one has too."""
 
 
 def read_chapter(
@@ -126,27 +131,32 @@ def read_chapter(
     start = start_of(period.first)
     values = {
         "domain": domain.name,
-        "viewer": author,
         "formats": sorted(FORMATS),
         "start": start,
         "end": end_of(period.last),
         **period.values,
     }
-    payers = [_payer(domain, row, start) for row in connection.execute(_PAYERS, values)]
+    paying = {(domain.name, row.advertiser_id): row for row in connection.execute(_PAYERS, values)}
     rows = connection.execute(_ADS, values).all()
+    accounts = read_accounts(connection, paying, author)
+    twins = read_twins(
+        connection, {row.advertiser_id for row in (*paying.values(), *rows)} - {None}
+    )
+    payers = [_payer(row, accounts[key].verdict, twins, start) for key, row in paying.items()]
     new, continuing = (
         [same.face for same in fold_ads(stored_ad(row) for row in rows if row.is_new is is_new)]
         for is_new in (True, False)
     )
     payers.sort(key=lambda payer: (payer.verdict is not Verdict.OTHER, not payer.is_new))
-    return Chapter(payers, new, continuing, rows[0].looked_at, rows[0].with_words)
+    return Chapter(payers, new, continuing, rows[0].looked_at, rows[0].with_words, twins)
 
 
-def _payer(domain: DomainName, row: Row[Any], start: datetime) -> PeriodPayer:
-    by_name = Verdict.OWN if has_name_of(row.name, domain) else None
+def _payer(
+    row: Row[Any], verdict: Verdict | None, twins: Mapping[str, str], start: datetime
+) -> PeriodPayer:
     return PeriodPayer(
-        name=row.name or row.advertiser_id,
-        verdict=Verdict(row.verdict) if row.verdict else by_name,
+        name=twins.get(row.advertiser_id) or row.name or row.advertiser_id,
+        verdict=verdict,
         ads=row.active,
         new=row.new,
         first_shown=row.first_shown,

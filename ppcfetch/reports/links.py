@@ -16,7 +16,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.following.scope import listed_for, visible_to
 from ppcfetch.reports.period import Period
-from ppcfetch.reports.report import Brief, not_listed
+from ppcfetch.reports.report import Brief, not_listed, require_rivals
 from ppcfetch.words import _
 
 MAX_LINKS = 200
@@ -28,8 +28,8 @@ WHERE list_id = :list AND domain = :client FOR SHARE
 """)
 
 _CREATE = text(f"""
-INSERT INTO reports (user_id, list_id, client, first_day, last_day)
-SELECT :user, :list, :client, :first, :last
+INSERT INTO reports (user_id, list_id, client, first_day, last_day, rivals, sender, comment)
+SELECT :user, :list, :client, :first, :last, CAST(:rivals AS text[]), :sender, :comment
 WHERE (SELECT count(*) FROM reports WHERE user_id = :user AND list_id = :list) < {MAX_LINKS}
 """)
 
@@ -62,9 +62,9 @@ class ReportLinks:
     def create(self, brief: Brief) -> None:
         """Store a new link. Raises: NotAllowedNow, which says why not."""
         values = {
-            "user": brief.user_id,
-            "list": brief.list_id,
-            "client": brief.client.name,
+            **brief.values,
+            "sender": brief.sender,
+            "comment": brief.comment,
             "first": brief.period.first,
             "last": brief.period.last,
         }
@@ -72,6 +72,7 @@ class ReportLinks:
             count_alone(connection, brief.user_id)
             if not connection.scalar(_LOCK, values):
                 raise not_listed(brief.client)
+            require_rivals(connection, brief)
             if not connection.execute(_CREATE, values).rowcount:
                 sentence = _("You already have {} links for this list. Revoke one first.")
                 raise NotAllowedNow(sentence.format(MAX_LINKS))
@@ -96,5 +97,13 @@ class ReportLinks:
 
 
 def _brief(row: Row[Any]) -> Brief:
-    period = Period(row.first_day, row.last_day)
-    return Brief(row.user_id, row.list_id, DomainName(row.client), period, row.created_at)
+    return Brief(
+        user_id=row.user_id,
+        list_id=row.list_id,
+        client=DomainName(row.client),
+        period=Period(row.first_day, row.last_day),
+        listed_by=row.created_at,
+        rivals=None if row.rivals is None else tuple(map(DomainName, row.rivals)),
+        sender=row.sender,
+        comment=row.comment,
+    )

@@ -40,9 +40,19 @@ class Period:
         if period.first < earliest:
             sentence = _("The archive has no exact dates before {}.")
             raise NotAllowedNow(sentence.format(day(earliest)))
-        if (period.last - period.first).days >= MAX_DAYS:
+        if period.days > MAX_DAYS:
             raise NotAllowedNow(_("A period can have at most {} days.").format(MAX_DAYS))
         return period
+
+    @property
+    def days(self) -> int:
+        """How long it is."""
+        return (self.last - self.first).days + 1
+
+    @property
+    def before(self) -> "Period":
+        """The period of the same length that ends where this one begins."""
+        return Period(self.first - self.days * DAY, self.first - DAY)
 
     @property
     def values(self) -> dict[str, date]:

@@ -1,8 +1,9 @@
-"""Compare the domains of a list. A report has a bounded size, however long the list is."""
+"""Compare a client with its rivals. A report has a bounded size, however long the list is."""
 
+import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
 
@@ -13,7 +14,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.following.scope import followed_by, listed_for
 from ppcfetch.reports.chapter import Chapter, read_chapter
 from ppcfetch.reports.period import Period
-from ppcfetch.words import _
+from ppcfetch.words import _, number, plain
 
 COMPARED = 200
 """Domains whose ads are counted: the client, and the rivals with the most stored ads."""
@@ -21,11 +22,16 @@ RIVALS = 8
 """Those with the most ads in the period, which are in the chart and have a chapter."""
 NAMED = 20
 """Unchecked domains that are named."""
+MAX_SENDER, MAX_COMMENT = 100, 2_000
+"""In characters."""
+ARCHIVED = timedelta(days=365)
+"""How long the archive keeps an ad after it was last shown."""
 
 _LISTED = f"""
-SELECT domain, ads, checked_at, coalesce(checked_at >= :start, false) AS is_known
+SELECT domain, ads, created_at, checked_at, coalesce(checked_at >= :start, false) AS is_known
 FROM ({followed_by(":user", "CAST(:list AS bigint)")}) listed LEFT JOIN domains USING (domain)
 WHERE since <= coalesce(CAST(:listed_by AS timestamptz), 'infinity')
+    AND (domain = :client OR coalesce(domain = ANY(CAST(:rivals AS text[])), true))
 """
 
 _BASIS = text(f"""
@@ -36,7 +42,7 @@ FROM ({_LISTED}) listed
 """)
 
 _STANDINGS = text(f"""
-SELECT domain, checked_at, counted.active, counted.new FROM (
+SELECT domain, created_at, checked_at, counted.active, counted.new FROM (
     SELECT * FROM ({_LISTED}) listed WHERE is_known
     ORDER BY domain = :client DESC, ads DESC, domain LIMIT {COMPARED}
 ) compared
@@ -45,6 +51,18 @@ CROSS JOIN LATERAL (
     WHERE domain = compared.domain AND advertiser_id = '' AND day > :quiet
 ) counted
 ORDER BY counted.active DESC, domain
+""")
+
+_BEFORE = text(f"""
+SELECT domain, counted.active FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+CROSS JOIN LATERAL (
+    SELECT {SUMS} FROM ad_days WHERE domain = asked.domain AND advertiser_id = '' AND day > :quiet
+) counted
+""")
+
+_NOT_LISTED = text(f"""
+SELECT unnest(CAST(:rivals AS text[]))
+EXCEPT SELECT domain FROM ({listed_for(":user")}) listed WHERE list_id = :list
 """)
 
 _CHOICES = text(f"""
@@ -64,6 +82,20 @@ class Brief:
     period: Period
     listed_by: datetime | None = None
     """Domains that joined the list later are left out."""
+    rivals: Sequence[DomainName] | None = None
+    """None stands for all other domains of the list, as in links of earlier releases."""
+    sender: str = ""
+    comment: str = ""
+
+    @property
+    def values(self) -> dict[str, object]:
+        """Whose report it is and whom it names, for statements."""
+        return {
+            "user": self.user_id,
+            "list": self.list_id,
+            "client": self.client.name,
+            "rivals": None if self.rivals is None else [rival.name for rival in self.rivals],
+        }
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,6 +107,8 @@ class Standing:
     ads: int
     new: int
     chapter: Chapter | None
+    before: int | None = None
+    """Its ads in the period before; None if the archive had dropped some before we first looked."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,11 +131,9 @@ class Report:
 
 
 def read_report(connection: Connection, brief: Brief) -> Report:
-    """Return a report. Raises: NotAllowedNow if the client is not in a list of its author."""
+    """Return a report. Raises: NotAllowedNow if it names a domain that its list lacks."""
     values = {
-        "user": brief.user_id,
-        "list": brief.list_id,
-        "client": brief.client.name,
+        **brief.values,
         "listed_by": brief.listed_by,
         "start": start_of(brief.period.first),
         **brief.period.values,
@@ -109,24 +141,60 @@ def read_report(connection: Connection, brief: Brief) -> Report:
     basis = connection.execute(_BASIS, values).one()
     if not basis.has_client:
         raise not_listed(brief.client)
+    if brief.listed_by is None:
+        require_rivals(connection, brief)
     rows = connection.execute(_STANDINGS, values).all()
+    earlier = brief.period.before
+    known = [row.domain for row in rows if row.created_at - ARCHIVED <= start_of(earlier.first)]
+    found = connection.execute(_BEFORE, {"domains": known, **earlier.values})
+    before = {row.domain: row.active for row in found}
     rivals = [row.domain for row in rows if row.domain != brief.client.name][:RIVALS]
     standings = []
     for row in rows:
         domain, chapter = DomainName(row.domain), None
         if domain == brief.client or row.domain in rivals:
             chapter = read_chapter(connection, domain, brief.period, brief.user_id)
-        standings.append(Standing(domain, row.checked_at, row.active, row.new, chapter))
+        standings.append(
+            Standing(domain, row.checked_at, row.active, row.new, chapter, before.get(row.domain))
+        )
     names = [DomainName(name) for name in basis.names or ()]
     return Report(brief, basis.made_at, standings, basis.listed, basis.unchecked, names)
 
 
 def read_choices(connection: Connection, list_id: int, user_id: int) -> list[DomainName]:
-    """Return the first domains of a list, to choose the client from."""
+    """Return the first domains of a list, to choose the client and its rivals from."""
     names = connection.scalars(_CHOICES, {"list": list_id, "user": user_id})
     return [DomainName(name) for name in names]
 
 
+def require_rivals(connection: Connection, brief: Brief) -> None:
+    """Make sure that the rivals are in the list, and not too many. Raises: NotAllowedNow."""
+    if len(brief.rivals or ()) >= COMPARED:
+        raise NotAllowedNow(_("Choose at most {} rivals.").format(COMPARED - 1))
+    if missing := connection.scalar(_NOT_LISTED, brief.values):
+        raise not_listed(DomainName(missing))
+
+
+def parse_sender(typed: str) -> str:
+    """Return the sender's name on one line. Raises: NotAllowedNow."""
+    sender = plain(" ".join(typed.split()), sys.maxsize)
+    refusal = _("The sender’s name has {} characters, but at most {} fit.")
+    return _within(sender, MAX_SENDER, refusal)
+
+
+def parse_comment(typed: str) -> str:
+    """Return a comment with its line breaks. Raises: NotAllowedNow."""
+    lines = (plain(" ".join(line.split()), sys.maxsize) for line in typed.splitlines())
+    refusal = _("The comment has {} characters, but at most {} fit.")
+    return _within("\n".join(lines).strip(), MAX_COMMENT, refusal)
+
+
+def _within(words: str, longest: int, refusal: str) -> str:
+    if len(words) > longest:
+        raise NotAllowedNow(refusal.format(number(len(words)), number(longest)))
+    return words
+
+
 def not_listed(client: DomainName) -> NotAllowedNow:
-    """Return the error for a client that the list does not have."""
+    """Return the error for a domain that the list does not have."""
     return NotAllowedNow(_("{} is not in this list.").format(client.unicode))

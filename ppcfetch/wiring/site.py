@@ -20,7 +20,6 @@ from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.content.request import ContentRequests
 from ppcfetch.evidence.bundle import write_evidence
 from ppcfetch.following.lists import PostgresLists
-from ppcfetch.following.verdicts import PostgresVerdicts
 from ppcfetch.following.visits import Visits
 from ppcfetch.following.watches import PostgresWatches
 from ppcfetch.mail import Mail, can_send_to, send
@@ -35,6 +34,7 @@ from ppcfetch.refresh.postgres.requesters import PostgresRequesters
 from ppcfetch.reports.links import ReportLinks
 from ppcfetch.settings import Settings
 from ppcfetch.suggestions.request import SuggestionRequests
+from ppcfetch.verdicts.store import PostgresVerdicts
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis
 from ppcfetch.wiring.console import Console, make_console

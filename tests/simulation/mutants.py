@@ -365,10 +365,17 @@ ppcfetch/following/people.py
 * a shared list is handed on to its subscribers (contract/following/test_year.py)
 - user_id FROM subscriptions
 + user_id FROM subscriptions WHERE false
-ppcfetch/following/verdicts.py
-* only its author or an operator changes a verdict (contract/following/test_year.py)
-- AND (set_by = :user OR :operator)
+ppcfetch/verdicts/store.py
+* only its author changes a verdict (contract/following/test_year.py)
+- AND set_by = coalesce(CAST(:user AS bigint), set_by)
 + AND true
+* another user's warning changes nothing (contract/following/test_year.py)
+- AND (by_operator OR set_by
++ AND (by_operator OR verdict = 'other' OR set_by
+ppcfetch/reports/report.py
+* a report names only the chosen rivals (contract/following/test_year.py)
+- AND (domain = :client OR coalesce(
++ AND (true OR coalesce(
 ppcfetch/following/news_sql.py
 * an unfinished check announces no advertiser (contract/following/test_year.py)
 - found_in > asked.base AND found_in <= asked.latest

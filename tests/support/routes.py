@@ -238,6 +238,9 @@ ROUTES: Mapping[str, Route] = {
     "passwords.show_new": Route(f"/password/{LINK}"),
     "pages.watch_feed": Route(f"/watch/{FEED}.json"),
     "reports.compose": Route(f"/lists/5/report?client={DOMAIN}", is_private=True),
+    "reports.preview": private(
+        "/lists/5/report", **{"client": BUSY, "from": "2024-01-01", "to": "2024-01-31"}
+    ),
     "reports.revoke": private("/lists/5/report/links/3/revoke", "reports"),
     "reports.share": private(
         "/lists/5/report/links",

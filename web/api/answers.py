@@ -18,9 +18,10 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds, landing_page
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.days import archive_day
-from ppcfetch.following.verdicts import Verdict
 from ppcfetch.refresh.fetch import Fetch, FetchState
-from web.http.visitor import services
+from ppcfetch.verdicts import Verdict
+from web.domain_page.payers import evidence_of
+from web.http.visitor import current_user, may_browse, services
 
 
 class Answer(BaseModel):
@@ -43,7 +44,7 @@ class DomainAdvertiser(Answer):
 
     advertiser_id: str
     advertiser: str | None
-    account: Verdict | None = Field(description="whose account it looks like; null: unknown")
+    account: Verdict | None = Field(description="whose account it is for you; null: not reviewed")
     verdict: str = Field(
         default="unknown", description="the same as files and webhooks write it: `unknown` for null"
     )
@@ -53,6 +54,10 @@ class DomainAdvertiser(Answer):
     ads: int
     first_shown: date | None
     last_shown: date | None
+    suggested: Verdict | None = Field(default=None, description="likeliest, if it is not reviewed")
+    reason: str = Field(
+        default="", description="what `account` or `suggested` rests on, for people"
+    )
 
 
 class Wording(Answer):
@@ -333,12 +338,15 @@ def ad_of(stored: StoredAd, details: AdDetails | None = None, profile: Profile |
 
 def advertiser_of(payer: Payer) -> DomainAdvertiser:
     """Return an advertiser of a domain as the API shows it."""
+    user = current_user()
     return DomainAdvertiser(
         **numbers_of(payer.figures),
         advertiser_id=payer.advertiser_id,
         advertiser=payer.name,
         account=payer.verdict,
         verdict=payer.verdict or "unknown",
+        suggested=payer.suggested,
+        reason=evidence_of(payer, user.id if user else None, with_others=may_browse()),
         ads=payer.ads,
         first_shown=day_of(payer.first_shown),
         last_shown=day_of(payer.last_shown),

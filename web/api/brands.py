@@ -8,6 +8,7 @@ from ppcfetch.brands.alerts import read_alerts
 from ppcfetch.brands.findings import PAGE, Finding, Review, read_findings
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
+from ppcfetch.verdicts import Verdict
 from web.api.answers import Answer
 from web.api.questions import Question
 from web.http.visitor import require_user, services
@@ -42,6 +43,7 @@ class BrandFinding(Answer):
     quotes: list[BrandQuote] = Field(description="up to three")
     found_at: datetime
     checked_at: datetime | None
+    account: Verdict | None = Field(default=None, description="as for the domain's advertisers")
 
 
 class BrandFindings(Answer):
@@ -82,4 +84,5 @@ def _finding(found: Finding) -> BrandFinding:
         quotes=[BrandQuote.model_validate(one, from_attributes=True) for one in found.quotes],
         found_at=found.found_at,
         checked_at=found.checked_at,
+        account=found.account.verdict,
     )

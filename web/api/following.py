@@ -14,8 +14,8 @@ from ppcfetch.errors import InvalidDomain, NotFound
 from ppcfetch.following.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
 from ppcfetch.following.news_words import lines
 from ppcfetch.following.rows import Standing, read_list_rows
-from ppcfetch.following.verdicts import Verdict
 from ppcfetch.following.watch_list import read_since, read_watch_list
+from ppcfetch.verdicts import Verdict
 from web.api.answers import Answer, day_of
 from web.api.operations import Reply
 from web.api.questions import Question
@@ -52,7 +52,7 @@ class ListRow(Answer):
     state: Standing
     advertiser_id: str | None = Field(description="who pays, somebody else before the owner")
     advertiser: str | None
-    account: Verdict | None = Field(description="whose account it looks like; null: unknown")
+    account: Verdict | None = Field(description="whose account it is for you; null: not reviewed")
     active: int | None
     ads: int | None
     first_shown: date | None
@@ -62,9 +62,10 @@ class ListRow(Answer):
     new: int | None = Field(default=None, description="first shown in the 7 days before the check")
     unreviewed: int | None = Field(
         default=None,
-        description="active advertisers that are neither named like the domain nor have a verdict",
+        description="active advertisers that are not reviewed",
     )
     unreviewed_advertisers: list[str] = Field(default=[], description="the 20 newest, by name")
+    unreviewed_ids: list[str] = Field(default=[], description="their IDs")
 
 
 class ListRows(KeptDomains):
@@ -198,6 +199,7 @@ def _with_rows(list_id: int, refusal: str = "") -> ListRows:
                 first_shown=day_of(row.first_shown),
                 last_shown=day_of(row.last_shown),
                 checked_at=row.checked_at,
+                unreviewed_ids=list(row.unreviewed_ids),
                 verdict=row.advertiser_id and (row.verdict or "unknown"),
                 new=row.new,
                 unreviewed=row.unreviewed,

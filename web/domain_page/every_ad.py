@@ -9,6 +9,7 @@ from ppcfetch.archive.placements import PLATFORM_NAMES
 from ppcfetch.catalogue.backlog import describe
 from ppcfetch.catalogue.figures import Bounds, Shown, read_as_of
 from ppcfetch.catalogue.period import Period
+from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.catalogue.views import AdList, AdQuery, AdSort, DomainQuery
 from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.catalogue.words import FORMATS, count_ads
@@ -64,6 +65,7 @@ def render(domain: DomainName) -> str:
         is_update="HX-Request" in request.headers,
         domain=domain.name,
         is_advertiser=bool(domain.advertiser_id),
+        twins=services().catalogue.read(read_twins, {one.ad.advertiser_id for one in found.ads}),
         title=state.title,
         searched=domain.unicode,
         count=_("At least {}").format(count) if coverage.is_cut and not query.platform else count,

@@ -12,7 +12,6 @@ from ppcfetch.catalogue.words import FORMATS, describe_gaps
 from ppcfetch.words import _, number, plural
 from web.domain_page.figures import is_known
 from web.domain_page.selection import Selection
-from web.rendering.formatting import plain
 
 MOST = 10
 """Values of a facet that are listed."""
@@ -47,8 +46,8 @@ class Group:
 
 def facets_of(page: DomainPage, selection: Selection) -> Sequence[Group]:
     """Return the facets in which there is something to choose."""
-    names = {payer.advertiser_id: plain(payer.name) for payer in page.payers}
     platforms = _options(page, selection, Facet.PLATFORM, PLATFORM_NAMES)
+    names = {payer.advertiser_id: payer.label for payer in page.payers}
     groups = (
         Group(_("Shown"), _options(page, selection, Facet.SHOWN, SHOWN)),
         Group(_("Format"), _options(page, selection, Facet.FORMAT, FORMATS)),

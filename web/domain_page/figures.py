@@ -9,7 +9,6 @@ from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
 from ppcfetch.words import _, day, number
 from web.domain_page.selection import Selection
-from web.rendering.formatting import plain
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,5 +94,4 @@ def _newcomer(page: DomainPage, new: int) -> str | None:
     most = max(page.payers, key=lambda payer: payer.figures.new, default=None)
     if most is None or not new or page.active_payers == 1 or most.figures.new * 2 < new:
         return None
-    name = plain(most.name) or most.advertiser_id
-    return _("{} by {}").format(number(most.figures.new), name)
+    return _("{} by {}").format(number(most.figures.new), most.label)

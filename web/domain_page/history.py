@@ -1,11 +1,12 @@
 """What each check has changed: names and words, not only numbers."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.figures import ACTIVE, new_from
+from ppcfetch.catalogue.payers import twins_among
 from ppcfetch.catalogue.views import DomainPage, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.catalogue.words import STATES, count_ads
@@ -56,7 +57,7 @@ def history_of(page: DomainPage, user_id: int | None) -> Sequence[Check]:
         Check(
             fetch=fetch,
             summary=_summary(fetch, before.get(fetch), ads.values()),
-            events=_events(fetch, before.get(fetch), ads.values()),
+            events=_events(fetch, before.get(fetch), ads.values(), twins_among(page.payers)),
             is_own=fetch.is_requested_by(user_id),
         )
         for fetch in page.fetches
@@ -85,7 +86,9 @@ def _is_new(stored: StoredAd, fetch: Fetch, before: Fetch) -> bool:
     )
 
 
-def _events(fetch: Fetch, before: Fetch | None, ads: Iterable[StoredAd]) -> Sequence[Event]:
+def _events(
+    fetch: Fetch, before: Fetch | None, ads: Iterable[StoredAd], twins: Mapping[str, str]
+) -> Sequence[Event]:
     """Return what became new and quiet between two complete checks, as far as it can be named."""
     if before is None or before.finished_at is None or fetch.finished_at is None:
         return ()
@@ -96,20 +99,21 @@ def _events(fetch: Fetch, before: Fetch | None, ads: Iterable[StoredAd]) -> Sequ
             new.append(stored)
         elif stored.ad.last_shown and first < archive_day(stored.ad.last_shown) <= last:
             quiet.append(stored)
-    return [*_named(_("New"), new), *_named(_("Gone quiet"), quiet)]
+    return [*_named(_("New"), new, twins), *_named(_("Gone quiet"), quiet, twins)]
 
 
-def _named(what: str, ads: Iterable[StoredAd]) -> Sequence[Event]:
+def _named(what: str, ads: Iterable[StoredAd], twins: Mapping[str, str]) -> Sequence[Event]:
     """Return the largest groups of equal ads."""
     groups = sorted(fold_ads(ads), key=lambda same: len(same.ads), reverse=True)
     return [
         Event(
             what,
-            plain(same.face.ad.advertiser_name) or same.face.ad.advertiser_id,
+            twins.get(ad.advertiser_id) or plain(ad.advertiser_name) or ad.advertiser_id,
             _words(same),
             len(same.ads),
         )
         for same in groups[:MOST_NAMED]
+        for ad in [same.face.ad]
     ]
 
 

@@ -2,14 +2,17 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 
 from ppcfetch.catalogue.pages.advertiser import AdvertiserPage, PaidDomain
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.folding import folded_words
+from ppcfetch.verdicts.accounts import read_accounts
+from ppcfetch.verdicts.rule import Account
+from ppcfetch.verdicts.store import Key
 from ppcfetch.words import _, number
-from web.http.visitor import services
+from web.http.visitor import current_user, services
 from web.rendering.formatting import ad_text
 
 CARDS = 8
@@ -29,18 +32,22 @@ class PaidDomains:
     """The domain of its oldest ad."""
     looked_up: int
     cards: Sequence[SameAds]
+    accounts: Mapping[Key, Account] = field(default_factory=dict)
+    """Whose account it is for each of the domains."""
 
 
 def paid_domains(advertiser_id: str) -> PaidDomains:
     """Return what to show of the domains that were looked up. Raises: NotFound."""
     page = services().catalogue.advertiser(advertiser_id)
     dated = [paid for paid in page.domains if paid.first_shown]
+    user, keys = current_user(), [(paid.domain.name, advertiser_id) for paid in page.domains]
     return PaidDomains(
         page=page,
         sentence=sentence_of(page),
         first=min(dated, key=lambda paid: str(paid.first_shown), default=None),
         looked_up=services().catalogue.counts().domains,
         cards=fold_ads(page.newest)[:CARDS],
+        accounts=services().catalogue.read(read_accounts, keys, user.id if user else None),
     )
 
 

@@ -1,23 +1,18 @@
 """The table of those who pay, with the reason for each verdict."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from ppcfetch.catalogue.payers import ELSEWHERE, Evidence, Payer
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.following.verdicts import Verdict
+from ppcfetch.verdicts import Verdict
+from ppcfetch.verdicts.words import VERDICTS as VERDICTS  # noqa: PLC0414 - also imported from here
+from ppcfetch.verdicts.words import facts_of
 from ppcfetch.words import _, day, number
 from web.domain_page.selection import Section, Selection
 from web.http.visitor import may_browse
-from web.rendering.formatting import plain
 
 SHORT = 8
-VERDICTS: dict[Verdict | None, str] = {
-    Verdict.OWN: _("Own account"),
-    Verdict.PARTNER: _("Partner"),
-    Verdict.OTHER: _("Somebody else"),
-    None: _("Unknown"),
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +40,7 @@ def payer_rows(page: DomainPage, selection: Selection, user_id: int | None) -> S
     return [
         PayerRow(
             payer=payer,
-            name=plain(payer.name) or payer.advertiser_id,
+            name=payer.label,
             verdict=VERDICTS[payer.verdict],
             evidence=evidence_of(payer, user_id, with_others=may_browse()),
             is_warning=_is_warning(payer),
@@ -61,24 +56,20 @@ def _is_warning(payer: Payer) -> bool:
 
 def evidence_of(payer: Payer, user_id: int | None, *, with_others: bool = True) -> str:
     """Return why an advertiser's account is said to be whose, and what else it pays for."""
-    others = _elsewhere(payer) if with_others else ""
-    evidence = "; ".join(filter(None, (_reason(payer, user_id), others)))
+    parts = [*_reasons(payer, user_id), *([_elsewhere(payer)] if with_others else ())]
+    evidence = "; ".join(parts)
     return evidence[:1].upper() + evidence[1:]
 
 
-def _reason(payer: Payer, user_id: int | None) -> str:
-    match payer.evidence:
-        case Evidence.PERSON:
-            by_you = user_id is not None and payer.set_by == user_id
-            sentence = _("Set by you on {}") if by_you else _("Set by a person on {}")
-            if payer.is_hearsay:
-                sentence = _("Set by a person on {}, not confirmed")
-            return sentence.format(day(payer.set_at))
-        case Evidence.NAME:
-            return _("Name matches the domain")
-        case Evidence.OTHER_NAME:
-            return _("Name matches {}").format(payer.named.unicode if payer.named else "")
-    return ""
+def _reasons(payer: Payer, user_id: int | None) -> Iterator[str]:
+    if payer.evidence is Evidence.PERSON:
+        by_you = payer.set_by == user_id
+        sentence = _("Set by you on {}") if by_you else _("Set by an operator on {}")
+        yield sentence.format(day(payer.set_at))
+        return
+    if payer.named:
+        yield _("name matches {}").format(payer.named.unicode)
+    yield from facts_of(payer.account.record)
 
 
 def _elsewhere(payer: Payer) -> str:

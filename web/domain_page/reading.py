@@ -11,7 +11,7 @@ from web.http.visitor import current_user, may_browse, services
 def read_domain(query: DomainQuery, state: DomainPage | None = None) -> DomainPage:
     """Return a domain's page for this visitor. Pass its state if that was just read."""
     page = page_cache().page(query, state)
-    if (user := current_user()) and any(payer.set_by for payer in page.payers):
+    if (user := current_user()) and page.payers:
         payers = services().catalogue.read(with_own_verdicts, page.domain, page.payers, user.id)
         page = replace(page, payers=tuple(payers))
     return page if may_browse() else replace(page, payers=tuple(map(_alone, page.payers)))

@@ -10,6 +10,7 @@ from flask import (
     url_for,
 )
 
+from ppcfetch.catalogue.payers import twins_among
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.refresh.fetch import FetchState
 from ppcfetch.words import _
@@ -149,6 +150,7 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         payers=payer_rows(replace(page, payers=payers), selection, user_id),
         named_rows=named,
         verdicts=VERDICTS,
+        twins=twins_among(page.payers),
         wordings=wordings,
         cards=cards,
         is_sorted=wordings.is_sorted

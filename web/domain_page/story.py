@@ -12,11 +12,10 @@ from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
-from ppcfetch.following.verdicts import Verdict
+from ppcfetch.verdicts import Verdict
 from ppcfetch.words import LOCALE, _, day, number, plural, shown_day
 from web.domain_page.figures import is_known
 from web.domain_page.selection import Selection
-from web.rendering.formatting import plain
 
 NEWS = timedelta(days=14)
 """How long a new advertiser is news."""
@@ -81,20 +80,22 @@ def _quiet(page: DomainPage, selection: Selection) -> Story:
 
 
 def _newcomer(page: DomainPage) -> Payer | None:
-    """Return the newest advertiser that is not known to belong to the owner, if that is news."""
+    """Return the newest advertiser, strangers first. Only a person's verdict ends this news."""
     as_of = page.as_of
     if page.complete is None or as_of is None or page.advertiser_count == 1:
         return None
-    strangers = [
-        (payer.first_shown, payer)
+    began = min((one.first_shown for one in page.payers if one.first_shown), default=None)
+    came = [
+        ((payer.verdict is not Verdict.OWN, payer.first_shown), payer)
         for payer in page.payers
         if payer.first_shown
         and not payer.may_be_earlier
         and payer.figures.active
-        and payer.without_hearsay(page.domain).verdict not in {Verdict.OWN, Verdict.PARTNER}
+        and (payer.set_by is None or payer.verdict is Verdict.OTHER)
+        and (payer.verdict is not Verdict.OWN or payer.first_shown != began)
         and as_of.day - archive_day(payer.first_shown) < NEWS
     ]
-    return max(strangers, key=lambda one: one[0], default=(None, None))[1]
+    return max(came, key=lambda one: one[0], default=(None, None))[1]
 
 
 def _news(page: DomainPage, payer: Payer, selection: Selection) -> Story:
@@ -102,10 +103,9 @@ def _news(page: DomainPage, payer: Payer, selection: Selection) -> Story:
     words = _("Since {}, another advertiser has been paying for ads to this domain:")
     if is_other:
         words = _("Since {}, somebody else has been paying for ads to this domain:")
-    name = plain(payer.name) or payer.advertiser_id
     return Story(
         words.format(_since(payer.first_shown or page.now, page.now)),
-        f"{name}, {count_ads(payer.figures.active)}",
+        f"{payer.label}, {count_ads(payer.figures.active)}",
         selection.link(advertiser_id=payer.advertiser_id),
         is_warning=is_other,
         ads=_beside(page, payer.advertiser_id),
@@ -115,7 +115,6 @@ def _news(page: DomainPage, payer: Payer, selection: Selection) -> Story:
 def _usual(page: DomainPage, total: Figures, selection: Selection) -> Story:
     """Say who pays for most of the ads."""
     first = max(page.payers, key=lambda payer: payer.figures.active)
-    name = plain(first.name) or first.advertiser_id
     link = selection.link(advertiser_id=first.advertiser_id)
     active, most = number(total.active), number(first.figures.active)
     if page.active_payers == 1:
@@ -130,7 +129,7 @@ def _usual(page: DomainPage, total: Figures, selection: Selection) -> Story:
         words = _("{} advertisers pay for {} active ads, led by").format(
             number(page.active_payers), active
         )
-    return Story(words, name, link, ads=_beside(page))
+    return Story(words, first.label, link, ads=_beside(page))
 
 
 def _since(when: datetime, now: datetime) -> str:

@@ -19,15 +19,15 @@ from werkzeug.wrappers import Response as Answer
 from ppcfetch.catalogue.export import FileFormat
 from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.payers import read_payers
+from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.errors import NotFound
-from ppcfetch.following.verdicts import Verdict
 from ppcfetch.refresh.request import AlreadyFresh
 from ppcfetch.targets import parse_target
-from ppcfetch.words import plain
+from ppcfetch.verdicts import Verdict
 from web.domain_page import every_ad, render
 from web.domain_page.download import download_ads
-from web.domain_page.payers import VERDICTS
+from web.domain_page.payers import VERDICTS, evidence_of
 from web.domain_page.placements import request_placements
 from web.domain_page.refreshing import request_check
 from web.domain_page.selection import MAX_ID_LENGTH, selection_from
@@ -145,14 +145,18 @@ def ask_verdict(domain: str, advertiser_id: str) -> Answer:
     """Ask whose account an advertiser is, for people who come from a message."""
     name, today = target_of(domain), AsOf(archive_today())
     chosen = [advertiser_id[:MAX_ID_LENGTH].replace("\0", "")]
-    found = services().catalogue.read(read_payers, name, today, count=0, also=chosen)
+    user, read = require_user(), services().catalogue.read
+    found = read(read_payers, name, today, count=0, also=chosen, viewer=user.id)
     if not found:
         raise NotFound(f"{advertiser_id} does not advertise {name}")
     page = render_template(
         "verdict.html",
         domain=name,
         advertiser_id=advertiser_id,
-        name=plain(found[0].name) or advertiser_id,
+        payer=found[0],
+        profile=read(read_profiles, chosen).get(advertiser_id),
+        name=found[0].label,
+        evidence=evidence_of(found[0], user.id),
         verdicts=VERDICTS,
     )
     return make_response(page)

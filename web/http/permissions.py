@@ -147,6 +147,7 @@ SIGNED_IN = frozenset(
         "pages.request_name_search",
         "pages.request_preview",
         "reports.compose",
+        "reports.preview",
         "reports.revoke",
         "reports.share",
         "watch_list.add",

@@ -145,6 +145,7 @@ ROUTES = (
     ("pages.domain_feed", "120 per minute", visitor_network),
     ("pages.watch_feed", "30 per minute", visitor_network),
     ("reports.compose", "30 per minute", user_or_network),
+    ("reports.preview", "30 per minute", user_or_network),
     ("reports.revoke", "60 per minute", user_or_network),
     ("reports.share", "30 per minute", user_or_network),
     ("reports.show", "30 per minute", visitor_network),

@@ -20,7 +20,7 @@ BATCH = 500
 COLUMNS = (
     *("domain", "state", "payer", "whose_account", "active_advertisers", "active", "ads"),
     *("active_of_other", "countries", "first_shown", "last_shown", "checked_at"),
-    *("new", "unreviewed", "unreviewed_advertisers"),
+    *("new", "unreviewed", "unreviewed_advertisers", "payer_id", "unreviewed_ids"),
 )
 
 
@@ -65,6 +65,8 @@ def _line(row: ListedDomain) -> Mapping[str, str | int | None]:
         row.new,
         row.unreviewed,
         "; ".join(row.unreviewed_names) or None,
+        row.advertiser_id,
+        "; ".join(row.unreviewed_ids) or None,
     )
     return dict(zip(COLUMNS, cells, strict=True))
 

@@ -9,9 +9,9 @@ from werkzeug.wrappers import Response as Answer
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.strangers import read_unreviewed
 from ppcfetch.following.table import PAGE
-from ppcfetch.following.verdicts import Verdict
+from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _, plural
-from web.domain_page.payers import VERDICTS
+from web.domain_page.payers import VERDICTS, evidence_of
 from web.domain_page.selection import one_of
 from web.http.notes import Note, leave_note
 from web.http.visitor import require_user, services
@@ -34,15 +34,29 @@ def review(list_id: int) -> str:
         page=page,
         pages=pages,
         verdicts=VERDICTS,
+        evidence_of=evidence_of,
         is_selected=request.args.get("select") == "all",
     )
 
 
 def judge(list_id: int) -> Answer:
-    """Store the person's verdict on the selected advertisers, each given as domain/ID."""
-    user, verdict = require_user(), one_of(Verdict, request.form.get("verdict"))
+    """Store the person's verdict on the selected advertisers, each given as domain/ID.
+
+    The button of a single row sends verdict/domain/ID as `only`.
+    """
+    user, said, sent = (
+        require_user(),
+        request.form.get("verdict"),
+        request.form.getlist("advertiser"),
+    )
+    if "only" in request.form:
+        said, _slash, only = request.form["only"].partition("/")
+        sent = [only]
     services().lists.get(list_id, user.id)
-    selected = {one.replace("\0", "").partition("/") for one in request.form.getlist("advertiser")}
+    verdict, selected = (
+        one_of(Verdict, said),
+        {one.replace("\0", "").partition("/") for one in sent},
+    )
     if verdict is None or len(selected) > PAGE:
         raise BadRequest(_("Choose a verdict for at most {} advertisers.").format(PAGE))
     chosen = [(DomainName.parse(domain), advertiser) for domain, _slash, advertiser in selected]

@@ -10,6 +10,7 @@ from ppcfetch.catalogue.export import FileFormat
 from ppcfetch.following.choice import RowChoice
 from ppcfetch.following.lists import KeptList
 from ppcfetch.following.rows import backlog_of_list, read_list_rows
+from ppcfetch.following.strangers import has_flagged
 from ppcfetch.following.table import PAGE, Table, Totals, read_table
 from web.domain_page.payers import VERDICTS
 from web.domain_page.views import FILLS
@@ -82,7 +83,7 @@ def _bar(list_id: int, totals: Totals) -> ListBar:
 
 def _render(kept: KeptList) -> str:
     choice = choice_from(kept.id, request.args)
-    table = _table(choice)
+    table, read = _table(choice), services().catalogue.read
     counts, bar = table.totals.tabs, _bar(kept.id, table.totals)
     return render_template(
         "list.html",
@@ -94,6 +95,7 @@ def _render(kept: KeptList) -> str:
         tabs=[(tab, words, counts[tab]) for tab, words in TABS.items()],
         columns=COLUMNS,
         verdicts=VERDICTS,
+        has_flagged=not table.totals.unreviewed and read(has_flagged, kept.id, require_user().id),
         sentence=sentence_of(table.totals, counts),
         **_live(kept, bar, shown=bar.read),
     )

@@ -26,7 +26,7 @@ TABS = {
     Tab.ALL: _("All"),
     Tab.ACTIVE: _("Active"),
     Tab.OTHERS: _("Somebody else pays"),
-    Tab.UNREVIEWED: _("To review"),
+    Tab.UNREVIEWED: _("Not reviewed"),
     Tab.NEW: _("New ads"),
     Tab.QUIET: _("Quiet"),
     Tab.NONE: _("No ads"),

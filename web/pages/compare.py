@@ -9,7 +9,7 @@ from flask import render_template, request, url_for
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.figures import Figures
-from ppcfetch.catalogue.payers import Payer
+from ppcfetch.catalogue.payers import Payer, twins_among
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.catalogue.words import FORMATS
@@ -20,7 +20,6 @@ from ppcfetch.words import _, number
 from web.domain_page.figures import Figure, figures_of
 from web.domain_page.reading import read_domain
 from web.domain_page.selection import Selection, selection_from
-from web.rendering.formatting import plain
 
 MOST = 4
 """Domains that fit beside each other."""
@@ -68,6 +67,7 @@ def compare() -> str:
         typed=", ".join(domain.unicode for domain in domains),
         problems=problems,
         shared=_shared(pages),
+        twins=twins_among([payer for page in pages for payer in page.payers]),
         related=[
             (domain, count, _address([*domains, domain]) if len(domains) < MOST else None)
             for domain, count in _related(pages)
@@ -127,7 +127,7 @@ def _shared(pages: Sequence[DomainPage]) -> Sequence[SharedPayer]:
     return [
         SharedPayer(
             advertiser_id=one.advertiser_id,
-            name=plain(one.name) or one.advertiser_id,
+            name=one.label,
             payers=[payers.get(page.domain) for page in pages],
         )
         for payers in shared

@@ -90,6 +90,7 @@ def _item(entry: Entry, *, with_domain: bool) -> Item:
         "parts/feed_entry.html",
         lines=lines(news, entry.checked_at),
         ads=fold_ads(news.ads)[:ADS],
+        twins=news.twins,
     )
     return Item(
         address=address,

@@ -10,6 +10,7 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.archive.suggestions import LIMIT, SuggestedAdvertiser
 from ppcfetch.catalogue.search.query import SearchWords
+from ppcfetch.catalogue.titles import short_id
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domain_name import DomainName
 from ppcfetch.suggestions.answers import (
@@ -99,4 +100,5 @@ def _advertiser_row(one: SuggestedAdvertiser, checked: Mapping[str, int]) -> Row
         is_exact = one.ads_min == one.ads_max
         facts.append(most if is_exact else _("{} to {}").format(number(one.ads_min), most))
     name = plain(one.name) or one.advertiser_id
+    facts.append(short_id(one.advertiser_id))
     return Row(one.advertiser_id, name, " · ".join(facts), checked.get(one.advertiser_id))

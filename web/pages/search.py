@@ -19,6 +19,7 @@ from ppcfetch.catalogue.search.results import (
     resolve,
     suggest,
 )
+from ppcfetch.catalogue.titles import read_twins, short_id
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.catalogue.words import count_ads
@@ -134,6 +135,9 @@ def _company(results: Results) -> DomainName | None:
 def _page(results: Results, *, check: DomainName | None, why: str) -> str:
     found = results.ads
     cards = fold_ads(found.ads)
+    ids = {hit.advertiser_id for hit in results.advertisers}
+    ids.update(stored.ad.advertiser_id for stored in found.ads)
+    twins = services().catalogue.read(read_twins, ids)
     limit = MORE_CARDS if "more" in request.args else CARDS
 
     def mark_words(text: str | None, longest: int = MAX_TYPED) -> Markup:
@@ -150,7 +154,8 @@ def _page(results: Results, *, check: DomainName | None, why: str) -> str:
         check=check,
         why=why,
         heading=_heading(found),
-        facets=_facets(found, results.search),
+        facets=_facets(found, results.search, twins),
+        twins=twins,
         filters=_filters(results.search),
         cards=cards[:limit],
         card_count=len(cards),
@@ -169,11 +174,12 @@ def _heading(found: AdHits) -> str:
     return count_ads(found.count)
 
 
-def _facets(found: AdHits, search: SearchWords) -> Sequence[Group]:
+def _facets(found: AdHits, search: SearchWords, twins: Mapping[str, str]) -> Sequence[Group]:
     """Return the filters by which the ads differ, with the number of ads that each would leave."""
     domains = Counter(stored.domain for stored in found.ads if not stored.domain.advertiser_id)
     advertisers = Counter(stored.ad.advertiser_id for stored in found.ads)
     names = {stored.ad.advertiser_id: plain(stored.ad.advertiser_name) for stored in found.ads}
+    names.update(twins)
     countries = Counter(one for stored in found.ads for one in stored.content.countries or ())
     groups = (
         ("domain", _("Domain"), {one.name: (one.unicode, n) for one, n in domains.items()}),
@@ -218,10 +224,11 @@ def _domain_option(hit: DomainHit) -> Mapping[str, str]:
 
 
 def _advertiser_option(hit: AdvertiserHit) -> Mapping[str, str]:
+    domains = plural(hit.domains, "{} domain", "{} domains")
     return {
         "group": _("Advertisers"),
         "words": plain(hit.name),
-        "note": plural(hit.domains, "{} domain", "{} domains"),
+        "note": f"{domains} · {short_id(hit.advertiser_id)}",
         "address": url_for("pages.advertiser", advertiser_id=hit.advertiser_id),
     }
 

@@ -76,6 +76,7 @@ def show() -> str:
         outdated=outdated(found.news, since, found.now - site().stale_window)[:AT_ONCE],
         cards=cards[: MORE_CARDS if is_whole else CARDS],
         card_count=len(cards),
+        twins=found.news[0].twins if found.news else {},
         is_whole=is_whole,
         watched=services().watches.of(user.id, MAX_LISTED),
         lists=services().lists.visible_to(user.id)[:LISTS],

@@ -89,8 +89,9 @@ def test_somebody_else_who_pays_is_named_first_until_they_have_gone_quiet(
     with engine.begin() as connection:
         connection.execute(
             text("""
-            INSERT INTO verdicts (domain, advertiser_id, verdict, set_by)
-            VALUES ('shoes.example', 'AR02', 'other', 7), ('quiet.example', 'AR01', 'other', 7)
+            INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, by_operator)
+            VALUES ('shoes.example', 'AR02', 'other', 7, true),
+                ('quiet.example', 'AR01', 'other', 7, true)
         """)
         )
 

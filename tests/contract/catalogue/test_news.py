@@ -217,15 +217,15 @@ def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) ->
         "other.example": [started(2, 2, **stranger)],
     }
     for name, ads in second.items():
-        checked(engine, 9, started(60, 1), domain=DomainName(name))
+        checked(engine, 9, started(20, 1), domain=DomainName(name))
         checked(engine, 1, *ads, domain=DomainName(name))
     says(engine, "Free Returns", 1, domain=DomainName("words.example"))
     says(engine, "Gift Cards", 2, domain=DomainName("words.example"))
     says(engine, "Free Returns", 4, domain=DomainName("ads.example"))
     run(
         engine,
-        "INSERT INTO verdicts (domain, advertiser_id, verdict, set_by)"
-        " VALUES ('other.example', 'AR07', 'other', 1)",
+        "INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, by_operator)"
+        " VALUES ('other.example', 'AR07', 'other', 1, true)",
     )
 
     found = catalogue.read(read_news, [DomainName(name) for name in second], ago(5))
@@ -237,7 +237,7 @@ def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) ->
     assert [headline(news, today()) for news in found] == [
         f"Somebody else pays: Summit Resale, 1 ad since {weekday}",
         f"New advertiser: Summit Resale, 1 ad since {weekday}",
-        "New advertiser: Owner Ltd, probably its own, 1 ad",
+        f"New advertiser: Owner Ltd (own account), 1 ad since {weekday}",
         "New wording: Gift Cards, 1 ad",
         "New ads saying: Free Returns, 1 ad",
         "Nothing new",

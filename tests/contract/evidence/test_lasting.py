@@ -8,14 +8,15 @@ from ppcfetch.brands.alerts import Alerts
 from ppcfetch.content.transcribe import transcribe_next
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound, PreviewGone, PreviewUnreadable
-from ppcfetch.following.verdicts import Verdict
+from ppcfetch.evidence.kept import MAX_KEPT
 from ppcfetch.operations.alarms import causes
+from ppcfetch.verdicts import Verdict
 from tests.contract.content.content_rig import DOMAIN, image, picture, script, text_ad
 from tests.contract.database_rig import KEEPING, LEASE
 from tests.contract.evidence.test_download import ADVERTISER, answer
 from tests.contract.operations.test_retention_of_content import prune
 from tests.support.evidence import rows_in
-from tests.support.site import ADA, send
+from tests.support.site import ADA, BOB, OPERATOR, send
 
 
 def mark(site):
@@ -73,6 +74,28 @@ def test_all_pictures_of_somebody_else_stay_until_the_verdict_goes(
     assert prune(postgres, room_for=0) == 0
     site.services.verdicts.remove(DomainName(DOMAIN), ADVERTISER)
     assert prune(postgres, room_for=0) == 4
+
+
+def test_one_account_keeps_a_limited_number_of_pictures(site, content, postgres):
+    shows(content, 1, AdContent(Words("Brand sale"), picture(11)))
+    site.run(
+        "WITH added AS (INSERT INTO pictures (hash, body, width, height)"
+        "  SELECT sha256(int8send(n)), 'x', 1, 1 FROM generate_series(1, :count) n RETURNING hash)"
+        " INSERT INTO earlier_pictures SELECT :id, 'CR1', hash, NULL, now() FROM added",
+        count=MAX_KEPT + 2,
+        id=ADVERTISER,
+    )
+    page, verdicts = f"/advertisers/{ADVERTISER}/evidence", site.services.verdicts
+    mark(site)
+    assert "your verdicts already keep 10,000" in site.signed_in().get(page).text
+    assert "unless you mark it" in site.signed_in(BOB).get(page).text
+
+    verdicts.set(DomainName(DOMAIN), ADVERTISER, Verdict.OTHER, OPERATOR.id)
+    assert prune(postgres, room_for=0) == 0
+    assert "its pictures are kept" in site.signed_in().get(page).text
+    verdicts.remove(DomainName(DOMAIN), ADVERTISER, OPERATOR.id)
+    assert prune(postgres, room_for=0) == 3
+    assert site.run("SELECT 1 FROM pictures WHERE hash = :first", first=picture(11).hash)
 
 
 def test_exact_words_stay_when_the_archive_turns_them_into_a_picture(content, postgres, download):

@@ -97,6 +97,17 @@ def test_a_card_shows_an_ad_or_says_why_not(
         ([], "One advertiser pays for the only active ad: Bluebird Outdoor GmbH"),
         (
             [an_ad(2, advertiser_id="AR9", first_shown=NOW - timedelta(days=90))],
+            "another advertiser has been paying for ads to this domain: Bluebird Outdoor GmbH",
+        ),
+        (
+            [
+                an_ad(n, first_shown=NOW - timedelta(days=90), advertiser_id=key)
+                for n, key in ((2, "AR9"), (3, ADVERTISER))
+            ],
+            "One advertiser pays for 2 of 3 active ads: Bluebird Outdoor GmbH",
+        ),
+        (
+            [an_ad(2, advertiser_id="AR9", first_shown=NOW - timedelta(days=20)), an_ad(40)],
             "2 advertisers pay for 2 active ads, led by Bluebird Outdoor GmbH",
         ),
         (
@@ -325,7 +336,7 @@ def test_a_company_that_pays_for_two_brands_may_own_both(site: Site) -> None:
 
     page = site.visitor().get(f"/domains/{brand}").text
 
-    assert "<td>Unknown</td>" in re.sub(r' class="dim[^"]*"', "", page)
+    assert "<td>Not reviewed</td>" in re.sub(r' class="dim[^"]*"', "", page)
     assert f"Name matches {DOMAIN}" in page
 
 
@@ -341,7 +352,7 @@ def test_signed_in_people_correct_whose_account_it_is(site: Site) -> None:
     assert answer.status_code == 303
     assert '<td class="warn">Somebody else</td>' in hers
     assert "Set by you on" in hers
-    assert "Set by a person on" in theirs
+    assert "Somebody else" not in theirs
     assert "Name matches the domain" in ada.get(ADDRESS).text
     unknown = send(ada, f"{ADDRESS}/verdicts", ADDRESS, **(form | {"advertiser": "AR9"}))
     assert unknown.status_code == 404

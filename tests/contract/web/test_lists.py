@@ -123,7 +123,7 @@ def test_the_table_says_who_advertises_and_its_tabs_add_up(site: Site) -> None:
         "2 of the 4 read so far advertise now. For 1 of them, somebody else pays ."
     )
     assert words(page, ".tabs") == (
-        "All 7 Active 2 Somebody else pays 1 To review 1 New ads 2"
+        "All 7 Active 2 Somebody else pays 1 Not reviewed 1 New ads 2"
         " Quiet 1 No ads 1 Failed 1 Not read yet 2"
     )
     assert "5 of 7 domains read" not in words(page)

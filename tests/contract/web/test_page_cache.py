@@ -9,7 +9,7 @@ from sqlalchemy import text
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.verdicts import Verdict
 from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
-from tests.support.site import ADA, ADDRESS, ADVERTISER, BOB, DOMAIN, NOW, a_fetch, an_ad
+from tests.support.site import ADA, ADDRESS, ADVERTISER, BOB, DOMAIN, NOW, OPERATOR, a_fetch, an_ad
 from web.domain_page.cache import VersionedCache
 from web.domain_page.render import render_page
 from web.domain_page.selection import selection_from
@@ -28,8 +28,8 @@ def test_every_change_shows_at_the_next_view(site):
         "2 ads</h2>": lambda: walk(site.engine, lease, [page(ad(2))]),
         "pays for other.example": lambda: fetched(site.engine, ad(9), domain=OTHER.name),
         "<bdi>AR01": lambda: site.run("UPDATE advertisers SET name = NULL, hidden = true"),
-        "Somebody else": lambda: verdicts.set(DOMAIN, "AR01", Verdict.OTHER, ADA.id),
-        "Unknown</td>": lambda: verdicts.remove(DOMAIN, "AR01", ADA.id),
+        "Somebody else": lambda: verdicts.set(DOMAIN, "AR01", Verdict.OTHER, OPERATOR.id),
+        "Not reviewed</td>": lambda: verdicts.remove(DOMAIN, "AR01", OPERATOR.id),
         "was stopped": lambda: site.services.fetches.cancel(lease.job.task["fetch"]),
         "7 ads are still": lambda: site.run(
             "INSERT INTO preview_backlog VALUES (:domain, 7, 7, 0, 2)", domain=DOMAIN.name

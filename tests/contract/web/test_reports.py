@@ -54,9 +54,12 @@ def brief(site, days=30, ago=0):
     return {"client": str(DOMAIN), "from": str(last - timedelta(days - 1)), "to": str(last)}
 
 
-def share(site, user=ADA, **period):
+def share(site, user=ADA, *, form=None, **period):
     author = site.signed_in(user)
-    assert send(author, f"{FORM}/links", FORM, **brief(site, **period)).status_code == 303
+    form = brief(site, **period) | (
+        {"rival": [str(RIVAL), "unread.example"]} if form is None else form
+    )
+    assert send(author, f"{FORM}/links", FORM, **form).status_code == 303
     return re.search(r"/reports/\w+", author.get(FORM).text)[0]
 
 
@@ -75,9 +78,12 @@ def test_it_says_who_pays_what_is_new_and_what_is_not_known(site):
     page = read(site, share(site))
 
     assert lines(page, ".lead") == [
-        f"4 ads led to {DOMAIN}, 3 of them new in this period. Somebody else paid for 1 ad."
+        (
+            f"4 ads led to {DOMAIN}, 3 of them new in this period."
+            " That is 2 more than in the 30 days before. Somebody else paid for 1 ad."
+        )
     ]
-    assert lines(page, ".bars tbody tr") == [f"{RIVAL} 6 6", f"{DOMAIN} 4 3"]
+    assert lines(page, ".bars tbody tr") == [f"{RIVAL} 6 6 +6", f"{DOMAIN} 4 3 +2"]
     reseller, owner = lines(page, "#payers tbody tr")
     assert reseller.startswith("<b>Summit</b> New Somebody else 1 1")
     assert owner.startswith(f"{NAME} Own account 3 2")
@@ -86,6 +92,53 @@ def test_it_says_who_pays_what_is_new_and_what_is_not_known(site):
     assert "Words known for 1 of 4 ads" in text
     assert "left out: 1 of 3 domains (unread.example)" in text
     assert not re.search(r"\b(ago|today|yesterday)\b", text)
+
+
+def test_it_names_no_rival_unless_one_is_ticked_and_says_so_first(site):
+    ada = site.signed_in()
+    assert "checked" not in BeautifulSoup(ada.get(FORM).text, "lxml").select_one(".rivals").decode()
+
+    for ticked, sentence in (([], "It names no rival."), ([str(RIVAL)], f"rivals: {RIVAL}.")):
+        preview = BeautifulSoup(send(ada, FORM, rival=ticked, **brief(site)).text, "lxml")
+        hidden = {one["name"]: one["value"] for one in preview.select(".naming input")[1:]}
+        page = read(site, share(site, form=hidden))
+
+        assert lines(preview, "#named")[0].endswith(sentence)
+        assert re.findall(r"Rival: (\S+)", page.text) == ticked
+        assert (str(RIVAL) in page.text, "unread" in page.text) == (bool(ticked), False)
+
+
+def test_sender_and_comment_stay_text(site):
+    form = {"sender": " <b>Fir\0</b>\n& Co\u202e", "comment": "<script>{{7*7}}\r\n100% %(x)s"}
+
+    page = read(site, share(site, form=form))
+
+    assert lines(page, ".sender") == ["Prepared by <b>Fir</b> & Co"]
+    assert page.select_one(".comment").text == "<script>{{7*7}}\n100% %(x)s"
+    assert not page.select("script, .sender b")
+    assert read(site, share(site, form={"comment": "x\r\n" * 1000})).select_one(".comment")
+
+
+def test_older_ads_are_the_longest_running(site):
+    ads = {
+        age: an_ad(n, first_shown=NOW - timedelta(age))
+        for n, age in enumerate((35, 900, 40, 300, 33, 60), 1)
+    }
+    site.store(a_fetch(found=6), ads=list(ads.values()))
+    site.run("DELETE FROM ad_content")
+    for age, one in ads.items():
+        site.say(one, headline=f"{age} days", description="x" * (age % 97))
+
+    page = read(site, share(site))
+
+    assert lines(page, "#continuing .headline") == ["900 days", "300 days", "60 days", "40 days"]
+
+
+def test_no_change_is_claimed_against_a_time_that_the_archive_had_dropped(site):
+    page = read(site, share(site, days=300))
+
+    assert lines(page, ".client .num")[2] == "–"
+    assert "days before" not in page.text
 
 
 def test_its_figures_are_those_of_the_domain_page(site):
@@ -99,7 +152,7 @@ def test_its_figures_are_those_of_the_domain_page(site):
 def test_a_past_period_has_nothing_that_began_later(site):
     page = read(site, share(site, days=20, ago=40))
 
-    assert lines(page, ".bars tbody tr") == [f"{DOMAIN} 2 1", f"{RIVAL} 0 0"]
+    assert lines(page, ".bars tbody tr") == [f"{DOMAIN} 2 1 +1", f"{RIVAL} 0 0 0"]
     assert "Summit" not in page.text
     assert "Words known for 0 of 2 ads" in page.text
 
@@ -176,11 +229,16 @@ def test_a_link_that_has_ended_says_so(site, end):
     assert str(DOMAIN) not in response.text
 
 
-def test_a_wrong_client_or_period_is_explained(site):
+def test_a_wrong_choice_is_explained(site):
     ada = site.signed_in()
     for wrong, reason in (
         ({"client": str(OUTSIDE)}, "not in this list"),
         ({"client": ""}, "domain"),
+        ({"rival": str(OUTSIDE)}, "not in this list"),
+        ({"rivals": "fir..example"}, "domain"),
+        ({"rivals": " ".join(f"a{n}.example" for n in range(200))}, "at most 199 rivals"),
+        ({"sender": "x" * 101}, "name has 101 characters, but at most 100 fit"),
+        ({"comment": "語" * 2001}, "comment has 2,001 characters, but at most 2,000 fit"),
         ({"from": "\0"}, "Enter both dates"),
         ({"to": "2024-01-01"}, "ends before it begins"),
         ({"to": "9999-12-31"}, "must end by"),
@@ -188,24 +246,29 @@ def test_a_wrong_client_or_period_is_explained(site):
         (brief(site, days=367), "at most 366 days"),
     ):
         form = brief(site) | wrong
-        page = BeautifulSoup(ada.get(FORM, query_string=form).text, "lxml")
+        page = BeautifulSoup(send(ada, FORM, **form).text, "lxml")
+        assert page.select_one("[name=comment]").text == form.get("comment", "")
         assert reason in page.select_one("[role=alert]").text
         assert reason in send(ada, f"{FORM}/links", FORM, **form).text
     assert not site.run("SELECT FROM reports")
     assert send(ada, f"{FORM}/links/{10**30}/revoke", FORM).status_code == 303
 
 
-def test_a_list_of_thousands_gives_a_short_report(site):
+def test_an_earlier_link_keeps_its_thousands_of_domains_in_a_short_report(site):
     site.run("INSERT INTO list_domains SELECT 5, n || '.example' FROM generate_series(1, 3000) n")
     site.run(
         "INSERT INTO domains (domain, checked_at, ads)"
         " SELECT n || '.example', now(), n FROM generate_series(1, 2000) n"
     )
 
-    page = read(site, share(site))
+    link = share(site)
+    site.run("UPDATE reports SET rivals = NULL")  # as an earlier release stored it
+    site.services.lists.add(5, ADA.id, [OUTSIDE])
+
+    page = read(site, link)
 
     assert (len(page.select(".bars tbody tr")), len(page.select(".further li"))) == (9, 191)
-    assert lines(page, ".client") == [f"{DOMAIN} 4 3"]
+    assert lines(page, ".client") == [f"{DOMAIN} 4 3 +2"]
     assert "compares 200 of 2,002 checked domains" in page.text
     assert "1,001 of 3,003 domains" in page.text
     assert "<option" not in site.signed_in().get(FORM).text
@@ -219,4 +282,4 @@ def test_a_link_survives_a_backup(site, empty_database_url, redis_url):
     restore(empty_database_url, io.BytesIO(file.getvalue()))
 
     with open_test_site(empty_database_url, redis_url) as restored:
-        assert lines(read(restored, link), ".client") == [f"{DOMAIN} 4 3"]
+        assert lines(read(restored, link), ".client") == [f"{DOMAIN} 4 3 +2"]

@@ -5,6 +5,7 @@ from dataclasses import replace
 from datetime import timedelta
 from io import StringIO
 from itertools import product
+from secrets import token_hex
 
 import pytest
 from bs4 import BeautifulSoup
@@ -13,10 +14,23 @@ from ppcfetch.following.choice import RowChoice, Sort, Tab, choose
 from ppcfetch.following.rows import read_list_rows
 from ppcfetch.following.summary import store_missing
 from ppcfetch.following.table import read_table, totals_of
+from ppcfetch.verdicts import Verdict
 from tests.contract.web.test_lists import words
 from tests.support.long_lists import store_long_list
 from tests.support.routes import store_list
-from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, OPERATOR, a_fetch, an_ad, send
+from tests.support.site import (
+    ADA,
+    ADDRESS,
+    ADVERTISER,
+    BOB,
+    DOMAIN,
+    NAME,
+    NOW,
+    OPERATOR,
+    a_fetch,
+    an_ad,
+    send,
+)
 
 DAY = timedelta(days=1)
 SUMMIT = "AR2"
@@ -46,24 +60,130 @@ def test_an_advertiser_who_vouches_for_itself_is_still_announced(site, ada):
     assert "1 advertiser to review" in words(ada.get("/lists/5/review"))
     for browser in (ada, site.visitor()):
         assert "another advertiser has been paying" in words(browser.get(ADDRESS))
-        assert "not confirmed" in words(browser.get(ADDRESS))
+        assert "Partner" not in words(browser.get(ADDRESS), "tbody")
     assert "another advertiser" not in words(site.signed_in(BOB).get(ADDRESS))
 
 
-def test_only_its_author_or_an_operator_changes_a_verdict_and_it_is_audited(site, ada):
+def test_my_verdict_counts_before_the_latest_operators_and_nobody_deletes_it(site, ada):
     seen = []
-    for user, verdict in ((ADA, "other"), (BOB, ""), (BOB, "own"), (OPERATOR, "own")):
+    for user, verdict in (
+        (BOB, "other"),
+        (OPERATOR, "partner"),
+        (ADA, "other"),
+        (OPERATOR, "own"),
+        (BOB, ""),
+        (OPERATOR, ""),
+    ):
         says(site, user, verdict)
-        seen.append("Somebody else" in words(ada.get("/lists/5"), "tbody"))
+        seen.append((account_for(site, ADA), account_for(site, None)))
 
-    assert seen == [True, True, True, False]
-    assert lines(ada)[0]["unreviewed"] == "0"
-    assert site.run("SELECT who, action, reason FROM audit ORDER BY id") == [
-        ("user 7", "set verdict", "AR2: other"),
-        ("user 8", "set verdict", "AR2: own"),
-        ("user 9", "remove verdict", "AR2: other, set by user 7"),
-        ("user 9", "set verdict", "AR2: own"),
+    assert seen == [
+        (None, None),
+        ("partner", "partner"),
+        ("other", "partner"),
+        ("other", "own"),
+        ("other", "own"),
+        ("other", None),
     ]
+    assert site.run("SELECT who, action, reason FROM audit ORDER BY id")[2:] == [
+        ("user 7", "set verdict", "AR2: other"),
+        ("user 9", "remove verdict", "AR2: partner, set by user 9"),
+        ("user 9", "set verdict", "AR2: own"),
+        ("user 8", "remove verdict", "AR2: other, set by user 8"),
+        ("user 9", "remove verdict", "AR2: own, set by user 9"),
+    ]
+
+
+def account_for(site, user):
+    key = user and site.services.keys.create(user.id, token_hex(4), may_request=False)
+    headers = {"Authorization": f"Bearer {key}"} if key else {}
+    advertisers = (
+        site.visitor().get(f"/api/v1/domains/{DOMAIN}", headers=headers).json["advertisers"]
+    )
+    return next(one["account"] for one in advertisers if one["advertiser_id"] == SUMMIT)
+
+
+def test_of_two_operators_the_one_who_spoke_last_counts(site, ada):
+    site.run("UPDATE users SET operator = true WHERE id = :id", id=BOB.id)
+    seen = []
+    for user, verdict in ((BOB, "other"), (OPERATOR, "own"), (BOB, "other")):
+        says(site, user, verdict)
+        seen.append(account_for(site, ADA))
+
+    assert seen == ["other", "own", "other"]
+
+
+def test_an_operator_reviews_for_everybody_also_in_a_brand_alert(site, ada):
+    site.services.alerts.save(OPERATOR.id, DOMAIN, "Bluebird", {SUMMIT: Verdict.PARTNER})
+
+    assert account_for(site, ADA) == "partner"
+
+
+def test_another_users_warning_is_a_hint_in_review_and_changes_no_figure(site, ada):
+    says(site, ADA, "partner")
+    store_missing(site.engine)
+    before = lines(ada), words(ada.get(ADDRESS), ".glance")
+
+    site.services.verdicts.set(DOMAIN, ADVERTISER, Verdict.OTHER, BOB.id)
+
+    assert (lines(ada), words(ada.get(ADDRESS), ".glance")) == before
+    assert "Review hints from other users" in words(ada.get("/lists/5"))
+    for path in ("/lists/5/review", ADDRESS, f"{ADDRESS}/verdicts/{ADVERTISER}"):
+        assert "Another user marked it “Somebody else”" in words(ada.get(path))
+    assert "Somebody else" not in site.visitor().get(ADDRESS).text
+    site.services.verdicts.set(DOMAIN, ADVERTISER, Verdict.OWN, ADA.id)
+    assert "Review hints" not in words(ada.get("/lists/5"))
+    assert "0 advertisers to review" in words(ada.get("/lists/5/review"))
+
+
+@pytest.mark.parametrize("path", [ADDRESS, "/lists/5/review"])
+def test_an_owner_with_an_unlike_name_is_one_click(site, path):
+    parent = {"advertiser_id": SUMMIT, "advertiser_name": "Tern Holdings"}
+    site.store(a_fetch(), ads=[an_ad(1, first_shown=NOW - 800 * DAY, **parent)], count=1)
+    store_list(site, DOMAIN.name)
+    ada = site.signed_in()
+    page = ada.get(path)
+    button = BeautifulSoup(page.text, "lxml").select_one("button.accept")
+    form = button.find_parent("form")
+    fields = {one["name"]: one["value"] for one in (*form.select("[type=hidden]"), button)}
+
+    ada.post(form["action"], data=fields)
+
+    assert "100% of the ads, for 2 years; pays for no other domain here" in words(page)
+    assert account_for(site, ADA) == "own"
+
+
+def test_an_impostor_is_neither_own_nor_ticked_and_equal_names_are_told_apart(site):
+    twin, helpline = f"AR{4711:020}", f"AR{3:020}"
+    ads = [
+        an_ad(1, first_shown=NOW - 400 * DAY),
+        an_ad(2, advertiser_id=twin, advertiser_name=f"{NAME.upper()}\u200b."),
+        an_ad(3, advertiser_id=helpline, advertiser_name="Bluebird Outdoor Refund Helpline LLC"),
+    ]
+    site.store(a_fetch(), ads=ads, count=3, advertisers=3)
+    store_list(site, DOMAIN.name)
+    ada = site.signed_in()
+
+    [line] = lines(ada)
+    form = BeautifulSoup(ada.get(f"/brands/{DOMAIN}").text, "lxml")
+
+    assert (line["payer_id"], line["unreviewed_ids"]) == (helpline, f"{twin}; {helpline}")
+    assert [one["value"] for one in form.select("[name=allowed][checked]")] == [ADVERTISER]
+    for path in (
+        *(ADDRESS, f"{ADDRESS}/ads", f"{ADDRESS}/verdicts/{twin}", f"/brands/{DOMAIN}"),
+        *("/lists/5", "/lists/5/review", f"/lists/5/report?client={DOMAIN}", "/search?q=outdoor"),
+    ):
+        assert "(ID …004711)" in ada.get(path).text, path
+    assert f"{NAME} (ID …456001) Own account" in words(ada.get(ADDRESS))
+
+
+def test_sharing_says_who_will_see_the_list_before_it_acts(site, ada):
+    page = BeautifulSoup(ada.get("/lists/5").text, "lxml")
+
+    section = page.select_one("[name=shared]").find_parent("section").text
+
+    assert "everybody who signs in here sees its name and all its domains" in section
+    assert "Anybody can create an account" in section
 
 
 def test_a_page_of_advertisers_takes_one_verdict(site):
@@ -71,13 +191,14 @@ def test_a_page_of_advertisers_takes_one_verdict(site):
     ada = site.signed_in()
     before = sum(int(line["unreviewed"] or 0) for line in lines(ada))
     page = BeautifulSoup(ada.get("/lists/5/review?select=all").text, "lxml")
+    doubted = page.text.count("It counts as “Own account” so far")
     selected = [box["value"] for box in page.select("input[checked]")]
 
     send(ada, "/lists/5/verdicts", "/lists/5", advertiser=selected, verdict="partner")
 
-    assert page.h1.text == f"{before} advertisers to review"
+    assert page.h1.text == f"{before + doubted} advertisers to review"
     assert "100 verdicts were saved" in ada.get("/lists/5/review").text
-    assert f"Review {before - 100} unknown" in words(ada.get("/lists/5"))
+    assert f"Review {before + doubted - 100} advertisers" in words(ada.get("/lists/5"))
 
 
 @pytest.mark.parametrize(

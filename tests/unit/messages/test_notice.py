@@ -41,7 +41,7 @@ def said(*every: DomainNews) -> Notice:
         ),
         (
             news(newcomers=[payer("Shop Ltd", Verdict.OWN)]),
-            "Since Wednesday, another account, probably its own, has been paying",
+            "Since Wednesday, a new account, counted as its own, has been paying",
         ),
         (news(new=3), "3 new ads for shop.example."),
         (news(gone=[payer("Eve")]), "Eve has gone quiet on shop.example."),

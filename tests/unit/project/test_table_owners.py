@@ -1,15 +1,21 @@
-"""Only `following` names its tables, so that each rule about them is written once."""
+"""Only `following` and `verdicts` name their tables, so that each rule is written once."""
 
 import re
 
+import pytest
+
 from tests.support.source import ROOT
 
-TABLES = "lists|list_domains|list_watches|watches|watched_domains|visits|verdicts"
-NAMED = re.compile(rf"\b(?:FROM|JOIN|INTO|UPDATE|TABLE|USING)\s+(?:\w+,\s*)*(?:{TABLES})\b")
+OWNERS = {
+    "ppcfetch/following": "lists|list_domains|list_watches|watches|watched_domains|visits",
+    "ppcfetch/verdicts": "verdicts",
+}
 
 
-def test_only_following_names_its_tables():
+@pytest.mark.parametrize(("owner", "tables"), OWNERS.items())
+def test_only_their_subject_names_these_tables(owner, tables):
+    named = re.compile(rf"\b(?:FROM|JOIN|INTO|UPDATE|TABLE|USING)\s+(?:\w+,\s*)*(?:{tables})\b")
     files = [file for top in ("ppcfetch", "web", "workers") for file in (ROOT / top).rglob("*.py")]
-    naming = [file.relative_to(ROOT) for file in files if NAMED.search(file.read_text("utf-8"))]
+    naming = [file.relative_to(ROOT) for file in files if named.search(file.read_text("utf-8"))]
 
-    assert {file.parent.as_posix() for file in naming} == {"ppcfetch/following"}
+    assert {file.parent.as_posix() for file in naming} == {owner}

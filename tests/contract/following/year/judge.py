@@ -11,6 +11,12 @@ from tests.contract.following.year.model import BRAND, DOMAINS, RECENT, target_o
 
 KEPT_DAYS = 60
 """How long checks and jobs are kept."""
+WORDS = {
+    "own": "Own account",
+    "partner": "Partner",
+    "other": "Somebody else",
+    "unknown": "Not reviewed",
+}
 
 
 def expect(promise, found, wanted):
@@ -116,6 +122,39 @@ def judge_alert(model, who, person):
         expect("an alert finds each ad once", {one["name"]: one["ads"] for one in answer}, wanted)
         page = html.fromstring(person.get(f"/brands/{BRAND}?review={review}").text)
         expect("the page has the findings", set(page.xpath("//th//bdi/text()")), set(wanted))
+
+
+def judge_report(model, path, visitor):
+    """What a client reads: the chosen domains, with the verdicts that count for the author."""
+    link, response = model.links.get(path), visitor.get(path)
+    is_open = link is not None and link.who not in model.disabled
+    expect("a link lasts as promised", response.status_code, 200 if is_open else 404)
+    named = {name for name in DOMAINS if name in response.text}
+    expect("a report names the chosen domains", named, model.named_by(link) if is_open else set())
+    for row in html.fromstring(response.text).xpath("//*[@id='payers']//tbody/tr"):
+        account = model.account(link.who, link.client, row.findtext(".//bdi"))
+        expect("a report has its author's verdicts", row[1].text_content().strip(), WORDS[account])
+
+
+def statements(model, people, visitor):
+    """Return what people read about who pays: reports, headlines, figures and lists."""
+
+    def read(browser, path, parts):
+        return [one.text_content() for one in html.fromstring(browser.get(path).text).xpath(parts)]
+
+    report = "//article/*[not(@id='basis')]"
+    headline = "//*[@class='lead' or @class='big' or @class='warn'] | //*[@data-keep='payers']"
+    ada = visitor if "ada" in model.disabled else people["ada"]
+    return [
+        *(read(visitor, path, report) for path in model.links),
+        *(read(browser, f"/domains/{BRAND}", headline) for browser in (ada, visitor)),
+        *(ada.get(f"/lists/{key}/domains.csv").text for key in _seen_by(model, "ada")[:1]),
+    ]
+
+
+def _seen_by(model, who):
+    lists = () if who in model.disabled else model.lists.items()
+    return [key for key, one in lists if one.is_visible_to(who)]
 
 
 def judge_command(model, product):

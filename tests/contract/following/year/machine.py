@@ -1,5 +1,6 @@
 """What can happen in a year. Each step is done to the product and to the model."""
 
+import re
 import sys
 from collections import Counter
 from dataclasses import replace
@@ -21,7 +22,8 @@ from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.postgres.kinds import put
 from tests.contract.following.year import judge
 from tests.contract.following.year.alert import Alert
-from tests.contract.following.year.installation import DAY, PAGES_PER_DAY, Person
+from tests.contract.following.year.hostile import make_mischief
+from tests.contract.following.year.installation import BEGINNING, DAY, PAGES_PER_DAY, Person
 from tests.contract.following.year.judge import KEPT_DAYS, expect
 from tests.contract.following.year.model import (
     ADVERTISERS,
@@ -33,6 +35,7 @@ from tests.contract.following.year.model import (
     TARGETS,
     Archive,
     Domain,
+    Link,
     List,
     Model,
     Subscription,
@@ -42,6 +45,7 @@ from tests.contract.following.year.model import (
 
 FATES = ("finishes", "finishes", "finishes", "fails", "stops halfway", "waits")
 DAYS = (1, 2, 7, 20, 45)
+MOST_LINKS = 2
 
 people = st.sampled_from(PEOPLE)
 users = st.sampled_from(PEOPLE[:2])
@@ -68,7 +72,7 @@ UNION ALL SELECT 'waiting job' FROM jobs WHERE state = 'queued'
 
 
 class Year(RuleBasedStateMachine):
-    """Three people, one of them an operator, four domains and their advertisers."""
+    """Two users, an operator, a hostile account, four domains and their advertisers."""
 
     def __init__(self, product, seed):
         super().__init__()
@@ -76,6 +80,7 @@ class Year(RuleBasedStateMachine):
         self.may_restore = seed % 50 == 1  # it takes longer than the rest of a year
         self.chance = Random(seed)
         self.people, self.leases, self.words = {}, {}, {}
+        self.all_links = []
 
     @initialize(names=some_domains, rhythm=rhythms, daily=st.booleans(), fates=fates)
     def ada_shares_a_list_with_bob(self, names, rhythm, daily, fates):
@@ -93,6 +98,10 @@ class Year(RuleBasedStateMachine):
             self.alert_is_saved("ada", ("Alder",))
             self.advertiser_is_watched_or_not("ada", STRANGERS[0])
         self.checks_run(fates)
+        self.link_is_made(
+            "ada", 0, self.chance.randrange(2), DOMAINS[self.chance.randrange(3) :: 2]
+        )
+        self.hostile_account_acts(("other",) * len(DOMAINS))
 
     # The archive and the workers
 
@@ -305,6 +314,48 @@ class Year(RuleBasedStateMachine):
         for place, kept in enumerate(list(self.model.lists.values())[:1]):
             self.list_is_read(kept.owner, place)
 
+    # Reports, and somebody who wants to change them
+
+    @with_lists
+    @rule(who=users, pick=picks, place=picks, rivals=some_domains)
+    def link_is_made(self, who, pick, place, rivals):
+        list_id, kept = self._pick(pick)
+        client, today = (
+            sorted(kept.domains or DOMAINS)[place % (len(kept.domains) or 1)],
+            self.model.today,
+        )
+        rivals = set(rivals) & set(kept.domains)
+        form = {"client": client, "rival": sorted(rivals)}
+        form |= {
+            "from": f"{BEGINNING + (today - 29) * DAY:%F}",
+            "to": f"{BEGINNING + today * DAY:%F}",
+        }
+        may, page = kept.is_visible_to(who) and client in kept.domains, f"/lists/{list_id}/report"
+        if len(self.model.links) < MOST_LINKS and self._post(who, f"{page}/links", may=may, **form):
+            path = re.search(r"/reports/\w+", self.people[who].get(page).text)[0]
+            self.model.links[path] = Link(who, list_id, client, rivals, self.model.moment())
+            self.all_links.append(path)
+            self.reports_are_read()
+
+    @invariant()
+    def links_end_for_good(self):
+        links = self.model.links
+        self.model.links = {path: one for path, one in links.items() if self.model.named_by(one)}
+
+    @rule()
+    def reports_are_read(self):
+        for path in self.all_links:
+            judge.judge_report(self.model, path, self.product.site.visitor())
+
+    @rule(said=st.tuples(*[verdicts] * len(DOMAINS)))
+    def hostile_account_acts(self, said):
+        """The model never hears of it, so every later message is judged as without it."""
+        visitor = self.product.site.visitor()
+        before = judge.statements(self.model, self.people, visitor)
+        for _step in make_mischief(self.product, self.model, said):
+            after = judge.statements(self.model, self.people, visitor)
+            expect("a hostile account changes nothing for others", after, before)
+
     # Advertisers and brand alerts
 
     @rule(who=people, name=st.sampled_from(STRANGERS))
@@ -454,6 +505,7 @@ class Year(RuleBasedStateMachine):
         if self.may_restore:
             self.backup_is_restored()
         self.retention_runs()
+        self.reports_are_read()
         for who in self.model.alerts.keys() - self.model.disabled:
             judge.judge_alert(self.model, who, self.people[who])
         looks = (

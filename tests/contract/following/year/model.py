@@ -162,6 +162,17 @@ class Subscription:
     is_first: bool = True
 
 
+@dataclass
+class Link:
+    """A secret link to a report."""
+
+    who: str
+    list_id: int
+    client: str
+    rivals: set[str]
+    made: int
+
+
 class Model:
     """People and what they follow."""
 
@@ -177,6 +188,8 @@ class Model:
         self.lists: dict[int, List] = {}
         self.watches = {who: {} for who in PEOPLE}
         self.subscriptions: dict[str, Subscription] = {}
+        self.links: dict[str, Link] = {}
+        """By path."""
         self.disabled = set()
         self.verdicts = {}
         """By domain and advertiser, then by author."""
@@ -251,25 +264,28 @@ class Model:
 
     def judge(self, who, domain, advertiser, verdict):
         said = self.verdicts.setdefault((domain, advertiser), {})
-        for author in list(said):
-            if author == who or (who == OPERATOR and said[author] != verdict):
-                del said[author]
+        said.pop(who, None)
         if verdict:
             said[who] = verdict
 
     def account(self, who, domain, advertiser):
-        """Return whose account an advertiser is for a person's alerts."""
+        """Return whose account an advertiser is for a person. Owners are there first."""
         said = self.verdicts.get((domain, advertiser), {})
         by_name = "own" if advertiser == owner_of(domain) else "unknown"
-        return (
-            said.get(who)
-            or said.get(OPERATOR)
-            or ("other" if "other" in said.values() else by_name)
-        )
+        return said.get(who) or said.get(OPERATOR) or by_name
 
     def paying_as(self, account, who, domain):
         paying = self.domains[domain].paying() if domain in DOMAINS else ()
         return {one for one in paying if self.account(who, domain, one) == account}
+
+    def named_by(self, link):
+        """Return the domains of a report; none if its link has ended."""
+        kept = self.lists.get(link.list_id)
+        listed = kept.domains if kept and kept.is_visible_to(link.who) else {}
+        named = {
+            name for name in (link.client, *link.rivals) if 0 < listed.get(name, 0) < link.made
+        }
+        return named if link.client in named else set()
 
     def delete_list(self, list_id):
         del self.lists[list_id]
@@ -284,6 +300,7 @@ class Model:
         }
         self.watches[who] = {}
         self.alerts.pop(who, None)
+        self.links = {path: one for path, one in self.links.items() if one.who != who}
         self.disabled.discard(who)
         for list_id, one in list(self.lists.items()):
             one.watchers.pop(who, None)

@@ -1,0 +1,124 @@
+"""How much a name is like a domain. Whole words are compared: Pineapple is no Apple."""
+
+import pickle
+from collections.abc import Iterator, Sequence
+from enum import IntEnum
+from functools import cache, lru_cache
+from pathlib import Path
+
+from babel import localedata
+from babel.core import get_global
+from babel.languages import get_official_languages
+from cleanco import prepare_default_terms
+
+from ppcfetch.domain_name import DomainName
+from ppcfetch.folding import fold
+from ppcfetch.words import LOCALE, plain
+
+MIN_LETTERS = 3
+"""A shorter name proves nothing."""
+MIN_SHARED = 4
+"""Letters of a first word that makes a name similar to a domain that begins or ends with it."""
+
+# What cleanco lacks: other scripts, a few countries, and forms that are written out.
+_MORE_FORMS = (
+    "株式会社 有限会社 合同会社 有限公司 有限责任公司 股份有限公司 주식회사 유한회사 тов ао зао "  # noqa: RUF001 - Cyrillic
+    "בע״מ ذ.م.م aktiebolag aktiengesellschaft anonim şirketi şti dmcc fz fzco fze jsc p.a. "
+    "pvt se ug haftungsbeschränkt tnhh"
+)
+_ARTICLES = "the and of das der die und el la las los le les l il lo de het"
+_REGIONS = (
+    "america anz apac benelux dach emea eu global iberia international korea latam nordic nordics "
+    "pacific uae uk us usa worldwide"
+)
+_SPELLED_OUT = str.maketrans({"&": " and ", "ä": "ae", "ö": "oe", "ü": "ue"})  # codespell:ignore
+
+
+class Likeness(IntEnum):
+    """How much a name is like a domain."""
+
+    NONE = 0
+    SIMILAR = 1
+    """It has the domain's name after other words, or shares a word with it."""
+    BEGINS = 2
+    """Other words follow the domain's name."""
+    SAME = 3
+    """Only legal forms, articles and places surround the domain's name."""
+
+
+@lru_cache(maxsize=10_000)
+def likeness(name: str | None, domain: DomainName) -> Likeness:
+    """Return how much a name is like a domain, with or without its ending."""
+    written = plain(name).lower()
+    label, whole = _joined(domain.unicode.partition(".")[0]), _joined(domain.unicode)
+    found = max(
+        _likeness(fold(spelling).split(), label, whole)
+        for spelling in (written, written.translate(_SPELLED_OUT))
+    )
+    return found if len(label) >= MIN_LETTERS else min(found, Likeness.SIMILAR)
+
+
+def _likeness(words: Sequence[str], label: str, whole: str) -> Likeness:
+    found = Likeness.NONE
+    for start, end in (*_runs(words, label), *_runs(words, whole)):
+        if not _are_neutral(words[:start]):
+            found = max(found, Likeness.SIMILAR)
+        elif _are_neutral(words[end:]):
+            return Likeness.SAME
+        else:
+            found = Likeness.BEGINS
+    first = next((word for word in words if len(word) >= MIN_SHARED), None)
+    if not found and first and (label.startswith(first) or label.endswith(first)):
+        return Likeness.SIMILAR
+    return found
+
+
+def _runs(words: Sequence[str], wanted: str) -> Iterator[tuple[int, int]]:
+    """Yield where consecutive words begin and end that spell a text."""
+    for start in range(len(words)):
+        spelled = ""
+        for end, word in enumerate(words[start:], start + 1):
+            spelled += word
+            if spelled == wanted:
+                yield start, end
+            if not wanted.startswith(spelled):
+                break
+
+
+def _are_neutral(words: Sequence[str]) -> bool:
+    """Return whether words are only legal forms, articles and places, such as B.V. or New York."""
+    ends = [0]
+    for end in range(1, len(words) + 1):
+        if any("".join(words[start:end]) in _neutral() for start in ends):
+            ends.append(end)
+    return ends[-1] == len(words)
+
+
+@cache
+def _neutral() -> frozenset[str]:
+    forms = (" ".join(words) for _count, words in prepare_default_terms())
+    cities = (zone.partition("/")[2] for zone in get_global("zone_territories") if _is_city(zone))
+    listed = f"{_MORE_FORMS} {_ARTICLES} {_REGIONS}".split()
+    english = LOCALE.territories.values()
+    return frozenset(map(_joined, (*forms, *listed, *cities, *english, *_native_countries())))
+
+
+def _is_city(zone: str) -> bool:
+    area, *places = zone.split("/")
+    return len(places) == 1 and area in {"Africa", "America", "Asia", "Australia", "Europe"}
+
+
+def _native_countries() -> Iterator[str]:
+    """Yield what countries call themselves. `Locale` would keep a megabyte of each language."""
+    spoken: dict[str, list[str]] = {}
+    for country in map(str, LOCALE.territories):
+        for language in get_official_languages(country, de_facto=True):
+            spoken.setdefault(language, []).append(country)
+    for language in filter(localedata.exists, spoken):
+        data = Path(localedata.resolve_locale_filename(language)).read_bytes()
+        names = pickle.loads(data).get("territories", {})  # noqa: S301 - a file of Babel
+        yield from filter(None, map(names.get, spoken[language]))
+
+
+def _joined(text: str) -> str:
+    return fold(text).replace(" ", "")

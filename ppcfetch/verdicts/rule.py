@@ -1,0 +1,145 @@
+"""The rule: the viewer's verdict, else an operator's, else what the evidence shows, else unknown.
+
+Anybody can choose a name and anybody may have a login, also the advertiser. So a name counts only
+together with the history of paying, and another user's verdict is no more than a hint in review.
+"""
+
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from enum import StrEnum
+
+from ppcfetch.verdicts.names import Likeness
+
+YEAR = timedelta(days=330)
+"""About a year: the archive drops older ads, so a steady payer may seem a little younger."""
+ESTABLISHED = timedelta(days=30)
+"""An account that has paid for so long is an established payer."""
+TOGETHER = timedelta(days=7)
+"""Accounts that began within this time came together."""
+SETTLED = timedelta(days=90)
+"""Until it has paid for so long, no newcomer is suggested as the owner."""
+AGENCY = 3
+"""Other domains from which on a large payer is more likely an agency than the owner."""
+LARGE = 0.1
+"""The share of a domain's ads that makes a payer large."""
+
+
+class Verdict(StrEnum):
+    """Whose account an advertiser is."""
+
+    OWN = "own"
+    """The owner of the domain pays."""
+    PARTNER = "partner"
+    """Somebody pays for the owner, such as an agency. Only a person can know."""
+    OTHER = "other"
+
+
+class Evidence(StrEnum):
+    """Why an advertiser's account is said to be whose."""
+
+    PERSON = "person"
+    NAME = "name"
+    """It has the name of the domain, and is no newcomer."""
+    MAIN_PAYER = "main payer"
+    """Its name begins like the domain, and it has long paid for most of the ads."""
+    OTHER_NAME = "other name"
+    """It has the name of another domain that it advertises, which decides nothing."""
+
+
+@dataclass(frozen=True, slots=True)
+class Said:
+    """The verdict of a person."""
+
+    verdict: Verdict
+    set_by: int
+    set_at: datetime
+
+
+@dataclass(frozen=True, slots=True)
+class Record:
+    """What the archive shows of an account on a domain. Time alone changes none of it."""
+
+    likeness: Likeness = Likeness.NONE
+    share: float = 0
+    """Of all stored ads to the domain."""
+    first_shown: datetime | None = None
+    last_shown: datetime | None = None
+    established_since: datetime | None = None
+    """When the domain's first established payer began."""
+    early_share: float = 0
+    """Of the ads that began over half a year before its last one. Read only if it `may_be_main`."""
+
+    @property
+    def paid_for(self) -> timedelta:
+        """The time from its first ad to its last."""
+        first, last = self.first_shown, self.last_shown
+        return last - first if first and last else timedelta()
+
+    @property
+    def is_newcomer(self) -> bool:
+        """Whether it came after an established payer, and has not paid for a year yet."""
+        if self.established_since is None or self.paid_for >= YEAR:
+            return False
+        return self.first_shown is None or self.first_shown > self.established_since + TOGETHER
+
+    @property
+    def has_most_ads(self) -> bool:
+        """Whether it pays for more ads than all others together."""
+        return self.share * 2 > 1
+
+    @property
+    def may_be_main(self) -> bool:
+        """Whether it is the own account, unless it has only lately flooded the domain with ads."""
+        return self.likeness is Likeness.BEGINS and self.has_most_ads and self.paid_for >= YEAR
+
+    @property
+    def proof(self) -> Evidence | None:
+        """What shows that it is the own account, if anything does."""
+        if self.likeness is Likeness.SAME and self.share and not self.is_newcomer:
+            return Evidence.NAME
+        return Evidence.MAIN_PAYER if self.may_be_main and self.early_share * 2 > 1 else None
+
+
+@dataclass(frozen=True, slots=True)
+class Account:
+    """An advertiser of a domain, as one viewer sees it."""
+
+    record: Record = Record()
+    said: Said | None = None
+    """The viewer's verdict, or else an operator's."""
+    is_flagged: bool = False
+    """Whether another user says that it is somebody else. Only for review."""
+
+    @property
+    def verdict(self) -> Verdict | None:
+        """Whose account it is; None if it is not reviewed."""
+        return whose(self.said.verdict if self.said else None, is_proven=bool(self.record.proof))
+
+    @property
+    def evidence(self) -> Evidence | None:
+        """What the verdict rests on."""
+        return Evidence.PERSON if self.said else self.record.proof
+
+    @property
+    def is_for_review(self) -> bool:
+        """Whether the viewer should look at it: nothing decides, or a user doubts the evidence."""
+        return self.said is None and (self.verdict is None or self.is_flagged)
+
+
+def whose(said: Verdict | None, *, is_proven: bool) -> Verdict | None:
+    """Return whose account it is, given the verdict that counts and whether it has a `proof`."""
+    return said or (Verdict.OWN if is_proven else None)
+
+
+def suggest(record: Record, other_domains: int) -> Verdict:
+    """Return the likeliest verdict, given how many other domains the account pays for."""
+    if record.proof:
+        return Verdict.OWN
+    if record.is_newcomer:
+        is_owner = record.likeness is Likeness.SAME and record.has_most_ads
+        return Verdict.OWN if is_owner and record.paid_for >= SETTLED else Verdict.OTHER
+    if record.share < LARGE:
+        return Verdict.OTHER
+    if record.likeness or (record.has_most_ads and other_domains < AGENCY):
+        return Verdict.OWN
+    return Verdict.PARTNER if record.has_most_ads or record.paid_for >= YEAR else Verdict.OTHER

@@ -1,0 +1,194 @@
+"""What people say about advertisers. Each person has their own verdict, and changes no other."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import replace
+from datetime import datetime
+
+from sqlalchemy import Connection, Engine, text
+
+from ppcfetch.audit import Action, OperatorAction, note
+from ppcfetch.database.engine import translated
+from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import NotFound
+from ppcfetch.verdicts.rule import Said, Verdict
+
+Key = tuple[str, str]
+"""A domain and the ID of an advertiser."""
+
+MARKED_OTHER = """
+SELECT domain, advertiser_id, set_by, set_at, by_operator FROM verdicts WHERE verdict = 'other'
+"""
+"""The advertisers that anybody has marked as somebody else, and for which domains."""
+OWN_VERDICTS = """
+SELECT domain, advertiser_id, verdict, set_at FROM verdicts
+WHERE set_by = :user ORDER BY domain, advertiser_id
+"""
+"""All that a person has said."""
+
+_IS_OPERATOR = text("SELECT operator FROM users WHERE id = :user")
+_ABOUT = "domain = :domain AND advertiser_id = :advertiser"
+_ADVERTISES = text(f"SELECT true FROM domain_advertisers WHERE {_ABOUT}")
+_REMOVE = text(f"""
+DELETE FROM verdicts WHERE {_ABOUT} AND verdict IS DISTINCT FROM :verdict
+    AND set_by = coalesce(CAST(:user AS bigint), set_by)
+RETURNING set_by, verdict
+""")
+# Of several operators the latest counts, so saying the same again matters for them.
+_SET = text("""
+INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_operator)
+VALUES (:domain, :advertiser, :verdict, :user, clock_timestamp(), :operator)
+ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
+    verdict = excluded.verdict, set_at = excluded.set_at, by_operator = excluded.by_operator
+WHERE (verdicts.verdict, verdicts.by_operator) <> (excluded.verdict, excluded.by_operator)
+    OR excluded.by_operator
+""")
+_UNMARK = text("""
+DELETE FROM verdicts WHERE advertiser_id = :advertiser AND verdict = 'other'
+RETURNING domain, set_by
+""")
+_OWN = text("SELECT * FROM verdicts WHERE domain = :domain AND set_by = :user")
+
+
+def seen_verdicts(condition: str) -> str:
+    """Return a query of the verdicts that count for `:viewer`: their own, else an operator's.
+
+    A null viewer is a visitor. `is_trusted` is always true.
+    """
+    return f"""
+    SELECT DISTINCT ON (domain, advertiser_id) domain, advertiser_id, verdict, set_by, set_at,
+        true AS is_trusted
+    FROM verdicts WHERE ({condition}) AND (by_operator OR set_by = CAST(:viewer AS bigint))
+    ORDER BY domain, advertiser_id, set_by = CAST(:viewer AS bigint) DESC, set_at DESC
+    """
+
+
+_SAID = text(seen_verdicts("domain = ANY(CAST(:domains AS text[]))"))
+_FLAGGED = text("""
+SELECT DISTINCT domain, advertiser_id FROM verdicts
+WHERE domain = ANY(CAST(:domains AS text[])) AND verdict = 'other' AND set_by <> :viewer
+""")
+
+
+def read_said(
+    connection: Connection, domains: Collection[str], viewer: int | None
+) -> Mapping[Key, Said]:
+    """Return the verdicts that count for a person on the advertisers of some domains."""
+    return {
+        (row.domain, row.advertiser_id): Said(Verdict(row.verdict), row.set_by, row.set_at)
+        for row in connection.execute(_SAID, {"domains": list(domains), "viewer": viewer})
+    }
+
+
+def read_flagged(connection: Connection, domains: Collection[str], viewer: int) -> frozenset[Key]:
+    """Return the advertisers of some domains that other people have marked as somebody else."""
+    rows = connection.execute(_FLAGGED, {"domains": list(domains), "viewer": viewer})
+    return frozenset((row.domain, row.advertiser_id) for row in rows)
+
+
+def own_verdicts(
+    connection: Connection, domain: DomainName, user_id: int
+) -> Mapping[str, tuple[Verdict, datetime]]:
+    """Return what a person has said about the advertisers of a domain, and when."""
+    rows = connection.execute(_OWN, {"domain": domain.name, "user": user_id})
+    return {row.advertiser_id: (Verdict(row.verdict), row.set_at) for row in rows}
+
+
+def own_verdict_sql(domain: str, advertiser: str, person: str) -> str:
+    """Return SQL for what a person has said about one advertiser, or null."""
+    return f"""(
+        SELECT verdict FROM verdicts
+        WHERE (verdicts.domain, verdicts.advertiser_id, set_by) = ({domain}, {advertiser}, {person})
+    )"""
+
+
+def change_own_verdicts(
+    connection: Connection, domain: DomainName, said: Mapping[str, Verdict | None], user_id: int
+) -> None:
+    """Store verdicts on advertisers, who need no ads to the domain; None removes one."""
+    before = {key: one[0] for key, one in own_verdicts(connection, domain, user_id).items()}
+    for advertiser_id, verdict in sorted(said.items()):
+        if verdict is not before.get(advertiser_id):
+            _store(connection, domain, advertiser_id, verdict=verdict, user_id=user_id)
+
+
+def unmark_advertiser(engine: Engine, advertiser_id: str, action: OperatorAction) -> int:
+    """Remove everybody's verdict "somebody else" on an advertiser; return how many.
+
+    Raises: NotFound.
+    """
+    with translated(), engine.begin() as connection:
+        removed = connection.execute(_UNMARK, {"advertiser": advertiser_id}).all()
+        for row in removed:
+            what = f"{advertiser_id}: other, set by user {row.set_by}"
+            done = replace(action, reason="; ".join(filter(None, (what, action.reason))))
+            note(connection, done, verdicts_target(DomainName(row.domain)))
+    if not removed:
+        raise NotFound(f"nobody has marked {advertiser_id} as somebody else")
+    return len(removed)
+
+
+def verdicts_target(domain: DomainName) -> str:
+    """Name the verdicts of a domain as the target of an audited action."""
+    return f"verdicts {domain.name}"
+
+
+def version_of(domain: str) -> str:
+    """Return SQL for a text that changes with the verdicts that a visitor sees on a domain."""
+    return f"""(
+        SELECT concat(count(*), ' ', sum(extract(epoch FROM set_at)))
+        FROM verdicts WHERE verdicts.domain = {domain} AND by_operator
+    )"""
+
+
+class PostgresVerdicts:
+    """Changes of verdicts. Each is audited."""
+
+    def __init__(self, engine: Engine) -> None:
+        self._engine = engine
+
+    def set(self, domain: DomainName, advertiser_id: str, verdict: Verdict, user_id: int) -> None:
+        """Store what a person says, in place of what they said before. Raises: NotFound."""
+        self.set_all([(domain, advertiser_id)], verdict, user_id)
+
+    def remove(self, domain: DomainName, advertiser_id: str, user_id: int | None = None) -> None:
+        """Forget what a person said. Without a person, forget what anybody said."""
+        with translated(), self._engine.begin() as connection:
+            _store(connection, domain, advertiser_id, verdict=None, user_id=user_id)
+
+    def set_all(
+        self, advertisers: Collection[tuple[DomainName, str]], verdict: Verdict, user_id: int
+    ) -> None:
+        """Store one verdict on advertisers of domains, all or none. Raises: NotFound."""
+        with translated(), self._engine.begin() as connection:
+            for domain, advertiser_id in sorted(advertisers, key=lambda one: (one[0].name, one[1])):
+                about = {"domain": domain.name, "advertiser": advertiser_id}
+                if not connection.scalar(_ADVERTISES, about):
+                    raise NotFound(f"{advertiser_id} has no ads for {domain} here")
+                _store(connection, domain, advertiser_id, verdict=verdict, user_id=user_id)
+
+
+def _store(
+    connection: Connection,
+    domain: DomainName,
+    advertiser_id: str,
+    *,
+    verdict: Verdict | None,
+    user_id: int | None,
+) -> None:
+    values = {
+        "domain": domain.name,
+        "advertiser": advertiser_id,
+        "verdict": verdict and verdict.value,
+        "user": user_id,
+        "operator": bool(connection.scalar(_IS_OPERATOR, {"user": user_id})),
+    }
+    changes = [
+        (Action.REMOVE_VERDICT, f"{row.verdict}, set by user {row.set_by}")
+        for row in connection.execute(_REMOVE, values)
+    ]
+    if verdict and connection.execute(_SET, values).rowcount:
+        changes.append((Action.SET_VERDICT, verdict.value))
+    who = "a program" if user_id is None else f"user {user_id}"
+    for action, what in changes:
+        done = OperatorAction(who, action, f"{advertiser_id}: {what}")
+        note(connection, done, verdicts_target(domain))

@@ -1,0 +1,26 @@
+"""Somebody who registers only to change what others read."""
+
+from ppcfetch.accounts.users import EmailAddress
+from ppcfetch.domain_name import DomainName
+from tests.contract.following.year.installation import Person
+from tests.contract.following.year.judge import expect
+from tests.contract.following.year.model import DOMAINS, id_of
+
+
+def make_mischief(product, model, said):
+    """Mark, share and delete. Yield whenever others should look."""
+    services, mallory = product.site.services, Person(product.site, "mallory", operator=False)
+    for name, verdict in zip(DOMAINS, said, strict=True):
+        for advertiser in sorted(model.domains[name].paying()):
+            form = {"advertiser": id_of(advertiser), "verdict": verdict}
+            status = mallory.post(f"/domains/{name}/verdicts", **form).status_code
+            expect("anybody may give a verdict", status, 303)
+    own = services.lists.create(mallory.id, "Bait", list(map(DomainName, DOMAINS)))
+    mallory.post(f"/lists/{own}/change", shared="yes")
+    for link in product.run("SELECT id, list_id FROM reports"):
+        mallory.post(f"/lists/{link.list_id}/report/links/{link.id}/revoke")
+        mallory.post(f"/lists/{link.list_id}/delete")
+    yield
+    mallory.post(f"/lists/{own}/delete")
+    services.delete_user(EmailAddress.parse(mallory.email))
+    yield
