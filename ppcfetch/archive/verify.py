@@ -346,7 +346,9 @@ def _advertiser(session: Session) -> Verdict:
     found = session.ask(Lane.SEARCHES, session.archive.advertiser, session.ads[0].advertiser_id)
     if found is None:
         return False, "an unknown ID"
-    return bool(found.name), "a name" if found.name else "no name"
+    if not found.name:
+        return False, "no name"
+    return bool(found.legal_name), "both" if found.legal_name else "no legal name"
 
 
 def _suggested_names(session: Session) -> Verdict:
@@ -446,7 +448,13 @@ LINES = (
         _by_advertiser,
         "advertisers cannot be checked",
     ),
-    _Line("advertiser", "an advertiser's ID", "a name", _advertiser, "known IDs seem unknown"),
+    _Line(
+        "advertiser",
+        "an advertiser's ID",
+        "name and legal name",
+        _advertiser,
+        "known IDs seem unknown or unverified",
+    ),
     _Line(
         "names",
         "an advertiser's name",

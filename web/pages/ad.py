@@ -79,6 +79,7 @@ def ad(advertiser_id: str, creative_id: str) -> str:
         citation=citation_of(page),
         outside=archive_ad(advertiser_id, creative_id),
         places=_places(page.details),
+        seen_on=[name for one, name in PLATFORMS.items() if stored.content.was_shown_in(one)],
         platforms=_platforms(page.details),
         included=_audience(page.details, excluded=False),
         excluded=_audience(page.details, excluded=True),

@@ -6,9 +6,10 @@ from dataclasses import dataclass
 from flask import render_template
 
 from ppcfetch.catalogue.pages.check import CheckPage, Found, read_check
+from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
-from ppcfetch.catalogue.words import SHRUNK, count_ads, count_pages
+from ppcfetch.catalogue.words import POLITICAL, SHRUNK, count_ads, count_pages
 from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState
 from ppcfetch.words import _, day, duration, plural, shown_day
 from web.domain_page.freshness import describe_total
@@ -53,6 +54,7 @@ def fetch(domain: str, fetch_id: int) -> str:
     page = services().catalogue.read(read_check, name, min(fetch_id, MAX_FETCH_ID))
     found, user = page.fetch, current_user()
     is_own = user is not None and found.is_requested_by(user.id)
+    profile = services().catalogue.read(read_profiles, [name.name]).get(name.name)
     return render_template(
         "fetch.html",
         fetch=found,
@@ -61,6 +63,7 @@ def fetch(domain: str, fetch_id: int) -> str:
         title=services().catalogue.read(read_titles, [name])[name],
         searched=name.unicode,
         outcome=_outcome(page),
+        not_covered=POLITICAL if profile and profile.is_political else None,
         reason=_("Requested by you") if is_own else REASONS[found.reason],
         read=_read(found),
         total=describe_total(found.total, found),

@@ -101,6 +101,7 @@ def test_a_political_advertiser_is_never_said_to_have_no_ads(site, ads):
     api = f"/api/v1/advertisers/{ADVERTISER}"
     assert site.visitor().get(api).json["is_political"] is True
     assert site.visitor().get(f"{api}/checks/41").json["is_political"] is True
+    assert "not covered" in words(site, f"/advertisers/{ADVERTISER}/fetches/41")
     assert page.count("political ads are not covered") == 1
     assert "no ads" not in page.lower().replace("no ads match these filters", "")
 
@@ -156,6 +157,7 @@ def test_the_api_and_all_files_give_the_same_details(site, is_known):
 
     expected = KNOWN if is_known else dict.fromkeys(KNOWN)
     assert [{name: one[name] for name in KNOWN} for one in objects] == [expected] * 3
+    assert ("Seen on Google Search, YouTube" in words(site, PAGE)) == is_known
     assert all(advertiser[name] == expected[name] for name in ("legal_name", "is_verified"))
     for file in (get(f"{ADDRESS}/ads.csv").data, evidence):
         last = [row[-len(KNOWN) :] for row in csv.reader(StringIO(file.decode()))]
