@@ -70,6 +70,8 @@ class Finding:
     """Whose account an advertiser is for the brand's domain. Only `review` silences the alert."""
     twin_name: str | None = None
     """Its name with a part of its ID, if another advertiser has the same."""
+    is_political: bool = False
+    """Whether it is a political advertiser, whose political ads no check finds."""
 
 
 SUSPECT = "('unknown', 'other')"
@@ -107,6 +109,7 @@ QUOTE = "jsonb_build_array(creative_id, word, quote, from_picture)"
 
 _PAGE = text(f"""
 SELECT finding.*, checked_at, coalesce(domains.ads, 0) AS stored_ads,
+    (SELECT political FROM advertisers WHERE advertiser_id = target) IS true AS is_political,
     attempted_at > coalesce(checked_at, '-infinity') AS is_failing,
     (SELECT count(*) FROM {ITS_ADS}) AS ads,
     ARRAY(
@@ -179,6 +182,7 @@ def _finding(row: Row[Any]) -> Finding:
         quotes=[Quote(*one) for one in row.quotes],
         payers={advertiser: plain(name) or advertiser for advertiser, name in row.payers},
         stored_ads=row.stored_ads,
+        is_political=row.is_political,
         checked_at=row.checked_at,
         is_failing=bool(row.is_failing),
         check_every=row.check_every,

@@ -15,6 +15,11 @@ from ppcfetch.suggestions.forgetting import hide_suggested
 # Waits for all who are writing names, and has later ones wait: see `hidden_pattern`.
 _LOCK = text("SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.hidden names', 0))")
 _SET = text("UPDATE advertisers SET hidden = :hidden WHERE advertiser_id = :advertiser")
+# So that the legal name comes back as soon as the name does.
+_FORGET_PROFILE = text("""
+UPDATE advertisers SET profile_at = NULL, verified = NULL
+WHERE advertiser_id = :advertiser AND hidden
+""")
 # A finding outlives the suggestion that named it.
 _HIDE_FOUND = text("""
 INSERT INTO advertisers (advertiser_id, hidden)
@@ -49,6 +54,8 @@ def hide_name(engine: Engine, advertiser_id: str, action: OperatorAction, *, hid
             connection.execute(_REWRITE_MESSAGES, values)
             hide_suggested(connection, advertiser_id)
             connection.execute(_HIDE_FOUND, values)
+        else:
+            connection.execute(_FORGET_PROFILE, values)
         if not connection.execute(_SET, values).rowcount:
             raise NotFound(f"there is no advertiser {advertiser_id} here")
         note(connection, action, f"advertiser {advertiser_id}")

@@ -43,7 +43,7 @@ def test_the_result_decides_the_exit_code_and_doctor_repeats_it(
     assert "archive's answers" not in before  # of an emulator, this is not asked for
     assert fine.exit_code == 0, fine.output
     assert repeated["verdict"] == "good"
-    assert repeated["found"].startswith("23 of 23 were as expected on ")
+    assert repeated["found"].startswith("24 of 24 were as expected on ")
     assert broken.exit_code == 1
     assert "order: short checks miss new ads" in broken.stdout
     assert "but not: order" in commands.findings()["archive's answers"]["found"]
@@ -88,7 +88,7 @@ def test_workers_verify_daily_and_as_soon_as_an_hourly_question_finds_a_change(
     asked += [requests_after(wait) for wait in (MOMENT, hour)]
     assert asked == [0, asked[1], 0, 1]
     assert asked[1] > 1
-    assert "23 of 23" in commands.findings()["archive's answers"]["found"]
+    assert "24 of 24" in commands.findings()["archive's answers"]["found"]
 
     rig = commands.database
     rig.jobs.settle([(rig.lease(rig.queued()), Dead("wrong shape"))])

@@ -8,7 +8,7 @@ import pytest
 from lxml import html
 from sqlalchemy import text
 
-from ppcfetch.archive.ad import TotalRange
+from ppcfetch.archive.ad import Advertiser, TotalRange
 from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.brands.ads import MAX_ADVERTISERS, SCAN_BATCH, match_queued
 from ppcfetch.brands.alerts import MAX_ALERTS
@@ -18,6 +18,7 @@ from ppcfetch.brands.suspects import GIANT, MAX_CHECKED
 from ppcfetch.messages.rhythm import Rhythm
 from ppcfetch.messages.subscriptions import Choice
 from ppcfetch.operations.hidden_names import hide_name
+from ppcfetch.walk.postgres.profile_write import store_profile
 from tests.contract import pages_rig
 from tests.contract.following.year.installation import PAGES_PER_DAY, Person
 from tests.contract.following.year.model import Ad, id_of
@@ -292,6 +293,22 @@ def test_a_hidden_name_is_neither_shown_nor_kept(product, ada):
     stored = product.run("SELECT * FROM brand_findings")
     assert "Jane" not in f"{ada.get(PAGE).text} {ada.feed()} {stored}"
     assert "in its name" not in ada.get(PAGE).text
+
+
+def test_a_political_suspect_is_named_as_not_covered(product, ada):
+    ada.save()
+    product.update_alerts()
+    product.suggest(["Bluebird Voters"], [])
+    product.update_alerts()
+    ada.checked(id_of("Bluebird Voters"))
+    assert "lists no ads" in ada.get(PAGE).text
+
+    with product.engine.begin() as connection:
+        store_profile(connection, Advertiser(id_of("Bluebird Voters"), None, is_political=True))
+
+    page = ada.get(PAGE).text
+    assert "political ads are not covered" in page
+    assert "lists no ads" not in page
 
 
 def test_no_notification_quotes_a_hidden_name_and_none_rests_on_it(product, ada):

@@ -219,7 +219,9 @@ def test_a_picture_with_the_name_goes_and_is_read_again_when_the_name_is_shown(s
     assert "<bdi>Sale at […]</bdi>" in site.visitor().get(f"{ADDRESS}/ads").text
     assert due() == 0
 
+    site.run("UPDATE advertisers SET profile_at = now()")
     hide(site, undo="")
+    assert site.run("SELECT profile_at FROM advertisers") == [(None,)]
     assert due() == 2
     assert tables_that_name_her(site) == set()
 
