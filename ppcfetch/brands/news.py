@@ -33,6 +33,13 @@ class BrandNews:
     new_ads: int
     """Those of `ads` that did not simply stand there before the alert."""
     quote: Quote | None
+    twin_name: str | None = None
+    """Its name with a part of its ID, if another advertiser has the same."""
+
+    @property
+    def label(self) -> str:
+        """What people read as the suspect's name."""
+        return self.twin_name or self.name
 
     @property
     def claim(self) -> str:
@@ -106,11 +113,12 @@ def _news(row: Row[Any], twins: Mapping[str, str]) -> BrandNews:
     return BrandNews(
         domain=DomainName(row.domain),
         target=DomainName(row.target),
-        name=twins.get(row.target) or name_in(row),
+        name=name_in(row),
         review=Review(row.review),
         word=quote.word if quote else row.named,
         found_at=row.found_at,
         ads=row.ads,
         new_ads=row.new_ads,
         quote=quote,
+        twin_name=twins.get(row.target),
     )

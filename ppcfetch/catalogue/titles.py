@@ -27,6 +27,11 @@ def short_id(advertiser_id: str) -> str:
     return _("ID …{}").format(advertiser_id[-ID_DIGITS:])
 
 
+def id_first(name: str | None, advertiser_id: str) -> str:
+    """Return a name after the end of its ID, for places that cut long texts short."""
+    return f"{short_id(advertiser_id)} {plain(name)}"
+
+
 def read_twins(connection: Connection, ids: Collection[str]) -> Mapping[str, str]:
     """Return what to call those of some advertisers whose name another stored one has too."""
     rows = connection.execute(_TWINS, {"ids": list(ids)}) if ids else ()

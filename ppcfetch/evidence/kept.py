@@ -14,34 +14,39 @@ from ppcfetch.verdicts.store import MARKED_OTHER
 MAX_KEPT = 10_000
 """Pictures that one account's verdicts keep: the oldest, of the advertisers it marked first."""
 
-_PINNED = f"""
-WITH marks AS (
-    SELECT set_by, advertiser_id, min(set_at) AS set_at, bool_or(by_operator) AS by_operator
-    FROM ({MARKED_OTHER}) marked GROUP BY set_by, advertiser_id
-), shown AS (
-    SELECT advertiser_id, picture FROM domain_advertisers held
-    CROSS JOIN LATERAL (
-        SELECT picture FROM ad_content
-        WHERE domain = held.domain AND advertiser_id = held.advertiser_id AND picture IS NOT NULL
-        OFFSET 0
-    ) own
-    WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
-    UNION SELECT advertiser_id, picture FROM earlier_pictures
-    WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
-)
-SELECT set_by, by_operator, advertiser_id, picture, by_operator OR row_number() OVER (
-    PARTITION BY set_by ORDER BY set_at, advertiser_id, stored_at, picture
-) <= {MAX_KEPT} AS is_kept
-FROM marks JOIN shown USING (advertiser_id) JOIN pictures ON hash = picture
-"""
 
-KEPT_PICTURES = f"SELECT DISTINCT advertiser_id, picture FROM ({_PINNED}) pinned WHERE is_kept"
+def _pinned(marks: str) -> str:
+    """Return a query of the pictures under some verdicts, and whether each is within the limit."""
+    return f"""
+    WITH marks AS (
+        SELECT set_by, advertiser_id, min(set_at) AS set_at, bool_or(by_operator) AS by_operator
+        FROM ({MARKED_OTHER}) marked WHERE {marks} GROUP BY set_by, advertiser_id
+    ), shown AS (
+        SELECT advertiser_id, picture FROM domain_advertisers held
+        CROSS JOIN LATERAL (
+            SELECT picture FROM ad_content
+            WHERE domain = held.domain AND advertiser_id = held.advertiser_id
+                AND picture IS NOT NULL
+            OFFSET 0
+        ) own
+        WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
+        UNION SELECT advertiser_id, picture FROM earlier_pictures
+        WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
+    )
+    SELECT set_by, by_operator, advertiser_id, picture, by_operator OR row_number() OVER (
+        PARTITION BY set_by ORDER BY set_at, advertiser_id, stored_at, picture
+    ) <= {MAX_KEPT} AS is_kept
+    FROM marks JOIN shown USING (advertiser_id) JOIN pictures ON hash = picture
+    """
+
+
+KEPT_PICTURES = f"SELECT DISTINCT advertiser_id, picture FROM ({_pinned('true')}) one WHERE is_kept"
 """Under every target, including pictures that an ad has since replaced."""
 
 _KEEPS = text(f"""
 SELECT NOT bool_or(by_operator) AND EXISTS (
-    SELECT FROM ({_PINNED}) pinned
-    WHERE set_by = :user AND advertiser_id = :advertiser AND NOT is_kept
+    SELECT FROM ({_pinned("set_by = :user")}) pinned
+    WHERE advertiser_id = :advertiser AND NOT is_kept
 ) AS is_over_limit
 FROM ({MARKED_OTHER}) marked WHERE advertiser_id = :advertiser AND (set_by = :user OR by_operator)
 HAVING count(*) > 0

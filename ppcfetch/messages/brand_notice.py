@@ -22,9 +22,9 @@ def brand_notice(found: Sequence[BrandNews], full: Sequence[str] = ()) -> Notice
     brand = first.domain.unicode
     unreviewed = (one for one in told if (one.domain, one.review) == (first.domain, Review.UNKNOWN))
     return Notice(
-        subject=_("Brand alert for {}: {} {}").format(brand, _unlinked(first.name), first.claim),
+        subject=_("Brand alert for {}: {} {}").format(brand, _unlinked(first.label), first.claim),
         lead=_("Brand alert for {}:").format(brand),
-        name=f"{_unlinked(first.name)} {first.claim}",
+        name=f"{_unlinked(first.label)} {first.claim}",
         is_warning=first.review is Review.OTHER,
         ad=_ad_text(first),
         links=(Link(_("Review the findings"), _path(next(unreviewed, first))),),
@@ -39,7 +39,7 @@ def _ad_text(news: BrandNews) -> AdText | None:
     if news.quote is None:
         return None
     return AdText(
-        place=_("Read from a picture") if news.quote.from_picture else _unlinked(news.name),
+        place=_("Read from a picture") if news.quote.from_picture else _unlinked(news.label),
         headline=_unlinked(news.quote.text),
         description="",
         path=f"/ads/{news.target.name}/{news.quote.creative_id}",
@@ -59,7 +59,7 @@ def _rows(found: Sequence[BrandNews]) -> Iterator[Row]:
     for domain in dict.fromkeys(news.domain for news in found):
         own = [news for news in found if news.domain == domain]
         lines = (
-            News("", (Change(_unlinked(one.name), was=True, now=True),), f" {one.claim}")
+            News("", (Change(_unlinked(one.label), was=True, now=True),), f" {one.claim}")
             for one in own
         )
         title = _("Brand alert for {}").format(domain.unicode)

@@ -7,6 +7,7 @@ from typing import Any
 from ppcfetch.archive.placements import PLATFORM_NAMES
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.period import Period
+from ppcfetch.catalogue.titles import id_first
 from ppcfetch.catalogue.views import DomainPage, Facet
 from ppcfetch.catalogue.words import FORMATS, describe_gaps
 from ppcfetch.words import _, number, plural
@@ -47,7 +48,10 @@ class Group:
 def facets_of(page: DomainPage, selection: Selection) -> Sequence[Group]:
     """Return the facets in which there is something to choose."""
     platforms = _options(page, selection, Facet.PLATFORM, PLATFORM_NAMES)
-    names = {payer.advertiser_id: payer.label for payer in page.payers}
+    names = {
+        one.advertiser_id: id_first(one.name, one.advertiser_id) if one.twin_name else one.label
+        for one in page.payers
+    }
     groups = (
         Group(_("Shown"), _options(page, selection, Facet.SHOWN, SHOWN)),
         Group(_("Format"), _options(page, selection, Facet.FORMAT, FORMATS)),

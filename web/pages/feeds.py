@@ -103,7 +103,9 @@ def _item(entry: Entry, *, with_domain: bool) -> Item:
 def _brand_item(found: Sequence[BrandNews]) -> Item:
     first = found[0]
     moment = f"{first.found_at.astimezone(UTC):%Y%m%d%H%M%S%f}"
-    said = f"{first.name} {first.claim}" if len(found) == 1 else _("{} findings").format(len(found))
+    said = (
+        f"{first.label} {first.claim}" if len(found) == 1 else _("{} findings").format(len(found))
+    )
     return Item(
         address=url_for("brands.show", domain=first.domain.name, found=moment, _external=True),
         title=_("Brand alert for {}: {}").format(first.domain.unicode, said),

@@ -19,7 +19,7 @@ from ppcfetch.catalogue.search.results import (
     resolve,
     suggest,
 )
-from ppcfetch.catalogue.titles import read_twins, short_id
+from ppcfetch.catalogue.titles import id_first, read_twins, short_id
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.catalogue.words import count_ads
@@ -179,7 +179,7 @@ def _facets(found: AdHits, search: SearchWords, twins: Mapping[str, str]) -> Seq
     domains = Counter(stored.domain for stored in found.ads if not stored.domain.advertiser_id)
     advertisers = Counter(stored.ad.advertiser_id for stored in found.ads)
     names = {stored.ad.advertiser_id: plain(stored.ad.advertiser_name) for stored in found.ads}
-    names.update(twins)
+    names |= {key: id_first(names[key], key) for key in twins if key in names}
     countries = Counter(one for stored in found.ads for one in stored.content.countries or ())
     groups = (
         ("domain", _("Domain"), {one.name: (one.unicode, n) for one, n in domains.items()}),

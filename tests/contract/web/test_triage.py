@@ -196,8 +196,8 @@ def test_a_page_of_advertisers_takes_one_verdict(site):
 
     send(ada, "/lists/5/verdicts", "/lists/5", advertiser=selected, verdict="partner")
 
-    assert page.h1.text == f"{before + doubted} advertisers to review"
-    assert "100 verdicts were saved" in ada.get("/lists/5/review").text
+    assert page.h1.text == f"{before} advertisers to review"
+    assert f"{100 - doubted} verdicts were saved" in ada.get("/lists/5/review").text
     assert f"Review {before + doubted - 100} advertisers" in words(ada.get("/lists/5"))
 
 
