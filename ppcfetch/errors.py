@@ -5,6 +5,7 @@ PpcFetchError
 │   ├── ArchiveUnavailable         timeout, refused connection, 404, 5xx, incomplete body
 │   ├── MessageNotSent             a mail server or webhook that does not work now
 │   └── NotYet                     nothing is wrong with the job: wait without counting an attempt
+│       ├── NoPermit                   our rate limit: leave the thread, and wait in line
 │       ├── NeedsConsent               the rest is long: a person has to say that it is wanted
 │       ├── ArchiveThrottled           429, perhaps with the archive's own delay
 │       └── ArchiveBlocked             captcha, 403, HTML instead of JSON: pause this egress
@@ -31,6 +32,7 @@ PpcFetchError
 └── ConfigurationError          → exit with code 2, naming every wrong setting
 """
 
+from collections.abc import Mapping
 from datetime import timedelta
 from typing import ClassVar
 
@@ -63,6 +65,15 @@ class ArchiveUnavailable(Retryable):
 
 class NeedsConsent(NotYet):
     """The rest would take long, so it waits until a person says that it is wanted."""
+
+
+class NoPermit(NotYet):
+    """It is not the job's turn to send a request."""
+
+    def __init__(self, checkpoint: Mapping[str, object] | None = None) -> None:
+        """Store where the job continues, if that is not its last stored step."""
+        super().__init__("it waits for its turn at the archive")
+        self.checkpoint = checkpoint
 
 
 class MessageNotSent(Retryable):

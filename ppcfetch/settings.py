@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from datetime import timedelta
 from difflib import get_close_matches
 from ipaddress import IPv4Network, IPv6Network, ip_network
+from math import ceil, inf
 from pathlib import Path
 from typing import Annotated, Any, Self
 
@@ -307,7 +308,10 @@ class Settings(BaseSettings):
         """Return how long one job may keep a thread of the pool from others."""
         if pool is Pool.INTERACTIVE:
             return Budget(self.interactive_pages, timedelta(seconds=self.interactive_seconds))
-        return Budget(self.bulk_pages, timedelta(seconds=self.bulk_seconds))
+        # A job that waits for the rate limit is not running, so its seconds are counted in pages.
+        rate = (self.requests_per_second or inf) * len(self.egresses)
+        pages = ceil(min(self.bulk_pages, self.bulk_seconds * rate))
+        return Budget(pages, timedelta(seconds=self.bulk_seconds))
 
     @property
     def reach(self) -> WalkScope:

@@ -66,6 +66,11 @@ def duration(length: timedelta) -> str:
     return format_timedelta(length, threshold=2, locale=LOCALE)
 
 
+def roughly(length: timedelta) -> str:
+    """Return an estimate: to five seconds below two minutes, then as `duration` does."""
+    return duration(timedelta(seconds=max(round(length.total_seconds() / 5), 1) * 5))
+
+
 def ago(then: datetime, now: datetime) -> str:
     """Return how long ago something was, in minutes or larger units."""
     past = max(now - then, timedelta(seconds=1))

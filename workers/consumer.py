@@ -57,4 +57,6 @@ class Consumer:
         if self.budget is None or not held.pages:
             return False
         spent = timedelta(seconds=self.clock.monotonic() - held.began)
-        return self.budget.is_exhausted(pages=held.pages, spent=spent)
+        # Under a rate limit each page may have a lease of its own, so the job's count decides.
+        is_round = held.lease.job.pages % self.budget.pages == 0
+        return is_round or self.budget.is_exhausted(pages=held.pages, spent=spent)

@@ -17,6 +17,7 @@ from ppcfetch.queue.lease import Budget, Limits
 from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.active_leases import ActiveLeases
 from workers.admitter import Admitter
+from workers.caller import call_in_turn
 from workers.consumer import Consumer
 from workers.health import report_problems
 from workers.heartbeat import EXIT_STUCK, Heartbeat, beat_until
@@ -79,8 +80,13 @@ class WorkerPool:
             limits=work.limits,
             admitter=self._admitter,
         )
+        self._caller = threads.signal()
         self._settler = Settler(
-            ports, leases=self.leases, admitter=self._admitter, ended=threads.mailbox()
+            ports,
+            leases=self.leases,
+            admitter=self._admitter,
+            ended=threads.mailbox(),
+            caller=self._caller,
         )
         consumer = Consumer(
             handlers=ports.handlers,
@@ -117,6 +123,9 @@ class WorkerPool:
         sweeper = Sweeper(self._ports, every=self._work.sweep)
         self.slots.open(self._start)
         self._start("admitter", self._admitter.run)
+        if call_next := self._ports.call_next:
+            calling = partial(call_in_turn, call_next, woken=self._caller, idle=self._work.sweep)
+            self._start("caller", calling)
         self._start("settler", self._settler.run)
         self._start("sweeper", partial(sweeper.run, self.stopping))
         self._start("heartbeat", beat)

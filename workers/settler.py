@@ -6,12 +6,12 @@ import structlog
 
 from ppcfetch.counts import count, observe
 from ppcfetch.errors import DatabaseUnavailable, LeaseLost
-from ppcfetch.queue.outcome import Spill
+from ppcfetch.queue.outcome import Spill, WaitForPermit
 from ppcfetch.queue.settle import Ended, settle
 from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.active_leases import ActiveLease, ActiveLeases
 from workers.admitter import Admitter
-from workers.threads import Mailbox
+from workers.threads import Mailbox, Signal
 
 REPEAT_SECONDS = 0.1
 
@@ -20,7 +20,13 @@ class Settler:
     """Settles outcomes that fall together in one go, without ever waiting for each other."""
 
     def __init__(
-        self, ports: WorkerPorts, *, leases: ActiveLeases, admitter: Admitter, ended: Mailbox
+        self,
+        ports: WorkerPorts,
+        *,
+        leases: ActiveLeases,
+        admitter: Admitter,
+        ended: Mailbox,
+        caller: Signal | None = None,
     ) -> None:
         """Keep the ports; `run` is the body of the thread."""
         self._jobs = ports.jobs
@@ -29,6 +35,7 @@ class Settler:
         self._admitter = admitter
         self._clock = ports.clock
         self._ended = ended
+        self._caller = caller
 
     def put(self, held: ActiveLease, ended: Ended) -> None:
         """Hand over a run that is over; its lease stays active until it is settled."""
@@ -55,6 +62,8 @@ class Settler:
             self._leases.drop(held)
         gave_way = [one for _, one in batch if isinstance(one.outcome, Spill)]
         self._admitter.wake(one.lease.job.id for one in gave_way)
+        if self._caller and any(isinstance(one.outcome, WaitForPermit) for _, one in batch):
+            self._caller.set()
 
     def _gather(self) -> list[tuple[ActiveLease, Ended]]:
         batch = [self._ended.get()]

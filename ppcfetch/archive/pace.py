@@ -48,6 +48,12 @@ class Plan:
     """The budget for requests of all kinds together."""
     first_rest: timedelta | None = None
     """After a block; None if blocks only cause the short backoff of other failures."""
+    interactive_pages: int = 20
+    """How long a look-up comes before background work."""
+    bulk_pages: int = 200
+    """After as many, a bulk job goes behind the others of its requester."""
+    reserve: float = 0.0
+    """The searches that background work leaves in each bucket."""
 
     def allowance(self, lane: Lane, pool: Pool) -> int | None:
         """Return at how many requests of a day this work stops, to leave some to more urgent."""

@@ -10,6 +10,7 @@ from ppcfetch.catalogue.backlog import read_backlog
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress, Waiting
 from ppcfetch.domain_name import DomainName
+from ppcfetch.permits.forecast import read_forecast
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.pauses import read_pause
 from ppcfetch.refresh.fetch import Fetch, FetchState, Freshness
@@ -74,7 +75,7 @@ SELECT (
     SELECT count(*) FROM (
         SELECT FROM jobs
         WHERE NOT :admitted AND pool = :pool AND state = 'queued' AND NOT admitted
-            AND (turn, id) < (:turn, :id)
+            AND NOT needs_permit AND (turn, id) < (:turn, :id)
         LIMIT :most
     ) waiting
 )
@@ -167,8 +168,9 @@ def _waiting_of(
     if fetch is None or fetch.state is not FetchState.ACTIVE:
         return Waiting()
     found = connection.execute(_JOB, {"id": fetch.job_id, "lease": lease}).mappings().one_or_none()
+    forecast = read_forecast(connection, fetch.job_id) if fetch.job_id else None
     if found is None:
-        return Waiting(pace=read_pace(connection, pool=Pool.INTERACTIVE))
+        return Waiting(pace=read_pace(connection, pool=Pool.INTERACTIVE), forecast=forecast)
     job = dict(found)
     pause = read_pause(connection, Pool(job["pool"]))
     pace = read_pace(connection, pool=Pool(job["pool"]))
@@ -191,4 +193,5 @@ def _waiting_of(
         error=job["error"],
         pause=pause,
         pace=pace,
+        forecast=forecast,
     )

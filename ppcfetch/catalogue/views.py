@@ -18,6 +18,7 @@ from ppcfetch.catalogue.named_domains import NamedDomains
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.period import Period
 from ppcfetch.domain_name import DomainName
+from ppcfetch.permits.forecast import Forecast
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 from ppcfetch.refresh.fetch import UNTIL_WANTED, Fetch, Freshness
@@ -63,6 +64,8 @@ class Waiting:
     """Why its pool starts nothing."""
     pace: Pace = field(default_factory=Pace)
     """How fast its pool may search, and when again."""
+    forecast: Forecast | None = None
+    """When its requests are sent, if the rate limit decides that."""
 
     def needs_consent(self, now: datetime) -> bool:
         """Return whether it waits until a person wants the rest."""

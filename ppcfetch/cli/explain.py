@@ -93,4 +93,9 @@ def _row(found: Explanation, fetch: Fetch | None) -> dict[str, object]:
         "next": found.what_next,
         "ads_to_read": backlog.ads,
         "reading_seconds": backlog.time,
+        "requests_ahead": found.forecast and found.forecast.ahead,
+        "next_requests": [
+            {"class": int(one.urgency), "person": one.person, "job": one.job}
+            for one in found.upcoming
+        ],
     }

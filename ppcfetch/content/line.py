@@ -77,8 +77,9 @@ SELECT
         WHERE {_ACTIVE} AND pool = :pool AND state = 'running' AND id < :job
     ) AS older,
     EXISTS (
-        SELECT FROM jobs WHERE pool = 'interactive' AND state = 'queued' AND kind <> 'previews'
-            AND due_at <= statement_timestamp()
+        SELECT FROM jobs
+        WHERE pool = :pool AND state = 'queued' AND admitted AND kind <> 'previews'
+            AND due_at <= statement_timestamp() AND (pool = 'interactive' OR needs_permit)
     ) AS look_up_waits
 """)  # noqa: S608 -- our own names
 
@@ -96,6 +97,7 @@ class Rivals:
     older: int
     """Those of them that are running and were queued before it."""
     look_up_waits: bool
+    """Whether a look-up, or a search whose permit is free, waits for a thread of its pool."""
 
 
 def join_line(connection: Connection, domain: str, plan: Plan) -> None:

@@ -202,7 +202,7 @@ class _Turn:
         if self._rivals.opened > self._opened:
             return True  # the next job begins with the ads that were opened meanwhile
         is_late = self._saved_at - self._began > INTERACTIVE_SECONDS
-        return self._job.pool is Pool.INTERACTIVE and (is_late or self._rivals.look_up_waits)
+        return self._rivals.look_up_waits or (self._job.pool is Pool.INTERACTIVE and is_late)
 
     def _read_one(self, kinds: Sequence[PreviewKind]) -> timedelta | None:
         """Read the first preview that may be requested, or return how long to wait for one."""

@@ -1,7 +1,6 @@
 """Ask for what ads say and look like: after each walk, and for people who look at them.
 
-Such jobs have requesters of their own. So they take turns with look-ups and never delay them by
-more than one job.
+Such jobs have requesters of their own, so they take turns with the same person's checks.
 """
 
 from collections.abc import Iterable, Sequence
@@ -44,7 +43,7 @@ PROFILE = "profile"
 """The kind of job that reads what the archive says about an advertiser's account."""
 
 JOBS_AT_ONCE = 10
-"""The most active jobs of these kinds that one person may have."""
+"""The most active jobs of these kinds that one person may have in each pool."""
 ADS_AT_ONCE = 100
 """The most ads that one request puts first."""
 
@@ -55,6 +54,8 @@ _UNLESS_BUSY = text(f"SELECT pg_try_advisory_xact_lock({_LOCK})")
 
 _REQUESTER = text("SELECT requester FROM jobs WHERE id = :id")
 
+_CHECKED_FOR = text("SELECT asked_by FROM fetches WHERE domain = :domain ORDER BY id DESC LIMIT 1")
+
 _ACTIVE = text("""
 SELECT id FROM jobs
 WHERE kind = :kind AND subject = :subject AND state IN ('queued', 'running') AND kind <> 'walk'
@@ -62,7 +63,7 @@ WHERE kind = :kind AND subject = :subject AND state IN ('queued', 'running') AND
 
 _OF_PERSON = text("""
 SELECT count(*) FROM jobs
-WHERE pool IN ('interactive', 'bulk') AND requester = :requester AND state IN ('queued', 'running')
+WHERE pool = :pool AND requester = :requester AND state IN ('queued', 'running')
 """)
 
 # A job that nobody asked for names no placements.
@@ -134,14 +135,16 @@ def queue_countries(
     if unknown_placements(connection, domain, placements, window, only_active=True) and all(
         job.placements for job in _being_looked_up(connection, domain)
     ):
-        put(connection, [NewJob(COUNTRIES, {"domain": domain}, domain, COUNTRIES, Pool.BULK)])
+        requester = _background(COUNTRIES, _checked_for(connection, domain))
+        put(connection, [NewJob(COUNTRIES, {"domain": domain}, domain, requester, Pool.BULK)])
 
 
-def queue_profile(connection: Connection, advertiser_id: str) -> None:
+def queue_profile(connection: Connection, advertiser_id: str, person: int | None = None) -> None:
     """Queue a job that reads a known advertiser's profile, unless that is recent."""
     if connection.scalar(_NEEDS_PROFILE, {"advertiser": advertiser_id}):
         task = {"advertiser": advertiser_id}
-        _put_once(connection, NewJob(PROFILE, task, advertiser_id, PROFILE, Pool.BULK))
+        requester = _background(PROFILE, person)
+        _put_once(connection, NewJob(PROFILE, task, advertiser_id, requester, Pool.BULK))
 
 
 def queue_content(
@@ -158,7 +161,7 @@ def queue_content(
     if with_countries or placements:
         queue_countries(connection, domain, previews, placements)
     if advertiser_id := DomainName(domain).advertiser_id:
-        queue_profile(connection, advertiser_id)
+        queue_profile(connection, advertiser_id, _checked_for(connection, domain))
 
 
 class ContentRequests:
@@ -210,7 +213,9 @@ class ContentRequests:
             job_id = self._queue(connection, domain, person)
         return self._publish(job_id)
 
-    def request_details(self, advertiser_id: str, creative_id: str, person: int) -> bool:
+    def request_details(
+        self, advertiser_id: str, creative_id: str, person: int, *, pool: Pool = Pool.INTERACTIVE
+    ) -> bool:
         """Have the archive's own page of an ad read now: countries, variants and audience.
 
         Return whether it is being read; False means that this was done within the last day.
@@ -221,12 +226,13 @@ class ContentRequests:
             needed = connection.scalar(_NEEDS_DETAILS, task)
             if needed is None:
                 raise NotFound(f"there is no ad {creative_id} of advertiser {advertiser_id} here")
-            job_id = _promoted(connection, DETAILS, creative_id, person)
+            is_awaited = pool is Pool.INTERACTIVE
+            job_id = _promoted(connection, DETAILS, creative_id, person) if is_awaited else None
             if job_id is None and needed:
-                _refuse_too_many(connection, person)
-                job = NewJob(DETAILS, task, creative_id, _requester(person), Pool.INTERACTIVE)
+                _refuse_too_many(connection, person, pool)
+                job = NewJob(DETAILS, task, creative_id, _requester(person), pool)
                 job_id = _put_once(connection, job)
-                queue_profile(connection, advertiser_id)
+                queue_profile(connection, advertiser_id, person)
         return self._publish(job_id)
 
     def request_placements(
@@ -251,7 +257,7 @@ class ContentRequests:
             wanted = [placement for placement in unknown if placement not in begun]
             if not wanted:
                 return bool(unknown)
-            _refuse_too_many(connection, person)
+            _refuse_too_many(connection, person, Pool.BULK)
             keep_budget(connection, person, pages_per_day)
             task = {"domain": domain.name, "placements": wanted, "ads": ads, "person": person}
             job = NewJob(COUNTRIES, task, domain.name, _requester(person), Pool.BULK)
@@ -294,6 +300,17 @@ def _requester(person: int) -> str:
     return f"{PREVIEWS}:{person}"
 
 
+def _background(kind: str, person: int | None) -> str:
+    """Return whose turn a job takes that follows from a person's request, or from a command."""
+    return kind if person is None else f"{kind}:{person}"
+
+
+def _checked_for(connection: Connection, domain: str) -> int | None:
+    """Return who requested the latest check of a domain."""
+    person: int | None = connection.scalar(_CHECKED_FOR, {"domain": domain})
+    return person
+
+
 def _promoted(connection: Connection, kind: str, subject: str, person: int) -> int | None:
     """Return the active job, moved to the front for this person, or None if there is none."""
     job_id: int | None = connection.scalar(_ACTIVE, {"kind": kind, "subject": subject})
@@ -310,8 +327,8 @@ def _put_once(connection: Connection, job: NewJob) -> int:
     return put(connection, [job])[0] if active is None else active
 
 
-def _refuse_too_many(connection: Connection, person: int) -> None:
-    busy = connection.scalar(_OF_PERSON, {"requester": _requester(person)}) or 0
+def _refuse_too_many(connection: Connection, person: int, pool: Pool = Pool.INTERACTIVE) -> None:
+    busy = connection.scalar(_OF_PERSON, {"requester": _requester(person), "pool": pool}) or 0
     if busy >= JOBS_AT_ONCE:
         raise NotAllowedNow(
             plural(

@@ -9,6 +9,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.content.request import ADS_AT_ONCE, JOBS_AT_ONCE, ContentRequests
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.pool import Pool
 
 _STORED = text("SELECT max(ads) FROM domain_advertisers WHERE advertiser_id = :advertiser")
 
@@ -83,7 +84,7 @@ def request_countries(gaps: Gaps, content: ContentRequests, person: int) -> None
     """Have the countries of the next ads read. Raises: NotAllowedNow if there is room for none."""
     for requested, creative_id in enumerate(gaps.next_countries):
         try:
-            content.request_details(gaps.advertiser_id, creative_id, person)
+            content.request_details(gaps.advertiser_id, creative_id, person, pool=Pool.BULK)
         except NotAllowedNow:
             if requested:
                 return

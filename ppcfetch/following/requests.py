@@ -15,7 +15,7 @@ from ppcfetch.refresh.fetch import Fetch, FetchReason, WalkScope
 from ppcfetch.refresh.import_domains import request_domains
 from ppcfetch.refresh.postgres.budget import BudgetUsed
 from ppcfetch.refresh.postgres.bulk_request import BulkRequest, PostgresImports
-from ppcfetch.refresh.request import AlreadyFresh, Fetches, Request, TooManyActive, request_refresh
+from ppcfetch.refresh.request import AlreadyFresh, Fetches, Request, request_refresh
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -58,11 +58,7 @@ class Requests:
         """Watch a few domains and check the outdated ones; return the refusal, if any."""
         for domain in domains:
             self.watches.add(user_id, domain)
-        try:
-            self.check_outdated(domains, user_id)
-        except (TooManyActive, BudgetUsed) as refused:
-            return str(refused)
-        return ""
+        return self.check_in_bulk(domains, user_id)
 
     def create_list(
         self, name: str, domains: Sequence[DomainName], user_id: int

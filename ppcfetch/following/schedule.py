@@ -50,7 +50,8 @@ def schedule(
     asked, jobs = 0, list[tuple[int, Pool]]()
     for person in dict.fromkeys(due.values()):
         own = [domain for domain in due if due[domain] == person]
-        answer = imports.ask(own, BulkRequest(reason, window, str(reason), reach, asked_by=person))
+        wish = BulkRequest(reason, window, f"{reason}:{person}", reach, asked_by=person)
+        answer = imports.ask(own, wish)
         asked += len(own) - answer.fresh - answer.active
         jobs += answer.jobs
     log = structlog.get_logger().bind(due=len(due), asked=asked)

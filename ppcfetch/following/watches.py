@@ -72,7 +72,8 @@ WHERE coalesce(every, CAST(:every AS interval)) IS NOT NULL GROUP BY user_id, do
 """
 
 # When a domain is due depends on its name and on the last fetch: every round gets the same answer,
-# and domains that were read together drift apart.
+# and domains that were read together drift apart. One that has not begun in somebody else's line
+# stays due, so that it can move to a shorter one.
 _COMES_DUE = f"""
 SELECT watched.domain, watched.user_id, coalesce(domains.attempted_at, watched.since)
     + watched.every * (
@@ -84,6 +85,7 @@ FROM ({_SCHEDULED}) watched
 LEFT JOIN domains ON domains.domain = watched.domain
 WHERE NOT EXISTS (
     SELECT FROM fetches WHERE fetches.domain = watched.domain AND fetches.state = 'active'
+        AND (pages > 0 OR reason IN ('person', 'command') OR asked_by = watched.user_id)
 )
 """
 

@@ -52,8 +52,9 @@ MAX_DELIVERIES = 5
 MAX_DEAD_PER_HOUR = 5
 MIN_FREE_BYTES = 2**30
 
-# Admitted jobs are few, however many wait for their turn. Whatever a job of any kind stores is
-# progress, and so is its end.
+# Admitted jobs are few, however many wait for their turn. Some of those that wait for a permit
+# count too, since only a worker admits them. Whatever a job of any kind stores is progress, and so
+# is its end.
 _WORK = text("""
 SELECT count(*) AS jobs, clock_timestamp() - max(beat_at) AS last_beat,
     clock_timestamp() - min(due_at) FILTER (WHERE state = 'queued') AS wait,
@@ -62,14 +63,21 @@ SELECT count(*) AS jobs, clock_timestamp() - max(beat_at) AS last_beat,
     ) AS silence,
     coalesce(greatest(max(progressed_at), max(ended.at))
         > clock_timestamp() - CAST(:limit AS interval), false) AS has_moved
-FROM jobs LEFT JOIN (
+FROM (
+    SELECT state, due_at, beat_at, progressed_at FROM jobs
+    WHERE pool = :pool AND state IN ('queued', 'running') AND admitted
+    UNION ALL (
+        SELECT state, due_at, beat_at, progressed_at FROM jobs
+        WHERE pool = :pool AND state = 'queued' AND needs_permit AND NOT admitted
+        ORDER BY requester, turn, id LIMIT 100
+    )
+) active LEFT JOIN (
     SELECT finished_at AS at FROM jobs
     WHERE state = 'done' AND pool = :pool
         AND finished_at > statement_timestamp() - CAST(:limit AS interval)
     ORDER BY finished_at DESC LIMIT 1
 ) ended ON true
-WHERE pool = :pool AND state IN ('queued', 'running') AND admitted
-    AND (state = 'running' OR due_at <= clock_timestamp())
+WHERE state = 'running' OR due_at <= clock_timestamp()
 """)
 
 _RENEWED = text("""

@@ -3,6 +3,7 @@
 Every reason that applies is named. What happens next is decided by the first one.
 """
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -19,6 +20,7 @@ from ppcfetch.operations.jobs import VIEW_COLUMNS, JobView, view_of
 from ppcfetch.operations.servers import Finding
 from ppcfetch.operations.stream_inspector import MessageLocation, RedisInspector
 from ppcfetch.operations.sweeper import failed_chores
+from ppcfetch.permits.forecast import Forecast, Upcoming, read_forecast, read_upcoming
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Limits
@@ -37,12 +39,12 @@ _LOOKED_AT = 1000
 """How many jobs of a pool are counted at most for a place in line."""
 
 _SELECT = f"""
-SELECT {VIEW_COLUMNS}, jobs.admitted, statement_timestamp() AS now,
-    CASE WHEN jobs.state = 'queued' AND NOT jobs.admitted THEN (
+SELECT {VIEW_COLUMNS}, jobs.admitted, jobs.needs_permit, statement_timestamp() AS now,
+    CASE WHEN jobs.needs_permit THEN 0 WHEN jobs.state = 'queued' AND NOT jobs.admitted THEN (
         SELECT count(*) FROM (
             SELECT FROM jobs AS other
             WHERE other.pool = jobs.pool AND other.state = 'queued' AND NOT other.admitted
-                AND (other.turn, other.id) < (jobs.turn, jobs.id)
+                AND NOT other.needs_permit AND (other.turn, other.id) < (jobs.turn, jobs.id)
             LIMIT {_LOOKED_AT}
         ) line
     ) WHEN jobs.state = 'queued' THEN (
@@ -92,6 +94,7 @@ class Situation:
     """The process that uses the consumer name of its holder."""
     rest: timedelta = NOTHING
     """For how long nothing may be requested from the archive."""
+    needs_permit: bool = False
 
     @property
     def beat(self) -> datetime:
@@ -121,6 +124,9 @@ class Explanation:
     progress_age: timedelta | None = None
     backlog: Backlog | None = None
     """What is still to be read of the ads of its domain."""
+    forecast: Forecast | None = None
+    """This and the next are known for a single job that waits for the rate limit."""
+    upcoming: Sequence[Upcoming] = ()
 
 
 Reason = tuple[str, str]
@@ -145,6 +151,8 @@ def explain_job(
     if row is None:
         raise NotFound(f"no job of {what} is stored" if domain else f"there is no job {what}")
     [found] = _explain_rows(engine, inspector, settings, [row], broken=broken)
+    if row.needs_permit and found.job.state is JobState.QUEUED:
+        found = _with_order(engine, found)
     return _with_backlog(engine, found)
 
 
@@ -179,6 +187,7 @@ def _explain_rows(
             pauses[row.pool],
             tuple(one for one in broken if one.away),
             errors,
+            needs_permit=row.needs_permit,
         )
         for row in rows
     ]
@@ -195,6 +204,21 @@ def _explain_rows(
             for it in situations
         ]
     return list(map(explain, situations))
+
+
+def _with_order(engine: Engine, found: Explanation) -> Explanation:
+    """Add when a job's turn comes, and whom the next requests belong to."""
+    with translated(), engine.connect() as connection:
+        forecast, upcoming = read_forecast(connection, found.job.id), read_upcoming(connection)
+    why = list(found.why)
+    if forecast:
+        when = f"its own is in about {duration(forecast.next)}"
+        why.append(f"requests before its next one: {forecast.ahead:,}; {when}")
+    if upcoming:
+        shares = Counter(f"{one.person} (class {one.urgency})" for one in upcoming)
+        listed = ", ".join(f"{count} to {whom}" for whom, count in shares.items())
+        why.append(f"the next requests go: {listed}")
+    return replace(found, why=tuple(why), forecast=forecast, upcoming=upcoming)
 
 
 def _with_backlog(engine: Engine, found: Explanation) -> Explanation:
@@ -229,7 +253,10 @@ def _queued(it: Situation) -> Explanation:
     job = it.job
     is_due = job.due_at <= it.now
     reasons = list(_obstacles(it))
-    if is_due and not it.admitted:
+    if is_due and it.needs_permit and not it.admitted:
+        then = "it is published when its turn comes; those who wait come first, and take turns"
+        reasons.append(("it waits for the rate limit, without a thread", then))
+    elif is_due and not it.admitted:
         # Until its turn it has no message.
         why = f"it waits for its turn; jobs ahead of it: {it.ahead:,}"
         then = f"it is published when the pool {job.pool} has room; requesters take turns"

@@ -71,8 +71,16 @@ CROSS JOIN LATERAL (
         count(*) FILTER (WHERE due_at > now()) AS postponed,
         min(due_at) FILTER (WHERE due_at <= now()) AS oldest
     FROM (
-        SELECT due_at FROM jobs WHERE pool = one.pool AND state = 'queued' AND NOT admitted
-        ORDER BY turn, id LIMIT :most
+        (
+            SELECT due_at FROM jobs
+            WHERE pool = one.pool AND state = 'queued' AND NOT admitted AND NOT needs_permit
+            ORDER BY turn, id LIMIT :most
+        ) UNION ALL (
+            SELECT due_at FROM jobs
+            WHERE pool = one.pool AND state = 'queued' AND NOT admitted AND needs_permit
+            ORDER BY requester, turn, id LIMIT :most
+        )
+        LIMIT :most
     ) next
 ) line
 ORDER BY place

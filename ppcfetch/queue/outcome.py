@@ -3,12 +3,14 @@
 In one line: if the row says what happens next, settle the delivery; if it does not, leave it.
 """
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from datetime import timedelta
 from enum import StrEnum
 
 from ppcfetch.errors import (
     LeaseLost,
+    NoPermit,
     NotYet,
     Permanent,
     PpcFetchError,
@@ -55,6 +57,13 @@ class Rest:
 
 
 @dataclass(frozen=True, slots=True)
+class WaitForPermit:
+    """Queued again with its turn and its last error, and admitted when its permit is free."""
+
+    checkpoint: Mapping[str, object] | None = field(default=None, hash=False)
+
+
+@dataclass(frozen=True, slots=True)
 class HandBack:
     """The worker was asked to stop: queued, due now, start given back, published again."""
 
@@ -78,7 +87,7 @@ class Leave:
     why: str
 
 
-Outcome = Done | RetryLater | Rest | HandBack | Spill | Dead | Leave
+Outcome = Done | RetryLater | Rest | WaitForPermit | HandBack | Spill | Dead | Leave
 
 
 class Answer(StrEnum):
@@ -111,6 +120,8 @@ def decide(error: Exception, job: Job, *, max_attempts: int, jitter: float) -> O
     match error:
         case LeaseLost() | Unavailable():
             return Leave(str(error))
+        case NoPermit():
+            return WaitForPermit(error.checkpoint)
         case NotYet():
             return Rest(_wait(job, jitter, error.retry_after), text)
         case Permanent() if not error.is_doubtful or (job.attempts and job.error == text):

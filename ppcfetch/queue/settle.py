@@ -25,6 +25,7 @@ from ppcfetch.queue.outcome import (
     Rest,
     RetryLater,
     Spill,
+    WaitForPermit,
 )
 from ppcfetch.queue.ports import Acknowledger, Jobs
 
@@ -32,6 +33,7 @@ EVENTS: dict[type[Outcome], str] = {
     Done: "job.done",
     RetryLater: "job.retried",
     Rest: "job.rested",
+    WaitForPermit: "job.waited",
     HandBack: "job.handed_back",
     Spill: "job.spilled",
     Dead: "job.died",

@@ -104,3 +104,5 @@ class WorkerPorts:
     note_database: Callable[[str | None], None] = lambda _problem: None
     """Is told after each round what was wrong with the database, None if it worked."""
     update_alerts: Schedule = nothing_scheduled
+    call_next: Callable[[], timedelta | None] | None = None
+    """Admits jobs whose permits are free; returns when to look again, None if nobody waits."""

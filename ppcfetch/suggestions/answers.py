@@ -5,17 +5,19 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
+from typing import Any
 
-from sqlalchemy import Connection
+from sqlalchemy import Connection, Row
 from sqlalchemy import text as sql
 
 from ppcfetch.archive.pace import NOT_ITS_TURN, Lane, read_pace
 from ppcfetch.archive.suggestions import SuggestedAdvertiser
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.errors import InvalidDomain
+from ppcfetch.permits.forecast import read_forecast
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.pauses import read_pause
-from ppcfetch.words import _
+from ppcfetch.words import _, roughly
 
 MIN_LENGTH, MAX_LENGTH = 2, 100
 FRESH_SECONDS = 86_400
@@ -69,7 +71,7 @@ FROM suggestions WHERE text = ANY(CAST(:texts AS text[])) AND read_at IS NOT NUL
 """)
 
 _SEARCH = sql("""
-SELECT jobs.state, jobs.error, jobs.pool,
+SELECT jobs.id, jobs.state, jobs.error, jobs.pool, jobs.needs_permit,
     read_at > clock_timestamp() - :fresh * interval '1 second' AS is_fresh
 FROM suggestions LEFT JOIN jobs ON jobs.id = job_id
 WHERE text = :text
@@ -124,7 +126,7 @@ def read_search(connection: Connection, typed: str, user_id: int) -> NameSearch:
     answer = read_answers(connection, [text]).get(text)
     state, reason = SearchState.DONE, ""
     if row.state in {"queued", "running"}:
-        state, reason = SearchState.WAITING, _why_waiting(connection, Pool(row.pool), row.error)
+        state, reason = SearchState.WAITING, _why_waiting(connection, row)
     elif row.state == "dead":
         state = SearchState.FAILED
         reason = _("The search failed: {}.").format(public_error(row.error))
@@ -138,10 +140,14 @@ def read_checked(connection: Connection, targets: Collection[str]) -> dict[str, 
     return {row.domain: row.ads for row in connection.execute(_CHECKED, {"targets": list(targets)})}
 
 
-def _why_waiting(connection: Connection, pool: Pool, error: str | None) -> str:
+def _why_waiting(connection: Connection, job: Row[Any]) -> str:
+    pool, error = Pool(job.pool), job.error
     if read_pause(connection, pool):
         return _("An operator has paused this work. The search continues afterwards.")
     pace = read_pace(connection, Lane.SEARCHES, pool)
+    forecast = read_forecast(connection, job.id) if job.needs_permit else None
+    if forecast and forecast.ahead and not pace.continues_at:
+        return _("The archive is asked in about {}.").format(roughly(forecast.next))
     if pace.continues_at or not error or error.startswith(NOT_ITS_TURN):
         return pace.sentence
     return _("The last attempt failed: {}. It will be repeated.").format(public_error(error))

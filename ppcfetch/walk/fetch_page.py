@@ -4,7 +4,7 @@ from collections.abc import Callable, Generator
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
-from typing import TypeVar
+from typing import Protocol, TypeVar
 
 from ppcfetch.archive.ad import ArchivePage, Query
 from ppcfetch.archive.egress import Permit
@@ -23,11 +23,23 @@ from ppcfetch.errors import (
     ProxyFailed,
     Retryable,
 )
+from ppcfetch.pool import Pool
+from ppcfetch.queue.job import Job
 from ppcfetch.queue.worker_ports import Run
 
 MAX_NAP_SECONDS = 0.25
 
 T = TypeVar("T")
+
+
+class Gate(Protocol):
+    """What decides whose request is next."""
+
+    def acquire(
+        self, job: Job, acquire: Callable[[Pool], Permit | timedelta]
+    ) -> Permit | timedelta:
+        """Return what `acquire` returns, if it is the job's turn. Raises: NoPermit."""
+        ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +50,15 @@ class ArchiveAccess:
     rate_limiter: RateLimiter
     clock: Clock
     patience: timedelta
-    """The longest wait for the rate limiter; beyond it the job rests."""
+    """The longest wait in a thread, as for a backoff; beyond it the job rests."""
+    gate: Gate | None = None
+    """None if there is no rate to share out."""
+
+    def acquire(self, job: Job) -> Permit | timedelta:
+        """Return a permit, or how long to wait. Raises: NoPermit."""
+        if self.gate is None:
+            return self.rate_limiter.acquire(job.pool)
+        return self.gate.acquire(job, self.rate_limiter.acquire)
 
 
 def fetch_page(
@@ -53,7 +73,8 @@ def ask_archive(
 ) -> Generator[None, None, T]:
     """Return the answer to a request; if one egress fails, another one is tried.
 
-    The request is called with the egress as `via`.
+    The request is called with the egress as `via`. Store each answer before asking again: a job
+    that has to wait for its turn starts again from its checkpoint.
     Yields None at moments when the run may be stopped without losing work.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
@@ -130,9 +151,9 @@ def _outcome(error: PpcFetchError) -> str:
 
 
 def _wait_for_turn(run: Run, *, access: ArchiveAccess) -> Generator[None, None, Permit]:
-    rate_limiter, clock = access.rate_limiter, access.clock
+    clock = access.clock
     began = clock.monotonic()
-    while not isinstance(permit := rate_limiter.acquire(run.lease.job.pool), Permit):
+    while not isinstance(permit := access.acquire(run.lease.job), Permit):
         run.check()
         if _waited(began, access) + permit > access.patience:
             message = f"{NOT_ITS_TURN} {permit.total_seconds():.0f} s"

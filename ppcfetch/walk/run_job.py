@@ -15,6 +15,7 @@ from ppcfetch.errors import (
     ArchiveUnavailable,
     InvalidDomain,
     NeedsConsent,
+    NoPermit,
     NotYet,
 )
 from ppcfetch.queue.job import Job, JobState
@@ -28,7 +29,7 @@ from ppcfetch.walk.checkpoint import (
     is_suspicious_end,
     keeps_order,
 )
-from ppcfetch.walk.fetch_page import ArchiveAccess, ask_archive, fetch_page
+from ppcfetch.walk.fetch_page import ArchiveAccess, Gate, ask_archive, fetch_page
 
 MAX_BARREN_PAGES = 2
 """Pages in a row that may bring no new ad, beyond those that show again what was found before."""
@@ -68,7 +69,7 @@ class Pages(Protocol):
         ...
 
 
-def run_job(
+def run_job(  # noqa: PLR0913 - all but one are named
     run: Run,
     *,
     archive: Archive,
@@ -77,17 +78,18 @@ def run_job(
     clock: Clock,
     patience: timedelta,
     ask_above: int | None = None,
+    gate: Gate | None = None,
 ) -> Iterator[Progress | None]:
     """Walk a domain from the job's checkpoint to its end.
 
     Yields the progress after each stored page, and None at other moments when it may be stopped
-    without losing work. patience is the longest wait for the rate limit; beyond it the job rests.
+    without losing work. patience is the longest wait in its thread; beyond it the job rests.
     An archive without an end is read completely once it has brought as many ads as it counts. If it
     rejects the cursor of a later page, the walk starts again from the top, a few times. The
     first read of a domain that has more than `ask_above` pages rests there until somebody wants it.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
-    access = ArchiveAccess(archive, rate_limiter, clock, patience)
+    access = ArchiveAccess(archive, rate_limiter, clock, patience, gate)
     query, before = _task_of(run.lease.job)
     query = replace(query, expects_ads=before.until is not None)
     while True:
@@ -99,6 +101,8 @@ def run_job(
                 raise
             before = before.restart()
             continue
+        except NoPermit:
+            raise NoPermit(before.to_json()) from None  # a restart is no stored step
         page = _checked(job, before, page)
         after = checkpoint_after(before, page)
         if query.domain.advertiser_id and after.ended and not (job.pages or page.ads):

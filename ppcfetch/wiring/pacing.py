@@ -9,6 +9,8 @@ from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
 from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
 from ppcfetch.clock import Clock
 from ppcfetch.database.engine import Engine, translated
+from ppcfetch.permits.gate import Gate
+from ppcfetch.pool import Pool
 from ppcfetch.redis.connections import Connections
 from ppcfetch.redis.keys import PICTURES, SCRIPTS, Keys
 from ppcfetch.settings import Settings
@@ -43,7 +45,16 @@ def plan_of(settings: Settings) -> Plan:
         Lane.PICTURES: pictures,
         Lane.SCRIPTS: pictures and pictures * SCRIPTS_A_PICTURE,
     }
-    return Plan(settings.egresses, rates, settings.requests_per_day, first_rest)
+    plan = Plan(
+        settings.egresses,
+        rates,
+        settings.requests_per_day,
+        first_rest,
+        interactive_pages=settings.interactive_pages,
+        bulk_pages=settings.budget_of(Pool.BULK).pages,
+    )
+    reserve = _rules(settings, plan, Lane.SEARCHES).reserve_at(settings.requests_per_second or 0)
+    return replace(plan, reserve=reserve)
 
 
 def open_limiters(
@@ -53,27 +64,46 @@ def open_limiters(
     plan = plan_of(settings)
     with translated(), database.begin() as connection:
         note_plan(connection, plan)
-
-    def limiter(lane: Lane) -> PoliteRateLimiter:
-        spacing = RedisRateLimiter(
-            redis.rest,
-            _KEYS[lane],
-            egresses=plan.egresses,
-            rate_per_second=plan.rates[lane],
+    return {
+        lane: PoliteRateLimiter(
+            _buckets(settings, lane, redis, clock, consumer=consumer),
+            database,
+            lane,
+            plan,
             clock=clock,
-            asker=consumer,
-            rules=_rules(settings, plan, lane),
         )
-        return PoliteRateLimiter(spacing, database, lane, plan, clock=clock)
+        for lane in Lane
+    }
 
-    return {lane: limiter(lane) for lane in Lane}
+
+def open_gate(
+    settings: Settings, database: Engine, redis: Connections, clock: Clock, *, consumer: str
+) -> Gate:
+    """Return what shares out the rate of searches."""
+    buckets = _buckets(settings, Lane.SEARCHES, redis, clock, consumer=consumer)
+    return Gate(database, buckets, plan_of(settings))
+
+
+def _buckets(
+    settings: Settings, lane: Lane, redis: Connections, clock: Clock, *, consumer: str
+) -> RedisRateLimiter:
+    plan = plan_of(settings)
+    return RedisRateLimiter(
+        redis.rest,
+        _KEYS[lane],
+        egresses=plan.egresses,
+        rate_per_second=plan.rates[lane],
+        clock=clock,
+        asker=consumer,
+        rules=_rules(settings, plan, lane),
+    )
 
 
 def _rules(settings: Settings, plan: Plan, lane: Lane) -> RateRules:
     # With long rests the rate recovers by the day, not with each answer.
     rules = RateRules(recovery=0, longest_rest=plan.first_rest) if plan.first_rest else RateRules()
     if lane is Lane.SCRIPTS:
-        return replace(rules, burst=max(NO_BURST, plan.rates[lane] or 0), bulk_share=0)
+        return replace(rules, burst=max(NO_BURST, plan.rates[lane] or 0))
     if lane is Lane.PICTURES:
         rules = replace(rules, burst=PREVIEWS_AT_ONCE)
         is_default = settings.previews_per_second is None

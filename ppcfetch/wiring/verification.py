@@ -21,6 +21,7 @@ from ppcfetch.operations.verification import (
     note_answer,
     store_verification,
 )
+from ppcfetch.permits.gate import Gate
 from ppcfetch.pool import Pool
 from ppcfetch.queue.sweep import attempt
 from ppcfetch.settings import Settings
@@ -57,12 +58,19 @@ class Verifier:
     """Does what `watch_archive` does within a worker's rate limits, and reports blocks to them."""
 
     def __init__(
-        self, settings: Settings, database: Engine, limiters: Limiters, clock: Clock
+        self,
+        settings: Settings,
+        database: Engine,
+        limiters: Limiters,
+        clock: Clock,
+        *,
+        gate: Gate | None = None,
     ) -> None:
         self._settings = settings
         self._database = database
         self._limiters = limiters
         self._clock = clock
+        self._gate = gate
         self._stopping = Event()
         self._thread: Thread | None = None
 
@@ -90,7 +98,7 @@ class Verifier:
 
     def _send(self, lane: Lane, request: Callable[..., object]) -> object:
         limiter = self._limiters[lane]
-        permit = self._wait_for_turn(limiter)
+        permit = self._wait_for_turn(lane)
         try:
             answer = request(via=permit.egress)
         except Retryable as failure:
@@ -99,9 +107,11 @@ class Verifier:
         limiter.succeeded(permit)
         return answer
 
-    def _wait_for_turn(self, limiter: PoliteRateLimiter) -> Permit:
+    def _wait_for_turn(self, lane: Lane) -> Permit:
+        acquire, gate = self._limiters[lane].acquire, None if lane.is_preview else self._gate
         while not self._stopping.is_set():
-            if isinstance(permit := limiter.acquire(Pool.BULK), Permit):
+            permit = gate.acquire_without_job(acquire) if gate else acquire(Pool.BULK)
+            if isinstance(permit, Permit):
                 return permit
             if permit > LONGEST_WAIT:
                 break

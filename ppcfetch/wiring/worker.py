@@ -32,6 +32,7 @@ from ppcfetch.messages.due import MESSAGE, queue_due
 from ppcfetch.operations.monitoring.shared_counts import sharing_counts
 from ppcfetch.operations.servers import Verdict, database_facts, examine_servers, redis_facts
 from ppcfetch.operations.shared_settings import note_settings
+from ppcfetch.permits.gate import Gate
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.jobs import PostgresJobs
 from ppcfetch.queue.postgres.kinds import Kinds, Steps
@@ -64,7 +65,7 @@ from ppcfetch.wiring.connections import (
 from ppcfetch.wiring.kinds import KINDS
 from ppcfetch.wiring.pacing import PREVIEWS_AT_ONCE as PREVIEWS_AT_ONCE  # noqa: PLC0414 - public
 from ppcfetch.wiring.pacing import SCRIPTS_A_PICTURE as SCRIPTS_A_PICTURE  # noqa: PLC0414 - public
-from ppcfetch.wiring.pacing import Limiters, open_limiters
+from ppcfetch.wiring.pacing import Limiters, open_gate, open_limiters
 from ppcfetch.wiring.verification import Verifier
 
 BESIDE_SLOTS = 4
@@ -98,6 +99,7 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
     settings, patience = tools.settings, tools.settings.limits.lease
     limiters = _limiters(tools)
     rate_limiter = limiters[Lane.SEARCHES]
+    gate = _gate(tools) if settings.requests_per_second else None
     archive = open_client(
         tools.stack,
         settings,
@@ -120,8 +122,9 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
         clock=tools.clock,
         patience=patience,
         ask_above=settings.ask_above_pages,
+        gate=gate,
     )
-    access = ArchiveAccess(archive, rate_limiter, tools.clock, patience)
+    access = ArchiveAccess(archive, rate_limiter, tools.clock, patience, gate)
     countries = partial(
         read_countries,
         access=access,
@@ -158,6 +161,12 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
 
 def _limiters(tools: Tools) -> Limiters:
     return open_limiters(
+        tools.settings, tools.database, tools.redis, tools.clock, consumer=tools.consumer
+    )
+
+
+def _gate(tools: Tools) -> Gate:
+    return open_gate(
         tools.settings, tools.database, tools.redis, tools.clock, consumer=tools.consumer
     )
 
@@ -242,6 +251,8 @@ def open_worker(
                 update_alerts, work, settings.sweep_every / 4, settings.pages_per_day
             ),
             watch=_watch(tools),
+            # Also without a rate: jobs may still wait for one that was set before.
+            call_next=partial(_gate(tools).call_next, RedisPublisher(redis.rest, keys)),
             note_database=make_database_alarm(redis, settings).note,
         )
 
@@ -252,7 +263,7 @@ def _watch(tools: Tools) -> Callable[[], None]:
     alarms = make_alarms(tools.database, tools.redis, settings)
     if not tools.addresses.archive or is_invented(settings):
         return alarms.watch
-    verifier = Verifier(settings, tools.database, _limiters(tools), tools.clock)
+    verifier = Verifier(settings, tools.database, _limiters(tools), tools.clock, gate=_gate(tools))
     tools.stack.callback(verifier.stop)
 
     def watch() -> None:

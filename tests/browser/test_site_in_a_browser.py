@@ -201,7 +201,7 @@ def test_nothing_moves_when_the_bar_changes_and_each_state_is_announced_once(
 
     assert (during, page.evaluate(four)) == (before, before)
     assert announced == ""
-    expect(page.locator("#voice")).to_contain_text("Checked just now. Complete: 251 ads stored")
+    expect(page.locator("#voice")).to_contain_text("Checked just now. 251 ads stored")
     assert page.locator("[hx-get]").count() == 0
 
 

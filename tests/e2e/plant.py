@@ -291,11 +291,13 @@ class Plant:
         assert fetch["state"] == state, fetch
         return fetch
 
-    def visitor(self, email: str = "ann@mail.example") -> Visitor:
+    def visitor(self, email: str = "ann@mail.example", *, address: str = "") -> Visitor:
         """Return a newly registered visitor; start the site if necessary."""
         if not self.site:
             self.start_site()
         visitor = Visitor(self.site)
+        if address:  # as a proxy would name it
+            visitor.client.headers["X-Forwarded-For"] = address
         self.visitors.append(visitor)
         visitor.register(email)
         return visitor

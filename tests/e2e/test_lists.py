@@ -61,7 +61,7 @@ def test_pasted_domains_fill_a_table_that_can_be_taken_away(
     file = tmp_path / "shops.csv"
     file.write_bytes(ann.client.get(f"{address}/domains.csv").content)
 
-    assert f"0 of {size} domains read." in first.get_text()
+    assert f"0 of {size} domains checked." in first.get_text()
     assert middle.select("progress")[0]["value"] == "1"
     assert {name: ads for name, (_, ads) in table.items()} == {
         f"ads-{ads}.example": str(ads) for ads in range(size)

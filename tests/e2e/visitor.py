@@ -53,6 +53,10 @@ class Visitor:
         """Press *Watch* on a domain's page."""
         return self._send(self.get(f"/domains/{domain}"), action=f"/domains/{domain}/watch")
 
+    def watch_all(self, domains: list[str]) -> httpx.Response:
+        """Add domains on the watchlist."""
+        return self._send(self.get("/watch"), action="/watch", domains=" ".join(domains))
+
     def press(self, path: str, action: str) -> httpx.Response:
         """Send one of the forms of a page, such as `watch`."""
         return self._send(self.get(path), action=f"{path}/{action}")

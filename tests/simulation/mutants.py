@@ -193,7 +193,7 @@ ppcfetch/walk/run_job.py
 + except ZeroDivisionError as unknown:
 ppcfetch/walk/fetch_page.py
 * nobody asks the archive without a permit (seeds)
-- while not isinstance(permit := rate_limiter.acquire(run.lease.job.pool), Permit):
+- while not isinstance(permit := access.acquire(run.lease.job), Permit):
 + while not isinstance(permit := Permit('direct'), Permit):
 * no archive call on a lease that was lost while waiting (unit/workers/test_leases.py)
 -     run.check()

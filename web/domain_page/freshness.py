@@ -21,9 +21,10 @@ from ppcfetch.catalogue.words import (
     public_error,
 )
 from ppcfetch.database.engine import NO_ROOM
+from ppcfetch.permits.forecast import Forecast
 from ppcfetch.queue.pause import Pause
 from ppcfetch.refresh.fetch import Fetch, FetchState
-from ppcfetch.words import _, ago, duration, moment, number, plural
+from ppcfetch.words import _, ago, duration, moment, number, plural, roughly
 from web.rendering.formatting import plain, time_tag
 
 NOTHING = Markup()
@@ -199,7 +200,8 @@ def _waiting(page: DomainPage, fetch: Fetch, user: User | None) -> Bar | None:
         why = _("Reason: {}.").format(reason.rstrip(".")) if reason else ""
         headline = _("Waiting for the archive.")
         return Bar("resting", headline, _joined(retry, why, so_far), needs_care=True)
-    if waiting.ahead is not None:
+    is_in_line = waiting.forecast and waiting.workers and not waiting.is_blocked
+    if waiting.ahead is not None and not is_in_line:
         place = _("Number {} in the queue.").format(number(waiting.ahead + 1))
         headline = place if waiting.ahead else _("Next in the queue.")
         return Bar("queued", headline, _joined(wait_of(waiting, page.now), so_far))
@@ -208,7 +210,7 @@ def _waiting(page: DomainPage, fetch: Fetch, user: User | None) -> Bar | None:
 
 def _asking(page: DomainPage, fetch: Fetch) -> Bar:
     """Return the bar of a check whose rest is long, so that somebody has to want it."""
-    headline = _("The newest {} have been read.").format(count_ads(fetch.found))
+    headline = _("The newest {} have been found.").format(count_ads(fetch.found))
     pages = max(0, pages_of(fetch)[0] - fetch.pages)
     detail = _("The rest takes about {}.").format(count_pages(pages))
     if fetch.started_at and page.waiting.stored_at:
@@ -231,17 +233,37 @@ def _paused(pause: Pause, *, is_operator: bool) -> str:
 
 def _running(page: DomainPage, fetch: Fetch) -> Bar:
     if fetch.pages == 0:
-        headline = _("Reading the archive.")
-        return Bar("starting", headline, _joined(_("The first ads appear in a moment.")))
+        return _starting(page)
     least, most = pages_of(fetch)
-    current, pace = fetch.pages + 1, page.waiting.pace
+    current, pace, forecast = fetch.pages + 1, page.waiting.pace, page.waiting.forecast
+    left = _expected(forecast) if forecast else left_of(fetch, page.now, pace)
     what = _("Checking again") if page.complete else _("First check")
     return Bar(
         state="running",
         headline=f"{what}: {_page_of(current, least, most)}.",
-        detail=_joined(_so_far(page, fetch), left_of(fetch, page.now, pace), pace.sentence),
+        detail=_joined(_so_far(page, fetch), left, pace.sentence),
         progress=(fetch.pages, max(least, current)) if most else None,
     )
+
+
+def _starting(page: DomainPage) -> Bar:
+    """Return the bar of a check without a page, whose length nobody knows yet."""
+    forecast = page.waiting.forecast
+    if forecast is None or forecast.next <= PROMPT:
+        headline = _("Asking the archive.")
+        return Bar("starting", headline, _joined(_("The first ads appear in a moment.")))
+    when = _("The check starts in about {}.").format(roughly(forecast.next))
+    headline = _("Waiting for its turn at the archive.")
+    return Bar("queued", headline, _joined(when, page.waiting.pace.sentence))
+
+
+def _expected(forecast: Forecast) -> str:
+    """Return when a check ends, or at least when it goes on."""
+    if forecast.knows_size:
+        return _("Done in about {}.").format(roughly(forecast.end))
+    if forecast.ahead:
+        return _("The next page comes in about {}.").format(roughly(forecast.next))
+    return ""
 
 
 def _so_far(page: DomainPage, fetch: Fetch) -> str:
@@ -264,7 +286,7 @@ def _page_of(current: int, least: int, most: int) -> str:
 def _ended(page: DomainPage, latest: Fetch | None, window: timedelta) -> Bar:
     """Return how well the domain is known, and what went wrong since."""
     if latest is None and page.advertiser:
-        offer = _("A check reads all its ads, wherever they lead.")
+        offer = _("A check finds all its ads, wherever they lead.")
         return Bar("unknown", _("This advertiser was never checked as a whole."), _joined(offer))
     if latest is None:
         return Bar("unknown", _("Never checked."))
@@ -278,9 +300,9 @@ def _ended(page: DomainPage, latest: Fetch | None, window: timedelta) -> Bar:
         since = Markup(_("The check of {} was stopped.")).format(failed_at)  # noqa: S704 - our catalogue
         return replace(bar, state="stopped", detail=_joined(bar.detail, since))
     reference = _("Reference {}.").format(latest.id)
-    since = Markup(_("The check of {} could not read everything.")).format(failed_at)  # noqa: S704 - our catalogue
+    since = Markup(_("The check of {} ended early.")).format(failed_at)  # noqa: S704 - our catalogue
     if not latest.found:
-        since = Markup(_("The check of {} could not read the archive.")).format(failed_at)  # noqa: S704 - our catalogue
+        since = Markup(_("The check of {} failed.")).format(failed_at)  # noqa: S704 - our catalogue
     detail = _joined(since, reference, bar.detail)
     return replace(bar, state="failed", detail=detail, needs_care=True)
 
@@ -290,19 +312,19 @@ def _never_complete(page: DomainPage, latest: Fetch) -> Bar:
     total = describe_total(page.total, latest)
     reference = _("Reference {}.").format(latest.id)
     if page.ads:
-        of_total = _("{} of {} ads were read").format(number(page.ads), total)
-        kept = of_total if page.total else _("{} were read").format(count_ads(page.ads))
+        of_total = _("{} of {} ads were found").format(number(page.ads), total)
+        kept = of_total if page.total else _("{} were found").format(count_ads(page.ads))
         if latest.state is FetchState.CANCELLED:
             rest = _("Then the check was stopped. The most recently shown ads come first.")
             return Bar("stopped", f"{kept}.", _joined(rest), needs_care=True)
-        rest = _("The rest could not be read. The most recently shown ads come first.")
+        rest = _("Then the check failed. The most recently shown ads come first.")
         return Bar("partial", f"{kept}.", _joined(rest, reference), needs_care=True)
     if latest.state is FetchState.CANCELLED:
-        before = _("The check was stopped before anything was read.")
+        before = _("The check was stopped before anything was found.")
         return Bar("stopped", _("Not checked yet."), _joined(before))
     why = plain(public_error(latest.error)).rstrip(".")
     reason = _("Reason: {}.").format(why) if why else ""
-    headline = _("The archive could not be read.")
+    headline = _("The check failed.")
     return Bar("failed", headline, _joined(reason, reference), needs_care=True)
 
 
@@ -335,9 +357,9 @@ def _by_age(page: DomainPage, complete: Fetch, window: timedelta) -> Bar:
         return Bar("shrunk", headline, _joined(SHRUNK), needs_care=True)
     held = _("{} stored.").format(count_ads(page.ads))
     if page.total:
-        lists = _("{} stored; the archive lists {}.")
+        lists = _("Only {} stored; the archive lists {}.")
         if page.ads >= page.total.lower * NEARLY:
-            lists = _("Complete: {} stored; the archive lists {}.")
+            lists = _("{} stored; the archive lists {}.")
         held = lists.format(count_ads(page.ads), describe_total(page.total, complete))
     if page.freshness.is_stale(page.now, window):
         return Bar("stale", headline, _joined(held), needs_care=True)
@@ -359,9 +381,11 @@ def _with_button(bar: Bar, page: DomainPage, window: timedelta, user: User | Non
     checked = page.freshness.checked_at
     is_operator = user is not None and user.operator
     if checked and not is_operator and not page.freshness.is_stale(page.now, window):
+        if page.backlog:
+            return bar  # it gives one time, that of the ads
         due = checked + window
-        upcoming = Markup(_("Next check possible in {}: at most one every {}."))  # noqa: S704 - our catalogue
-        left = upcoming.format(time_tag(due, duration(due - page.now)), duration(window))
+        upcoming = Markup(_("Next check possible in {}."))  # noqa: S704 - our catalogue
+        left = upcoming.format(time_tag(due, duration(due - page.now)))
         return replace(bar, detail=_joined(bar.detail, left))
     if user is None:
         return replace(bar, action=Action.SIGN_IN, label=_("Sign in to check"))

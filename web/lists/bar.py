@@ -1,4 +1,4 @@
-"""The bar above a list: how much of it is read, how long the rest takes, and one button."""
+"""The bar above a list: how much of it is checked, how long the rest takes, and one button."""
 
 from dataclasses import dataclass
 from datetime import timedelta
@@ -11,7 +11,7 @@ from ppcfetch.following import table
 from ppcfetch.following.choice import Tab
 from ppcfetch.following.rows import ListRows
 from ppcfetch.following.table import Totals, totals_of
-from ppcfetch.words import _, ago, number, plural
+from ppcfetch.words import _, ago, number, plural, roughly
 
 PACE_OF = table.PACE_OF
 MIN_ENDED = 5
@@ -56,6 +56,8 @@ def bar_of(
     window: timedelta,
     backlog: Backlog = _NOTHING,
     pace: Pace | None = None,
+    *,
+    forecast: timedelta | None = None,
 ) -> ListBar:
     """Return the bar of a list.
 
@@ -63,23 +65,25 @@ def bar_of(
         window: the age at which a domain is outdated.
         backlog: the ads of its domains that are still to be read.
         pace: whether checks are slowed down or have to wait.
+        forecast: when its last check ends, if the rate limit decides that.
     """
     totals = totals_of(found, window) if isinstance(found, ListRows) else found
     total, running, unread = totals.tabs[Tab.ALL], totals.running, totals.unread
     headline, details = "", []
     if running and unread:
-        headline = plural(total, "{{}} of {} domain read.", "{{}} of {} domains read.")
+        headline = plural(total, "{{}} of {} domain checked.", "{{}} of {} domains checked.")
         headline = headline.format(number(total - unread))
     elif running:
         headline = plural(running, "{} domain is being checked.", "{} domains are being checked.")
     elif total:
         headline = _ended(totals, backlog)
     if running:
-        left = "" if pace and pace.continues_at else left_of(totals)
+        left = _("Done in about {}.").format(roughly(forecast)) if forecast else left_of(totals)
+        left = "" if pace and pace.continues_at else left
         details = [pace.sentence if pace else "", left, _("You may close this page.")]
     elif totals.oldest and totals.now and not unread:
         details = [_("The oldest check ended {}.").format(ago(totals.oldest, totals.now))]
-    if backlog or backlog.words:
+    if not running and (backlog or backlog.words):  # one estimate at a time
         details.append(describe(backlog))
     return ListBar(
         headline,
@@ -113,12 +117,14 @@ def left_of(found: ListRows | Totals) -> str:
 def _ended(totals: Totals, backlog: Backlog) -> str:
     if totals.unread:
         return plural(
-            totals.unread, "{} domain has not been read yet.", "{} domains have not been read yet."
+            totals.unread,
+            "{} domain has not been checked yet.",
+            "{} domains have not been checked yet.",
         )
     if totals.outdated:
         return plural(totals.outdated, "{} domain is outdated.", "{} domains are outdated.")
     if totals.tabs[Tab.FAILED]:
-        return _("Not every domain could be read.")
+        return _("Not every domain could be checked.")
     if backlog or backlog.words:
         return _("All domains have been checked.")
-    return _("Everything has been read.")
+    return _("All domains have been checked and their ads read.")

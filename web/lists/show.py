@@ -8,6 +8,7 @@ from werkzeug.wrappers import Response as Answer
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.export import FileFormat
 from ppcfetch.following.choice import RowChoice
+from ppcfetch.following.finishing import forecast_of_list
 from ppcfetch.following.lists import KeptList
 from ppcfetch.following.rows import backlog_of_list, read_list_rows
 from ppcfetch.following.strangers import has_flagged
@@ -78,7 +79,9 @@ def _table(choice: RowChoice, count: int = PAGE) -> Table:
 def _bar(list_id: int, totals: Totals) -> ListBar:
     backlog = services().catalogue.read(backlog_of_list, list_id)
     pace = services().catalogue.read(read_pace) if totals.running else None
-    return bar_of(totals, site().stale_window, backlog, pace)
+    is_paced = pace is not None and pace.per_second
+    forecast = services().catalogue.read(forecast_of_list, list_id) if is_paced else None
+    return bar_of(totals, site().stale_window, backlog, pace, forecast=forecast)
 
 
 def _render(kept: KeptList) -> str:

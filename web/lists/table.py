@@ -31,7 +31,7 @@ TABS = {
     Tab.QUIET: _("Quiet"),
     Tab.NONE: _("No ads"),
     Tab.FAILED: _("Failed"),
-    Tab.UNREAD: _("Not read yet"),
+    Tab.UNREAD: _("Not checked yet"),
 }
 COLUMNS = {
     Sort.DOMAIN: _("Domain"),
@@ -122,5 +122,7 @@ def sentence_of(found: ListRows | Totals, counts: Mapping[Tab, int]) -> str:
             "{} of the {{}} advertised when it was last checked.",
             "{} of the {{}} advertised when they were last checked.",
         )
-    so_far = number(read) if read == counts[Tab.ALL] else _("{} read so far").format(number(read))
+    so_far = (
+        number(read) if read == counts[Tab.ALL] else _("{} checked so far").format(number(read))
+    )
     return words.format(so_far)

@@ -21,8 +21,8 @@ CARDS = 12
 
 OUTCOMES = {
     FetchState.ACTIVE: _("This check is still running."),
-    FetchState.PARTIAL: _("Part of the list could not be read. We kept what was found."),
-    FetchState.FAILED: _("The archive could not be read."),
+    FetchState.PARTIAL: _("This check ended early. We kept what was found."),
+    FetchState.FAILED: _("This check failed."),
     FetchState.CANCELLED: _("This check was stopped on request. We kept what was found."),
 }
 REASONS = {

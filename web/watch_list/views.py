@@ -123,8 +123,8 @@ def download() -> Response:
 def add() -> Answer:
     """Add domains, and have those checked that are outdated. If one is invalid, none is added."""
     response = redirect(url_for("watch_list.show"), HTTPStatus.SEE_OTHER)
-    if refusal := requests().watch(_domains_in_form(), require_user().id):
-        leave_note(response, Note(refusal))
+    refusal = requests().watch(_domains_in_form(), require_user().id)
+    leave_note(response, Note(refusal or _("Added. Whatever is outdated is being checked.")))
     return response
 
 

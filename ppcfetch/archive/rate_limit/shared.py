@@ -3,7 +3,7 @@
 While Redis is unavailable, each process limits itself to its share of the rate.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from threading import Lock
@@ -29,13 +29,14 @@ from ppcfetch.redis.scripts import RATE_LIMIT, Argument, Scripts
 CACHED_SECONDS = 0.1
 RETRY_SECONDS = 5.0
 MIN_PART = 1 / 64
+HEADROOM = 0.25
 MAX_REASON_LENGTH = 200
 NO_TIME = timedelta(0)
 
 
 @dataclass(frozen=True, slots=True)
 class RateRules:
-    """How an egress reacts to failures, and how the pools share its rate."""
+    """How an egress reacts to failures, and which bursts it allows."""
 
     throttled_rest: timedelta = timedelta(seconds=5)
     """The first rest after being throttled or blocked; each further one is twice as long."""
@@ -57,14 +58,30 @@ class RateRules:
     reserve: float = 0.25
     """The part of a full bucket that bulk jobs leave to interactive ones."""
     bulk_share: float = 0.1
-    """The part of the rate that bulk jobs get even if interactive ones could use all of it."""
+    """Without effect: `ppcfetch.permits.rule` gives background work its share."""
     starts_full: bool = False
     """Whether an egress that was never used allows a burst at once."""
+
+    def reserve_at(self, rate_per_second: float) -> float:
+        """Return how many calls bulk jobs leave in a bucket."""
+        burst = self.burst or burst_of(rate_per_second)
+        # Below the brim, or what accrues while a bulk job is on its way would be lost.
+        most = burst - 1 - min((burst - 1) / 4, HEADROOM)
+        return min(max(1.0, burst * self.reserve), most)
 
     def first_rest(self, error: Retryable) -> timedelta:
         """Return the length of the first rest after this error."""
         is_refused = isinstance(error, ArchiveThrottled | ArchiveBlocked)
         return self.throttled_rest if is_refused else self.failed_rest
+
+
+@dataclass(frozen=True, slots=True)
+class Free:
+    """What a pool could have now, over all egresses."""
+
+    permits: int
+    wait: timedelta
+    """Until there is one."""
 
 
 def burst_of(rate_per_second: float) -> float:
@@ -117,7 +134,8 @@ class RedisRateLimiter:
         if not awake:
             return rest or NO_TIME
         keys = [self._keys.paces, self._keys.askers, *map(self._keys.pace, awake)]
-        reply = self._run("acquire", keys, self._acquire_arguments(pool, len(awake)))
+        first = self._random_index(len(awake))
+        reply = self._run("acquire", keys, [*self._bucket(pool), str(pool), self._asker, first])
         if reply is None:
             return self._local.acquire()
         wait_ms, number, is_clean, askers = reply
@@ -127,6 +145,20 @@ class RedisRateLimiter:
             return Permit(awake[number])
         wait = timedelta(milliseconds=wait_ms)
         return wait if rest is None else min(wait, rest)
+
+    def free(self, waiting: Collection[Pool] = ()) -> dict[Pool, Free] | None:
+        """Return what each pool could acquire, or None while Redis is unavailable.
+
+        Alarms learn that the pools in `waiting` do not stand still by a fault.
+        """
+        keys = list(map(self._keys.pace, self._egresses))
+        reply = self._run("free", keys, [*self._bucket(Pool.BULK), *map(str, waiting)])
+        if reply is None:
+            return None
+        return {
+            Pool.INTERACTIVE: Free(reply[0], timedelta(milliseconds=reply[1])),
+            Pool.BULK: Free(reply[2], timedelta(milliseconds=reply[3])),
+        }
 
     def succeeded(self, permit: Permit) -> None:
         """Report an answered call: the rate recovers slowly and the breaker closes."""
@@ -175,20 +207,14 @@ class RedisRateLimiter:
     def charge(self, egress: str) -> None:
         """Count a call that was made without a permit."""
         if self._rate:
-            burst = self._rules.burst or burst_of(self._rate)
-            self._run(
-                "charge", [self._keys.pace(egress)], [self._rate, burst, self._rules.bulk_share]
-            )
+            self._run("charge", [self._keys.pace(egress)], self._bucket(Pool.INTERACTIVE)[:2])
 
-    def _acquire_arguments(self, pool: Pool, count: int) -> list[Argument]:
+    def _bucket(self, pool: Pool) -> list[Argument]:
+        """Return what the scripts need to know about a pool's use of a bucket."""
         rate, rules = self._rate or 0.0, self._rules
+        reserve = rules.reserve_at(rate) if pool is Pool.BULK else 0.0
         burst = rules.burst or burst_of(rate)
-        # Interactive jobs find a part of the bucket, at least one call, untouched by bulk jobs.
-        reserve = min(max(1.0, burst * rules.reserve), burst - 1)
-        return [
-            rate, burst, reserve, rules.bulk_share, int(pool is Pool.BULK), _ms(rules.trial),
-            self._asker, self._random_index(count), int(rules.starts_full),
-        ]  # fmt: skip
+        return [rate, burst, reserve, int(rules.starts_full), _ms(rules.trial)]
 
     def _failure_arguments(self, error: Retryable, asked: timedelta) -> list[Argument]:
         rules = self._rules

@@ -19,6 +19,7 @@ from ppcfetch.operations.doctor import Condition, condition_of
 from ppcfetch.operations.status import MAX_COUNTED, PoolState, pool_states
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.verification import Verification, last_verification
+from ppcfetch.permits.forecast import Upcoming, read_upcoming
 
 MAX_READ = 500
 """How many rows of dead jobs, and of each pool's line, are read."""
@@ -57,6 +58,7 @@ class Overview:
     egresses: Sequence[EgressPace]
     requests_today: int
     verification: Verification | None
+    upcoming: Sequence[Upcoming] = ()
 
 
 def read_overview(
@@ -98,6 +100,7 @@ def read_overview(
             egresses=list(read_egresses(connection, now, plan, backoffs)) if plan else [],
             requests_today=requests_today(connection, now),
             verification=last_verification(connection),
+            upcoming=read_upcoming(connection),
         )
 
 

@@ -89,7 +89,7 @@ POOLS: Mapping[str, tuple[str, Value]] = {
 """Gauges with the label `pool`. Those that only Redis knows are missing while it is unavailable."""
 
 ENDS = {"done": "done", "died": "dead"}
-REQUEUED = ("handed_back", "rested", "retried", "spilled")
+REQUEUED = ("handed_back", "rested", "retried", "spilled", "waited")
 ARCHIVE_OUTCOMES = (
     "answered", "blocked", "proxy_failed", "rejected", "throttled", "unanswered", "unreadable",
 )  # fmt: skip

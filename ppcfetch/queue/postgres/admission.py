@@ -6,6 +6,8 @@ draws whenever a job starts to wait (`next_turn` in the migrations): one more th
 the same requester, but never less than the turn that is being served. So requesters take turns, a
 thousand jobs of one person never delay the single job of another, and admission reads only the jobs
 that it admits, however many wait.
+
+This shares out threads. A job that waits for the rate limit is admitted by `ppcfetch.permits`.
 """
 
 from collections.abc import Collection, Sequence
@@ -24,7 +26,9 @@ WINDOW = 8
 _LOCK = 0x70706366
 """Key of the advisory lock that keeps two processes from filling the same place."""
 
-WAITS = b"SELECT EXISTS (SELECT FROM jobs WHERE state = 'queued' AND NOT admitted) AS any"
+WAITS = b"""
+SELECT EXISTS (SELECT FROM jobs WHERE state = 'queued' AND NOT admitted AND NOT needs_permit) AS any
+"""
 
 _ONE_BY_ONE = b"SELECT pg_advisory_xact_lock(%d);" % _LOCK
 
@@ -46,7 +50,7 @@ WITH room AS MATERIALIZED (
 ), next AS MATERIALIZED (
     SELECT waiting.id FROM room CROSS JOIN LATERAL (
         SELECT id FROM jobs
-        WHERE pool = room.pool AND state = 'queued' AND NOT admitted
+        WHERE pool = room.pool AND state = 'queued' AND NOT admitted AND NOT needs_permit
             AND due_at <= clock_timestamp()
         ORDER BY turn, id LIMIT room.free
         FOR UPDATE SKIP LOCKED

@@ -42,6 +42,7 @@ RETURNING id
 
 _PROMOTE = text("""
 UPDATE jobs SET pool = 'interactive', due_at = least(due_at, clock_timestamp()),
+    needs_permit = false,
     requester = CASE pool WHEN 'bulk' THEN :requester ELSE requester END,
     turn = CASE pool WHEN 'bulk'
         THEN next_turn('interactive', CAST(:requester AS text), id) ELSE turn END

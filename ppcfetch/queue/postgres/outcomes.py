@@ -1,6 +1,7 @@
 """Settle: outcomes of runs written into job rows, each under its lease."""
 
-from collections.abc import Sequence
+import json
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
@@ -9,7 +10,17 @@ from ppcfetch.database.driver import Raw, ask
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Lease
-from ppcfetch.queue.outcome import Dead, Done, HandBack, Leave, Outcome, Rest, RetryLater, Spill
+from ppcfetch.queue.outcome import (
+    Dead,
+    Done,
+    HandBack,
+    Leave,
+    Outcome,
+    Rest,
+    RetryLater,
+    Spill,
+    WaitForPermit,
+)
 
 # `found` shows the newest versions of the rows, locked in id order. A row that has our request id
 # and the state that we bring was written by us, and only the answer was lost.
@@ -18,8 +29,9 @@ WITH told AS (
     SELECT * FROM unnest(
         CAST(%(ids)s AS bigint[]), CAST(%(requests)s AS text[]), CAST(%(states)s AS text[]),
         CAST(%(pools)s AS text[]), CAST(%(delays)s AS interval[]), CAST(%(attempts)s AS integer[]),
-        CAST(%(errors)s AS text[]), CAST(%(waits)s AS boolean[])
-    ) AS told (id, request, state, pool, delay, attempts, error, waits)
+        CAST(%(errors)s AS text[]), CAST(%(waits)s AS boolean[]),
+        CAST(%(needs_permit)s AS boolean[]), CAST(%(checkpoints)s AS jsonb[])
+    ) AS told (id, request, state, pool, delay, attempts, error, waits, needs_permit, checkpoint)
 ), found AS (
     SELECT told.*, jobs.kind, jobs.state AS old_state
     FROM jobs JOIN told USING (id, request)
@@ -30,6 +42,8 @@ WITH told AS (
         state = found.state,
         pool = coalesce(found.pool, jobs.pool),
         admitted = jobs.admitted AND NOT found.waits,
+        needs_permit = found.needs_permit,
+        checkpoint = coalesce(found.checkpoint, jobs.checkpoint),
         due_at = CASE found.state
             WHEN 'queued' THEN clock_timestamp() + found.delay ELSE jobs.due_at END,
         finished_at = CASE WHEN found.state <> 'queued' THEN clock_timestamp() END,
@@ -58,7 +72,9 @@ class _Change:
     """Added to the row's."""
     error: str | None = None
     waits: bool = False
-    """Whether it goes back to the end of its requester's line."""
+    """Whether it has to be admitted again; unless it needs a permit, it draws a new turn."""
+    needs_permit: bool = False
+    checkpoint: Mapping[str, object] | None = None
 
 
 def settle_outcomes(raw: Raw, outcomes: Sequence[tuple[Lease, Outcome]]) -> Sequence[Any]:
@@ -77,6 +93,11 @@ def settle_outcomes(raw: Raw, outcomes: Sequence[tuple[Lease, Outcome]]) -> Sequ
         "attempts": [change.attempts for change in changes],
         "errors": [change.error for change in changes],
         "waits": [change.waits for change in changes],
+        "needs_permit": [change.needs_permit for change in changes],
+        "checkpoints": [
+            None if change.checkpoint is None else json.dumps(change.checkpoint)
+            for change in changes
+        ],
     }
     return ask(raw, _SETTLE, values).fetchall()
 
@@ -87,6 +108,8 @@ def _change(outcome: Outcome) -> _Change:
             return _Change(JobState.QUEUED, delay=delay, attempts=1, error=error, waits=True)
         case Rest(delay, error):
             return _Change(JobState.QUEUED, delay=delay, error=error, waits=True)
+        case WaitForPermit(checkpoint):
+            return _Change(JobState.QUEUED, waits=True, needs_permit=True, checkpoint=checkpoint)
         case HandBack():
             return _Change(JobState.QUEUED)
         case Spill():

@@ -71,6 +71,27 @@ WITH wanted AS (SELECT id FROM fetches WHERE {_OF_OTHERS} ORDER BY id FOR UPDATE
 UPDATE fetches SET also_wanted = true WHERE id = ANY(ARRAY(SELECT id FROM wanted))
 """)  # noqa: S608 -- our own text
 
+# A check that two people want waits in the shorter of their lines, so neither can hold it back.
+_TAKE_OVER = text("""
+WITH own AS (
+    SELECT next_turn('bulk', :requester, 0) AS turn, count(*) AS jobs FROM jobs
+    WHERE pool = 'bulk' AND requester = :requester AND state IN ('queued', 'running')
+), theirs AS (
+    SELECT jobs.id, row_number() OVER (ORDER BY jobs.id) - 1 AS place, turn - (
+        SELECT min(turn) FROM jobs others
+        WHERE pool = 'bulk' AND requester = jobs.requester AND state IN ('queued', 'running')
+    ) AS ahead
+    FROM fetches JOIN jobs ON jobs.id = job_id
+    WHERE fetches.id = ANY(CAST(:ids AS bigint[])) AND pool = 'bulk' AND jobs.state = 'queued'
+        AND requester <> :requester
+), moved AS (
+    SELECT jobs.id, own.turn + place AS turn FROM own, theirs JOIN jobs USING (id)
+    WHERE ahead > own.jobs + place AND state = 'queued' AND pool = 'bulk'
+    FOR UPDATE OF jobs SKIP LOCKED
+)
+UPDATE jobs SET requester = :requester, turn = moved.turn FROM moved WHERE jobs.id = moved.id
+""")
+
 # If someone else requests the same domain at this moment, no fetch is added for it.
 _ADD_FETCHES = text("""
 WITH wanted AS (
@@ -137,6 +158,7 @@ class PostgresImports:
                 connection.execute(_KEEP_ACTIVE, {"ids": active, **others})
                 fresh, active, needed = _sorted_out(connection, domains, wish)
                 connection.execute(_WANT_ALSO, {"ids": active, **others})
+                connection.execute(_TAKE_OVER, {"ids": active, **others})
             if needed:
                 keep_budget(connection, wish.asked_by, wish.pages_per_day)
             fitting = needed[: checks_left(connection, wish.asked_by, wish.pages_per_day)]

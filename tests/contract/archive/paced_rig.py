@@ -17,7 +17,7 @@ from ppcfetch.redis.connections import connect
 from ppcfetch.redis.keys import PICTURES, SCRIPTS, Keys
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.kinds import KINDS
-from ppcfetch.wiring.pacing import open_limiters
+from ppcfetch.wiring.pacing import open_gate, open_limiters
 from ppcfetch.wiring.worker import Tools, all_kinds
 from tests.contract.database_rig import ANNA
 from tests.support.archives.emulated import InProcess, LoneRun
@@ -28,7 +28,10 @@ NEXT = """
 SELECT id, pool FROM jobs WHERE state = 'queued' AND admitted AND due_at <= clock_timestamp()
 ORDER BY kind <> 'walk', due_at LIMIT 1
 """
-DUE_IN = "SELECT min(due_at) - clock_timestamp() FROM jobs WHERE state = 'queued'"
+DUE_IN = """
+SELECT min(due_at) - clock_timestamp() FROM jobs WHERE state = 'queued' AND NOT needs_permit
+"""
+LOOKS = 3
 MOVE = """
 for _, key in ipairs(KEYS) do
   for _, name in ipairs({'at', 'opened', 'trial', 'waited_bulk', 'waited_interactive'}) do
@@ -68,6 +71,7 @@ class PacedWorker(StageClock):
             )
         )
         self.limiters = open_limiters(self.settings, *parts, consumer="bulk.1")
+        self.gate = open_gate(self.settings, *parts, consumer="bulk.1")
         self.jobs = PostgresJobs(self.engine, self.settings.limits, KINDS, runs=set(self.handlers))
         return self
 
@@ -92,9 +96,23 @@ class PacedWorker(StageClock):
     def work(self):
         """Run jobs until none is due; return when the next one is, None if there is none."""
         catch_up(self.engine, 2)
-        while self._run_next():
+        while self._run_next() or self._wait_for_permit():
             pass
-        return self.postgres.run(DUE_IN)[0][0]
+        free = self.gate.call_next(self) and self.gate.buckets.free()
+        waits = [self.postgres.run(DUE_IN)[0][0], free and free[Pool.BULK].wait]
+        return min((wait for wait in waits if wait is not None), default=None)
+
+    def publish(self, jobs):
+        return len(jobs)
+
+    def _wait_for_permit(self):
+        """Call the next job in line, unless that takes long; return whether there is one."""
+        for _ in range(LOOKS):
+            wait = self.gate.call_next(self)
+            if wait is None or self.postgres.run(NEXT):
+                return wait is not None
+            self.passes(wait)
+        return False
 
     def finish(self):
         while (wait := self.work()) is not None:

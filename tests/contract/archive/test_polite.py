@@ -91,10 +91,10 @@ def test_a_block_of_a_day_costs_at_most_ten_requests_and_loses_nothing(worker, p
     ("lane", "pool", "burst", "seconds"),
     [
         (Lane.SEARCHES, Pool.INTERACTIVE, 5, 5),
-        (Lane.SEARCHES, Pool.BULK, 2.25, 5),
-        (Lane.PICTURES, Pool.BULK, 2.7, 1),
+        (Lane.SEARCHES, Pool.BULK, 1.25, 5),
+        (Lane.PICTURES, Pool.BULK, 1.7, 1),
         (Lane.SCRIPTS, Pool.INTERACTIVE, 1.1, 2.5),
-        (Lane.SCRIPTS, Pool.BULK, 1, 2.5),
+        (Lane.SCRIPTS, Pool.BULK, 1.025, 2.5),
     ],
 )
 def test_the_default_pace_after_a_quiet_hour(worker, lane, pool, *, burst, seconds):
@@ -282,7 +282,7 @@ def test_verification_respects_a_block_and_ends_it(worker, commands):
         worker.passes(16 * MINUTE)
         verifier.run()
 
-    assert commands.findings()["archive's answers"]["found"].startswith("23 of 23")
+    assert commands.findings()["archive's answers"]["found"].startswith("24 of 24")
     assert problems(commands) == {}
 
 

@@ -1,6 +1,5 @@
 """The rate limit that all workers share: buckets, breakers, pools and several egresses."""
 
-from collections import Counter
 from collections.abc import Iterator
 from datetime import timedelta
 
@@ -76,8 +75,7 @@ def test_all_workers_share_one_rate(rig: FakeRig) -> None:
     ("pools", "calls"),
     [
         pytest.param([INTERACTIVE], [2], id="no more than a short burst"),
-        # What is kept for bulk jobs, and one call above the reserve.
-        pytest.param([BULK, INTERACTIVE], [2, 1], id="bulk leaves a reserve"),
+        pytest.param([BULK, INTERACTIVE], [1, 1], id="bulk leaves a reserve"),
     ],
 )
 def test_a_long_pause_fills_the_bucket(rig: FakeRig, pools: list[Pool], calls: list[int]) -> None:
@@ -88,30 +86,16 @@ def test_a_long_pause_fills_the_bucket(rig: FakeRig, pools: list[Pool], calls: l
     assert [len(used(limiter, pool)) for pool in pools] == calls
 
 
-@pytest.mark.parametrize(
-    ("pools", "shares"),
-    [
-        pytest.param([INTERACTIVE, BULK], {INTERACTIVE: 0.9, BULK: 0.1}, id="both"),
-        pytest.param([INTERACTIVE], {INTERACTIVE: 1}, id="interactive alone"),
-        # Some calls accrue while its bucket is full, and are lost.
-        pytest.param([BULK], {BULK: 0.95}, id="bulk alone"),
-    ],
-)
-def test_bulk_gets_a_tenth_and_what_interactive_jobs_leave(
-    rig: FakeRig, pools: list[Pool], shares: dict[Pool, float]
-) -> None:
+@pytest.mark.parametrize("pool", Pool)
+def test_either_pool_alone_gets_the_whole_rate(rig: FakeRig, pool: Pool) -> None:
     limiter = rig.worker(SLOW)
-    for pool in Pool:
-        used(limiter, pool)
-    calls: Counter[Pool] = Counter()
+    used(limiter)
+    calls = 0
     for _ in range(TURNS * LOOKS):
         rig.advance(100 * SECOND / LOOKS)
-        calls.update(pool for pool in pools for _ in used(limiter, pool, tries=3))
+        calls += len(used(limiter, pool, tries=3))
 
-    assert dict(calls) == {
-        pool: pytest.approx(TURNS * share, abs=4 if len(pools) == 1 else 2)
-        for pool, share in shares.items()
-    }
+    assert TURNS - 1 <= calls <= TURNS
 
 
 def test_a_throttled_call_rests_every_worker(rig: FakeRig) -> None:

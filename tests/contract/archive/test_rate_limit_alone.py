@@ -129,8 +129,8 @@ def test_the_rate_is_divided_among_processes_until_redis_is_back(
     mortal.clock.now += 6
 
     assert alone == [NO_WAIT, 3 * SECOND]
-    assert wait_of(limiters[0], Pool.BULK) == NO_WAIT
-    assert float(mortal.client.hget(mortal.keys.pace(DIRECT), "kept") or 9) < 1
+    assert wait_of(limiters[0]) == NO_WAIT
+    assert float(mortal.client.hget(mortal.keys.pace(DIRECT), "tokens") or 9) < 1
 
 
 def test_without_a_limit_redis_is_read_rarely_and_written_never(rig: RealRig) -> None:

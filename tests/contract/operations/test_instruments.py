@@ -250,7 +250,7 @@ FACTS = {
         "explain": "raise maxmemory",
     },
     change_archive: {
-        "page": "could not be read",
+        "page": "The check failed",
         "ready": "200",
         "alarm": "archive_changed",
         "status": "archive verify",

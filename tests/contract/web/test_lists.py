@@ -88,7 +88,7 @@ def test_pasted_domains_are_shown_first_and_then_checked_in_bulk(site: Site) -> 
     ):
         assert part in words(seen)
     assert before == []
-    assert "1 of 2 domains read." in words(ada.get(created.location))
+    assert "1 of 2 domains checked." in words(ada.get(created.location))
     assert (again.status_code, "already have a list named" in words(again)) == (422, True)
     jobs = site.run("SELECT subject, pool, requester FROM jobs")
     assert [tuple(job) for job in jobs] == [("new.example", "bulk", f"lists:{ADA.id}")]
@@ -120,14 +120,14 @@ def test_the_table_says_who_advertises_and_its_tabs_add_up(site: Site) -> None:
     page = ada.get("/lists/5")
 
     assert words(page, ".lead") == (
-        "2 of the 4 read so far advertise now. For 1 of them, somebody else pays ."
+        "2 of the 4 checked so far advertise now. For 1 of them, somebody else pays ."
     )
     assert words(page, ".tabs") == (
         "All 7 Active 2 Somebody else pays 1 Not reviewed 1 New ads 2"
-        " Quiet 1 No ads 1 Failed 1 Not read yet 2"
+        " Quiet 1 No ads 1 Failed 1 Not checked yet 2"
     )
-    assert "5 of 7 domains read" not in words(page)
-    assert "4 of 7 domains read." in words(page, ".fresh")
+    assert "5 of 7 domains checked" not in words(page)
+    assert "4 of 7 domains checked." in words(page, ".fresh")
     shown = {tab: names(ada, f"show={tab}") for tab in ("active", "others", "failed", "unread")}
     assert shown == {
         "active": ["active", "others"],
@@ -137,7 +137,7 @@ def test_the_table_says_who_advertises_and_its_tabs_add_up(site: Site) -> None:
     }
     site.run("UPDATE domains SET checked_at = checked_at - interval '9 days'")
     outdated = words(ada.get("/lists/5"), ".lead")
-    assert "2 of the 4 read so far advertised when they were last checked." in outdated
+    assert "2 of the 4 checked so far advertised when they were last checked." in outdated
 
 
 @pytest.mark.usefixtures("listed")
@@ -217,7 +217,7 @@ def test_the_owner_tries_failed_domains_again_and_cancels_the_rest(site: Site) -
 
     assert (retried, asked) == (["failed.example"], ["failed.example", "unread.example"])
     assert "2 checks were cancelled." in words(cancelled)
-    assert "Not read yet 3" in words(cancelled, ".tabs")
+    assert "Not checked yet 3" in words(cancelled, ".tabs")
 
 
 @pytest.mark.usefixtures("listed")

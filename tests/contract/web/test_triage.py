@@ -242,7 +242,7 @@ def test_summaries_of_an_earlier_release_are_not_believed_and_are_stored_again(s
 
 
 def test_a_list_is_not_called_read_while_ads_wait(site, ada):
-    assert "Everything has been read" in words(ada.get("/lists/5"))
+    assert "All domains have been checked and their ads read" in words(ada.get("/lists/5"))
     site.run(
         "INSERT INTO preview_backlog (domain, ads, pictures, scripts, priority)"
         " VALUES (:name, 9000, 9000, 0, 1)",

@@ -145,8 +145,8 @@ def test_typed_domains_are_watched_and_checked(site: Site) -> None:
         "new.example",
         DOMAIN.name,
     }
-    [active] = site.run("SELECT domain FROM fetches WHERE state = 'active'")
-    assert active.domain == "new.example"
+    active = site.run("SELECT subject, pool FROM jobs WHERE state = 'queued'")
+    assert active == [("new.example", "bulk")]
     assert "being checked" in browser.get("/watch").text
 
 

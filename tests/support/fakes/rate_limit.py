@@ -41,37 +41,22 @@ class Breaker:
 
 @dataclass(slots=True)
 class Way:
-    """One egress: its breaker, its bucket, and the part that is kept for bulk jobs."""
+    """One egress: its breaker and its bucket."""
 
     name: str
     breaker: Breaker = field(default_factory=Breaker)
     factor: float = 1.0
     tokens: float = 1.0
-    kept: float = 1.0
     filled: float | None = None
 
-    def fill(self, now: float, *, rate: float, share: float) -> None:
+    def fill(self, now: float, *, rate: float) -> None:
         since = self.filled if self.filled is not None else now
-        come = (now - since) * rate * self.factor
-        kept = min(come * share, 1 - self.kept)
-        self.kept += kept
-        self.tokens = min(burst_of(rate), self.tokens + come - kept)
+        self.tokens = min(burst_of(rate), self.tokens + (now - since) * rate * self.factor)
         self.filled = now
 
     def lacking(self, pool: Pool, *, rate: float, rules: RateRules) -> float:
-        is_bulk, room, share = pool is Pool.BULK, 1 - self.kept, rules.bulk_share
-        reserve = max(1.0, burst_of(rate) * rules.reserve) if is_bulk else 0.0
-        missing = reserve + 1 - self.tokens
-        if missing <= EXACT or (is_bulk and room <= EXACT):
-            return 0.0
-        ways = [missing / (1 - share), missing + room, *([room / share] if is_bulk else [])]
-        return min(ways) / (rate * self.factor)
-
-    def take(self, pool: Pool) -> None:
-        if pool is Pool.BULK and self.kept >= 1 - EXACT:
-            self.kept -= 1
-        else:
-            self.tokens -= 1
+        missing = (rules.reserve_at(rate) if pool is Pool.BULK else 0.0) + 1 - self.tokens
+        return 0.0 if missing <= EXACT else missing / (rate * self.factor)
 
 
 class FakeRateLimiter:
@@ -98,7 +83,7 @@ class FakeRateLimiter:
             return timedelta(seconds=min(waits.values())) or timedelta.resolution
         way = max(free, key=lambda way: math.inf if way.breaker.rest else way.tokens)
         if self._rate is not None:
-            way.take(pool)
+            way.tokens -= 1
         if way.breaker.rest:
             way.breaker.trial = self._now()
         return Permit(way.name)
@@ -135,7 +120,7 @@ class FakeRateLimiter:
         shut = way.breaker.shut(self._now(), self._rules.trial)
         if shut or self._rate is None:
             return shut
-        way.fill(self._now(), rate=self._rate, share=self._rules.bulk_share)
+        way.fill(self._now(), rate=self._rate)
         return way.lacking(pool, rate=self._rate, rules=self._rules)
 
     def _opens(self, breaker: Breaker, error: Retryable) -> bool:

@@ -51,14 +51,14 @@ def bar(
             [done(2 * HOUR)],
             {"total": TotalRange(200, 300)},
             (
-                "Checked 2 hours ago. Complete: 231 ads stored; the archive lists 200–300."
-                " Next check possible in 22 hours: at most one every 24 hours."
+                "Checked 2 hours ago. 231 ads stored; the archive lists 200–300."
+                " Next check possible in 22 hours."
             ),
         ),
         (
             [done(12 * DAY)],
             {"total": TOTAL},
-            "Checked 12 days ago. 231 ads stored; the archive lists 2,000–3,000.",
+            "Checked 12 days ago. Only 231 ads stored; the archive lists 2,000–3,000.",
         ),
         ([done(12 * DAY)], {}, "Checked 12 days ago. 231 ads stored."),
         (
@@ -67,7 +67,7 @@ def bar(
             (
                 "The archive lists no ads for this domain. Checked 60 minutes ago."
                 " Political ads are not included, nor ads that only signed-in Google users can see."
-                " Next check possible in 23 hours: at most one every 24 hours."
+                " Next check possible in 23 hours."
             ),
         ),
         (
@@ -76,8 +76,7 @@ def bar(
             (
                 "Checked 60 minutes ago. Almost none of the known ads were returned. This is more"
                 " likely an archive fault than a real change, so we kept what we had. The next"
-                " check reads everything again. Next check possible in 23 hours: at most one every"
-                " 24 hours."
+                " check reads everything again. Next check possible in 23 hours."
             ),
         ),
     ],
@@ -97,14 +96,14 @@ def test_a_page_says_how_old_and_how_complete_it_is(
             FetchState.FAILED,
             0,
             0,
-            "The archive could not be read. Reason: the answer was cut. Reference 42.",
+            "The check failed. Reason: the answer was cut. Reference 42.",
         ),
         (
             FetchState.FAILED,
             200,
             0,
             (
-                "200 of 2,000–3,000 ads were read. The rest could not be read."
+                "200 of 2,000–3,000 ads were found. Then the check failed."
                 " The most recently shown ads come first. Reference 42."
             ),
         ),
@@ -113,7 +112,7 @@ def test_a_page_says_how_old_and_how_complete_it_is(
             200,
             0,
             (
-                "200 of 2,000–3,000 ads were read. Then the check was stopped."
+                "200 of 2,000–3,000 ads were found. Then the check was stopped."
                 " The most recently shown ads come first."
             ),
         ),
@@ -121,16 +120,15 @@ def test_a_page_says_how_old_and_how_complete_it_is(
             FetchState.CANCELLED,
             0,
             0,
-            "Not checked yet. The check was stopped before anything was read.",
+            "Not checked yet. The check was stopped before anything was found.",
         ),
         (
             FetchState.FAILED,
             0,
             2_345,
             (
-                "Checked 12 days ago. The check of 30 Nov 2026, 10:59 UTC could not read the"
-                " archive. Reference 42."
-                " Complete: 2,345 ads stored; the archive lists 2,000–3,000."
+                "Checked 12 days ago. The check of 30 Nov 2026, 10:59 UTC failed. Reference 42."
+                " 2,345 ads stored; the archive lists 2,000–3,000."
             ),
         ),
         (
@@ -138,9 +136,9 @@ def test_a_page_says_how_old_and_how_complete_it_is(
             100,
             2_345,
             (
-                "Checked 12 days ago. The check of 30 Nov 2026, 10:59 UTC could not read"
-                " everything. Reference 42."
-                " Complete: 2,345 ads stored; the archive lists 2,000–3,000."
+                "Checked 12 days ago. The check of 30 Nov 2026, 10:59 UTC ended early."
+                " Reference 42."
+                " 2,345 ads stored; the archive lists 2,000–3,000."
             ),
         ),
         (
@@ -148,7 +146,7 @@ def test_a_page_says_how_old_and_how_complete_it_is(
             100,
             2_345,
             (
-                "Checked 12 days ago. Complete: 2,345 ads stored; the archive lists 2,000–3,000."
+                "Checked 12 days ago. 2,345 ads stored; the archive lists 2,000–3,000."
                 " The check of 30 Nov 2026, 10:59 UTC was stopped."
             ),
         ),
@@ -222,7 +220,7 @@ PAUSE = Pause(Pool.INTERACTIVE, NOW - HOUR, "root@host", "maintenance until 7")
 @pytest.mark.parametrize(
     ("waiting", "sentence"),
     [
-        (Waiting(), "Reading the archive. The first ads appear in a moment."),
+        (Waiting(), "Asking the archive. The first ads appear in a moment."),
         (queued(0, 1), "Next in the queue."),
         (
             queued(0, 1, for_seconds=100),
@@ -331,7 +329,7 @@ def test_a_large_domain_waits_until_somebody_wants_the_rest() -> None:
     visitor, ada = (bar(fetch, user=user, ads=20_000, waiting=waiting) for user in (None, ADA))
 
     assert ada.spoken == (
-        "The newest 20,000 ads have been read."
+        "The newest 20,000 ads have been found."
         " The rest takes about 8,800 pages, 3 hours at the current rate."
     )
     assert (ada.action, ada.label, ada.is_live) == (Action.CHECK, "Read all", False)

@@ -1,30 +1,11 @@
 -- Count a call over the first free egress and return {0, its number, clean, processes}, or return
 -- {ms to wait, 0, 0, processes}. Clean is 1 if no egress has anything that a success would change.
 -- KEYS counter of all egresses, processes, the egresses
--- ARGV calls per second or 0 for no limit, burst, reserve that bulk leaves, share kept for bulk,
---   1 for bulk, trial ms, name of the process, egress to look at first, 1 if a new bucket is full
-local rate, burst, reserve, share = tonumber(ARGV[1]), tonumber(ARGV[2]), tonumber(ARGV[3]), tonumber(ARGV[4])
-local is_bulk, trial_ms, first = ARGV[5] == '1', tonumber(ARGV[6]), tonumber(ARGV[8])
-local EXACT = 0.00001  -- tokens are stored with six digits
+-- ARGV calls per second or 0 for no limit, burst, reserve to leave, 1 if a new bucket is full,
+--   trial ms, pool, name of the process, egress to look at first
+local rate, burst, reserve = tonumber(ARGV[1]), tonumber(ARGV[2]), tonumber(ARGV[3])
+local trial_ms, first = tonumber(ARGV[5]), tonumber(ARGV[8])
 local SEEN_EVERY, SEEN_FOR = 5, 3600
-
--- Return how long until there is a call for this pool.
-local function lacking(state)
-  local missing = (is_bulk and reserve or 0) + 1 - state.tokens
-  if missing <= EXACT then return 0 end
-  local room = math.max(1 - state.kept, 0)
-  local needed = math.min(missing / (1 - share), missing + room)
-  if is_bulk then needed = room <= EXACT and 0 or math.min(needed, room / share) end
-  return needed / (rate * state.factor) * 1000
-end
-
-local function take(state)
-  if is_bulk and state.kept >= 1 - EXACT then
-    state.kept = math.max(state.kept - 1, 0)
-  else
-    state.tokens = math.max(state.tokens - 1, 0)
-  end
-end
 
 -- Return how many processes called recently, this one included.
 local function askers(now)
@@ -48,13 +29,12 @@ for step = 0, count - 1 do
   local wait = shut(state, now, trial_ms)
   if rate > 0 and wait == 0 then
     local is_new = state.at == 0
-    if is_new and ARGV[9] == '1' then state.tokens = burst end
-    if share == 0 then state.kept = 0 end
-    fill(state, now, rate, burst, share)
-    wait = lacking(state)
+    if is_new and ARGV[4] == '1' then state.tokens = burst end
+    fill(state, now, rate, burst)
+    wait = lacking(state, rate, reserve)
     -- One that was never used has to fill as well, or it always stays behind the others.
     if is_new then store(key, state) end
-    if wait > 0 then redis.call('HSET', key, is_bulk and 'waited_bulk' or 'waited_interactive', math.floor(now)) end
+    if wait > 0 then redis.call('HSET', key, 'waited_' .. ARGV[6], math.floor(now)) end
   end
   if state.rest > 0 or state.failures > 0 or state.factor < 1 then is_clean = false end
   -- One that has rested comes first: somebody has to find out whether it works again.
@@ -66,7 +46,7 @@ for step = 0, count - 1 do
 end
 
 if not chosen then return {math.ceil(shortest), 0, 0, askers(now_ms())} end
-if rate > 0 then take(chosen) end
+if rate > 0 then chosen.tokens = math.max(chosen.tokens - 1, 0) end
 if chosen.rest > 0 then chosen.trial = now_ms() end
 if rate > 0 or chosen.rest > 0 then store(chosen_key, chosen) end
 return {0, number, is_clean and 1 or 0, askers(now_ms())}

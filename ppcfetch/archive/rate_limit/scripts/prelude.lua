@@ -1,5 +1,5 @@
 -- Comes before each script of the rate limit. One hash per egress:
---   tokens, kept, at  the bucket, the calls kept for bulk, and when both were last filled
+--   tokens, at        the bucket, and when it was last filled
 --   factor            the part of the full rate that can be used, normally 1
 --   opened, rest      when the breaker opened and for how long; rest is 0 while it is closed
 --   trial             when one call was allowed to find out whether the breaker can close
@@ -9,7 +9,8 @@
 -- One hash for all egresses: failures, how many calls in a row failed over any of them.
 -- Times are milliseconds of Redis' clock, which can also be set back.
 local A_DAY_MS = 86400000
-local DEFAULTS = {tokens = 1, kept = 1, at = 0, factor = 1, opened = 0, rest = 0, trial = 0, opens = 0, failures = 0}
+local EXACT = 0.00001  -- tokens are stored with six digits
+local DEFAULTS = {tokens = 1, at = 0, factor = 1, opened = 0, rest = 0, trial = 0, opens = 0, failures = 0}
 
 local instant
 
@@ -60,13 +61,15 @@ local function shut(state, now, trial_ms)
   return math.max(state.trial + trial_ms - now, 0)
 end
 
--- Add what has accrued: bulk's share to what is kept for bulk, until that is full; the rest to the
--- bucket. So interactive jobs can use whatever bulk jobs leave.
-local function fill(state, now, rate, burst, share)
+-- Add what has accrued to the bucket.
+local function fill(state, now, rate, burst)
   if state.at == 0 then state.at = now end
-  local come = (now - state.at) / 1000 * rate * state.factor
-  local kept = math.min(come * share, math.max(1 - state.kept, 0))
-  state.kept = state.kept + kept
-  state.tokens = math.min(burst, state.tokens + come - kept)
+  state.tokens = math.min(burst, state.tokens + (now - state.at) / 1000 * rate * state.factor)
   state.at = now
+end
+
+-- Return how long until the bucket has a call beyond a reserve.
+local function lacking(state, rate, reserve)
+  local missing = reserve + 1 - state.tokens
+  return missing <= EXACT and 0 or missing / (rate * state.factor) * 1000
 end

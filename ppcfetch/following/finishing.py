@@ -1,0 +1,28 @@
+"""When the checks of a list end, from their places in the line for the rate limit."""
+
+from datetime import timedelta
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.permits.forecast import read_forecast
+
+# The last to end is the last in line, or the largest.
+_LAST = text("""
+WITH checks AS MATERIALIZED (
+    SELECT jobs.id, jobs.pool, jobs.turn, fetches.total_upper
+    FROM list_domains
+    JOIN fetches ON fetches.domain = list_domains.domain AND fetches.state = 'active'
+    JOIN jobs ON jobs.id = fetches.job_id AND jobs.due_at <= statement_timestamp()
+    WHERE list_id = :list
+)
+(SELECT id FROM checks ORDER BY pool = 'bulk' DESC, turn DESC, id DESC LIMIT 1)
+UNION
+(SELECT id FROM checks WHERE total_upper IS NOT NULL ORDER BY total_upper DESC LIMIT 1)
+""")
+
+
+def forecast_of_list(connection: Connection, list_id: int) -> timedelta | None:
+    """Return how long a list's checks take; None if the rate limit does not decide that."""
+    last = connection.scalars(_LAST, {"list": list_id}).all()
+    forecasts = [read_forecast(connection, job_id) for job_id in last]
+    return max((one.end for one in forecasts if one), default=None)

@@ -1,0 +1,1 @@
+"""Who gets the next request to the archive while its rate is limited, and when."""

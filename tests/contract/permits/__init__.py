@@ -1,0 +1,1 @@
+"""Who gets the next request, at the pace of the real archive."""
