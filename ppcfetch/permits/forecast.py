@@ -117,7 +117,7 @@ def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
     each = 1 / (pace.per_second or rate)
     # The bucket was empty at the last permit, or when the line began.
     began = min(one.due_at.timestamp() for one in line.jobs.values())
-    passed = line.now - max(line.turns.last, began)
+    passed = max(line.now - max(line.turns.last, began), 0)
     # Background work continues only when the bucket has a burst for look-ups again.
     is_drained = line.turns.since_background or any(map(_is_urgent, line.claims))
     refill = round(plan.reserve * len(plan.egresses)) if is_drained else 0

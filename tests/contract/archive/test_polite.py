@@ -257,6 +257,23 @@ def test_waiting_for_the_rate_is_no_standstill(worker, commands, postgres):
     assert "stuck_interactive" in problems(commands)
 
 
+def test_jobs_in_line_are_work_that_needs_a_worker_and_has_to_move(worker, commands, postgres):
+    worker.start(archive_requests_per_second=1 / 3600, previews=0)
+    postgres.ask("ads-250.example")
+    worker.work()
+    [explained] = commands.json("explain", "ads-250.example")
+    worker.passes(5 * MINUTE)
+    without_worker = problems(commands)["stuck_interactive"]
+    commands.start_worker()
+    unattended = problems(commands)
+    worker.work()
+
+    assert (explained["requests_ahead"], explained["next_requests"][0]["class"]) == (0, 2)
+    assert "has work but no worker" in without_worker
+    assert ("stuck_interactive" in unattended, problems(commands)) == (True, {})
+    assert commands.json("status")[0]["waiting_for_turn"] == 1
+
+
 def test_a_block_is_one_alarm_that_names_the_next_try(worker, commands, postgres):
     postgres.queued()
     postgres.passes(5 * MINUTE)

@@ -1,0 +1,38 @@
+"""Jobs that wait in line for the rate limit, while workers and Redis fail."""
+
+import pytest
+from redis import Redis
+
+from ppcfetch.refresh.fetch import FetchReason
+from tests.e2e.plant import SHORT_LEASES, Plant, assert_truth
+from tests.support.waiting import wait_until
+
+LOOK_UPS = ["ads-950.example", "ads-550.example"]
+LISTED = [f"ads-{250 + number}.example" for number in range(4)]
+PAGES = 11 + 7 + 4 * 4
+STORED = "SELECT count(*) FROM page_log"
+
+
+@pytest.mark.proof
+def test_kills_and_an_emptied_redis_lose_and_double_nothing(plant: Plant) -> None:
+    plant.settings |= {**SHORT_LEASES, "PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND": "5"}
+    plant.ask(*LISTED, reason=FetchReason.IMPORT)
+    plant.ask(*LOOK_UPS)
+    waits = 0
+
+    for pages in (5, 12, 20):
+        workers = [plant.start_worker(pool) for pool in ("interactive", "bulk")]
+        wait_until(lambda least=pages: plant.one(STORED) >= least, describe="the line moves")
+        for worker in workers:
+            worker.kill()
+            waits += len(worker.events("job.waited"))
+    for pool in ("interactive", "bulk"):
+        plant.start_worker(pool)
+    with Redis.from_url(plant.redis) as client:
+        client.flushall()
+
+    for domain in LOOK_UPS + LISTED:
+        plant.wait_for_end(domain)
+        assert_truth(plant, domain)
+    assert (waits > 0, plant.one(STORED)) == (True, PAGES)
+    wait_until(lambda: plant.messages() == 0, describe="the streams are empty")
