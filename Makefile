@@ -1,4 +1,4 @@
-# Needs only python3 (3.11 or newer) and make. Paths are relative, so any folder will do.
+# Needs only python3 (3.11 to 3.15) and make. Paths are relative, so any folder will do.
 
 SHELL := /bin/sh
 MAKEFLAGS += --no-print-directory
@@ -14,10 +14,17 @@ JOBS ?= $(shell n=$$(nproc 2>/dev/null || echo 2); echo $$((n < 8 ? n + 1 : 8)))
 PARALLEL := -n $(JOBS) --dist loadfile --no-loadscope-reorder
 # The same as in tests/support/servers/matrix.py. Without micromamba their tests are skipped.
 CONDA_FORGE := redis-server-6.2 redis-server-8 valkey-server-9.0
-SERVERS := $(if $(shell command -v micromamba),$(CONDA_FORGE:%=.venv/conda/%.stamp))
+MICROMAMBA := $(shell command -v micromamba)
+SERVERS := $(if $(MICROMAMBA),$(CONDA_FORGE:%=.venv/conda/%.stamp))
+# The same as in tests/support/pythons.py.
+NEWEST_PYTHON := $(if $(MICROMAMBA),.venv/conda/python-3.15.stamp)
 COMPILE := $(BIN)/uv --quiet --no-config --system-certs pip compile --universal \
 	--python-version 3.11 --fork-strategy fewest --no-strip-extras --no-annotate --generate-hashes \
 	--custom-compile-command "make lock"
+# Optional parts are never compiled, and never fail the install.
+OPTIONAL := $(PIP) install --quiet --require-hashes --only-binary :all:
+TESSERACT := $(OPTIONAL) -r requirements-read.lock 2>.venv/tesseract.log \
+	|| echo "Going on without the OCR engine Tesseract; .venv/tesseract.log says why."
 
 .DEFAULT_GOAL := help
 CATALOGUE := ppcfetch/locale/en/LC_MESSAGES/messages.po
@@ -37,7 +44,7 @@ proof: .venv/dev.stamp .venv/ocr/installed.lock .venv/fuzz.stamp $(SERVERS) ## r
 	@$(PYTEST) $(PARALLEL) -m "proof or hypothesis" --hypothesis-profile thorough --ignore tests/e2e/test_chaos.py
 	@$(PYTEST) tests/e2e/test_chaos.py -m proof
 
-package: .venv/dev.stamp ## install the built wheel outside the checkout and try the main job
+package: .venv/dev.stamp $(NEWEST_PYTHON) ## install the built wheel outside the checkout and try the main job, also on the newest Python
 	@$(PYTEST) tests/e2e/installed_package.py
 
 ha: .venv/dev.stamp .venv/patroni.stamp ## break Patroni, Sentinel and PgBouncer under load, and time the recovery (ONLY=sentinel)
@@ -87,10 +94,12 @@ screenshots: .venv/dev.stamp ## take the pictures in README.md again, after the 
 
 lock: .venv/dev.stamp ## pin all requirements again, with hashes (UPGRADE=--upgrade for newer ones)
 	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra read --output-file requirements.lock
-	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra embedded --extra read \
+	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra embedded \
 		--constraints requirements.lock --output-file requirements-local.lock
-	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra embedded --extra read --group dev \
+	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra embedded --group dev \
 		--constraints requirements-local.lock --output-file requirements-dev.lock
+	@$(COMPILE) $(UPGRADE) --group read --constraints requirements.lock \
+		--output-file requirements-read.lock
 	@$(COMPILE) $(UPGRADE) --group ocr --constraints requirements-dev.lock \
 		--output-file requirements-ocr.lock
 	@$(COMPILE) $(UPGRADE) --group emulator --constraints requirements-local.lock \
@@ -119,20 +128,22 @@ clean: ## remove the environment and all caches, but not ./var
 	@if [ ! -e .venv/dev.stamp ] || [ requirements-local.lock -nt .venv/dev.stamp ] \
 		|| [ pyproject.toml -nt .venv/dev.stamp ]; then \
 		echo "Installing what ppcfetch needs ..."; \
-		$(PIP) install --quiet --require-hashes -r requirements-local.lock; fi
+		$(PIP) install --quiet --require-hashes -r requirements-local.lock || exit; \
+		$(TESSERACT); fi
 	@$(PIP) install --quiet --no-deps --no-build-isolation --no-index -e .
 	@touch $@
 
 .venv/dev.stamp: requirements-dev.lock pyproject.toml .venv/created.stamp
 	@echo "Installing what the tests need ..."
 	@$(PIP) install --quiet --require-hashes -r requirements-dev.lock
+	@$(TESSERACT)
 	@$(PIP) install --quiet --no-deps --no-build-isolation --no-index -e .
 	@touch $@
 
 .venv/fuzz.stamp: requirements-fuzz.lock .venv/created.stamp
 	@echo "Installing the fuzzer ..."
-	@$(PIP) install --quiet --require-hashes --no-deps --target .venv/fuzz \
-		-r requirements-fuzz.lock
+	@$(OPTIONAL) --no-deps --target .venv/fuzz -r requirements-fuzz.lock \
+		|| echo "Going on without the fuzzer."
 	@touch $@
 
 .venv/patroni.stamp: requirements-ha.lock .venv/created.stamp
@@ -146,10 +157,10 @@ clean: ## remove the environment and all caches, but not ./var
 	@echo "Installing $* from conda-forge ..."
 	@rm -rf .venv/conda/$*
 	@micromamba create --quiet --yes --prefix "$$PWD/.venv/conda/$*" \
-		--override-channels --channel conda-forge $(subst server-,server=,$*)
+		--override-channels --channel conda-forge $(subst python-,python=,$(subst server-,server=,$*))
 	@touch $@
 
 .venv/ocr/installed.lock: requirements-ocr.lock | .venv/dev.stamp
 	@echo "Installing RapidOCR ..."
-	@$(BIN)/python -m ppcfetch.content.ocr.install requirements-ocr.lock
-	@touch $@
+	@$(BIN)/python -m ppcfetch.content.ocr.install requirements-ocr.lock && touch $@ \
+		|| echo "Going on without RapidOCR."

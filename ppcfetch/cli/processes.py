@@ -15,7 +15,7 @@ from ppcfetch import logs
 from ppcfetch.archive.content import Words
 from ppcfetch.cli.terminal import json_option, log_unknown_settings, print_rows
 from ppcfetch.cli.worker import MAX_SILENCE_SECONDS, worker
-from ppcfetch.content.model import missing_part
+from ppcfetch.content.model import has_rapid_wheels, missing_part
 from ppcfetch.content.ocr.install import ensure_engine
 from ppcfetch.content.transcribe import announced, read_sample, transcribe_all
 from ppcfetch.errors import ConfigurationError
@@ -31,6 +31,7 @@ NICENESS = 10
 install_ocr_option = click.option(
     "--install-ocr",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    callback=lambda _context, _option, lock: lock if has_rapid_wheels() else None,
     help="Lock file from which to install RapidOCR, if there is no other OCR engine.",
 )
 

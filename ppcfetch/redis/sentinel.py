@@ -39,7 +39,7 @@ def sentinel_pool(url: str, **options: Any) -> SentinelConnectionPool:
         "socket_timeout": wait,
         "socket_connect_timeout": wait,
     }
-    sentinels = Sentinel(hosts, sentinel_kwargs=for_sentinels)  # type: ignore[no-untyped-call]
+    sentinels = Sentinel(hosts, sentinel_kwargs=for_sentinels)
     return _Pool(name, sentinels, **options, **given)  # type: ignore[no-untyped-call]
 
 

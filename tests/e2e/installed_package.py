@@ -12,6 +12,7 @@ from ppcfetch.wiring.local_stack import free_port
 from tests.e2e.test_up import Up
 from tests.e2e.visitor import Visitor
 from tests.support.evidence import files_in
+from tests.support.pythons import newest_python
 from tests.support.servers.embedded import short_folder
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
@@ -23,20 +24,26 @@ def run(*command, **options):
     return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True, **options).stdout
 
 
-@pytest.fixture
-def installed():
-    """Return a folder with an environment in which the newest pip has installed our wheel."""
+@pytest.fixture(params=["this Python", "the newest Python"])
+def installed(request):
+    """Return a folder with an environment in which pip has installed our wheel.
+
+    `make test` has used the pip that comes with this Python, so here it is the newest.
+    """
+    is_own = request.param == "this Python"
+    python = sys.executable if is_own else newest_python()
     with short_folder() as folder:
         run(sys.executable, "-m", "hatchling", "build", "-t", "wheel", "-d", folder, cwd=ROOT)
         [wheel] = folder.glob("*.whl")
         locks = "".join(
-            (ROOT / f"requirements-{name}.lock").read_text() for name in ("local", "ocr")
+            (ROOT / f"requirements-{name}.lock").read_text() for name in ("local", "ocr", "read")
         )
         (folder / "pins").write_text("\n".join(re.findall(r"(?m)^[\w.-]+==[^\\\n]+", locks)))
-        run(sys.executable, "-m", "venv", folder / "env")
+        run(python, "-m", "venv", folder / "env")
         pip = (folder / "env/bin/python", "-m", "pip", "install", "--quiet", "--no-compile")
-        run(*pip, "--upgrade", "pip")
-        run(*pip, "--dry-run", "--require-hashes", "-r", ROOT / "requirements-dev.lock")
+        if is_own:
+            run(*pip, "--upgrade", "pip")
+            run(*pip, "--dry-run", "--require-hashes", "-r", ROOT / "requirements-dev.lock")
         run(*pip, "--constraint", folder / "pins", f"{wheel}[local]")
         yield folder
 

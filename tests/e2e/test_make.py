@@ -73,6 +73,19 @@ def test_a_second_start_installs_nothing(checkout: Path) -> None:
     assert first.stderr == second.stderr == ""
 
 
+@pytest.mark.parametrize(("lock", "starts"), [("read", True), ("local", False)])
+def test_only_an_optional_part_may_be_without_a_wheel(checkout: Path, lock, starts) -> None:
+    install_stand_in(checkout, "#!/bin/sh\necho started\n")
+    for stamp in ("dev", "runtime"):
+        (checkout / ".venv" / f"{stamp}.stamp").unlink()
+    pip = f'#!/bin/sh\ncase "$*" in *requirements-{lock}.lock*) exit 1;; esac\n'
+    executable(checkout / ".venv" / "bin" / "python", pip)
+
+    said = make(checkout, "run").stdout
+
+    assert ("started" in said, "without the OCR engine Tesseract" in said) == (starts, starts)
+
+
 def test_sigterm_to_make_stops_the_product_cleanly(
     running: subprocess.Popen[bytes], checkout: Path
 ) -> None:

@@ -11,6 +11,8 @@ from pathlib import Path
 
 import pytest
 
+from ppcfetch.content.model import RAPID, has_rapid_wheels
+
 IS_BARE = os.environ.get("BARE") == "1"
 OPTIONAL = {
     "chromium",
@@ -38,6 +40,8 @@ def require(what: str, *, found: object) -> None:
     """Skip the test if a program is missing, or fail it with REQUIRE_ALL=1."""
     if found and not IS_BARE:
         return
+    if what == RAPID and not has_rapid_wheels():
+        pytest.skip(f"{RAPID} has no wheels for this Python")
     if os.environ.get("REQUIRE_ALL") == "1":
         pytest.fail(f"{what} is missing, and REQUIRE_ALL=1 says that it must be here")
     pytest.skip(f"{what} is not installed")

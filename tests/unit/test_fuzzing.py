@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.programs import require
+
 ROOT = Path(__file__).parents[2]
 RUNS = {
     "names": 50_000,
@@ -18,8 +20,10 @@ RUNS = {
 
 
 @pytest.mark.proof
+@pytest.mark.skipif(sys.version_info >= (3, 15), reason="atheris has no wheels for this Python")
 @pytest.mark.parametrize("reader", RUNS)
 def test_a_search_for_bad_input_finds_none(reader: str, tmp_path: Path) -> None:
+    require("atheris, which `make proof` installs,", found=(ROOT / ".venv/fuzz/atheris").is_dir())
     limits = [
         "-seed=1",
         f"-runs={RUNS[reader]}",

@@ -21,7 +21,10 @@ from ppcfetch.embedded.process import start_child
 
 RETRY_SECONDS = 300
 COPY = "installed.lock"
-_PIP = "-m pip install --quiet --no-input --disable-pip-version-check --no-compile --require-hashes"
+_PIP = (
+    "-m pip install --quiet --no-input --disable-pip-version-check --no-compile --require-hashes"
+    " --only-binary=:all:"
+)
 
 
 def ensure_engine(lock: Path, meanwhile: Callable[[], AbstractContextManager[None]]) -> None:

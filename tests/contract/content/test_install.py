@@ -52,10 +52,11 @@ def test_an_update_that_fails_leaves_the_engine_as_it_was(tmp_path):
     assert install(lock, folder), "what is installed is not downloaded again"
 
 
-def test_make_run_installs_what_the_extra_names():
+@pytest.mark.parametrize("name", ["ocr", "read"])
+def test_make_run_installs_what_the_extra_names(name):
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))
 
-    assert project["dependency-groups"]["ocr"] == project["project"]["optional-dependencies"]["ocr"]
+    assert project["dependency-groups"][name] == project["project"]["optional-dependencies"][name]
 
 
 @pytest.mark.proof

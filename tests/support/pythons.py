@@ -1,0 +1,21 @@
+"""The versions of Python that ppcfetch supports."""
+
+import shutil
+
+import pytest
+
+from tests.support.programs import IS_BARE, require
+from tests.support.source import ROOT
+
+VERSIONS = ("3.11", "3.12", "3.13", "3.14", "3.15")
+OLDEST, NEWEST = VERSIONS[0], VERSIONS[-1]
+
+
+def newest_python():
+    """Return the program that `make package` takes from conda-forge, or skip the test."""
+    program = ROOT / f".venv/conda/python-{NEWEST}/bin/python"
+    if IS_BARE or not (program.is_file() or shutil.which("micromamba")):
+        # Also with REQUIRE_ALL=1, because Debian has no package of it.
+        pytest.skip(f"micromamba is not installed, so Python {NEWEST} is not tested")
+    require(f"Python {NEWEST}, which `make package` installs,", found=program.is_file())
+    return program
