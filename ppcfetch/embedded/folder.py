@@ -50,7 +50,7 @@ def write(path: Path, text: str) -> None:
 def read(path: Path) -> str | None:
     """Return the text of a small file, or None if it is empty or missing."""
     try:
-        return path.read_text(encoding="utf-8").strip() or None
+        return path.read_text(encoding="utf-8", errors="replace").strip() or None
     except FileNotFoundError:
         return None
 

@@ -90,14 +90,14 @@ class EmbeddedPostgres(EmbeddedServer):
         return self._server(programs / "postgres", account, self._socket)
 
     def _run(self, launch: Launch) -> None:
-        """Start the server, after removing a process ID that now belongs to another process.
+        """Start the server, after removing a process ID that is garbled or now another process's.
 
-        This happens after a restart of the machine: the server only checks whether the process
-        exists, and would refuse to start. If it does not exist, the server's own checks are enough.
+        Both happen after a power cut, and the server would refuse to start. If the process does not
+        exist, the server's own checks are enough.
         """
         kept = self._data / "postmaster.pid"
         number = (files.read(kept) or "").partition("\n")[0]
-        if Path("/proc", number).is_dir():
+        if not number.lstrip("-").isdecimal() or Path("/proc", number).is_dir():
             kept.unlink(missing_ok=True)
         super()._run(launch)
 

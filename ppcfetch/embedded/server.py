@@ -41,11 +41,14 @@ class EmbeddedServer(ABC):
         self._launch: Launch | None = None
         self._socket: Path | None = None
         self._password = ""
+        self.loss: str | None = None
+        """What the last start had to give up, in a sentence."""
 
     def start(self) -> None:
         """Start the server unless it is running, and wait until it answers."""
         if self.alive():
             return
+        self.loss = None
         with contextlib.ExitStack() as undo:
             undo.callback(self.stop)
             try:

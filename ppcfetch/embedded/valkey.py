@@ -24,7 +24,8 @@ class EmbeddedValkey(EmbeddedServer):
 
     The folder contains ``data`` (the append-only file), ``password``, ``valkey.conf``,
     ``server.log``, ``lock`` and ``socket``. ``binary`` runs another program instead of the wheel's.
-    Without it, a new folder gets the first of the ``installed`` servers, and keeps it.
+    Without it, a new folder gets the first of the ``installed`` servers, and keeps it. Data that
+    the server cannot load is moved to ``data.damaged``, and it starts empty.
     """
 
     name: ClassVar[str] = "Valkey"
@@ -53,6 +54,25 @@ class EmbeddedValkey(EmbeddedServer):
         command = [str(program), str(self.folder / "valkey.conf")]
         return Launch(command, data, account, signal.SIGTERM)
 
+    def _run(self, launch: Launch) -> None:
+        """Start the server, without its data if that is what stops it."""
+        data, damaged = launch.inside, self.folder / "data.damaged"
+        try:
+            super()._run(launch)
+        except ConfigurationError:
+            if self.alive() or not any(data.iterdir()):
+                raise
+            shutil.rmtree(damaged, ignore_errors=True)
+            data.rename(damaged)
+            data.mkdir(mode=0o700)
+            try:
+                super()._run(launch)
+            except ConfigurationError:  # The data was not the cause.
+                shutil.rmtree(data)
+                damaged.rename(data)
+                raise
+            self.loss = f"{self.name} could not load its data (now in {damaged}) and starts empty."
+
     def _choose(self) -> Path:
         """Return the program that wrote the data, since others may not know its format."""
         data = self.folder / "data"
@@ -62,7 +82,8 @@ class EmbeddedValkey(EmbeddedServer):
                 return wheels.valkey_program()
             if Path(last).is_file():
                 return Path(last)
-            shutil.rmtree(data)  # The next sweep fills the stream again from PostgreSQL.
+            shutil.rmtree(data)
+            self.loss = f"{self.name} starts empty: the program that wrote its data is gone."
         return self._installed[0] if self._installed else wheels.valkey_program()
 
     def _settings(self, data: Path, sockets: Path) -> str:

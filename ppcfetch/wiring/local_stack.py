@@ -92,7 +92,7 @@ class LocalStack:
             if not server.alive():
                 structlog.get_logger().warning("server.died", name=server.name)
                 self._print_line(f"{server.name} has died; restarting it")
-                server.start()
+                self._start(server)
 
     def wait_until_ready(self) -> None:
         """Wait until the site is ready; only then start the transcriber, which would delay it.
@@ -138,9 +138,15 @@ class LocalStack:
         part = "database" if isinstance(server, EmbeddedPostgres) else "stream"
         self._print_line(f"Starting the {part} …")
         self._stack.callback(server.stop)
-        server.start()
+        self._start(server)
         self._servers.append(server)
         return server.url
+
+    def _start(self, server: EmbeddedServer) -> None:
+        server.start()
+        if server.loss is not None:
+            structlog.get_logger().warning("server.emptied", name=server.name, why=server.loss)
+            self._print_line(f"{server.loss} Waiting jobs are published again from the database.")
 
     def _run(self, name: str, *arguments: str) -> None:
         settings = {

@@ -178,6 +178,17 @@ def test_a_moved_folder_finds_its_data_and_a_copied_one_is_refused(closed: Path)
     moved.destroy()
 
 
+def test_it_starts_although_a_power_cut_has_garbled_its_process_id(
+    server: EmbeddedPostgres,
+) -> None:
+    server.stop()
+    (server.folder / "data" / "postmaster.pid").write_bytes(b"\0\xff" * 40)
+
+    server.start()
+
+    assert server.answers()
+
+
 def test_it_starts_although_its_old_process_id_belongs_to_another_process(
     server: EmbeddedPostgres,
 ) -> None:

@@ -1,5 +1,6 @@
 """The embedded Valkey: its settings and what it keeps."""
 
+import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -34,12 +35,34 @@ def test_it_is_set_up_to_keep_its_data(
         assert client.config_get(name) == {name: value}
 
 
-def test_a_broken_log_of_writes_is_named_in_the_error(folder: Path) -> None:
+@pytest.mark.parametrize(
+    ("files", "damage"),
+    [
+        ("*.incr.aof", lambda content: content + b"\0\xff garbage\n" * 20),
+        ("*.base.*", lambda content: content[:20]),
+        ("*.manifest", lambda content: b"\0" * len(content)),
+    ],
+    ids=["end of the log", "base", "manifest"],
+)
+def test_it_starts_empty_if_its_data_is_damaged(folder: Path, files: str, damage) -> None:
     with EmbeddedValkey(folder) as server, Redis.from_url(server.url) as client:
         client.set("kept", "yes")
-        client.bgrewriteaof()
-    for part in (folder / "data" / "appendonlydir").glob("*.aof"):
-        part.write_bytes(b"this is no log\n" + part.read_bytes())
+    [part] = (folder / "data" / "appendonlydir").glob(files)
+    part.write_bytes(damage(part.read_bytes()))
+
+    with server, Redis.from_url(server.url) as client:
+        assert client.dbsize() == 0
+        assert "starts empty" in server.loss
+    with server:
+        assert server.loss is None
+
+
+def test_data_is_kept_if_the_server_fails_for_another_reason(folder: Path) -> None:
+    with EmbeddedValkey(folder) as server, Redis.from_url(server.url) as client:
+        client.set("kept", "yes")
 
     with pytest.raises(ConfigurationError, match=r"did not start: .*server\.log"):
-        server.start()
+        EmbeddedValkey(folder, binary=Path(shutil.which("false"))).start()
+
+    with server, Redis.from_url(server.url) as client:
+        assert client.get("kept") == b"yes"
