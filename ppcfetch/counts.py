@@ -13,6 +13,8 @@ BUCKETS = (0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
 
 FORWARDED = "http_forwarded"
 """Requests of a proxy that the settings do not mention."""
+OTHER_PREFIX = "http_other_prefix"
+"""Requests of a proxy that serves the site under a path that the settings do not mention."""
 
 _lock = Lock()
 _counts: Counter[str] = Counter()

@@ -75,6 +75,16 @@ def _url(*schemes: str, example: str) -> AfterValidator:
     return AfterValidator(check)
 
 
+def _site_url(url: str) -> str:
+    url = url.rstrip("/")
+    if not re.fullmatch(r"https?://[^/?#\s]+(/[\w~-][\w.~-]*)*", url, re.ASCII):
+        raise ValueError(
+            "must be a host and perhaps a path of letters, digits and - _ . ~,"
+            " such as https://agency.example/ads"
+        )
+    return url
+
+
 def _secret_key(value: SecretStr) -> SecretStr:
     if len(value.get_secret_value()) < MIN_SECRET_LENGTH:
         raise ValueError(f"must have at least {MIN_SECRET_LENGTH} random characters")
@@ -155,7 +165,7 @@ RedisUrl = Annotated[
 SiteUrl = Annotated[
     str,
     _url("https://", "http://", example="https://ads.example"),
-    AfterValidator(lambda url: url.rstrip("/")),
+    AfterValidator(_site_url),
 ]
 
 

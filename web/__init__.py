@@ -29,6 +29,7 @@ from web.http import (
     health,
     notes,
     permissions,
+    prefix,
     rate_limits,
     responses,
     targets,
@@ -87,7 +88,8 @@ def create_app(services: Services, site: SiteConfig) -> Flask:
     app.add_url_rule("/domains/<domain>/cancel", "domains.stop", methods=["POST"])
     rate_limits.install(app, site.limiter_storage)
     addresses = app.extensions["ppcfetch.assets"]
-    wrapped = assets.StaticFiles(app.wsgi_app, addresses, https=site.https)
+    with_files = assets.StaticFiles(app.wsgi_app, addresses, https=site.https)
+    wrapped = prefix.UnderPrefix(with_files, site.prefix, app.url_map)
     hops = site.proxy_hops
     app.wsgi_app = ProxyFix(wrapped, x_for=hops, x_proto=hops, x_host=hops)  # type: ignore[method-assign]
     return app

@@ -3,6 +3,7 @@
 from dataclasses import dataclass, field
 from datetime import timedelta
 from ipaddress import ip_address
+from urllib.parse import urlsplit
 
 from ppcfetch.accounts.registration import Registration
 from ppcfetch.refresh.fetch import WalkScope
@@ -56,6 +57,11 @@ class SiteConfig:
     schedule_every: timedelta | None = None
     """The age at which watched domains are refreshed automatically, if they are."""
     previous_secret_key: str | None = field(default=None, repr=False)
+
+    @property
+    def prefix(self) -> str:
+        """The path that a proxy serves the site under, such as `/ads`; mostly empty."""
+        return urlsplit(self.address).path.rstrip("/")
 
     @property
     def accepted_keys(self) -> list[str]:

@@ -15,6 +15,7 @@ from ppcfetch.errors import UNEXPECTED, NotAllowedNow
 from ppcfetch.messages.chat import Service, service_of
 from ppcfetch.messages.rhythm import Rhythm, is_time_zone, time_zones
 from ppcfetch.messages.subscriptions import DAYS, Choice, Subscriptions, describe_rhythm
+from ppcfetch.messages.webhook import masked
 from ppcfetch.words import LOCALE, _
 from web.http.notes import Note, leave_note
 from web.http.visitor import require_user, services, site
@@ -139,6 +140,7 @@ def _page(problem: str | None = None, secret: str | None = None) -> Answer:
         lists=found.lists_of(user),
         describe_rhythm=describe_rhythm,
         chosen_time=_chosen_time,
+        masked=masked,
         service=lambda address: SERVICES.get(service_of(address)),
         reason=lambda said: public_error(said) if _INTERNAL.match(said) else said,
         times=TIMES,

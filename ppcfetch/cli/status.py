@@ -10,7 +10,7 @@ from ppcfetch.catalogue.backlog import read_backlog, read_transcriber
 from ppcfetch.catalogue.words import describe_scope
 from ppcfetch.cli.earlier_keys import with_earlier_names
 from ppcfetch.cli.terminal import json_option, print_json, print_rows
-from ppcfetch.counts import FORWARDED
+from ppcfetch.counts import FORWARDED, OTHER_PREFIX
 from ppcfetch.embedded.running import program_of
 from ppcfetch.operations.doctor import (
     finding_of_egresses,
@@ -191,6 +191,7 @@ def _examine(services: CommandServices, settings: Settings) -> list[Finding]:
                 settings.proxy_hops,
                 forwarded=services.inspector.counted(FORWARDED),
                 requests=services.inspector.counted("http_requests:"),
+                other_prefix=services.inspector.counted(OTHER_PREFIX),
             )
         )
     if verdicts.get("schema", Verdict.BAD) is Verdict.BAD:

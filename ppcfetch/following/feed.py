@@ -1,7 +1,4 @@
-"""What is new on domains as entries of a feed: one for each check that found something new.
-
-An entry keeps its check's address as its ID, so that readers show it once.
-"""
+"""What is new on domains as entries of a feed: one for each check that found something new."""
 
 from bisect import bisect_left
 from collections import defaultdict
@@ -23,6 +20,9 @@ SELECT domain, id, finished_at, new FROM fetches
 WHERE domain = ANY(CAST(:domains AS text[])) AND state = 'done' AND NOT shrunk
     AND finished_at > :since
 ORDER BY id
+""")
+_ADDRESSES_UNTIL = text("""
+SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'feed addresses until'
 """)
 
 
@@ -68,6 +68,12 @@ def read_recent(
 ) -> Sequence[Entry]:
     """Return the entries up to this age."""
     return read_feed(connection, domains, read_now(connection) - age, viewer)
+
+
+def read_addresses_until(connection: Connection) -> datetime | None:
+    """Return the time of the last entry that a release up to 0.3 sent with its address as ID."""
+    until: datetime | None = connection.scalar(_ADDRESSES_UNTIL)
+    return until
 
 
 def _entries(news: DomainNews, checks: Sequence[_Check]) -> Iterator[Entry]:

@@ -11,8 +11,15 @@ from urllib.parse import urlsplit
 
 from ppcfetch.words import plain, plural
 
-TEAMS = (".logic.azure.com", ".api.powerplatform.com")
-"""Where workflows of Microsoft Teams listen. They only show adaptive cards."""
+TEAMS = (
+    ".logic.azure.com",
+    ".api.powerplatform.com",
+    ".logic.azure.us",
+    ".powerplatform.microsoft.us",
+    ".api.appsplatform.us",
+)
+"""Where workflows of Microsoft Teams listen, also for the US government. They only show cards."""
+_CONNECTORS = (".webhook.office.com", ".webhook.office365.us")
 MENTIONS = str.maketrans("<>", "\u2039\u203a")
 """In chats, names of strangers must not call everybody: <!channel>."""
 
@@ -50,7 +57,7 @@ class Service(StrEnum):
 
 _ADDRESSES = {
     Service.SLACK: r"hooks\.slack(-gov)?\.com/(services/.*)?|.*/services/T\w+/B\w+/\w+",
-    Service.TEAMS: rf"[^/]*({'|'.join(map(re.escape, (*TEAMS, '.webhook.office.com')))})/.*",
+    Service.TEAMS: rf"[^/]*({'|'.join(map(re.escape, TEAMS + _CONNECTORS))})/.*",
     Service.DISCORD: (
         r"(\w+\.)?discord(app)?\.com/(?!.*/slack\Z).*|.*/api/(v\d+/)?webhooks/\d{17,}/[\w-]+"
     ),

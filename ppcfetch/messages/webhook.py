@@ -49,6 +49,8 @@ _TRANSLATED = IPv6Network("64:ff9b::/96")
 """IPv6 addresses that lead to the IPv4 address in their last bytes."""
 
 _GLOBAL_UNICAST = IPv6Network("2000::/3")
+_KEY_IN_PATH = re.compile(r"[^/]{16,}")
+_VALUE_IN_QUERY = re.compile(r"(?<==)[^&]+|(?<![^&])[^&=]+(?![^&])")
 
 Network = IPv4Network | IPv6Network
 
@@ -91,6 +93,17 @@ def is_webhook(url: str) -> bool:
     return (
         has_place and is_plain and parts.scheme in {"https", "http"} and len(url) <= MAX_URL_LENGTH
     )
+
+
+def masked(url: str) -> str:
+    """Return an address for its owner to recognize, without the login and the keys in it."""
+    parts = urlsplit(url)
+    _, at, place = parts.netloc.rpartition("@")
+    return parts._replace(
+        netloc=f"***@{place}" if at else place,
+        path=_KEY_IN_PATH.sub("***", parts.path),
+        query=_VALUE_IN_QUERY.sub("***", parts.query),
+    ).geturl()
 
 
 def is_public(address: IPv4Address | IPv6Address) -> bool:

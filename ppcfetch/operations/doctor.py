@@ -157,11 +157,19 @@ def finding_of_settings(unknown: Sequence[str], differing: Sequence[str] = ()) -
     return good("settings", "this release knows all of them")
 
 
-def finding_of_proxies(hops: int, *, forwarded: int, requests: int) -> Finding:
+def finding_of_proxies(
+    hops: int, *, forwarded: int, requests: int, other_prefix: int = 0
+) -> Finding:
     """Judge whether visitors are told apart, from how many requests came from an unknown proxy.
 
     Anybody can pretend to be one now and then.
     """
+    if other_prefix > requests / 2:
+        return warn(
+            "visitors",
+            "a proxy serves the site under a path (X-Forwarded-Prefix) that its links do not have",
+            "set PPCFETCH_SITE_URL to the whole address, such as https://agency.example/ads",
+        )
     if forwarded > requests / 2 and not hops:
         return warn(
             "visitors",

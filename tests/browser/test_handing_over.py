@@ -10,7 +10,7 @@ from tests.browser.accessibility import load_axe, violations
 from tests.browser.test_site_in_a_browser import OVERFLOW, sign_in
 from tests.contract.web.test_reports import store_report
 from tests.support.evidence import unpack
-from tests.support.site import ADVERTISER, an_ad
+from tests.support.site import ADDRESS, ADVERTISER, an_ad
 
 pytestmark = pytest.mark.proof
 
@@ -64,3 +64,13 @@ def test_evidence_opens_offline(author, window, address, tmp_path):
     requests = receive(window(390, offline=True), f"{folder}/index.html")
 
     assert {request.url.startswith(folder) for request in requests} == {True}
+
+
+def test_a_page_is_printed_dark_on_white_in_the_dark_theme(author, address):
+    author.goto(f"{address}{ADDRESS}")
+    author.get_by_role("button", name="Dark").click()
+
+    author.emulate_media(media="print")
+
+    expect(author.locator("h1")).to_have_css("color", "rgb(22, 25, 29)")
+    expect(author.locator("body")).to_have_css("background-color", "rgb(255, 255, 255)")

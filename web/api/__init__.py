@@ -24,7 +24,7 @@ from web.api.openapi import document_of
 from web.api.operations import Operation
 from web.api.questions import AdFilter, ManyDomains, Search
 from web.api.suggestions import Name, Suggestions
-from web.http.visitor import API
+from web.http.visitor import API, site
 
 OPERATIONS = (
     Operation(domains.get_domain, "/domains/{domain}", Domain),
@@ -97,4 +97,4 @@ for _one in OPERATIONS:
 @blueprint.get("/openapi.json")
 def openapi() -> Response:
     """Return the documentation for programs."""
-    return Response(document_of(OPERATIONS), mimetype="application/json")
+    return Response(document_of(OPERATIONS, site().prefix), mimetype="application/json")

@@ -35,8 +35,8 @@ PROBLEMS = {
 
 
 @cache
-def document_of(operations: Sequence[Operation]) -> str:
-    """Return the documentation as JSON."""
+def document_of(operations: Sequence[Operation], prefix: str = "") -> str:
+    """Return the documentation as JSON, for a site that may be served under a path."""
     schemas, components = _schemas(operations)
     paths: dict[str, dict[str, Any]] = {}
     for one in operations:
@@ -44,7 +44,7 @@ def document_of(operations: Sequence[Operation]) -> str:
     document = {
         "openapi": "3.1.0",
         "info": {"title": "ppcfetch", "version": version("ppcfetch"), "description": DESCRIPTION},
-        "servers": [{"url": API.rstrip("/")}],
+        "servers": [{"url": prefix + API.rstrip("/")}],
         "security": [{}, {"key": []}],
         "paths": paths,
         "components": {

@@ -29,7 +29,7 @@ from ppcfetch.errors import (
 )
 from ppcfetch.refresh.request import TooManyActive
 from ppcfetch.words import _
-from web.http.forms import SAFE_METHODS, ForeignForm, FormExpired
+from web.http.forms import SAFE_METHODS, ForeignForm, FormExpired, NotOverHttps
 from web.http.notes import Note, leave_note
 from web.http.problems import InvalidQuestion, problem
 from web.http.responses import request_id
@@ -172,7 +172,7 @@ def _settle_user(status: int) -> None:
 def _back(status: int, text: str, error: Exception) -> Answer | None:
     """Return to the page that the form was sent from, if it is one of ours."""
     page = here()
-    if page is None:
+    if page is None or isinstance(error, NotOverHttps):  # the note would need a cookie
         return None
     response = redirect(page, HTTPStatus.SEE_OTHER)
     if status >= HTTPStatus.INTERNAL_SERVER_ERROR:

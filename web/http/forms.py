@@ -38,6 +38,15 @@ class FormExpired(BadRequest):
     )
 
 
+class NotOverHttps(FormExpired):
+    """The browser has dropped our cookies, which are for https only."""
+
+    description = _(
+        "This site only accepts forms over https, but was opened over http. Use its https address."
+        " If it has none, its operator must turn off PPCFETCH_HTTPS."
+    )
+
+
 class ForeignForm(Forbidden):
     """A page of another site has sent the form."""
 
@@ -85,6 +94,9 @@ def install(app: Flask) -> None:
             _log_foreign()
             raise ForeignForm
         if not _is_right(request.form.get(TOKEN_FIELD, "")):
+            if site().https and _is_plain_http(request):
+                structlog.get_logger().warning("form.not_over_https", because="PPCFETCH_HTTPS=true")
+                raise NotOverHttps
             raise FormExpired
 
     @app.after_request
@@ -92,6 +104,12 @@ def install(app: Flask) -> None:
         if "form_cookie" in g:
             set_cookie(response, COOKIE, g.form_cookie)
         return response
+
+
+def _is_plain_http(sent: Request) -> bool:
+    """Ask the browser first: a proxy that the settings do not mention hides its https from us."""
+    page = sent.origin or sent.referrer or sent.url
+    return page.startswith("http:") and not (session_token() or cookie(COOKIE))
 
 
 def _is_right(token: str) -> bool:

@@ -40,7 +40,7 @@ def here() -> str | None:
         return safe_path(_passed_on(), "") or None
     if request.method not in SAFE_METHODS or "HX-Request" in request.headers:
         return _sender()
-    return _short(with_query(quote(request.path, safe=PATH_SAFE)))
+    return _short(with_query(quote(request.root_path + request.path, safe=PATH_SAFE)))
 
 
 def with_query(path: str) -> str:

@@ -36,27 +36,31 @@ def site() -> SiteConfig:
     return found
 
 
-def cookie_name(name: str = SESSION, *, https: bool) -> str:
-    """Return the full name of a cookie. The prefix makes browsers refuse a planted one."""
-    return f"__Host-{name}" if https else name
+def cookie_name(name: str = SESSION, *, https: bool, under_prefix: bool = False) -> str:
+    """Return the full name of a cookie. Its beginning makes browsers refuse a planted one.
+
+    The stricter `__Host-` is only allowed for cookies that all programs on the host receive.
+    """
+    if not https:
+        return name
+    return f"__Secure-{name}" if under_prefix else f"__Host-{name}"
 
 
 def cookie(name: str) -> str:
     """Return the value of one of our cookies; empty without it."""
-    return request.cookies.get(cookie_name(name, https=site().https), "")
+    return request.cookies.get(_full_name(name), "")
 
 
 def set_cookie(response: Answer, name: str, value: str, length: timedelta | None = None) -> None:
     """Set a cookie that scripts cannot read; without a length, until the browser is closed."""
-    https = site().https
     response.set_cookie(
-        cookie_name(name, https=https),
+        _full_name(name),
         value,
         max_age=length,
-        secure=https,
+        secure=site().https,
         httponly=True,
         samesite="Lax",
-        path="/",
+        path=site().prefix or "/",
     )
 
 
@@ -191,6 +195,10 @@ def _limit_api_caches(response: Response) -> None:
     response.vary.add("Authorization")
     response.add_etag(weak=True)
     response.make_conditional(request)
+
+
+def _full_name(name: str) -> str:
+    return cookie_name(name, https=site().https, under_prefix=bool(site().prefix))
 
 
 def _end_session() -> None:

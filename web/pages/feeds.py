@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from uuid import UUID
@@ -13,7 +13,7 @@ from flask import Response, render_template, request, url_for
 from ppcfetch.brands.news import BrandNews, read_brand_feed
 from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.errors import NotFound
-from ppcfetch.following.feed import Entry, read_recent
+from ppcfetch.following.feed import Entry, read_addresses_until, read_recent
 from ppcfetch.following.news_words import headline, lines
 from ppcfetch.following.watch_list import watched_by
 from ppcfetch.words import _
@@ -28,6 +28,8 @@ ATOM = "http://www.w3.org/2005/Atom"
 JSON_FEED = "https://jsonfeed.org/version/1.1"
 BEGINNING = datetime(2026, 1, 1, tzinfo=UTC)
 """When a feed without entries was updated."""
+IDS = "http://ppcfetch.invalid"
+"""What IDs begin with instead of the site's address, which may change. It leads nowhere."""
 _NOT_XML = re.compile("[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
 ET.register_namespace("", ATOM)
@@ -48,7 +50,7 @@ class Item:
     """An entry, as readers show it."""
 
     address: str
-    """Of the check's page. It is also the ID."""
+    """Of the page that shows the same."""
     title: str
     updated: datetime
     html: str
@@ -102,7 +104,7 @@ def _item(entry: Entry, *, with_domain: bool) -> Item:
 
 def _brand_item(found: Sequence[BrandNews]) -> Item:
     first = found[0]
-    moment = f"{first.found_at.astimezone(UTC):%Y%m%d%H%M%S%f}"
+    moment = _moment(first.found_at)
     said = (
         f"{first.label} {first.claim}" if len(found) == 1 else _("{} findings").format(len(found))
     )
@@ -114,6 +116,20 @@ def _brand_item(found: Sequence[BrandNews]) -> Item:
     )
 
 
+def _with_ids(feed: Feed) -> Iterator[tuple[str, Item]]:
+    """Yield the entries with IDs that stay the same, so that readers show each once.
+
+    The time tells apart the checks of two sites, or from before and after a restore.
+    """
+    until = services().catalogue.read(read_addresses_until)
+    for item in feed.items:
+        if until is not None and item.updated <= until:
+            yield item.address, item
+        else:
+            path = item.address.removeprefix(request.root_url)
+            yield f"{IDS}/{path}#{_moment(item.updated)}", item
+
+
 def _atom(feed: Feed) -> Response:
     root = ET.Element(_name("feed"))
     _add(root, "id", request.base_url)
@@ -122,9 +138,9 @@ def _atom(feed: Feed) -> Response:
     _add(_add(root, "author"), "name", "ppcfetch")
     _add(root, "link", rel="self", href=request.base_url, type="application/atom+xml")
     _add(root, "link", rel="alternate", href=feed.page, type="text/html")
-    for item in feed.items:
+    for name, item in _with_ids(feed):
         entry = _add(root, "entry")
-        _add(entry, "id", item.address)
+        _add(entry, "id", name)
         _add(entry, "title", item.title)
         _add(entry, "updated", _time(item.updated))
         _add(entry, "link", rel="alternate", href=item.address, type="text/html")
@@ -141,13 +157,13 @@ def _json(feed: Feed) -> Response:
         "feed_url": request.base_url,
         "items": [
             {
-                "id": item.address,
+                "id": name,
                 "url": item.address,
                 "title": item.title,
                 "date_published": _time(item.updated),
                 "content_html": item.html,
             }
-            for item in feed.items
+            for name, item in _with_ids(feed)
         ],
     }
     return Response(json.dumps(found, ensure_ascii=False), mimetype="application/feed+json")
@@ -165,6 +181,10 @@ def _add(parent: ET.Element, name: str, text: str | None = None, **attributes: s
 
 def _name(name: str) -> str:
     return f"{{{ATOM}}}{name}"
+
+
+def _moment(when: datetime) -> str:
+    return f"{when.astimezone(UTC):%Y%m%d%H%M%S%f}"
 
 
 def _time(when: datetime) -> str:

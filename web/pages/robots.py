@@ -2,12 +2,13 @@
 
 from http import HTTPStatus
 
-from flask import Response, current_app, redirect, url_for
+from flask import Response, redirect, url_for
 from markupsafe import escape
 from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.catalogue.several import latest_checks
 from web.http.visitor import services, site
+from web.rendering.template_globals import static
 
 ROBOTS = """\
 User-agent: *
@@ -37,10 +38,9 @@ DOMAINS = 10_000
 
 def robots() -> Response:
     """Ask robots to skip pages that are useless to them. Nothing depends on it."""
-    if site().signed_in_only:
-        return Response(CLOSED, mimetype="text/plain")
-    address = url_for("pages.sitemap", _external=True)
-    text = f"{ROBOTS}Sitemap: {address}\n" if site().public else ROBOTS
+    text = (CLOSED if site().signed_in_only else ROBOTS).replace(": /", f": {site().prefix}/")
+    if site().public and not site().signed_in_only:
+        text += f"Sitemap: {url_for('pages.sitemap', _external=True)}\n"
     return Response(text, mimetype="text/plain")
 
 
@@ -56,4 +56,4 @@ def sitemap() -> Response:
 
 def favicon() -> Answer:
     """Redirect browsers that guess the icon's address."""
-    return redirect(current_app.extensions["ppcfetch.assets"]["favicon.svg"], HTTPStatus.FOUND)
+    return redirect(static("favicon.svg"), HTTPStatus.FOUND)

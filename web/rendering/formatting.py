@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 from typing import Protocol
 from urllib.parse import quote
 
+from flask import has_app_context
 from markupsafe import Markup, escape
 
 from ppcfetch.days import RECORDS_BEGIN
@@ -87,7 +88,8 @@ def safe_path(text: str | None, otherwise: str) -> str:
 
     Browsers read backslashes as slashes and drop tabs, so neither is allowed.
     """
-    if text and len(text) <= MAX_PATH_LENGTH and OWN_PATH.fullmatch(text):
+    root = f"{site().prefix}/" if has_app_context() else "/"
+    if text and len(text) <= MAX_PATH_LENGTH and OWN_PATH.fullmatch(text) and text.startswith(root):
         return text
     return otherwise
 

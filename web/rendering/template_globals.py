@@ -72,7 +72,7 @@ def install(app: Flask) -> None:
 def static(name: str) -> str:
     """Return the address of a static file."""
     address: str = current_app.extensions["ppcfetch.assets"][name]
-    return address
+    return site().prefix + address
 
 
 def is_quiet(last_shown: datetime | None) -> bool:

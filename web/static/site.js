@@ -3,6 +3,7 @@
 // Everything works without it.
 (() => {
   const doc = document.documentElement;
+  const root = new URL("..", document.currentScript.src).pathname.replace(/(.)\/$/, "$1");
 
   const memory = {
     get(key) { try { return localStorage.getItem(key); } catch { return null; } },
@@ -88,7 +89,7 @@
     const button = event.target.closest("[data-choose]");
     if (!button) return;
     const chosen = button.dataset.choose;
-    document.cookie = `theme=${chosen}; path=/; max-age=${chosen === "auto" ? 0 : 31536000}; samesite=lax`;
+    document.cookie = `theme=${chosen}; path=${root}; max-age=${chosen === "auto" ? 0 : 31536000}; samesite=lax`;
     theme(chosen);
   });
 

@@ -67,6 +67,16 @@ def test_a_domain_has_a_feed_with_an_entry_for_each_check_that_found_something_n
     assert browser.get("/domains/unknown.example/new.atom").status_code == 404
 
 
+def test_an_entry_keeps_its_id_wherever_the_site_moves(site: Site) -> None:
+    moved = site.variant(https=True, trusted_hosts=(), address="https://agency.example/ads")
+    before = site.visitor().get(f"{ADDRESS}/new.json").json["items"]
+
+    after = moved.visitor().get(f"https://agency.example/ads{ADDRESS}/new.json").json["items"]
+
+    assert [item["id"] for item in after] == [item["id"] for item in before]
+    assert after[0]["url"] == f"https://agency.example/ads{ADDRESS}/fetches/42"
+
+
 def test_a_watch_list_has_a_feed_at_a_secret_address_that_can_be_changed(site: Site) -> None:
     ada, visitor = site.signed_in(), site.visitor()
     send(ada, f"{ADDRESS}/watch", ADDRESS)

@@ -31,6 +31,17 @@ def test_a_person_chooses_when_in_their_own_time_zone(site: Site) -> None:
     assert "not a time zone such as" in refused.text
 
 
+def test_the_login_and_the_keys_in_a_webhook_are_masked(site: Site) -> None:
+    ada = site.signed_in()
+    hook = (
+        "https://bot:p%40ss@chat.example:8443/hooks/Zm9vYmFyYmF6cXV4MTIz?sig=hunter2&hunter3#teams"
+    )
+    send(ada, PAGE, channel="webhook", webhook=hook, time="daily")
+
+    shown = "https://***@chat.example:8443/hooks/***?sig=***&amp;***#teams"
+    assert f"<code>{shown}</code>" in ada.get(PAGE).text
+
+
 def test_a_webhook_shows_its_secret_once_and_its_address_to_nobody_else(site: Site) -> None:
     ada, bob = site.signed_in(), site.signed_in(BOB)
     refused = send(ada, PAGE, channel="webhook", webhook="chat.example", time="daily")
