@@ -13,6 +13,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from ppcfetch.cli.files import refuse_dash, source
+
 if TYPE_CHECKING:
     from ppcfetch.archive.ad import Ad
 
@@ -39,7 +41,7 @@ def serve(host: str, port: int, seed: int, today: str | None) -> None:
 
 
 @archive.command()
-@click.argument("file", type=click.Path(path_type=Path))
+@click.argument("file", type=click.Path(path_type=Path, allow_dash=True))
 def read(file: Path) -> None:
     """Print what would be stored from a saved answer in FILE, one JSON object per ad.
 
@@ -48,8 +50,8 @@ def read(file: Path) -> None:
     from ppcfetch.archive.wire.page import read_page
     from ppcfetch.cli.terminal import naming
 
-    with naming(file):
-        page = read_page(file.read_bytes(), now=datetime.now(UTC))
+    with naming(file), source(file) as saved:
+        page = read_page(saved.read(), now=datetime.now(UTC))
     for ad in page.ads:
         click.echo(json.dumps(_fields(ad), ensure_ascii=False))
     total = f"{page.total.lower} to {page.total.upper}" if page.total else "unknown"
@@ -93,6 +95,7 @@ def probe(domain: str, cursor: str | None) -> None:
 @click.option(
     "--save",
     type=click.Path(file_okay=False, path_type=Path),
+    callback=refuse_dash,
     help="Keep the answers in this folder. Names and IDs are replaced, except in previews.",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print JSON for scripts.")

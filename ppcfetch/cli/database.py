@@ -2,19 +2,20 @@
 
 from dataclasses import asdict
 from pathlib import Path
+from typing import IO, cast
 
 import click
 
-from ppcfetch.cli.terminal import json_option, naming, new_file, print_json
+from ppcfetch.cli.files import FILE, Counted, is_standard_output, new_file, source
+from ppcfetch.cli.terminal import json_option, naming, print_json, printable
 from ppcfetch.database import migrate
-from ppcfetch.database.backup import back_up, verify
+from ppcfetch.database.backup import Backup, back_up, verify
 from ppcfetch.database.backup import restore as restore_from
 from ppcfetch.database.grants import Part, grant
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.local_stack import running_database
 
-FILE = click.Path(path_type=Path, dir_okay=False)
 REDIS_RIGHTS = "reset on >PASSWORD ~{ppcfetch}:* +@all -@admin -@dangerous +info"
 
 
@@ -69,15 +70,21 @@ def backup(file: Path, *, as_json: bool) -> None:
     """Write the database to FILE, as it is at this moment. Everything can keep running.
 
     Only your user can read the file, since it holds e-mail addresses and password hashes. An older
-    FILE is replaced when the new one is complete. Redis needs no backup.
+    FILE is replaced when the new one is complete. Redis needs no backup. With - the backup goes to
+    standard output, and the summary to standard error.
     """
+    err = is_standard_output(file)
     with running_database(load_settings()) as url, naming(file), new_file(file) as out:
-        made = back_up(url, out)
+        counted = Counted(out)
+        made = back_up(url, cast("IO[bytes]", counted))
+    _name_left_out(made)
     if as_json:
-        print_json({"file": str(file), "bytes": file.stat().st_size, **asdict(made)})
+        print_json({"file": str(file), "bytes": counted.size, **asdict(made)}, err=err)
     else:
-        size = file.stat().st_size / 2**20
-        click.echo(f"Wrote {made.rows:,} rows to {file} ({size:,.1f} MiB).")
+        place = "standard output" if err else file
+        click.echo(
+            f"Wrote {made.rows:,} rows to {place} ({counted.size / 2**20:,.1f} MiB).", err=err
+        )
 
 
 @click.command()
@@ -85,20 +92,27 @@ def backup(file: Path, *, as_json: bool) -> None:
 @click.option("--check", is_flag=True, help="Only verify FILE; this needs no database.")
 @json_option
 def restore(file: Path, *, check: bool = False, as_json: bool) -> None:
-    """Fill an empty database from FILE, and update its schema to this release.
+    """Fill an empty database from FILE (- for standard input), and update its schema.
 
     If anything goes wrong, the database stays empty. Workers publish waiting jobs to Redis
     afterwards, whatever it holds.
     """
     if check:
-        with naming(file), file.open("rb") as source:
-            made = verify(source)
+        with naming(file), source(file) as content:
+            made = verify(content)
     else:
-        with running_database(load_settings()) as url, naming(file), file.open("rb") as source:
-            made = restore_from(url, source)
+        with running_database(load_settings()) as url, naming(file), source(file) as content:
+            made = restore_from(url, content)
+    _name_left_out(made)
     if as_json:
         print_json({"file": str(file), **asdict(made)})
     elif check:
         click.echo(f"The backup is intact: {made.rows:,} rows as they were at {made.made_at}.")
     else:
         click.echo(f"Restored {made.rows:,} rows as they were at {made.made_at}.")
+
+
+def _name_left_out(made: Backup) -> None:
+    if made.left_out:
+        names = ", ".join(map(printable, made.left_out))
+        click.echo(f"Left out, because ppcfetch did not create them: {names}", err=True)

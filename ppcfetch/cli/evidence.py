@@ -1,7 +1,5 @@
 """`ppcfetch evidence` hands over what is stored of an advertiser; `unmark` stops keeping it."""
 
-import signal
-import sys
 from collections.abc import Generator
 from contextlib import ExitStack, closing
 from hashlib import sha256
@@ -10,14 +8,8 @@ from pathlib import Path
 import click
 
 from ppcfetch.audit import Action
-from ppcfetch.cli.terminal import (
-    by_this_user,
-    json_option,
-    naming,
-    new_file,
-    print_json,
-    reason_option,
-)
+from ppcfetch.cli.files import FILE, is_standard_output, new_file
+from ppcfetch.cli.terminal import by_this_user, json_option, naming, print_json, reason_option
 from ppcfetch.evidence.bundle import write_evidence
 from ppcfetch.settings import load_settings
 from ppcfetch.targets import parse_advertiser
@@ -29,38 +21,34 @@ from ppcfetch.wiring.connections import open_engine
 
 @click.command()
 @click.argument("advertiser")
-@click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
+@click.argument("file", type=FILE)
 @click.option("--ad", metavar="ID", help="Include only this ad.")
 @click.option("--force", is_flag=True, help="Replace FILE if it exists.")
 @json_option
 def evidence(advertiser: str, file: Path, *, ad: str | None, force: bool, as_json: bool) -> None:
     """Write the stored ads of ADVERTISER, an ID or its link in the archive, to the ZIP FILE.
 
-    FILE appears only once it is complete. Nothing is requested from the archive.
+    FILE appears only once it is complete; - is standard output. The archive is not asked.
     """
     advertiser_id = parse_advertiser(advertiser).name
+    err = is_standard_output(file)
     with naming(file):
-        if file == Path("-") or (file.exists() and not file.is_file()):
-            raise click.UsageError("FILE must be a regular file, such as evidence.zip")
-        if file.exists() and not force:
+        if not err and file.is_file() and not force:
             raise click.UsageError(f"{file} exists: choose another name, or use --force")
     settings = load_settings()
     with ExitStack() as stack:
-        # A plain kill would leave the unfinished file behind.
-        before = signal.signal(signal.SIGTERM, lambda number, _frame: sys.exit(128 + number))
-        stack.callback(signal.signal, signal.SIGTERM, before)
         url = find_addresses(settings).database
         engine = open_engine(stack, url, "ppcfetch evidence", size=1, read_only=True)
         parts = write_evidence(
             engine, advertiser_id, ad, archive=PUBLIC_ARCHIVE, invented=is_invented(settings)
         )
-        digest = _save(parts, file)
-    size = file.stat().st_size
+        size, digest = _save(parts, file)
     if as_json:
-        print_json({"file": str(file), "bytes": size, "sha256": digest})
+        print_json({"file": str(file), "bytes": size, "sha256": digest}, err=err)
     else:
-        click.echo(f"Wrote {file} ({size / 2**20:,.1f} MiB). Unpack it and open index.html.")
-        click.echo(f"SHA-256 of the ZIP: {digest}")
+        what = f"{'the ZIP' if err else file} ({size / 2**20:,.1f} MiB)"
+        click.echo(f"Wrote {what}. Unpack it and open index.html.", err=err)
+        click.echo(f"SHA-256 of the ZIP: {digest}", err=err)
 
 
 @click.command()
@@ -82,14 +70,14 @@ def unmark(advertiser: str, reason: str | None, *, as_json: bool) -> None:
         click.echo(f"Verdicts removed: {removed:,}. Its pictures are no longer kept as evidence.")
 
 
-def _save(parts: Generator[bytes], file: Path) -> str:
-    """Write the file and return its SHA-256."""
+def _save(parts: Generator[bytes], file: Path) -> tuple[int, str]:
+    """Write the file and return its size and SHA-256."""
     with closing(parts):
         first = next(parts)  # an unknown advertiser is no fault of the file
         digest = sha256(first)
         with naming(file), new_file(file) as out:
-            out.write(first)
+            size = out.write(first)
             for part in parts:
                 digest.update(part)
-                out.write(part)
-    return digest.hexdigest()
+                size += out.write(part)
+    return size, digest.hexdigest()

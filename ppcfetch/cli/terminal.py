@@ -1,4 +1,4 @@
-"""What several commands share: tables, JSON, arguments, files and warnings."""
+"""What several commands share: tables, JSON, arguments and warnings."""
 
 import json
 import os
@@ -8,8 +8,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import date, datetime, timedelta
 from pathlib import Path
-from tempfile import NamedTemporaryFile
-from typing import IO
 
 import click
 import structlog
@@ -19,6 +17,7 @@ from rich.table import Table
 from rich.text import Text
 
 from ppcfetch.audit import Action, OperatorAction
+from ppcfetch.cli.files import new_file as new_file  # noqa: PLC0414 - released here
 from ppcfetch.errors import ConfigurationError, PpcFetchError, Unavailable
 from ppcfetch.pool import Pool
 from ppcfetch.settings import unknown_settings
@@ -72,22 +71,6 @@ def naming(file: Path) -> Iterator[None]:
         raise PpcFetchError(f"{file}: {error}") from None
 
 
-@contextmanager
-def new_file(path: Path) -> Iterator[IO[bytes]]:
-    """Write a file that only its owner can read, completely or not at all."""
-    with NamedTemporaryFile(
-        dir=path.absolute().parent, prefix=f"{path.name}.", suffix=".part", delete=False
-    ) as file:
-        try:
-            yield file
-            file.flush()
-            os.fsync(file.fileno())
-            Path(file.name).replace(path)
-        except BaseException:
-            Path(file.name).unlink(missing_ok=True)
-            raise
-
-
 def console() -> Console:
     """Return a console that is plain without a terminal and respects NO_COLOR."""
     return Console(highlight=False, soft_wrap=False)
@@ -106,10 +89,10 @@ def progress_bar(text: str, *, quiet: bool) -> Progress:
     )
 
 
-def print_json(value: object) -> None:
+def print_json(value: object, *, err: bool = False) -> None:
     """Print a value as one JSON document."""
     is_unicode = "utf" in (sys.stdout.encoding or "").lower()
-    click.echo(json.dumps(value, default=_plain, ensure_ascii=not is_unicode))
+    click.echo(json.dumps(value, default=_plain, ensure_ascii=not is_unicode), err=err)
 
 
 def print_rows(

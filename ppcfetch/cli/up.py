@@ -10,6 +10,7 @@ import click
 
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.users import AddressTaken, add_user
+from ppcfetch.cli.files import refuse_dash
 from ppcfetch.cli.processes import install_ocr_option
 from ppcfetch.domain_name import DomainName
 from ppcfetch.embedded import folder as files
@@ -32,7 +33,10 @@ GRACE_SECONDS = 45.0
 @click.option("--host", help="Address of the site (PPCFETCH_HOST).")
 @click.option("--port", type=int, help="Port of the site (PPCFETCH_PORT).")
 @click.option(
-    "--data-dir", type=click.Path(path_type=Path), help="Folder for all data (PPCFETCH_DATA_DIR)."
+    "--data-dir",
+    type=click.Path(path_type=Path),
+    callback=refuse_dash,
+    help="Folder for all data (PPCFETCH_DATA_DIR).",
 )
 @install_ocr_option
 def up(

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import click
 
+from ppcfetch.cli.files import refuse_dash
 from ppcfetch.errors import ConfigurationError, PpcFetchError
 from ppcfetch.pool import Pool
 
@@ -27,6 +28,7 @@ MAX_SILENCE_SECONDS = 60
 @click.option(
     "--alive-file",
     type=click.Path(path_type=Path),
+    callback=refuse_dash,
     help="File that the worker touches every few seconds; by default one in PPCFETCH_DATA_DIR.",
 )
 @click.option(

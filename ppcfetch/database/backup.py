@@ -3,17 +3,18 @@ r"""Copy all tables to a file, and into an empty database of this or a newer rel
 The file is compressed text that `zcat` shows. The first line describes the backup. For each table
 follow a line with its name and columns, the rows as COPY writes them, and ``\.``. The last line
 holds the sequences; without it the file is incomplete. Tables are not described: migrations create
-them as they were, and then bring them to the newest schema.
+them as they were, and then bring them to the newest schema. So tables, columns and sequences that
+somebody else has added to the database cannot be restored; they are left out and named.
 """
 
 import gzip
 import json
+import re
 import zlib
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
-from functools import partial
 from importlib.metadata import version
 from typing import IO, Any
 
@@ -22,6 +23,7 @@ from sqlalchemy import Connection, Row, exc, text
 from ppcfetch.database import migrate
 from ppcfetch.database.driver import driver
 from ppcfetch.database.engine import maintenance_engine, translated
+from ppcfetch.database.grants import RIGHTS
 from ppcfetch.errors import ConfigurationError, PpcFetchError
 
 FORMAT = 1
@@ -31,18 +33,28 @@ QUICK = 1
 WRITE_BYTES = 1 << 18
 DAMAGED = "the backup is incomplete or damaged: use another one"
 
+_COLUMN = re.compile(r'(?:"[^"]*")+|[^, ]+')
+"""A name in a list that `quote_ident` has written."""
+
 _TABLES = text("""
 SELECT c.relname AS name, quote_ident(c.relname) AS quoted,
+    has_table_privilege(c.oid, 'SELECT') AS readable,
     string_agg(quote_ident(a.attname), ', ' ORDER BY a.attnum) AS columns
 FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid
 WHERE c.relnamespace = current_schema()::regnamespace AND c.relkind IN ('r', 'p')
     AND NOT c.relispartition AND c.relname <> 'alembic_version'
     AND a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = ''
+    AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = c.tableoid AND deptype = 'e')
 GROUP BY c.oid, c.relname ORDER BY c.relname
 """)
 _SEQUENCES = text("""
-SELECT sequencename AS name, last_value AS value FROM pg_sequences
-WHERE schemaname = current_schema() AND last_value IS NOT NULL ORDER BY sequencename
+SELECT s.sequencename AS name, s.last_value AS value, owner.relname AS of_table
+FROM pg_sequences s
+LEFT JOIN pg_depend d ON d.classid = 'pg_class'::regclass AND d.refclassid = d.classid
+    AND d.deptype IN ('a', 'i')
+    AND d.objid = to_regclass(format('%I.%I', s.schemaname, s.sequencename))
+LEFT JOIN pg_class owner ON owner.oid = d.refobjid
+WHERE s.schemaname = current_schema() ORDER BY s.sequencename
 """)
 _FOREIGN_KEYS = text("""
 SELECT conrelid::regclass::text AS on_table, quote_ident(conname) AS name,
@@ -50,10 +62,12 @@ SELECT conrelid::regclass::text AS on_table, quote_ident(conname) AS name,
 FROM pg_constraint WHERE contype = 'f' AND connamespace = current_schema()::regnamespace
 """)
 _ANYTHING = text("""
-SELECT relname FROM pg_class
+SELECT relname FROM pg_class c
 WHERE relnamespace = current_schema()::regnamespace AND relkind IN ('r', 'p', 'v', 'S')
+    AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = c.tableoid AND deptype = 'e')
 ORDER BY relname LIMIT 1
 """)
+"""What extensions have created does not count: hosted databases begin with some."""
 _SET_SEQUENCE = text("SELECT setval(quote_ident(:name)::regclass, :value)")
 _NEW_EPOCH = text("UPDATE facts SET value = gen_random_uuid() WHERE name = 'epoch'")
 """Whatever Redis holds belongs to another past, so that the next sweep fills it again."""
@@ -67,10 +81,12 @@ class Backup:
     revision: str
     made_at: str
     rows: int = 0
+    left_out: tuple[str, ...] = ()
+    """Tables, columns and sequences that ppcfetch did not create."""
 
 
 def back_up(url: str, file: IO[bytes]) -> Backup:
-    """Write all tables as they are at one moment; everybody can keep working.
+    """Write our tables as they are at one moment; everybody can keep working.
 
     A migration that starts meanwhile waits, without holding up anybody.
     Raises: DatabaseUnavailable, ConfigurationError; OSError from the file.
@@ -81,18 +97,23 @@ def back_up(url: str, file: IO[bytes]) -> Backup:
         if revision is None:
             raise ConfigurationError("the database has no tables of ppcfetch: nothing to back up")
         made_at = datetime.now(UTC).isoformat(timespec="seconds")
+        tables, left_out = _sorted_out(connection.execute(_TABLES).all(), revision)
         rows = 0
         with gzip.GzipFile(fileobj=file, mode="wb", compresslevel=QUICK, filename="") as out:
             about = {"release": version("ppcfetch"), "revision": revision, "made_at": made_at}
             out.write(_line({"ppcfetch_backup": FORMAT, **about}))
-            for table in connection.execute(_TABLES).all():
+            for table in tables:
                 out.write(_line({"table": table.name, "columns": table.columns}))
                 rows += _copy_out(connection, f"SELECT {table.columns} FROM {table.quoted}", out)  # noqa: S608 -- quoted by the server
                 out.write(END)
             # Read last: they count on while tables are copied, and must not be behind any row.
-            sequences = {row.name: row.value for row in connection.execute(_SEQUENCES)}
+            sequences = {
+                row.name: row.value
+                for row in connection.execute(_SEQUENCES)
+                if row.value is not None and row.of_table not in left_out
+            }
             out.write(_line({"sequences": sequences, "rows": rows}))
-    return Backup(**about, rows=rows)
+    return Backup(**about, rows=rows, left_out=left_out)
 
 
 def restore(url: str, file: IO[bytes]) -> Backup:
@@ -109,12 +130,12 @@ def restore(url: str, file: IO[bytes]) -> Backup:
         with _read(file) as lines:
             head = _header(lines.readline(WRITE_BYTES))
             migrate.upgrade_within(connection, to=head.revision)
-            rows = _copy_all(connection, lines)
+            rows, left_out = _copy_all(connection, lines)
         connection.execute(_NEW_EPOCH)
         migrate.upgrade_within(connection)
         tables = ", ".join(row.quoted for row in connection.execute(_TABLES))
         connection.exec_driver_sql(f"ANALYZE {tables}")
-    return Backup(head.release, head.revision, head.made_at, rows)
+    return replace(head, rows=rows, left_out=left_out)
 
 
 def verify(file: IO[bytes]) -> Backup:
@@ -124,8 +145,21 @@ def verify(file: IO[bytes]) -> Backup:
     """
     with _read(file) as lines:
         head = _header(lines.readline(WRITE_BYTES))
-        rows, _ = _read_tables(lines, lambda _, blocks: sum(block.count(b"\n") for block in blocks))
-    return Backup(head.release, head.revision, head.made_at, rows)
+        rows, _ = _read_tables(lines, lambda _, blocks: _count(blocks))
+    return replace(head, rows=rows)
+
+
+def _sorted_out(
+    tables: Sequence[Row[Any]], revision: str
+) -> tuple[list[Row[Any]], tuple[str, ...]]:
+    """Return the tables to copy, and the names of the others.
+
+    The schema of another release may have tables that this one does not know, so there we copy all
+    that we may read, and the restore decides.
+    """
+    knows_all = revision == migrate.head()
+    ours = [one for one in tables if one.name in RIGHTS or (one.readable and not knows_all)]
+    return ours, tuple(one.name for one in tables if one not in ours)
 
 
 @contextmanager
@@ -181,16 +215,38 @@ def _copy_out(connection: Connection, query: str, out: gzip.GzipFile) -> int:
         return cursor.rowcount
 
 
-def _copy_all(connection: Connection, lines: gzip.GzipFile) -> int:
-    """Copy every table and set the sequences; return the number of rows."""
+def _copy_all(connection: Connection, lines: gzip.GzipFile) -> tuple[int, tuple[str, ...]]:
+    """Copy our tables and set our sequences; return the number of rows and what was left out."""
     tables = {row.name: row for row in connection.execute(_TABLES)}
     names = [table.quoted for table in tables.values()]
+    left_out: list[str] = []
+    stored = 0
+
+    def take(part: Mapping[str, Any], blocks: Iterator[bytes]) -> int:
+        nonlocal stored
+        name, columns = str(part["table"]), _COLUMN.findall(str(part.get("columns")))
+        if name not in tables:
+            left_out.append(name)
+            return _count(blocks)
+        ours = _COLUMN.findall(tables[name].columns)
+        left_out.extend(f"{name}.{column}" for column in columns if column not in ours)
+        places = {column: place for place, column in enumerate(columns) if column in ours}
+        if len(places) < len(columns):
+            blocks = (_fields(block, [*places.values()]) for block in blocks)
+        rows = _copy_in(connection, f"{tables[name].quoted} ({', '.join(places)})", blocks)
+        stored += rows
+        return rows
+
     with _without_checks(connection, names):
         connection.exec_driver_sql(f"TRUNCATE {', '.join(names)}")
-        rows, sequences = _read_tables(lines, partial(_copy_in, connection, tables))
+        _, sequences = _read_tables(lines, take)
+    known = {row.name for row in connection.execute(_SEQUENCES)}
     for name, value in sequences.items():
-        connection.execute(_SET_SEQUENCE, {"name": name, "value": value})
-    return rows
+        if name in known:
+            connection.execute(_SET_SEQUENCE, {"name": name, "value": value})
+        else:
+            left_out.append(name)
+    return stored, tuple(left_out)
 
 
 def _read_tables(
@@ -206,24 +262,26 @@ def _read_tables(
     return rows, part["sequences"]
 
 
-def _copy_in(
-    connection: Connection,
-    tables: Mapping[str, Row[Any]],
-    part: Mapping[str, Any],
-    blocks: Iterator[bytes],
-) -> int:
-    """Store the rows of one table; return how many."""
-    name, columns = str(part["table"]), str(part.get("columns"))
-    table = tables.get(name)
-    if table is None or not set(columns.split(", ")) <= set(table.columns.split(", ")):
-        raise PpcFetchError(
-            f"the backup has a table {name!r}, or columns of it, that ppcfetch did not create"
-        )
+def _copy_in(connection: Connection, target: str, blocks: Iterator[bytes]) -> int:
+    """Store rows in a table's columns; return how many."""
     with driver(connection) as raw, raw.cursor() as cursor:
-        with cursor.copy(f"COPY {table.quoted} ({columns}) FROM STDIN".encode()) as copy:
+        with cursor.copy(f"COPY {target} FROM STDIN".encode()) as copy:
             for block in blocks:
                 copy.write(block)
         return cursor.rowcount
+
+
+def _count(blocks: Iterator[bytes]) -> int:
+    return sum(block.count(b"\n") for block in blocks)
+
+
+def _fields(block: bytes, places: Sequence[int]) -> bytes:
+    """Return rows with only some of their fields. COPY escapes tabs and line ends in values."""
+    rows = (row.split(b"\t") for row in block.split(b"\n")[:-1])
+    try:
+        return b"".join(b"\t".join(row[place] for place in places) + b"\n" for row in rows)
+    except IndexError:
+        raise PpcFetchError(DAMAGED) from None
 
 
 def _blocks(lines: gzip.GzipFile) -> Iterator[bytes]:

@@ -8,7 +8,9 @@ from pathlib import Path
 
 import psycopg
 import pytest
+from click.testing import CliRunner
 
+from ppcfetch.cli import entry
 from ppcfetch.database import migrate
 from ppcfetch.database.backup import back_up, restore
 from ppcfetch.errors import ConfigurationError, PpcFetchError
@@ -48,6 +50,34 @@ def test_a_backup_of_an_older_release_restores_into_this_one(
     assert names == [(STRANGE,)]
     assert jobs == [(1, "shop.example", 3)]
     assert added == (2,)
+
+
+OF_OTHERS = """
+CREATE TABLE my_notes (id serial, note text);
+INSERT INTO my_notes (note) VALUES ('call them');
+CREATE SEQUENCE invoices;
+SELECT nextval('invoices');
+ALTER TABLE advertisers ADD COLUMN "mine, too" text DEFAULT E'a\\tb\\n';
+INSERT INTO advertisers (advertiser_id, name) VALUES ('AR1', 'Shop');
+"""
+
+
+def test_what_others_have_added_is_left_out_and_named(database_url, empty_database_url) -> None:
+    with psycopg.connect(libpq(database_url)) as connection:
+        connection.execute(OF_OTHERS)
+
+    def run(url, *arguments, content=None):
+        return CliRunner(env={"PPCFETCH_DATABASE_URL": url}).invoke(entry, arguments, input=content)
+
+    saved = run(database_url, "backup", "-")
+    restored = run(empty_database_url, "restore", "-", content=saved.stdout_bytes)
+
+    assert (saved.exit_code, restored.exit_code) == (0, 0)
+    assert "did not create them: my_notes\n" in saved.stderr
+    assert 'did not create them: advertisers."mine, too", invoices\n' in restored.stderr
+    assert dump(empty_database_url) == FILE.read_text(encoding="utf-8")
+    with psycopg.connect(libpq(empty_database_url)) as connection:
+        assert connection.execute("SELECT name FROM advertisers").fetchall() == [("Shop",)]
 
 
 def test_what_cannot_be_restored_is_named_and_changes_nothing(

@@ -153,6 +153,15 @@ def test_the_command_writes_what_unzip_and_sha256sum_accept(postgres, commands, 
     assert len(list(unpack(file, tmp_path / "out").glob("pictures/*"))) == 2
 
 
+def test_the_command_prints_the_zip_for_a_dash(postgres, commands):
+    Content(postgres).walked(text_ad(1))
+
+    result = commands.run("evidence", ADVERTISER, "-")
+
+    assert result.stdout_bytes.startswith(b"PK")
+    assert sha256(result.stdout_bytes).hexdigest() in result.stderr
+
+
 def test_a_command_that_fails_says_why_and_leaves_what_was_there(postgres, commands, tmp_path):
     Content(postgres).walked(*map(text_ad, range(1, 3)))
     file = tmp_path / "old.zip"
@@ -161,7 +170,6 @@ def test_a_command_that_fails_says_why_and_leaves_what_was_there(postgres, comma
     for arguments, reason in (
         (("AR12", file), "AR and 20 digits"),
         ((ADVERTISER, file), "use --force"),
-        ((ADVERTISER, "-"), "regular file"),
         ((f"AR{9:020}", file, "--force"), "ppcfetch fetch AR"),
         ((ADVERTISER, file, "--force", "--ad=CR9"), "no ad 'CR9'"),
         ((ADVERTISER, tmp_path / "no/new.zip"), "new.zip: no such file or directory"),

@@ -1,4 +1,4 @@
-"""A backup that version 0.2.0 wrote, with rows in every table, opens whole or not at all."""
+"""Backups that earlier versions wrote, with rows in every table, open whole or not at all."""
 
 import gzip
 import json
@@ -22,13 +22,13 @@ FILE = Path(__file__).with_name("0.2.0.backup")
 WHOLE = FILE.read_bytes()
 RECOUNTED = {"ad_days"}
 """Counters that migrations compute again from the ads."""
-RENEWED = {"facts": {"value"}, "ad_content": {"to_transcribe", "countries"}}
+RENEWED = {"facts": {"value"}, "ad_content": {"to_transcribe", "countries", "read_at"}}
 """Columns that get new values on purpose."""
 
 
-def tables():
+def tables(content):
     """Yield the name, the columns and the rows of each table in the file."""
-    *parts, _ = gzip.decompress(WHOLE).decode().partition("\n")[2].split("\n\\.\n")
+    *parts, _ = gzip.decompress(content).decode().partition("\n")[2].split("\n\\.\n")
     for part in parts:
         head, *rows = part.split("\n")
         about = json.loads(head)
@@ -46,16 +46,20 @@ def flipped(seed):
     return bytes(damaged)
 
 
+def assert_every_row_is_stored(connection, content, *, but):
+    for name, columns, rows in tables(content):
+        assert rows, name
+        if name not in but:
+            with connection.cursor().copy(f"COPY {name} ({', '.join(columns)}) TO STDOUT") as copy:
+                stored = [bytes(row).decode()[:-1] for row in copy]
+            assert values(name, columns, rows) - values(name, columns, stored) == set(), name
+
+
 def test_every_row_is_restored_and_shown(empty_database_url, redis_url):
     restore(empty_database_url, BytesIO(WHOLE))
 
     with psycopg.connect(libpq(empty_database_url)) as connection:
-        for name, columns, rows in tables():
-            with connection.cursor().copy(f"COPY {name} ({', '.join(columns)}) TO STDOUT") as copy:
-                stored = [bytes(row).decode()[:-1] for row in copy]
-            assert rows, name
-            if name not in RECOUNTED:
-                assert values(name, columns, rows) - values(name, columns, stored) == set(), name
+        assert_every_row_is_stored(connection, WHOLE, but=RECOUNTED)
         counted = "SELECT sum(started), sum(ended) FROM ad_days WHERE advertiser_id = ''"
         assert connection.execute(counted).fetchone() == (27, 27)
     with open_test_site(empty_database_url, redis_url) as site:

@@ -1,0 +1,88 @@
+"""The data of an agency that used 0.3.0 opens whole, and nobody is told again what they know.
+
+That release wrote the backup from the emulator of 2026-12-25, after it had sent every message. It
+has a list, verdicts, a brand alert, a report link, two subscriptions, and a table of the operator.
+"""
+
+from io import BytesIO
+from pathlib import Path
+
+import psycopg
+import pytest
+
+from ppcfetch.database.backup import restore
+from ppcfetch.wiring.local_stack import free_port
+from tests.browser.test_brand_alerts import settle
+from tests.contract.releases.test_data import assert_every_row_is_stored
+from tests.e2e.plant import Plant
+from tests.e2e.visitor import PASSWORD
+from tests.support.servers.embedded import libpq
+from tests.support.servers.mail import mailbox
+from tests.support.site import ADDRESS, open_test_site, send
+from tests.support.waiting import wait_until
+
+BACKUP = Path(__file__).with_name("0.3.0.backup").read_bytes()
+TO_THE_PRESENT = """
+WITH latest AS (SELECT now() - CAST(value AS timestamptz) AS ago FROM facts WHERE name = :fact),
+    moved AS (UPDATE fetches SET finished_at = finished_at + ago FROM latest)
+UPDATE facts SET value = CAST(now() AS text) WHERE name = :fact
+"""
+"""Feeds only look back some days."""
+
+
+@pytest.fixture
+def restored(empty_database_url):
+    made = restore(empty_database_url, BytesIO(BACKUP))
+    assert made.left_out == ("my_notes", "my_notes_id_seq")
+    return empty_database_url
+
+
+def test_every_row_is_restored_and_shown(restored, redis_url):
+    with psycopg.connect(libpq(restored)) as connection:
+        assert_every_row_is_stored(connection, BACKUP, but={"my_notes", "revisions"})
+    with open_test_site(restored, redis_url) as site:
+        ann = site.visitor()
+        send(ann, "/login", email="ann@mail.example", password=PASSWORD)
+        [report] = site.run("SELECT secret FROM reports")
+        site.run(TO_THE_PRESENT, fact="feed addresses until")
+
+        assert "tiny-teapot.example" in ann.get("/lists/1").text
+        assert "Summit &amp; Sons Resale" in ann.get(ADDRESS).text
+        assert "Harbour Peak" in ann.get("/brands/bluebird-outdoor.example").text
+        assert ann.get("/messages").text.count("By e-mail") >= 2
+        assert "Bluebird Outdoor" in site.visitor().get(f"/reports/{report.secret}").text
+        entries = ann.get(f"{ADDRESS}/new.json").json["items"]
+        assert entries
+        assert all(entry["id"] == entry["url"] for entry in entries), "as readers know them"
+
+
+@pytest.mark.proof
+def test_workers_finish_what_was_waiting_and_send_no_old_news(restored, redis_url, tmp_path, born):
+    plant, port = Plant(tmp_path, restored, redis_url, nursery=born), free_port()
+    plant.archive = f"http://127.0.0.1:{port}"
+    plant.query("DELETE FROM pauses RETURNING 1")
+    with mailbox() as box:
+        plant.settings |= {
+            "PPCFETCH_MAIL_URL": f"smtp://127.0.0.1:{box.port}",
+            "PPCFETCH_MAIL_FROM": "ads@agency.example",
+            "PPCFETCH_SITE_URL": "http://127.0.0.1",
+            "PPCFETCH_PREVIEWS": "3",
+        }
+        try:
+            archive = plant.command("archive", "serve", f"--port={port}", "--today=2026-12-25")
+            wait_until(lambda: archive.events("emulator.ready"), describe="the emulator listens")
+            plant.start_worker()
+            plant.start_worker("bulk")
+            plant.wait_for_end("ads-3.example")
+            settle(plant)
+            plant.query("UPDATE subscriptions SET next_at = now() RETURNING 1")
+            digest = "SELECT next_at > now() FROM subscriptions WHERE rhythm = 'daily'"
+            wait_until(lambda: plant.one(digest), describe="the daily message was due")
+            settle(plant)
+            assert [mail["Subject"] for mail in box.mails] == []
+
+            untold = "next_at = now(), told_until = told_until - interval '1 day'"
+            plant.query(f"UPDATE subscriptions SET {untold} RETURNING 1")  # noqa: S608 - our own
+            wait_until(lambda: box.mails, describe="news that was not told is sent")
+        finally:
+            plant.stop()

@@ -1,0 +1,71 @@
+"""A command that writes a file leaves its target what it is, or refuses."""
+
+import os
+import stat
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from ppcfetch.cli import entry
+from ppcfetch.cli.files import new_file
+from ppcfetch.errors import PpcFetchError
+
+WRITE = """
+import pathlib, ppcfetch.cli.files as files
+with files.new_file(pathlib.Path("/dev/stdout")) as out:
+    out.write(b"new")
+"""
+
+
+def write(path):
+    with new_file(path) as out:
+        out.write(b"new")
+
+
+def test_a_link_stays_and_its_file_is_replaced(tmp_path):
+    file, link = tmp_path / "on another disk", tmp_path / "link"
+    file.write_text("old")
+    link.symlink_to(file.name)
+
+    write(link)
+
+    assert (link.is_symlink(), file.read_text()) == (True, "new")
+    assert stat.S_IMODE(file.stat().st_mode) == 0o600
+
+
+def test_a_pipe_stays_and_gets_the_bytes(tmp_path):
+    os.mkfifo(pipe := tmp_path / "pipe")
+    with os.fdopen(os.open(pipe, os.O_RDONLY | os.O_NONBLOCK), "rb") as reader:
+        write(pipe)
+
+        assert (pipe.is_fifo(), reader.read()) == (True, b"new")
+
+
+def test_standard_output_is_written_where_the_shell_has_put_it(tmp_path):
+    (file := tmp_path / "appended").write_text("old, ")
+    with file.open("ab") as out:
+        subprocess.run([sys.executable, "-c", WRITE], stdout=out, check=True)
+
+    assert file.read_text() == "old, new"
+
+
+def test_a_terminal_is_refused():
+    ends = os.openpty()
+    try:
+        with pytest.raises(PpcFetchError, match="terminal"):
+            write(Path(os.ttyname(ends[1])))
+    finally:
+        for end in ends:
+            os.close(end)
+
+
+@pytest.mark.parametrize(
+    "command", ["archive verify --save", "up --data-dir", "worker --pool bulk --alive-file"]
+)
+def test_a_dash_is_refused_where_it_would_become_a_name(command):
+    result = CliRunner().invoke(entry, [*command.split(), "-"])
+
+    assert (result.exit_code, "standard output" in result.stderr) == (2, True)
