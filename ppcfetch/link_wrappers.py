@@ -2,7 +2,7 @@
 
 import re
 from base64 import urlsafe_b64decode
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from urllib.parse import unquote
 
 from ppcfetch.errors import InvalidDomain
@@ -17,6 +17,10 @@ _SAFE_LINKS = r"safelinks\.protection\.(?:outlook\.com|office365\.us)/"
 _PROOFPOINT = r"urldefense\.(?:proofpoint\.com|com|us)/"
 _MIMECAST = r"mimecast(?:protect)?\.com/s/"
 _AD_CLICK = rf"(?:googleadservices\.com/pagead|{_GOOGLE})/aclk"
+_AD_SERVER = r"(?:doubleclick|dartsearch)\.net/"
+_BING_AD = r"bing\.com/acli?c?k"
+_CHECK_POINT = r"(?:protect\.checkpoint\.com|url\.avanan\.click)/v"
+_FIREEYE = r"protect\d?\.fireeye\.com/(?:v1/)?url"
 _ARCHIVE = r"adstransparency\.google\.com/"
 
 
@@ -39,10 +43,18 @@ def _base64(target: str) -> str:
         raise _hidden() from None
 
 
+def _dashed_host(label: str) -> str:
+    """Read a host that was made into one label: a hyphen for each dot, and two for each hyphen."""
+    return "-".join(part.replace("-", ".") for part in label.split("--"))
+
+
 _PATTERNS: dict[str, Callable[[str], str]] = {
     _query(f"{_GOOGLE}/url", "url"): unquote,
     _query(f"{_GOOGLE}/url", "q"): unquote,
     _query(_AD_CLICK, "adurl"): unquote,
+    _query(_AD_SERVER, "ds_dest_url|adurl"): unquote,
+    rf"{_AD_SERVER}[^?]*\?(https?[:%].+)": unquote,
+    _query(_BING_AD, "u"): lambda target: unquote(_base64(target)),
     _query(_ARCHIVE, "domain"): unquote,
     _query(_SAFE_LINKS, "url"): unquote,
     _query(r"teams\.cdn\.office\.net/evergreen-assets/safelinks/", "url"): unquote,
@@ -53,6 +65,9 @@ _PATTERNS: dict[str, Callable[[str], str]] = {
     _query(r"linkprotect\.cudasvc\.com/url", "a"): unquote,
     _query(r"protection\.sophos\.com/?(?=\?)", "d"): unquote,
     _query(r"trendmicro\.com(?::443)?/wis/clicktime/", "url"): unquote,
+    rf"{_CHECK_POINT}\d/(?:\w+/)??___(.+?)(?:___|\Z)": str,
+    _query(_FIREEYE, "u"): unquote,
+    r"awstrack\.me/L0/([^/]+)": unquote,
     r"secure-web\.cisco\.com/[^/]+/(http.+)": unquote,
     _query(r"(?:facebook\.com/l\.php|l\.instagram\.com/)", "u"): unquote,
     _query(r"linkedin\.com/(?:redir|safety)/", "url"): unquote,
@@ -61,16 +76,34 @@ _PATTERNS: dict[str, Callable[[str], str]] = {
     _query(r"duckduckgo\.com/l/", "uddg"): unquote,
     _query(r"bing\.com/ck/a", "u"): _base64,
     rf"{_GOOGLE}/amp/s/(.+)": str,
+    r"cdn\.ampproject\.org/[cv]/(?:s/)?(.+)": str,
+    _query(rf"translate\.{_GOOGLE}/", "u"): unquote,
+    r"([a-z0-9-]{1,63})\.translate\.goog(?:[/?#]|\Z)(?!.*_x_tr_(?:enc|hp)=)": _dashed_host,
     r"web\.archive\.org/web/[^/]+/(.+)": str,
 }
 _WRAPPERS = [(_link(pattern), decode) for pattern, decode in _PATTERNS.items()]
+_SHORTENERS = """
+a.co aka.ms amzn.asia amzn.eu amzn.to app.link apple.co bit.ly bitly.cx bl.ink buff.ly clck.ru
+cutt.ly dlvr.it dub.sh ebay.us eepurl.com etsy.me fb.me g.co g.page geni.us goo.gl goo.gle hubs.la
+hubs.li hubs.ly ift.tt is.gd j.mp lnkd.in onelink.me ow.ly page.link qrco.de rb.gy rebrand.ly s.id
+search.app share.google short.gy shorturl.at t.cn t.co t.ly t1p.de tiny.cc tinyurl.com trib.al v.gd
+vk.cc wp.me
+"""
 _OPAQUE = _link(
-    r"(?:bit\.ly|t\.co|lnkd\.in|tinyurl\.com|goo\.gl|ow\.ly|buff\.ly|hubs\.l[aiy])/\w"
+    rf"(?:{'|'.join(map(re.escape, _SHORTENERS.split()))})/[\w-]"
+    rf"|{_AD_SERVER}\w|{_BING_AD}|{_CHECK_POINT}|{_FIREEYE}|(?<=\.)translate\.goog/"
     r"|list-manage\.com/track/|sendgrid\.net/(?:ls|wf)/click|hubspotlinks\.com/\w"
     rf"|{_SAFE_LINKS}|{_PROOFPOINT}v|{_MIMECAST}|{_AD_CLICK}|{_GOOGLE}/url\?"
 )
 """Redirects whose target only their own server knows."""
 _ADVERTISER = _link(f"{_ARCHIVE}advertiser/")
+_CARRIED = re.compile(
+    r"(?:(?P<name>[\w.-]{1,40})=|[/?#*_])(?P<address>https?://[^/?#&;*\s]+)"
+    r"|[?&](?:url|u|to|dest|destination|target|redirect)=(?://)?(?P<host>[\w-]+\.[^/?#&;\s]+)",
+    re.IGNORECASE,
+)
+_ORIGIN = re.compile(r"utm_.*|.*refer+er.*|ref|ref_.*|.*source.*|src|from|origin", re.IGNORECASE)
+"""Parameters that say where a visitor came from."""
 
 
 def unwrapped(link: str) -> str:
@@ -78,7 +111,7 @@ def unwrapped(link: str) -> str:
 
     Raises: InvalidDomain if the link stands for something that it does not name.
     """
-    if "/" not in link:
+    if "/" not in link and not link.endswith(".translate.goog"):
         return link
     link = innermost(link)
     if _ADVERTISER.match(link):
@@ -103,6 +136,15 @@ def innermost(link: str) -> str:
         else:
             break
     return link
+
+
+def carried(link: str) -> Iterator[str]:
+    """Yield the other addresses in a link that `unwrapped` has accepted."""
+    if "/" not in link and "?" not in link:
+        return
+    for found in _CARRIED.finditer(unquote(unquote(innermost(link)))):
+        if not _ORIGIN.fullmatch(found["name"] or ""):
+            yield found["address"] or found["host"]
 
 
 def _hidden() -> InvalidDomain:

@@ -19,7 +19,12 @@ _HEADERS = re.compile(rb"(?:[!-9;-~]+:.*\n(?:[ \t].*\n)*)+")
 _OF_MAIL = re.compile(
     rb"^(?:mime-version|content-type|return-path): ", re.IGNORECASE | re.MULTILINE
 )
-_HTML = re.compile(rb"(?:\xef\xbb\xbf)?\s*<(?:!doctype (?:html|netscape)|html[\s>])", re.IGNORECASE)
+_HTML = re.compile(
+    rb"(?:\xef\xbb\xbf)?\s*(?:<\?xml[^>]*>\s*)?"
+    rb"<(?:!doctype (?:html|netscape)|(?:html|head|meta|body|style|table)[\s>])",
+    re.IGNORECASE,
+)
+"""Programs that export a table as HTML, and call the file .xls, often leave out the beginning."""
 _BLOCKS = ("p", "div", "br", "li", "tr", "dt", "dd", "h1", "h2", "h3", "h4", "h5", "h6")
 _WITHIN_WORDS = ("b", "strong", "i", "em", "u", "span", "font", "mark", "small", "wbr")
 """Every other element separates words."""

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from ppcfetch.domain_name import MAX_LENGTH, DomainName
 from ppcfetch.errors import InvalidDomain
-from ppcfetch.link_wrappers import unwrapped
+from ppcfetch.link_wrappers import carried, unwrapped
 from ppcfetch.words import _
 
 COMMENT = "#"
@@ -39,6 +39,8 @@ _JOINED = re.compile(r"(\.[a-z]{2,63})(?:[&+…]|\.{3})(?=[\w-]{1,63}\.[a-z]{2})
 _TORN = re.compile(r"(?:https?://)?(?:www\.)?[a-z][a-z0-9-]* (?!www\.)[a-z0-9.-]+")
 _PROSE = re.compile(r"[^\W\d_]+\.[A-Z][a-z]+|[\w-]+\.(?:zip|mov)")
 """In a sentence, this is more often a missing space or a file than a domain."""
+_SHORT_LINK = re.compile(r"(?:https?://)?[\w.-]+/(?=\w*?[a-z0-9][A-Z])(?=\w*[a-z])\w{4,14}")
+"""A path that is a random code, at a shortener that we do not know."""
 _COMMENT = re.compile(r"(?:\A|(?<=\s))#(?!\d+[.:)]?(?:\s|\Z)|N/A|[A-Z]+[!?])")
 """Neither a rank such as #1 nor a spreadsheet's #N/A begins a comment."""
 
@@ -79,12 +81,20 @@ def domains_in(text: str) -> Sequence[DomainName]:
 
 
 def may_be_misread(text: str, found: Finding) -> bool:
-    """Return whether a domain is that of a profile page, or the end of a name with a space."""
+    """Return whether a domain is that of a profile or a short link, or part of a torn name."""
     if found.domain is None:
         return False
     if found.domain.name in PLATFORMS:
         return f"{found.domain}/" in found.word
+    if _SHORT_LINK.fullmatch(found.word):
+        return True
     return len(text) < MAX_LENGTH and bool(_TORN.fullmatch(text.strip()))
+
+
+def other_site_in(found: Finding) -> DomainName | None:
+    """Return a second site that a link names, where a redirect that we do not know may lead."""
+    others = (_read(address).domain for address in carried(found.word)) if found.domain else ()
+    return next((other for other in others if other not in {None, found.domain}), None)
 
 
 def may_have_domain(text: str) -> bool:

@@ -188,7 +188,7 @@ class DomainList:
             return
         if free_text.is_comment(cells[0]):
             self._commented += len(self._domains(" ".join(cells)))
-        elif is_read and is_strict and line < header:
+        elif is_read and line < header and (is_strict or (chosen and layout.is_regular)):
             for domain in self._domains(" ".join(cells)):
                 reason = _("{} stands above the header of the table.").format(domain.unicode)
                 yield line, Finding(domain.name, reason=reason)
@@ -235,9 +235,8 @@ class DomainList:
             self._note_guess(text)
         for found in free_text.find(text):
             needs_domain = False
-            if len(self._doubts) <= MAX_NAMES and free_text.may_be_misread(text, found):
-                doubt = _("Check line {}: “{}” was read as {}.")
-                self._doubts.append(doubt.format(number(line), short(text.strip()), found.domain))
+            if len(self._doubts) <= MAX_NAMES:
+                self._note_doubt(line, text, found)
             if "\ufffd" in found.word and found.reason and (byte := self.text.wrong_byte(line)):
                 sentence = _("Byte {} of the file is not {}: save the list as UTF-8.")
                 yield line, Finding("", reason=sentence.format(number(byte), self.text.encoding))
@@ -245,6 +244,14 @@ class DomainList:
                 yield line, found
         if needs_domain and any(char.isalnum() for char in text):
             yield line, free_text.nothing_in(text)
+
+    def _note_doubt(self, line: int, text: str, found: Finding) -> None:
+        if other := free_text.other_site_in(found):
+            doubt = _("Check line {}: a link was read as {}, but may lead on to {}.")
+            self._doubts.append(doubt.format(number(line), found.domain, other))
+        elif free_text.may_be_misread(text, found):
+            doubt = _("Check line {}: “{}” was read as {}.")
+            self._doubts.append(doubt.format(number(line), short(text.strip()), found.domain))
 
     def _note_guess(self, text: str) -> None:
         """Keep names with a guessed character, also one that was taken for punctuation."""

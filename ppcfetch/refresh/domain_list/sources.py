@@ -9,7 +9,7 @@ from ppcfetch.refresh.domain_list import documents
 from ppcfetch.refresh.domain_list.free_text import short
 from ppcfetch.refresh.domain_list.rows import SEPARATORS, Line, Row, csv_rows
 from ppcfetch.refresh.domain_list.table import Layout, find_layout, folded
-from ppcfetch.refresh.domain_list.workbook import OLD_EXCEL, ZIP, read_sheets
+from ppcfetch.refresh.domain_list.workbook import is_workbook, read_sheets
 from ppcfetch.refresh.list_text import TextLines
 from ppcfetch.words import _
 
@@ -56,7 +56,7 @@ class Source:
 def open_source(text: TextLines, wanted: Collection[str]) -> Source:
     """Read as much as it takes to know what a file is. Raises: NotText."""
     beginning = text.peek()
-    if beginning.startswith((ZIP, OLD_EXCEL)):
+    if is_workbook(beginning):
         return _workbook(text.read(MAX_FILE), wanted)
     if documents.is_mail(beginning):
         body, attached = documents.read_mail(text.read(MAX_FILE))
@@ -78,7 +78,9 @@ def _workbook(content: bytes, wanted: Collection[str]) -> Source:
             if size > SAMPLE_SIZE // len(sheets):
                 break
         layout = find_layout(sample, wanted)
-        rank = (not layout.has_domains, sheet.is_hidden, not layout.is_named)
+        is_cover = layout.listed <= 1
+        length = 0 if layout.is_named else -layout.listed
+        rank = (not layout.has_domains, sheet.is_hidden, is_cover, not layout.is_named, length)
         ranked.append((rank, Table(sheet.rows, layout, short(sheet.name) if sheets[1:] else "")))
     beginning = [" ".join(cells) for one in sheets[:1] for _line, cells in one.rows[:SHOWN_LINES]]
     tables = [table for _rank, table in sorted(ranked, key=lambda pair: pair[0])]

@@ -49,6 +49,8 @@ class Layout:
     """Whether the rows look like a table even without such a header."""
     width: int
     has_domains: bool
+    listed: int = 0
+    """How many rows have a domain in a cell of its own."""
 
     @property
     def names(self) -> Sequence[str]:
@@ -114,6 +116,7 @@ def find_layout(rows: Sequence[Row], wanted: Collection[str] = ()) -> Layout:
         is_regular=width > 1 and alike + bool(header) > 1 and alike >= REGULAR * len(body),
         width=len(header[1]) if header and (is_named or not width) else width,
         has_domains=bool(body),
+        listed=widths.total(),
     )
 
 

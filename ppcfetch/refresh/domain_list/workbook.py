@@ -1,8 +1,10 @@
-"""The sheets of an xlsx, xls or ods file, read within limits."""
+"""The sheets of a workbook of Excel or LibreOffice, read within limits."""
 
 import json
+import re
 import subprocess
 import sys
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 from io import BytesIO
@@ -10,7 +12,9 @@ from threading import Lock
 from zipfile import BadZipFile, ZipFile
 
 from ppcfetch.refresh.domain_list import workbook_process
+from ppcfetch.refresh.domain_list.free_text import may_have_domain
 from ppcfetch.refresh.domain_list.rows import Row
+from ppcfetch.refresh.domain_list.table import HEADERS, folded
 from ppcfetch.refresh.list_text import NotText
 from ppcfetch.words import _, number
 
@@ -23,6 +27,10 @@ SECONDS = 30
 WAIT_SECONDS = 5
 """For another workbook to be read: whoever waits holds a thread of the site."""
 
+_AS_XML = re.compile(
+    rb"(?:\xef\xbb\xbf)?\s*(?:<\?[^>]*>\s*)*<(?:\w+:)?(?:Workbook|(?<=office:)document)\s"
+)
+"""Excel's XML Spreadsheet 2003, and a flat OpenDocument file."""
 _ONE_AT_A_TIME = Lock()
 _UNREADABLE = _(
     "This file is damaged, or it is no workbook. Save the sheet as CSV first;"
@@ -37,6 +45,11 @@ class Sheet:
     name: str
     is_hidden: bool
     rows: Sequence[Row]
+
+
+def is_workbook(beginning: bytes) -> bool:
+    """Return whether a file begins like a workbook."""
+    return beginning.startswith((ZIP, OLD_EXCEL)) or bool(_AS_XML.match(beginning))
 
 
 def read_sheets(content: bytes) -> Sequence[Sheet]:
@@ -62,8 +75,28 @@ def read_sheets(content: bytes) -> Sequence[Sheet]:
         raise _failure(done.returncode, done.stderr)
     if done.stdout.count(b"\n") > MAX_SHEETS:
         raise _too_large(_("{} sheets").format(MAX_SHEETS))
-    sheets = (Sheet(*json.loads(line)) for line in done.stdout.splitlines())
+    sheets = (_sheet(*json.loads(line)) for line in done.stdout.splitlines())
     return [sheet for sheet in sheets if sheet.rows]
+
+
+def _sheet(
+    name: str,
+    is_hidden: bool,  # noqa: FBT001 - in the order of the program's output
+    rows: Sequence[tuple[int, list[str]]],
+    links: Sequence[tuple[int, int, str]],
+) -> Sheet:
+    """Return a sheet in which a cell that shows no domain has its link instead.
+
+    The name of a column may have a link as well, but "Website" may also be the text of every link.
+    """
+    lines = dict(rows)
+    shown = Counter(lines[line][place] for line, place, _link in links)
+    for line, place, link in links:
+        text = lines[line][place]
+        is_header = line == rows[0][0] and shown[text] == 1 and folded(text) in HEADERS
+        if not is_header and not may_have_domain(text):
+            lines[line][place] = link
+    return Sheet(name, is_hidden, rows)
 
 
 def _unpacked_size(content: bytes) -> int:

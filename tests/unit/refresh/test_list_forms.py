@@ -4,6 +4,7 @@ import csv
 import json
 from email.message import EmailMessage
 from io import BytesIO, StringIO
+from pathlib import Path
 from urllib.parse import quote
 from zipfile import ZipFile
 
@@ -14,7 +15,7 @@ from hypothesis import strategies as st
 from ppcfetch.domain_name import DomainName
 from ppcfetch.refresh.domain_list import DomainList
 from ppcfetch.refresh.list_text import NotText
-from tests.support.workbooks import ods, xlsx
+from tests.support.workbooks import excel_xml, flat_ods, formula, link, ods, xlsx
 
 BOTH = ["fir.example", "oak.test"]
 
@@ -48,6 +49,7 @@ def safe_link(link):
         "Fir\tfir.example\thttps://x.com/fir\nOak\toak.test\thttps://x.com/oak",
         "Hi Bo, new sites\nfir.example, oak.test",
         "fir.example...oak.test",
+        '<table><tr><td>Fir<td><a href="https://fir.example">Visit</a><tr><td>Oak<td>oak.test',
         "Shop;Account owner\nfir.example;k.bo\noak.test;l.bo",
         "Client,Rival\nfir.example,oak.test",
         "Our websites\n\nDomain\nfir.example\noak.test",
@@ -88,6 +90,7 @@ def test_the_domains_are_found_and_nothing_else(content):
         ("see fir.example today.It is new", "“today.It” looks like part of a sentence"),
         ("fir.example/oak.test", "“oak.test” was read as a page of fir.example"),
         ("fir.example https://bit.ly/3abc", "hides where it leads"),
+        ("By www.elm.example\nName,Rival\nFir,fir.example", "1: elm.example stands above"),
         ("fir.example oak.co…", "“oak.co…” is not a valid domain name"),
         ("oak.test\nName,Site\nFir,fir.example", "1: oak.test stands above the header"),
         ("Name,Site\nFir,fir.example\nOak, Inc,oak.test", "oak.test is in another column"),
@@ -135,6 +138,60 @@ def test_a_torn_name_and_a_profile_are_pointed_out():
     ]
 
 
+@pytest.mark.parametrize(
+    ("rest", "is_doubtful"),
+    [
+        ("c?x=https%3A%2F%2Foak.test%2F", True),
+        ("r?id=1&url=oak.test/sale", True),
+        ("out/https://www.oak.test/", True),
+        ("?utm_source=https://oak.test&ref=https://oak.test", False),
+        ("login?next=https://my.fir.example/", False),
+    ],
+)
+def test_a_link_with_another_sites_address_in_it_is_pointed_out(rest, is_doubtful):
+    read = Read(f"https://fir.example/{rest}")
+
+    note = "Check line 1: a link was read as fir.example, but may lead on to oak.test."
+    assert read.list.notes == ([note] if is_doubtful else [])
+
+
+def test_a_link_that_may_be_a_short_one_is_pointed_out():
+    read = Read("https://fir.example/aB3dE5\nhttps://oak.test/Shop2026")
+
+    assert read.list.notes == [
+        "Check line 1: “https://fir.example/aB3dE5” was read as fir.example."
+    ]
+
+
+@pytest.mark.parametrize(
+    "wrapped",
+    [
+        "https://clickserve.dartsearch.net/link/click?lid=1&ds_dest_url=https://fir-tree.example/",
+        "https://ad.doubleclick.net/ddm/clk/123?https://fir-tree.example/?a=1",
+        "https://googleads.g.doubleclick.net/pcs/click?xai=1&adurl=https%3A%2F%2Ffir-tree.example",
+        "https://www.bing.com/aclick?ld=e8&u=aHR0cHMlM2ElMmYlMmZmaXItdHJlZS5leGFtcGxlJTJm&rlid=1",
+        "https://protect.checkpoint.com/v2/r01/___https://fir-tree.example/a_b___.YzJ1",
+        "https://protect.checkpoint.com/v2/___https://fir-tree.example___.YzJ1",
+        "https://protect2.fireeye.com/v1/url?k=1a&q=1&u=https%3A%2F%2Ffir-tree.example%2F",
+        "https://a1.r.eu-west-1.awstrack.me/L0/https:%2F%2Ffir-tree.example%2F/1/0102",
+        "https://www-fir--tree-example.translate.goog/?_x_tr_sl=en",
+        "https://translate.google.de/translate?sl=en&u=https://fir-tree.example/",
+        "https://fir--tree-example.cdn.ampproject.org/c/s/fir-tree.example/news",
+    ],
+)
+def test_a_link_of_an_ad_a_filter_or_a_translator_gives_its_target(wrapped):
+    read = Read(f"{wrapped}\n{safe_link(wrapped)}")
+
+    assert (read.domains, read.refused) == (["fir-tree.example"] * 2, "")
+
+
+@pytest.mark.parametrize(
+    "short", ["share.google/aB3", "amzn.to/3x", "g.co/kgs/a", "cutt.ly/a", "ad.doubleclick.net/clk"]
+)
+def test_a_link_that_names_no_target_is_reported(short):
+    assert "hides where it leads" in Read(f"https://{short}").refused
+
+
 def test_domains_in_comments_are_counted():
     (note,) = Read("# oak.test\nfir.example # not elm.example").list.notes
 
@@ -163,6 +220,48 @@ def test_a_workbook_gives_its_likeliest_sheet_and_offers_the_others(write):
     assert (read.domains, read.refused) == (BOTH, "5: There is no domain in “none”.")
     assert read.others == {"Rivals!Website": 1, "Cover!1": 1}
     assert Read(book, "Rivals!Website").domains == ["elm.example"]
+
+
+@pytest.mark.parametrize(
+    "cover",
+    [
+        [["Prepared by www.elm.example"]],
+        [["Website"], ["elm.example"]],
+        [["Agency", "elm.example"], ["Client", "ash.example"]],
+    ],
+)
+def test_a_cover_sheet_is_only_offered(cover):
+    rivals = [*BOTH, "yew.example"]
+
+    read = Read(xlsx(Cover=cover, Table=[["Name", "Rival"], *(["x", name] for name in rivals)]))
+
+    assert read.domains == rivals
+
+
+LINKED = [
+    ["Company", link("Website", "https://help.example/")],
+    ["Fir", link("Visit", "https://www.fir.example/?a=1&b=2")],
+    ["Oak", formula("Visit", safe_link("https://oak.test/"))],
+    ["Elm", link("elm.example", "https://stale.example/")],
+    ["Ash", link("Write to us", "mailto:info@ash.example")],
+]
+
+
+@pytest.mark.parametrize("write", [xlsx, ods, flat_ods, excel_xml])
+def test_a_cell_that_shows_no_domain_gives_its_link(write):
+    read = Read(write(Cover=[["Spring"]], Clients=LINKED))
+
+    assert read.domains == [*BOTH, "elm.example"]
+    assert read.refused == "5: There is no domain in “Write to us”."
+
+
+def test_links_that_all_say_website_are_no_header():
+    assert Read(xlsx(Sheet=[[link("Website", f"https://{name}")] for name in BOTH])).domains == BOTH
+
+
+def test_the_links_of_an_xls_file_are_read():
+    """LibreOffice has written the file, with the text "Visit site" in both rows."""
+    assert Read(Path(__file__).with_name("links.xls").read_bytes()).domains == BOTH
 
 
 def test_a_hidden_sheet_is_only_offered():
