@@ -217,6 +217,8 @@ class _Policy(EmailPolicy):
         return super(_Policy, self._for(name)).fold_binary(name, value)
 
     def _for(self, name: str) -> "_Policy":
+        if name in {"From", "To"}:  # Addresses cannot be encoded; they are sent with SMTPUTF8.
+            return self.clone(utf8=True)
         has_links = name.lower().startswith("list-")
         return self.clone(max_line_length=MAX_HEADER_LENGTH) if has_links else self
 
