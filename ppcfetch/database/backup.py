@@ -99,20 +99,20 @@ def back_up(url: str, file: IO[bytes]) -> Backup:
         made_at = datetime.now(UTC).isoformat(timespec="seconds")
         tables, left_out = _sorted_out(connection.execute(_TABLES).all(), revision)
         rows = 0
-        with gzip.GzipFile(fileobj=file, mode="wb", compresslevel=QUICK, filename="") as out:
+        with _compressing(file) as write:
             about = {"release": version("ppcfetch"), "revision": revision, "made_at": made_at}
-            out.write(_line({"ppcfetch_backup": FORMAT, **about}))
+            write(_line({"ppcfetch_backup": FORMAT, **about}))
             for table in tables:
-                out.write(_line({"table": table.name, "columns": table.columns}))
-                rows += _copy_out(connection, f"SELECT {table.columns} FROM {table.quoted}", out)  # noqa: S608 -- quoted by the server
-                out.write(END)
+                write(_line({"table": table.name, "columns": table.columns}))
+                rows += _copy_out(connection, f"SELECT {table.columns} FROM {table.quoted}", write)  # noqa: S608 -- quoted by the server
+                write(END)
             # Read last: they count on while tables are copied, and must not be behind any row.
             sequences = {
                 row.name: row.value
                 for row in connection.execute(_SEQUENCES)
                 if row.value is not None and row.of_table not in left_out
             }
-            out.write(_line({"sequences": sequences, "rows": rows}))
+            write(_line({"sequences": sequences, "rows": rows}))
     return Backup(**about, rows=rows, left_out=left_out)
 
 
@@ -172,6 +172,14 @@ def _connected(url: str) -> Iterator[Connection]:
 
 
 @contextmanager
+def _compressing(file: IO[bytes]) -> Iterator[Callable[[bytes], object]]:
+    """Yield a function that writes gzip. GzipFile would write again after the file has failed."""
+    packer = zlib.compressobj(QUICK, wbits=16 + zlib.MAX_WBITS)
+    yield lambda data: file.write(packer.compress(data))
+    file.write(packer.flush())
+
+
+@contextmanager
 def _read(file: IO[bytes]) -> Iterator[gzip.GzipFile]:
     """Yield the lines of a file, and report whatever its damage causes as damage."""
     lines = gzip.GzipFile(fileobj=file)
@@ -206,12 +214,12 @@ def _header(line: bytes) -> Backup:
     return head
 
 
-def _copy_out(connection: Connection, query: str, out: gzip.GzipFile) -> int:
+def _copy_out(connection: Connection, query: str, write: Callable[[bytes], object]) -> int:
     """Write the rows of a query; return how many."""
     with driver(connection) as raw, raw.cursor() as cursor:
         with cursor.copy(f"COPY ({query}) TO STDOUT".encode()) as rows:
             for chunk in rows:
-                out.write(chunk)
+                write(bytes(chunk))
         return cursor.rowcount
 
 
