@@ -22,7 +22,10 @@ FILE = Path(__file__).with_name("0.2.0.backup")
 WHOLE = FILE.read_bytes()
 RECOUNTED = {"ad_days"}
 """Counters that migrations compute again from the ads."""
-RENEWED = {"facts": {"value"}, "ad_content": {"to_transcribe", "countries", "read_at"}}
+RENEWED = {
+    "facts": {"value"},
+    "ad_content": {"to_transcribe", "countries", "read_at", "named_domain"},
+}
 """Columns that get new values on purpose."""
 
 

@@ -22,6 +22,8 @@ from tests.support.site import ADDRESS, open_test_site, send
 from tests.support.waiting import wait_until
 
 BACKUP = Path(__file__).with_name("0.3.0.backup").read_bytes()
+DERIVED = {"domain_summaries", "revisions"}
+"""Tables that migrations mark to be computed again."""
 TO_THE_PRESENT = """
 WITH latest AS (SELECT now() - CAST(value AS timestamptz) AS ago FROM facts WHERE name = :fact),
     moved AS (UPDATE fetches SET finished_at = finished_at + ago FROM latest)
@@ -39,7 +41,7 @@ def restored(empty_database_url):
 
 def test_every_row_is_restored_and_shown(restored, redis_url):
     with psycopg.connect(libpq(restored)) as connection:
-        assert_every_row_is_stored(connection, BACKUP, but={"my_notes", "revisions"})
+        assert_every_row_is_stored(connection, BACKUP, but={"my_notes", *DERIVED})
     with open_test_site(restored, redis_url) as site:
         ann = site.visitor()
         send(ann, "/login", email="ann@mail.example", password=PASSWORD)
