@@ -18,6 +18,7 @@ from redis.commands.core import Script
 from ppcfetch.archive.ad import ArchivePage, TotalRange
 from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.suggestions import Suggestions
+from ppcfetch.database.driver import lent
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import ArchiveBlocked
 from ppcfetch.following.requests import Requests
@@ -106,7 +107,8 @@ class PacedSite(Scheduler):
 
     def __init__(self, postgres, redis_url, mix, *, has_gate=True, **settings):
         postgres.empty()
-        postgres.run("TRUNCATE stopped.clock; INSERT INTO stopped.clock VALUES (NULL)")
+        with lent(postgres.engine) as raw:  # or each mix would be slower than the last
+            raw.execute("VACUUM jobs, fetches, followers, domains, ads, page_log, revisions")
         flush(redis_url)
         self.postgres, self.mix, self.has_gate = postgres, mix, has_gate
         self.stack, self._now = ExitStack(), None
