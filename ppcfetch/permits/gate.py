@@ -1,6 +1,6 @@
 """The gate that every search passes: a job gets its permit in its turn, or leaves its thread."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
@@ -25,8 +25,10 @@ Acquire = Callable[[Pool], Permit | timedelta]
 
 SOON = timedelta(seconds=0.1)
 """A job that was called has taken its permit by then, as a rule."""
+WHILE_STOPPED = timedelta(seconds=1)
+"""Between two looks at a line of which nobody can be served."""
 LONGEST_PAUSE = timedelta(seconds=5)
-"""Between two looks at a line, since a rest can be lifted and a pool can come back."""
+"""Between two looks at a line, since a rest can be lifted."""
 AT_ONCE = 32
 """The most jobs that are called at once. While as many permits are free, nobody has to wait."""
 
@@ -48,11 +50,13 @@ class Gate:
         """
         try:
             with translated():
-                line = self._read([job.id]) if anybody_waits(self._database) else None
+                if anybody_waits(self._database) and (free := self.buckets.free()):
+                    if not free[Pool.INTERACTIVE].permits:
+                        raise NoPermit
+                    return self._in_turn(self._read([job.id]), job.id, free, acquire)
         except DatabaseUnavailable:
             return WITHOUT_DATABASE
-        if line is not None:
-            return self._in_turn(line, job.id, job.pool, acquire)
+        # Nobody waits, or nobody can be called because Redis is unavailable.
         permit = acquire(job.pool)
         if isinstance(permit, Permit) or self.buckets.free() is None:
             return permit
@@ -60,14 +64,15 @@ class Gate:
 
     def acquire_without_job(self, acquire: Acquire) -> Permit | timedelta:
         """Return a permit for verification, in the operator's turn, or when to ask again."""
+        if (free := self.buckets.free()) is None:
+            return acquire(Pool.BULK)
         with translated():
             line = self._read()
         line = replace(line, claims=[*line.claims, _VERIFICATION])
         try:
-            return self._in_turn(line, _VERIFICATION.job, Pool.BULK, acquire)
+            return self._in_turn(line, _VERIFICATION.job, free, acquire)
         except NoPermit:
-            free = self.buckets.free()
-            return max(free[next(line.order())[1]].wait, SOON) if free else SOON
+            return max(free[next(line.order())[1]].wait, SOON)
 
     def call_next(self, publisher: Publisher) -> timedelta | None:
         """Admit and publish the jobs whose permits are free; return when to look again.
@@ -77,23 +82,25 @@ class Gate:
         with translated():
             if not anybody_waits(self._database):
                 return None
+            if (free := self.buckets.free()) is None:
+                return LONGEST_PAUSE
+            if not free[Pool.INTERACTIVE].permits:
+                self.buckets.note_waiting(Pool)
+                return min(free[Pool.INTERACTIVE].wait, LONGEST_PAUSE)
             line = self._read()
-        free = self.buckets.free({Pool(line.jobs[claim.job].pool) for claim in line.claims})
-        if free is None or not line.claims:
-            return LONGEST_PAUSE if free is None else SOON * 10
+        self.buckets.note_waiting({Pool(line.jobs[claim.job].pool) for claim in line.claims})
         due = [claim.job for claim, _ in _served_now(line, free)]
         if not due:
-            return min(free[next(line.order())[1]].wait, LONGEST_PAUSE)
+            return min(free[Pool.BULK].wait, LONGEST_PAUSE) if line.claims else WHILE_STOPPED
         if uncalled := [job for job in due if not line.jobs[job].admitted]:
             with translated(), self._database.begin() as connection:
                 called = call(connection, uncalled)
             publisher.publish(called)
         return SOON
 
-    def _in_turn(self, line: Line, job: int, pool: Pool, acquire: Acquire) -> Permit | timedelta:
-        free = self.buckets.free()
-        if free is None:  # without Redis, nobody can be called
-            return acquire(pool)
+    def _in_turn(
+        self, line: Line, job: int, free: Mapping[Pool, Free], acquire: Acquire
+    ) -> Permit | timedelta:
         rivals = line
         if free[Pool.BULK].permits >= AT_ONCE:
             rivals = replace(line, claims=[claim for claim in line.claims if claim.job == job])
@@ -114,7 +121,7 @@ class Gate:
             return read_line(connection, self._plan, also)
 
 
-def _served_now(line: Line, free: dict[Pool, Free]) -> Iterator[tuple[Claim, Pool]]:
+def _served_now(line: Line, free: Mapping[Pool, Free]) -> Iterator[tuple[Claim, Pool]]:
     """Yield the beginning of the order, as far as permits are free."""
     for ahead, (claim, bucket) in enumerate(islice(line.order(), AT_ONCE)):
         if ahead >= free[bucket].permits:

@@ -3,7 +3,7 @@
 While Redis is unavailable, each process limits itself to its share of the rate.
 """
 
-from collections.abc import Collection, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from threading import Lock
@@ -146,19 +146,20 @@ class RedisRateLimiter:
         wait = timedelta(milliseconds=wait_ms)
         return wait if rest is None else min(wait, rest)
 
-    def free(self, waiting: Collection[Pool] = ()) -> dict[Pool, Free] | None:
-        """Return what each pool could acquire, or None while Redis is unavailable.
-
-        Alarms learn that the pools in `waiting` do not stand still by a fault.
-        """
+    def free(self) -> dict[Pool, Free] | None:
+        """Return what each pool could acquire, or None while Redis is unavailable."""
         keys = list(map(self._keys.pace, self._egresses))
-        reply = self._run("free", keys, [*self._bucket(Pool.BULK), *map(str, waiting)])
+        reply = self._run("free", keys, self._bucket(Pool.BULK))
         if reply is None:
             return None
         return {
             Pool.INTERACTIVE: Free(reply[0], timedelta(milliseconds=reply[1])),
             Pool.BULK: Free(reply[2], timedelta(milliseconds=reply[3])),
         }
+
+    def note_waiting(self, pools: Iterable[Pool]) -> None:
+        """Tell the alarms that these pools wait for the rate, as a refused `acquire` does."""
+        self._run("waited", [self._keys.pace(self._egresses[0])], list(map(str, pools)))
 
     def succeeded(self, permit: Permit) -> None:
         """Report an answered call: the rate recovers slowly and the breaker closes."""

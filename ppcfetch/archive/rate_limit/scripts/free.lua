@@ -1,8 +1,7 @@
 -- Return what `acquire` would find, without taking anything: the free calls over all egresses and
 -- the ms until there is one, first without the reserve and then with it.
 -- KEYS the egresses
--- ARGV calls per second or 0 for no limit, burst, reserve, 1 if a new bucket is full, trial ms,
---   the pools that wait
+-- ARGV calls per second or 0 for no limit, burst, reserve, 1 if a new bucket is full, trial ms
 local rate, burst, trial_ms = tonumber(ARGV[1]), tonumber(ARGV[2]), tonumber(ARGV[5])
 local UNLIMITED = 1000000
 local found = {0, A_DAY_MS, 0, A_DAY_MS}
@@ -22,6 +21,5 @@ for _, key in ipairs(KEYS) do
     if wait == 0 then found[2 * n - 1] = found[2 * n - 1] + (state.rest > 0 and 1 or math.max(calls, 1)) end
     found[2 * n] = math.min(found[2 * n], math.ceil(wait))
   end
-  for n = 6, #ARGV do redis.call('HSET', key, 'waited_' .. ARGV[n], math.floor(now)) end
 end
 return found
