@@ -96,6 +96,8 @@ SELECT kept.*, advertisers.name, {content} FROM (
 ORDER BY {shown} DESC NULLS LAST, kept.advertiser_id, kept.creative_id
 """
 
+_UNREAD_OR_YOUNG = "WHERE coalesce(state, 'waiting') = 'waiting' OR first_shown >= :young_from"
+
 _NEWER = """
 SELECT kept.*, advertisers.name, {content} FROM (
     SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
@@ -224,6 +226,18 @@ def newest_ads(
     return [stored_ad(row) for row in rows]
 
 
+def unread_or_young_ads(
+    connection: Connection, query: AdQuery, count: int, young_from: datetime
+) -> Sequence[StoredAd]:
+    """Return those of `newest_ads` that were not read yet, or first shown from a moment on."""
+    collect = _is_rare(connection, query, FEW)
+    statement = _OLDER.replace("{with_content}", "{with_content}" + _UNREAD_OR_YOUNG)
+    rows = _read(
+        connection, query, statement, None, collect=collect, count=count, young_from=young_from
+    )
+    return [stored_ad(row) for row in rows]
+
+
 def one_ad(connection: Connection, advertiser_id: str, creative_id: str) -> Sequence[StoredAd]:
     """Return an ad, once for each domain that it leads to. Raises: NotFound."""
     values = {"advertiser": advertiser_id, "creative": creative_id, "count": _MAX_DOMAINS}
@@ -241,6 +255,7 @@ def _read(
     *,
     collect: bool,
     count: int,
+    **more: object,
 ) -> Sequence[Row[Any]]:
     bounds, period = query.bounds, query.period
     if query.sort is AdSort.FIRST_SHOWN:
@@ -256,6 +271,7 @@ def _read(
         "advertiser": query.advertiser_id,
         "formats": sorted(FORMATS) if query.format is None else [FORMAT_CODES[query.format]],
         "count": count,
+        **more,
         # Without a token everything follows; after one without a date, only ads without a date.
         "dated": token is None or token.shown is not None,
         "shown": until if token is None else token.shown or "-infinity",

@@ -20,7 +20,7 @@ from ppcfetch.catalogue.figures import (
 from ppcfetch.catalogue.named_domains import read_named_domains
 from ppcfetch.catalogue.payers import count_active_payers, read_payers
 from ppcfetch.catalogue.views import AdQuery, AdSort, DomainPage, DomainQuery
-from ppcfetch.catalogue.window import FEW_PAYERS, PAYERS, read_choice
+from ppcfetch.catalogue.window import FEW_PAYERS, PAYERS, outline_choice, read_choice
 from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
 
@@ -36,7 +36,12 @@ ORDER BY held.ads DESC, held.advertiser_id LIMIT :count
 
 
 def read_details(
-    connection: Connection, page: DomainPage, query: DomainQuery, count: int
+    connection: Connection,
+    page: DomainPage,
+    query: DomainQuery,
+    count: int,
+    *,
+    outlined: bool = False,
 ) -> DomainPage:
     """Return the page with its figures, its payers and up to `count` ads."""
     domain, as_of = page.domain, as_of_page(page, query.on)
@@ -58,7 +63,8 @@ def read_details(
     )
     if domain.advertiser_id:
         page = replace(page, named=read_named_domains(connection, domain.advertiser_id, as_of))
-    return replace(page, choice=read_choice(connection, page, query, count))
+    read = outline_choice if outlined else read_choice
+    return replace(page, choice=read(connection, page, query, count))
 
 
 def as_of_page(page: DomainPage, on: date | None = None) -> AsOf:

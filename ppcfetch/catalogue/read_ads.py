@@ -1,23 +1,27 @@
 """All ads of a domain that were read, however old, with equal ones as one row.
 
-The work grows with the ads that were read, never with those that are only stored.
+The work grows with the ads that were read, never with those that are only stored. So they are
+read as outlines, which cost a fifth as much as whole ads.
 """
 
 from collections.abc import Sequence
 from dataclasses import asdict, replace
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, text
 
-from ppcfetch.archive.ad import AdFormat
+from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS
+from ppcfetch.archive.content import Words
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
 from ppcfetch.catalogue.figures import AsOf, end_of
 from ppcfetch.catalogue.period import OVERLAPS
-from ppcfetch.catalogue.views import Content, ContentState, DomainQuery, StoredAd
+from ppcfetch.catalogue.views import Content, ContentState, DomainQuery, Outline, StoredAd
+from ppcfetch.domain_name import DomainName
 
 MOST_DIFFERENT = 10_000
 """Different ads that a page counts; the most recently shown come first."""
+_NO_PREVIEW = Preview(PreviewKind.NONE)
 
 _FROM_ADS = """
 (SELECT * FROM ads WHERE domain = :domain AND {chosen} OFFSET 0) ad
@@ -40,31 +44,38 @@ WHERE domain = :domain AND {chosen}
 """
 """The rows of `ad_content` whose ads meet the conditions of `conditions_of`."""
 
-_GROUPS = f"""
-SELECT kept.*, advertisers.name, {CONTENT}, same.ids, same.first, same.last, same.days
-FROM (
-    SELECT content.advertiser_id, max(last_shown) AS last, max(days_shown) AS days,
-        CASE WHEN count(first_shown) = count(*) THEN min(first_shown) END AS first,
-        array_agg(
-            content.creative_id
-            ORDER BY picture IS NULL, last_shown DESC NULLS LAST, content.creative_id
-        ) AS ids
-    FROM {{source}}
-        AND (state <> 'waiting' OR num_nonnulls(wording, look, countries, platforms) > 0)
-    GROUP BY content.advertiser_id, format, wording, headline COLLATE "C", state, source, countries,
-        CASE WHEN wording IS NULL THEN look END, split_part(landing_url, '?', 1) COLLATE "C",
-        CASE WHEN content.domain = content.advertiser_id THEN named_domain END, platforms, looked_up
-    ORDER BY last DESC NULLS LAST, ids LIMIT :most
-) same
+# The columns are the fields of `Outline`.
+_OUTLINES = """
+SELECT content.advertiser_id,
+    string_agg(
+        content.creative_id, ' '
+        ORDER BY picture IS NULL, last_shown DESC NULLS LAST, content.creative_id
+    ) AS ids,
+    format, CASE WHEN count(first_shown) = count(*) THEN min(first_shown) END AS first,
+    max(last_shown) AS last, max(days_shown) AS days, state, wording, headline COLLATE "C",
+    CASE WHEN wording IS NULL THEN look END AS wordless_look, count(picture) > 0 AS has_picture,
+    CASE WHEN content.domain = content.advertiser_id THEN named_domain END AS named,
+    split_part(landing_url, '?', 1) COLLATE "C" AS landing, countries, platforms, looked_up
+FROM {source}
+    AND (state <> 'waiting' OR num_nonnulls(wording, look, countries, platforms) > 0)
+GROUP BY content.advertiser_id, format, wording, headline COLLATE "C", state, source, countries,
+    wordless_look, landing, named, platforms, looked_up
+ORDER BY last DESC NULLS LAST, content.advertiser_id, ids LIMIT :most
+"""
+
+_WHOLE = text(f"""
+SELECT kept.*, advertisers.name, {CONTENT}
+FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[])) AS ad (advertiser, creative)
 CROSS JOIN LATERAL (
     SELECT * FROM ads
-    WHERE domain = :domain AND advertiser_id = same.advertiser_id AND creative_id = same.ids[1]
+    WHERE domain = :domain AND advertiser_id = ad.advertiser AND creative_id = ad.creative
     OFFSET 0
 ) kept
-LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+LEFT JOIN LATERAL (
+    SELECT name FROM advertisers WHERE advertiser_id = kept.advertiser_id OFFSET 0
+) advertisers ON true
 {WITH_CONTENT}
-ORDER BY same.last DESC NULLS LAST, kept.advertiser_id, kept.creative_id
-"""  # noqa: S608 -- our own text
+""")  # noqa: S608 -- our own names
 
 _CONDITIONS = {
     "formats": "format = ANY(CAST(:formats AS smallint[]))",
@@ -77,9 +88,9 @@ _CONDITIONS = {
 }
 
 
-def read_groups(
+def read_outlines(
     connection: Connection, query: DomainQuery, as_of: AsOf, *, is_short: bool
-) -> Sequence[StoredAd]:
+) -> Sequence[Outline]:
     """Return the read ads of the query's period, format and advertiser, each with its copies.
 
     A period `is_short` if it has fewer ads than were read in all: then older ones are not touched.
@@ -87,8 +98,48 @@ def read_groups(
     chosen, values = conditions_of(query, as_of)
     is_recent = values["first_after"] or values["last_after"]
     source = _FROM_ADS if is_short and query.on is None and is_recent else FROM_CONTENT
-    statement = text(_GROUPS.format(source=source.format(chosen=chosen)))
-    return [_group(row) for row in connection.execute(statement, values | {"most": MOST_DIFFERENT})]
+    statement = text(_OUTLINES.format(source=source.format(chosen=chosen)))
+    rows = connection.execute(statement, values | {"most": MOST_DIFFERENT}).all()
+    return [Outline(advertiser, ids.split(" "), *rest) for advertiser, ids, *rest in rows]
+
+
+def read_whole(
+    connection: Connection, domain: DomainName, outlines: Sequence[Outline]
+) -> Sequence[StoredAd]:
+    """Return the ads of some outlines, in their order."""
+    missing = [one for one in outlines if one.stored is None]
+    values = {
+        "domain": domain.name,
+        "advertisers": [one.advertiser_id for one in missing],
+        "creatives": [one.ids[0] for one in missing],
+    }
+    rows = connection.execute(_WHOLE, values) if missing else ()
+    faces = {(face.ad.advertiser_id, face.ad.creative_id): face for face in map(stored_ad, rows)}
+    return [one.stored or _group(faces[one.advertiser_id, one.ids[0]], one) for one in outlines]
+
+
+def stand_in(domain: DomainName, outline: Outline) -> StoredAd:
+    """Return an ad with no more than its outline says: to be counted, and never to be shown."""
+    creative, *copies = outline.ids
+    shown = outline.first_shown, outline.last_shown, outline.days_shown
+    ad = Ad(outline.advertiser_id, creative, None, FORMATS[outline.format], *shown, _NO_PREVIEW)
+    content = Content(
+        state=ContentState(outline.state),
+        words=Words(outline.headline, display_url=outline.named, landing_url=outline.landing_url),
+        wording=outline.wording,
+        countries=None if outline.countries is None else tuple(outline.countries),
+        platforms=None if outline.platforms is None else tuple(outline.platforms),
+        looked_up=tuple(outline.looked_up),
+    )
+    return StoredAd(domain, ad, 0, 0, None, content, tuple(copies))
+
+
+def read_groups(
+    connection: Connection, query: DomainQuery, as_of: AsOf, *, is_short: bool
+) -> Sequence[StoredAd]:
+    """Return the ads of `read_outlines` whole."""
+    outlines = read_outlines(connection, query, as_of, is_short=is_short)
+    return read_whole(connection, query.domain, outlines)
 
 
 def conditions_of(query: DomainQuery, as_of: AsOf) -> tuple[str, dict[str, Any]]:
@@ -110,14 +161,18 @@ def format_codes(ad_format: AdFormat | None) -> list[int]:
 
 
 def is_blank(content: Content) -> bool:
-    """Return whether nothing is known of an ad, so that `read_groups` leaves it out."""
+    """Return whether nothing is known of an ad, so that `read_outlines` leaves it out."""
     known = (content.wording, content.look, content.countries, content.platforms)
     return content.state is ContentState.WAITING and all(one is None for one in known)
 
 
-def _group(row: Row[Any]) -> StoredAd:
-    face, copies = stored_ad(row), tuple(row.ids[1:])
-    if not copies:
+def _group(face: StoredAd, outline: Outline) -> StoredAd:
+    if len(outline.ids) == 1:
         return face
-    ad = replace(face.ad, first_shown=row.first, last_shown=row.last, days_shown=row.days)
-    return replace(face, ad=ad, copies=copies)
+    ad = replace(
+        face.ad,
+        first_shown=outline.first_shown,
+        last_shown=outline.last_shown,
+        days_shown=outline.days_shown,
+    )
+    return replace(face, ad=ad, copies=tuple(outline.ids[1:]))

@@ -89,12 +89,17 @@ class Catalogue:
         with snapshot(self._engine) as connection:
             return look(connection, *args, **kwargs)
 
-    def domain_page(self, query: DomainQuery) -> DomainPage:
-        """Return a domain's page with its newest ads that match."""
+    def domain_page(self, query: DomainQuery, *, outlined: bool = False) -> DomainPage:
+        """Return a domain's page with its newest ads that match.
+
+        If `outlined`, the other ads that were read are only in `Choice.outlines`, which is quicker.
+        """
         query = replace(query, advertiser_id=_storable(query.advertiser_id))
         with snapshot(self._engine) as connection:
             page = read_progress(connection, query.domain, self._lease)
-            return read_details(connection, page, query, self._window) if page.ads else page
+            if not page.ads:
+                return page
+            return read_details(connection, page, query, self._window, outlined=outlined)
 
     def ads(self, query: AdQuery, limit: int) -> AdList:
         """Return one page of all ads of a domain. An invalid page token is ignored."""

@@ -7,8 +7,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta
 from enum import StrEnum
+from typing import NamedTuple
 
 from ppcfetch.archive.ad import Ad, AdFormat, Advertiser, TotalRange
+from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.archive.content import Source, Words
 from ppcfetch.archive.pace import Pace
 from ppcfetch.archive.placements import is_looked_up
@@ -163,6 +165,60 @@ class StoredAd:
         return 1 + len(self.copies)
 
 
+class Outline(NamedTuple):
+    """Just enough of an ad and its copies to count, group and order them.
+
+    A page has thousands of these, and reads whole only the few that it shows.
+    """
+
+    advertiser_id: str
+    ids: Sequence[str]
+    """The first is that of the ad that stands for the others."""
+    format: int
+    """As it is stored."""
+    first_shown: datetime | None
+    last_shown: datetime | None
+    days_shown: int | None
+    state: str
+    wording: str | None
+    headline: str | None
+    look: int | None
+    has_picture: bool
+    named: str | None
+    """The domain that it names, if it is stored under its advertiser."""
+    landing_url: str | None
+    countries: Sequence[str] | None
+    platforms: Sequence[str] | None
+    looked_up: Sequence[str]
+    stored: StoredAd | None = None
+    """The whole ad, if it is at hand."""
+
+    @classmethod
+    def of(cls, stored: StoredAd) -> "Outline":
+        """Return the outline of a whole ad."""
+        ad, content = stored.ad, stored.content
+        named = stored.leads_to if stored.domain.advertiser_id else None
+        return cls(
+            ad.advertiser_id,
+            stored.ids,
+            FORMAT_CODES[ad.format],
+            ad.first_shown,
+            ad.last_shown,
+            ad.days_shown,
+            content.state,
+            content.wording,
+            content.words.headline,
+            content.look,
+            content.picture is not None,
+            named.name if named else None,
+            content.words.landing_url,
+            content.countries,
+            content.platforms,
+            content.looked_up,
+            stored,
+        )
+
+
 @dataclass(frozen=True, slots=True)
 class AdList:
     """One page of a list of ads."""
@@ -224,6 +280,7 @@ class Choice:
     """The newest ads that match a query."""
 
     ads: tuple[StoredAd, ...] = ()
+    """If `grouped` is outlined, perhaps only those that are unread or news of a listed check."""
     is_whole: bool = True
     """Whether there are no others."""
     at_other_times: tuple[StoredAd, ...] = ()
@@ -232,7 +289,8 @@ class Choice:
     """How many ads there would be if only this was chosen differently. Without a facet, nobody has
     counted."""
     grouped: tuple[StoredAd, ...] | None = None
-    """If there are others: every read ad that matches, equal ones together, and unread `ads`."""
+    """If there are others: every read ad that matches, equal ones together, and unread `ads`.
+    Empty on a page that has only their `outlines`."""
     is_cut: bool = False
     """Whether there were too many different ads to count them all."""
     known: Mapping[Facet, tuple[int, int]] = field(default_factory=dict)
@@ -241,6 +299,13 @@ class Choice:
     """With a period: ads that lack a first or a last day."""
     is_undercounted: bool = False
     """Whether more ads may be in the period than `counts` says."""
+    outlined: tuple[Outline, ...] | None = None
+    """`outlines`, if they are at hand."""
+
+    @property
+    def outlines(self) -> Sequence[Outline]:
+        """The outlines of the ads that wordings and cards are made of."""
+        return list(map(Outline.of, self.counted)) if self.outlined is None else self.outlined
 
     @property
     def counted(self) -> tuple[StoredAd, ...]:
@@ -250,7 +315,7 @@ class Choice:
     @property
     def with_words(self) -> int:
         """Of how many of the matching ads the words are known."""
-        return sum(one.count for one in self.counted if one.content.wording is not None)
+        return sum(len(one.ids) for one in self.outlines if one.wording is not None)
 
 
 @dataclass(frozen=True, slots=True)

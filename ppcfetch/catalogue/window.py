@@ -1,7 +1,7 @@
 """The ads that a domain's page looks at: the newest few hundred, and all that were read."""
 
-from collections import Counter
-from collections.abc import Collection, Iterable, Mapping
+from collections import Counter, defaultdict
+from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date
 
@@ -9,11 +9,17 @@ from sqlalchemy import Connection
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.placements import PLATFORM_NAMES
-from ppcfetch.catalogue.ads import newest_ads
+from ppcfetch.catalogue.ads import newest_ads, unread_or_young_ads
 from ppcfetch.catalogue.coverage import count_by_format, count_undated, read_horizon
-from ppcfetch.catalogue.figures import AsOf, Bounds, Shown, end_of, read_figures
+from ppcfetch.catalogue.figures import AsOf, Bounds, Shown, end_of, new_from, read_figures
 from ppcfetch.catalogue.payers import read_payers
-from ppcfetch.catalogue.read_ads import MOST_DIFFERENT, is_blank, read_groups
+from ppcfetch.catalogue.read_ads import (
+    MOST_DIFFERENT,
+    is_blank,
+    read_outlines,
+    read_whole,
+    stand_in,
+)
 from ppcfetch.catalogue.views import (
     AdQuery,
     AdSort,
@@ -21,10 +27,12 @@ from ppcfetch.catalogue.views import (
     DomainPage,
     DomainQuery,
     Facet,
+    Outline,
     StoredAd,
 )
 from ppcfetch.catalogue.wordings import landing_page
 from ppcfetch.days import archive_day
+from ppcfetch.domain_name import DomainName
 
 PAYERS = 50
 FEW_PAYERS = 15
@@ -33,6 +41,24 @@ FEW_PAYERS = 15
 
 def read_choice(connection: Connection, page: DomainPage, query: DomainQuery, count: int) -> Choice:
     """Return the newest ads that match, at most `count`, with the numbers beside the filters."""
+    choice = _choice(connection, page, query, count, is_outlined=False)
+    if choice.outlined is None:
+        return choice
+    grouped = tuple(read_whole(connection, page.domain, choice.outlined))
+    return replace(choice, grouped=grouped, outlined=None)
+
+
+def outline_choice(
+    connection: Connection, page: DomainPage, query: DomainQuery, count: int
+) -> Choice:
+    """Return what `read_choice` does, but in a large domain only outlines of most ads."""
+    choice = _choice(connection, page, query, count, is_outlined=True)
+    return replace(choice, outlined=tuple(choice.outlines))
+
+
+def _choice(
+    connection: Connection, page: DomainPage, query: DomainQuery, count: int, *, is_outlined: bool
+) -> Choice:
     as_of = page.as_of or AsOf(archive_day(page.now))
     undated = count_undated(connection, query)
     if page.ads <= count:
@@ -45,24 +71,33 @@ def read_choice(connection: Connection, page: DomainPage, query: DomainQuery, co
             known=_known(every, chosen, query, as_of),
             undated=undated,
         )
-    window = _Window(connection, query, as_of, count)
-    recent = window.recent()
-    ads, is_whole = window.matching(recent)
-    newest = chosen = choose(ads, query, as_of)
-    others = newest if ads is recent else choose(recent, query, as_of)
-    groups: Collection[StoredAd] = ()
-    if not is_whole:
-        in_period = sum(figures.of(query.shown) for figures in page.figures.values())
-        groups = read_groups(connection, query, as_of, is_short=in_period < page.previews.read)
-        ads = (*groups, *(stored for stored in ads if is_blank(stored.content)))
-        chosen = choose(ads, query, as_of)
-    counts: dict[Facet, Mapping[str, int]] = {
-        facet: chosen.counts[facet] for facet in (Facet.COUNTRY, Facet.PLATFORM, Facet.PLACE)
-    }
     if query.period:
         counters, is_undercounted = _counted_in_period(connection, query, as_of)
     else:
         counters, is_undercounted = _counted(connection, page, query, as_of), False
+    window = _Window(connection, query, as_of, count)
+    is_active = query.shown is Shown.ACTIVE and query.on is None and not query.period
+    if is_outlined and is_active and counters[Facet.SHOWN][Shown.ACTIVE] >= count:
+        ads = recent = window.notable(page)
+        is_whole = False
+    else:
+        recent = window.recent()
+        ads, is_whole = window.matching(recent)
+    newest = chosen = choose(ads, query, as_of)
+    others = newest if ads is recent else choose(recent, query, as_of)
+    groups: Sequence[Outline] = ()
+    outlined = None
+    if not is_whole:
+        in_period = sum(figures.of(query.shown) for figures in page.figures.values())
+        groups = read_outlines(connection, query, as_of, is_short=in_period < page.previews.read)
+        blank = [stored for stored in ads if is_blank(stored.content)]
+        ads = (*_by_placement(page.domain, groups), *blank)
+        chosen = choose(ads, query, as_of)
+        ids = {key for stored in chosen.matching for key in stored.ids}
+        outlined = tuple(one for one in (*groups, *map(Outline.of, blank)) if one.ids[0] in ids)
+    counts: dict[Facet, Mapping[str, int]] = {
+        facet: chosen.counts[facet] for facet in (Facet.COUNTRY, Facet.PLATFORM, Facet.PLACE)
+    }
     if not query.needs_content:
         counts.update(counters)
     return Choice(
@@ -70,12 +105,26 @@ def read_choice(connection: Connection, page: DomainPage, query: DomainQuery, co
         is_whole,
         at_other_times=tuple(others.at_other_times),
         counts=counts,
-        grouped=None if is_whole else tuple(chosen.matching),
+        grouped=None if is_whole else (),
+        outlined=outlined,
         is_cut=len(groups) >= MOST_DIFFERENT,
         known=_known(ads, chosen, query, as_of, total=counters[Facet.SHOWN][query.shown]),
         undated=undated,
         is_undercounted=is_undercounted,
     )
+
+
+def _by_placement(domain: DomainName, outlines: Iterable[Outline]) -> Sequence[StoredAd]:
+    """Return one stand-in for all ads that filters by country, platform and page treat alike."""
+    alike: dict[Hashable, list[Outline]] = defaultdict(list)
+    for one in outlines:
+        countries = None if one.countries is None else tuple(one.countries)
+        platforms = None if one.platforms is None else tuple(one.platforms)
+        alike[one.landing_url, countries, platforms, *one.looked_up].append(one)
+    return [
+        stand_in(domain, same[0]._replace(ids=[key for one in same for key in one.ids]))
+        for same in alike.values()
+    ]
 
 
 def _known(
@@ -169,6 +218,12 @@ class _Window:
         if self._query.on is None:
             return self._newest(AdSort.LAST_SHOWN)
         return self._newest(AdSort.FIRST_SHOWN, until=self._as_of.until)
+
+    def notable(self, page: DomainPage) -> tuple[StoredAd, ...]:
+        """Return of `recent` what outlines cannot stand for: unread ads, and news of its checks."""
+        checked = min(filter(None, (fetch.finished_at for fetch in page.fetches)), default=page.now)
+        query = AdQuery(self._query.domain, self._query.format, self._query.advertiser_id)
+        return tuple(unread_or_young_ads(self._connection, query, self._count, new_from(checked)))
 
     def matching(self, recent: tuple[StoredAd, ...]) -> tuple[tuple[StoredAd, ...], bool]:
         """Return ads in which those that match come first, and whether all of these are there."""

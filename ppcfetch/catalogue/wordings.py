@@ -10,7 +10,8 @@ from functools import lru_cache
 from operator import itemgetter
 from urllib.parse import unquote, urlsplit
 
-from ppcfetch.catalogue.views import Content, StoredAd
+from ppcfetch.archive.ad import Ad
+from ppcfetch.catalogue.views import Content, Outline, StoredAd
 from ppcfetch.folding import fold, wording_key
 
 ALIKE_BITS = 4
@@ -26,6 +27,9 @@ MAX_PLACE_LENGTH = 60
 _NUMBERS = re.compile(r"\d+")
 _PIECES = re.compile(r"\s*[\u3040-\u30ff\u3400-\u9fff]|\s*[^\s\u3040-\u30ff\u3400-\u9fff]+\s*")
 """Words with the space after them. In Chinese and Japanese, each character is one."""
+
+Alike = Sequence[Outline]
+"""The outlines of `SameAds`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,18 +62,17 @@ class SameAds:
     @property
     def first_shown(self) -> datetime | None:
         """When the first of them was first shown; None if it is not known for all."""
-        first = [one.ad.first_shown for one in self.ads]
-        return min(shown for shown in first if shown) if all(first) else None
+        return earliest([one.ad for one in self.ads])
 
     @property
     def last_shown(self) -> datetime | None:
         """When the last of them was last shown."""
-        return max((one.ad.last_shown for one in self.ads if one.ad.last_shown), default=None)
+        return latest([one.ad for one in self.ads])
 
     @property
     def days_shown(self) -> int | None:
         """On how many days the ad was shown that was shown on the most."""
-        return max((one.ad.days_shown for one in self.ads if one.ad.days_shown), default=None)
+        return longest([one.ad for one in self.ads])
 
     @property
     def countries(self) -> tuple[str, ...]:
@@ -95,54 +98,94 @@ class Change:
 
 
 def fold_ads(ads: Iterable[StoredAd]) -> Sequence[SameAds]:
+    """Return the ads that one card can stand for together, as `by_card` groups them."""
+    return list(map(_same_ads, by_card(map(Outline.of, ads))))
+
+
+def wordings(ads: Iterable[StoredAd]) -> Sequence[SameAds]:
+    """Return each wording with its ads, as `by_wording` groups them."""
+    return list(map(_same_ads, by_wording(map(Outline.of, ads))))
+
+
+def by_card(ads: Iterable[Outline]) -> Sequence[Alike]:
     """Return the ads that one card can stand for together, in the order of their newest.
 
     They have the same advertiser and format. Ads that were not read yet are one card.
     """
-    groups: dict[Hashable, list[StoredAd]] = defaultdict(list)
+    groups: dict[Hashable, list[Outline]] = defaultdict(list)
     looks: dict[Hashable, list[int]] = defaultdict(list)
-    for stored in ads:
-        account = (stored.ad.advertiser_id, stored.ad.format, _named(stored))
-        content = stored.content
-        if content.wording is not None:
-            groups[*account, _said(content)].append(stored)
-        elif content.look is not None:
-            groups[*account, _known_look(looks[account], content.look)].append(stored)
+    for one in ads:
+        account = (one.advertiser_id, one.format, one.named)
+        if one.wording is not None:
+            groups[account, one.wording, _numbers(one.headline)].append(one)
+        elif one.look is not None:
+            groups[account, _known_look(looks[account], one.look)].append(one)
         else:
-            groups[*account, content.state].append(stored)
-    return [SameAds(tuple(same)) for same in groups.values()]
+            groups[account, one.state].append(one)
+    return list(groups.values())
 
 
-def wordings(ads: Iterable[StoredAd]) -> Sequence[SameAds]:
-    """Return each wording with its ads, of all advertisers together.
+def by_wording(ads: Iterable[Outline]) -> Sequence[Alike]:
+    """Return the ads of each wording, of all advertisers together.
 
     Ads with the same headline have the same wording, since most pictures show nothing else.
     """
-    groups: dict[Hashable, list[StoredAd]] = defaultdict(list)
-    for stored in ads:
-        content = stored.content
-        if content.wording is not None:
-            headline = wording_key(content.words.headline, None)
-            groups[headline or content.wording, _numbers(content)].append(stored)
-    return [SameAds(tuple(same)) for same in groups.values()]
+    groups: dict[Hashable, list[Outline]] = defaultdict(list)
+    for one in ads:
+        if one.wording is not None:
+            headline = wording_key(one.headline, None)
+            groups[headline or one.wording, _numbers(one.headline)].append(one)
+    return list(groups.values())
+
+
+def may_precede(shown: Iterable[Alike], others: Iterable[Alike]) -> Sequence[Alike]:
+    """Return those of the other wordings among which `predecessor` can find any of the shown."""
+    successors = [(earliest(ads), latest(ads), {one.advertiser_id for one in ads}) for ads in shown]
+    return [
+        other
+        for other, ended in ((other, latest(other)) for other in others)
+        if any(
+            _is_in_time(ended, started, last)
+            and any(one.advertiser_id in advertisers for one in other)
+            for started, last, advertisers in successors
+        )
+    ]
 
 
 def predecessor(wording: SameAds, others: Iterable[SameAds]) -> SameAds | None:
     """Return the most similar wording of the same advertiser that ended when this one began."""
     started, shown = wording.first_shown, wording.last_shown
-    if started is None or shown is None:
-        return None
-    words = _words_of(wording)
-    found: list[tuple[float, SameAds]] = []
-    for other in others:
-        ended = other.last_shown
-        if ended is None or not wording.advertisers & other.advertisers:
-            continue
-        is_in_time = started - MAX_GAP <= ended <= min(started + MAX_OVERLAP, shown - MAX_OVERLAP)
-        if is_in_time and not _lead_apart(wording, other):
-            found.append((_likeness(words, _words_of(other)), other))
+    found = [
+        (_likeness(_words_of(wording), _words_of(other)), other)
+        for other in others
+        if _is_in_time(other.last_shown, started, shown)
+        and wording.advertisers & other.advertisers
+        and not _lead_apart(wording, other)
+    ]
     likeness, best = max(found, key=itemgetter(0), default=(0.0, None))
     return best if likeness >= SIMILAR else None
+
+
+def earliest(ads: Sequence[Ad | Outline]) -> datetime | None:
+    """Return when the first of some ads was first shown; None if it is not known for all."""
+    if len(ads) == 1:
+        return ads[0].first_shown
+    first = [one.first_shown for one in ads]
+    return min(shown for shown in first if shown) if all(first) else None
+
+
+def latest(ads: Sequence[Ad | Outline]) -> datetime | None:
+    """Return when the last of some ads was last shown."""
+    if len(ads) == 1:
+        return ads[0].last_shown
+    return max([one.last_shown for one in ads if one.last_shown], default=None)
+
+
+def longest(ads: Sequence[Ad | Outline]) -> int | None:
+    """Return on how many days the ad was shown that was shown on the most."""
+    if len(ads) == 1:
+        return ads[0].days_shown or None
+    return max([one.days_shown for one in ads if one.days_shown], default=None)
 
 
 def changes(old: str, new: str) -> Iterator[Change]:
@@ -191,13 +234,21 @@ def _lead_apart(one: SameAds, other: SameAds) -> bool:
     return bool(ours and theirs) and ours.isdisjoint(theirs)
 
 
-def _said(content: Content) -> Hashable:
-    """Return a key that is equal for ads with the same words and the same offer."""
-    return content.wording, _numbers(content)
+def _same_ads(alike: Alike) -> SameAds:
+    return SameAds(tuple(one.stored for one in alike if one.stored))
 
 
-def _numbers(content: Content) -> tuple[str, ...]:
-    return tuple(_NUMBERS.findall(content.words.headline or ""))
+def _is_in_time(ended: datetime | None, started: datetime | None, shown: datetime | None) -> bool:
+    """Return whether a wording ended when another one started that is still shown later."""
+    if ended is None or started is None or shown is None:
+        return False
+    return -MAX_GAP <= ended - started <= MAX_OVERLAP <= shown - ended
+
+
+@lru_cache(maxsize=10_000)
+def _numbers(headline: str | None) -> tuple[str, ...]:
+    """Return what tells offers with the same wording apart."""
+    return tuple(_NUMBERS.findall(headline or ""))
 
 
 def _known_look(known: list[int], look: int) -> int:

@@ -11,7 +11,7 @@ from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.overview import BATCH, DomainRow, read_rows
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainQuery
-from ppcfetch.catalogue.wordings import wordings
+from ppcfetch.catalogue.wordings import by_wording
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, InvalidFilter, NotFound
 from ppcfetch.refresh.fetch import Fetch, FetchState
@@ -33,6 +33,7 @@ from web.api.answers import (
 from web.api.operations import Reply
 from web.api.questions import AdFilter, ManyDomains
 from web.domain_page.every_ad import list_query
+from web.domain_page.outlines import with_faces
 from web.domain_page.reading import read_domain
 from web.domain_page.refreshing import request_check as request_as_person
 from web.http.problems import InvalidQuestion, WrongValue
@@ -52,7 +53,7 @@ def get_domain(domain: str) -> Domain:
         raise NotFound(f"nobody has looked up {page.domain} yet; request a check of it")
     latest = page.latest
     is_active = latest is not None and latest.state is FetchState.ACTIVE
-    said = sorted(wordings(page.choice.counted), key=lambda same: same.count, reverse=True)
+    said = sorted(by_wording(page.choice.outlines), key=lambda ads: -sum(len(ad.ids) for ad in ads))
     return Domain(
         **numbers_of(sum(page.figures.values(), Figures())),
         domain=page.domain.name,
@@ -61,7 +62,7 @@ def get_domain(domain: str) -> Domain:
         active_check=latest.id if latest and is_active else None,
         ads=page.ads,
         advertisers=[advertiser_of(payer) for payer in page.payers],
-        wordings=[wording_of(same) for same in said[:WORDINGS]],
+        wordings=[wording_of(same) for same in with_faces(page, said[:WORDINGS])],
         words_known=page.choice.with_words,
     )
 

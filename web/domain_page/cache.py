@@ -23,6 +23,7 @@ MOST_BYTES = 8 * 2**20
 """Of finished HTML."""
 _IDS_PER_AD = 25
 """As many bare IDs take the room of one ad."""
+_IDS_PER_OUTLINE = 12
 _SMALLEST = 20
 """What a page without ads weighs."""
 
@@ -69,13 +70,13 @@ class PageCache:
         self.html = VersionedCache[bytes](MOST_BYTES)
 
     def page(self, query: DomainQuery, state: DomainPage | None = None) -> DomainPage:
-        """Return what the catalogue would. Pass the domain's state if it was just read."""
+        """Return the catalogue's outlined page. Pass the domain's state if it was just read."""
         state = state or self._catalogue.state(query.domain)
         if not state.ads:
             return state
         page = self._pages.get(query, data_version(state))
         if page is None:
-            page = self._catalogue.domain_page(query)
+            page = self._catalogue.domain_page(query, outlined=True)
             self._pages.put(query, data_version(page), page, _weight(page))
             return page
         previews = replace(state.previews, read=page.previews.read)
@@ -101,7 +102,7 @@ def data_version(page: DomainPage) -> object:
 
 
 def _weight(page: DomainPage) -> int:
-    choice = page.choice
-    parts = (page.payers, page.newest, choice.ads, choice.at_other_times, choice.grouped or ())
-    copies = sum(len(one.copies) for one in choice.counted)
-    return _SMALLEST + sum(map(len, parts)) + copies // _IDS_PER_AD
+    choice, outlines = page.choice, page.choice.outlines
+    parts = (page.payers, page.newest, choice.ads, choice.at_other_times)
+    ids = sum(len(one.ids) for one in outlines) + len(outlines) * _IDS_PER_OUTLINE
+    return _SMALLEST + sum(map(len, parts)) + ids // _IDS_PER_AD

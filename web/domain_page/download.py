@@ -29,8 +29,8 @@ def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
     chosen = selection_from(domain, {"shown": Shown.ALL, **request.args}, archive_today())
     query, ads = chosen.query, None
     if query.country or query.place:  # only known of the ads that were read
-        found = services().catalogue.domain_page(query).choice.counted
-        ads = [creative for stored in found for creative in stored.ids]
+        found = services().catalogue.domain_page(query, outlined=True).choice.outlines
+        ads = [creative for one in found for creative in one.ids]
     selection = Selection(
         domain=domain,
         advertiser_id=query.advertiser_id,

@@ -101,7 +101,7 @@ def heading_of(page: DomainPage, selection: Selection) -> str:
 def count_of(page: DomainPage, selection: Selection) -> int:
     """Return how many ads are chosen, as far as they are stored."""
     counted = page.choice.counts.get(Facet.SHOWN, {}).get(selection.query.shown)
-    return sum(one.count for one in page.choice.counted) if counted is None else counted
+    return sum(len(one.ids) for one in page.choice.outlines) if counted is None else counted
 
 
 def _count(page: DomainPage, selection: Selection) -> str:

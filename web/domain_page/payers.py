@@ -30,10 +30,12 @@ class PayerRow:
 
 def payer_rows(page: DomainPage, selection: Selection, user_id: int | None) -> Sequence[PayerRow]:
     """Return the rows: a few, unless all are wanted."""
-    ads = (*page.choice.counted, *page.choice.at_other_times)
-    countries: dict[str, set[str]] = {}
-    for stored in ads:
+    countries: dict[str, set[str]] = {payer.advertiser_id: set() for payer in page.payers}
+    for stored in page.choice.at_other_times:
         countries.setdefault(stored.ad.advertiser_id, set()).update(stored.content.countries or ())
+    for one in page.choice.outlines:
+        if one.countries and one.advertiser_id in countries:
+            countries[one.advertiser_id].update(one.countries)
     # Somebody else who pays at the moment comes before an owner with more ads.
     payers = sorted(page.payers, key=_is_warning, reverse=True)
     shown = payers if selection.whole is Section.PAYERS else payers[:SHORT]

@@ -1,23 +1,29 @@
 """What the ads say, as a table, and how they look, as cards. Equal ones are shown once."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
 from ppcfetch.archive.content import Source
-from ppcfetch.catalogue.views import ContentState, DomainPage
+from ppcfetch.catalogue.views import ContentState, DomainPage, Outline
 from ppcfetch.catalogue.wordings import (
+    Alike,
     Change,
     SameAds,
+    by_card,
+    by_wording,
     changes,
-    fold_ads,
+    earliest,
     landing_page,
+    latest,
+    longest,
+    may_precede,
     predecessor,
-    wordings,
 )
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.words import _, number, plural
 from web.domain_page.facets import count_of
+from web.domain_page.outlines import with_faces
 from web.domain_page.places import in_place
 from web.domain_page.selection import Order, Section, Selection
 from web.rendering.formatting import ad_text
@@ -27,6 +33,10 @@ SHORT_CARDS = 12
 MOST = 60
 """The most rows or cards, even if all are wanted."""
 LONG_AGO = datetime(1970, 1, 1, tzinfo=UTC)
+_MEASURES: Mapping[Order, tuple[Callable[[Alike], int | datetime | None], int | datetime]] = {
+    Order.LONGEST: (longest, 0),
+    Order.NEWEST: (earliest, LONG_AGO),
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,21 +81,34 @@ class Cards:
 
 def wordings_of(page: DomainPage, selection: Selection, kept: Sequence[str] = ()) -> Wordings:
     """Return the wordings of the chosen ads; those with the `kept` IDs stay in these places."""
-    chosen = sorted_by(selection.order, wordings(page.choice.counted))
-    others = wordings((*page.choice.counted, *page.choice.at_other_times))
+    outlines, at_other_times = page.choice.outlines, page.choice.at_other_times
+    chosen = others = by_wording(outlines)
+    if at_other_times:
+        others = by_wording((*outlines, *map(Outline.of, at_other_times)))
     short = MOST if selection.whole is Section.WORDINGS else SHORT
-    shown = in_place(chosen, kept, lambda same: same.ids)[:short]
-    rows = [replace(_row(one, others), key=_key(one, kept)) for one in shown]
-    return Wordings(rows, len(chosen), _basis(page, selection), shown == chosen[:short])
+    shown, is_sorted = _first(chosen, selection.order, short, kept)
+    whole = with_faces(page, [*shown, *may_precede(shown, others)])
+    before = whole[len(shown) :]
+    rows = [replace(_row(one, before), key=_key(one, kept)) for one in whole[: len(shown)]]
+    return Wordings(rows, len(chosen), _basis(page, selection), is_sorted)
 
 
 def cards_of(page: DomainPage, selection: Selection, kept: Sequence[str] = ()) -> Cards:
     """Return the chosen ads, equal ones as one card; those with the `kept` IDs stay in place."""
-    cards = sorted_by(selection.order, fold_ads(page.choice.counted))
+    chosen = by_card(page.choice.outlines)
     short = MOST if selection.whole is Section.ADS else SHORT_CARDS
-    shown = in_place(cards, kept, lambda same: same.ids)[:short]
-    keys = [_key(same, kept) for same in shown]
-    return Cards(shown, len(cards), keys=keys, is_sorted=shown == cards[:short])
+    shown, is_sorted = _first(chosen, selection.order, short, kept)
+    cards = with_faces(page, shown)
+    return Cards(cards, len(chosen), keys=[_key(same, kept) for same in cards], is_sorted=is_sorted)
+
+
+def _first(
+    groups: Sequence[Alike], order: Order, count: int, kept: Sequence[str]
+) -> tuple[Sequence[Alike], bool]:
+    """Return the groups that are shown, and whether they are in order despite the kept places."""
+    ranked = sorted(groups, key=_ranking(order), reverse=True)
+    shown = in_place(ranked, kept, lambda ads: (key for one in ads for key in one.ids))[:count]
+    return shown, shown == ranked[:count]
 
 
 def _key(same: SameAds, kept: Sequence[str]) -> str:
@@ -102,8 +125,8 @@ def _basis(page: DomainPage, selection: Selection) -> str:
         counted = _("Counted over the {} most recently shown with known words, of {}.")
         return counted.format(number(choice.with_words), count_ads(ads))
     known = _("Words known for {} of {}.").format(number(choice.with_words), count_ads(ads))
-    read = (one for one in choice.counted if one.content.state is not ContentState.WAITING)
-    unread = ads - sum(one.count for one in read)
+    waiting = ContentState.WAITING
+    unread = ads - sum(len(one.ids) for one in choice.outlines if one.state != waiting)
     if page.backlog.words and not page.backlog:
         known += " " + _("Nothing is reading the words in pictures at the moment.")
     if unread <= 0:
@@ -113,16 +136,18 @@ def _basis(page: DomainPage, selection: Selection) -> str:
 
 def sorted_by(order: Order, ads: Sequence[SameAds]) -> Sequence[SameAds]:
     """Return ads in an order. Those that nobody can see yet come last."""
+    rank = _ranking(order)
+    return sorted(ads, key=lambda same: rank(list(map(Outline.of, same.ads))), reverse=True)
 
-    def rank(same: SameAds) -> tuple[bool, float]:
-        content = same.content
-        is_visible = content.picture is not None or content.wording is not None
-        if order is Order.LONGEST:
-            return is_visible, same.days_shown or 0
-        shown = same.first_shown if order is Order.NEWEST else same.last_shown
-        return is_visible, (shown or LONG_AGO).timestamp()
 
-    return sorted(ads, key=rank, reverse=True)
+def _ranking(order: Order) -> Callable[[Alike], tuple[bool, int | datetime]]:
+    measure, unknown = _MEASURES.get(order, (latest, LONG_AGO))
+
+    def rank(ads: Alike) -> tuple[bool, int | datetime]:
+        is_visible = ads[0].wording is not None or any(one.has_picture for one in ads)
+        return is_visible, measure(ads) or unknown
+
+    return rank
 
 
 def _row(same: SameAds, others: Sequence[SameAds]) -> WordingRow:
