@@ -27,8 +27,12 @@ DRY_RUN = "--quiet --system-certs pip install --dry-run --no-deps --only-binary 
 def optional_parts(**environment):
     """Return the extras that `pip install '.[local]'` adds on a platform, by default on this."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
-    parts = map(Requirement, project["optional-dependencies"]["local"])
-    return {min(one.extras) for one in parts if one.marker and one.marker.evaluate(environment)}
+    extras = project["optional-dependencies"]
+    marked = (line for line in extras["local"] if ";" in line)
+    added = {
+        line.split(";")[0] for line in marked if Requirement(line).marker.evaluate(environment)
+    }
+    return {name for name in ("ocr", "read") if added.issuperset(extras[name])}
 
 
 @pytest.mark.proof
