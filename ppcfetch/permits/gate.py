@@ -25,10 +25,8 @@ Acquire = Callable[[Pool], Permit | timedelta]
 
 SOON = timedelta(seconds=0.1)
 """A job that was called has taken its permit by then, as a rule."""
-WHILE_STOPPED = timedelta(seconds=1)
-"""Between two looks at a line of which nobody can be served."""
 LONGEST_PAUSE = timedelta(seconds=5)
-"""Between two looks at a line, since a rest can be lifted."""
+"""Between two looks at a line, since a rest can be lifted and a pool can come back."""
 AT_ONCE = 32
 """The most jobs that are called at once. While as many permits are free, nobody has to wait."""
 
@@ -91,7 +89,7 @@ class Gate:
         self.buckets.note_waiting({Pool(line.jobs[claim.job].pool) for claim in line.claims})
         due = [claim.job for claim, _ in _served_now(line, free)]
         if not due:
-            return min(free[Pool.BULK].wait, LONGEST_PAUSE) if line.claims else WHILE_STOPPED
+            return min(free[Pool.BULK].wait, LONGEST_PAUSE) if line.claims else LONGEST_PAUSE
         if uncalled := [job for job in due if not line.jobs[job].admitted]:
             with translated(), self._database.begin() as connection:
                 called = call(connection, uncalled)

@@ -27,6 +27,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
 from ppcfetch.queue.worker_ports import Run
 
+MIN_NAP_SECONDS = 0.001
 MAX_NAP_SECONDS = 0.25
 
 T = TypeVar("T")
@@ -158,7 +159,7 @@ def _wait_for_turn(run: Run, *, access: ArchiveAccess) -> Generator[None, None, 
         if _waited(began, access) + permit > access.patience:
             message = f"{NOT_ITS_TURN} {permit.total_seconds():.0f} s"
             raise ArchiveThrottled(message, retry_after=permit)
-        clock.sleep(min(permit.total_seconds(), MAX_NAP_SECONDS))
+        clock.sleep(min(max(permit.total_seconds(), MIN_NAP_SECONDS), MAX_NAP_SECONDS))
         yield None
     run.check()
     return permit

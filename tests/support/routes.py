@@ -249,7 +249,7 @@ ROUTES: Mapping[str, Route] = {
     ),
     "reports.show": Route("/reports/secret"),
     "watch_list.add": private(
-        "/watch", "watches", "domains", "fetches", "followers", "jobs", domains="new.example"
+        "/watch", "watches", "domains", "fetches", "jobs", domains="new.example"
     ),
     "watch_list.check": private(
         "/watch/checks", "domains", "fetches", "followers", "jobs", domains="new.example"

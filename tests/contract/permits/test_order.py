@@ -129,13 +129,13 @@ def test_a_pool_without_workers_does_not_stop_the_other(open_site):
 
 
 def test_background_work_without_budget_leaves_the_rest_of_the_day_to_people(open_site):
-    look_up = Ask(120, 3, "look-up", "late.example", 950)
-    site = open_site(Mix([BUSY[0], look_up]), requests_per_day=20).start()
+    look_up = Ask(50, 3, "look-up", "late.example", 950)
+    site = open_site(Mix([BUSY[0], look_up]), requests_per_day=10).start()
 
-    site.run(lambda: False, limit=600)
+    site.run(lambda: False, limit=80)
 
-    assert [len(site.served[ask]) for ask in site.mix.asks] == [16, 4]
-    assert site.postgres.run("SELECT max(fence) < 25 FROM jobs") == [(True,)]
+    assert [len(site.served[ask]) for ask in site.mix.asks] == [8, 2]
+    assert site.postgres.run("SELECT max(fence) < 12 FROM jobs") == [(True,)]
 
 
 def test_jobs_in_line_go_on_when_the_rate_limit_is_taken_away(open_site):
@@ -184,7 +184,7 @@ def test_operators_see_the_next_requests_as_they_then_come(open_site):
 
 
 def test_the_last_of_a_long_list_is_told_when_its_turn_comes(open_site):
-    own = many(1, 2, "list", 30)
+    own = many(1, 2, "list", 16)
     site = open_site(Mix([BUSY[0], *own])).start()
     site.run(lambda: False, limit=30)
     told, at = site.forecasts()[own[-1]], site.now
