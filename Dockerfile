@@ -23,9 +23,10 @@ COPY . .
 RUN /opt/ppcfetch/bin/pip install --no-cache-dir --no-deps --no-build-isolation --no-index .
 
 FROM base
-# The model with which `ppcfetch transcribe` reads the words in pictures.
+# The models with which `ppcfetch transcribe` reads the words in pictures.
 RUN apt-get update && \
-    apt-get install --yes --no-install-recommends tesseract-ocr-script-latn && \
+    apt-get install --yes --no-install-recommends $(printf 'tesseract-ocr-script-%s ' \
+        latn viet cyrl grek arab hebr deva thai hang jpan hans hant) && \
     rm -rf /var/lib/apt/lists/*
 COPY --from=build /opt/ppcfetch /opt/ppcfetch
 ENV PATH=/opt/ppcfetch/bin:$PATH PPCFETCH_HOST=0.0.0.0 PPCFETCH_DATA_DIR=/data

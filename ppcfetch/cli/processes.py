@@ -65,8 +65,8 @@ def web(host: str | None, port: int | None, processes: int, threads: int) -> Non
 def transcribe(sample: int | None, *, as_json: bool, install_ocr: Path | None = None) -> None:
     """Read the words in pictures of ads until SIGTERM, on one core and at a low priority.
 
-    Tesseract reads them if its model is installed, else RapidOCR. Some letters will be wrong:
-    --sample shows how well it works.
+    Each picture gets an installed model of Tesseract or RapidOCR that can read it. Some letters
+    will be wrong: --sample shows how well it works.
     """
     if install_ocr is None and (missing := missing_part()):
         raise ConfigurationError(missing)
@@ -93,4 +93,4 @@ def transcribe(sample: int | None, *, as_json: bool, install_ocr: Path | None = 
             return
         stopping = Event()
         on_signals((signal.SIGTERM, signal.SIGINT), stopping.set)
-        transcribe_all(engine, reader.read_any, stopping, name=reader.name)
+        transcribe_all(engine, reader.transcribe, stopping, name=reader.name, models=reader.models)

@@ -7,6 +7,7 @@ from dataclasses import asdict
 import click
 
 from ppcfetch.catalogue.backlog import read_backlog, read_transcriber
+from ppcfetch.catalogue.unread import read_awaited_models
 from ppcfetch.catalogue.words import describe_scope
 from ppcfetch.cli.earlier_keys import with_earlier_names
 from ppcfetch.cli.terminal import json_option, print_json, print_rows
@@ -14,6 +15,7 @@ from ppcfetch.counts import FORWARDED, OTHER_PREFIX
 from ppcfetch.embedded.running import program_of
 from ppcfetch.operations.doctor import (
     finding_of_egresses,
+    finding_of_models,
     finding_of_proxies,
     finding_of_settings,
     finding_of_transcriber,
@@ -199,6 +201,8 @@ def _examine(services: CommandServices, settings: Settings) -> list[Finding]:
     read = services.catalogue.read
     running, waiting = read(read_transcriber), read(read_backlog).words
     findings.append(finding_of_transcriber(running, waiting, is_on=may_transcribe(settings)))
+    if awaited := read(read_awaited_models):
+        findings.append(finding_of_models(awaited))
     last = read(last_verification)
     if last or not is_invented(settings):
         findings.append(finding_of_verification(last))

@@ -1,8 +1,9 @@
-"""Which OCR engine is installed: Tesseract if it has its model, else RapidOCR."""
+"""Which OCR engines and models are installed, and which writing systems they read."""
 
 import os
 import platform
 import sys
+from collections.abc import Iterable
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -14,19 +15,55 @@ FOLDER = Path("/usr/share/tesseract-ocr/5/tessdata")
 ADDED = Path(sys.prefix, "ocr")
 """Where `make run` puts RapidOCR, beside the packages that are in use."""
 
+WRITING_SYSTEMS = {
+    "Latin": ("Tesseract Latin", RAPID),
+    "Vietnamese": ("Tesseract Vietnamese",),
+    "Cyrillic": ("Tesseract Cyrillic",),
+    "Greek": ("Tesseract Greek",),
+    "Arabic": ("Tesseract Arabic",),
+    "Hebrew": ("Tesseract Hebrew",),
+    "Devanagari": ("Tesseract Devanagari",),
+    "Thai": ("Tesseract Thai",),
+    "Korean": ("Tesseract Hangul",),
+    "Japanese": (RAPID, "Tesseract Japanese"),
+    "Chinese": (RAPID, "Tesseract HanS", "Tesseract HanT"),
+}
+"""The models that read each, in the order in which they are tried."""
+PACKAGES = {
+    f"{TESSERACT} {name}": f"tesseract-ocr-script-{code}"
+    for name, code in {
+        "Latin": "latn", "Vietnamese": "viet", "Cyrillic": "cyrl", "Greek": "grek",
+        "Arabic": "arab", "Hebrew": "hebr", "Devanagari": "deva", "Thai": "thai", "Hangul": "hang",
+        "Japanese": "jpan", "HanS": "hans", "HanT": "hant",
+    }.items()
+}  # fmt: skip
+"""Debian's package for each model of Tesseract."""
+
 
 def model_folder() -> Path:
     """Return where Tesseract's model is looked for; its own variable names another place."""
     return Path(os.environ.get("TESSDATA_PREFIX") or FOLDER)
 
 
+def installed_models() -> list[str]:
+    """Return the names of the models that can be used. RapidOCR has only one."""
+    files = {name: model_folder() / f"{name.split()[1]}.traineddata" for name in PACKAGES}
+    found = [name for name, file in files.items() if file.is_file() and find_spec("tesserocr")]
+    has_rapid = ADDED.is_dir() or (find_spec("rapidocr") and find_spec("onnxruntime"))
+    return [*found, RAPID] if has_rapid else found
+
+
 def installed_engines() -> list[str]:
-    """Return the names of the engines that can be used, the quicker one first."""
-    found = {
-        TESSERACT: find_spec("tesserocr") and (model_folder() / f"{MODEL}.traineddata").is_file(),
-        RAPID: ADDED.is_dir() or (find_spec("rapidocr") and find_spec("onnxruntime")),
-    }
-    return [name for name, is_there in found.items() if is_there]
+    """Return the names of the engines that can read Latin letters, the quicker one first."""
+    installed = installed_models()
+    return [name.split()[0] for name in WRITING_SYSTEMS["Latin"] if name in installed]
+
+
+def install_command(writing_systems: Iterable[str]) -> str:
+    """Return the command that installs Tesseract's models for these writing systems."""
+    models = (model for name in writing_systems for model in WRITING_SYSTEMS.get(name, ()))
+    command = " ".join(["apt-get install", *(PACKAGES[one] for one in models if one in PACKAGES)])
+    return command if find_spec("tesserocr") else f"pip install '.[read]' && {command}"
 
 
 def has_rapid_wheels() -> bool:

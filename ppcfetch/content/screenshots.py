@@ -1,151 +1,81 @@
-"""Read the words in a picture: the fields of a text ad's screenshot, or what a banner says."""
+"""Read the words in a picture: the fields of a text ad's screenshot, or what a banner says.
+
+Wrong words are worse than none, so a text ad is read whole or not at all.
+"""
 
 import re
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import replace
 from io import BytesIO
-from statistics import fmean
 from types import TracebackType
 from typing import Self
 
-from PIL import Image, ImageOps, ImageStat
+from PIL import Image, ImageOps
 
 from ppcfetch.archive.content import Words
-from ppcfetch.content.model import TESSERACT, installed_engines
-from ppcfetch.content.ocr.engine import Found, OcrEngine
+from ppcfetch.catalogue.unread import UNCLEAR
+from ppcfetch.content.layout import Line, Word, address_in, fields_of, is_right_to_left, parts_of
+from ppcfetch.content.model import WRITING_SYSTEMS, installed_engines
+from ppcfetch.content.ocr.choice import (
+    DEADLINE_MS,
+    LATIN,
+    MIN_CONFIDENCE,
+    SURE,
+    Models,
+    is_legible,
+)
+from ppcfetch.content.ocr.engine import Found, confidence_in
 from ppcfetch.content.ocr.photos import without_photos
-from ppcfetch.content.ocr.rapid import Rapid
+from ppcfetch.content.ocr.rows import MARGIN, Row, rows_of
+from ppcfetch.content.ocr.shapes import likelihoods, on_white
+from ppcfetch.content.transcript import Transcript
 
-MIN_CONFIDENCE = 80
-"""Words of Latin alphabets had 88 to 95 on average, everything else at most 78."""
-SURE = 88
-"""From this confidence on, a word counts without the layout of a text ad around it."""
+__all__ = ["DEADLINE_MS", "MIN_CONFIDENCE", "SURE", "Line", "PictureReader", "Word", "fields_of"]
+
 WIDTH = 720
 """Small letters are read best when the picture is enlarged to about this width."""
 BORDER = 20
 MAX_HEIGHT = 1000
-DEADLINE_MS = 60_000
-"""Noise can keep Tesseract busy for ever; on a busy machine, an ordinary picture takes seconds."""
+MIN_OF_ADDRESS = 55
+"""An address is no word, so models are less sure of it."""
+CERTAIN = 0.9
+"""How likely a writing system must be for a line of a banner, where photos look like anything."""
 
-_ADDRESS = re.compile(r"\S+\.\S+")
-_DASHES = re.compile(r"[-–—]{2,}")
-_SAID = re.compile(r"[^\W_]|&")
-_WORD = re.compile(r"[^\W\d_]{3}")
-_INDENT = 20
-"""By how many pixels letters at the same margin may differ; logos are wider."""
-_GAP = 20
-"""More pixels than this part two sitelinks in one line."""
-_LINES_WITH_ADDRESS = 4
-_MAX_BEFORE_ADDRESS = 2
-_INK = 150
-"""Up to this brightness a pixel belongs to a letter."""
-_BLUE = 40
-"""By how much blue ink has more blue than red."""
-
-
-@dataclass(frozen=True, slots=True)
-class Word:
-    """A word and its place, in pixels of the enlarged picture."""
-
-    text: str
-    left: int
-    right: int
-
-
-@dataclass(frozen=True, slots=True)
-class Line:
-    """A line of an ad, from left to right."""
-
-    words: Sequence[Word]
-    is_blue: bool
-    """Headlines and sitelinks are blue, descriptions are grey."""
-
-    @property
-    def text(self) -> str:
-        """The words with single spaces between them. One long dash is often read as two."""
-        return _DASHES.sub("–", " ".join(word.text for word in self.words))
-
-
-def fields_of(lines: Sequence[Line]) -> Words | None:
-    """Return the parts of an ad, which follow from position and colour; None if they are not there.
-
-    The address is near the top, with the business above and the headline below it.
-    """
-    places = [n for n, line in enumerate(lines[:_LINES_WITH_ADDRESS]) if _ends_in_address(line)]
-    if not places:
-        return None
-    place = places[-1]
-    # Logos are left of both lines, and are read as letters.
-    address = lines[place].words[-1]
-    above = lines[place - 1].words if place else []
-    business = [word.text for word in above if word.left >= address.left - _INDENT]
-    rest = lines[place + 1 :]
-    headline = _take(rest, is_blue=True)
-    description = _take(rest[len(headline) :], is_blue=False)
-    sitelinks = _take(rest[len(headline) + len(description) :], is_blue=True)
-    if not headline:
-        return None
-    return Words(
-        headline=" ".join(line.text for line in headline),
-        description=" ".join(line.text for line in description) or None,
-        display_url=address.text,
-        business=" ".join(business) or None,
-        sitelinks=tuple(link for line in sitelinks for link in _links(line)),
-    )
-
-
-def _ends_in_address(line: Line) -> bool:
-    return len(line.words) <= _MAX_BEFORE_ADDRESS + 1 and bool(
-        _ADDRESS.fullmatch(line.words[-1].text)
-    )
-
-
-def _links(line: Line) -> Iterator[str]:
-    """Return the sitelinks of a line. Dots can stick to words, and an arrow be read as a letter."""
-    links = (link.strip() for part in _parts(line) for link in re.split("[·•]", part))
-    return (link for link in links if len(link) > 1)
-
-
-def _parts(line: Line) -> Iterator[str]:
-    """Return the words of a line, grouped by the gaps and signs between them."""
-    part: list[Word] = []
-    for word in line.words:
-        is_sign = not _SAID.search(word.text)
-        if part and (is_sign or word.left - part[-1].right > _GAP):
-            yield " ".join(each.text for each in part)
-            part = []
-        if not is_sign:
-            part.append(word)
-    if part:
-        yield " ".join(each.text for each in part)
-
-
-def _take(lines: Sequence[Line], *, is_blue: bool) -> Sequence[Line]:
-    """Return the lines of one colour before the first of another."""
-    count = next((n for n, line in enumerate(lines) if line.is_blue is not is_blue), len(lines))
-    return lines[:count]
+_WORD = re.compile(r"[^\W\d_]{3}|[\u0900-\u097f\u0e00-\u0e7f]{3}|[\u3040-\ud7a3]{2}")
+_MIN_LENGTH = 4
+"""In heights of a line: shorter ones do not show their writing system."""
 
 
 class PictureReader:
     """Reads pictures one after the other."""
 
     def __init__(self, engine: str | None = None) -> None:
-        """Load an engine of `model.installed_engines`, by default the first."""
-        self.name = engine or installed_engines()[0]
-        self._engine = _load(self.name)
+        """Use one engine of `model.installed_engines`, or for each picture one that can read it."""
+        self.name = engine or " with ".join(installed_engines())
+        self._models = Models(engine)
+        self._models.load(self._models.names(LATIN)[0])
+
+    def models(self) -> list[str]:
+        """Return the models that it can use, including those installed since it started."""
+        return self._models.names()
+
+    def transcribe(self, body: bytes) -> Transcript:
+        """Return what a picture says and which model has read it, or why it gives no words."""
+        picture = _opened(body)
+        return self._text_ad(picture) or self._sure_words(picture)
 
     def read(self, body: bytes) -> Words | None:
         """Return the words in the screenshot of a text ad, or None if they cannot be read."""
-        return self._fields(_opened(body))
+        read = self._text_ad(_opened(body))
+        return read.found if read and isinstance(read.found, Words) else None
 
     def read_any(self, body: bytes) -> Words | str:
         """Return the fields of a text ad; of any other picture, the words that are certain."""
-        picture = _opened(body)
-        return self._fields(picture) or self._sure_words(picture)
+        return self.transcribe(body).found
 
     def close(self) -> None:
-        """Free the model's memory."""
-        self._engine.close()
+        """Free the memory of the models."""
+        self._models.close()
 
     def __enter__(self) -> Self:
         return self
@@ -158,32 +88,68 @@ class PictureReader:
     ) -> None:
         self.close()
 
-    def _fields(self, picture: Image.Image) -> Words | None:
+    def _text_ad(self, picture: Image.Image) -> Transcript | None:
+        """Return None unless the picture is laid out as a text ad."""
         scale = WIDTH / picture.width
         cleaned = without_photos(picture) if picture.height * scale <= 2 * MAX_HEIGHT else None
-        if cleaned is None:
+        rows = rows_of(_enlarged(cleaned, scale)) if cleaned else []
+        parts = parts_of([_line(row) for row in rows])
+        address = parts and self._address(rows[parts.address])
+        if not parts or not address:
             return None
-        large = _enlarged(cleaned, scale)
-        lines = self._engine.lines(large, is_block=True)
-        if not lines or _confidence([word for line in lines for word in line]) < MIN_CONFIDENCE:
-            return None
-        return fields_of([_line(words, large) for words in lines])
+        main = [*parts.headline, *parts.description]
+        attempt = self._models.read([rows[number].picture for number in main])
+        if isinstance(attempt, str):
+            return Transcript(unread=attempt)
+        read = {parts.address: address, **dict(zip(main, attempt.rows, strict=True))}
+        for number in (*range(parts.address)[-1:], *parts.sitelinks):
+            words = self._models.row(attempt.model, rows[number].picture)
+            read[number] = words if is_legible(words, MIN_CONFIDENCE) else ()
+        is_reversed = _is_reversed([word for row in attempt.rows for word in row])
+        lines = [_line(row, read.get(number, ())) for number, row in enumerate(rows)]
+        fields = fields_of([replace(line, is_right_to_left=is_reversed) for line in lines])
+        if fields and fields.display_url and confidence_in(address) < MIN_OF_ADDRESS:
+            # In another writing system, it is the path that Latin models cannot read.
+            host, slash, _ = fields.display_url.partition("/")
+            is_path = slash and attempt.model not in WRITING_SYSTEMS[LATIN]
+            fields = replace(fields, display_url=host if is_path else None)
+        return Transcript(fields or "", attempt.model)
 
-    def _sure_words(self, picture: Image.Image) -> str:
+    def _address(self, row: Row) -> Sequence[Found]:
+        """Return the words of a row if they are an address, however doubtful."""
+        best: Sequence[Found] = ()
+        for model in self._models.names(LATIN):
+            words = self._models.row(model, row.picture)
+            best = words if address_in(_line(row, words)) else best
+            if confidence_in(best) >= MIN_OF_ADDRESS:
+                break
+        return best
+
+    def _sure_words(self, picture: Image.Image) -> Transcript:
         large = _enlarged(picture, min(2, MAX_HEIGHT / max(picture.size)))
-        lines = (
-            " ".join(word.text for word in line if word.confidence >= SURE)
-            for line in self._engine.lines(large, is_block=False)
-        )
-        return " ".join(line for line in lines if _WORD.search(line))
+        used = first = self._models.names(LATIN)[0]
+        said, unread = [], UNCLEAR
+        for line in self._models.load(first).lines(large, is_block=False):
+            words, row = line, _around(line, large)
+            if name := _other_writing_system(line, row):
+                models = self._models.names(name)
+                words = self._models.row(used := models[0], row) if models else ()
+                unread = unread if models else name
+            sure = [Word(word.text, 0, 0) for word in words if word.confidence >= SURE]
+            said.append(Line(sure, is_blue=False, is_right_to_left=_is_reversed(words)).text)
+        return Transcript(" ".join(filter(_WORD.search, said)), used, unread)
 
 
-def _load(name: str) -> OcrEngine:
-    if name != TESSERACT:
-        return Rapid()
-    from ppcfetch.content.ocr.tesseract import Tesseract  # noqa: PLC0415 - may not be installed
+def _other_writing_system(line: Sequence[Found], row: Image.Image) -> str | None:
+    """Return what a line of a banner is written in, if the first model is unsure of it."""
+    if confidence_in(line) >= SURE or row.width < _MIN_LENGTH * row.height:
+        return None
+    odds = likelihoods(row)
+    return next((name for name in WRITING_SYSTEMS if name != LATIN and odds[name] > CERTAIN), None)
 
-    return Tesseract(DEADLINE_MS)
+
+def _is_reversed(words: Sequence[Found]) -> bool:
+    return 3 * sum(is_right_to_left(word.text) for word in words) > len(words)
 
 
 def _opened(body: bytes) -> Image.Image:
@@ -196,18 +162,14 @@ def _enlarged(picture: Image.Image, scale: float) -> Image.Image:
     return ImageOps.expand(picture.resize(size, Image.Resampling.LANCZOS), BORDER, "white")
 
 
-def _confidence(words: Sequence[Found]) -> float:
-    """Return the mean by letters, so that arrows and dots hardly count."""
-    return fmean([word.confidence for word in words], [len(word.text) for word in words])
-
-
-def _line(words: Sequence[Found], picture: Image.Image) -> Line:
+def _around(words: Sequence[Found], picture: Image.Image) -> Image.Image:
+    """Return a line of a banner as dark letters on white."""
     lefts, tops, rights, bottoms = zip(*(word.box for word in words), strict=True)
-    ink = picture.crop((min(lefts), min(tops), max(rights), max(bottoms)))
-    return Line([Word(word.text, word.box[0], word.box[2]) for word in words], _is_blue(ink))
+    part = picture.crop((min(lefts) - 2, min(tops) - 2, max(rights) + 2, max(bottoms) + 2))
+    return ImageOps.expand(on_white(part), MARGIN, "white").convert("RGB")
 
 
-def _is_blue(line: Image.Image) -> bool:
-    ink = line.convert("L").point([255] * _INK + [0] * (256 - _INK))
-    red, _, blue = ImageStat.Stat(line, ink).mean if ink.getbbox() else (0, 0, 0)
-    return blue - red > _BLUE
+def _line(row: Row, words: Sequence[Found] = ()) -> Line:
+    left, top, _, bottom = row.box
+    placed = [Word(word.text, left + word.box[0], left + word.box[2]) for word in words]
+    return Line(placed, row.is_blue, top, bottom, row.shade, row.has_stars)

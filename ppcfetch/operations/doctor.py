@@ -1,12 +1,12 @@
 """What `doctor` says about alarms, pools, sweeps, dead jobs, settings and egresses."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import timedelta
 from enum import StrEnum
 
 from ppcfetch.archive.egress import EgressFacts
 from ppcfetch.catalogue.backlog import Transcriber
-from ppcfetch.content.model import missing_part
+from ppcfetch.content.model import install_command, missing_part
 from ppcfetch.operations.alarms import Alarm
 from ppcfetch.operations.servers import Finding, Verdict, good, warn
 from ppcfetch.operations.status import MAX_COUNTED, PoolState
@@ -145,6 +145,13 @@ def finding_of_transcriber(running: Transcriber | None, waiting: int, *, is_on: 
         return good(check, "not read, because PPCFETCH_TRANSCRIBE is false")
     advice = missing_part() or "start the transcriber: ppcfetch transcribe"
     return warn(check, f"nothing reads them, so most text ads get no words; {left}", advice)
+
+
+def finding_of_models(awaited: Mapping[str, int]) -> Finding:
+    """Say how many pictures wait for the OCR model of each writing system."""
+    counts = ", ".join(f"{name} {pictures:,}" for name, pictures in awaited.items())
+    advice = f"where `ppcfetch transcribe` runs: {install_command(awaited)}"
+    return warn("OCR models", f"pictures that wait for a model: {counts}", advice)
 
 
 def finding_of_settings(unknown: Sequence[str], differing: Sequence[str] = ()) -> Finding:

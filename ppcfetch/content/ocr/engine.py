@@ -2,12 +2,15 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from statistics import fmean
 from typing import Protocol
 
 from PIL import Image
 
 Box = tuple[int, int, int, int]
 """Left, top, right and bottom, in pixels."""
+LEFT_OUT = "\N{REPLACEMENT CHARACTER}"
+"""Stands for letters that an engine has skipped."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,11 +23,21 @@ class Found:
     """From 0 to 100, on Tesseract's scale."""
 
 
+def confidence_in(words: Sequence[Found]) -> float:
+    """Return the mean by width, so that arrows and dots hardly count."""
+    widths = [max(word.box[2] - word.box[0], 1) for word in words]
+    return fmean([word.confidence for word in words], widths) if words else 0
+
+
 class OcrEngine(Protocol):
     """Finds words in pictures, one picture at a time and on one core."""
 
     def lines(self, picture: Image.Image, *, is_block: bool) -> Sequence[Sequence[Found]]:
         """Return the lines from the top down; `is_block` says that they form one column."""
+        ...
+
+    def row(self, picture: Image.Image) -> Sequence[Found]:
+        """Return the words of a single line from left to right, each spelled in reading order."""
         ...
 
     def close(self) -> None:

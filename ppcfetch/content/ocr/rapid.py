@@ -5,17 +5,23 @@ import re
 import sys
 from collections.abc import Iterator, Sequence
 from importlib import import_module
+from itertools import pairwise
 from pathlib import Path
+from statistics import fmean
 
 from PIL import Image
 
 from ppcfetch.content.model import ADDED
-from ppcfetch.content.ocr.engine import Found
+from ppcfetch.content.ocr.engine import LEFT_OUT, Found
+from ppcfetch.content.ocr.rows import MARGIN as ROW_MARGIN
+from ppcfetch.content.ocr.rows import has_ink, phrases_of
 
 MARGIN = 0.2
 """The share of its height by which a box is wider than its letters, on each side."""
 DOUBT = 2
 """RapidOCR is this many times surer of itself than Tesseract."""
+REACH = 0.6
+"""The share of a row's height within which ink belongs to a letter that was read."""
 
 
 class Rapid:
@@ -34,6 +40,7 @@ class Rapid:
                 "Global.use_cls": False,
                 "Global.log_level": "critical",
                 "Global.text_score": 0.0,
+                "Global.return_word_box": True,
                 "Det.model_path": str(models / "PP-OCRv6_det_small.onnx"),
                 "Det.limit_type": "max",
                 "Det.limit_side_len": 576,
@@ -54,6 +61,12 @@ class Rapid:
                 lines.append([*_words(phrase)])
         return [sorted(line, key=lambda word: word.box) for line in lines]
 
+    def row(self, picture: Image.Image) -> Sequence[Found]:
+        """Return the words, and one without confidence for each stretch that was left out."""
+        spans = ((left - ROW_MARGIN, right + ROW_MARGIN) for left, right in phrases_of(picture))
+        words = (word for span in spans for word in self._words_in(picture, *span))
+        return sorted(words, key=lambda word: word.box)
+
     def close(self) -> None:
         """Free the memory of the models."""
         self._ocr = None
@@ -67,7 +80,28 @@ class Rapid:
             right, bottom = map(int, corners.max(axis=0))
             margin = int(min(bottom - top, right - left) * MARGIN)
             box = (left + margin, top, right - margin, bottom)
-            yield Found(said.strip(), box, max(0, 100 - DOUBT * 100 * (1 - score)))
+            yield Found(said.strip(), box, _confidence(score))
+
+    def _words_in(self, row: Image.Image, left: int, right: int) -> Iterator[Found]:
+        phrase = row.crop((left, 0, right, row.height))
+        read = self._ocr.recognize_txt([self._ocr.load_img(phrase)])
+        letters = read.word_results[0]
+        columns = (column for word in letters.word_cols for column in word)
+        places = [round((column + 0.5) * phrase.width / letters.line_txt_len) for column in columns]
+        reach, done = round(REACH * row.height), 0
+        for word in re.finditer(r"\S+", read.txts[0]):
+            first, last = places[done], places[(done := done + len(word[0])) - 1]
+            box = (left + max(first - reach // 3, 0), 0, left + last + reach // 3, row.height)
+            yield Found(word[0], box, _confidence(fmean(letters.confs[slice(*word.span())])))
+        # It leaves out the letters that it does not know, and is sure of the rest.
+        for before, after in pairwise([-reach, *places, phrase.width + reach]):
+            box = (left + before + reach, 0, left + after - reach, row.height)
+            if box[2] - box[0] > reach and has_ink(row.crop(box)):
+                yield Found(LEFT_OUT, box, 0)
+
+
+def _confidence(score: float) -> float:
+    return max(0, 100 - DOUBT * 100 * (1 - score))
 
 
 def _words(phrase: Found) -> Iterator[Found]:

@@ -1,35 +1,78 @@
-"""Tesseract with its model for Latin alphabets. Words in others get a low confidence."""
+"""Tesseract with the model for one writing system. Words in others get a low confidence."""
 
 from collections.abc import Sequence
+from itertools import groupby
+from statistics import fmean
 
-from PIL import Image
+from PIL import Image, ImageOps
 from tesserocr import PSM, RIL, PyTessBaseAPI, iterate_level
 
 from ppcfetch.content.model import MODEL, model_folder
-from ppcfetch.content.ocr.engine import Found
+from ppcfetch.content.ocr.engine import Found, confidence_in
+
+_IN_PIECES = {"Thai", "Hangul", "Japanese", "HanS", "HanT"}
+"""Models whose words are returned in pieces, which have no blanks between them."""
+_MARGIN = 8
+_RETRY_BELOW = 80
+"""Looking for the baseline usually helps, but fails on some short rows in Arabic or Chinese."""
+_WORD = "5"
+"""The level of words in Tesseract's table."""
+_SPELLING = {"\u200e": "", "\u200f": "", "\u0e4d\u0e32": "\u0e33", "\u00b5": "\u03bc"}
+"""It writes marks of direction, a Thai vowel in two parts, and the sign "micro" for a Greek mu."""
 
 
 class Tesseract:
     """The protocol `OcrEngine`."""
 
-    def __init__(self, deadline_ms: int) -> None:
-        self._api = PyTessBaseAPI(path=str(model_folder()), lang=MODEL)
+    def __init__(self, deadline_ms: int, model: str = MODEL) -> None:
+        self._api = PyTessBaseAPI(path=str(model_folder()), lang=model)
         self._deadline_ms = deadline_ms
+        self._is_in_pieces = model in _IN_PIECES
 
     def lines(self, picture: Image.Image, *, is_block: bool) -> Sequence[Sequence[Found]]:
         """Return the lines, or none if the deadline passes."""
-        self._api.SetPageSegMode(PSM.SINGLE_BLOCK if is_block else PSM.SPARSE_TEXT)
-        self._api.SetImage(picture.convert("L"))
-        if not self._api.Recognize(self._deadline_ms) or not self._api.GetUTF8Text().strip():
-            return []
-        lines: list[list[Found]] = [[]]
-        for word in iterate_level(self._api.GetIterator(), RIL.WORD):
-            if word.IsAtBeginningOf(RIL.TEXTLINE):
-                lines.append([])
-            if not word.Empty(RIL.WORD) and (said := word.GetUTF8Text(RIL.WORD).strip()):
-                lines[-1].append(Found(said, word.BoundingBox(RIL.WORD), word.Confidence(RIL.WORD)))
-        return [line for line in lines if line]
+        return self._read(picture, PSM.SINGLE_BLOCK if is_block else PSM.SPARSE_TEXT)
+
+    def row(self, picture: Image.Image) -> Sequence[Found]:
+        """Return the words, or none if the deadline passes."""
+        lines = self._read(ImageOps.expand(picture, (0, _MARGIN), "white"), PSM.SINGLE_LINE)
+        words = [word for line in lines for word in line]
+        if confidence_in(words) < _RETRY_BELOW:
+            raw = [word for line in self._read(picture, PSM.RAW_LINE) for word in line]
+            words = max(words, raw, key=confidence_in)
+        return sorted(words, key=lambda word: word.box)
 
     def close(self) -> None:
         """Free the memory of the model."""
         self._api.End()
+
+    def _read(self, picture: Image.Image, mode: PSM) -> list[list[Found]]:
+        self._api.SetPageSegMode(mode)
+        self._api.SetImage(picture.convert("L"))
+        if not self._api.Recognize(self._deadline_ms) or not self._api.GetUTF8Text().strip():
+            return []
+        # The table has the letters of right-to-left words in reading order; the iterator has not.
+        table = (row.split("\t") for row in self._api.GetTSVText(0).split("\n"))
+        pieces = iterate_level(self._api.GetIterator(), RIL.WORD)
+        blanks = (piece.BlanksBeforeWord() for piece in pieces if not piece.Empty(RIL.WORD))
+        lines = []
+        for _, rows in groupby((row for row in table if row[0] == _WORD), lambda row: row[2:5]):
+            words: list[list[Found]] = []
+            for row in rows:
+                left, top, width, height = map(int, row[6:10])
+                piece = Found(
+                    row[11].strip(), (left, top, left + width, top + height), float(row[10])
+                )
+                is_joined = not next(blanks) and self._is_in_pieces and words
+                words.append([*words.pop(), piece] if is_joined else [piece])
+            lines.append([word for word in map(_whole, words) if word.text])
+        return [line for line in lines if line]
+
+
+def _whole(pieces: Sequence[Found]) -> Found:
+    text = "".join(piece.text for piece in pieces)
+    for read, written in _SPELLING.items():
+        text = text.replace(read, written)
+    lefts, tops, rights, bottoms = zip(*(piece.box for piece in pieces), strict=True)
+    confidence = fmean([one.confidence for one in pieces], [len(one.text) or 1 for one in pieces])
+    return Found(text, (min(lefts), min(tops), max(rights), max(bottoms)), confidence)

@@ -5,6 +5,8 @@ from typing import Any
 import pytest
 
 from ppcfetch.archive.ad import ArchivePage
+from ppcfetch.content.transcribe import transcribe_next
+from ppcfetch.content.transcript import Transcript
 from ppcfetch.errors import NotFound
 from ppcfetch.queue.outcome import Rest
 from ppcfetch.refresh.fetch import UNTIL_WANTED
@@ -125,3 +127,16 @@ def test_doctor_warns_when_nothing_reads_the_words_in_pictures(commands):
     [found] = [one for one in commands.json("doctor") if one["check"] == "words in pictures"]
 
     assert found["found"] == "nothing reads them, so most text ads get no words; ads waiting: 1"
+
+
+def test_doctor_says_how_many_pictures_wait_for_which_model(commands):
+    content = Content(commands.database)
+    content.walked(text_ad(1, image(1)), text_ad(2, image(1)), text_ad(3, image(2)))
+    content.read()
+    while transcribe_next(commands.database.engine, lambda _picture: Transcript(unread="Thai")):
+        pass
+
+    [found] = [one for one in commands.json("doctor") if one["check"] == "OCR models"]
+
+    assert found["found"] == "pictures that wait for a model: Thai 2"
+    assert found["advice"].endswith("apt-get install tesseract-ocr-script-thai")

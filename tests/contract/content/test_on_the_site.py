@@ -7,6 +7,7 @@ import pytest
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.content.transcribe import announced, transcribe_next
+from ppcfetch.content.transcript import Transcript
 from ppcfetch.operations.retention import Pruner
 from tests.contract.content.content_rig import Content, image, text_ad
 from tests.contract.content.test_transcribe import OFFER, reads
@@ -85,3 +86,22 @@ def test_status_and_about_say_what_is_left_and_whether_pictures_are_read(site, c
         wait_until(content.backlog, describe="the transcriber has reported")
         assert "1 ad is still to be read." in visitor.get("/status").text
         assert "RapidOCR, is reading their words" in visitor.get("/about/data").text
+
+
+def test_pages_say_why_a_picture_has_no_words_and_which_model_is_missing(site, content):
+    ads = [text_ad(number, image(number)) for number in (1, 2, 3, 4)]
+    content.walked(*ads, banner := text_ad(5, image(5), format=AdFormat.IMAGE))
+    content.read_all()
+    unread = [Transcript(unread=why) for why in ("Korean", "unclear", "unsupported")]
+    read = reads(*unread, Transcript(OFFER, "Tesseract Latin"), Transcript())
+    while transcribe_next(content.postgres.engine, read):
+        pass
+
+    notes = ["Korean OCR model", "with certainty", "cannot be read", "Reader: Tesseract Latin/"]
+    for ad, note in zip(ads, notes, strict=True):
+        assert note in site.visitor().get(address(ad)).text
+    assert notes[1] not in site.visitor().get(address(banner)).text
+    assert notes[0] in site.visitor().get("/domains/shop.example").text
+    about = site.visitor().get("/about/data").text
+    assert "Korean: 1 picture" in about
+    assert "apt-get install tesseract-ocr-script-hang<" in about
