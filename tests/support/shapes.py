@@ -41,7 +41,7 @@ SOURCES = {
         name: (locale, [f"NotoSans{name}-Regular"], 200)
         for name, locale in zip(
             NAMES[11:],
-            ["hy", "bn", "am", "ka", "gu", "kn", "km", "ml", "my", "si", "ta", "te"],
+            ["hy", "bn", "am", "ka", "gu", "kn", "km", "ml", "my", "si", "ta", "te", "lo", "pa"],
             strict=True,
         )
     },

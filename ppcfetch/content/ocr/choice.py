@@ -4,6 +4,7 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from statistics import fmean
+from unicodedata import normalize
 
 from PIL import Image
 
@@ -29,6 +30,8 @@ DEADLINE_MS = 60_000
 """Noise can keep Tesseract busy for ever; on a busy machine, an ordinary picture takes seconds."""
 
 _LETTERS = re.compile(r"[^\W\d_]{2}")
+_ACCENTED = re.compile(r"[\u00c0-\u024f\u1e00-\u1eff]")
+_VOWELS = re.compile(r"(?:[aeiouy][\u0300-\u036f]*)+", re.IGNORECASE)
 _OWN_LETTERS = {
     VIETNAMESE: "[\u01a0\u01af\u1ea0-\u1ef9]",
     "Cyrillic": "[бджзилфцчшщыьэюяй]",
@@ -36,8 +39,8 @@ _OWN_LETTERS = {
 }
 _HAN = ["Japanese", "Chinese"]
 _SHORT = 2
-_WITHOUT_LATIN = {"Tesseract Cyrillic", "Tesseract Greek"}
-"""These models read Latin words as their own look-alikes. The others know English."""
+_WITHOUT_LATIN = {f"Tesseract {name}" for name in ("Cyrillic", "Greek", "Arabic", "Hebrew")}
+"""These models read Latin words as letters of their own, always or often."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,8 +64,18 @@ class Attempt:
     def has_doubts(self) -> bool:
         """Whether a word may be in another writing system."""
         return any(
-            word.confidence < MIN_CONFIDENCE and _LETTERS.search(word.text) for word in self.words
+            word.confidence < (SURE if _ACCENTED.search(word.text) else MIN_CONFIDENCE)
+            and _LETTERS.search(word.text)
+            for word in self.words
         )
+
+    @property
+    def may_be_vietnamese(self) -> bool:
+        """Whether it has words with accents, and nearly all of them are single syllables."""
+        accented = [
+            normalize("NFD", word.text) for word in self.words if _ACCENTED.search(word.text)
+        ]
+        return 5 * sum(len(_VOWELS.findall(text)) > 1 for text in accented) < len(accented)
 
     def shows(self, writing_system: str) -> bool:
         """Return whether it has more than what a Latin text could be mistaken for."""
@@ -101,16 +114,19 @@ class Models:
         odds = [likelihoods(row) for row in rows]
         ranked = _ranked(odds, [row.width for row in rows])
         seen = [ranked[0], *(name for name in ranked if any(row[name] > LIKELY for row in odds))]
+        seen = [name for name in seen if name != VIETNAMESE]  # French has the same shapes
         attempts = []
-        for name in ranked:  # grows when a word turns out to be in another writing system
-            if name == LATIN and ranked[0] == VIETNAMESE and not self.names(VIETNAMESE):
-                break  # Latin models leave out its accents, and are sure of the rest
+        for name in ranked:  # grows when a Latin model meets words that are not for it
             for model in self.names(name):
                 attempt = self._attempt(model, rows)
-                if name == LATIN and (other := _stray(attempt, rows)):
-                    seen.append(other)
-                    ranked += [] if other in ranked else [other]
-                elif all(map(is_legible, attempt.rows)) and attempt.shows(name):
+                if name == LATIN:
+                    other = _stray(attempt, rows, ranked[0])
+                    hint = other or (VIETNAMESE if attempt.may_be_vietnamese else LATIN)
+                    ranked += [] if hint in ranked else [hint]
+                    if other:
+                        seen.append(other)
+                        continue
+                if all(map(is_legible, attempt.rows)) and attempt.shows(name):
                     if attempt.confidence >= SURE and not (name == LATIN and attempt.has_doubts):
                         return attempt
                     attempts.append(attempt)
@@ -160,8 +176,10 @@ def _ranked(odds: Sequence[Mapping[str, float]], widths: Sequence[int]) -> list[
     return [name for name in ranked if name == LATIN or name in others]
 
 
-def _stray(attempt: Attempt, rows: Sequence[Image.Image]) -> str | None:
-    """Return the writing system of a doubtful word that does not look Latin."""
+def _stray(attempt: Attempt, rows: Sequence[Image.Image], likeliest: str) -> str | None:
+    """Return the writing system of words that a Latin model should not have read."""
+    if likeliest == VIETNAMESE and attempt.may_be_vietnamese:
+        return VIETNAMESE  # it leaves out the accents, and is sure of the rest
     for words, row in zip(attempt.rows, rows, strict=False):
         for left, _, right, _ in (word.box for word in words if word.confidence < MIN_CONFIDENCE):
             if right - left > 2 * row.height:

@@ -180,3 +180,12 @@ def test_a_bar_is_told_from_the_word_i(reader):
     true = replace(ENGLISH[0], headline="Lamps I Love | Größen 36 | Big Sale")
 
     assert reader.read(picture_of(true)).headline == true.headline
+
+
+def test_french_does_not_wait_for_the_vietnamese_model(install):
+    true = replace(
+        ENGLISH[1], headline="Été à prix réduit", description="Bébé, fête, hôtel à côté."
+    )
+
+    with PictureReader(TESSERACT) as latin:
+        assert latin.read(picture_of(true)).headline == true.headline
