@@ -77,7 +77,9 @@ def test_a_block_of_a_day_costs_at_most_ten_requests_and_loses_nothing(worker, p
         if forgets:
             forget(worker, previews=3)
             postgres.ask("ads-40.example")  # somebody keeps pressing the button
-    sent = len(worker.emulator.requests) - 2
+    requests = worker.emulator.requests
+    searches = [place for place, one in enumerate(requests) if one.form]
+    sent = len(requests) - searches[2]
     calls.behave_well()
     worker.finish()
 

@@ -126,6 +126,7 @@ class PacedSite(Scheduler):
         self.settings = Settings(**{**defaults, **settings})
         self.asks = {ask.name: ask for ask in mix.asks}
         self.sent, self.served, self.blocked_at = [], defaultdict(list), None
+        self.caller = None
         self.streams = {pool: ActorMailbox(self) for pool in Pool}
         for person in range(1, PEOPLE + 1):
             postgres.person(person)
@@ -221,13 +222,17 @@ class PacedSite(Scheduler):
                 fetch_suggestions, names=self, access=access, database=engine, steps=steps
             ),
         }
-        never, caller = Signal(self), Signal(self)
+        # One caller is enough and much quicker; with several proxies, each worker has its own.
+        shared = self.caller if self.mix.egresses == 1 else None
+        never, caller = Signal(self), shared or Signal(self)
         consumer = Consumer(handlers, self.clock, never, never, settings.budget_of(pool), 8)
         jobs = PostgresJobs(engine, settings.limits, KINDS, runs=set(handlers))
         for _ in range(THREADS):
             self.spawn(partial(self._slot, pool, jobs, consumer, caller))
         call_next = partial(gate.call_next, self)
-        self.spawn(partial(call_in_turn, call_next, woken=caller, idle=settings.sweep_every))
+        if not shared:
+            self.caller = caller
+            self.spawn(partial(call_in_turn, call_next, woken=caller, idle=settings.sweep_every))
 
     def _slot(self, pool, jobs, consumer, caller):
         while True:

@@ -31,7 +31,7 @@ def play(site):
             found = site.forecasts()
             if all(one and one.knows_size for one in found.values()):
                 told.extend((site.now, ask, one.end) for ask, one in found.items())
-            site.sleep(EVERY_SECONDS)
+            site.sleep(EVERY_SECONDS * (6 if site.blocked_at else 1))
 
     site.start().spawn(look)
     site.finish()

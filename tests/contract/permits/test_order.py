@@ -143,7 +143,8 @@ def test_jobs_in_line_go_on_when_the_rate_limit_is_taken_away(open_site):
     site.run(lambda: len(site.postgres.run(IN_LINE)) == 11 and site.now > 1, limit=60)
     site.close()
     site.settings = site.settings.model_copy(update={"archive_url": None})
-    site.has_gate, site.streams = False, {pool: ActorMailbox(site) for pool in Pool}
+    site.has_gate, site.caller = False, None
+    site.streams = {pool: ActorMailbox(site) for pool in Pool}
 
     for pool in Pool:
         site.start_worker(pool)
