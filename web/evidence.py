@@ -1,5 +1,6 @@
 """Download the evidence of an ad or an advertiser, and have what it lacks read first."""
 
+from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, closing
 from datetime import UTC, datetime
 from http import HTTPStatus
@@ -10,11 +11,12 @@ from flask import Blueprint, Response, g, redirect, render_template, request, ur
 from werkzeug.utils import secure_filename
 from werkzeug.wrappers import Response as Answer
 
+from ppcfetch.content.request import DETAILS_AT_ONCE
 from ppcfetch.database.spool import spooled
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.evidence.gaps import count_at_least, read_gaps, request_countries, request_unread
 from ppcfetch.evidence.kept import MAX_KEPT, read_keeping
-from ppcfetch.evidence.stored import Subject, read_subject
+from ppcfetch.evidence.stored import Choice, Subject, read_subject
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
 from ppcfetch.words import _, number
 from web.http.visitor import require_user, services, site
@@ -31,36 +33,51 @@ _free = BoundedSemaphore(2)
 @blueprint.get("/advertisers/<advertiser_id>/evidence.zip")
 def of_advertiser(advertiser_id: str) -> Response:
     """Send all stored ads of an advertiser."""
-    return _download(_subject(advertiser_id).advertiser_id, None)
+    return download(_subject(advertiser_id).advertiser_id)
 
 
 @blueprint.get("/ads/<advertiser_id>/<creative_id>/evidence.zip")
 def of_ad(advertiser_id: str, creative_id: str) -> Response:
     """Send one ad."""
-    return _download(advertiser_id, creative_id)
+    return download(advertiser_id, creative_id)
 
 
 @blueprint.get("/advertisers/<advertiser_id>/evidence")
 def prepare(advertiser_id: str) -> str:
     """Show what the evidence of an advertiser still lacks."""
-    read = services().catalogue.read
-    return render_template(
-        "evidence.html",
-        subject=_subject(advertiser_id),
-        gaps=read(read_gaps, advertiser_id),
-        keeping=read(read_keeping, advertiser_id, require_user().id),
-        max_kept=MAX_KEPT,
-    )
+    subject = _subject(advertiser_id)
+    return render_template("evidence.html", subject=subject, **gaps_of(advertiser_id))
 
 
 @blueprint.post("/advertisers/<advertiser_id>/evidence")
 def complete(advertiser_id: str) -> Answer:
-    """Have the next unread ads read, or their countries."""
+    """Have what the ads of an advertiser lack read."""
     g.back = url_for("evidence.prepare", advertiser_id=advertiser_id)
-    gaps = services().catalogue.read(read_gaps, _subject(advertiser_id).advertiser_id)
-    ask = request_countries if request.form.get("what") == "countries" else request_unread
-    ask(gaps, services().content, require_user().id)
+    request_missing(_subject(advertiser_id).advertiser_id)
     return redirect(g.back, HTTPStatus.SEE_OTHER)
+
+
+def gaps_of(advertiser_id: str, ads: Sequence[str] | None = None) -> Mapping[str, object]:
+    """Return what `parts/gaps.html` says about some ads of an advertiser, or all."""
+    read = services().catalogue.read
+    return {
+        "gaps": read(read_gaps, advertiser_id, ads),
+        "keeping": read(read_keeping, advertiser_id, require_user().id),
+        "max_kept": MAX_KEPT,
+        "at_once": DETAILS_AT_ONCE,
+    }
+
+
+def request_missing(advertiser_id: str, ads: Sequence[str] | None = None) -> None:
+    """Have words, pictures and countries read, or `what` the form names. Raises: NotAllowedNow."""
+    gaps, what = services().catalogue.read(read_gaps, advertiser_id, ads), request.form.get("what")
+    content, person = services().content, require_user().id
+    try:
+        if what != "countries":
+            request_unread(gaps, content, person)
+    finally:  # They have different limits, so the refusal of one does not hold back the other.
+        if what != "ads":
+            request_countries(gaps, content, person, site().pages_per_day)
 
 
 def _subject(advertiser_id: str) -> Subject:
@@ -77,7 +94,10 @@ def _subject(advertiser_id: str) -> Subject:
     raise NotAllowedNow(sentence.format(number(MAX_ADS)))
 
 
-def _download(advertiser_id: str, creative_id: str | None) -> Response:
+def download(
+    advertiser_id: str, creative_id: str | None = None, *, choice: Choice | None = None
+) -> Response:
+    """Send the ZIP of an advertiser, of one ad, or of chosen ads. Raises: NotAllowedNow."""
     write = services().write_evidence
     if write is None:
         raise NotAllowedNow(_("This site offers no evidence."))
@@ -86,10 +106,13 @@ def _download(advertiser_id: str, creative_id: str | None) -> Response:
     with ExitStack() as stack:
         stack.callback(_free.release)
         archive = site().archive_site or PUBLIC_ARCHIVE
-        written = write(advertiser_id, creative_id, archive=archive, invented=site().invented)
+        written = write(
+            advertiser_id, creative_id, archive=archive, invented=site().invented, choice=choice
+        )
         parts = stack.enter_context(closing(spooled(written)))
         response = Response(chain([next(parts)], parts), mimetype="application/zip")
         response.call_on_close(stack.pop_all().close)
-    name = secure_filename(f"evidence-{creative_id or advertiser_id}-{datetime.now(UTC):%F}.zip")
+    kind = "case" if choice else "evidence"
+    name = secure_filename(f"{kind}-{creative_id or advertiser_id}-{datetime.now(UTC):%F}.zip")
     response.headers["Content-Disposition"] = f"attachment; filename={name}"
     return response

@@ -1,16 +1,17 @@
-"""Read what the archive's own page of an ad says, for somebody who looks at the ad."""
+"""Read what the archive's own page of an ad says: of one ad, or of many for evidence."""
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Generator, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 from typing import Protocol
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.details import AdDetails
 from ppcfetch.archive.placements import ALL_COUNTRIES
 from ppcfetch.content.countries import Placements, add_placements
+from ppcfetch.database.engine import translated
 from ppcfetch.errors import PreviewGone
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
@@ -29,6 +30,15 @@ INSERT INTO ad_details (advertiser_id, creative_id, details, summary)
 VALUES (:advertiser, :creative, :details, :summary)
 ON CONFLICT (advertiser_id, creative_id) DO UPDATE
 SET read_at = clock_timestamp(), details = excluded.details, summary = excluded.summary
+""")
+
+# Nothing is asked for an account that was disabled or deleted meanwhile.
+_LACKING = text("""
+SELECT creative FROM unnest(CAST(:creatives AS text[])) WITH ORDINALITY AS wanted (creative, place)
+WHERE NOT EXISTS (
+    SELECT FROM ad_details WHERE advertiser_id = :domain AND creative_id = creative
+) AND EXISTS (SELECT FROM users WHERE id = :person AND disabled_at IS NULL)
+ORDER BY place LIMIT 2
 """)
 
 
@@ -50,16 +60,43 @@ def read_details(
 
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
-    task = run.lease.job.task
+    ad = dict(run.lease.job.task)
+    details = yield from _ask(run, ad, ad_pages, access)
+    steps.save(run, {}, write=partial(store_details, ad=ad, details=details), ended=True)
 
+
+def read_many_details(
+    run: Run, *, ad_pages: AdPages, access: ArchiveAccess, database: Engine, steps: Steps
+) -> Iterator[None]:
+    """Store the details of those ads of an advertiser that still lack them, one step each.
+
+    Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
+    """
+    task = dict(run.lease.job.task)
+    while True:
+        with translated(), database.connect() as connection:
+            lacking = connection.scalars(_LACKING, task).all()
+        if not lacking:
+            steps.save(run, {}, ended=True)
+            return
+        ad, is_last = {"advertiser": task["domain"], "creative": lacking[0]}, len(lacking) == 1
+        details = yield from _ask(run, ad, ad_pages, access)
+        steps.save(run, {}, write=partial(store_details, ad=ad, details=details), ended=is_last)
+        if is_last:
+            return
+        yield
+
+
+def _ask(
+    run: Run, ad: Mapping[str, str], ad_pages: AdPages, access: ArchiveAccess
+) -> Generator[None, None, AdDetails]:
     def request(via: str) -> AdDetails:
         try:
-            return ad_pages.details(task["advertiser"], task["creative"], via=via)
+            return ad_pages.details(ad["advertiser"], ad["creative"], via=via)
         except PreviewGone:
             return AdDetails()  # that nothing is known is worth keeping as well
 
-    details = yield from ask_archive(run, request, access=access)
-    steps.save(run, {}, write=partial(store_details, ad=dict(task), details=details), ended=True)
+    return (yield from ask_archive(run, request, access=access))
 
 
 def store_details(connection: Connection, ad: Mapping[str, str], details: AdDetails) -> None:

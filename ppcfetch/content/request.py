@@ -30,8 +30,8 @@ from ppcfetch.queue.job import Job, NewJob
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.queue.postgres.admission import admit
 from ppcfetch.queue.postgres.kinds import promote, put
-from ppcfetch.refresh.postgres.budget import keep_budget
-from ppcfetch.words import plural
+from ppcfetch.refresh.postgres.budget import BudgetUsed, checks_left, keep_budget
+from ppcfetch.words import _, plural
 
 PREVIEWS = "previews"
 """The kind of job that reads the previews of a domain's ads."""
@@ -46,6 +46,21 @@ JOBS_AT_ONCE = 10
 """The most active jobs of these kinds that one person may have in each pool."""
 ADS_AT_ONCE = 100
 """The most ads that one request puts first."""
+DETAILS_AT_ONCE = 200
+"""The most ads of an advertiser whose details one request has read."""
+
+_ADS_OF = "ads of "
+"""With an advertiser's ID, the subject of a job of `COUNTRIES` that reads its ads' details."""
+
+BEING_ASKED_ABOUT = f"""
+SELECT subject FROM jobs
+WHERE kind = 'details' AND state IN ('queued', 'running') AND kind <> 'walk'
+UNION ALL
+SELECT jsonb_array_elements_text(task -> 'creatives') FROM jobs
+WHERE kind = 'countries' AND subject = '{_ADS_OF}' || CAST(:advertiser AS text)
+    AND state IN ('queued', 'running') AND kind <> 'walk'
+"""  # noqa: S608 -- our own text
+"""The ads of `:advertiser` whose details an active job covers."""
 
 # From the look for an active job until the new one is committed.
 _LOCK = "hashtextextended('ppcfetch.' || CAST(:kind AS text) || ' ' || CAST(:subject AS text), 0)"
@@ -78,6 +93,14 @@ SELECT NOT EXISTS (
     SELECT FROM ad_details WHERE advertiser_id = :advertiser AND creative_id = :creative
         AND read_at > clock_timestamp() - interval '1 day'
 ) FROM ads WHERE advertiser_id = :advertiser AND creative_id = :creative LIMIT 1
+""")
+
+_BEING_ASKED_ABOUT = text(BEING_ASKED_ABOUT)
+
+# The budget already counts the pages that a job has read, and at least one.
+_PROMISED = text("""
+SELECT coalesce(sum(jsonb_array_length(task -> 'creatives') - CAST(greatest(pages, 1) AS int)), 0)
+FROM jobs WHERE pool = 'bulk' AND requester = :requester AND state IN ('queued', 'running')
 """)
 
 _NEEDS_PROFILE = text("""
@@ -235,6 +258,35 @@ class ContentRequests:
                 queue_profile(connection, advertiser_id, person)
         return self._publish(job_id)
 
+    def request_many_details(
+        self,
+        advertiser_id: str,
+        creative_ids: Iterable[str],
+        person: int,
+        *,
+        pages_per_day: int | None = None,
+    ) -> bool:
+        """Have the details of an advertiser's ads read by one job, in the background.
+
+        Each ad takes a page of the person's budget. Those beyond it or `DETAILS_AT_ONCE` are left
+        out, and so are those under way. Return whether any was added.
+        Raises: BudgetUsed; NotAllowedNow if too many requests of this person are active.
+        """
+        subject, requester = f"{_ADS_OF}{advertiser_id}", _requester(person)
+        with translated(), self._engine.begin() as connection:
+            for lock in (requester, subject):
+                connection.execute(_ONE_BY_ONE, {"kind": COUNTRIES, "subject": lock})
+            begun = set(connection.scalars(_BEING_ASKED_ABOUT, {"advertiser": advertiser_id}))
+            wanted = [one for one in creative_ids if one not in begun][:DETAILS_AT_ONCE]
+            if not wanted:
+                return False
+            _refuse_too_many(connection, person, Pool.BULK)
+            wanted = wanted[: _pages_left(connection, person, pages_per_day)]
+            task = {"domain": advertiser_id, "creatives": wanted, "person": person}
+            [job_id] = put(connection, [NewJob(COUNTRIES, task, subject, requester, Pool.BULK)])
+            queue_profile(connection, advertiser_id, person)
+        return self._publish(job_id)
+
     def request_placements(
         self,
         domain: DomainName,
@@ -293,6 +345,21 @@ def _being_looked_up(connection: Connection, domain: str) -> Sequence[Row[Any]]:
     """Return the active jobs for a domain's placements. Nobody else adds one until the commit."""
     connection.execute(_ONE_BY_ONE, {"kind": COUNTRIES, "subject": domain})
     return connection.execute(_BEING_LOOKED_UP, {"subject": domain}).all()
+
+
+def _pages_left(connection: Connection, person: int, most: int | None) -> int | None:
+    """Return a person's pages that no job is about to use, None without a limit.
+
+    Raises: BudgetUsed.
+    """
+    keep_budget(connection, person, most)
+    left = checks_left(connection, person, most)
+    if left is None:
+        return None
+    promised: int = connection.execute(_PROMISED, {"requester": _requester(person)}).scalar_one()
+    if left <= promised:
+        raise BudgetUsed(_("Your waiting requests need the rest of your daily budget. Try later."))
+    return left - promised
 
 
 def _requester(person: int) -> str:

@@ -18,7 +18,7 @@ from ppcfetch.database.driver import driver, patient
 from ppcfetch.database.snapshot import snapshot
 from ppcfetch.errors import Unavailable
 from ppcfetch.evidence.record import Origin, Record, picture_file
-from ppcfetch.evidence.stored import Subject, read_pictures, read_records, read_subject
+from ppcfetch.evidence.stored import Choice, Subject, read_pictures, read_records, read_subject
 from ppcfetch.evidence.tables import Table, ad_row, earlier_row
 from ppcfetch.evidence.zip_stream import Member, ZipStream, scratch_file
 from ppcfetch.words import country, day, moment, number, plain, shown_day
@@ -37,6 +37,7 @@ def write_evidence(
     *,
     archive: str,
     invented: bool,
+    choice: Choice | None = None,
 ) -> Generator[bytes]:
     """Yield the ZIP in parts. It holds a connection, so pass it to a slow reader `spooled`.
 
@@ -45,7 +46,7 @@ def write_evidence(
     """
     with snapshot(engine) as connection, driver(connection) as raw, patient(raw):
         raw.execute(_BEGIN, prepare=False)
-        subject = read_subject(connection, advertiser_id, creative_id)
+        subject = read_subject(connection, advertiser_id, creative_id, choice)
         try:
             with closing(ZipStream(subject.read_at)) as out:
                 yield from _write_ads(out, connection, subject, archive=archive, invented=invented)

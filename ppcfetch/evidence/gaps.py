@@ -6,10 +6,14 @@ from dataclasses import dataclass
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.content.request import ADS_AT_ONCE, JOBS_AT_ONCE, ContentRequests
+from ppcfetch.content.request import (
+    ADS_AT_ONCE,
+    BEING_ASKED_ABOUT,
+    DETAILS_AT_ONCE,
+    ContentRequests,
+)
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.pool import Pool
 
 _STORED = text("SELECT max(ads) FROM domain_advertisers WHERE advertiser_id = :advertiser")
 
@@ -20,10 +24,7 @@ WITH each AS MATERIALIZED (
         creative_id NOT IN (
             SELECT creative_id FROM ad_details WHERE advertiser_id = :advertiser
         ) AS lacks_countries,
-        creative_id IN (
-            SELECT subject FROM jobs
-            WHERE kind = 'details' AND state IN ('queued', 'running') AND kind <> 'walk'
-        ) AS has_job
+        creative_id IN ({BEING_ASKED_ABOUT}) AS has_job
     FROM ads LEFT JOIN LATERAL (
         SELECT asked_at, state = 'waiting'
             OR state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_unread
@@ -31,17 +32,19 @@ WITH each AS MATERIALIZED (
         WHERE domain = ads.domain AND advertiser_id = :advertiser AND creative_id = ads.creative_id
         OFFSET 0
     ) said ON true
-    WHERE advertiser_id = :advertiser GROUP BY creative_id
+    WHERE advertiser_id = :advertiser
+        AND (CAST(:chosen AS text[]) IS NULL OR creative_id = ANY(CAST(:chosen AS text[])))
+    GROUP BY creative_id
 )
 SELECT count(*) FILTER (WHERE is_unread), count(*) FILTER (WHERE lacks_countries),
-    count(*) FILTER (WHERE is_asked OR has_job),
+    count(*) FILTER (WHERE is_asked OR (has_job AND lacks_countries)),
     ARRAY(
         SELECT ARRAY[domain, creative_id] FROM each WHERE is_unread AND NOT is_asked
-        ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {ADS_AT_ONCE}
+        ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {DETAILS_AT_ONCE}
     ),
     ARRAY(
         SELECT creative_id FROM each WHERE lacks_countries AND NOT has_job
-        ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {JOBS_AT_ONCE}
+        ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {DETAILS_AT_ONCE}
     )
 FROM each
 """)
@@ -66,26 +69,31 @@ def count_at_least(connection: Connection, advertiser_id: str) -> int:
     return connection.scalar(_STORED, {"advertiser": advertiser_id.replace("\0", "")}) or 0
 
 
-def read_gaps(connection: Connection, advertiser_id: str) -> Gaps:
-    """Return what is missing."""
-    return Gaps(advertiser_id, *connection.execute(_GAPS, {"advertiser": advertiser_id}).one())
+def read_gaps(connection: Connection, advertiser_id: str, ads: Sequence[str] | None = None) -> Gaps:
+    """Return what is missing of some ads, or of all."""
+    values = {"advertiser": advertiser_id, "chosen": None if ads is None else list(ads)}
+    return Gaps(advertiser_id, *connection.execute(_GAPS, values).one())
 
 
 def request_unread(gaps: Gaps, content: ContentRequests, person: int) -> None:
-    """Have the next unread ads read. Raises: NotAllowedNow once the person has too many jobs."""
+    """Have the next unread ads read. Raises: NotAllowedNow if there is room for none."""
     targets = defaultdict(list)
     for target, creative_id in gaps.next_unread:
         targets[target].append((gaps.advertiser_id, creative_id))
-    for target, ads in targets.items():
-        content.request_ads(DomainName(target), ads, person)
-
-
-def request_countries(gaps: Gaps, content: ContentRequests, person: int) -> None:
-    """Have the countries of the next ads read. Raises: NotAllowedNow if there is room for none."""
-    for requested, creative_id in enumerate(gaps.next_countries):
+    for requested, (target, ads) in enumerate(targets.items()):
         try:
-            content.request_details(gaps.advertiser_id, creative_id, person, pool=Pool.BULK)
+            for first in range(0, len(ads), ADS_AT_ONCE):
+                content.request_ads(DomainName(target), ads[first : first + ADS_AT_ONCE], person)
         except NotAllowedNow:
             if requested:
                 return
             raise
+
+
+def request_countries(
+    gaps: Gaps, content: ContentRequests, person: int, pages_per_day: int | None = None
+) -> None:
+    """Have the countries of the next ads read. Raises: NotAllowedNow if there is room for none."""
+    content.request_many_details(
+        gaps.advertiser_id, gaps.next_countries, person, pages_per_day=pages_per_day
+    )

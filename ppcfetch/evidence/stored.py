@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Generator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from sqlalchemy import Connection, text
@@ -15,6 +15,7 @@ PICTURES_AT_ONCE = 20
 
 _CHOSEN = """
 advertiser_id = :advertiser AND (CAST(:creative AS text) IS NULL OR creative_id = :creative)
+    AND (CAST(:chosen AS text[]) IS NULL OR creative_id = ANY(CAST(:chosen AS text[])))
 """
 
 _SUBJECT = text(f"""
@@ -74,8 +75,18 @@ SELECT hash, body FROM pictures WHERE hash IN (
 
 
 @dataclass(frozen=True, slots=True)
+class Choice:
+    """The ads of an advertiser that use a brand."""
+
+    ads: Sequence[str]
+    words: Sequence[str]
+    domains: Sequence[str] = ()
+    """The look-alikes to which some of them lead."""
+
+
+@dataclass(frozen=True, slots=True)
 class Subject:
-    """What evidence is about: an advertiser, or one of its ads."""
+    """What evidence is about: an advertiser, or one or some of its ads."""
 
     advertiser_id: str
     creative_id: str | None
@@ -90,11 +101,17 @@ class Subject:
     is_political: bool = False
     profile_at: datetime | None = None
     """When the archive was last asked for these three."""
+    choice: Choice | None = None
 
 
-def read_subject(connection: Connection, advertiser_id: str, creative_id: str | None) -> Subject:
+def read_subject(
+    connection: Connection,
+    advertiser_id: str,
+    creative_id: str | None,
+    choice: Choice | None = None,
+) -> Subject:
     """Return an advertiser that has stored ads, or one such ad. Raises: NotFound."""
-    values = {"advertiser": advertiser_id, "creative": creative_id}
+    values = _values_of(advertiser_id, creative_id, choice)
     is_storable = f"{advertiser_id}{creative_id}".isprintable()
     row = connection.execute(_SUBJECT, values).one_or_none() if is_storable else None
     if row is None or not row.ads:
@@ -102,7 +119,7 @@ def read_subject(connection: Connection, advertiser_id: str, creative_id: str | 
         raise NotFound(
             f"{what} of {advertiser_id} is stored; `ppcfetch fetch {advertiser_id}` reads its ads"
         )
-    return Subject(advertiser_id, creative_id, *row)
+    return replace(Subject(advertiser_id, creative_id, *row), choice=choice)
 
 
 def read_records(connection: Connection, subject: Subject, count: int) -> Generator[list[Record]]:
@@ -121,8 +138,12 @@ def read_pictures(connection: Connection, subject: Subject) -> Generator[tuple[b
             yield row.hash, row.body
 
 
-def _values(subject: Subject) -> dict[str, str | None]:
-    return {"advertiser": subject.advertiser_id, "creative": subject.creative_id}
+def _values(subject: Subject) -> dict[str, object]:
+    return _values_of(subject.advertiser_id, subject.creative_id, subject.choice)
+
+
+def _values_of(advertiser: str, creative: str | None, choice: Choice | None) -> dict[str, object]:
+    return {"advertiser": advertiser, "creative": creative, "chosen": choice and list(choice.ads)}
 
 
 def _records(connection: Connection, subject: Subject, creatives: Sequence[str]) -> list[Record]:

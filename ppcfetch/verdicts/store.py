@@ -155,6 +155,13 @@ class PostgresVerdicts:
         with translated(), self._engine.begin() as connection:
             _store(connection, domain, advertiser_id, verdict=None, user_id=user_id)
 
+    def change(
+        self, domain: DomainName, advertiser_id: str, verdict: Verdict | None, user_id: int
+    ) -> None:
+        """Store a verdict on an advertiser, which needs no ads to the domain; None removes it."""
+        with translated(), self._engine.begin() as connection:
+            _store(connection, domain, advertiser_id, verdict=verdict, user_id=user_id)
+
     def set_all(
         self, advertisers: Collection[tuple[DomainName, str]], verdict: Verdict, user_id: int
     ) -> None:

@@ -14,7 +14,7 @@ from ppcfetch.archive.transport import Transport
 from ppcfetch.brands.chore import update_alerts
 from ppcfetch.clock import Clock, SystemClock
 from ppcfetch.content.countries import read_countries
-from ppcfetch.content.details import read_details
+from ppcfetch.content.details import read_details, read_many_details
 from ppcfetch.content.line import LANES
 from ppcfetch.content.picture_cache import PictureCache
 from ppcfetch.content.previews import STEP, PreviewAccess, read_previews
@@ -140,12 +140,19 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
         window=settings.previews,
     )
     details = partial(read_details, ad_pages=archive, access=access, steps=tools.steps)
+    of_ads = partial(
+        read_many_details,
+        ad_pages=archive,
+        access=access,
+        database=tools.database,
+        steps=tools.steps,
+    )
     outlet = Outlet(settings.links_to, settings.mail_server, settings.private_networks)
     message = partial(send_message, database=tools.database, steps=tools.steps, outlet=outlet)
     return {
         WALK: walk,
         PREVIEWS: previews,
-        COUNTRIES: countries,
+        COUNTRIES: lambda run: (of_ads if "creatives" in run.lease.job.task else countries)(run),
         DETAILS: details,
         PROFILE: partial(read_profile, access=access, steps=tools.steps),
         MESSAGE: message,

@@ -25,6 +25,7 @@ from tests.support.site import (
 
 AD = f"/ads/{ADVERTISER}/{an_ad(1).creative_id}"
 BRAND = f"/brands/{DOMAIN}"
+CASE = f"{BRAND}/suspects/{ADVERTISER}"
 BUSY = "busy.example"
 """A domain with an active fetch that Ada requested."""
 CHECKED = "AR01234567890123456777"
@@ -134,6 +135,10 @@ ROUTES: Mapping[str, Route] = {
         f"{BRAND}/reviews", "brand_findings", finding="bluebird.example", review="unrelated"
     ),
     "brands.delete": private(f"{BRAND}/delete", "brand_alerts", "brand_findings"),
+    "cases.complete": private(f"{CASE}/evidence", "jobs", what="countries"),
+    "cases.download": Route(f"{CASE}/evidence.zip", is_private=True),
+    "cases.review": private(f"{CASE}/review", "brand_findings", review="unrelated"),
+    "cases.show": Route(CASE, is_private=True),
     "domains.show": Route(ADDRESS),
     "domains.download": Route(f"{ADDRESS}/ads.csv"),
     "domains.list_ads": Route(f"{ADDRESS}/ads"),
@@ -265,14 +270,22 @@ _KEY = """
 INSERT INTO api_keys (id, user_id, name, prefix, key_hash, may_request)
 VALUES (1000, :user, 'example', 'ppcfetch_key', :hash, true)
 """
-_ALERT = """
+_ALERT = f"""
 WITH alert AS (
     INSERT INTO brand_alerts (user_id, domain, words, searches)
-    VALUES (:user, :domain, '{Bluebird}', '{bluebird}') RETURNING id
+    VALUES (:user, :domain, '{{Bluebird}}', '{{bluebird}}') RETURNING id
+), found AS (
+    INSERT INTO brand_findings (alert_id, target, found_at, said_at)
+    SELECT id, '{ADVERTISER}', now(), now() FROM alert
+), quoted AS (
+    INSERT INTO brand_ads
+        (alert_id, advertiser_id, creative_id, word, quote, from_picture, found_at, is_new)
+    SELECT id, advertiser_id, creative_id, 'Bluebird', 'Bluebird Parkas', false, now(), false
+    FROM alert, ads WHERE ads.domain = :domain AND advertiser_id = '{ADVERTISER}' LIMIT 3
 )
 INSERT INTO brand_findings (alert_id, target, named, found_at)
 SELECT id, 'bluebird.example', 'Bluebird', now() FROM alert
-"""
+"""  # noqa: S608 -- our own ID
 _LINK = "INSERT INTO password_links VALUES (:hash, :user, now() + interval '1 hour')"
 
 DOWNLOAD = ROUTES["domains.download"]

@@ -127,7 +127,7 @@ def test_what_is_missing_can_be_read_first(site, postgres, download):
     content.walked(*map(text_ad, range(1, 12)))
     content.walked(text_ad(11), text_ad(12), domain=ADVERTISER)
     assert re.findall('href="([^"]*evidence[^"]*)"', ada.get(PAGE).text) == [f"{page}.zip", page]
-    assert "Read 12 ads" in ada.get(page).text
+    assert "Words or pictures are missing for 12 ads" in ada.get(page).text
 
     send(ada, page, what="ads")
     assert "12 ads are waiting" in ada.get(page).text
@@ -135,9 +135,9 @@ def test_what_is_missing_can_be_read_first(site, postgres, download):
     assert [row["preview"] for row in rows_in(download())] == ["read"] * 12
 
     send(ada, page, what="countries")
-    assert "Look up 2 ads" in ada.get(page).text
-    assert "10 of your requests are still" in send(ada, page, what="countries").text
-    assert len(content.queued("details")) == 10
+    send(ada, page)
+    assert "Complete the evidence</button>" not in ada.get(page).text
+    assert [job["pool"] for job in content.queued("countries")] == ["bulk"]
 
 
 def test_the_command_writes_what_unzip_and_sha256sum_accept(postgres, commands, tmp_path):

@@ -203,7 +203,7 @@ def test_a_marked_domain_leads_to_its_advertiser_whose_pictures_are_not_kept_yet
     page = html.fromstring(ada.get(f"{PAGE}?review=other").text)
     assert page.xpath(f"//a[@href='{payer}']/bdi/text()") == ["Harbor"]
     assert "only if the advertiser is marked too" in page.text_content()
-    assert "under “Who pays”" in ada.get(f"{payer}/evidence").text
+    assert "unless you mark it" in ada.get(f"{payer}/evidence").text
 
 
 def test_suggested_names_are_checked_until_they_are_cleared(product, ada):
