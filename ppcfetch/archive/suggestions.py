@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass
 
-LIMIT = 40
-"""How many advertisers, and how many domains, are requested. Larger limits are unproven."""
+LIMIT = 200
+"""How many advertisers, and how many domains, are requested. The archive has given 174."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,7 +19,7 @@ class SuggestedAdvertiser:
 
 @dataclass(frozen=True, slots=True)
 class Suggestions:
-    """Advertisers and domains whose names contain a text. Nothing links the two lists."""
+    """Advertisers and domains whose names match a text. Nothing links the two lists."""
 
     advertisers: tuple[SuggestedAdvertiser, ...] = ()
     domains: tuple[str, ...] = ()

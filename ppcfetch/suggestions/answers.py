@@ -1,8 +1,9 @@
 """The kept answers to searches by name, and how far a person's search is."""
 
+import re
 import unicodedata
-from collections.abc import Collection, Iterable
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass, replace
 from datetime import datetime
 from enum import StrEnum
 from typing import Any
@@ -20,6 +21,8 @@ from ppcfetch.queue.postgres.pauses import read_pause
 from ppcfetch.words import _, roughly
 
 MIN_LENGTH, MAX_LENGTH = 2, 100
+DISTINCTIVE = 6
+"""Letters from which the first word of a name is worth a search of its own."""
 FRESH_SECONDS = 86_400
 """How long an answer is given to everybody who asks, without another request."""
 
@@ -99,6 +102,18 @@ def checked_text(typed: str) -> str:
     return text
 
 
+def spellings(text: str) -> Sequence[str]:
+    """Return what to ask for a `search_text`. The archive finds no domain for one with spaces.
+
+    A distinctive first word also finds the name run together, or with another legal form.
+    """
+    words = re.findall(r"[^\W_]+", re.sub("['\u2019]", "", text))
+    if " " not in text or not words[1:]:
+        return [text]
+    broad = words[0] if len(words[0]) >= DISTINCTIVE else "".join(words)
+    return [text, "-".join(words), broad]
+
+
 def read_answers(connection: Connection, texts: Iterable[str]) -> dict[str, Answer]:
     """Return the kept answers by their `search_text`, whoever requested them."""
     return {
@@ -116,9 +131,33 @@ def read_answers(connection: Connection, texts: Iterable[str]) -> dict[str, Answ
 def read_search(connection: Connection, typed: str, user_id: int) -> NameSearch:
     """Return a person's search; what only others have requested looks as if nobody had.
 
-    Raises: InvalidName.
+    The answers to all its `spellings` are joined, the closest first. Raises: InvalidName.
     """
-    text = checked_text(typed)
+    exact, *others = (_read_one(connection, one, user_id) for one in spellings(checked_text(typed)))
+    if exact.state is SearchState.NOT_REQUESTED:
+        return exact
+    searches = [exact, *others]
+    waiting = [one for one in searches if one.state is SearchState.WAITING]
+    failed = [one for one in searches if one.state is SearchState.FAILED]
+    first = [*waiting, *failed, exact][0]
+    answers = [one.answer for one in searches if one.answer]
+    is_fresh = all(one.is_fresh for one in searches)
+    answer = _joined(exact.text, answers) if answers else None
+    return replace(first, text=exact.text, answer=answer, is_fresh=is_fresh)
+
+
+def _joined(text: str, answers: Sequence[Answer]) -> Answer:
+    advertisers = {one.advertiser_id: one for answer in answers for one in answer.advertisers}
+    return Answer(
+        text=text,
+        read_at=min(answer.read_at for answer in answers),
+        advertisers=tuple(advertisers.values()),
+        domains=tuple(dict.fromkeys(one for answer in answers for one in answer.domains)),
+        truncated=any(answer.truncated for answer in answers),
+    )
+
+
+def _read_one(connection: Connection, text: str, user_id: int) -> NameSearch:
     values = {"text": text, "user": user_id, "fresh": FRESH_SECONDS}
     row = connection.execute(_SEARCH, values).one_or_none()
     if row is None:

@@ -12,13 +12,13 @@ from ppcfetch.queue.ports import Publisher
 from ppcfetch.queue.postgres.admission import admit
 from ppcfetch.queue.postgres.kinds import promote, put
 from ppcfetch.refresh.postgres.budget import keep_budget
-from ppcfetch.suggestions.answers import FRESH_SECONDS, checked_text, search_text
+from ppcfetch.suggestions.answers import FRESH_SECONDS, checked_text, search_text, spellings
 from ppcfetch.words import _
 
 SUGGESTIONS = "suggestions"
 """The kind of job. It knows its text by number, so that no log or page of jobs shows it."""
 SEARCHES_AT_ONCE = 5
-"""The most interactive searches that one person may have waiting."""
+"""With this many interactive requests waiting, a person's next search is refused."""
 
 _LOCK_TEXT = sql("""
 INSERT INTO suggestions (text) VALUES (:text)
@@ -52,7 +52,7 @@ _ONE_BY_ONE = sql("SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.sugge
 
 _IN_BULK = sql("""
 SELECT jobs.id FROM suggestions JOIN jobs ON jobs.id = job_id
-WHERE text = :text AND pool = 'bulk' AND state = 'queued'
+WHERE text = ANY(CAST(:texts AS text[])) AND pool = 'bulk' AND state = 'queued' ORDER BY jobs.id
 """)
 
 _WAITING = sql("""
@@ -103,28 +103,31 @@ class SuggestionRequests:
         self._window = window
 
     def request(self, typed: str, user_id: int, *, pages_per_day: int | None) -> None:
-        """Have the archive asked now, unless it is being asked or was within the last day.
+        """Have the archive asked now for each spelling that is not under way or a day old at most.
 
         Raises: InvalidName, BudgetUsed; NotAllowedNow if the person has too many searches waiting.
         """
-        text, requester = checked_text(typed), _requester(user_id)
+        texts, requester = sorted(spellings(checked_text(typed))), _requester(user_id)
         with translated(), self._engine.begin() as connection:
             connection.execute(_ONE_BY_ONE, {"user": user_id})
-            promoted = connection.scalars(_IN_BULK, {"text": text}).all()
+            waiting = count_waiting(connection, user_id, Pool.INTERACTIVE)
+            promoted = connection.scalars(_IN_BULK, {"texts": texts}).all()
             for job_id in promoted:
                 promote(connection, job_id, requester)
-            is_new = request_suggestions(
-                connection,
-                text,
-                user_id=user_id,
-                pool=Pool.INTERACTIVE,
-                pages_per_day=pages_per_day,
-            )
+            is_new = False
+            for text in texts:
+                is_new |= request_suggestions(
+                    connection,
+                    text,
+                    user_id=user_id,
+                    pool=Pool.INTERACTIVE,
+                    pages_per_day=None if is_new else pages_per_day,
+                )
             if not is_new and not promoted:
                 return
-            if count_waiting(connection, user_id, Pool.INTERACTIVE) > SEARCHES_AT_ONCE:
+            if waiting >= SEARCHES_AT_ONCE:
                 sentence = _("{} of your searches are waiting for the archive. Please try later.")
-                raise NotAllowedNow(sentence.format(SEARCHES_AT_ONCE))
+                raise NotAllowedNow(sentence.format(waiting))
         try:
             self._publisher.publish(admit(self._engine, self._window, promoted))
         except Unavailable as error:  # The next sweep publishes it.

@@ -1,6 +1,6 @@
 """Asking the archive by name, as a section of the search page."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
 from zlib import crc32
@@ -13,6 +13,7 @@ from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.catalogue.titles import short_id
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domain_name import DomainName
+from ppcfetch.folding import fold
 from ppcfetch.suggestions.answers import (
     InvalidName,
     NameSearch,
@@ -45,11 +46,14 @@ class Section:
     advertisers: tuple[Row, ...] = ()
     domains: tuple[Row, ...] = ()
     limit: int = LIMIT
+    in_sight: int = 15
+    """Rows of a list that are shown at first."""
 
     @property
     def version(self) -> str:
         """Changes whenever a waiting page has something else to say."""
-        return str(crc32(f"{self.search.state} {self.search.reason}".encode()))
+        found = len(self.advertisers) + len(self.domains)
+        return str(crc32(f"{self.search.state} {self.search.reason} {found}".encode()))
 
 
 def section_for(words: SearchWords) -> Section | None:
@@ -85,12 +89,22 @@ def _section(typed: str) -> Section:
         return Section(search)
     ids = [one.advertiser_id for one in answer.advertisers]
     checked = read(read_checked, [*ids, *answer.domains])
-    largest = sorted(answer.advertisers, key=lambda one: -(one.ads_max or 0))
+    words = fold(search.text).split()
+    largest = sorted(
+        answer.advertisers, key=lambda one: (_lacking(words, one.name), -(one.ads_max or 0))
+    )
+    domains = sorted(answer.domains, key=lambda one: _lacking(words, DomainName(one).unicode))
     return Section(
         search,
         tuple(_advertiser_row(one, checked) for one in largest),
-        tuple(Row(one, DomainName(one).unicode, "", checked.get(one)) for one in answer.domains),
+        tuple(Row(one, DomainName(one).unicode, "", checked.get(one)) for one in domains),
     )
+
+
+def _lacking(words: Sequence[str], name: str | None) -> int:
+    """Return how many of the words that were typed a suggestion lacks."""
+    folded = fold(name or "")
+    return sum(word not in folded for word in words)
 
 
 def _advertiser_row(one: SuggestedAdvertiser, checked: Mapping[str, int]) -> Row:

@@ -61,11 +61,16 @@ def search() -> str | Answer:
     try:
         domain = parse_target(typed)
     except InvalidDomain as invalid:
-        why = str(invalid)
+        why = _why_no_domain(typed, invalid)
     if domain and catalogue.read(meant_instead, domain) is None:
         return redirect(url_for("domains.show", domain=domain.name), HTTPStatus.SEE_OTHER)
     results = _look_up(typed)
     return _page(results, check=domain or _company(results), why=why)
+
+
+def _why_no_domain(typed: str, invalid: InvalidDomain) -> str:
+    """Return what is wrong with a domain. Several words are a name, and nothing is wrong."""
+    return "" if len(typed.split()) > 1 else str(invalid)
 
 
 def _look_up(typed: str) -> Results:
@@ -96,7 +101,7 @@ def _open_domain(typed: str) -> str | Answer:
         domain = parse_target(typed)
     except InvalidDomain as invalid:
         results = Results(SearchWords.parse(plain(typed, MAX_TYPED)))
-        return _page(results, check=None, why=str(invalid))
+        return _page(results, check=None, why=_why_no_domain(typed, invalid))
     return redirect(url_for("domains.show", domain=domain.name), HTTPStatus.SEE_OTHER)
 
 

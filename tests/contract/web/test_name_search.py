@@ -10,6 +10,7 @@ from fixtures.emulator.behaviour import Behaviour
 from fixtures.emulator.calls import QUESTIONS
 from ppcfetch.accounts.tokens import token_hash
 from ppcfetch.accounts.users import EmailAddress
+from ppcfetch.archive.suggestions import LIMIT
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.refresh.postgres.budget import checks_left
 from ppcfetch.suggestions.request import SEARCHES_AT_ONCE, request_suggestions
@@ -71,6 +72,22 @@ def test_search_offers_the_archive_and_each_suggestion_can_be_checked(site, work
     assert ada.get(PAGE).text.count(" ads stored") == 2
 
 
+@pytest.mark.parametrize("name", ["Halfmoon Boots", "HALFMOON Boots Ltd.", "Half Moon"])
+def test_the_name_of_a_company_leads_to_its_domain(site, worker, name):
+    ada = site.signed_in()
+    for browser in (ada, site.visitor(), site.variant(public=False).visitor()):
+        assert "valid domain" not in browser.get("/search", query_string={"q": name}).text
+
+    address = ask(ada, name).location
+    assert len(pools(site)) == 3
+    worker.finish()
+
+    page = ada.get(address).text
+    assert 'action="/domains/halfmoon-boots.example/refresh"' in page
+    assert "Halfmoon Boot Company" in page
+    assert "Ask again" not in page
+
+
 def test_an_answer_is_shared_but_shown_only_to_those_who_asked(site, worker):
     bob = site.signed_in(BOB)
     ask(site.signed_in())
@@ -118,7 +135,7 @@ def test_a_search_costs_a_page_and_a_kept_answer_nothing(site, worker):
 def test_only_a_few_searches_of_a_person_wait(site):
     ada = site.signed_in()
 
-    answers = [ask(ada, f"name {number}") for number in range(SEARCHES_AT_ONCE + 1)]
+    answers = [ask(ada, f"name{number}") for number in range(SEARCHES_AT_ONCE + 1)]
 
     assert "of your searches are waiting" in answers[-1].text
     assert len(pools(site)) == SEARCHES_AT_ONCE
@@ -162,7 +179,7 @@ def test_a_failure_is_shown_beside_the_older_answer(site, worker, fault, sentenc
 
 
 def test_names_stay_text_and_a_cut_list_says_so(site, worker):
-    for number in range(41):
+    for number in range(LIMIT + 1):
         new = NewAd(domain="x.example", advertiser=f'"><img src=wren{number}>', headline="Hats")
         worker.emulator.calls.archive.add(new)
     ada = site.signed_in()
