@@ -246,7 +246,8 @@ def explain(it: Situation) -> Explanation:
             return Explanation(
                 job, "dead", job.finished_at, tuple(why), f"nothing, unless you {retry}"
             )
-    return Explanation(job, f"ended as {job.state}", job.finished_at, (), "nothing: it has ended")
+    place = "finished" if job.state is JobState.DONE else "cancelled before it had finished"
+    return Explanation(job, place, job.finished_at, (), "nothing: it has ended")
 
 
 def _queued(it: Situation) -> Explanation:
@@ -389,13 +390,11 @@ def _place(it: Situation) -> str:
         return "unknown: Redis does not answer"
     message = it.message
     if message is None:
-        return "not in a stream"
+        return "not yet offered to the workers"
     if message.consumer is None:
-        return f"waiting in the stream of {message.pool} (message {message.message_id})"
-    return (
-        f"{message.consumer} holds message {message.message_id} of {message.pool}, idle for"
-        f" {duration(message.idle)}, delivered {message.deliveries} times"
-    )
+        return f"waiting for a worker of the pool {message.pool}"
+    again = f", handed out {message.deliveries} times" if message.deliveries > 1 else ""
+    return f"with the worker {message.consumer}, last heard of {duration(message.idle)} ago{again}"
 
 
 def moment(at: datetime) -> str:

@@ -15,6 +15,7 @@ from ppcfetch.operations.doctor import Condition
 from ppcfetch.operations.status import MAX_COUNTED
 from ppcfetch.pool import Pool
 from ppcfetch.words import _, plural
+from web.http.visitor import site
 from web.ops.requests import commands, console
 from web.ops.responses import page, sentence
 
@@ -50,7 +51,16 @@ def show_overview() -> Response:
         backlog=describe(overview.backlog),
         entries=commands().catalogue.read(read_audit_log, RECENT_ACTIONS),
         most=MAX_COUNTED,
+        switched_off=list(_switched_off()),
     )
+
+
+def _switched_off() -> Iterator[tuple[str, str]]:
+    """Yield what users may expect but the settings rule out, and the setting to change."""
+    if not site().sends_mail:
+        yield _("E-mail is off: no notification or password link is mailed."), "PPCFETCH_MAIL_URL"
+    if site().schedule_every is None:
+        yield _("Watched domains are not checked automatically."), "PPCFETCH_SCHEDULE_HOURS"
 
 
 def _concerns(overview: Overview) -> Iterator[Concern]:

@@ -28,7 +28,7 @@ def test_a_waiting_job_says_how_many_come_first(commands: Commands) -> None:
 
     found = explained(commands, second)
 
-    assert found["place"].startswith("waiting in the stream of interactive")
+    assert found["place"].startswith("waiting for a worker of the pool interactive")
     assert (found["state"], found["why"]) == ("queued", ["jobs ahead of it: 1"])
     assert found["since"]
 

@@ -16,12 +16,14 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.sweep import note_worker
 from ppcfetch.queue.redis.consumers import ensure_group, take_name
 from ppcfetch.redis.keys import GROUP, Keys
+from ppcfetch.verdicts import Verdict
 from tests.support.jobs import store_jobs
 from tests.support.site import (
     ADA,
     ADDRESS,
     ADVERTISER,
     BOB,
+    DOMAIN,
     NAME,
     NOW,
     OPERATOR,
@@ -286,3 +288,18 @@ def test_bad_input_is_refused_and_changes_nothing(site, operator):
     assert "not a valid" in submit(operator, "/ops/people", email="eve")
     assert "Invalid request" in submit(operator, f"/ops/people/{ADA.id}", change="delete user")
     assert audited(site) == []
+
+
+def test_the_overview_names_verdicts_in_words_and_says_what_is_off(site):
+    site.services.verdicts.set(DOMAIN, ADVERTISER, Verdict.OTHER, ADA.id)
+    site.services.verdicts.remove(DOMAIN, ADVERTISER, ADA.id)
+    [(name,)] = site.run("SELECT name FROM advertisers WHERE advertiser_id = :id", id=ADVERTISER)
+
+    off = site.variant(sends_mail=False, schedule_every=None).signed_in(OPERATOR).get("/ops").text
+    on = site.variant(sends_mail=True, schedule_every=timedelta(1)).signed_in(OPERATOR).get("/ops")
+
+    assert f"Set verdict: {DOMAIN}" in off
+    assert f"{name} (" in off
+    assert f"Somebody else, set by {ADA.email}" in off
+    for setting in ("PPCFETCH_MAIL_URL", "PPCFETCH_SCHEDULE_HOURS"):
+        assert (setting in off, setting in on.text) == (True, False)

@@ -163,9 +163,9 @@ def test_a_job_that_has_ended_says_how(
     ("changes", "place"),
     [
         ({"workers": None}, "unknown: Redis does not answer"),
-        ({}, "not in a stream"),
-        ({"message": WAITING}, "waiting in the stream of bulk (message 7-0)"),
-        ({"message": RECEIVED}, "bulk.1 holds message 7-0 of bulk, idle for 20 s"),
+        ({}, "not yet offered to the workers"),
+        ({"message": WAITING}, "waiting for a worker of the pool bulk"),
+        ({"message": RECEIVED}, "with the worker bulk.1, last heard of 20 s ago"),
     ],
 )
 def test_the_place_is_where_its_message_is(changes: dict[str, Any], place: str) -> None:
