@@ -12,6 +12,7 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.targets import is_domain_sql
+from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import own_verdict_sql
 from ppcfetch.words import plain
 
@@ -22,13 +23,15 @@ MAX_PAYERS = 50
 
 _ALERT = text("SELECT id, words FROM brand_alerts WHERE user_id = :user AND domain = :brand")
 
+_ITS_OWN = f"""(target = :target OR target IN (
+    SELECT paying.domain FROM domain_advertisers paying
+    WHERE advertiser_id = :target AND {is_domain_sql("paying.domain")}
+))"""
+"""Whether a finding is the suspect, or a domain that it pays for."""
+
 _FINDINGS = text(f"""
 SELECT target, name, named, review FROM ({FINDINGS}) finding
-WHERE alert_id = :alert AND (target = :target OR target IN (
-    SELECT domain FROM domain_advertisers
-    WHERE advertiser_id = :target AND {is_domain_sql("domain")}
-))
-ORDER BY target
+WHERE alert_id = :alert AND {_ITS_OWN} ORDER BY target
 """)
 
 _ADVERTISER = text(f"""
@@ -73,6 +76,17 @@ SELECT advertiser_id, name, ads FROM domain_advertisers LEFT JOIN advertisers US
 WHERE domain = :target ORDER BY ads DESC, advertiser_id LIMIT {MAX_PAYERS}
 """)
 
+_STANDINGS = text(f"""
+SELECT domain, {own_verdict_sql("alert.domain", ":target", ":user")} AS verdict, found.*
+FROM brand_alerts alert CROSS JOIN LATERAL (
+    SELECT count(*) > 0 AS has_case,
+        bool_or(target = :target AND review = 'unrelated') IS true AS is_unrelated
+    FROM brand_findings
+    WHERE alert_id = alert.id AND (said_at IS NOT NULL OR named IS NOT NULL) AND {_ITS_OWN}
+) found
+WHERE user_id = :user ORDER BY domain
+""")
+
 _SUSPECT = {Review.UNKNOWN, Review.OTHER}
 
 
@@ -110,6 +124,30 @@ class Exhibit:
     stored: StoredAd
     quote: Quote | None
     """What it said when it was found; None if it only leads to a look-alike."""
+
+
+@dataclass(frozen=True, slots=True)
+class Standing:
+    """How an advertiser stands with one of a person's alerts."""
+
+    domain: DomainName
+    verdict: Verdict | None
+    """The person's own."""
+    has_case: bool
+    is_unrelated: bool
+
+
+def read_standings(connection: Connection, user_id: int, advertiser_id: str) -> Sequence[Standing]:
+    """Return how an advertiser stands with each alert of a person."""
+    return [
+        Standing(
+            domain=DomainName(row.domain),
+            verdict=Verdict(row.verdict) if row.verdict else None,
+            has_case=row.has_case,
+            is_unrelated=row.is_unrelated and not row.verdict,
+        )
+        for row in connection.execute(_STANDINGS, {"user": user_id, "target": advertiser_id})
+    ]
 
 
 def read_case(connection: Connection, user_id: int, brand: DomainName, suspect: DomainName) -> Case:

@@ -14,7 +14,7 @@ _UNSPACED_SCRIPTS = ("THAI", "LAO", "MYANMAR", "KHMER", "CJK", "HIRAGANA", "KATA
 
 def find_brand(text: str, words: Sequence[str]) -> Iterator[tuple[str, bool]]:
     """Yield the parts of a text, each with whether it is a brand word or a domain with one."""
-    spans = [span for word in words for span in _spans(text, word)]
+    spans = [span for word in words if says(text, word) for span in _spans(text, word)]
     for address in _ADDRESS.finditer(text):
         domain = domain_in(address[0])
         if domain and any(is_named(domain, word) for word in words):

@@ -221,6 +221,13 @@ ROUTES: Mapping[str, Route] = {
         f"{AD}/preview", "ad_content", "jobs", "preview_backlog", "revisions"
     ),
     "pages.request_details": private(f"{AD}/details", "jobs"),
+    "pages.mark_advertiser": private(
+        f"/advertisers/{ADVERTISER}/verdicts",
+        "audit",
+        "verdicts",
+        domain=str(DOMAIN),
+        verdict="own",
+    ),
     "pages.name_search": Route("/search/archive?q=blue", is_private=True),
     "pages.request_name_search": private(
         "/search/archive", "jobs", "suggestion_requests", "suggestions", q="blue"

@@ -67,7 +67,7 @@ def _named_domains(page: DomainPage) -> Figure:
         _("Domains in active ads"),
         number(named.active if named.count else None),
         _("as far as they were read"),
-        "#named" if named.count else None,
+        "#domains" if named.count else None,
     )
 
 

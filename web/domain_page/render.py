@@ -122,7 +122,9 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
 
     payers = tuple(in_place(page.payers, kept("payers"), lambda one: [one.advertiser_id]))
     newest = tuple(in_place(page.newest, kept("newest"), lambda one: one.ids))
-    named = tuple(in_place(page.named.rows, kept("named"), lambda one: [one.domain.name]))
+    paid = page.advertiser and paid_domains(page.advertiser.advertiser_id, page.named.rows)
+    by_size = tuple(paid.rows if paid else ())
+    domains = tuple(in_place(by_size, kept("named"), lambda one: [one.domain.name]))
     if is_update:
         wordings = wordings_of(page, selection, kept("wordings"))
         cards = cards_of(page, selection, kept("ads"))
@@ -136,7 +138,7 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
     facets = facets_of(page, selection)
     return render_template(
         "advertiser.html" if page.domain.advertiser_id else "domain.html",
-        paid=paid_domains(page.advertiser.advertiser_id) if page.advertiser else None,
+        paid=paid and replace(paid, rows=domains),
         page=page,
         title=page.title,
         searched=page.domain.unicode,
@@ -148,14 +150,13 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         story=story_of(replace(page, newest=newest), selection),
         figures=figures_of(page, selection),
         payers=payer_rows(replace(page, payers=payers), selection, user_id),
-        named_rows=named,
         verdicts=VERDICTS,
         twins=twins_among(page.payers),
         wordings=wordings,
         cards=cards,
         is_sorted=wordings.is_sorted
         and cards.is_sorted
-        and (payers, named) == (page.payers, page.named.rows),
+        and (payers, domains) == (page.payers, by_size),
         reading_form=form,
         has_unread=any(map(is_missing, faces)),
         heading=heading_of(page, selection),

@@ -149,6 +149,7 @@ SIGNED_IN = frozenset(
         "pages.name_search",
         "pages.request_details",
         "pages.request_name_search",
+        "pages.mark_advertiser",
         "pages.request_preview",
         "reports.compose",
         "reports.preview",

@@ -100,6 +100,7 @@ ROUTES = (
     ("passwords.send", "5 per hour", account_in_form),
     ("passwords.set_new", "20 per minute;100 per hour", visitor_network),
     ("domains.refresh", "60 per minute;600 per hour", user_or_network),
+    ("pages.mark_advertiser", "60 per minute", user_or_network),
     ("domains.judge", "60 per minute", user_or_network),
     ("domains.look_up_placements", "30 per minute", user_or_network),
     ("domains.read_previews", "60 per minute", user_or_network),

@@ -48,5 +48,8 @@ blueprint.add_url_rule(
     "/ads/<advertiser_id>/<creative_id>/details", view_func=ad.request_details, methods=["POST"]
 )
 blueprint.add_url_rule(
+    "/advertisers/<advertiser_id>/verdicts", view_func=advertiser.mark_advertiser, methods=["POST"]
+)
+blueprint.add_url_rule(
     "/search/archive", view_func=name_search.request_name_search, methods=["POST"]
 )

@@ -2,15 +2,20 @@
 
 from http import HTTPStatus
 
-from flask import abort, make_response, redirect, request, url_for
+from flask import abort, g, make_response, redirect, request, url_for
+from werkzeug.wrappers import Response
 
 from ppcfetch.days import archive_today
+from ppcfetch.domain_name import DomainName
 from ppcfetch.targets import parse_advertiser
+from ppcfetch.verdicts import Verdict
+from ppcfetch.words import _
 from web.domain_page.paid_domains import ANY_NUMBER, CARDS, SHARED_WORDS, sentence_of, shared_words
 from web.domain_page.render import render_page
-from web.domain_page.selection import selection_from
+from web.domain_page.selection import one_of, selection_from
+from web.http.notes import Note, leave_note
 from web.http.return_path import with_query
-from web.http.visitor import services
+from web.http.visitor import require_user, services
 
 __all__ = ["ANY_NUMBER", "CARDS", "SHARED_WORDS", "advertiser", "sentence_of", "shared_words"]
 
@@ -26,3 +31,15 @@ def advertiser(advertiser_id: str) -> str:
     if state.is_unknown_advertiser or not (state.known or state.advertiser):
         abort(make_response(html, HTTPStatus.NOT_FOUND))
     return html.decode()
+
+
+def mark_advertiser(advertiser_id: str) -> Response:
+    """Store whose account a known advertiser is for a domain, or forget what the person said."""
+    known = services().catalogue.advertiser(parse_advertiser(advertiser_id).name).advertiser_id
+    g.back = url_for("pages.advertiser", advertiser_id=known)
+    domain = DomainName.parse(request.form.get("domain", ""))
+    verdict = one_of(Verdict, request.form.get("verdict"))
+    services().verdicts.change(domain, known, verdict, require_user().id)
+    response = redirect(g.back, HTTPStatus.SEE_OTHER)
+    leave_note(response, Note(_("Saved.")))
+    return response

@@ -130,3 +130,26 @@ def test_a_look_alike_and_its_payer_are_one_case(site, worker):
     send(ada, f"{case}/review", case, review="unrelated")
     assert html.fromstring(ada.get(case).text).get_element_by_id("review").text == "Unrelated"
     assert site.run("SELECT FROM verdicts WHERE domain = 'wrenfield.example'") == []
+
+
+def test_an_advertiser_has_one_table_of_domains_and_is_marked_there(site, worker, case):
+    ada, page = site.signed_in(), f"/advertisers/{case.rpartition('/')[2]}"
+    worker.emulator.calls.archive.add(
+        NewAd(domain="fern.example", advertiser="Moss Resale", headline="Socks")
+    )
+    site.run("UPDATE domains SET checked_at = NULL, walked_at = NULL, attempted_at = NULL")
+    send(ada, f"{page}/refresh", "/account")
+    worker.finish()
+
+    for domain, verdict in (("fern.example", "partner"), ("wrenfield.example", "other")):
+        send(ada, f"{page}/verdicts", page, domain=domain, verdict=verdict)
+
+    [section] = html.fromstring(ada.get(page).text).xpath("//section[@aria-labelledby='domains']")
+    cells = [[" ".join(one.text_content().split()) for one in row] for row in section.iter("tr")]
+    assert [(row[0], row[1], row[4]) for row in cells[1:]] == [
+        ("moss.example", "Not reviewed", "5"),
+        ("fern.example named in the ads", "Partner", "1"),
+    ]
+    assert section.xpath("p/a/@href") == [case]
+    assert "its pictures are kept" in ada.get(case).text
+    assert "Partner</td>" not in site.signed_in(BOB).get(page).text
