@@ -134,7 +134,7 @@ ROUTES: Mapping[str, Route] = {
     "brands.review": private(
         f"{BRAND}/reviews", "brand_findings", finding="bluebird.example", review="unrelated"
     ),
-    "brands.delete": private(f"{BRAND}/delete", "brand_alerts", "brand_findings"),
+    "brands.delete": private(f"{BRAND}/delete", "brand_ads", "brand_alerts", "brand_findings"),
     "cases.complete": private(f"{CASE}/evidence", "jobs", what="countries"),
     "cases.download": Route(f"{CASE}/evidence.zip", is_private=True),
     "cases.review": private(f"{CASE}/review", "brand_findings", review="unrelated"),
@@ -166,7 +166,7 @@ ROUTES: Mapping[str, Route] = {
     "own_account.delete": private(
         "/account/delete",
         *("api_keys", "followers", "list_domains", "lists", "sessions", "subscriptions"),
-        *("brand_alerts", "brand_findings", "reports", "users", "visits", "watches"),
+        *("brand_ads", "brand_alerts", "brand_findings", "reports", "users", "visits", "watches"),
         current=PASSWORD,
     ),
     "own_account.delete_key": private("/account/keys/1000/delete", "api_keys"),

@@ -16,8 +16,8 @@ _VERDICT = re.compile(r"(AR[0-9]+): (own|partner|other)(, set by user [0-9]+)?(.
 """The reason that is stored with a change of a verdict."""
 
 _ENTRIES = text("""
-SELECT entry.id, at, coalesce(actor.email, who), action, coalesce(person.email, target), reason,
-    advertisers.name, author.email AS author
+SELECT entry.id, at, coalesce(actor.email, who) AS who, action,
+    coalesce(person.email, target) AS target, reason, advertisers.name, author.email AS author
 FROM (
     SELECT * FROM audit
     WHERE id < :before AND CAST(:action AS text) IN ('', action) ORDER BY id DESC LIMIT :count
@@ -53,7 +53,7 @@ def read_audit_log(
 
 def _line(row: Row[Any]) -> LogLine:
     """Return an entry, with a verdict in the words of the site."""
-    line = LogLine(*row[:6])
+    line = LogLine(row.id, row.at, row.who, row.action, row.target, row.reason)
     kind, _space, domain = line.target.partition(" ")
     found = _VERDICT.fullmatch(line.reason or "")
     if kind != "verdicts" or found is None:

@@ -291,9 +291,10 @@ def test_bad_input_is_refused_and_changes_nothing(site, operator):
 
 
 def test_the_overview_names_verdicts_in_words_and_says_what_is_off(site):
-    site.services.verdicts.set(DOMAIN, ADVERTISER, Verdict.OTHER, ADA.id)
+    name = "Moss Resale"
+    site.run("INSERT INTO advertisers VALUES (:id, :name)", id=ADVERTISER, name=name)
+    site.services.verdicts.change(DOMAIN, ADVERTISER, Verdict.OTHER, ADA.id)
     site.services.verdicts.remove(DOMAIN, ADVERTISER, ADA.id)
-    [(name,)] = site.run("SELECT name FROM advertisers WHERE advertiser_id = :id", id=ADVERTISER)
 
     off = site.variant(sends_mail=False, schedule_every=None).signed_in(OPERATOR).get("/ops").text
     on = site.variant(sends_mail=True, schedule_every=timedelta(1)).signed_in(OPERATOR).get("/ops")

@@ -165,7 +165,7 @@ def test_a_job_that_has_ended_says_how(
         ({"workers": None}, "unknown: Redis does not answer"),
         ({}, "not yet offered to the workers"),
         ({"message": WAITING}, "waiting for a worker of the pool bulk"),
-        ({"message": RECEIVED}, "with the worker bulk.1, last heard of 20 s ago"),
+        ({"message": RECEIVED}, "with the worker bulk.1, last heard of 20 seconds ago"),
     ],
 )
 def test_the_place_is_where_its_message_is(changes: dict[str, Any], place: str) -> None:
