@@ -1,7 +1,8 @@
-"""Folding words, so that ads and searches that mean the same are equal, and how far others differ.
+"""Folding words, so that wordings and names that are nearly the same are equal.
 
-Case, accents and widths do not count. Chinese, Japanese and Korean are written without spaces
-between words, so each of their characters counts as a word.
+This is coarser than `ppcfetch.comparing`, which finds words: every mark is dropped, since OCR often
+misreads them. Each Chinese, Japanese and Korean character counts as a word. Stored keys of wordings
+depend on these rules.
 """
 
 import re
@@ -9,12 +10,12 @@ import unicodedata
 from collections.abc import Iterator
 from functools import lru_cache
 
+from ppcfetch.comparing.index import words_of
+
 _LETTERS = str.maketrans({"ı": "i", "ł": "l", "ø": "o", "đ": "d", "æ": "ae", "œ": "oe", "ß": "ss"})  # noqa: RUF001 - letters on purpose
 _UNSPACED = re.compile(
     "([\u3040-\u30ff\u3400-\u4dbf\u4e00-\u9fff\uac00-\ud7af\uf900-\ufaff\U00020000-\U0003ffff])"
 )
-_PLACEHOLDER = re.compile(r"<[^<>]{1,80}>|\[[^\[\]]{1,80}\]")
-"""What Google fills in when it shows an ad, such as ``<Rating (Reviews)>`` or ``[Price]``."""
 _NOT_WORDS = re.compile(r"[\W_]+")
 _DIGITS = re.compile(r"[0-9]+")
 _ALIKE = str.maketrans({"l": "i", "o": "0"})
@@ -39,8 +40,8 @@ def folded_words(text: str) -> Iterator[tuple[str, int, int]]:
 
 
 def searchable(*texts: str | None) -> str:
-    """Return the folded words of an ad, without placeholders."""
-    return fold(" ".join(_PLACEHOLDER.sub(" ", text) for text in texts if text))
+    """Return the words of an ad as search has them, without placeholders."""
+    return " ".join(word for text in texts if text for word in words_of(text))
 
 
 @lru_cache(maxsize=10_000)

@@ -8,6 +8,7 @@ from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.brands.findings import FINDINGS, SUSPECT
 from ppcfetch.brands.matching import is_named, parts_of, says
+from ppcfetch.comparing.letters import readings
 from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
@@ -84,9 +85,19 @@ def searches_for(words: Sequence[str]) -> list[str]:
     spellings = (
         spelling
         for word in words
-        for spelling in (word, "".join(parts_of(word)), "-".join(parts_of(word)))
+        for spelling in (
+            word,
+            "".join(parts_of(word)),
+            "-".join(parts_of(word)),
+            _spelled_out(word),
+        )
     )
     return list(dict.fromkeys(map(search_text, spellings)))
+
+
+def _spelled_out(word: str) -> str:
+    """Return a word in one piece, with its umlauts and its & written out."""
+    return "".join(parts_of(readings(word.replace("&", " and "))[-1]))
 
 
 def plan_checks(connection: Connection, alert_id: int) -> None:

@@ -5,8 +5,8 @@ rows are read for each format, known and unknown dates apart, and then merged. S
 ads that it does not show. If an advertiser has few of the domain's ads, they are collected first;
 otherwise the same indexes find them quickly. So are the ads of a platform.
 
-A period limits one date through the index, and the other row by row. Its last page may therefore
-pass many ads that are over.
+A period limits one date through the index, and the other row by row. So a page ends at a *horizon*,
+the day on which it has passed enough ads, even if it is not full.
 """
 
 import base64
@@ -14,8 +14,8 @@ import binascii
 import json
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from dataclasses import dataclass, replace
+from datetime import UTC, date, datetime, timedelta
 from functools import partial
 from typing import Any
 
@@ -24,7 +24,7 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS, PREVIEWS
 from ppcfetch.archive.content import Source, Words
-from ppcfetch.catalogue.period import OVERLAPS
+from ppcfetch.catalogue.period import LOOKED_AT, OVERLAPS
 from ppcfetch.catalogue.views import (
     AdList,
     AdQuery,
@@ -34,6 +34,7 @@ from ppcfetch.catalogue.views import (
     StoredAd,
     StoredPicture,
 )
+from ppcfetch.days import archive_day_sql, end_of, start_of
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
 
@@ -47,6 +48,7 @@ MAX_TOKEN_LENGTH = 400
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MICROSECOND = timedelta(microseconds=1)
 _ID = re.compile(r"[\x21-\x7e]{1,64}")
+_FIRST_ID = "!"
 _PARTS = 4
 
 
@@ -147,6 +149,20 @@ FROM domain_advertisers held JOIN domains USING (domain)
 WHERE domain = :domain AND advertiser_id = :advertiser
 """)
 
+# Of whole days, so that it is always within the span. A direction of -1 goes back in time.
+_HORIZON = text(f"""
+SELECT day FROM (
+    SELECT day, sum(sum(CASE WHEN :is_first THEN started ELSE ended END))
+        OVER (ORDER BY (day - date 'epoch') * :direction) AS passed
+    FROM ad_days
+    WHERE domain = :domain AND advertiser_id = :advertiser
+        AND day > {archive_day_sql("CAST(:since AS timestamptz)")}
+        AND day < {archive_day_sql("CAST(:until AS timestamptz)")}
+    GROUP BY day
+) days
+WHERE passed > :most ORDER BY passed, (day - date 'epoch') * :direction LIMIT 1
+""")  # noqa: S608 -- our own text
+
 _SIGHTINGS = text(f"""
 SELECT kept.*, advertisers.name, {CONTENT} FROM (
     SELECT * FROM ads WHERE advertiser_id = :advertiser AND creative_id = :creative
@@ -175,6 +191,16 @@ class PageToken:
         return base64.urlsafe_b64encode(raw).decode("ascii").rstrip("=")
 
 
+@dataclass(frozen=True, slots=True)
+class _Span:
+    """The part of an index that is read."""
+
+    since: datetime | None
+    """Not included."""
+    until: datetime | None
+    with_undated: bool
+
+
 def read_page_token(text: str | None, sort: AdSort) -> PageToken | None:
     """Return the token that a text stands for, or None if it is not one of this order."""
     if text is None or len(text) > MAX_TOKEN_LENGTH or not text.isascii():
@@ -186,29 +212,42 @@ def read_page_token(text: str | None, sort: AdSort) -> PageToken | None:
         return None
 
 
-def list_ads(connection: Connection, query: AdQuery, limit: int, *, few: int = FEW) -> AdList:
+def list_ads(
+    connection: Connection,
+    query: AdQuery,
+    limit: int,
+    *,
+    few: int = FEW,
+    looked_at: int = LOOKED_AT,
+) -> AdList:
     """Return one page of ads. An invalid page token is ignored.
 
-    The ads of an advertiser with at most `few` ads in the domain are collected first.
+    The ads of an advertiser with at most `few` ads in the domain are collected first. A page of a
+    period ends after about `looked_at` ads, so it may be short or empty although another follows.
     """
     collect = _is_rare(connection, query, few)
     read = partial(_read, connection, query, collect=collect, count=limit + 1)
     before = None if query.after else read_page_token(query.before, query.sort)
     if before is not None:
-        rows = read(_NEWER, before)
+        until = None if collect else _horizon(connection, query, before, looked_at, direction=1)
+        rows = read(_NEWER, before, span=_span(query, until=until))
         if len(rows) > limit:
             kept = rows[1:]
             return _list(kept, query.sort, newer=kept[0], older=kept[-1])
         # Less than a page is left before the token: return the whole first page.
     after = read_page_token(query.after, query.sort)
-    rows = read(_OLDER, after)
+    since = None if collect else _horizon(connection, query, after, looked_at, direction=-1)
+    rows = read(_OLDER, after, span=_span(query, since=since))
     kept = rows[:limit]
-    return _list(
+    found = _list(
         kept,
         query.sort,
         newer=kept[0] if kept and after is not None else None,
         older=kept[-1] if len(rows) > limit else None,
     )
+    if since is None or found.older:
+        return found
+    return replace(found, older=PageToken(query.sort, since, _FIRST_ID, _FIRST_ID).encoded())
 
 
 def newest_ads(
@@ -247,6 +286,43 @@ def one_ad(connection: Connection, advertiser_id: str, creative_id: str) -> Sequ
     return tuple(map(stored_ad, rows))
 
 
+def _span(query: AdQuery, *, since: datetime | None = None, until: datetime | None = None) -> _Span:
+    """Return where the ads of a query are in its order; `since` and `until` are horizons."""
+    bounds, period = query.bounds, query.period
+    if query.sort is AdSort.FIRST_SHOWN:
+        since = since or bounds.first_after
+        return _Span(since, until or period.end, with_undated=since is None)
+    since = since or bounds.last_after
+    latest = max(filter(None, [since, period.start and period.start - _MICROSECOND]), default=None)
+    return _Span(latest, until or bounds.last_until, with_undated=since is None)
+
+
+def _horizon(
+    connection: Connection, query: AdQuery, token: PageToken | None, most: int, *, direction: int
+) -> datetime | None:
+    """Return where a page has passed `most` ads, or None if it needs no such limit."""
+    is_first = query.sort is AdSort.FIRST_SHOWN
+    if query.platform or not (query.period.first if is_first else query.period.last):
+        return None
+    span, shown = _span(query), token and token.shown
+    if direction < 0 and token and not shown:
+        return None
+    since, until = (span.since, shown or span.until) if direction < 0 else (shown, span.until)
+    values = {
+        "domain": query.domain.name,
+        "advertiser": query.advertiser_id or "",
+        "is_first": is_first,
+        "since": since or "-infinity",
+        "until": until or "infinity",
+        "direction": direction,
+        "most": most,
+    }
+    day: date | None = connection.scalar(_HORIZON, values)
+    if day is None:
+        return None
+    return start_of(day) - _MICROSECOND if direction < 0 else end_of(day)
+
+
 def _read(
     connection: Connection,
     query: AdQuery,
@@ -255,17 +331,11 @@ def _read(
     *,
     collect: bool,
     count: int,
+    span: _Span | None = None,
     **more: object,
 ) -> Sequence[Row[Any]]:
-    bounds, period = query.bounds, query.period
-    if query.sort is AdSort.FIRST_SHOWN:
-        since, until = bounds.first_after, period.end or "infinity"
-        with_undated = since is None
-    else:
-        since, until = bounds.last_after, bounds.last_until or "infinity"
-        with_undated = since is None
-        if period.start and (since is None or since < period.start):
-            since = period.start - _MICROSECOND
+    span = span or _span(query)
+    period, until = query.period, span.until or "infinity"
     values = {
         "domain": query.domain.name,
         "advertiser": query.advertiser_id,
@@ -275,9 +345,9 @@ def _read(
         # Without a token everything follows; after one without a date, only ads without a date.
         "dated": token is None or token.shown is not None,
         "shown": until if token is None else token.shown or "-infinity",
-        "since": since or "-infinity",
+        "since": span.since or "-infinity",
         "until": until,
-        "with_undated": with_undated,
+        "with_undated": span.with_undated,
         "platform": query.platform,
         **period.values,
         "after": token.advertiser_id if token else "",

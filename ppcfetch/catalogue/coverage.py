@@ -6,21 +6,17 @@ ads that are only stored add nothing to the cost.
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from datetime import date, datetime
+from datetime import date
 
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMATS
 from ppcfetch.catalogue.figures import ALL_ADVERTISERS, AsOf, Shown, read_figures
-from ppcfetch.catalogue.period import OVERLAPS
+from ppcfetch.catalogue.period import LOOKED_AT, OVERLAPS
 from ppcfetch.catalogue.read_ads import FROM_CONTENT, conditions_of, format_codes
-from ppcfetch.catalogue.views import AdSort, DomainQuery
+from ppcfetch.catalogue.views import DomainQuery
 from ppcfetch.catalogue.words import describe_gaps
-from ppcfetch.days import start_of
-
-LOOKED_AT = 20_000
-"""Ads that a page goes through where neither counters nor an index can tell which ones match."""
 
 # No ad both starts after a period and ends before it.
 _IN_PERIOD = text("""
@@ -57,17 +53,6 @@ SELECT count(*) FILTER (WHERE CAST(:platform AS text) = ANY(platforms)) AS match
     count(*) AS known
 FROM {FROM_CONTENT} AND CAST(:platform AS text) = ANY(platforms || looked_up)
 """  # noqa: S608 -- our own text
-
-_HORIZON = text("""
-SELECT max(day) FROM (
-    SELECT day, sum(sum(CASE WHEN :is_first THEN started ELSE ended END))
-        OVER (ORDER BY day DESC) AS ads
-    FROM ad_days
-    WHERE domain = :domain AND advertiser_id = :advertiser AND day > '-infinity' AND day <= :until
-    GROUP BY day
-) days
-WHERE ads > :most
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,15 +113,6 @@ def count_undated(connection: Connection, query: DomainQuery) -> int:
     """Return for how many ads of a query's format and advertiser its period lacks a date."""
     values = {**_account(query), "formats": format_codes(query.format)}
     return connection.execute(_UNDATED, values).scalar_one() if query.period else 0
-
-
-def read_horizon(
-    connection: Connection, query: DomainQuery, sort: AdSort, until: date
-) -> datetime | None:
-    """Return the time at which a list has passed `LOOKED_AT` ads; None if it ends before."""
-    values = {"is_first": sort is AdSort.FIRST_SHOWN, "until": until, "most": LOOKED_AT}
-    last: date | None = connection.scalar(_HORIZON, {**_account(query), **values})
-    return start_of(last) if last else None
 
 
 def _account(query: DomainQuery) -> dict[str, str]:

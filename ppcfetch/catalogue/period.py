@@ -13,6 +13,9 @@ from ppcfetch.words import _, day
 _DAY = re.compile("[0-9]{4}-[0-9]{2}-[0-9]{2}")
 _QUOTED = 40
 
+LOOKED_AT = 20_000
+"""Ads that a page goes through where neither counters nor an index can tell which ones match."""
+
 OVERLAPS = """
 (last_shown < CAST(:period_start AS timestamptz)) IS NOT TRUE
     AND (first_shown > CAST(:period_end AS timestamptz)) IS NOT TRUE

@@ -9,9 +9,9 @@ from sqlalchemy import Connection
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.placements import PLATFORM_NAMES
-from ppcfetch.catalogue.ads import newest_ads, unread_or_young_ads
-from ppcfetch.catalogue.coverage import count_by_format, count_undated, read_horizon
-from ppcfetch.catalogue.figures import AsOf, Bounds, Shown, end_of, new_from, read_figures
+from ppcfetch.catalogue.ads import list_ads, newest_ads, unread_or_young_ads
+from ppcfetch.catalogue.coverage import count_by_format, count_undated
+from ppcfetch.catalogue.figures import AsOf, Shown, end_of, new_from, read_figures
 from ppcfetch.catalogue.payers import read_payers
 from ppcfetch.catalogue.read_ads import (
     MOST_DIFFERENT,
@@ -80,6 +80,10 @@ def _choice(
     if is_outlined and is_active and counters[Facet.SHOWN][Shown.ACTIVE] >= count:
         ads = recent = window.notable(page)
         is_whole = False
+    elif query.period:
+        recent = window.recent()
+        has_ads = is_undercounted or counters[Facet.SHOWN][query.shown]
+        ads, is_whole = window.in_period() if has_ads else ((), True)
     else:
         recent = window.recent()
         ads, is_whole = window.matching(recent)
@@ -227,8 +231,6 @@ class _Window:
 
     def matching(self, recent: tuple[StoredAd, ...]) -> tuple[tuple[StoredAd, ...], bool]:
         """Return ads in which those that match come first, and whether all of these are there."""
-        if self._query.period:
-            return self._in_period()
         shown, ads = self._query.shown, recent
         if self._query.on is None and shown is Shown.NEW:
             ads = self._newest(AdSort.FIRST_SHOWN)
@@ -238,22 +240,15 @@ class _Window:
             return ads, True
         return ads, self._query.on is None and shown not in self._as_of.kinds(ads[-1].ad)
 
-    def _in_period(self) -> tuple[tuple[StoredAd, ...], bool]:
+    def in_period(self) -> tuple[tuple[StoredAd, ...], bool]:
         """Return ads of the period from among a limited number, and whether there are no others."""
         asked, bounds = self._query, self._as_of.bounds(self._query.shown)
         sort = AdSort.natural(asked.shown, asked.period)
-        is_first = sort is AdSort.FIRST_SHOWN
-        until = asked.period.last if is_first else bounds.last_until and self._as_of.quiet
-        horizon = read_horizon(self._connection, asked, sort, until or date.max)
-        since = bounds.first_after if is_first else bounds.last_after or asked.period.start
-        is_cut = horizon is not None and (since is None or since < horizon)
-        if is_cut:
-            bounds = Bounds(horizon, horizon, bounds.last_until)
         query = AdQuery(
             asked.domain, asked.format, asked.advertiser_id, sort, bounds, period=asked.period
         )
-        ads = tuple(newest_ads(self._connection, query, self._count))
-        return ads, len(ads) < self._count and not is_cut
+        found = list_ads(self._connection, query, self._count)
+        return found.ads, found.older is None
 
     def _newest(self, sort: AdSort, *, until: date = date.max) -> tuple[StoredAd, ...]:
         query = AdQuery(self._query.domain, self._query.format, self._query.advertiser_id, sort)

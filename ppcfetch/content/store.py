@@ -12,9 +12,10 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Picture, Source, Words
 from ppcfetch.catalogue.views import ContentState
+from ppcfetch.comparing.index import vector_of
 from ppcfetch.content.window import DueAd, Priority, lock_advertisers
 from ppcfetch.domain_name import DomainName
-from ppcfetch.folding import searchable, wording_key
+from ppcfetch.folding import wording_key
 from ppcfetch.targets import domain_in
 
 MAX_EARLIER = 20
@@ -77,7 +78,7 @@ FOR UPDATE
 _STORE = text(f"""
 INSERT INTO ad_content (domain, advertiser_id, creative_id, {", ".join(_COLUMNS)}, search)
 VALUES (:domain, :advertiser_id, :creative_id, {", ".join(f":{name}" for name in _COLUMNS)},
-    to_tsvector('simple', :search))
+    CAST(:search AS tsvector))
 ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET
     {", ".join(f"{name} = excluded.{name}" for name in (*_COLUMNS, "search"))}
 """)  # noqa: S608 -- our own names
@@ -152,7 +153,7 @@ def derived(values: Mapping[str, Any]) -> dict[str, str | None]:
     texts = ("headline", "description", "business", "display_url", "call_to_action")
     return {
         "wording": wording_key(values["headline"], values["description"]),
-        "search": searchable(
+        "search": vector_of(
             *(values[name] for name in texts), *values["sitelinks"], values.get("picture_text")
         ),
     }

@@ -64,7 +64,7 @@ FOR UPDATE
 _STORE = text(f"""
 UPDATE ad_content SET source = :source, headline = :headline, description = :description,
     business = :business, display_url = :display_url, sitelinks = :sitelinks, wording = :wording,
-    search = to_tsvector('simple', :search), earlier = :earlier, picture_text = :picture_text,
+    search = CAST(:search AS tsvector), earlier = :earlier, picture_text = :picture_text,
     to_transcribe = false, transcribe_at = NULL, named_domain = :named_domain,
     read_by = :read_by, unread = :unread, {TRIED}
 WHERE {_KEY}

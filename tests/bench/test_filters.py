@@ -8,7 +8,7 @@ from ppcfetch.catalogue.ads import PageToken
 from ppcfetch.catalogue.views import AdSort
 from ppcfetch.days import archive_today, start_of
 from tests.bench.huge import HUGE, add_domain
-from tests.bench.test_pages import spent, times
+from tests.bench.test_pages import times
 from tests.support.site import open_test_site
 from web.domain_page.cache import PageCache
 
@@ -30,13 +30,16 @@ def uncached(site, address):
 def test_filtered_pages_over_two_million_ads_against_twenty_thousand(address, valkey_server):
     add_domain(address, MEDIUM, 20_000)
     month = f"from={ago(400)}&to={ago(370)}"
+    # No ad of these domains runs for longer than 300 days.
+    end = PageToken(AdSort.FIRST_SHOWN, start_of(ago(702)), "A", "C").encoded()
     views = {
         "a month a year ago": f"/domains/{{}}?{month}",
-        "since last week": f"/domains/{{}}?from={ago(7)}",
+        "the last half year, which has all ads that were read": f"/domains/{{}}?from={ago(182)}",
         "a period without ads": f"/domains/{{}}?from={ago(-30)}&to={ago(-60)}",
         "that month, and no longer active": f"/domains/{{}}?{month}&shown=earlier",
         "a platform": "/domains/{}?platform=youtube&shown=all",
         "the list of that month": f"/domains/{{}}/ads?{month}",
+        "behind the last ad of that list": f"/domains/{{}}/ads?{month}&after={end}",
         "the list of a platform": "/domains/{}/ads?platform=youtube",
         "the API for that month": f"/api/v1/domains/{{}}/ads?{month}",
     }
@@ -45,7 +48,3 @@ def test_filtered_pages_over_two_million_ads_against_twenty_thousand(address, va
             looks = (partial(uncached, site, view.format(one)) for one in (MEDIUM, HUGE))
             few, many = map(median, times(*looks))
             print(f"\nfilters, {name}: {many / few:.2f} times ({many:.0f} against {few:.0f} ms)")
-        # No ad of these domains runs for longer than 300 days.
-        end = PageToken(AdSort.FIRST_SHOWN, start_of(ago(702)), "A", "C").encoded()
-        last = spent(partial(uncached, site, f"/domains/{HUGE}/ads?{month}&after={end}"))
-        print(f"\nfilters, the last page of that list: {last:.0f} ms")

@@ -7,6 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ppcfetch.brands.matching import is_named, parse_words, says
+from ppcfetch.brands.suspects import searches_for
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 
@@ -61,12 +62,21 @@ def test_other_words_are_not_the_brand(word):
         ("Apple", "applestore my-apple", "pineapple"),
         ("UPS", "ups-parcel", "upscale groups"),
         ("Example", "example", "shop"),
+        ("Pike & Perch", "pikeandperch pike-und-perch mypikeperch", "pike-or-perch"),
+        ("Möwenhof", "moewenhof mowenhof-shop möwenhof", "mewenhof"),
+        ("T&O", "t-and-o", "trip-to-rome tando"),
     ],
 )
 def test_longer_words_may_be_run_together_in_a_domain(word, named, others):
     labels = f"{named} {others}".split()
     found = [one for one in labels if is_named(DomainName.parse(f"{one}.example"), word)]
     assert found == named.split()
+
+
+def test_the_archive_is_asked_as_domains_spell_a_word():
+    assert {"pikeandperch", "pikeperch", "moewenhof"} < {
+        *searches_for(["Pike & Perch", "Möwenhof"])
+    }
 
 
 def test_each_word_is_kept_once():

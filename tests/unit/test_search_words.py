@@ -18,7 +18,7 @@ from ppcfetch.folding import distance, fold, folded_words
         ('"free returns" boots', "'free' <-> 'returns' & 'boots':*"),
         ("„free returns“", "'free' <-> 'returns'"),
         ("boots -used", "'boots' & !('used')"),
-        ('boots -"last sizes"', "'boots' & !('last' <-> 'sizes')"),
+        ('boots -"last sizes"', "'boots' & !(('last' & 'sizes' | 'lastsizes':*))"),
         ("東京 広告", "'東' <-> '京' & '広' <-> '告'"),
         ("it's 50% off", "'it' <-> 's' & '50' & 'off':*"),
         ("' | & ! \\ :*", ""),
@@ -47,8 +47,9 @@ def test_filters_are_kept_apart_from_words() -> None:
 def test_whatever_is_typed_becomes_a_search_without_strange_signs(typed: str) -> None:
     words = SearchWords.parse(typed)
 
-    rest = words.expression.replace("<->", "").translate(dict.fromkeys(map(ord, "'&!():* ")))
-    assert rest == "".join(letter for letter in rest if letter.isalnum())
+    for query in (words.expression, words.wanted_words, words.unwanted_words):
+        rest = query.replace("<->", "").translate(dict.fromkeys(map(ord, "'&|!():* ")))
+        assert all(letter.isalnum() or not letter.isascii() for letter in rest)
 
 
 @pytest.mark.parametrize(
@@ -59,6 +60,9 @@ def test_whatever_is_typed_becomes_a_search_without_strange_signs(typed: str) ->
         ("広告", "東京の広告と広場", ["広告"]),
         ("-free returns", "free returns", ["returns"]),
         ("½", "1/2 price", ["1/2"]),
+        ("moewenhof", "Der Mo\u0308wenhof™ lädt ein", ["Mo\u0308wenhof"]),
+        ("copper kettle", "Buy CopperKettle", ["CopperKettle"]),
+        ("ガスト", "ｶﾞｽﾄで", ["ｶﾞｽﾄ"]),
     ],
 )
 def test_found_words_are_marked(typed: str, text: str, marked: list[str]) -> None:

@@ -90,6 +90,12 @@ def gaps_of(page: DomainPage, selection: Selection) -> Sequence[str]:
     return describe_gaps(page.choice.undated, platform=platform, country=country)
 
 
+def has_unknown_placement(page: DomainPage, selection: Selection) -> bool:
+    """Return whether a platform or a country is chosen that is not known for all ads."""
+    facets = (Facet.PLATFORM, Facet.COUNTRY)
+    return any(getattr(selection.query, facet.value) and _known(page, facet) for facet in facets)
+
+
 def heading_of(page: DomainPage, selection: Selection) -> str:
     """Return how many ads are chosen, in words."""
     words = _count(page, selection)

@@ -21,6 +21,7 @@ from web.domain_page.facets import (
     facets_of,
     filters_of,
     gaps_of,
+    has_unknown_placement,
     heading_of,
     period_filter,
 )
@@ -164,6 +165,7 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         facets=facets,
         filters=[*period_filter(selection), *filters_of(facets)],
         gaps=gaps_of(page, selection),
+        has_unknown=has_unknown_placement(page, selection),
         offer=offer_of(page, selection),
         history=history_of(page, user_id),
         chart=chart_of(page.months),

@@ -2,14 +2,15 @@
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import islice
+from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
 from ppcfetch.catalogue.search import filters
 from ppcfetch.catalogue.search.query import IN_TEXT, SearchWords
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.folding import searchable
 from ppcfetch.targets import ads_once_sql, is_domain_sql
 from ppcfetch.words import _, number
 
@@ -19,16 +20,28 @@ MAX_LOOKED_AT = 10_000
 """Ads with all words in any order that are looked at to find a phrase, or to leave out others."""
 MAX_NAMED = filters.MAX_NAMED
 
-_FOUND = """
-WITH found AS MATERIALIZED (
-    SELECT domain, advertiser_id, creative_id FROM (
-        SELECT * FROM ad_content WHERE {conditions} LIMIT :looked_at
-    ) nearly
-    WHERE CAST(:search AS text) = '' OR search @@ CAST(:search AS tsquery) LIMIT :most
-)
-SELECT kept.*, advertisers.name, {content}, (SELECT count(*) FROM found) AS matches
+# Texts are only read where the index leaves a doubt.
+_CANDIDATES = """
+SELECT domain, advertiser_id, creative_id,
+    CASE WHEN CAST(:certain AS text) <> '' AND (search @@ CAST(:certain AS tsquery)) IS NOT TRUE
+        THEN array_remove(
+            ARRAY[headline, description, business, display_url, call_to_action, picture_text]
+                || sitelinks,
+            NULL
+        )
+    END AS texts
+FROM (SELECT * FROM ad_content WHERE {conditions} LIMIT :looked_at) nearly
+WHERE CAST(:unwanted AS text) = '' OR NOT search @@ CAST(:unwanted AS tsquery)
+LIMIT :most
+"""
+
+_NEWEST = text(f"""
+SELECT kept.*, advertisers.name, {CONTENT}
 FROM (
-    SELECT ads.* FROM found CROSS JOIN LATERAL (
+    SELECT ads.* FROM unnest(
+        CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[])
+    ) AS found (domain, advertiser_id, creative_id)
+    CROSS JOIN LATERAL (
         SELECT * FROM ads
         WHERE domain = found.domain AND advertiser_id = found.advertiser_id
             AND creative_id = found.creative_id
@@ -36,9 +49,9 @@ FROM (
     ) ads
     ORDER BY last_shown DESC NULLS LAST, domain, advertiser_id, creative_id LIMIT :count
 ) kept LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{with_content}
+{WITH_CONTENT}
 ORDER BY last_shown DESC NULLS LAST, kept.domain, kept.advertiser_id, kept.creative_id
-"""
+""")  # noqa: S608 -- our own names
 
 _BASIS = """
 SELECT count(*) AS ads, count(countries) AS with_countries,
@@ -100,24 +113,40 @@ def find_ads(
     """
     if not search.is_specific:
         return AdHits()
-    values = _values(search, filters.resolve_filters(connection, search))
-    statement = _FOUND.format(
-        conditions=_content(values), content=CONTENT, with_content=WITH_CONTENT
-    )
+    found = _matching(connection, search, most)
     only_text = IN_TEXT in search.filters
-    values |= {"search": search.expression, "most": most, "count": most if only_text else count}
-    rows = connection.execute(text(statement), values).all()
-    ads, matches = [stored_ad(row) for row in rows], rows[0].matches if rows else 0
+    values = {
+        "domains": [row.domain for row in found],
+        "advertisers": [row.advertiser_id for row in found],
+        "creatives": [row.creative_id for row in found],
+        "count": most if only_text else count,
+    }
+    ads = [stored_ad(row) for row in connection.execute(_NEWEST, values)] if found else []
     if only_text:
         ads = [stored for stored in ads if says(stored, search)]
-    return AdHits(ads[:count], len(ads) if only_text else matches, is_cut=matches >= most)
+    return AdHits(ads[:count], len(ads) if only_text else len(found), is_cut=len(found) >= most)
+
+
+def _matching(connection: Connection, search: SearchWords, most: int) -> Sequence[Row[Any]]:
+    """Return the keys of up to `most` ads that match, in no order."""
+    values = _values(search, filters.resolve_filters(connection, search))
+    statement = text(_CANDIDATES.format(conditions=_content(values)))
+    values |= {"certain": search.expression, "unwanted": search.unwanted_words}
+    found: list[Row[Any]] = []
+    for limit in (most, MAX_LOOKED_AT):  # mostly, the first are enough
+        rows = connection.execute(statement, {**values, "most": limit}).all()
+        matches = (row for row in rows if row.texts is None or search.is_said_in(row.texts))
+        found = list(islice(matches, most))
+        if len(found) == most or len(rows) < limit:
+            break
+    return found
 
 
 def says(stored: StoredAd, search: SearchWords) -> bool:
     """Return whether an ad has the words in its text, apart from its address and business name."""
     words = stored.content.words
     texts = (words.headline, words.description, words.call_to_action, *words.sitelinks)
-    return search.is_in(searchable(*texts, stored.content.picture_text))
+    return search.is_said_in([*filter(None, (*texts, stored.content.picture_text))])
 
 
 def read_coverage(connection: Connection, resolved: filters.Resolved) -> tuple[int, int] | None:
@@ -139,7 +168,7 @@ def read_gaps(
 ) -> Iterator[str]:
     """Yield a sentence for each reason why a search may have missed ads that were read."""
     values = _values(search, resolved)
-    if search.expression != search.wanted_words:
+    if search.excluded or any(len(phrase) > 1 for phrase in search.phrases):
         nearly = connection.execute(text(_BASIS.format(conditions=_content(values))), values).one()
         if nearly.ads >= MAX_LOOKED_AT:
             note = _("Only {} ads with these words were looked at. Add a word or a filter.")

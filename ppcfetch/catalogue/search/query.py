@@ -1,12 +1,13 @@
 """What somebody typed into the search field, and where its words are in a text."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import NamedTuple
 
-from ppcfetch.folding import fold, folded_words
+from ppcfetch.comparing.index import certain, possible, words_of_term
+from ppcfetch.comparing.terms import Term, is_spaced
 from ppcfetch.words import _
 
 MAX_PHRASES = 12
@@ -50,7 +51,7 @@ IN_TEXT = Filter("in", "text")
 
 @dataclass(frozen=True, slots=True)
 class SearchWords:
-    """A search in the words of ads. All words are folded, as those of the ads are."""
+    """A search in the words of ads. `phrases` and `excluded` have words as the index does."""
 
     typed: str = ""
     """The words as they were typed, without filters."""
@@ -66,12 +67,24 @@ class SearchWords:
     """The other filters: exclusions, alternatives to the three above, and `IN_TEXT`."""
     notes: Sequence[str] = ()
     """What was not understood, and what was done with it."""
+    terms: Sequence[Term] = ()
+    """The phrases as they were typed, with their signs and umlauts."""
+    excluded_terms: Sequence[Term] = ()
+    whole: Term | None = None
+    """Several words without quotes, as one name: Copper Kettle also finds CopperKettle."""
+
+    def __post_init__(self) -> None:
+        """Take the phrases as they are if nothing says how they were typed."""
+        if not self.terms and not self.excluded_terms:
+            wanted = [" ".join(phrase) for phrase in self.phrases]
+            object.__setattr__(self, "terms", _terms(wanted, is_open=self.is_open))
+            object.__setattr__(self, "excluded_terms", _terms(map(" ".join, self.excluded)))
 
     @classmethod
     def parse(cls, typed: str) -> "SearchWords":
         """Read quotes, ``-word`` and filters, such as ``country:GB`` or ``-advertiser:Acme``."""
-        phrases: list[Phrase] = []
-        excluded: list[Phrase] = []
+        phrases: list[str] = []
+        excluded: list[str] = []
         filters: list[Filter] = []
         is_open = False
         words: list[str] = []
@@ -83,20 +96,25 @@ class SearchWords:
                 filters.append(Filter(name, value, bool(sign)) if name in FILTERS else IN_TEXT)
                 continue
             words.append(part[0])
-            phrase = tuple(fold(quoted or bare).split())
+            phrase = tuple(words_of_term(quoted or bare)) if Term(quoted or bare).spellings else ()
             if key or _OPERATOR.search(bare):
                 notes.append(_not_understood(part[0], phrase))
             if phrase:
-                (excluded if sign else phrases).append(phrase)
-                is_open = not sign and not quoted and len(phrase[-1]) >= MIN_BEGINNING
+                (excluded if sign else phrases).append(quoted or bare)
+                is_open = not sign and not quoted and _may_go_on(Term(bare))
         if max(len(phrases), len(excluded)) > MAX_PHRASES:
             notes.append(_("Only the first {} words were used.").format(MAX_PHRASES))
+        is_open = is_open and len(phrases) <= MAX_PHRASES
+        wanted = " ".join(word for word in words if not word.startswith("-"))
         return cls(
             " ".join(words),
-            phrases[:MAX_PHRASES],
-            excluded[:MAX_PHRASES],
-            is_open=is_open and len(phrases) <= MAX_PHRASES,
+            [tuple(words_of_term(phrase)) for phrase in phrases[:MAX_PHRASES]],
+            [tuple(words_of_term(phrase)) for phrase in excluded[:MAX_PHRASES]],
+            is_open=is_open,
             notes=tuple(dict.fromkeys(notes)),
+            terms=_terms(phrases[:MAX_PHRASES], is_open=is_open),
+            excluded_terms=_terms(excluded[:MAX_PHRASES]),
+            whole=Term(wanted, is_open) if len(phrases) > 1 and '"' not in wanted else None,
         ).filtered(filters)
 
     @property
@@ -126,11 +144,17 @@ class SearchWords:
         return " ".join(filter(None, [typed, *written]))
 
     def is_in(self, folded: str) -> bool:
-        """Return whether a folded text has everything that is wanted."""
-        wanted = [f" {' '.join(phrase)} " for phrase in self.phrases]
-        if self.is_open:
-            wanted[-1] = wanted[-1].rstrip()
-        return all(phrase in f" {folded} " for phrase in wanted)
+        """Return whether one text has everything that is wanted."""
+        return self.is_said_in([folded])
+
+    def is_said_in(self, texts: Sequence[str]) -> bool:
+        """Return whether the texts of an ad have all that is wanted, and nothing that is not."""
+
+        def has(term: Term | None) -> bool:
+            return term is not None and any(map(term.is_in, texts))
+
+        is_wanted = all(map(has, self.terms)) or has(self.whole)
+        return is_wanted and not any(map(has, self.excluded_terms))
 
     @property
     def is_specific(self) -> bool:
@@ -139,20 +163,20 @@ class SearchWords:
 
     @property
     def expression(self) -> str:
-        """The search as PostgreSQL reads it.
-
-        Folded words need no escapes.
-        """
-        wanted = [_together(phrase) for phrase in self.phrases]
-        if self.is_open:
-            wanted[-1] = f"{wanted[-1]}:*"
-        return " & ".join(wanted + [f"!({_together(phrase)})" for phrase in self.excluded])
+        """A `tsquery` for the ads that match for certain."""
+        unwanted = (f"!({possible(term)})" for term in self.excluded_terms)
+        return " & ".join([*map(certain, self.terms), *unwanted])
 
     @property
     def wanted_words(self) -> str:
-        """The wanted words in any order: an index alone can tell which ads have them."""
-        words = [f"'{word}'" for phrase in self.phrases for word in phrase]
-        return " & ".join(words) + (":*" if self.is_open else "")
+        """A `tsquery` for the ads that may have what is wanted. An index alone can answer it."""
+        each = " & ".join(map(possible, self.terms))
+        return f"{each} | {possible(self.whole)}" if self.whole else each
+
+    @property
+    def unwanted_words(self) -> str:
+        """A `tsquery` for the ads that are left out for certain."""
+        return " | ".join(f"({certain(term)})" for term in self.excluded_terms)
 
     @property
     def name(self) -> str:
@@ -162,17 +186,11 @@ class SearchWords:
 
     def find_in(self, text: str) -> Iterator[tuple[str, bool]]:
         """Yield the parts of a text, each with whether it was searched for."""
-        words = list(folded_words(text))
-        found = {0, len(text)}
-        marked = set[int]()
-        for number, phrase in enumerate(self.phrases):
-            is_open = self.is_open and number == len(self.phrases) - 1
-            for first in range(len(words) - len(phrase) + 1):
-                here = words[first : first + len(phrase)]
-                if _fits([word for word, _begin, _end in here], phrase, is_open=is_open):
-                    begin, end = here[0][1], here[-1][2]
-                    found |= {begin, end}
-                    marked.update(range(begin, end))
+        spans = [span for term in self.terms for span in term.spans_in(text)]
+        if self.whole and not all(term.is_in(text) for term in self.terms):
+            spans += self.whole.spans_in(text)
+        found = {0, len(text), *(place for span in spans for place in span)}
+        marked = {place for begin, end in spans for place in range(begin, end)}
         for begin, end in pairwise(sorted(found)):
             yield text[begin:end], begin in marked
 
@@ -203,11 +221,12 @@ def _not_understood(typed: str, phrase: Phrase) -> str:
     return note.format(typed, " ".join(phrase))
 
 
-def _together(phrase: Phrase) -> str:
-    return " <-> ".join(f"'{word}'" for word in phrase)
+def _terms(typed: Iterable[str], *, is_open: bool = False) -> Sequence[Term]:
+    """Return terms, of which only the last can be open."""
+    each = list(typed)
+    return tuple(Term(one, is_open and place == len(each)) for place, one in enumerate(each, 1))
 
 
-def _fits(words: Sequence[str], phrase: Phrase, *, is_open: bool) -> bool:
-    if is_open:
-        return words[:-1] == list(phrase[:-1]) and words[-1].startswith(phrase[-1])
-    return words == list(phrase)
+def _may_go_on(term: Term) -> bool:
+    last = term.spellings[0].parts[-1]
+    return is_spaced(last) and len(last) >= MIN_BEGINNING

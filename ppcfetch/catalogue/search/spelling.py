@@ -5,7 +5,8 @@ from collections.abc import Iterator, Sequence
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.folding import distance, fold
+from ppcfetch.comparing.index import words_of
+from ppcfetch.folding import distance
 
 MIN_LENGTH, MAX_LENGTH = 4, 30
 """Other words are not corrected."""
@@ -57,6 +58,6 @@ def _meant(connection: Connection, word: str) -> str:
     saying = connection.scalars(_SAYING, {"words": similar, "count": LOOKED_AT}).all()
     parts = {"parts": [word[:3], word[-3:]], "count": LOOKED_AT}
     names = connection.scalars(_NAMED, parts).all()
-    found = Counter(one for said in (*saying, *names) for one in fold(said).split())
+    found = Counter(one for said in (*saying, *names) for one in words_of(said))
     close = [one for one in found if distance(one, word) <= 1]
     return max(close, key=lambda one: (one == word, found[one], one), default=word)

@@ -24,7 +24,7 @@ RECOUNTED = {"ad_days"}
 """Counters that migrations compute again from the ads."""
 RENEWED = {
     "facts": {"value"},
-    "ad_content": {"to_transcribe", "countries", "read_at", "named_domain"},
+    "ad_content": {"to_transcribe", "countries", "read_at", "named_domain", "search"},
 }
 """Columns that get new values on purpose."""
 

@@ -9,11 +9,12 @@ from urllib.parse import urlencode
 import pytest
 
 from ppcfetch.archive.ad import AdFormat
+from ppcfetch.catalogue.ads import list_ads
 from ppcfetch.catalogue.export import Selection
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.catalogue.views import DomainQuery
+from ppcfetch.catalogue.views import AdQuery, AdSort, DomainQuery
 from ppcfetch.days import archive_today, end_of, start_of
 from tests.support.site import ADA, ADDRESS, DOMAIN, NOW, a_fetch, an_ad, send
 
@@ -111,6 +112,21 @@ def test_a_period_can_be_listed_in_either_order(stored, sort):
     arguments, expected = CASES[0]
 
     assert listed(stored.visitor(), f"{urlencode(arguments)}&sort={sort}")[0] == sorted(expected)
+
+
+@pytest.mark.parametrize("sort", AdSort)
+def test_pages_that_end_early_lose_no_ad_and_repeat_none(stored, sort):
+    query = AdQuery(DOMAIN, sort=sort, period=Period(ago(40), ago(20)))
+    pages = [stored.services.catalogue.read(list_ads, query, 9, looked_at=1)]
+    while after := pages[-1].older:
+        following = replace(query, after=after)
+        pages.append(stored.services.catalogue.read(list_ads, following, 9, looked_at=1))
+
+    assert len(pages) > 2
+    ids = [one.ad.creative_id for page in pages for one in page.ads]
+    assert numbers(ids) == sorted(CASES[0][1])
+    back = replace(query, before=pages[-1].newer)
+    assert len(stored.services.catalogue.read(list_ads, back, 1).ads) == 1
 
 
 def test_a_page_that_has_room_for_the_ads_of_a_period_shows_them_all(stored):

@@ -5,8 +5,8 @@ from html import unescape
 
 import pytest
 
+from ppcfetch.comparing.index import vector_of
 from ppcfetch.domain_name import DomainName
-from ppcfetch.folding import searchable
 from tests.support.site import ADVERTISER, DOMAIN, a_fetch, an_ad
 
 RIVAL = DomainName("rival.example")
@@ -29,8 +29,8 @@ def browser(shared_site):
     ):
         site.say(ad, domain=domain.name, headline=headline, countries=countries)
         site.run(
-            "UPDATE ad_content SET search = to_tsvector('simple', :words) WHERE creative_id = :id",
-            words=searchable(headline, domain.name),
+            "UPDATE ad_content SET search = CAST(:words AS tsvector) WHERE creative_id = :id",
+            words=vector_of(headline, domain.name),
             id=ad.creative_id,
         )
     return site.visitor()
