@@ -214,7 +214,7 @@ class Settings(BaseSettings):
     countries: Annotated[str, AfterValidator(_countries)] = ""
     platforms: Annotated[str, AfterValidator(_platforms)] = ""
     stale_hours: float = Field(default=24, gt=0, le=87_600)
-    schedule_hours: float | None = Field(default=None, gt=0, le=87_600, examples=[24])
+    schedule_hours: float | None = Field(default=None, ge=0, le=87_600, examples=[24])
     fetches_at_once: int = Field(default=20, ge=1)
     pages_per_day: int | None = Field(default=None, ge=1, examples=[5000])
     lease_seconds: Seconds = 60
@@ -339,7 +339,8 @@ class Settings(BaseSettings):
     @property
     def schedule_every(self) -> timedelta | None:
         """The age at which a watched domain is refreshed automatically, None for never."""
-        return None if self.schedule_hours is None else timedelta(hours=self.schedule_hours)
+        hours = 24 if self.schedule_hours is None else self.schedule_hours
+        return timedelta(hours=hours) if hours else None
 
     @property
     def sweep_every(self) -> timedelta:

@@ -54,7 +54,7 @@ class SiteConfig:
     sends_mail: bool = False
     metrics_token: str | None = field(default=None, repr=False)
     """What a monitoring system must send to read the metrics; None if nobody may."""
-    schedule_every: timedelta | None = None
+    schedule_every: timedelta | None = timedelta(days=1)
     """The age at which watched domains are refreshed automatically, if they are."""
     previous_secret_key: str | None = field(default=None, repr=False)
 

@@ -1,16 +1,20 @@
-"""Schedule: request domains of watchlists and lists that have become stale, some in each round."""
+"""Schedule: request the domains that are due, some in each round."""
 
+from collections import defaultdict
+from contextlib import suppress
 from datetime import timedelta
 from math import ceil
 
 import structlog
 
+from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.following.watches import PostgresWatches
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pauses
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.refresh.fetch import FetchReason, WalkScope
+from ppcfetch.refresh.postgres.budget import BudgetUsed
 from ppcfetch.refresh.postgres.bulk_request import BulkRequest, PostgresImports
 
 MAX_PER_ROUND = 50
@@ -21,7 +25,7 @@ DAY = timedelta(days=1)
 """The shortest time after which a list is refreshed."""
 
 
-def schedule(
+def schedule(  # noqa: PLR0913 - all but one are named
     every: timedelta | None,
     *,
     watched: PostgresWatches,
@@ -30,31 +34,35 @@ def schedule(
     pauses: Pauses,
     reach: WalkScope,
     pages_per_day: int | None = None,
+    is_paced: bool = False,
 ) -> int:
     """Request domains that are due; return how many.
 
-    Watched ones are due when they were last fetched longer than `every` ago, None for never; lists
-    say themselves how often they are refreshed. Each check counts against the `pages_per_day` of
-    somebody who wants it.
+    `every` is the rhythm of watches, None for never; lists and alerts have their own. If
+    `is_paced`, watches keep to their share of the archive's pace. Each check counts against the
+    `pages_per_day` of somebody who wants it.
 
     While the bulk pool is paused none is requested: what is due stays due.
     """
     if pauses.pause_of(Pool.BULK) is not None:
         return 0
     pages = pages_per_day and ceil(pages_per_day * SHARE)
-    due = watched.due_for(every, MAX_PER_ROUND, pages)
-    if not due:
+    chosen, paced = watched.plan(every, MAX_PER_ROUND, pages, is_paced=is_paced)
+    wishes = defaultdict[tuple[int, bool], list[DomainName]](list)
+    for one in (*chosen, *paced):
+        wishes[one.user_id, one in paced].append(one.domain)
+    if not wishes:
         return 0
     reason = FetchReason.SCHEDULE
     window = min(every or DAY, DAY)
     asked, jobs = 0, list[tuple[int, Pool]]()
-    for person in dict.fromkeys(due.values()):
-        own = [domain for domain in due if due[domain] == person]
-        wish = BulkRequest(reason, window, f"{reason}:{person}", reach, asked_by=person)
-        answer = imports.ask(own, wish)
-        asked += len(own) - answer.fresh - answer.active
-        jobs += answer.jobs
-    log = structlog.get_logger().bind(due=len(due), asked=asked)
+    for (person, counts), own in wishes.items():
+        wish = BulkRequest(reason, window, f"{reason}:{person}", reach, person, pages, counts)
+        with suppress(BudgetUsed):
+            answer = imports.ask(own, wish)
+            asked += len(own) - answer.fresh - answer.active
+            jobs += answer.jobs
+    log = structlog.get_logger().bind(due=len(chosen) + len(paced), asked=asked)
     log.info("schedule.requested")
     try:
         publisher.publish(jobs)

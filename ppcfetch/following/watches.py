@@ -3,14 +3,18 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from math import inf
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Connection, Engine, text
 
+from ppcfetch.archive.pace import Pace, read_pace
 from ppcfetch.database.engine import translated
 from ppcfetch.database.places import count_alone
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.following.due import DUE_TIMES
 from ppcfetch.following.scope import WANTED, WATCHED
+from ppcfetch.following.share import Due, affordable, cost_sql, note_stretch, share_of
 from ppcfetch.refresh.postgres.budget import pages_used
 from ppcfetch.words import _, number
 
@@ -64,29 +68,14 @@ WHERE watches.user_id = :user
 ORDER BY watches.domain LIMIT :count
 """)
 
-_SCHEDULED = f"""
-SELECT user_id, domain, coalesce(min(since), '-infinity') AS since,
-    min(coalesce(every, CAST(:every AS interval))) AS every
-FROM ({WANTED}) wanted
-WHERE coalesce(every, CAST(:every AS interval)) IS NOT NULL GROUP BY user_id, domain
-"""
-
-# When a domain is due depends on its name and on the last fetch: every round gets the same answer,
-# and domains that were read together drift apart. One that has not begun in somebody else's line
-# stays due, so that it can move to a shorter one.
-_COMES_DUE = f"""
-SELECT watched.domain, watched.user_id, coalesce(domains.attempted_at, watched.since)
-    + watched.every * (
-        CASE WHEN domains.attempted_at IS NULL THEN 0 ELSE 1 END
-        + 0.25 * (abs(hashtextextended(watched.domain, coalesce(domains.complete_fetch_id, 0))
-            % 1000) / 1000.0)
-    ) AS due_at
-FROM ({_SCHEDULED}) watched
-LEFT JOIN domains ON domains.domain = watched.domain
-WHERE NOT EXISTS (
-    SELECT FROM fetches WHERE fetches.domain = watched.domain AND fetches.state = 'active'
-        AND (pages > 0 OR reason IN ('person', 'command') OR asked_by = watched.user_id)
+# One that has not begun in somebody else's line stays due, so that it can move to a shorter one.
+_DUE_NOW = f"""
+SELECT user_id, domain, min(due_at) AS due_at FROM ({DUE_TIMES}) times
+WHERE due_at <= clock_timestamp() AND (is_watch OR NOT :only_watches) AND NOT EXISTS (
+    SELECT FROM fetches WHERE fetches.domain = times.domain AND fetches.state = 'active'
+        AND (pages > 0 OR reason IN ('person', 'command') OR asked_by = times.user_id)
 )
+GROUP BY user_id, domain
 """
 
 # Everybody's longest due domain comes first, then everybody's second: nobody can fill the schedule.
@@ -95,24 +84,25 @@ WHERE NOT EXISTS (
 _DUE = text(f"""
 WITH due AS (
     SELECT *, row_number() OVER (PARTITION BY user_id ORDER BY due_at, domain) AS turn
-    FROM ({_COMES_DUE}) coming WHERE due_at <= clock_timestamp()
+    FROM ({_DUE_NOW}) coming
 ), room AS MATERIALIZED (
     SELECT user_id, CASE WHEN CAST(:pages AS bigint) IS NULL THEN :count ELSE (
         SELECT least(:pages - pages, :count - active) FROM ({pages_used("due.user_id")}) used
     ) END AS checks
     FROM due WHERE turn = 1
-)
-SELECT domain, user_id FROM (
-    SELECT DISTINCT ON (domain) * FROM due JOIN room USING (user_id) WHERE turn <= checks
+), charged AS (
+    SELECT DISTINCT ON (domain) *,
+        EXISTS (SELECT FROM fetches WHERE domain = due.domain AND state = 'active') AS is_queued
+    FROM due JOIN room USING (user_id) WHERE turn <= checks
     ORDER BY domain, turn, checks DESC, user_id
-) charged
-ORDER BY turn, due_at, domain LIMIT :count
+)
+SELECT domain, user_id, CASE WHEN is_queued THEN 0 ELSE {cost_sql("charged.domain")} END AS requests
+FROM charged ORDER BY turn, due_at, domain LIMIT :count
 """)
 
 _FACTS = text(f"""
-SELECT (SELECT count(DISTINCT domain) FROM ({WANTED}) wanted WHERE every IS NULL) AS watched, (
-    SELECT count(DISTINCT domain) FROM ({_COMES_DUE}) coming WHERE due_at <= clock_timestamp()
-) AS due
+SELECT (SELECT count(DISTINCT domain) FROM ({WANTED}) wanted WHERE every IS NULL) AS watched,
+    (SELECT count(DISTINCT domain) FROM ({_DUE_NOW}) coming) AS due
 """)
 
 
@@ -171,12 +161,45 @@ class PostgresWatches:
     ) -> Mapping[DomainName, int]:
         """Return the same as `due`, each with a person who wants it and has `pages` left today."""
         with translated(), self._reading.begin() as connection:
-            rows = connection.execute(_DUE, {"every": every, "count": count, "pages": pages}).all()
-        return {DomainName(row.domain): row.user_id for row in rows}
+            due = _read_due(connection, every, count, pages)
+        return {one.domain: one.user_id for one in due}
+
+    def plan(
+        self, every: timedelta | None, count: int, pages: int | None, *, is_paced: bool
+    ) -> tuple[Sequence[Due], Sequence[Due]]:
+        """Return what to check now: at a rhythm that somebody chose, and within the watches' share.
+
+        Unless `is_paced`, the rhythm of watches is a chosen one too.
+        """
+        with translated(), self._writing.begin() as connection:
+            pace = read_pace(connection) if is_paced else Pace()
+            note_stretch(connection, every, share_of(pace))
+            if share_of(pace) == inf:
+                return _read_due(connection, every, count, pages), ()
+            chosen = _read_due(connection, None, count, pages)
+            if pace.continues_at:
+                return chosen, ()
+            taken = {one.domain for one in chosen}
+            watched = _read_due(connection, every, count, pages, only_watches=True)
+            rest = (one for one in watched if one.domain not in taken)
+            return chosen, affordable(connection, rest, share_of(pace))
 
     def facts(self, every: timedelta | None) -> WatchFacts:
         """Count the domains that are watched and due."""
-        asked = {"every": every}
+        asked = {"every": every, "only_watches": False}
         with translated(), self._reading.begin() as connection:
             row = connection.execute(_FACTS, asked).one()
         return WatchFacts(row.watched, row.due if every else None)
+
+
+def _read_due(
+    connection: Connection,
+    every: timedelta | None,
+    count: int,
+    pages: int | None,
+    *,
+    only_watches: bool = False,
+) -> list[Due]:
+    values = {"every": every, "count": count, "pages": pages, "only_watches": only_watches}
+    rows = connection.execute(_DUE, values)
+    return [Due(DomainName(row.domain), row.user_id, row.requests) for row in rows]

@@ -325,5 +325,6 @@ def _schedule(settings: Settings, work: Engine, redis: Connections) -> Schedule:
         pauses=PostgresPauses(work),
         reach=settings.reach,
         pages_per_day=settings.pages_per_day,
+        is_paced=settings.schedule_hours is None,
     )
     return lambda: catch_up(work, _lanes(settings)) + checks() + store_missing(work)

@@ -26,6 +26,7 @@ from web.rendering.formatting import (
     time_tag,
     video_address,
 )
+from web.rendering.next_check import next_check, next_check_of_list
 
 ARCHIVE = _("Google’s public ad archive")
 EMULATOR = _("an emulator of Google’s public ad archive")
@@ -54,6 +55,8 @@ def install(app: Flask) -> None:
         kinds=KINDS,
         language_tag=language_tag,
         name_or=name_or,
+        next_check=next_check,
+        next_check_of_list=next_check_of_list,
         number=number,
         picture_address=picture_address,
         plain=plain,

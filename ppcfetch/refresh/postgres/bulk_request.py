@@ -105,9 +105,9 @@ WITH wanted AS (
         SELECT * FROM domains WHERE domains.domain = asked.domain OFFSET 0
     ) domains
 )
-INSERT INTO fetches (domain, reason, asked_by, asked_at, kind, until, job_id)
+INSERT INTO fetches (domain, reason, asked_by, asked_at, kind, until, job_id, is_paced)
 SELECT domain, :reason, CAST(:user AS bigint), clock_timestamp(), kind,
-    CASE kind WHEN 'refresh' THEN until END, nextval('jobs_id_seq')
+    CASE kind WHEN 'refresh' THEN until END, nextval('jobs_id_seq'), :is_paced
 FROM wanted ORDER BY domain
 ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
 RETURNING id, job_id, domain, until
@@ -128,6 +128,8 @@ class BulkRequest:
     """The number of a user."""
     pages_per_day: int | None = None
     """The most pages that the user's fetches may read, None for no limit."""
+    is_paced: bool = False
+    """Whether the fetches count against the share of the pace that watches get."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -205,6 +207,7 @@ def _make(connection: Connection, domains: Sequence[str], wish: BulkRequest) -> 
         "domains": domains,
         "reason": str(wish.reason),
         "user": wish.asked_by,
+        "is_paced": wish.is_paced,
         "full": wish.reach.full,
         "full_every": wish.reach.full_every,
         "overlap": wish.reach.overlap,

@@ -2,10 +2,8 @@
 
 from datetime import timedelta
 
-import pytest
-
 from ppcfetch.domain_name import DomainName
-from ppcfetch.queue.outcome import Dead, Done
+from ppcfetch.queue.outcome import Done
 from ppcfetch.refresh.fetch import FetchReason
 from ppcfetch.refresh.postgres.bulk_request import BulkRequest
 from tests.contract.database_rig import MOMENT, RealRig
@@ -102,16 +100,3 @@ def test_a_domain_that_is_being_read_is_not_due(postgres: RealRig) -> None:
     postgres.imports.ask([SHOP], BulkRequest(FetchReason.SCHEDULE, DAY, "schedule:7", asked_by=7))
 
     assert list(postgres.watches.due(DAY, 10)) == []
-
-
-@pytest.mark.parametrize(("passed", "due"), [(DAY - MOMENT, 0), (DAY * 1.3, 1)])
-def test_a_failed_fetch_is_not_tried_again_before_its_time(
-    postgres: RealRig, passed: timedelta, due: int
-) -> None:
-    postgres.watches.add(postgres.person(7), SHOP)
-    asked = postgres.ask(SHOP.name)
-    postgres.jobs.settle([(postgres.lease(asked.jobs[0][0]), Dead("no use"))])
-
-    postgres.passes(passed)
-
-    assert len(postgres.watches.due(DAY, 10)) == due

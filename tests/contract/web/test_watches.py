@@ -10,7 +10,7 @@ from ppcfetch.database.engine import make_engine
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.visits import Visits
 from ppcfetch.refresh.fetch import FetchState
-from tests.support.site import ADDRESS, BOB, DOMAIN, NOW, Site, a_fetch, an_ad, send
+from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, Site, a_fetch, an_ad, send
 
 OTHER = "xn--bcher-kva.example"
 DAY = timedelta(days=1)
@@ -190,3 +190,31 @@ def test_after_a_first_check_the_watchlist_counts_quiet_ads_as_the_page_does(sit
     [row] = csv.DictReader(browser.get("/watch.csv").text.splitlines())
 
     assert int(row["gone_quiet"]) == browser.get(f"/api/v1{ADDRESS}").json["gone_quiet"] == 2
+
+
+def test_pages_say_when_the_next_check_is(site):
+    site.run("INSERT INTO domains (domain, checked_at) VALUES (:name, now())", name=DOMAIN)
+    site.run("INSERT INTO lists (id, user_id, name) VALUES (1, :ada, 'Shops')", ada=ADA.id)
+    site.run("INSERT INTO list_domains (list_id, domain) VALUES (1, :name)", name=DOMAIN)
+    ada, domain = site.signed_in(), f"/domains/{DOMAIN}"
+    assert "Next check in" not in ada.get(domain).text
+    assert "Not checked automatically." in ada.get("/lists/1").text
+
+    site.run("INSERT INTO list_watches (user_id, list_id) VALUES (:ada, 1)", ada=ADA.id)
+    never = site.variant(schedule_every=None).signed_in()
+    for path in (domain, "/lists/1"):
+        assert "Checked daily. Next check in about" in ada.get(path).text
+        assert "Not checked automatically." in never.get(path).text
+
+    site.run("INSERT INTO facts VALUES ('stretch', :stretch)", stretch=f'{{"{ADA.id}": 3}}')
+    for path in (domain, "/lists/1"):
+        assert "checked only about every 3 days" in ada.get(path).text
+
+    site.run(
+        "INSERT INTO brand_alerts (user_id, domain, words, searches)"
+        " VALUES (:ada, :name, '{Shop}', '{shop}')",
+        ada=ADA.id,
+        name=DOMAIN,
+    )
+    for path in (domain, f"/brands/{DOMAIN}"):
+        assert "Checked daily. Next check in about" in ada.get(path).text

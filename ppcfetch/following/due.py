@@ -1,0 +1,131 @@
+"""When a domain is due: one rule for watches, lists and brand alerts, each with its rhythm.
+
+A domain is due one rhythm after its last complete check, plus up to a quarter of the rhythm, so
+that domains which were checked together drift apart. No other outcome moves that time, with two
+exceptions. A scheduled check that began after it and did not complete is repeated with a backoff.
+And a person's own Stop holds back their own next check.
+"""
+
+from collections.abc import Collection
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.domain_name import DomainName
+from ppcfetch.following.scope import WANTED
+from ppcfetch.words import _, duration
+
+DAY = timedelta(days=1)
+FIRST_RETRY = timedelta(hours=1)
+"""After a scheduled check that failed. It doubles each time, up to a day or the rhythm."""
+SOON = timedelta(minutes=5)
+
+# `:every` is the rhythm of watches, null for never. `share.py` says by how much it is stretched for
+# whom. The spread depends on the name and the last complete check, so all rounds agree.
+DUE_TIMES = f"""
+SELECT wish.user_id, wish.domain, wish.every IS NULL AS is_watch, rhythm.every,
+    greatest(regular.at, tried.again_at) AS due_at
+FROM ({WANTED}) wish
+LEFT JOIN domains ON domains.domain = wish.domain
+CROSS JOIN LATERAL (
+    SELECT coalesce(wish.every, CAST(:every AS interval) * coalesce(CAST(
+        (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch') ->> CAST(user_id AS text)
+        AS float8
+    ), 1)) AS every
+) rhythm
+CROSS JOIN LATERAL (
+    SELECT coalesce(domains.checked_at + rhythm.every, wish.since, '-infinity')
+        + CASE WHEN domains.checked_at IS NULL THEN least(rhythm.every, interval '1 day')
+            ELSE rhythm.every END
+        * (abs(hashtextextended(wish.domain, coalesce(domains.complete_fetch_id, 0)) % 1000) / 4e3)
+        AS at
+) regular
+CROSS JOIN LATERAL (
+    SELECT greatest(
+        max(finished_at) FILTER (WHERE reason = 'schedule') + least(
+            rhythm.every, interval '1 day', interval '{FIRST_RETRY.seconds} seconds'
+                * 2 ^ least(count(*) FILTER (WHERE reason = 'schedule') - 1, 10)
+        ),
+        max(finished_at) FILTER (WHERE reason <> 'schedule') + least(rhythm.every, interval '1 day')
+    ) AS again_at
+    FROM fetches
+    WHERE domains.attempted_at IS DISTINCT FROM domains.checked_at
+        AND fetches.domain = wish.domain AND fetches.id > coalesce(domains.complete_fetch_id, 0)
+        AND CASE WHEN reason = 'schedule' THEN asked_at >= regular.at
+            ELSE state = 'cancelled' AND asked_by = wish.user_id END
+) tried
+WHERE rhythm.every IS NOT NULL
+"""
+"""When each domain is due for each reason that a person has to want it."""
+
+_NEXT = text(f"""
+SELECT greatest(min(due_at), now()) AS at, now() AS now, min(every) AS every,
+    max(every) FILTER (WHERE is_watch AND every > CAST(:every AS interval)) AS stretched_to,
+    max(every) AS longest
+FROM (
+    SELECT DISTINCT ON (domain) is_watch, every, min(due_at) OVER (PARTITION BY domain) AS due_at
+    FROM ({DUE_TIMES}) times
+    WHERE user_id = :user
+        AND (CAST(:domains AS text[]) IS NULL OR domain = ANY(CAST(:domains AS text[])))
+    ORDER BY domain, every
+) fastest
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class NextCheck:
+    """When the first of some domains is checked next, and how often they are."""
+
+    at: datetime
+    """Never before `now`."""
+    now: datetime
+    every: timedelta
+    """The shortest of their rhythms."""
+    longest: timedelta
+    stretched_to: timedelta | None = None
+    """The rhythm of the watched ones, if more is watched than the archive's pace allows."""
+
+    @property
+    def is_stretched(self) -> bool:
+        """Whether watched domains are checked less often than they should be."""
+        return self.stretched_to is not None
+
+    @property
+    def sentence(self) -> str:
+        """All of it, for a page."""
+        wait = self.at - self.now
+        when = _("Next check in about {}.").format(duration(wait))
+        if wait < SOON:
+            when = _("The next check is due.")
+        return f"{self._rhythm} {when}"
+
+    @property
+    def _rhythm(self) -> str:
+        if self.stretched_to:
+            stretched = _(
+                "Watched domains are checked only about every {}: you watch more than your share"
+                " of the archive’s pace allows."
+            )
+            return stretched.format(duration(self.stretched_to))
+        if self.every != self.longest:
+            return _("Checked at least every {}.").format(duration(self.longest))
+        named = {DAY: _("Checked daily."), 7 * DAY: _("Checked weekly.")}
+        return named.get(self.every) or _("Checked every {}.").format(duration(self.every))
+
+
+def read_next_check(
+    connection: Connection,
+    user_id: int,
+    every: timedelta | None,
+    domains: Collection[DomainName] | None = None,
+) -> NextCheck | None:
+    """Return the next check of all that a person follows, or of these domains; None for never.
+
+    `every` is the rhythm of watches. What others follow is not considered: that is private.
+    """
+    names = None if domains is None else [domain.name for domain in domains]
+    row = connection.execute(_NEXT, {"user": user_id, "every": every, "domains": names}).one()
+    if row.every is None:
+        return None
+    return NextCheck(row.at, row.now, row.every, row.longest, row.stretched_to)
