@@ -3,9 +3,11 @@
 Use these for every day on which an ad was shown, and for every day that is compared with one.
 """
 
-from datetime import UTC, date, datetime, time
+from datetime import UTC, date, datetime, time, timedelta
 from zoneinfo import ZoneInfo
 
+ACTIVE = timedelta(days=30)
+"""An ad is active if it was shown within this many days."""
 PACIFIC = ZoneInfo("America/Los_Angeles")
 RECORDS_BEGIN = datetime(2021, 10, 25, 7, tzinfo=UTC)
 """The archive gives exactly this as the first showing of ads that are older than its records."""

@@ -31,5 +31,6 @@ WHERE first_shown > now() - interval '120 days';
 
 CREATE INDEX domain_advertisers_by_arrival ON domain_advertisers (domain, arrived_in)
     WHERE arrived_in IS NOT NULL;
-CREATE INDEX ad_content_by_wording ON ad_content (domain, left(wording, 100))
-    WHERE wording IS NOT NULL;
+CREATE INDEX ad_content_by_wording ON ad_content (
+    domain, left(regexp_replace(coalesce(headline, ''), '[^0-9]+', '', 'g'), 40), left(wording, 100)
+) WHERE wording IS NOT NULL;

@@ -16,7 +16,7 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.brands.matching import is_named, says
 from ppcfetch.brands.suspects import plan_checks
-from ppcfetch.catalogue.figures import RECENT
+from ppcfetch.catalogue.figures import ACTIVE, RECENT
 from ppcfetch.following.news import read_now
 from ppcfetch.targets import domain_in
 from ppcfetch.words import plain
@@ -73,15 +73,27 @@ SELECT :alert, unnest(CAST(:advertisers AS text[])), :now,
 ON CONFLICT (alert_id, target) DO UPDATE SET said_at = excluded.said_at
 """)
 
-# An old ad is no news just because it is read late, as in the first check of a suspect.
+# An old ad is no news just because it is read late, as in the first check of a suspect. It has to
+# be new for the alert, and in a recent check that found it by the rule of `following.news`.
 _ADD_ADS = text(f"""
 INSERT INTO brand_ads
     (alert_id, advertiser_id, creative_id, word, quote, from_picture, found_at, is_new)
-SELECT :alert, advertiser, creative, word, quote, from_picture, :now,
-    (is_fresh AND (reworded_at > :since OR (
-        SELECT coalesce(first_shown, last_shown, :now) + interval '{RECENT.days} days' > :since
-        FROM ads WHERE ({_KEY}) = (hit.target, hit.advertiser, hit.creative)
-    ))) IS true
+SELECT :alert, advertiser, creative, word, quote, from_picture, :now, (is_fresh AND (
+    reworded_at > greatest(:since, :now - interval '{RECENT.days} days') OR (
+        SELECT found.at > :now - interval '{ACTIVE.days} days'
+            AND coalesce(first_shown, last_shown, :now) + interval '{RECENT.days} days'
+                > greatest(:since, coalesce(compared.at, found.at))
+        FROM (
+            SELECT * FROM ads WHERE advertiser_id = hit.advertiser AND creative_id = hit.creative
+            ORDER BY first_fetch_id LIMIT 1
+        ) ads, LATERAL (
+            SELECT max(coalesce(finished_at, :now)) AS at FROM fetches WHERE id = first_fetch_id
+        ) found, LATERAL (
+            SELECT max(finished_at) AS at FROM fetches
+            WHERE domain = ads.domain AND id < first_fetch_id AND state = 'done' AND NOT shrunk
+        ) compared
+    )
+)) IS true
 FROM jsonb_to_recordset(CAST(:hits AS jsonb)) AS hit (
     target text, advertiser text, creative text, word text, quote text, from_picture boolean,
     is_fresh boolean, reworded_at timestamptz

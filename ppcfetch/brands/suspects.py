@@ -18,6 +18,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.refresh.postgres.budget import checks_left
 from ppcfetch.suggestions.answers import Answer, read_answers, search_text
 from ppcfetch.suggestions.request import count_waiting, request_suggestions
+from ppcfetch.targets import is_domain_sql
 
 MAX_CHECKED = 50
 """Suspects of one alert."""
@@ -52,18 +53,23 @@ UPDATE brand_alerts SET planned_at = :now,
 WHERE id = :alert
 """)
 
+# A domain that is cleared only by who pays for it stays checked, since a new payer reopens it.
 _PLAN = text(f"""
 WITH chosen AS MATERIALIZED (
-    SELECT target, CASE WHEN is_empty THEN interval '7 days' ELSE interval '1 day' END AS every
+    SELECT target,
+        CASE WHEN is_empty OR is_cleared THEN interval '7 days' ELSE interval '1 day' END AS every
     FROM ({FINDINGS}) finding, LATERAL (
         SELECT (SELECT ads = 0 AND checked_at IS NOT NULL FROM domains WHERE domain = target)
-            IS true AS is_empty
+            IS true AS is_empty, review NOT IN {SUSPECT} AS is_cleared
     ) checked
-    WHERE alert_id = :alert AND review IN {SUSPECT} AND (
+    WHERE alert_id = :alert AND (NOT is_cleared OR target IN (
+        SELECT target FROM brand_findings
+        WHERE alert_id = :alert AND review IS NULL AND {is_domain_sql("target")}
+    )) AND (
         review = 'other'
         OR (SELECT total_lower >= {GIANT} FROM domains WHERE domain = target) IS NOT true
     )
-    ORDER BY review = 'other' DESC, is_empty, named IS NULL, found_at DESC, target
+    ORDER BY review = 'other' DESC, is_cleared, is_empty, named IS NULL, found_at DESC, target
     LIMIT {MAX_CHECKED}
 )
 UPDATE brand_findings found SET check_every = (SELECT every FROM chosen WHERE target = found.target)

@@ -139,3 +139,9 @@ def count_targets(targets: Collection[DomainName]) -> str:
     if 0 < count < len(targets):
         return _("{} and {}").format(domains, advertisers)
     return advertisers if count else domains
+
+
+def describe_loss(ads: int) -> str:
+    """Return that a check has confirmed the loss of nearly all ads."""
+    words = _("The archive no longer lists {}, as two checks in a row show. We kept what we had.")
+    return words.format(count_ads(ads))

@@ -159,6 +159,19 @@ ORDER BY place, found.advertiser_id LIMIT :window
 """)  # noqa: S608 -- our own names
 )
 
+_STARTED = text(
+    _STATES.format(f"""
+SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
+CROSS JOIN LATERAL (
+    SELECT * FROM ads
+    WHERE domain = :domain AND format = wanted.format
+        AND first_shown > now() - interval '{RECENT.days} days'
+    ORDER BY first_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT :window / 4
+) found
+ORDER BY first_shown DESC, advertiser_id, creative_id LIMIT :window / 4
+""")  # noqa: S608 -- our own names
+)
+
 _ADVERTISERS = text(f"""
 SELECT held.advertiser_id, held.ads,
     held.first_shown > now() - interval '{RECENT.days} days' AS is_new
@@ -223,7 +236,12 @@ def plan_reading(connection: Connection, domain: str, window: int) -> Plan:
     values = {**window_of(domain, window), **_RETRIES}
     others = _other_advertisers(connection, domain)
     rows = {_key(row): row for row in connection.execute(_CURRENT, values)}
-    if others and len(rows) == window:
+    is_full = len(rows) == window
+    if is_full:
+        # New ads say what is new, and need not be among those that were shown last.
+        started = {_key(row): row for row in connection.execute(_STARTED, values)}
+        rows = dict(list(rows.items())[:SCREEN]) | started | rows
+    if others and is_full:
         found = connection.execute(_OF_OTHERS, {**values, "others": others})
         rows |= {_key(row): row for row in found}
     unasked = _ranked(list(rows), others)[:window]

@@ -77,7 +77,7 @@ def read_addresses_until(connection: Connection) -> datetime | None:
 
 
 def _entries(news: DomainNews, checks: Sequence[_Check]) -> Iterator[Entry]:
-    """Yield an entry for each complete check with new ads.
+    """Yield an entry for each complete check with news.
 
     What a check has found that failed belongs to the next complete one.
     """
@@ -86,13 +86,19 @@ def _entries(news: DomainNews, checks: Sequence[_Check]) -> Iterator[Entry]:
     def found_by(ads: Iterable[StoredAd]) -> int:
         return min(bisect_left(ids, stored.first_fetch_id) for stored in ads)
 
-    payers = {advertiser: bisect_left(ids, found) for advertiser, found in news.found_in.items()}
-    groups: dict[int, list[StoredAd]] = {place: [] for place in payers.values()}
+    payers = {
+        one.advertiser_id: bisect_left(ids, news.found_in[one.advertiser_id])
+        for one in news.newcomers
+    }
+    lost = None if news.lost_in is None else bisect_left(ids, news.lost_in)
+    groups: dict[int, list[StoredAd]] = {
+        place: [] for place in (*payers.values(), lost) if place is not None
+    }
     for stored in news.ads:
         groups.setdefault(found_by([stored]), []).append(stored)
     for place, ads in groups.items():
         check = checks[place]
-        unseen = news.new - len(news.ads)
+        unseen, busy = news.new - len(news.ads), {one.ad.advertiser_id for one in ads}
         yield Entry(
             check.id,
             check.finished_at,
@@ -102,6 +108,8 @@ def _entries(news: DomainNews, checks: Sequence[_Check]) -> Iterator[Entry]:
                 new=min(len(ads) + unseen, max(len(ads), check.new)),
                 newcomers=[one for one in news.newcomers if payers[one.advertiser_id] == place],
                 wordings=[one for one in news.wordings if found_by(one.same.ads) == place],
+                strangers=[one for one in news.strangers if one.advertiser_id in busy],
+                lost=news.lost if place == lost else 0,
                 gone=(),
                 failing_since=None,
                 ads=ads,

@@ -5,8 +5,8 @@ shown more than 7 days before the previous one: then a more thorough check has f
 the first check those ads are new that the domain's page calls new. So people who come back hear of
 each ad once, and a check that failed, or is still running, adds none.
 
-A wording is new only once the older active ads have been read: until then, any
-of them may say the same.
+An advertiser is news in the check in which it becomes active: new, back after a pause, or listed
+late. Saving a page notes that check, since only then is it known what the advertiser was before.
 """
 
 from collections import defaultdict
@@ -19,19 +19,21 @@ from sqlalchemy import Connection, Row, TextClause, text
 
 from ppcfetch.archive.ad_codes import FORMATS
 from ppcfetch.catalogue.ads import stored_ad
-from ppcfetch.catalogue.figures import AsOf, Shown, new_from
+from ppcfetch.catalogue.figures import AsOf, end_of, new_from
 from ppcfetch.catalogue.payers import Payer, read_payers
 from ppcfetch.catalogue.titles import read_names, read_twins
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.catalogue.wordings import SameAds, predecessor, wordings
 from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following import news_sql
+from ppcfetch.following.new_wordings import NewAds, NewWordings, read_new_wordings
+from ppcfetch.following.new_wordings import Wording as Wording  # noqa: PLC0414 - also from here
 from ppcfetch.verdicts import Verdict
+from ppcfetch.verdicts.accounts import read_accounts
 from ppcfetch.words import plain
 
 SAMPLE = 1_000
-"""The ads of an advertiser that are looked at to find out whether it was there before."""
+"""Without effect, for programs that import it."""
 BATCH = 500
 """Domains whose news are read together."""
 FIRST_ADS = 8
@@ -53,15 +55,6 @@ class Window:
 
 
 @dataclass(frozen=True, slots=True)
-class Wording:
-    """A new wording."""
-
-    same: SameAds
-    replaced: SameAds | None = None
-    """What the same advertiser said until then; one ad stands for all that said it."""
-
-
-@dataclass(frozen=True, slots=True)
 class DomainNews:
     """What is new on a domain."""
 
@@ -76,7 +69,7 @@ class DomainNews:
     quiet: int = 0
     """Ads that have gone quiet since."""
     newcomers: Sequence[Payer] = ()
-    """New advertisers, strangers first."""
+    """Advertisers that became active, strangers first."""
     wordings: Sequence[Wording] = ()
     """New wordings, those with the most ads first."""
     gone: Sequence[Payer] = ()
@@ -86,7 +79,7 @@ class DomainNews:
     ads: Sequence[StoredAd] = ()
     """The new ads, the newest first, at most a few hundred."""
     found_in: Mapping[str, int] = field(default_factory=dict, hash=False)
-    """The check that first found each newcomer."""
+    """The check in which each newcomer became active."""
     has_first_check: bool = False
     """Whether the domain was first read to its end since then."""
     standing: Sequence[Payer] = ()
@@ -95,16 +88,30 @@ class DomainNews:
     """Of the advertiser that stands in place of the domain."""
     twins: Mapping[str, str] = field(default_factory=dict, hash=False)
     """What to call advertisers with equal names. All news that were read together share it."""
+    away_since: Mapping[str, datetime] = field(default_factory=dict, hash=False)
+    """When those newcomers were last shown that are back."""
+    strangers: Sequence[Payer] = ()
+    """Somebody else who was active all along, and has new ads."""
+    lost: int = 0
+    """Ads that the archive no longer lists, if next to none are left."""
+    lost_in: int | None = None
+    """The check that confirmed it."""
+    read_ads: int | None = None
+    """How many active ads are read, if there are more. New wordings rest on those."""
 
     @property
     def title(self) -> str:
         """What people call the domain or advertiser."""
         return self.twins.get(self.domain.name) or plain(self.name) or self.domain.unicode
 
+    def ads_of(self, payer: Payer) -> Sequence[StoredAd]:
+        """Return the new ads of one advertiser."""
+        return [one for one in self.ads if one.ad.advertiser_id == payer.advertiser_id]
+
     @property
     def is_news(self) -> bool:
         """Whether there is anything to say. Ads go quiet all the time."""
-        return bool(self.new or self.gone or self.failing_since)
+        return bool(self.new or self.newcomers or self.lost or self.gone or self.failing_since)
 
 
 def read_news(
@@ -148,9 +155,11 @@ _WEIGHTS = {Verdict.OTHER: 0, None: 1, Verdict.PARTNER: 2, Verdict.OWN: 2}
 
 
 def _weight(news: DomainNews) -> int:
+    if news.strangers:
+        return _WEIGHTS[Verdict.OTHER]
     if news.newcomers:
         return _WEIGHTS[news.newcomers[0].verdict]
-    kinds = (news.wordings, news.new, news.gone, news.failing_since, True)
+    kinds = (news.lost, news.wordings, news.new, news.gone, news.failing_since, True)
     return next(weight for weight, found in enumerate(kinds, 3) if found)
 
 
@@ -172,6 +181,11 @@ class _Reader:
         self._figures = {row.domain: row for row in connection.execute(news_sql.FIGURES, days)}
         self._gone = _by_domain(connection.execute(news_sql.GONE, {**days, "count": GONE}))
         again = [row for row in checks if row.latest > row.base]
+        self._newcomers = _by_domain(
+            self._read(
+                news_sql.NEWCOMERS, again, firsts=[row.compared_id for row in again], count=CAME
+            )
+        )
         self._read_ads([row for row in again if self._figures[row.domain].started])
 
     def _read_ads(self, checks: Sequence[Row[Any]]) -> None:
@@ -181,16 +195,22 @@ class _Reader:
         later = [row for row in checks if not row.is_only]
         new = self._read(news_sql.NEW_ADS, later, count=self._window.new)
         self._new = _by_domain([*new, *self._read(news_sql.NEW_ADS, first, count=FIRST_ADS)])
-        worded = [row for row in later if self._new[row.domain]]
-        self._old = _by_domain(self._read(news_sql.OLD_WORDINGS, worded))
-        quiet = [
-            AsOf(archive_day(row.checked_at)).bounds(Shown.ACTIVE).last_after for row in worded
+        self._ads = {name: list(map(stored_ad, rows)) for name, rows in self._new.items()}
+        asked = [
+            NewAds(
+                row.domain,
+                self._ads.get(row.domain, ()),
+                row.base,
+                new_from(row.compared),
+                end_of(AsOf(archive_day(row.checked_at)).quiet),
+                self._figures[row.domain].active,
+            )
+            for row in later
         ]
-        unread = self._read(news_sql.NOT_ALL_READ, worded, quiet=quiet)
-        self._not_all_read = {row.domain for row in (*first, *unread)}
-        self._newcomers = _by_domain(
-            self._read(news_sql.NEWCOMERS, checks, sample=SAMPLE, count=CAME)
-        )
+        self._wordings = read_new_wordings(self._connection, asked)
+        keys = {(row.domain, row.advertiser_id) for row in new if row.domain != row.advertiser_id}
+        accounts = read_accounts(self._connection, list(keys), self._viewer) if keys else {}
+        self._others = {key for key, one in accounts.items() if one.verdict is Verdict.OTHER}
 
     def _read(
         self, statement: TextClause, checks: Sequence[Row[Any]], **more: object
@@ -211,9 +231,11 @@ class _Reader:
         if check.latest is None:
             return DomainNews(domain, None, None, failing_since=check.failing_since)
         figures, new = self._figures[check.domain], self._new[check.domain]
-        ads = [stored_ad(row) for row in new]
-        newcomers, gone = self._payers(check)
-        old = map(stored_ad, self._old[check.domain])
+        came, worded = (
+            self._newcomers[check.domain],
+            self._wordings.get(check.domain, NewWordings()),
+        )
+        newcomers, strangers, gone = self._payers(check)
         return DomainNews(
             domain=domain,
             checked_at=check.checked_at,
@@ -222,12 +244,17 @@ class _Reader:
             new=self._count(new, check.new, figures.started),
             quiet=figures.quiet,
             newcomers=newcomers,
-            wordings=() if check.domain in self._not_all_read else _new_wordings(ads, old),
+            wordings=worded.wordings,
             gone=gone,
             failing_since=check.failing_since,
-            ads=ads,
-            found_in={row.advertiser_id: row.found_in for row in self._newcomers[check.domain]},
+            ads=self._ads.get(check.domain, ()),
+            found_in={row.advertiser_id: row.found_in for row in came},
             has_first_check=not check.base,
+            away_since={row.advertiser_id: row.away_since for row in came if row.away_since},
+            strangers=strangers,
+            lost=check.lost,
+            lost_in=check.lost_in,
+            read_ads=worded.read_ads,
         )
 
     def _count(self, new: Collection[Row[Any]], stored: int, started: int) -> int:
@@ -239,20 +266,26 @@ class _Reader:
         counted: int = sum({row.format: row.counted for row in new}.values())
         return counted if started <= self._window.recent else max(counted, min(stored, started))
 
-    def _payers(self, check: Row[Any]) -> tuple[Sequence[Payer], Sequence[Payer]]:
-        """Return the new advertisers with active ads, and those that have gone quiet."""
-        new = {row.advertiser_id for row in self._newcomers[check.domain]}
+    def _payers(self, check: Row[Any]) -> tuple[Sequence[Payer], Sequence[Payer], Sequence[Payer]]:
+        """Return who became active, somebody else with new ads, and who has gone quiet."""
+        new = {row.advertiser_id: row.is_first for row in self._newcomers[check.domain]}
         gone = {row.advertiser_id for row in self._gone[check.domain]}
-        if not new and not gone:
-            return (), ()
+        busy = {row.advertiser_id for row in self._new[check.domain]}
+        others = {one for one in busy if (check.domain, one) in self._others}
+        if not (asked := gone.union(new, others)):
+            return (), (), ()
         domain, as_of = DomainName(check.domain), AsOf(archive_day(check.checked_at))
         payers = read_payers(
-            self._connection, domain, as_of, count=0, also=new | gone, viewer=self._viewer
+            self._connection, domain, as_of, count=0, also=asked, viewer=self._viewer
         )
         came = [one for one in payers if one.advertiser_id in new and one.figures.active]
-        came = [one for one in came if not one.may_be_earlier]
+        came = [one for one in came if not (one.may_be_earlier and new[one.advertiser_id])]
         came.sort(key=lambda one: _WEIGHTS[one.verdict])
-        return came, [one for one in payers if one.advertiser_id in gone]
+        return (
+            came,
+            [one for one in payers if one.advertiser_id in others and one not in came],
+            [one for one in payers if one.advertiser_id in gone],
+        )
 
 
 def _by_domain(rows: Iterable[Row[Any]]) -> Mapping[str, Sequence[Row[Any]]]:
@@ -260,16 +293,3 @@ def _by_domain(rows: Iterable[Row[Any]]) -> Mapping[str, Sequence[Row[Any]]]:
     for row in rows:
         found[row.domain].append(row)
     return found
-
-
-def _new_wordings(new: Sequence[StoredAd], old: Iterable[StoredAd]) -> Sequence[Wording]:
-    """Return the wordings that only new ads have, each with the one that it has replaced."""
-    are_new = {(one.ad.advertiser_id, one.ad.creative_id) for one in new}
-    every = wordings((*new, *old))
-    found = [
-        same
-        for same in every
-        if are_new.issuperset((one.ad.advertiser_id, one.ad.creative_id) for one in same.ads)
-    ]
-    found.sort(key=lambda same: len(same.ads), reverse=True)
-    return [Wording(same, predecessor(same, every)) for same in found]

@@ -13,7 +13,7 @@ from ppcfetch.days import PACIFIC
 from ppcfetch.following.news import DomainNews, Wording
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.words import VERDICTS
-from ppcfetch.words import LOCALE, _, plain, plural
+from ppcfetch.words import LOCALE, _, number, plain, plural
 
 WEEKDAY = timedelta(days=6)
 """More recent days are called by their weekday."""
@@ -44,14 +44,21 @@ def headline(news: DomainNews, now: datetime) -> str:
 
 def is_warning(news: DomainNews) -> bool:
     """Return whether somebody should look at it today: somebody else pays."""
-    return any(payer.verdict is Verdict.OTHER for payer in (*news.newcomers, *news.standing))
+    payers = (*news.newcomers, *news.strangers, *news.standing)
+    return any(payer.verdict is Verdict.OTHER for payer in payers)
 
 
 def lines(news: DomainNews, now: datetime) -> Sequence[Line]:
     """Return everything that is new, the weightiest first."""
-    found = [_newcomer(payer, now) for payer in news.newcomers]
-    found += [_wording(wording) for wording in news.wordings if said(wording.same)]
-    if news.new and not found:
+    found = [_newcomer(news, payer, now) for payer in news.newcomers]
+    has_ads = any(news.ads_of(payer) for payer in news.newcomers)
+    found += [_stranger(news, payer) for payer in news.strangers]
+    found.sort(key=lambda line: not line.is_warning)
+    if news.lost:
+        found.append(Line(lost(news)))
+    worded = [_wording(news, wording) for wording in news.wordings if said(wording.same)]
+    found += worded
+    if news.new and not (has_ads or news.strangers or worded):
         found.append(_more(news))
     found += [
         Line(_("Gone quiet:"), payer.label, advertiser_id=payer.advertiser_id)
@@ -78,24 +85,47 @@ def said(same: SameAds) -> str:
     return plain(" ".join((words.headline or words.description or "").split()))
 
 
-def _newcomer(payer: Payer, now: datetime) -> Line:
-    ads = count_ads(payer.figures.active)
-    event, rest = _("New advertiser:"), _(", {} since {}")
-    if payer.verdict is Verdict.OTHER:
-        event = _("Somebody else pays:")
-    elif payer.verdict:
+def lost(news: DomainNews) -> str:
+    """Return that the archive has dropped the ads."""
+    return _("No longer in the archive, in two checks: {}").format(count_ads(news.lost))
+
+
+def basis(news: DomainNews) -> str:
+    """Return what the new wordings of a large domain rest on; nothing for other domains."""
+    if news.read_ads is None:
+        return ""
+    words = _(" (new among the ads read: about {} of {} active ones)")
+    return words.format(number(news.read_ads), number(news.active))
+
+
+def _newcomer(news: DomainNews, payer: Payer, now: datetime) -> Line:
+    ads, away = count_ads(payer.figures.active), news.away_since.get(payer.advertiser_id)
+    is_other = payer.verdict is Verdict.OTHER
+    if away:
+        event = _("Somebody else pays again:") if is_other else _("Advertiser is back:")
+        rest = _(", {} after a pause since {}").format(ads, since(away, now, PACIFIC))
+    else:
+        event = _("Somebody else pays:") if is_other else _("New advertiser:")
+        rest = f", {ads}"
+        if payer.first_shown and not payer.may_be_earlier:
+            rest = _(", {} since {}").format(ads, since(payer.first_shown, now, PACIFIC))
+    if payer.verdict and not is_other and not news.domain.advertiser_id:
         rest = f" ({VERDICTS[payer.verdict].lower()}){rest}"
+    return Line(event, payer.label, rest, advertiser_id=payer.advertiser_id, is_warning=is_other)
+
+
+def _stranger(news: DomainNews, payer: Payer) -> Line:
     return Line(
-        event,
+        _("Somebody else has new ads:"),
         payer.label,
-        rest.format(ads, since(payer.first_shown or now, now, PACIFIC)),
+        f", {count_ads(len(news.ads_of(payer)))}",
         advertiser_id=payer.advertiser_id,
-        is_warning=payer.verdict is Verdict.OTHER,
+        is_warning=True,
     )
 
 
-def _wording(wording: Wording) -> Line:
-    rest = f", {count_ads(len(wording.same.ads))}"
+def _wording(news: DomainNews, wording: Wording) -> Line:
+    rest = f", {count_ads(len(wording.same.ads))}{basis(news)}"
     if wording.replaced is None:
         return Line(_("New wording:"), said(wording.same), rest)
     return Line(_("Reworded:"), said(wording.same), rest, was=said(wording.replaced))

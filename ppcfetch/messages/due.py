@@ -57,27 +57,42 @@ IS_PENDING = f"""
 (rhythm = 'at once' AND next_at IS NOT NULL AND (EXISTS (SELECT {_PENDING}) OR {_HAS_FINDINGS}))
 """
 
+_IS_READ = """
+NOT EXISTS (
+    SELECT FROM jobs WHERE kind = 'previews' AND subject = domains.domain
+        AND state IN ('queued', 'running') AND kind <> 'walk'
+) AND NOT EXISTS (
+    SELECT FROM preview_backlog WHERE preview_backlog.domain = domains.domain AND ads > 0
+)
+"""
+_LONG_AGO = "clock_timestamp() - CAST(:pause AS interval)"
+
 # At once is after a check, when the words of the new ads have been read as well. That may take
 # longer than people want to wait.
 _HAS_NEWS = f"""
 (
-    SELECT count(*) = 0 AND {_HAS_FINDINGS} OR count(*) > 0 AND (
-        bool_and(NOT EXISTS (
-            SELECT FROM jobs WHERE kind = 'previews' AND subject = domains.domain
-                AND state IN ('queued', 'running') AND kind <> 'walk'
-        ) AND NOT EXISTS (
-            SELECT FROM preview_backlog WHERE preview_backlog.domain = domains.domain AND ads > 0
-        )) OR min(domains.attempted_at) < clock_timestamp() - CAST(:pause AS interval)
-    )
+    SELECT count(*) = 0 AND {_HAS_FINDINGS}
+        OR count(*) > 0 AND (bool_and({_IS_READ}) OR min(domains.attempted_at) < {_LONG_AGO})
     {_PENDING}
 )
-"""  # noqa: S608 -- our own text
+"""
+
+# Other rhythms wait as long for the words of a check that has just ended, or would never tell them.
+_AWAITS_WORDS = f"""
+next_at > {_LONG_AGO} AND EXISTS (
+    SELECT FROM ({DOMAINS}) AS wanted JOIN domains ON domains.domain = wanted.domain
+    JOIN fetches ON fetches.id = complete_fetch_id
+    WHERE checked_at > greatest(subscriptions.told_until, {_LONG_AGO}) AND fetches.new > 0
+        AND NOT ({_IS_READ})
+)
+"""
 
 _DUE = text(f"""
 SELECT subscriptions.id, user_id, rhythm, weekday, hour, time_zone, clock_timestamp() AS now
 FROM subscriptions JOIN users ON users.id = user_id
 WHERE next_at <= clock_timestamp() AND disabled_at IS NULL
-    AND NOT {IS_ACTIVE} AND (rhythm <> 'at once' OR {_HAS_NEWS})
+    AND NOT {IS_ACTIVE}
+    AND CASE rhythm WHEN 'at once' THEN {_HAS_NEWS} ELSE NOT ({_AWAITS_WORDS}) END
 ORDER BY next_at, subscriptions.id LIMIT :count
 FOR UPDATE OF subscriptions SKIP LOCKED
 """)  # noqa: S608 -- our own text

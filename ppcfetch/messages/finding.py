@@ -83,7 +83,10 @@ def _with_standing(
     places = {domain: place for place, domain in enumerate(standing)}
     found = [replace(news, standing=standing[news.domain]) for news in every]
     return sorted(
-        found, key=lambda news: -1 if news.newcomers else places.get(news.domain, len(places))
+        found,
+        key=lambda news: (
+            -1 if news.newcomers or news.strangers else places.get(news.domain, len(places))
+        ),
     )
 
 

@@ -17,7 +17,7 @@ from ppcfetch.catalogue.wordings import Change, changes, landing_page
 from ppcfetch.catalogue.words import count_ads, count_targets
 from ppcfetch.days import PACIFIC
 from ppcfetch.following.news import DomainNews
-from ppcfetch.following.news_words import Line, is_warning, lines, said, since
+from ppcfetch.following.news_words import Line, basis, is_warning, lines, said, since
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _, number, plain, plural
 
@@ -102,9 +102,7 @@ class Notice:
 def is_worth_telling(news: DomainNews, told_until: datetime) -> bool:
     """Return whether a domain has news. That it cannot be read is told once."""
     failing = news.failing_since is not None and news.failing_since > told_until
-    return bool(
-        news.new or news.newcomers or news.wordings or news.gone or news.standing or failing
-    )
+    return bool(replace(news, failing_since=None).is_news or news.standing or failing)
 
 
 def compose(
@@ -163,14 +161,17 @@ def _lead(news: DomainNews, now: datetime) -> Notice:
     if news.domain.advertiser_id:
         return _advertiser_lead(news)
     domain = news.domain.unicode
-    if payers := news.newcomers or news.standing:
-        return _newcomer(news, payers[0], now)
+    if payer := _leading(news):
+        return _newcomer(news, payer, now)
+    if news.lost:
+        words = _("The ads to {} are gone from the archive").format(domain)
+        return _lost(news, words, _("See the domain"))
     if news.wordings and said(news.wordings[0].same):
         same = news.wordings[0].same
         return Notice(
             _("New wording in ads to {}").format(domain),
             _("New wording in ads to {}:").format(domain),
-            f"{said(same)}, {count_ads(len(same.ads))}",
+            f"{said(same)}, {count_ads(len(same.ads))}{basis(news)}",
             ad=_ad_text(same.face),
             links=(Link(_("See what is new"), _path(news)),),
         )
@@ -187,9 +188,15 @@ def _lead(news: DomainNews, now: datetime) -> Notice:
 
 def _advertiser_lead(news: DomainNews) -> Notice:
     links = (Link(_("See the advertiser"), _path(news)),)
+    if news.newcomers:
+        words = _("{} is advertising again").format(news.title)
+        return Notice(words, f"{words}.", links=links)
+    if news.lost:
+        words = _("The ads of {} are gone from the archive").format(news.title)
+        return _lost(news, words, links[0].words)
     if news.wordings and said(same := news.wordings[0].same):
         subject = _("New wording in ads by {}").format(news.title)
-        wording = f"{said(same)}, {count_ads(len(same.ads))}"
+        wording = f"{said(same)}, {count_ads(len(same.ads))}{basis(news)}"
         return Notice(subject, f"{subject}:", wording, ad=_ad_text(same.face), links=links)
     if news.new:
         words = _("{} by {}").format(plural(news.new, "{} new ad", "{} new ads"), news.title)
@@ -199,6 +206,21 @@ def _advertiser_lead(news: DomainNews) -> Notice:
         words = _("The ads of {} cannot be read").format(news.title)
     shown = next((_ad_text(one) for one in news.ads if one.content.words.headline), None)
     return Notice(words, f"{words}.", ad=shown, links=links)
+
+
+def _leading(news: DomainNews) -> Payer | None:
+    """Return the advertiser that a message begins with: somebody else, if they have news."""
+    payers = sorted(
+        (*news.newcomers, *news.strangers), key=lambda one: one.verdict is not Verdict.OTHER
+    )
+    return next(iter(payers or news.standing), None)
+
+
+def _lost(news: DomainNews, subject: str, link: str) -> Notice:
+    lead = _("{}: two checks no longer found {}. What was stored is kept.")
+    return Notice(
+        subject, lead.format(subject, count_ads(news.lost)), links=(Link(link, _path(news)),)
+    )
 
 
 def _newcomer(news: DomainNews, payer: Payer, now: datetime) -> Notice:
@@ -221,16 +243,24 @@ def _newcomer(news: DomainNews, payer: Payer, now: datetime) -> Notice:
             _("Since {}, another advertiser has been paying for ads to {}:"),
         ),
     }[payer.verdict]
+    began = news.away_since.get(payer.advertiser_id)
+    if began and payer.verdict is Verdict.OTHER:
+        subject = _("Somebody else is paying for ads to {} again")
+        lead = _("After a pause since {}, somebody else is paying for ads to {} again:")
+    elif began:
+        subject = _("An advertiser is back on {}")
+        lead = _("After a pause since {}, an advertiser is paying for ads to {} again:")
+    elif payer in news.strangers:
+        subject = _("Somebody else has new ads to {}")
     ads = count_ads(payer.figures.active)
     links = [Link(_("See the {}").format(ads), _path(news, payer))]
     if payer.verdict is Verdict.OTHER or payer.set_by is None:
         verdict = f"/domains/{news.domain.name}/verdicts/{payer.advertiser_id}"
         links.append(Link(_("Say whose account it is"), verdict))
-    theirs = [one for one in news.ads if one.ad.advertiser_id == payer.advertiser_id]
-    shown = next((_ad_text(one) for one in theirs if one.content.words.headline), None)
+    shown = next((_ad_text(one) for one in news.ads_of(payer) if one.content.words.headline), None)
     return Notice(
         subject.format(domain),
-        lead.format(since(payer.first_shown or now, now, PACIFIC), domain),
+        lead.format(since(began or payer.first_shown or now, now, PACIFIC), domain),
         f"{payer.label}, {ads}",
         is_warning=payer.verdict is Verdict.OTHER,
         ad=shown,
@@ -241,7 +271,7 @@ def _newcomer(news: DomainNews, payer: Payer, now: datetime) -> Notice:
 def _row(news: DomainNews, now: datetime, *, is_first: bool) -> Row | None:
     """Return what is new on a domain, without what the message has begun with."""
     news = replace(news, gone=(), failing_since=None)  # they have sentences of their own
-    named = news.newcomers or (news.standing[:1] if is_first else ())
+    named = (*news.newcomers, *news.strangers) or (news.standing[:1] if is_first else ())
     standing = _standing(news.standing, but={payer.advertiser_id for payer in named})
     if is_first:
         news = _without_lead(news)
@@ -264,12 +294,23 @@ def _standing(payers: Sequence[Payer], *, but: Collection[str]) -> Iterator[Line
 
 
 def _without_lead(news: DomainNews) -> DomainNews:
-    """Leave out the new advertiser with its wordings, or the wording, that comes first."""
-    if not news.newcomers:
-        return news if news.standing else replace(news, new=0, wordings=news.wordings[1:])
-    first, *others = news.newcomers
-    wordings = [one for one in news.wordings if one.same.advertisers != {first.advertiser_id}]
-    return replace(news, new=0, newcomers=others, wordings=wordings)
+    """Leave out what comes first: an advertiser with its wordings, the loss, or a wording."""
+    first = _leading(news)
+    if first is None:
+        return (
+            replace(news, lost=0) if news.lost else replace(news, new=0, wordings=news.wordings[1:])
+        )
+    if not (news.newcomers or news.strangers):
+        return news
+    is_new = first.advertiser_id not in news.away_since and first not in news.strangers
+    theirs = {first.advertiser_id} if is_new else None
+    return replace(
+        news,
+        new=0 if news.ads_of(first) else news.new,
+        newcomers=[one for one in news.newcomers if one is not first],
+        strangers=[one for one in news.strangers if one is not first],
+        wordings=[one for one in news.wordings if one.same.advertisers != theirs],
+    )
 
 
 def _news(line: Line) -> News:
@@ -290,8 +331,7 @@ def _more(rows: Sequence[Row]) -> Iterator[str]:
 def _gone(told: Sequence[DomainNews], first: DomainNews | None) -> Iterator[str]:
     """Say who has gone quiet, unless the message has begun with it."""
     is_said = first and (
-        not (first.newcomers or first.standing or first.wordings or first.new)
-        and len(first.gone) == 1
+        not (_leading(first) or first.lost or first.wordings or first.new) and len(first.gone) == 1
     )
     names = [
         news.title if news.domain.advertiser_id else _("{} on {}").format(payer.label, news.title)
@@ -411,6 +451,12 @@ def _data(news: DomainNews) -> Mapping[str, Any]:
             }
             for one in news.wordings[:MAX_NAMES]
         ],
+        "returned": [
+            one.advertiser_id for one in news.newcomers if one.advertiser_id in news.away_since
+        ],
+        "others_with_new_ads": payers(news.strangers),
+        "lost_ads": news.lost,
+        "read_ads": news.read_ads,
         "standing": payers(news.standing[:MAX_NAMES]),
         "gone_quiet": payers(news.gone),
         "unreadable_since": news.failing_since and news.failing_since.isoformat(),

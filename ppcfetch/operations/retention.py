@@ -81,6 +81,7 @@ SELECT fetches.id, fetches.domain, fetches.finished_at,
         SELECT FROM fetches AS later
         WHERE later.domain = fetches.domain AND later.id > fetches.id AND (
             fetches.state <> 'done' OR NOT {is_kept("fetches.domain")} OR later.state = 'done'
+                AND NOT later.shrunk
                 AND later.finished_at < clock_timestamp() - CAST(:age AS interval)
         )
     ) OR domains.ads = 0

@@ -107,6 +107,8 @@ class Fetch:
     shrunk: bool = False
     """Whether a full walk found next to nothing of what was there."""
     job_id: int | None = None
+    lost: int = 0
+    """Ads that are gone from the archive, if it confirmed that next to none are left."""
 
     def is_requested_by(self, user_id: int | None) -> bool:
         """Return whether a person has requested it. A scheduled one is only charged to them."""
@@ -164,9 +166,30 @@ def kind_of(
 def has_shrunk(found: int, before: int) -> bool:
     """Return whether a full walk found next to nothing of what was there before.
 
-    Such an answer is rather a fault of the archive than the truth: nothing is concluded from it.
+    That may be a fault of the archive: nothing is concluded from it until the next check agrees.
     """
     return before >= MIN_TO_SHRINK and found < before * SHRUNK_TO
+
+
+@dataclass(frozen=True, slots=True)
+class Shrinkage:
+    """What to make of a full walk that may have found much less than the one before."""
+
+    is_doubted: bool = False
+    """The number of ads from before stays, for the next check to compare with."""
+    shrunk: bool = False
+    lost: int = 0
+
+    @classmethod
+    def of(cls, found: int, before: int, *, was_doubted: bool) -> "Shrinkage":
+        """Believe a loss when two checks in a row show it.
+
+        Neither was a silent block: an empty response only counts after a good control query.
+        """
+        shrunk = has_shrunk(found, before)
+        if not shrunk and (found or not before):
+            return cls()
+        return cls(lost=before - found) if was_doubted else cls(is_doubted=True, shrunk=shrunk)
 
 
 def outcome_of(job: JobState, pages: int) -> FetchState:

@@ -17,6 +17,7 @@ from ppcfetch.catalogue.words import (
     SHRUNK,
     count_ads,
     count_pages,
+    describe_loss,
     describe_no_ads,
     public_error,
 )
@@ -347,14 +348,8 @@ def _by_age(page: DomainPage, complete: Fetch, window: timedelta) -> Bar:
             hint = _("Compare it with the address of the advertiser’s page in the archive.")
             return Bar("no-advertiser", none, _joined(headline, hint), needs_care=True)
         return Bar("none", none, _joined(headline, hidden))
-    if complete.shrunk and page.domain.advertiser_id:
-        gone = _(
-            "Almost none of its known ads were returned: they were taken down, or the archive has"
-            " a fault. We kept what we had. The next check reads everything again."
-        )
-        return Bar("shrunk", headline, _joined(gone), needs_care=True)
-    if complete.shrunk:
-        return Bar("shrunk", headline, _joined(SHRUNK), needs_care=True)
+    if complete.shrunk or complete.lost:
+        return Bar("shrunk", headline, _joined(_missing(complete)), needs_care=True)
     held = _("{} stored.").format(count_ads(page.ads))
     if page.total:
         lists = _("Only {} stored; the archive lists {}.")
@@ -364,6 +359,18 @@ def _by_age(page: DomainPage, complete: Fetch, window: timedelta) -> Bar:
     if page.freshness.is_stale(page.now, window):
         return Bar("stale", headline, _joined(held), needs_care=True)
     return Bar("fresh", headline, _joined(held))
+
+
+def _missing(check: Fetch) -> str:
+    """Return what to make of a check that has found next to nothing."""
+    if check.lost:
+        return describe_loss(check.lost)
+    if not check.domain.advertiser_id:
+        return SHRUNK
+    return _(
+        "Almost none of its known ads were returned: they were taken down, or the archive has"
+        " a fault. We kept what we had. The next check reads everything again."
+    )
 
 
 def _with_previews(bar: Bar, page: DomainPage) -> Bar:

@@ -9,7 +9,7 @@ from ppcfetch.catalogue.pages.check import CheckPage, Found, read_check
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
-from ppcfetch.catalogue.words import POLITICAL, SHRUNK, count_ads, count_pages
+from ppcfetch.catalogue.words import POLITICAL, SHRUNK, count_ads, count_pages, describe_loss
 from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState
 from ppcfetch.words import _, day, duration, plural, shown_day
 from web.domain_page.freshness import describe_total
@@ -81,6 +81,8 @@ def _outcome(page: CheckPage) -> str:
         return OUTCOMES[fetch.state]
     if fetch.shrunk:
         return SHRUNK
+    if fetch.lost:
+        return describe_loss(fetch.lost)
     if page.before is None:
         ads = count_ads(fetch.found)
         return _("This was the first complete check. It found {}.").format(ads)

@@ -12,18 +12,22 @@ from ppcfetch.database.driver import Raw, ask, driver
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.queue.job import ACTIVE, JobState
 from ppcfetch.queue.postgres.kinds import Kinds, cancel
-from ppcfetch.refresh.fetch import WALK, FetchKind, FetchState, has_shrunk, outcome_of
+from ppcfetch.refresh.fetch import WALK, FetchKind, FetchState, Shrinkage, outcome_of
 
 # The domains are locked before the first fetch, because the fetches are joined with them.
 _LOCK = b"""
 WITH locked AS MATERIALIZED (
-    SELECT domain, ads, walked_ads FROM domains
+    SELECT domain, ads, walked_ads, complete_fetch_id FROM domains
     WHERE domain IN (SELECT domain FROM fetches WHERE job_id = ANY(CAST(%(jobs)s AS bigint[])))
     ORDER BY domain
     FOR NO KEY UPDATE
 )
 SELECT fetches.id, fetches.state, fetches.kind, fetches.pages, fetches.found,
     coalesce(locked.walked_ads, locked.ads - fetches.new) AS before,
+    (
+        SELECT shrunk OR kind = 'full' AND found = 0 AND pages > 0 FROM fetches previous
+        WHERE previous.id = locked.complete_fetch_id AND previous.id < fetches.id
+    ) IS true AS was_doubted,
     jobs.state AS job_state, jobs.error
 FROM fetches JOIN locked ON locked.domain = fetches.domain
 LEFT JOIN jobs ON jobs.id = fetches.job_id
@@ -43,18 +47,20 @@ WITH over AS (
         finished_at = clock_timestamp(),
         error = ended.error,
         shrunk = ended.shrunk,
+        lost = ended.lost,
         unseen = CASE WHEN %(saw_all)s AND ended.state = 'done' AND NOT ended.shrunk
             THEN greatest(domains.ads - fetches.found, 0) END
     FROM unnest(
             CAST(%(ids)s AS bigint[]), CAST(%(states)s AS text[]), CAST(%(errors)s AS text[]),
-            CAST(%(shrunk)s AS boolean[])
-        ) AS ended (id, state, error, shrunk),
+            CAST(%(shrunk)s AS boolean[]), CAST(%(doubted)s AS boolean[]),
+            CAST(%(lost)s AS bigint[])
+        ) AS ended (id, state, error, shrunk, is_doubted, lost),
         domains
     WHERE fetches.id = ended.id AND domains.domain = fetches.domain
     RETURNING fetches.id, fetches.domain, fetches.state, fetches.finished_at,
         fetches.total_lower, fetches.total_upper, fetches.found,
         CASE WHEN fetches.in_order AND NOT ended.shrunk THEN fetches.start_mark END AS mark,
-        fetches.kind = 'full' AND NOT ended.shrunk AS walked,
+        fetches.kind = 'full' AND NOT ended.shrunk AS walked, ended.is_doubted,
         ended.state = 'done' AND fetches.id >= coalesce(domains.complete_fetch_id, 0) AS newest
 )
 UPDATE domains SET
@@ -65,10 +71,21 @@ UPDATE domains SET
     mark = CASE WHEN over.newest THEN over.mark ELSE domains.mark END,
     walked_at = CASE WHEN over.newest AND over.walked
         THEN over.finished_at ELSE domains.walked_at END,
-    walked_ads = CASE WHEN over.newest AND over.walked THEN over.found ELSE domains.walked_ads END,
+    walked_ads = CASE WHEN over.newest AND over.walked AND NOT over.is_doubted
+        THEN over.found ELSE domains.walked_ads END,
     total_lower = coalesce(over.total_lower, domains.total_lower),
     total_upper = coalesce(over.total_upper, domains.total_upper)
 FROM over WHERE domains.domain = over.domain
+"""
+
+# Whoever of them is seen again is back, however recently their ads were shown.
+_REMOVE_ADVERTISERS = b"""
+UPDATE domain_advertisers held SET is_removed = true
+FROM fetches WHERE fetches.id = %(fetch)s AND held.domain = fetches.domain AND NOT EXISTS (
+    SELECT FROM ads
+    WHERE domain = held.domain AND advertiser_id = held.advertiser_id
+        AND last_fetch_id >= fetches.id
+)
 """
 
 _JOB_OF = text("SELECT job_id FROM fetches WHERE id = :fetch AND state = 'active'")
@@ -128,19 +145,25 @@ KINDS: Kinds = {WALK: FetchJobs()}
 
 def _end(raw: Raw, over: Sequence[Any], *, saw_all: bool) -> None:
     states = [_state_of(row) for row in over]
+    sizes = [
+        Shrinkage.of(row.found, row.before, was_doubted=row.was_doubted)
+        if state is FetchState.DONE and row.kind == FetchKind.FULL
+        else Shrinkage()
+        for row, state in zip(over, states, strict=True)
+    ]
     ended = {
         "ids": [row.id for row in over],
         "states": [state.value for state in states],
         "errors": [_error_of(row) for row in over],
-        "shrunk": [
-            state is FetchState.DONE
-            and row.kind == FetchKind.FULL
-            and has_shrunk(row.found, row.before)
-            for row, state in zip(over, states, strict=True)
-        ],
+        "shrunk": [size.shrunk for size in sizes],
+        "doubted": [size.is_doubted for size in sizes],
+        "lost": [size.lost for size in sizes],
         "saw_all": saw_all,
     }
     ask(raw, _END_FETCHES, ended)
+    for row, size in zip(over, sizes, strict=True):
+        if size.lost:
+            ask(raw, _REMOVE_ADVERTISERS, {"fetch": row.id})
 
 
 def _state_of(row: Any) -> FetchState:

@@ -21,6 +21,7 @@ from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS, PREVIEW_CODES, PREVIEWS
 from ppcfetch.database.driver import Cursor, Raw, ask, driver
 from ppcfetch.database.engine import translated
+from ppcfetch.days import ACTIVE, archive_day_sql, start_of_sql
 from ppcfetch.errors import LeaseLost
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.postgres.kinds import STEP, STORED_BEFORE, step
@@ -104,15 +105,31 @@ ORDER BY advertiser_id
 ON CONFLICT (advertiser_id) DO UPDATE SET name = coalesce(excluded.name, advertisers.name)
 """
 
-_COUNT_ADVERTISERS = b"""
-INSERT INTO domain_advertisers AS stored (domain, advertiser_id, ads, first_shown, last_shown)
-SELECT %(domain)s, advertiser_id, ads, first_shown, last_shown
+_ACTIVE_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {ACTIVE.days - 1}")
+
+# An advertiser is back if it was not active at the last check, and now would have been.
+_COUNT_ADVERTISERS = f"""
+INSERT INTO domain_advertisers AS stored
+    (domain, advertiser_id, ads, first_shown, last_shown, arrived_in)
+SELECT %(domain)s, advertiser_id, ads, first_shown, last_shown, %(fetch)s
 FROM json_populate_recordset(NULL::domain_advertisers, %(rows)s)
 ON CONFLICT (domain, advertiser_id) DO UPDATE SET
     ads = stored.ads + excluded.ads,
     first_shown = least(stored.first_shown, excluded.first_shown),
-    last_shown = greatest(stored.last_shown, excluded.last_shown)
-"""
+    last_shown = greatest(stored.last_shown, excluded.last_shown),
+    is_removed = false,
+    (arrived_in, away_since) = (
+        SELECT CASE WHEN is_back THEN excluded.arrived_in ELSE stored.arrived_in END,
+            CASE WHEN is_back THEN stored.last_shown ELSE stored.away_since END
+        FROM (
+            SELECT {_ACTIVE_FROM} AS active_from
+            FROM domains WHERE domain = %(domain)s
+        ) checked, LATERAL (
+            SELECT stored.is_removed OR excluded.last_shown >= active_from
+                AND (stored.last_shown >= active_from) IS NOT true AS is_back
+        ) judged
+    )
+""".encode()  # noqa: S608 -- our own text
 
 _COUNT_DAYS = b"""
 INSERT INTO ad_days AS stored (domain, advertiser_id, format, day, started, ended)

@@ -15,7 +15,7 @@ from ppcfetch.days import PACIFIC
 from ppcfetch.domain_name import DomainName
 from ppcfetch.folding import wording_key
 from ppcfetch.following.news import DomainNews, Window, read_news
-from ppcfetch.following.news_words import headline, is_warning
+from ppcfetch.following.news_words import headline, is_warning, lines
 from ppcfetch.queue.job import JobState
 from tests.contract.pages_rig import ad, fetched, lease_of, page, rows, walk
 
@@ -53,6 +53,12 @@ def ended(engine: Engine, fetch_id: int, days: float) -> None:
     run(
         engine,
         "UPDATE fetches SET finished_at = :then WHERE id = :id",
+        then=ago(days),
+        id=fetch_id,
+    )
+    run(
+        engine,
+        "UPDATE domains SET checked_at = :then WHERE complete_fetch_id = :id",
         then=ago(days),
         id=fetch_id,
     )
@@ -143,7 +149,7 @@ def test_an_almost_empty_answer_is_no_news(engine: Engine, catalogue: Catalogue)
 
 
 def test_advertisers_come_and_go(engine: Engine, catalogue: Catalogue) -> None:
-    """A new one is one of which nothing old was found, neither before nor since."""
+    """One that the archive lists late is new, although its ads are not."""
     gone = {"advertiser_id": "AR02", "last_shown": ago(35)}
     known = [started(60, 1), started(60, 2, **gone), started(12, 3, advertiser_id="AR03")]
     checked(engine, 10, *known)
@@ -159,7 +165,7 @@ def test_advertisers_come_and_go(engine: Engine, catalogue: Catalogue) -> None:
 
     news = since(catalogue, 5)
 
-    assert [one.advertiser_id for one in news.newcomers] == ["AR05", "AR04"]
+    assert [one.advertiser_id for one in news.newcomers] == ["AR05", "AR06", "AR04"]
     assert news.newcomers[0].figures.active == 2
     assert [one.advertiser_id for one in news.gone] == ["AR02"]
     assert (news.new, news.quiet, news.active) == (5, 1, 8)
@@ -268,3 +274,95 @@ def test_a_wording_is_no_news_while_an_older_picture_is_going_to_be_read_again(e
 
     run(engine, "UPDATE ad_content SET tried_version = 1")
     assert since(catalogue, 5).wordings
+
+
+STRANGER = {"advertiser_id": "AR07", "advertiser_name": "Summit Resale"}
+
+
+def told(catalogue, days):
+    return [f"{one.event} {one.subject}".strip() for one in lines(since(catalogue, days), today())]
+
+
+def mark(engine):
+    run(
+        engine,
+        "INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, by_operator)"
+        " VALUES ('shoes.example', 'AR07', 'other', 1, true)",
+    )
+
+
+def test_somebody_else_who_resumes_an_old_ad_is_a_warning_once(engine, catalogue):
+    checked(engine, 10, started(200, 1), started(200, 2, last_shown=ago(90), **STRANGER))
+    mark(engine)
+    checked(engine, 6, started(200, 1), started(200, 2, **STRANGER))
+    checked(engine, 2, started(200, 1), started(200, 2, **STRANGER))
+
+    assert told(catalogue, 8) == ["Somebody else pays again: Summit Resale"]
+    assert is_warning(since(catalogue, 8))
+    assert not since(catalogue, 4).is_news
+
+
+def test_new_ads_of_somebody_else_are_a_warning_with_the_name(engine, catalogue):
+    checked(engine, 10, started(200, 1), started(200, 2, **STRANGER))
+    mark(engine)
+    checked(engine, 2, started(3, 3, **STRANGER))
+
+    assert told(catalogue, 8) == ["Somebody else has new ads: Summit Resale"]
+    assert is_warning(since(catalogue, 8))
+
+
+@pytest.mark.parametrize("count", [3, 40])
+def test_a_takedown_is_believed_at_the_second_check_and_news_goes_on(engine, catalogue, count):
+    checked(engine, 20, *(started(60, number, **STRANGER) for number in range(count)))
+    checked(engine, 16)
+    assert not since(catalogue, 18).lost
+
+    checked(engine, 12)
+    assert told(catalogue, 14) == [f"No longer in the archive, in two checks: {count} ads"]
+    checked(engine, 8)
+    assert not since(catalogue, 10).is_news
+
+    checked(engine, 4, started(5, 99, **STRANGER))
+    assert told(catalogue, 6) == ["Advertiser is back: Summit Resale"]
+
+
+def test_one_empty_answer_between_good_ones_is_no_takedown(engine, catalogue):
+    ads = [started(60, number) for number in range(40)]
+    for days, found in ((20, ads), (16, ()), (12, ads), (8, ()), (4, ads)):
+        checked(engine, days, *found)
+
+    assert not since(catalogue, 18).is_news
+
+
+def test_a_large_domain_reports_new_wordings_and_what_they_rest_on(engine, catalogue):
+    run(engine, """INSERT INTO facts VALUES ('settings of workers', '{"PPCFETCH_PREVIEWS": 10}')""")
+    checked(engine, 10, *(started(60, number) for number in range(13)))
+    checked(engine, 1, started(3, 20))
+    says(engine, "Gift Cards", 20)
+    assert not since(catalogue, 5).wordings
+
+    says(engine, "Free Returns", *range(9))
+
+    assert headline(since(catalogue, 5), today()) == (
+        "New wording: Gift Cards, 1 ad (new among the ads read: about 10 of 14 active ones)"
+    )
+
+
+def test_an_old_wording_is_known_in_another_spelling_and_not_by_its_beginning(engine, catalogue):
+    checked(engine, 10, *(started(400, number, last_shown=ago(300)) for number in range(30)))
+    checked(engine, 1, started(3, 40), started(3, 41))
+    says(engine, "WINTER coats!", 0)
+    says(engine, "Winter Coats And Hats", *range(1, 30))
+    says(engine, "Winter Coats", 40)
+    says(engine, "Winter", 41)
+
+    assert told(catalogue, 5) == ["New wording: Winter"]
+
+
+def test_a_wording_that_still_runs_in_another_ad_was_not_replaced(engine, catalogue):
+    checked(engine, 10, started(60, 1, last_shown=ago(4)), started(60, 2))
+    checked(engine, 1, started(3, 3))
+    says(engine, "Desk Lamps From $29", 1, 2)
+    says(engine, "Desk Lamps From $24", 3)
+
+    assert told(catalogue, 5) == ["New wording: Desk Lamps From $24"]

@@ -23,8 +23,8 @@ from ppcfetch.refresh.fetch import (
     Fetch,
     FetchKind,
     FetchState,
+    Shrinkage,
     WalkTask,
-    has_shrunk,
     outcome_of,
 )
 from ppcfetch.walk.page_changes import StoredAd
@@ -188,7 +188,10 @@ class Tables:
         complete = state is FetchState.DONE
         walked = complete and fetch.kind is FetchKind.FULL
         before = domain.ads - fetch.new if domain.walked_ads is None else domain.walked_ads
-        shrunk = walked and has_shrunk(fetch.found, before)
+        last = self.fetches.get(domain.complete_fetch_id or 0)
+        was_doubted = bool(last and (last.shrunk or (last.pages and not last.found)))
+        size = Shrinkage.of(fetch.found, before, was_doubted=was_doubted) if walked else Shrinkage()
+        shrunk, fetch = size.shrunk, replace(fetch, lost=size.lost)
         believed = saw_all and complete and not shrunk
         unseen = max(domain.ads - fetch.found, 0) if believed else None
         self.fetches[fetch.id] = replace(
@@ -198,7 +201,8 @@ class Tables:
             trusted = fetch.in_order and not shrunk
             domain.mark = self.start_marks.get(fetch.id) if trusted else None
             if walked and not shrunk:
-                domain.walked_at, domain.walked_ads = moment, fetch.found
+                domain.walked_at = moment
+                domain.walked_ads = domain.walked_ads if size.is_doubted else fetch.found
         domain.attempted_at = moment
         domain.total = fetch.total or domain.total
         if complete:
