@@ -4,10 +4,10 @@ from pathlib import Path
 
 from alembic import op
 
-revision = "0031"
-down_revision = "0030"
+revision = "0032"
+down_revision = "0031"
 
 
 def upgrade() -> None:
-    script = Path(__file__).with_name("0031_becoming_active.sql").read_text(encoding="utf-8")
+    script = Path(__file__).with_name("0032_becoming_active.sql").read_text(encoding="utf-8")
     op.get_bind().exec_driver_sql(script, execution_options={"no_parameters": True})
