@@ -378,16 +378,42 @@ ppcfetch/reports/report.py
 + AND (true OR coalesce(
 ppcfetch/following/news_sql.py
 * an unfinished check announces no advertiser (contract/following/test_year.py)
-- found_in > asked.base AND found_in <= asked.latest
-+ found_in > asked.base
+- arrived_in > asked.base AND arrived_in <= asked.latest
++ arrived_in > asked.base
+* an advertiser that is listed late is news (contract/following/test_year.py)
+- (arrived_in > compared.id OR first_shown
++ (away_since IS NOT NULL OR first_shown
+ppcfetch/walk/postgres/page_write.py
+* an advertiser that is back is news (contract/following/test_year.py)
+- CASE WHEN is_back THEN excluded.arrived_in
++ CASE WHEN false THEN excluded.arrived_in
+ppcfetch/refresh/postgres/ends.py
+* a loss of ads is believed the second time (contract/following/test_year.py)
+- was_doubted=row.was_doubted
++ was_doubted=False
+ppcfetch/following/due.py
+* a Stop postpones nobody else's check (contract/following/test_year.py)
+- coalesce(domains.checked_at + rhythm.every
++ coalesce(domains.attempted_at + rhythm.every
+ppcfetch/following/new_wordings.py
+* a large domain has new wordings (contract/following/test_year.py)
+- WHERE CASE WHEN asked.active > unasked.most
++ WHERE CASE WHEN false
+ppcfetch/brands/ads.py
+* an old alert calls no old ad new (contract/following/test_year.py)
+- (is_fresh AND (
++ (is_fresh AND (:since < (SELECT min(first_shown) FROM ads WHERE creative_id = creative) OR
 ppcfetch/brands/news.py
 * an ad with a brand word is told once (contract/following/test_year.py)
 - {ITS_ADS} AND found_at > since AND
 + {ITS_ADS} AND
 ppcfetch/brands/suspects.py
 * a cleared finding is no longer checked (contract/following/test_year.py)
-- :alert AND review IN {SUSPECT} AND (
-+ :alert AND (
+- AND (NOT is_cleared OR target IN (
++ AND (true OR target IN (
+* a domain that its payers have cleared is still checked (contract/following/test_year.py)
+- :alert AND review IS NULL AND
++ :alert AND false AND
 ppcfetch/messages/finding.py
 * a message waits for findings that are being stored (contract/following/test_brand_alerts.py)
 - ORDER BY own.id FOR SHARE OF brand_alerts

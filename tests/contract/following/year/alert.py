@@ -29,6 +29,7 @@ class Alert:
     findings: dict[str, Finding] = field(default_factory=dict)
     """By the name of an advertiser or a domain."""
     checked: set[str] = field(default_factory=set)
+    cleared: set[str] = field(default_factory=set)
 
     def reword(self, words, today):
         if words == self.words:

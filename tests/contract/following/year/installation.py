@@ -14,6 +14,7 @@ from click.testing import CliRunner
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Picture, Words
+from ppcfetch.archive.pace import note_plan
 from ppcfetch.brands.chore import update_alerts
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.cli.results import show
@@ -28,6 +29,7 @@ from ppcfetch.following.schedule import schedule
 from ppcfetch.following.summary import store_missing
 from ppcfetch.messages.delivery import Outlet, send_message
 from ppcfetch.messages.due import MESSAGE, queue_due
+from ppcfetch.operations.shared_settings import note_settings
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.outcome import decide
@@ -35,12 +37,14 @@ from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.jobs import PostgresJobs
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.refresh.fetch import WALK
+from ppcfetch.settings import Settings
 from ppcfetch.walk.postgres.page_write import PostgresPages
 from ppcfetch.wiring.kinds import KINDS
+from ppcfetch.wiring.pacing import plan_of
 from tests.contract import pages_rig
 from tests.contract.database_rig import ANNA, RealRig
 from tests.contract.following.year.alert import word_in
-from tests.contract.following.year.model import id_of
+from tests.contract.following.year.model import id_of, wording_of
 from tests.support.archives.emulated import LoneRun
 from tests.support.fakes.tables import LIMITS
 from tests.support.logins import as_login
@@ -52,6 +56,11 @@ DAY = timedelta(days=1)
 BEGINNING = datetime(2024, 1, 1, 18, tzinfo=UTC)
 """A Monday, at an hour when it is the same day in UTC and for the archive."""
 PAGES_PER_DAY = 3
+DEFAULTS = Settings.model_construct(archive_url="https://archive.example")
+TIGHT = DEFAULTS.model_copy(
+    update={"pages_per_day": PAGES_PER_DAY, "schedule_hours": 24, "previews": 2}
+)
+"""With these, budgets run out and nearly every domain is a large one."""
 
 # Names are looked for here before pg_catalog, so the product's statements run unchanged.
 _CLOCK = """
@@ -126,9 +135,8 @@ class Installation:
     """Site, workers and commands."""
 
     def __init__(self, site, postgres, redis_url, receiver):
-        self.site = site.variant(pages_per_day=PAGES_PER_DAY, schedule_every=DAY)
-        for limiter in self.site.app.extensions["limiter"]:
-            limiter.enabled = False  # they count real minutes
+        self._plain, self._sites = site, {}
+        self._use(TIGHT)
         self.postgres, self.run = postgres, postgres.run
         self.worker = RealRig(as_login(postgres.url, "workers"))
         self.engine = self.worker.engine
@@ -137,10 +145,23 @@ class Installation:
         finish = partial(finish_walk, previews=2, with_countries=False)
         self.pages = PostgresPages(self.engine, finish)
 
-    def begin(self):
+    def _use(self, settings):
+        self.settings, pages = settings, settings.pages_per_day
+        if pages not in self._sites:
+            site = self._plain.variant(pages_per_day=pages, schedule_every=settings.schedule_every)
+            for limiter in site.app.extensions["limiter"]:
+                limiter.enabled = False  # they count real minutes
+            self._sites[pages] = site
+        self.site = self._sites[pages]
+
+    def begin(self, settings=TIGHT):
+        self._use(settings)
         flush(self.redis_url)
         self.postgres.empty()
         self.run("UPDATE simulated.clock SET ahead = :then - pg_catalog.now()", then=BEGINNING)
+        note_settings(self.engine, "workers", settings.shared)
+        with self.engine.begin() as connection:
+            note_plan(connection, plan_of(settings))
 
     def wait(self, days):
         self.run("UPDATE simulated.clock SET ahead = ahead + :length", length=days * DAY)
@@ -180,7 +201,7 @@ class Installation:
 
     def read_preview(self, domain, ad):
         """Store words and a picture of one byte; return the words."""
-        words = f"{word_in(ad)[1]} offer number {ad.number}"
+        words = f"{word_in(ad)[1]} offer number {wording_of(ad)}"
         self.read_words(domain, ad, headline=words)
         return words
 
@@ -192,7 +213,7 @@ class Installation:
             store_readings(connection, domain, [Reading(due, ContentState.READ, content)])
 
     def update_alerts(self):
-        update_alerts(self.engine, DAY, PAGES_PER_DAY)
+        update_alerts(self.engine, DAY, self.settings.pages_per_day)
 
     def suggest(self, advertisers, domains):
         """Give one answer to all searches by name that wait."""
@@ -201,13 +222,14 @@ class Installation:
 
     def schedule(self):
         schedule(
-            DAY,
+            self.settings.schedule_every,
             watched=self.worker.watches,
             imports=self.worker.imports,
             publisher=self.site.services.publisher,
             pauses=self.worker.pauses,
             reach=self.site.config.reach,
-            pages_per_day=PAGES_PER_DAY,
+            pages_per_day=self.settings.pages_per_day,
+            is_paced=self.settings.schedule_hours is None,
         )
         store_missing(self.engine)
 

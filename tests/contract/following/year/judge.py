@@ -89,7 +89,7 @@ def judge_watchlist(model, who, person):
     first = model.today - RECENT + 1
     since, moment = f"?since={BEGINNING + first * DAY:%F}", model.moment_before(first)
     news = {name: model.domains[name].news(moment) for name in model.watched_by(who)}
-    wanted = {name: new for name, (new, _, _) in news.items() if new}
+    wanted = {name: new for name, (new, *_) in news.items() if new}
     page = html.fromstring(person.get(f"/watch{since}").text)
     lines = _table(person.get(f"/watch.csv{since}"))
     answer = person.get(f"/api/v1/news{since}").json["domains"]
@@ -106,12 +106,29 @@ def judge_watchlist(model, who, person):
         expect("the watchlist counts new ads", counts, wanted)
     [address] = page.xpath("//a[text()='JSON']/@href")
     entries = [one for one in person.get(address).json["items"] if "/brands/" not in one["id"]]
-    for name, (_, came, _) in news.items():
+    sentences = {one["domain"]: "\n".join(one["sentences"]) for one in answer}
+    for name, (_, came, _, lost) in news.items():
+        domain = model.domains[name]
         own = [entry["content_html"] for entry in entries if name in entry["id"]]
-        checks = [one for one in model.domains[name].checks if one.moment > moment and one.new]
+        checks = [
+            check
+            for before, check in domain.since(moment)
+            if check.new_since(before) or check.lost or domain.came_in(before, check)
+        ]
         expect("the feed has an entry for each check with news", len(own), len(checks))
-        named = re.findall(r"(?:New advertiser|Somebody else pays): ([^,]+),", "".join(own))
-        expect("the feed names each newcomer once", sorted(named), sorted(came))
+        wanted = sorted(came), sorted(model.new_wordings(name, moment)), bool(lost)
+        expect("the feed tells each piece of news once", _told("\n".join(own)), wanted)
+        expect("the API tells each piece of news once", _told(sentences.get(name, "")), wanted)
+
+
+def _told(text):
+    """Return who became active, the numbers of the new wordings, and whether ads are lost."""
+    events = "New advertiser|Advertiser is back|Somebody else pays(?: again)?"
+    return (
+        sorted(re.findall(rf"(?:{events}): ([^,(]*[^,( ])", text)),
+        sorted(map(int, re.findall(r"(?:New wording|Reworded): \S+ offer number (\d+)", text))),
+        "No longer in the archive" in text,
+    )
 
 
 def judge_alert(model, who, person):
@@ -159,7 +176,7 @@ def _seen_by(model, who):
 
 def judge_command(model, product):
     for row in product.show(DOMAINS):
-        if (domain := model.domains[row["domain"]]).checks:
+        if (domain := model.domains[row["domain"]]).day is not None:
             expect("show has the figures", _numbers(row, "active", "new", "ads"), domain.figures())
 
 
@@ -174,7 +191,7 @@ def judge_message(model, subscription, received):
             standing = model.paying_as("unknown", subscription.who, name)
             standing |= model.paying_as("other", subscription.who, name)
         if any(domain.news(told)) or standing or (domain.failing or 0) > told:
-            wanted[name] = (*domain.news(told), standing)
+            wanted[name] = (*domain.news(told), standing, model.new_wordings(name, told))
     findings = model.findings_for(subscription)
     heard = [
         (one["name"], one["ads"]) for message in received for one in message.get("findings", ())
@@ -186,9 +203,15 @@ def judge_message(model, subscription, received):
     is_sent = wanted or findings or (subscription.even_if_nothing and (followed or has_alert))
     expect("a message is sent when there is news", len(received), int(bool(is_sent)))
     for message in received:
-        kinds = ("new_advertisers", "gone_quiet", "standing")
         found = {
-            one["domain"]: (one["new_ads"], *(_names(one.get(kind, ())) for kind in kinds))
+            one["domain"]: (
+                one["new_ads"],
+                _names(one["new_advertisers"]),
+                _names(one["gone_quiet"]),
+                one["lost_ads"],
+                _names(one["standing"]),
+                {int(said["text"].split()[-1]) for said in one["new_wordings"]},
+            )
             for one in message["domains"]
         }
         expect("each piece of news is told once", found, wanted)
@@ -196,6 +219,7 @@ def judge_message(model, subscription, received):
             for payer in one["new_advertisers"]:
                 account = model.account(subscription.who, one["domain"], payer["name"])
                 expect("nobody silences a warning", payer["account"], account)
+                assert one["is_warning"] or account != "other", "somebody else is a warning"
         if any(model.domains[name].failing for name in followed):
             is_calm = "Nothing is new on your" in message["text"]
             expect("what cannot be read is not called nothing new", is_calm, wanted=False)

@@ -23,12 +23,13 @@ from ppcfetch.queue.postgres.kinds import put
 from tests.contract.following.year import judge
 from tests.contract.following.year.alert import Alert
 from tests.contract.following.year.hostile import make_mischief
-from tests.contract.following.year.installation import BEGINNING, DAY, PAGES_PER_DAY, Person
+from tests.contract.following.year.installation import BEGINNING, DAY, DEFAULTS, TIGHT, Person
 from tests.contract.following.year.judge import KEPT_DAYS, expect
 from tests.contract.following.year.model import (
     ADVERTISERS,
     BRAND,
     DOMAINS,
+    LARGE,
     OPERATOR,
     PEOPLE,
     STRANGERS,
@@ -69,6 +70,14 @@ UNION ALL SELECT 'check' FROM fetches WHERE finished_at < now() - :age
 UNION ALL SELECT 'waiting job' FROM jobs WHERE state = 'queued'
     GROUP BY kind, subject, pool HAVING count(*) > 1
 """
+_CHECKED = """
+SELECT target FROM brand_findings JOIN brand_alerts ON id = alert_id
+WHERE user_id = :user AND check_every IS NOT NULL
+"""
+_HELD_BACK = """
+SELECT domain FROM fetches WHERE state = 'active' OR finished_at > now() - :day
+    AND (reason = 'schedule' OR state = 'cancelled' AND asked_by = :user)
+"""
 
 
 class Year(RuleBasedStateMachine):
@@ -76,17 +85,20 @@ class Year(RuleBasedStateMachine):
 
     def __init__(self, product, seed):
         super().__init__()
-        self.product, self.model, self.archive = product, Model(), Archive(seed)
+        self.settings = TIGHT if seed % 4 == 3 else DEFAULTS
+        self.product, self.archive = product, Archive(seed)
+        self.model = Model(self.settings.previews)
+        self.finale = seed % 3
         self.may_restore = seed % 50 == 1  # it takes longer than the rest of a year
         self.chance = Random(seed)
         self.people, self.leases, self.words = {}, {}, {}
-        self.all_links = []
+        self.all_links, self.walks = [], {}
 
     @initialize(names=some_domains, rhythm=rhythms, daily=st.booleans(), fates=fates)
     def ada_shares_a_list_with_bob(self, names, rhythm, daily, fates):
         # Hypothesis begins every seed with the same simplest run.
         assume((names, rhythm, daily) != (DOMAINS, "daily", False))
-        self.product.begin()
+        self.product.begin(self.settings)
         for who in PEOPLE:
             self.people[who] = Person(self.product.site, who, operator=who == OPERATOR)
         self.list_is_made("ada", names)
@@ -113,29 +125,82 @@ class Year(RuleBasedStateMachine):
         self.checks_run(fates)
         self.watchlist_is_read(who)
 
+    @rule(advertiser=st.sampled_from(STRANGERS), name=domains, who=people)
+    def advertiser_is_listed_late(self, advertiser, name, who):
+        today = self.model.today
+        self.archive.start(name, advertiser, -45, today + 65, late=today + 45)
+        self._check_now(name)
+        self.watchlist_is_read(who)
+
+    @rule(name=domains, pick=picks, who=people)
+    def advertiser_returns(self, name, pick, who):
+        domain = self.model.domains[name]
+        quiet = sorted({ad.advertiser for ad in domain.ads.values()} - domain.paying())
+        if quiet:
+            self.archive.resume(name, quiet[pick % len(quiet)], self.model.today)
+            self._check_now(name)
+            self.watchlist_is_read(who)
+
+    @rule(name=st.sampled_from((LARGE, LARGE, BRAND)), checks=st.integers(1, 3), who=people)
+    def ads_are_taken_down(self, name, checks, who):
+        self._check_now(name)
+        self.archive.take_down(name, self.model.today)
+        for _ in range(checks):
+            self._check_now(name)
+        self.archive.start(name, self.chance.choice(STRANGERS), self.model.today, 20)
+        self._check_now(name)
+        self.watchlist_is_read(who)
+
+    @rule(name=domains, pick=picks)
+    def old_ad_is_opened(self, name, pick):
+        self._read(name, list(self.model.domains[name].ads.values())[pick::6])
+
+    @rule(who=users, name=domains)
+    def check_is_begun_and_stopped(self, who, name):
+        if name not in self.product.running():
+            self._post(who, f"/domains/{name}/refresh", may=None)
+            self._post(who, f"/domains/{name}/stop", may=None)
+
+    def _check_now(self, name):
+        self.product.postgres.ask(name)
+        self._check(name, self.product.running()[name], "finishes")
+
     @rule(fates=fates)
     def checks_run(self, fates):
         for name, fetch in self.product.running().items():
             if (outcome := fates[TARGETS.index(name) % len(fates)]) != "waits":
-                self._check(name, fetch.job_id, outcome)
+                self._check(name, fetch, outcome)
 
-    def _check(self, name, job_id, outcome):
-        domain, ads = self.model.domains[name], self.archive.listed(name, self.model.today)
+    def _check(self, name, fetch, outcome):
+        model, job_id = self.model, fetch.job_id
+        domain, ads = model.domains[name], self.archive.listed(name, model.today)
         lease = self.leases.pop(job_id, None) or self.product.lease(job_id)
         if outcome == "fails":
             self.product.fail(lease)
-            domain.failing = domain.failing or self.model.moment()
+            domain.failing = domain.failing or model.moment()
             return
         ads = ads if outcome == "finishes" else ads[: len(ads) // 2 + 1]
         job = self.product.write(lease, ads, is_last=outcome == "finishes")
-        domain.ads |= {ad.number: ad for ad in ads}
+        found, stored, began = self.walks.setdefault(
+            job_id, (set(), len(domain.ads), model.moment())
+        )
+        for ad in ads:
+            found.add(ad.number)
+            here = fetch.id, name, began
+            model.found[ad.number] = min(model.found.get(ad.number, here), here)
+        domain.see(ads, model.moment())
         if outcome != "finishes":
             self.leases[job_id] = replace(lease, job=job)
             return
-        domain.complete(self.model.moment(), self.model.today)
-        for ad in ads[:1]:
-            self.words[f"CR{ad.number:04}"] = self.product.read_preview(name, ad)
-            self.model.read[name, ad.number] = ad
+        domain.complete(model.moment(), model.today, found, stored)
+        active = domain.active(model.today)
+        self._read(name, sorted(active, key=lambda ad: (-ad.last, -ad.first))[: model.most_read])
+
+    def _read(self, name, ads):
+        for ad in ads:
+            if ad.number not in self.model.read:
+                self.words[f"CR{ad.number:04}"] = self.product.read_preview(name, ad)
+                self.model.read[ad.number] = ad
 
     @rule(days=st.sampled_from(DAYS), fates=fates)
     def days_pass(self, days, fates):
@@ -143,6 +208,8 @@ class Year(RuleBasedStateMachine):
         self.model.today += days
         self._update_alerts()
         self._send_messages()
+        if self.chance.random() < 0.3:
+            self.check_is_begun_and_stopped("bob", self.chance.choice(DOMAINS))
         self.schedule_runs()
         self.checks_run(fates)
 
@@ -183,6 +250,15 @@ class Year(RuleBasedStateMachine):
             expect("only wanted domains are checked", {name} - self.model.wanted(), set())
             wanted = self.model.wanted_by(who) if who else set()
             expect("a check is charged to somebody who wants it", {name} - wanted, set())
+        if self.settings.pages_per_day:
+            self._judge_budgets(names, len(running) - len(before))
+            return
+        for who, person in self.people.items():
+            held = {row.domain for row in self.product.run(_HELD_BACK, day=DAY, user=person.id)}
+            expect("what is due is checked", self.model.overdue(who) - held, set())
+
+    def _judge_budgets(self, names, requested):
+        most = self.settings.pages_per_day
         recent = self.product.run(
             "SELECT domain, asked_by, asked_at > now() - :day AND state <> 'cancelled'"
             " AND state <> 'failed' AS counts FROM fetches"
@@ -190,21 +266,17 @@ class Year(RuleBasedStateMachine):
             day=DAY,
         )
         begun = Counter(row.asked_by for row in recent if row.counts and row.asked_by)
-        expect("budgets hold", [count for count in begun.values() if count > PAGES_PER_DAY], [])
-        if len(running) - len(before) >= PAGES_PER_DAY:
+        expect("budgets hold", [count for count in begun.values() if count > most], [])
+        if requested >= most:
             return  # a round offers nobody more than their budget; the rest comes in the next
         searches = "SELECT user_id FROM suggestion_requests WHERE asked_at > now() - :day"
         searched = Counter(
             row.user_id for row in self.product.run(f"{searches} AND charged", day=DAY)
         )
         for user_id in names.keys() - {row.asked_by for row in recent}:
-            if len(running) - len(before) + searched[user_id] >= PAGES_PER_DAY:
+            if requested + searched[user_id] >= most:
                 continue
-            weekly = {
-                one for one in self.model.alerted(names[user_id]) if not self.model.domains[one].ads
-            }
-            known = {name for name, domain in self.model.domains.items() if domain.checks} - weekly
-            left = (self.model.wanted_by(names[user_id]) & known) - {row.domain for row in recent}
+            left = self.model.overdue(names[user_id]) - {row.domain for row in recent}
             expect("what is wanted is checked", left, set())
 
     # Lists and watches
@@ -214,7 +286,8 @@ class Year(RuleBasedStateMachine):
         if who in self.model.disabled:
             return False
         status = self.people[who].post(path, **fields).status_code
-        expect("a form works for those who may send it", status == 303, may)
+        if may is not None:
+            expect("a form works for those who may send it", status == 303, may)
         return may
 
     def _pick(self, pick):
@@ -381,7 +454,9 @@ class Year(RuleBasedStateMachine):
         self.product.suggest(ADVERTISERS.values(), DOMAINS)
         self.product.update_alerts()
         answered = self.product.run("SELECT text FROM suggestions WHERE read_at IS NOT NULL")
-        self.model.sweep({row.text for row in answered})
+        ends = self.product.run("SELECT id, coalesce(finished_at, now()) AS at FROM fetches")
+        days = {row.id: (row.at - BEGINNING).days for row in ends}
+        self.model.sweep({row.text for row in answered}, days)
 
     @with_alerts
     @rule(pick=picks, review=reviews)
@@ -390,7 +465,10 @@ class Year(RuleBasedStateMachine):
         found = sorted((who, name) for who, alert in model.alerts.items() for name in alert.shown())
         if not found:
             return
-        who, name = found[pick % len(found)]
+        self._review(*found[pick % len(found)], review)
+
+    def _review(self, who, name, review):
+        model = self.model
         if self._post(who, f"/brands/{BRAND}/reviews", finding=target_of(name), review=review):
             is_verdict = name not in DOMAINS and review not in {"unrelated", "unknown"}
             model.judge(who, BRAND, name, review if is_verdict else "")
@@ -398,7 +476,18 @@ class Year(RuleBasedStateMachine):
                 None if is_verdict or review == "unknown" else review
             )
             model.plan(who)
+            checked = self.product.run(_CHECKED, user=self.people[who].id)
+            expect("suspects are checked", {row[0] for row in checked}, model.alerts[who].checked)
             judge.judge_alert(model, who, self.people[who])
+
+    @rule(who=users)
+    def payers_of_a_look_alike_are_cleared(self, who):
+        self.alert_is_saved(who, ("Maple", "Violet"))
+        self.archive.start(DOMAINS[-1], STRANGERS[-1], self.model.today, 20)
+        self._check_now(DOMAINS[-1])
+        self._update_alerts()
+        if who in self.model.alerts and STRANGERS[-1] in self.model.alerts[who].shown():
+            self._review(who, STRANGERS[-1], "unrelated")
 
     @with_alerts
     @rule(who=people)
@@ -499,6 +588,11 @@ class Year(RuleBasedStateMachine):
         self.finding_is_reviewed(
             self.chance.randrange(6), self.chance.choice(("unrelated", "other"))
         )
+        (
+            lambda: self.ads_are_taken_down(LARGE, 2, "ada"),
+            lambda: self.advertiser_returns(DOMAINS[1], 0, "ada"),
+            lambda: self.advertiser_is_listed_late(STRANGERS[2], DOMAINS[1], "ada"),
+        )[self.finale]()
         self.days_pass(7, ("fails",) * len(DOMAINS))
         self.days_pass(7, ("waits",) * len(DOMAINS))
         self.days_pass(max(7, 365 - self.model.today), ("finishes",) * len(DOMAINS))

@@ -14,6 +14,8 @@ STRANGERS = ("Summit Deals", "Harbor Media", "Quartz Ads", "Violet Agency")
 PEOPLE = ("ada", "bob", "olga")
 OPERATOR = "olga"
 ACTIVE, RECENT = 30, 7
+LARGE = DOMAINS[2]
+"""It has enough ads for their loss to be doubted."""
 
 
 def owner_of(domain):
@@ -26,6 +28,10 @@ def id_of(advertiser):
 
 def target_of(name):
     return name if name in DOMAINS else id_of(name)
+
+
+def wording_of(ad):
+    return ad.number % 12
 
 
 ADVERTISERS = {id_of(name): name for name in (*STRANGERS, *map(owner_of, DOMAINS))}
@@ -48,16 +54,28 @@ class Archive:
 
     def __init__(self, seed):
         self.ads = {domain: [] for domain in DOMAINS}
-        chance = Random(seed)
+        self.count, chance = 0, Random(seed)
         for domain in DOMAINS[:-1]:
             self.start(domain, owner_of(domain), -50, chance.choice((10, 90, 999)))
             for first in chance.sample(range(-40, 365), 16):
                 who = chance.choice((owner_of(domain), *STRANGERS[:2]))
                 self.start(domain, who, first, chance.randrange(60), late=chance.choice((0, 0, 3)))
+        for _ in range(20):
+            self.start(LARGE, owner_of(LARGE), -50, 1)
 
     def start(self, domain, advertiser, first, days, *, late=0):
-        number = sum(map(len, self.ads.values())) + 1
-        self.ads[domain].append(Ad(number, advertiser, first, first + days, late))
+        self.count += 1
+        self.ads[domain].append(Ad(self.count, advertiser, first, first + days, late))
+
+    def resume(self, domain, advertiser, today):
+        """Show an advertiser's oldest ad again."""
+        for place, ad in enumerate(self.ads[domain]):
+            if ad.advertiser == advertiser and ad.last < today:
+                self.ads[domain][place] = replace(ad, last=today + 20)
+                return
+
+    def take_down(self, domain, today):
+        self.ads[domain] = [ad for ad in self.ads[domain] if ad.first > today]
 
     def listed(self, domain, today):
         """Return what a check finds today, the last shown first."""
@@ -74,20 +92,18 @@ class Archive:
 
 @dataclass(frozen=True)
 class Check:
-    """A complete check. Each new ad and advertiser belongs to exactly one."""
+    """A complete check. Each new ad belongs to exactly one."""
 
     moment: int
     day: int
-    new: int
-    newcomers: set[str]
     ads: dict[int, Ad]
+    lost: int = 0
 
-    @classmethod
-    def after(cls, before, moment, day, ads):
-        known, then = (before.ads, before.day) if before else ({}, day)
-        new = {ad for ad in ads.values() if ad.number not in known and ad.first > then - RECENT}
-        earlier = {ad.advertiser for ad in ads.values() if ad not in new}
-        return cls(moment, day, len(new), {ad.advertiser for ad in new} - earlier, ads)
+    def new_since(self, before):
+        known, then = (before.ads, before.day) if before else ({}, self.day)
+        return {
+            ad for ad in self.ads.values() if ad.number not in known and ad.first > then - RECENT
+        }
 
 
 @dataclass
@@ -99,43 +115,104 @@ class Domain:
     failing: int | None = None
     """The moment of the first failure since then."""
     is_advertiser: bool = False
+    day: int | None = None
+    """Of the last check that reached the end, even if it was not believed."""
+    size: int | None = None
+    """How many ads the archive is believed to list."""
+    is_doubted: bool = False
+    arrivals: dict[str, tuple[int, bool]] = field(default_factory=dict)
+    """The moment at which each advertiser last became active, and whether it was back."""
+    removed: set[str] = field(default_factory=set)
 
-    def complete(self, moment, today):
-        before = self.checks[-1] if self.checks else None
-        self.checks.append(Check.after(before, moment, today, dict(self.ads)))
+    def see(self, ads, moment):
+        known = {ad.advertiser for ad in self.ads.values()}
+        active = self.paying()
+        self.ads |= {ad.number: ad for ad in ads}
+        seen = {ad.advertiser for ad in ads}
+        for who in (seen - known) | (seen & self.removed) | (self.paying() - active):
+            self.arrivals[who] = (moment, who in known)
+        self.removed -= seen
+
+    def complete(self, moment, today, found, stored):
+        """End a check that has found these ads. Some were stored before it began."""
+        before = stored if self.size is None else self.size
+        has_shrunk = before >= 20 and len(found) * 20 < before
+        is_loss = has_shrunk or (before and not found)
+        lost = before - len(found) if is_loss and self.is_doubted else 0
+        self.day, self.is_doubted = today, (has_shrunk and not lost) or not found
+        if lost or not is_loss:
+            self.size = len(found)
+        if lost:
+            gone = {ad.advertiser for ad in self.ads.values()}
+            self.removed |= gone - {self.ads[number].advertiser for number in found}
+        if has_shrunk and not lost:
+            self.failing = self.failing or moment
+            return
+        self.checks.append(Check(moment, today, dict(self.ads), lost))
         self.failing = None
 
     def forget_until(self, day):
         """Without its old checks, the oldest one that is left counts as the first."""
-        left = [check for check in self.checks if check.day > day] or self.checks[-1:]
-        self.checks = [Check.after(None, one.moment, one.day, one.ads) for one in left[:1]] + left[
-            1:
-        ]
+        last = [check for check in self.checks[-1:] if not self._ended_unbelieved()]
+        self.checks = [check for check in self.checks if check.day > day] or last
+
+    def _ended_unbelieved(self):
+        return self.is_doubted and self.failing and (self.size or 20) >= 20
 
     def paying(self, check=None):
         """Return the advertisers with active ads at a check, by default the last one."""
-        if not self.checks:
-            return set()
-        day = (check or self.checks[-1]).day
-        return {ad.advertiser for ad in self.ads.values() if ad.last > day - ACTIVE}
+        day = check.day if check else self.day
+        return set() if day is None else {ad.advertiser for ad in self.active(day)}
+
+    def active(self, day):
+        return [ad for ad in self.ads.values() if ad.last > day - ACTIVE]
 
     def figures(self):
         """Return how many ads are active, new and stored."""
-        if not self.checks:
+        if self.day is None:
             return None, None, None
-        day, ads = self.checks[-1].day, self.ads.values()
-        active = sum(ad.last > day - ACTIVE for ad in ads)
-        return active, sum(ad.first > day - RECENT for ad in ads), len(ads)
+        new = sum(ad.first > self.day - RECENT for ad in self.ads.values())
+        return len(self.active(self.day)), new, len(self.ads)
+
+    def since(self, moment):
+        """Return each check since a moment, after the one before it."""
+        pairs = zip((None, *self.checks), self.checks, strict=False)
+        return [(before, check) for before, check in pairs if check.moment > moment]
+
+    def came_in(self, before, check):
+        """Return who became active in a check, and still is."""
+        came = {
+            who
+            for who, (at, is_back) in self.arrivals.items()
+            if (before.moment if before else -1) < at <= check.moment
+            and (is_back or not self.is_advertiser)
+        }
+        old = {ad.advertiser for ad in self.ads.values() if ad.first <= check.day - RECENT}
+        return (came if before else came - old) & self.paying(self.checks[-1])
 
     def news(self, moment):
-        """Return the number of new ads since a moment, who has come and who has gone."""
-        later = [check for check in self.checks if check.moment > moment]
-        if not later:
-            return 0, set(), set()
-        base = self.checks[max(0, len(self.checks) - len(later) - 1)]
-        came = set().union(*(check.newcomers for check in later)) & self.paying()
-        came = set() if self.is_advertiser else came
-        return sum(check.new for check in later), came, self.paying(base) - self.paying()
+        """Return the number of new ads since a moment, who has come and gone, and what is lost."""
+        if not (later := self.since(moment)):
+            return 0, set(), set(), 0
+        base, latest = later[0][0] or later[0][1], later[-1][1]
+        return (
+            sum(len(check.new_since(before)) for before, check in later),
+            set().union(*(self.came_in(*pair) for pair in later)),
+            self.paying(base) - self.paying(latest),
+            max(check.lost for _, check in later),
+        )
+
+    def new_wordings(self, moment, read, most_read):
+        """Return what only the new ads say, given the numbers of the ads that are read."""
+        later = self.since(moment)
+        if not later or len(self.checks) == 1:
+            return set()
+        new = {ad.number for before, check in later for ad in check.new_since(before)}
+        active = {ad.number for ad in self.active(later[-1][1].day)}
+        if len(active) <= most_read and not active - new <= read:
+            return set()
+        said = {number: wording_of(ad) for number, ad in self.ads.items() if number in read}
+        return {said[one] for one in said.keys() & new} - {said[one] for one in said.keys() - new}
 
 
 @dataclass
@@ -176,7 +253,8 @@ class Link:
 class Model:
     """People and what they follow."""
 
-    def __init__(self):
+    def __init__(self, most_read):
+        self.most_read = most_read
         self.today = 0
         self.days = [0]
         """The day of each moment."""
@@ -184,7 +262,9 @@ class Model:
         self.alerts: dict[str, Alert] = {}
         """By owner. All are about `BRAND`."""
         self.read, self.swept = {}, set()
-        """Ads with words by target and number, and the keys that a sweep has seen."""
+        """Ads with words by number, and the numbers that a sweep has seen."""
+        self.found = {}
+        """By number: the first check that found an ad, its target, and the moment it began."""
         self.lists: dict[int, List] = {}
         self.watches = {who: {} for who in PEOPLE}
         self.subscriptions: dict[str, Subscription] = {}
@@ -197,6 +277,16 @@ class Model:
     def moment(self):
         self.days.append(self.today)
         return len(self.days) - 1
+
+    def new_wordings(self, name, moment):
+        return self.domains[name].new_wordings(moment, set(self.read), self.most_read)
+
+    def is_recent(self, ad, ends):
+        """Return whether an ad was new in a recent check, given the days on which checks ended."""
+        check, name, began = self.found[ad.number]
+        ended = ends.get(check, self.today - ACTIVE)
+        earlier = [one.day for one in self.domains[name].checks if one.moment < began]
+        return ended > self.today - ACTIVE and ad.first > max(earlier, default=ended) - RECENT
 
     def moment_before(self, day):
         return sum(one < day for one in self.days) - 1
@@ -215,6 +305,17 @@ class Model:
         daily = [one.domains for one in self.lists.values() if one.daily and one.owner == who]
         return set(self.watched_by(who)).union(*daily, self.alerted(who))
 
+    def overdue(self, who):
+        """Return what a person wants and has waited for longer than its rhythm."""
+        cleared = self.alerts[who].cleared if who in self.alerts else ()
+        weekly = {one for one in self.alerted(who) if one in cleared or not self.domains[one].ads}
+        return {
+            name
+            for name in self.wanted_by(who)
+            if (day := self.domains[name].day) is not None
+            and self.today - day >= (9 if name in weekly else 2)
+        }
+
     def alerted(self, who):
         return {BRAND, *self.alerts[who].checked} if who in self.alerts else set()
 
@@ -228,14 +329,19 @@ class Model:
         return min(payers) if payers and payers.isdisjoint(SUSPECT) else "unknown"
 
     def plan(self, who):
-        suspects = (one for one in self.alerts[who].shown() if self.review(who, one) in SUSPECT)
-        self.alerts[who].checked = set(map(target_of, suspects))
+        """A domain that only its payers have cleared stays checked, but weekly."""
+        alert = self.alerts[who]
+        suspects = {one for one in alert.shown() if self.review(who, one) in SUSPECT}
+        unmarked = {name for name, one in alert.shown().items() if not one.review}
+        alert.cleared = unmarked.intersection(DOMAINS) - suspects
+        alert.checked = set(map(target_of, suspects)) | alert.cleared
 
-    def sweep(self, answered):
+    def sweep(self, answered, ends):
         moment = self.moment()
         for who, alert in self.alerts.items():
             for key, ad in reversed(self.read.items()):
-                alert.see_ad(ad, moment, is_fresh=key not in self.swept)
+                is_fresh = key not in self.swept and self.is_recent(ad, ends)
+                alert.see_ad(ad, moment, is_fresh=is_fresh)
             is_enabled = who not in self.disabled
             if is_enabled and answered & {word.lower() for word in alert.words}:
                 for name in (*ADVERTISERS.values(), *DOMAINS[1:]):
