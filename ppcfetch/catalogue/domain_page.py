@@ -5,7 +5,7 @@ Ads that are only stored add nothing to its cost.
 
 from collections.abc import Sequence
 from dataclasses import replace
-from datetime import date
+from datetime import date, timedelta
 
 from sqlalchemy import Connection, text
 
@@ -19,9 +19,10 @@ from ppcfetch.catalogue.figures import (
 )
 from ppcfetch.catalogue.named_domains import read_named_domains
 from ppcfetch.catalogue.payers import count_active_payers, read_payers
+from ppcfetch.catalogue.same_wording import read_repeats
 from ppcfetch.catalogue.views import AdQuery, AdSort, DomainPage, DomainQuery
 from ppcfetch.catalogue.window import FEW_PAYERS, PAYERS, outline_choice, read_choice
-from ppcfetch.days import archive_day
+from ppcfetch.days import archive_day, start_of
 from ppcfetch.domain_name import DomainName
 
 NEWEST = 60
@@ -60,6 +61,11 @@ def read_details(
         active_payers=count_active_payers(connection, domain, as_of, payers),
         months=read_months(connection, domain, as_of) if page.complete else {},
         newest=tuple(newest),
+        repeats=read_repeats(
+            connection,
+            (one for one in newest if as_of.is_new(one.ad.first_shown)),
+            start_of(as_of.recent + timedelta(days=1)),
+        ),
     )
     if domain.advertiser_id:
         page = replace(page, named=read_named_domains(connection, domain.advertiser_id, as_of))

@@ -350,6 +350,8 @@ class DomainPage:
     """Ads by the month in which they were first shown, oldest month first."""
     newest: tuple[StoredAd, ...] = ()
     """The ads that were first shown most recently."""
+    repeats: frozenset[str] = frozenset()
+    """The IDs of those among them that are new, but say what an older ad said."""
     choice: Choice = Choice()
 
     backlog: Backlog = field(default_factory=Backlog)

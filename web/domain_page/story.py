@@ -139,11 +139,15 @@ def _since(when: datetime, now: datetime) -> str:
 
 
 def _beside(page: DomainPage, advertiser_id: str | None = None) -> Sequence[SameAds]:
-    """Return the newest ads that can be seen, of an advertiser if there is one."""
+    """Return the newest ads that can be seen, of an advertiser if there is one.
+
+    Fresh copies of an old wording come last.
+    """
     visible = [
         stored
         for stored in page.newest
         if (stored.content.picture or stored.content.wording)
         and advertiser_id in {None, stored.ad.advertiser_id}
     ]
+    visible.sort(key=lambda stored: stored.ad.creative_id in page.repeats)
     return fold_ads(visible)[:BESIDE]

@@ -57,6 +57,16 @@ def test_a_new_advertiser_comes_first_even_with_the_name_of_the_owner(content):
     assert order(content) == [9, 1, 2]
 
 
+def test_new_ads_of_a_large_domain_are_read_even_if_others_were_shown_later(postgres):
+    content = Content(postgres, window=SCREEN + 4)
+    content.walked(*ads(1, SCREEN + 9), *ads(99, 1, last_shown=NOON - timedelta(hours=1)))
+    postgres.run("UPDATE ads SET first_shown = now() WHERE creative_id LIKE '%99'")
+
+    content.read_all()
+
+    assert order(content)[SCREEN:] == [99, SCREEN + 1, SCREEN + 2, SCREEN + 3]
+
+
 def test_every_domain_gets_a_first_screen_before_any_gets_more(content):
     for number in range(4):
         content.walked(*ads(100 * number, SCREEN + 2), domain=f"{number}.example")

@@ -421,3 +421,33 @@ def test_a_picture_that_is_read_again_corrects_findings_and_is_no_news(product, 
     assert [news.name for news in entry] == ["Harbor"]
     ada.ad("Lake", "Bluebird Maps")
     assert ada.told() == [("Lake", 1, 1)]
+
+
+def test_an_old_alert_does_not_call_an_old_ad_new(product, ada):
+    ada.save()
+    ada.ad("Summit", "Bluebird tents")
+    assert ada.told() == [("Summit", 1, 1)]
+    product.wait(365)
+
+    old = Ad(99, "Summit", 50, 65)
+    ada.checked(id_of("Summit"), old)
+    product.read_words(id_of("Summit"), old, headline="Bluebird boots")
+
+    assert ada.told() == []
+    assert ada.findings() == {"Summit": 2}
+
+
+def test_a_fresh_copy_of_an_old_wording_is_not_featured_as_new(product, ada):
+    ads = {"Tents": Ad(1, "Summit", -800, 0), "TENTS!": Ad(2, "Summit", 0, 0)}
+    ads |= {"Boots": Ad(3, "Summit", -2, 0)}
+    ada.checked("shop.example", *ads.values())
+    for headline, ad in ads.items():
+        product.read_words(
+            "shop.example", ad, headline=headline, description=f"Ad {'x' * ad.number}"
+        )
+
+    page = html.fromstring(ada.get("/domains/shop.example").text)
+
+    cards = page.xpath("//ul[@data-keep='newest']/li")
+    assert [bool(card.xpath(".//b[text()='New']")) for card in cards] == [True, False]
+    assert b"CR0003" in html.tostring(cards[0])

@@ -1,0 +1,75 @@
+"""What news costs on a domain with many old wordings, beside one with none."""
+
+from dataclasses import replace
+from statistics import median
+from time import perf_counter
+
+from lxml import html
+
+from ppcfetch.folding import wording_key
+from tests.contract.following.conftest import product  # noqa: F401 - a fixture
+from tests.contract.following.year.installation import DEFAULTS, Person
+from tests.contract.following.year.model import Ad
+
+OLD, PAGE, LOOKS = 20_000, 500, 40
+LIMIT = 1.5
+LETTERS = str.maketrans("0123456789", "abcdefghkm")
+
+_SAY = """
+INSERT INTO ad_content (domain, advertiser_id, creative_id, state, source, headline, wording)
+SELECT domain, advertiser_id, creative_id, 'read', 'script', headline, wording
+FROM unnest(CAST(:ids AS text[]), CAST(:headlines AS text[]), CAST(:wordings AS text[]))
+    AS said (creative_id, headline, wording)
+JOIN ads USING (creative_id)
+"""
+
+
+def check(installation, domain, ads):
+    installation.postgres.ask(domain)
+    lease = installation.lease(installation.running()[domain].job_id)
+    for start in range(0, len(ads), PAGE):
+        job = installation.write(lease, ads[start : start + PAGE], is_last=start + PAGE >= len(ads))
+        lease = replace(lease, job=job)
+
+
+def say(installation, ads):
+    """Every other headline differs only in a number, and the rest only in a word."""
+    words = [str(ad.number).translate(LETTERS if ad.number % 2 else {}) for ad in ads]
+    headlines = [f"Winter offer {word}" for word in words]
+    installation.run(
+        _SAY,
+        ids=[f"CR{ad.number:04}" for ad in ads],
+        headlines=headlines,
+        wordings=[wording_key(one, None) for one in headlines],
+    )
+
+
+def test_old_wordings_cost_nothing(product):  # noqa: F811
+    product.begin(DEFAULTS)
+    paths = []
+    for first, old in ((0, 0), (100, OLD)):
+        name = f"old-{old}.example"
+        running = [Ad(first + number, "Summit", -400, 0) for number in range(20)]
+        ended = [Ad(1000 + one, "Summit", -400, -1 - one % 365) for one in range(old)]
+        new = [Ad(first + 50 + number, "Summit", 0, 0) for number in range(10)]
+        check(product, name, running + ended)
+        check(product, name, new + running + ended)
+        say(product, running + ended + new)
+        person = Person(product.site, f"reader-{old}", operator=False)
+        person.post(f"/domains/{name}/watch")
+        [feed] = html.fromstring(person.get("/watch").text).xpath("//a[text()='JSON']/@href")
+        paths.append((person, ("/", "/watch", feed, f"/domains/{name}/feed.atom")))
+    product.run("DELETE FROM brand_queue")
+    product.run("ANALYZE")
+
+    for place, page in enumerate(("start page", "watchlist", "own feed", "public feed")):
+        spans = [[], []]
+        for _ in range(LOOKS):
+            for times, (person, own) in zip(spans, paths, strict=True):
+                begun = perf_counter()
+                response = person.get(own[place])
+                times.append((perf_counter() - begun) * 1000)
+                assert "New wording" in response.text or not place
+        none, many = map(median, spans)
+        print(f"\nnews, {page}: {many / none:.2f} times ({none:.0f} to {many:.0f} ms)")
+        assert many / none < LIMIT
