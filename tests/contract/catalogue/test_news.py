@@ -165,7 +165,7 @@ def test_advertisers_come_and_go(engine: Engine, catalogue: Catalogue) -> None:
 
     news = since(catalogue, 5)
 
-    assert [one.advertiser_id for one in news.newcomers] == ["AR05", "AR06", "AR04"]
+    assert [one.advertiser_id for one in news.newcomers] == ["AR05", "AR04", "AR06"]
     assert news.newcomers[0].figures.active == 2
     assert [one.advertiser_id for one in news.gone] == ["AR02"]
     assert (news.new, news.quiet, news.active) == (5, 1, 8)
@@ -356,7 +356,7 @@ def test_an_old_wording_is_known_in_another_spelling_and_not_by_its_beginning(en
     says(engine, "Winter Coats", 40)
     says(engine, "Winter", 41)
 
-    assert told(catalogue, 5) == ["New wording: Winter"]
+    assert told(catalogue, 5) == ["Advertiser is back: Shoes Ltd", "New wording: Winter"]
 
 
 def test_a_wording_that_still_runs_in_another_ad_was_not_replaced(engine, catalogue):

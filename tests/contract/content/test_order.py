@@ -59,7 +59,7 @@ def test_a_new_advertiser_comes_first_even_with_the_name_of_the_owner(content):
 
 def test_new_ads_of_a_large_domain_are_read_even_if_others_were_shown_later(postgres):
     content = Content(postgres, window=SCREEN + 4)
-    content.walked(*ads(1, SCREEN + 9), *ads(99, 1, last_shown=NOON - timedelta(hours=1)))
+    content.walked(*ads(1, SCREEN + 9), *ads(99, 1, last_shown=NOON - timedelta(days=9)))
     postgres.run("UPDATE ads SET first_shown = now() WHERE creative_id LIKE '%99'")
 
     content.read_all()

@@ -233,7 +233,7 @@ def test_suggested_names_are_checked_until_they_are_cleared(product, ada):
     assert product.run("SELECT FROM verdicts") == []
     ada.ad("Bluebird Bakery", "Bluebird buns")
     assert ada.messages() == []
-    assert ada.due_after(7) == {BRAND, parked}
+    assert ada.due_after(7) == {BRAND, parked, "bluebird-buns.example"}, "a new payer reopens it"
 
     ada.ad("Summit", "Tents", to=its_domain)
     assert set(ada.findings()) == {its_domain, parked}

@@ -193,9 +193,9 @@ def test_after_a_first_check_the_watchlist_counts_quiet_ads_as_the_page_does(sit
 
 
 def test_pages_say_when_the_next_check_is(site):
-    site.run("INSERT INTO domains (domain, checked_at) VALUES (:name, now())", name=DOMAIN)
+    site.run("INSERT INTO domains (domain, checked_at) VALUES (:name, now())", name=DOMAIN.name)
     site.run("INSERT INTO lists (id, user_id, name) VALUES (1, :ada, 'Shops')", ada=ADA.id)
-    site.run("INSERT INTO list_domains (list_id, domain) VALUES (1, :name)", name=DOMAIN)
+    site.run("INSERT INTO list_domains (list_id, domain) VALUES (1, :name)", name=DOMAIN.name)
     ada, domain = site.signed_in(), f"/domains/{DOMAIN}"
     assert "Next check in" not in ada.get(domain).text
     assert "Not checked automatically." in ada.get("/lists/1").text
@@ -214,7 +214,7 @@ def test_pages_say_when_the_next_check_is(site):
         "INSERT INTO brand_alerts (user_id, domain, words, searches)"
         " VALUES (:ada, :name, '{Shop}', '{shop}')",
         ada=ADA.id,
-        name=DOMAIN,
+        name=DOMAIN.name,
     )
     for path in (domain, f"/brands/{DOMAIN}"):
         assert "Checked daily. Next check in about" in ada.get(path).text
