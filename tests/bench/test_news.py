@@ -7,9 +7,12 @@ from time import perf_counter
 from lxml import html
 
 from ppcfetch.folding import wording_key
+from ppcfetch.following.due import DAY, read_next_check
+from ppcfetch.following.schedule import MAX_PER_ROUND
 from tests.contract.following.conftest import product  # noqa: F401 - a fixture
 from tests.contract.following.year.installation import DEFAULTS, Person
 from tests.contract.following.year.model import Ad
+from tests.contract.refresh.test_due import OUTDATED
 
 OLD, PAGE, LOOKS = 20_000, 500, 40
 LIMIT = 1.5
@@ -73,3 +76,21 @@ def test_old_wordings_cost_nothing(product):  # noqa: F811
         none, many = map(median, spans)
         print(f"\nnews, {page}: {many / none:.2f} times ({none:.0f} to {many:.0f} ms)")
         assert many / none < LIMIT
+
+
+def test_what_a_round_of_the_schedule_costs(product):  # noqa: F811
+    for count in (1_000, 10_000):
+        product.begin(DEFAULTS)
+        person = Person(product.site, "ada", operator=False)
+        product.run(OUTDATED, who=str(person.id), count=count, age=90 * DAY)
+        product.run("ANALYZE")
+        spans = {"round": [], "next check": []}
+        for _ in range(9):
+            begun = perf_counter()
+            product.worker.watches.plan(DAY, MAX_PER_ROUND, None, is_paced=True)
+            planned = perf_counter()
+            product.site.services.catalogue.read(read_next_check, person.id, DAY)
+            spans["round"].append(planned - begun)
+            spans["next check"].append(perf_counter() - planned)
+        for name, times in spans.items():
+            print(f"\nschedule, {name} with {count} due watches: {median(times) * 1000:.0f} ms")

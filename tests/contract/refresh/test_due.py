@@ -18,7 +18,7 @@ from tests.support.fakes.redis import FakeRedis
 HOUR, DAY = timedelta(hours=1), timedelta(days=1)
 SHOP = DomainName("shop.example")
 
-_OUTDATED = """
+OUTDATED = """
 WITH named AS (SELECT 'shop-' || :who || '-' || n || '.example' AS domain
     FROM generate_series(1, :count) n),
 known AS (INSERT INTO domains (domain, checked_at, attempted_at)
@@ -28,7 +28,7 @@ INSERT INTO watches (user_id, domain) SELECT CAST(:who AS bigint), domain FROM n
 
 
 def watch(postgres, who, count, age=90 * DAY):
-    postgres.run(_OUTDATED, who=str(postgres.person(who)), count=count, age=age)
+    postgres.run(OUTDATED, who=str(postgres.person(who)), count=count, age=age)
 
 
 def limit(postgres, rate, per_day=None):
