@@ -62,7 +62,7 @@ WHERE CASE WHEN asked.active > unasked.most THEN EXISTS (
     SELECT true FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
     CROSS JOIN LATERAL (
         SELECT FROM ads old
-        WHERE format = wanted.format AND domain = asked.domain AND last_shown > asked.quiet
+        WHERE format = wanted.format AND domain = asked.domain AND last_shown >= asked.quiet
             AND {_IS_OLD} AND NOT EXISTS ({_IS_READ})
         ORDER BY last_shown NULLS FIRST LIMIT 1
     ) unread
@@ -109,7 +109,7 @@ class NewAds:
     start: datetime
     """Those first shown earlier are older too."""
     quiet: datetime
-    """Those last shown later are active."""
+    """Those last shown then or later are active."""
     active: int
 
     def question(self, same: SameAds, after: datetime | None = None) -> Question:

@@ -19,11 +19,11 @@ from sqlalchemy import Connection, Row, TextClause, text
 
 from ppcfetch.archive.ad_codes import FORMATS
 from ppcfetch.catalogue.ads import stored_ad
-from ppcfetch.catalogue.figures import AsOf, end_of, new_from
-from ppcfetch.catalogue.payers import Payer, read_payers
+from ppcfetch.catalogue.figures import AsOf, new_from
+from ppcfetch.catalogue.payers import DAY, Payer, read_payers
 from ppcfetch.catalogue.titles import read_names, read_twins
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.days import archive_day
+from ppcfetch.days import archive_day, start_of
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following import news_sql
 from ppcfetch.following.new_wordings import NewAds, NewWordings, read_new_wordings
@@ -202,7 +202,7 @@ class _Reader:
                 self._ads.get(row.domain, ()),
                 row.base,
                 new_from(row.compared),
-                end_of(AsOf(archive_day(row.checked_at)).quiet),
+                start_of(AsOf(archive_day(row.checked_at)).quiet + DAY),
                 self._figures[row.domain].active,
             )
             for row in later

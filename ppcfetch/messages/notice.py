@@ -303,7 +303,7 @@ def _without_lead(news: DomainNews) -> DomainNews:
     if not (news.newcomers or news.strangers):
         return news
     is_new = first.advertiser_id not in news.away_since and first not in news.strangers
-    theirs = {first.advertiser_id} if is_new else None
+    theirs = frozenset([first.advertiser_id] if is_new else [])
     return replace(
         news,
         new=0 if news.ads_of(first) else news.new,

@@ -65,6 +65,7 @@ def test_old_wordings_cost_nothing(product):  # noqa: F811
     product.run("DELETE FROM brand_queue")
     product.run("ANALYZE")
 
+    ratios = []
     for place, page in enumerate(("start page", "watchlist", "own feed", "public feed")):
         spans = [[], []]
         for _ in range(LOOKS):
@@ -72,10 +73,11 @@ def test_old_wordings_cost_nothing(product):  # noqa: F811
                 begun = perf_counter()
                 response = person.get(own[place])
                 times.append((perf_counter() - begun) * 1000)
-                assert "New wording" in response.text or not place
+                assert "New wording" in response.text or "Reworded" in response.text or not place
         none, many = map(median, spans)
         print(f"\nnews, {page}: {many / none:.2f} times ({none:.0f} to {many:.0f} ms)")
-        assert many / none < LIMIT
+        ratios.append(many / none)
+    assert max(ratios) < LIMIT
 
 
 def test_what_a_round_of_the_schedule_costs(product):  # noqa: F811

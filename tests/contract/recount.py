@@ -11,7 +11,10 @@ _KEPT = {
     "domains": """
         SELECT domain, ads, text_ads, image_ads, video_ads, advertisers FROM domains ORDER BY 1
     """,
-    "domain_advertisers": "SELECT * FROM domain_advertisers ORDER BY 1, 2",
+    "domain_advertisers": """
+        SELECT domain, advertiser_id, ads, first_shown, last_shown FROM domain_advertisers
+        ORDER BY 1, 2
+    """,
     "ad_days": """
         SELECT domain, advertiser_id, format, CAST(day AS text), started, ended FROM ad_days
         WHERE started <> 0 OR ended <> 0 ORDER BY 1, 2, 3, 4

@@ -193,7 +193,7 @@ def test_after_a_first_check_the_watchlist_counts_quiet_ads_as_the_page_does(sit
 
 
 def test_pages_say_when_the_next_check_is(site):
-    site.run("INSERT INTO domains (domain, checked_at) VALUES (:name, now())", name=DOMAIN.name)
+    site.run("UPDATE domains SET checked_at = now()")
     site.run("INSERT INTO lists (id, user_id, name) VALUES (1, :ada, 'Shops')", ada=ADA.id)
     site.run("INSERT INTO list_domains (list_id, domain) VALUES (1, :name)", name=DOMAIN.name)
     ada, domain = site.signed_in(), f"/domains/{DOMAIN}"
