@@ -4,10 +4,10 @@ from pathlib import Path
 
 from alembic import op
 
-revision = "0032"
-down_revision = "0031"
+revision = "0033"
+down_revision = "0032"
 
 
 def upgrade() -> None:
-    script = Path(__file__).with_name("0032_becoming_active.sql").read_text(encoding="utf-8")
+    script = Path(__file__).with_name("0033_becoming_active.sql").read_text(encoding="utf-8")
     op.get_bind().exec_driver_sql(script, execution_options={"no_parameters": True})
