@@ -4,13 +4,14 @@ All numbers of a domain are about the day of its own last check.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from sqlalchemy import Connection, TextClause, text
 
 from ppcfetch.catalogue.ads import newest_ads
 from ppcfetch.catalogue.figures import ACTIVE, ALL_ADVERTISERS, RECENT, SUMS, AsOf, Figures, Shown
+from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.catalogue.views import AdQuery, AdSort
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.days import archive_day, archive_day_sql
@@ -86,6 +87,8 @@ class Checks:
     latest: Sequence[CheckedDomain]
     changed: Sequence[CheckedDomain]
     """Those with the most ads that are new or have gone quiet."""
+    twins: Mapping[str, str] = field(default_factory=dict, hash=False)
+    """What to call the advertisers of their new ads whose name another one has too."""
 
 
 def read_checks(connection: Connection) -> Checks:
@@ -93,11 +96,14 @@ def read_checks(connection: Connection) -> Checks:
     now: datetime = connection.execute(text("SELECT clock_timestamp()")).scalar_one()
     running = connection.execute(_RUNNING, {"count": MOST}).all()
     checked = _checked(connection, _CHECKED, looked_at=CHECKS_LOOKED_AT)
+    changed = _changed(connection, checked, MOST)
+    named = {same.face.ad.advertiser_id for one in changed for same in one.newest}
     return Checks(
         now=now,
         running=[(DomainName(row.domain), row.found) for row in running],
         latest=checked[:MOST],
-        changed=_changed(connection, checked, MOST),
+        changed=changed,
+        twins=read_twins(connection, named),
     )
 
 
