@@ -60,7 +60,7 @@ class Settler:
                 break
         for held, _ in batch:
             self._leases.drop(held)
-        gave_way = [one for _, one in batch if isinstance(one.outcome, Spill)]
+        gave_way = [one for _, one in batch if isinstance(one.outcome, Spill | WaitForPermit)]
         self._admitter.wake(one.lease.job.id for one in gave_way)
         if self._caller and any(isinstance(one.outcome, WaitForPermit) for _, one in batch):
             self._caller.set()

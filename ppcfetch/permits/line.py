@@ -1,5 +1,6 @@
 """The line: jobs that wait for a permit without a thread, as the database knows them."""
 
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
@@ -15,7 +16,9 @@ from ppcfetch.permits.rule import Claim, Turns, Urgency, person_of
 from ppcfetch.pool import Pool
 
 PROMPT = timedelta(seconds=3)
-"""A pool that has not started a called job by then is paused, busy or gone, and is passed over."""
+"""A called job that has not started by then is late, and is passed over."""
+LATE_JOBS = 2
+"""A pool with as many is paused, busy or gone. One alone may only have lost its message."""
 FIRST_JOBS = {Pool.INTERACTIVE: 100, Pool.BULK: 8}
 """How many jobs of each requester are looked at."""
 
@@ -113,7 +116,8 @@ def read_line(connection: Connection, plan: Plan, also: Collection[int] = ()) ->
     limits = {pool.value: count for pool, count in FIRST_JOBS.items()}
     rows = connection.execute(_JOBS, {**limits, "also": list(also)}).all()
     late = [row for row in rows if row.needs_permit and row.admitted and row.due_at < now - PROMPT]
-    passed_over = {row.pool for row in late if row.state == "queued"}
+    unstarted = Counter(row.pool for row in late if row.state == "queued")
+    passed_over = {pool for pool, count in unstarted.items() if count >= LATE_JOBS}
     waiting = [
         row
         for row in rows

@@ -125,7 +125,7 @@ def test_a_pool_without_workers_does_not_stop_the_other(open_site):
     site.finish([look_up])
 
     assert site.served[look_up][-1] < look_up.at + (look_up.requests - 4) * 5
-    assert site.postgres.run("SELECT count(*) FROM jobs WHERE admitted AND pool = 'bulk'") == [(1,)]
+    assert site.postgres.run("SELECT count(*) FROM jobs WHERE admitted AND pool = 'bulk'") == [(2,)]
 
 
 def test_background_work_without_budget_leaves_the_rest_of_the_day_to_people(open_site):

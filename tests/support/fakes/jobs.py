@@ -6,7 +6,17 @@ from datetime import timedelta
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import ACTIVE, JobState
 from ppcfetch.queue.lease import Holder, Lease, LeaseRefusal, RefusalReason
-from ppcfetch.queue.outcome import Dead, Done, HandBack, Leave, Outcome, Rest, RetryLater, Spill
+from ppcfetch.queue.outcome import (
+    Dead,
+    Done,
+    HandBack,
+    Leave,
+    Outcome,
+    Rest,
+    RetryLater,
+    Spill,
+    WaitForPermit,
+)
 from ppcfetch.queue.ports import LeaseRequest
 from tests.support.fakes.tables import JobRow, Tables
 
@@ -143,7 +153,7 @@ class FakeJobs(Tables):
         if isinstance(outcome, Spill):
             row.change(pool=Pool.BULK)
         row.change(state=state)
-        if isinstance(outcome, RetryLater | Rest | Spill):
+        if isinstance(outcome, RetryLater | Rest | Spill | WaitForPermit):
             self.line_up(row)
         if state is JobState.QUEUED:
             row.due_at = self.moment() + delay
@@ -196,7 +206,7 @@ def _state_after(outcome: Outcome) -> JobState:
             return JobState.DONE
         case Dead():
             return JobState.DEAD
-        case RetryLater() | Rest() | HandBack() | Spill():
+        case RetryLater() | Rest() | HandBack() | Spill() | WaitForPermit():
             return JobState.QUEUED
         case Leave(why):
             raise ValueError(f"a lease that is left has no outcome to write: {why}")

@@ -2,11 +2,14 @@
 
 from datetime import timedelta
 
+import pytest
+
 from ppcfetch.domain_name import DomainName
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Budget
-from ppcfetch.queue.outcome import Done, Spill
+from ppcfetch.queue.outcome import Done, Outcome, Spill, WaitForPermit
+from ppcfetch.queue.settle import Ended
 from ppcfetch.refresh.fetch import FetchReason, FetchState
 from ppcfetch.refresh.request import Request, request_refresh
 from tests.support.stage import Seat, Stage
@@ -105,18 +108,20 @@ def test_the_sweep_publishes_what_was_admitted_by_a_worker_that_died() -> None:
     assert published(stage) == {1, 2, 3, 4}
 
 
-def test_a_job_admitted_again_before_its_old_message_was_settled_is_published() -> None:
+@pytest.mark.parametrize("outcome", [Spill(), WaitForPermit()])
+def test_a_job_admitted_again_before_its_old_message_was_settled_is_published(
+    outcome: Outcome,
+) -> None:
     """Another process may admit it between our two steps, and finds the old message."""
     stage = Stage()
     ask(stage, "giant.example")
     worker = bulk_worker(stage)
     [held] = worker.lease()
-    stage.database.settle([(held.lease, Spill())])
+    stage.database.settle([(held.lease, outcome)])
     stage.redis.publish(stage.database.admit())
-    worker.ports.acks.settle([held.delivery])
+    worker.settler.settle([(held, Ended(held.lease, held.delivery, outcome))])
     silent = published(stage)
 
-    worker.admitter.wake([held.lease.job.id])
     worker.admitter.look()
 
     assert silent == set()
