@@ -9,6 +9,7 @@ from web import (
     api,
     brands,
     cases,
+    deciding,
     evidence,
     lists,
     messages,
@@ -36,6 +37,7 @@ from web.http import (
     targets,
     visitor,
 )
+from web.inbox import menu
 from web.rendering import template_globals
 from web.watch_list import views as watch_list
 
@@ -66,12 +68,14 @@ def create_app(services: Services, site: SiteConfig) -> Flask:
     health.install(app, services)
     template_globals.install(app)
     targets.install(app)
+    menu.install(app)
     for part in (
         pages,
         views,
         watch_list,
         brands,
         cases,
+        deciding,
         lists,
         pictures,
         evidence,

@@ -1,6 +1,7 @@
 """Brand alerts: their form, and the page where findings are reviewed."""
 
 import re
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from http import HTTPStatus
 
@@ -11,11 +12,13 @@ from werkzeug.wrappers import Response
 from ppcfetch.brands.accounts import MAX_OFFERED, Account, read_accounts
 from ppcfetch.brands.ads import MAX_ADVERTISERS
 from ppcfetch.brands.alerts import Alert, Alerts, read_alerts
-from ppcfetch.brands.findings import PAGE, Review, read_findings
+from ppcfetch.brands.companies import read_companies
+from ppcfetch.brands.findings import PAGE, Review
 from ppcfetch.brands.matching import DISTINCTIVE, MAX_WORDS
 from ppcfetch.brands.suspects import GIANT, MAX_CHECKED
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidAdvertiser, NotAllowedNow, NotFound
+from ppcfetch.inbox.reviews import read_review
 from ppcfetch.messages.rhythm import Rhythm
 from ppcfetch.messages.subscriptions import Choice
 from ppcfetch.suggestions.answers import read_answers
@@ -23,42 +26,48 @@ from ppcfetch.targets import parse_advertiser, parse_target
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.words import VERDICTS
 from ppcfetch.words import _, plural
+from web.deciding import rows
+from web.deciding.rows import REVIEWS as REVIEWS  # noqa: PLC0414 - also imported from here
 from web.domain_page.selection import one_of
 from web.http.notes import Note, leave_note
 from web.http.visitor import require_user, services, site
+from web.inbox.menu import count_waiting
 
-REVIEWS = {
-    Review.UNKNOWN: VERDICTS[None],
-    Review.OTHER: VERDICTS[Verdict.OTHER],
-    Review.OWN: VERDICTS[Verdict.OWN],
-    Review.PARTNER: VERDICTS[Verdict.PARTNER],
-    Review.UNRELATED: _("Unrelated"),
-}
-
-blueprint = Blueprint("brands", __name__, url_prefix="/brands/<domain>")
+blueprint = Blueprint("brands", __name__, url_prefix="/brands")
 
 
 @blueprint.get("")
+def index() -> Response:
+    """List the person's alerts, or lead to the one for a typed domain."""
+    if typed := request.args.get("domain", "").strip():
+        return redirect(url_for("brands.show", domain=DomainName.parse(typed).name))
+    user, read = require_user().id, services().catalogue.read
+    counts = Counter(
+        alert for one in read(read_companies, user) for alert in {found.alert_id for found in one}
+    )
+    page = render_template("brands.html", alerts=read(read_alerts, user), counts=counts)
+    return make_response(page)
+
+
+@blueprint.get("/<domain>")
 def show(domain: str) -> Response:
     """List the findings with one review, or offer the form if there is no alert yet."""
     name, read = DomainName.parse(domain), services().catalogue.read
     if (alert := _alert(name)) is None:
         return _form(name)
     chosen = one_of(Review, request.args.get("review")) or Review.UNKNOWN
-    pages = max(1, -(-alert.counts[chosen] // PAGE))
-    page = min(max(1, request.args.get("page", 1, type=int)), pages)
+    user = require_user().id
+    found = read(read_review, user, alert.id, chosen, page=rows.asked_page())
+    count_waiting()
     return make_response(
         render_template(
             "brand_findings.html",
             alert=alert,
-            findings=read(read_findings, alert.id, chosen, page),
+            found=found,
             answers=read(read_answers, alert.searches),
-            is_sent=services().subscriptions.cover_brand(require_user().id, name),
+            is_sent=services().subscriptions.cover_brand(user, name),
             chosen=chosen,
             reviews=REVIEWS,
-            verdicts=VERDICTS,
-            page=page,
-            pages=pages,
             max_advertisers=MAX_ADVERTISERS,
             max_checked=MAX_CHECKED,
             giant=GIANT,
@@ -66,13 +75,13 @@ def show(domain: str) -> Response:
     )
 
 
-@blueprint.get("/settings")
+@blueprint.get("/<domain>/settings")
 def edit(domain: str) -> Response:
     """Show the form."""
     return _form(DomainName.parse(domain))
 
 
-@blueprint.post("/settings")
+@blueprint.post("/<domain>/settings")
 def save(domain: str) -> Response:
     """Create or change the alert. A refused form keeps what was typed."""
     name, user = DomainName.parse(domain), require_user().id
@@ -86,7 +95,7 @@ def save(domain: str) -> Response:
     return _done(url_for("brands.show", domain=name.name), _("Saved."))
 
 
-@blueprint.post("/reviews")
+@blueprint.post("/<domain>/reviews")
 def review(domain: str) -> Response:
     """Store one review of the selected findings."""
     name, said = DomainName.parse(domain), one_of(Review, request.form.get("review"))
@@ -102,11 +111,11 @@ def review(domain: str) -> Response:
     )
 
 
-@blueprint.post("/delete")
+@blueprint.post("/<domain>/delete")
 def delete(domain: str) -> Response:
     """Delete the alert."""
     _alerts().delete(require_user().id, DomainName.parse(domain))
-    return _done(url_for("watch_list.show"), _("Deleted."))
+    return _done(url_for("brands.index"), _("Deleted."))
 
 
 def _form(domain: DomainName, problem: str | None = None) -> Response:

@@ -14,11 +14,18 @@ from ppcfetch.catalogue.words import public_error
 from ppcfetch.errors import UNEXPECTED, NotAllowedNow
 from ppcfetch.messages.chat import Service, service_of
 from ppcfetch.messages.rhythm import Rhythm, is_time_zone, time_zones
-from ppcfetch.messages.subscriptions import DAYS, Choice, Subscriptions, describe_rhythm
+from ppcfetch.messages.subscriptions import (
+    DAYS,
+    Choice,
+    Subscription,
+    Subscriptions,
+    describe_rhythm,
+)
 from ppcfetch.messages.webhook import masked
 from ppcfetch.words import LOCALE, _
 from web.http.notes import Note, leave_note
 from web.http.visitor import require_user, services, site
+from web.rendering.formatting import safe_path
 
 TIMES = {
     Rhythm.AT_ONCE.value: _("Soon after a check has found something"),
@@ -124,6 +131,12 @@ def stop(token: str) -> Answer:
     return _stop_page(token)
 
 
+def problem_of(subscription: Subscription) -> str:
+    """Return why the last notification was not sent, without what is only for operators."""
+    said = subscription.problem or ""
+    return public_error(said) if _INTERNAL.match(said) else said
+
+
 def _stop_page(token: str) -> Answer:
     stopped = _subscriptions().is_stopped(token)
     return make_response(render_template("stop_messages.html", token=token, stopped=stopped))
@@ -142,7 +155,7 @@ def _page(problem: str | None = None, secret: str | None = None) -> Answer:
         chosen_time=_chosen_time,
         masked=masked,
         service=lambda address: SERVICES.get(service_of(address)),
-        reason=lambda said: public_error(said) if _INTERNAL.match(said) else said,
+        problem_of=problem_of,
         times=TIMES,
         hours=range(HOURS),
         zone=zone,
@@ -185,7 +198,9 @@ def _local(moment: datetime, zone: str) -> str:
 
 
 def _done(words: str) -> Answer:
-    response = redirect(url_for("messages.show"), HTTPStatus.SEE_OTHER)
+    response = redirect(
+        safe_path(request.form.get("next"), url_for("messages.show")), HTTPStatus.SEE_OTHER
+    )
     leave_note(response, Note(words))
     return response
 

@@ -49,6 +49,7 @@ _READ = text(f"""
 SELECT *, {IS_FULL} AS is_full FROM brand_alerts
 WHERE user_id = :user AND domain = coalesce(:domain, domain) ORDER BY domain
 """)
+_FULL = text(f"SELECT domain FROM brand_alerts WHERE user_id = :user AND {IS_FULL} ORDER BY domain")
 _LOCK = text(f"SELECT id, words FROM brand_alerts WHERE {_OWN} FOR NO KEY UPDATE")
 _DELETE = text(f"DELETE FROM brand_alerts WHERE {_OWN}")
 _CHECKED = text(f"""
@@ -104,6 +105,11 @@ def read_alerts(
         )
         for row in rows
     ]
+
+
+def read_full_alerts(connection: Connection, user_id: int) -> Sequence[DomainName]:
+    """Return the domains of a person's alerts that ignore the ads of further advertisers."""
+    return list(map(DomainName, connection.scalars(_FULL, {"user": user_id})))
 
 
 class Alerts:

@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row, TextClause, text
 
 from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.domain_name import DomainName
@@ -77,9 +77,9 @@ class Finding:
 SUSPECT = "('unknown', 'other')"
 """The reviews with which a finding is still checked and reported."""
 
-# A domain without a review follows its advertisers, once all of them are cleared.
+# A domain without a review follows its advertisers, once all of them have one.
 _BY_PAYERS = f"""
-SELECT CASE WHEN bool_and(review NOT IN {SUSPECT}) THEN min(review) END FROM (
+SELECT CASE WHEN bool_and(review <> 'unknown') THEN min(review) END FROM (
     SELECT coalesce({own_verdict_sql("alert.domain", "paying.advertiser_id", "alert.user_id")}, (
         SELECT review FROM brand_findings
         WHERE alert_id = alert.id AND target = paying.advertiser_id
@@ -89,12 +89,20 @@ SELECT CASE WHEN bool_and(review NOT IN {SUSPECT}) THEN min(review) END FROM (
 ) payers
 """
 
+# Whoever advertises a domain that is marked as somebody else is that too. Clearing is not passed
+# on this way: anybody can buy an ad to a cleared domain.
+_BY_LOOK_ALIKE = """
+SELECT 'other' FROM domain_advertisers paying
+JOIN brand_findings marked ON marked.alert_id = alert.id AND marked.target = paying.domain
+WHERE paying.advertiser_id = found.target AND marked.review = 'other' LIMIT 1
+"""
+
 FINDINGS = f"""
 SELECT alert_id, target, found.found_at, said_at, check_every,
     coalesce(known.name, found.name) AS name, named,
     coalesce(
         {own_verdict_sql("alert.domain", "found.target", "alert.user_id")},
-        found.review, ({_BY_PAYERS}), 'unknown'
+        found.review, ({_BY_PAYERS}), ({_BY_LOOK_ALIKE}), 'unknown'
     ) AS review
 FROM brand_findings found JOIN brand_alerts alert ON alert.id = alert_id
 LEFT JOIN LATERAL (
@@ -107,7 +115,7 @@ WHERE said_at IS NOT NULL OR named IS NOT NULL
 ITS_ADS = "brand_ads WHERE alert_id = finding.alert_id AND advertiser_id = finding.target"
 QUOTE = "jsonb_build_array(creative_id, word, quote, from_picture)"
 
-_PAGE = text(f"""
+_READ = f"""
 SELECT finding.*, checked_at, coalesce(domains.ads, 0) AS stored_ads,
     (SELECT political FROM advertisers WHERE advertiser_id = target) IS true AS is_political,
     attempted_at > coalesce(checked_at, '-infinity') AS is_failing,
@@ -124,11 +132,13 @@ SELECT finding.*, checked_at, coalesce(domains.ads, 0) AS stored_ads,
         ORDER BY paying.ads DESC, advertiser_id LIMIT {SHOWN}
     ) AS payers
 FROM (
-    SELECT * FROM ({FINDINGS}) every WHERE alert_id = :alert AND review = :review
-    ORDER BY found_at DESC, target LIMIT {PAGE} OFFSET :skipped
+    SELECT * FROM ({FINDINGS}) every WHERE alert_id = :alert AND {{chosen}}
 ) finding LEFT JOIN domains ON domains.domain = target
 ORDER BY found_at DESC, target
-""")
+"""
+_NEWEST = f"review = :review ORDER BY found_at DESC, target LIMIT {PAGE} OFFSET :skipped"
+_PAGE = text(_READ.format(chosen=_NEWEST))
+_CHOSEN = text(_READ.format(chosen="target = ANY(CAST(:targets AS text[]))"))
 
 _ALERT = text("SELECT domain, user_id FROM brand_alerts WHERE id = :alert")
 _COUNTS = text(
@@ -147,7 +157,18 @@ def read_findings(
 ) -> Sequence[Finding]:
     """Return a page of the findings with one review, the newest first."""
     values = {"alert": alert_id, "review": review.value, "skipped": (page - 1) * PAGE}
-    findings = [_finding(row) for row in connection.execute(_PAGE, values)]
+    return _read(connection, _PAGE, values)
+
+
+def read_chosen(connection: Connection, alert_id: int, targets: Sequence[str]) -> Sequence[Finding]:
+    """Return the findings of an alert among some advertisers and domains."""
+    return _read(connection, _CHOSEN, {"alert": alert_id, "targets": list(targets)})
+
+
+def _read(
+    connection: Connection, statement: TextClause, values: Mapping[str, object]
+) -> Sequence[Finding]:
+    findings = [_finding(row) for row in connection.execute(statement, values)]
     alert = connection.execute(_ALERT, values).first()
     if alert is None:
         return []

@@ -1,8 +1,9 @@
 """Who pays for ads to domains and is not known to be their owner or a partner."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.payers import Payer, identify, other_domains_sql
@@ -10,16 +11,19 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.following.rows import domains_of_list
 from ppcfetch.following.summary import ACTIVE_ADS, IS_ACTIVE, NEWEST_FIRST
 from ppcfetch.verdicts import Verdict
-from ppcfetch.verdicts.store import MARKED_OTHER, seen_verdicts
+from ppcfetch.verdicts.store import MARKED_OTHER, Key, seen_verdicts
 
-_ACTIVE = text(f"""
+_PAYERS = f"""
 SELECT held.*, advertisers.name, {ACTIVE_ADS} AS active, {other_domains_sql("held")} AS elsewhere
 FROM domains
 JOIN domain_advertisers held USING (domain)
 LEFT JOIN advertisers USING (advertiser_id)
-WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at IS NOT NULL AND {IS_ACTIVE}
+WHERE {{chosen}} AND checked_at IS NOT NULL AND {IS_ACTIVE}
 ORDER BY {NEWEST_FIRST}, domain
-""")
+"""
+_KEYS = "SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]))"
+_ACTIVE = text(_PAYERS.format(chosen="domain = ANY(CAST(:domains AS text[]))"))
+_CHOSEN = text(_PAYERS.format(chosen=f"(domain, advertiser_id) IN ({_KEYS})"))
 
 _LISTED = "domain IN (SELECT domain FROM list_domains WHERE list_id = :list)"
 _HAS_FLAGGED = text(f"""
@@ -58,6 +62,14 @@ def read_unreviewed(
     return sorted(found, key=lambda one: one[1].verdict is None)
 
 
+def read_chosen_payers(
+    connection: Connection, keys: Sequence[Key], viewer: int
+) -> Sequence[tuple[DomainName, Payer]]:
+    """Return the active ones among some advertisers of domains, the newest first."""
+    values = {"domains": [key[0] for key in keys], "ids": [key[1] for key in keys]}
+    return _identify(connection, connection.execute(_CHOSEN, values) if keys else (), viewer)
+
+
 def has_flagged(connection: Connection, list_id: int, viewer: int) -> bool:
     """Return whether another user's mark brings an own account in a list up for review."""
     return bool(connection.scalar(_HAS_FLAGGED, {"list": list_id, "viewer": viewer}))
@@ -66,10 +78,16 @@ def has_flagged(connection: Connection, list_id: int, viewer: int) -> bool:
 def _read_active(
     connection: Connection, domains: Sequence[DomainName], viewer: int
 ) -> Sequence[tuple[DomainName, Payer]]:
-    names = {domain.name: domain for domain in domains if not domain.advertiser_id}
+    names = [domain.name for domain in domains if not domain.advertiser_id]
+    return _identify(connection, connection.execute(_ACTIVE, {"domains": names}), viewer)
+
+
+def _identify(
+    connection: Connection, rows: Iterable[Row[Any]], viewer: int
+) -> Sequence[tuple[DomainName, Payer]]:
     payers = [
         (
-            names[row.domain],
+            DomainName(row.domain),
             Payer(
                 row.advertiser_id,
                 row.name,
@@ -80,6 +98,6 @@ def _read_active(
                 elsewhere=tuple(map(DomainName, row.elsewhere)),
             ),
         )
-        for row in connection.execute(_ACTIVE, {"domains": list(names)})
+        for row in rows
     ]
     return identify(connection, payers, viewer)

@@ -92,7 +92,10 @@ ON CONFLICT (domain) DO UPDATE SET
 
 _MISSING = text(f"""
 SELECT domains.domain FROM domains {WITH_SUMMARY}
-WHERE domains.domain IN (SELECT domain FROM list_domains) AND {IS_MISSING}
+WHERE {IS_MISSING} AND domains.domain IN (
+    SELECT domain FROM list_domains
+    UNION ALL SELECT domain FROM watches UNION ALL SELECT domain FROM brand_alerts
+)
 LIMIT {PER_ROUND} FOR SHARE OF domains SKIP LOCKED
 """)
 
@@ -140,7 +143,7 @@ def store_summaries(connection: Connection, domains: Sequence[str]) -> None:
 
 
 def store_missing(engine: Engine) -> int:
-    """Store some of the summaries that lists need and do not have; return how many."""
+    """Store some of the summaries that lists and inboxes need and do not have; return how many."""
     with translated(), engine.begin() as connection:
         if missing := connection.scalars(_MISSING).all():
             store_summaries(connection, missing)

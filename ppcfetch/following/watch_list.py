@@ -13,7 +13,7 @@ from ppcfetch.following.scope import followed_by
 from ppcfetch.refresh.postgres.budget import pages_read
 
 MOST = 1_000
-"""Rows on the page. The file, the feed and messages cover every domain."""
+"""For programs that show one page of a watchlist."""
 LOOK_UPS = 5
 
 _NAMES = text(f"SELECT domain FROM ({followed_by(':user')}) followed ORDER BY domain")
@@ -68,11 +68,16 @@ def read_since(connection: Connection, day: date | None, visit: datetime | None 
 def read_watch_list(connection: Connection, user_id: int, since: datetime) -> WatchList:
     """Return what is new on the domains that a person watches."""
     watched = watched_by(connection, user_id)
-    look_ups = connection.execute(_LOOK_UPS, {"user": user_id, "count": LOOK_UPS})
     return WatchList(
         now=read_now(connection),
         pages=pages_read(connection, user_id),
         news=read_news(connection, watched, since, viewer=user_id),
         count=len(watched),
-        look_ups=[LookUp(DomainName(row.domain), row.found, row.finished_at) for row in look_ups],
+        look_ups=read_look_ups(connection, user_id),
     )
+
+
+def read_look_ups(connection: Connection, user_id: int) -> Sequence[LookUp]:
+    """Return the domains that a person had checked last."""
+    rows = connection.execute(_LOOK_UPS, {"user": user_id, "count": LOOK_UPS})
+    return [LookUp(DomainName(row.domain), row.found, row.finished_at) for row in rows]

@@ -131,6 +131,7 @@ ROUTES: Mapping[str, Route] = {
     "brands.show": Route(BRAND, is_private=True),
     "brands.edit": Route(f"{BRAND}/settings", is_private=True),
     "brands.save": private(f"/brands/{BUSY}/settings", "brand_alerts", words="Busy"),
+    "brands.index": Route("/brands", is_private=True),
     "brands.review": private(
         f"{BRAND}/reviews", "brand_findings", finding="bluebird.example", review="unrelated"
     ),
@@ -153,6 +154,9 @@ ROUTES: Mapping[str, Route] = {
     "domains.look_up_placements": private(f"{ADDRESS}/placements", "jobs"),
     "domains.read_previews": private(f"{ADDRESS}/previews", "jobs", "preview_backlog"),
     "domains.stop": private(f"/domains/{BUSY}/stop", "domains", "fetches", "jobs"),
+    "deciding.decide": private(
+        "/decisions", "brand_findings", only=f"unrelated finding/{DOMAIN}/bluebird.example"
+    ),
     "domains.watch": private(f"/domains/{BUSY}/watch", "watches"),
     "domains.unwatch": private(f"{ADDRESS}/unwatch", "watches"),
     "evidence.complete": private(f"/advertisers/{ADVERTISER}/evidence", "jobs", what="countries"),
@@ -216,7 +220,7 @@ ROUTES: Mapping[str, Route] = {
     "pages.domain_feed": Route(f"{ADDRESS}/new.atom"),
     "pages.favicon": Route("/favicon.ico"),
     "pages.fetch": Route(f"{ADDRESS}/fetches/41"),
-    "pages.home": Route("/"),
+    "pages.home": Route("/", notes=frozenset({"visits"})),
     "pages.request_preview": private(
         f"{AD}/preview", "ad_content", "jobs", "preview_backlog", "revisions"
     ),

@@ -1,6 +1,6 @@
 """Who may open what, checked before every request. Routes that are not listed are refused.
 
-Opening a page changes nothing, with one exception: `watch_list.show` notes the visit.
+Opening a page changes nothing, with one exception: the inbox notes the visit.
 """
 
 import re
@@ -99,6 +99,7 @@ SIGNED_IN = frozenset(
         "api.request_suggestions",
         "brands.delete",
         "brands.edit",
+        "brands.index",
         "brands.review",
         "brands.save",
         "brands.show",
@@ -106,6 +107,7 @@ SIGNED_IN = frozenset(
         "cases.download",
         "cases.review",
         "cases.show",
+        "deciding.decide",
         "domains.ask_verdict",
         "domains.judge",
         "domains.look_up_placements",

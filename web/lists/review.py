@@ -7,37 +7,26 @@ from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.strangers import read_unreviewed
 from ppcfetch.following.table import PAGE
+from ppcfetch.inbox.reviews import read_list_review
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _, plural
-from web.domain_page.payers import VERDICTS, evidence_of
 from web.domain_page.selection import one_of
 from web.http.notes import Note, leave_note
 from web.http.visitor import require_user, services
+from web.inbox.menu import count_waiting
 from web.lists.table import choice_from
 
 
 def review(list_id: int) -> str:
-    """Show them, the newest first."""
+    """Show a row for each, the worst first."""
     user, choice = require_user(), choice_from(list_id, request.args)
     kept = services().lists.get(list_id, user.id)
-    found = services().catalogue.read(read_unreviewed, list_id, user.id, choice.text)
-    pages = max(1, -(-len(found) // PAGE))
-    page = min(choice.page, pages)
-    return render_template(
-        "list_review.html",
-        kept=kept,
-        text=choice.text,
-        rows=found[(page - 1) * PAGE : page * PAGE],
-        count=sum(payer.verdict is None for _domain, payer in found),
-        doubted=sum(payer.verdict is not None for _domain, payer in found),
-        page=page,
-        pages=pages,
-        verdicts=VERDICTS,
-        evidence_of=evidence_of,
-        is_selected=request.args.get("select") == "all",
+    found = services().catalogue.read(
+        read_list_review, user.id, list_id, choice.text, page=choice.page
     )
+    count_waiting()
+    return render_template("list_review.html", kept=kept, text=choice.text, found=found)
 
 
 def judge(list_id: int) -> Answer:

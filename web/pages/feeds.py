@@ -75,7 +75,7 @@ def watch_feed(feed: UUID, kind: str) -> Response:
         raise NotFound("there is no such feed")
     domains = services().catalogue.read(watched_by, owner)
     entries = services().catalogue.read(read_recent, domains, LIST_DAYS, owner)
-    page = url_for("watch_list.show", _external=True)
+    page = url_for("pages.home", _external=True)
     items = [_item(entry, with_domain=True) for entry in entries]
     items += map(_brand_item, services().catalogue.read(read_brand_feed, owner, LIST_DAYS))
     items.sort(key=lambda item: item.updated, reverse=True)

@@ -1,16 +1,18 @@
 """The start page: useful before anything is typed."""
 
-from flask import render_template
+from flask import current_app, render_template
 
 from ppcfetch.catalogue.several import read_checks
 from ppcfetch.domain_name import DomainName
-from web.http.visitor import may_browse, services, site
+from web.http.visitor import current_user, may_browse, services, site
 
 CARDS = 4
 
 
 def home() -> str:
-    """Show the search field, and what has changed on recently checked domains."""
+    """Show the search field with the person's inbox, or with what has changed lately."""
+    if current_user():
+        return str(current_app.view_functions["watch_list.show"]())  # within its rate limit
     examples = [DomainName(example) for example in site().examples]
     if not may_browse():
         return render_template("home.html", examples=examples)

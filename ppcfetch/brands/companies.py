@@ -1,0 +1,74 @@
+"""Findings by company, the worst first. A look-alike domain belongs to the advertiser who pays."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.brands.findings import FINDINGS, ITS_ADS, Review
+from ppcfetch.targets import is_domain_sql
+from ppcfetch.verdicts.rule import YEAR
+
+# A namesake has the word in its name, has long advertised, and never for the brand's domain.
+_SUSPECTS = text(f"""
+WITH finding AS MATERIALIZED (
+    SELECT every.*, brand.domain AS brand
+    FROM brand_alerts brand JOIN ({FINDINGS}) every ON alert_id = brand.id
+    WHERE brand.user_id = :user AND brand.id = coalesce(:alert, brand.id) AND review = :review
+), paid AS MATERIALIZED (
+    SELECT DISTINCT ON (alert_id, target) alert_id, target, advertiser_id
+    FROM finding JOIN domain_advertisers ON domain = target
+    WHERE {is_domain_sql("target")}
+        AND (alert_id, advertiser_id) IN (SELECT alert_id, target FROM finding)
+    ORDER BY alert_id, target, ads DESC, advertiser_id
+)
+SELECT alert_id, brand, target, coalesce(advertiser_id, target) AS company,
+    (SELECT count(*) FROM {ITS_ADS}) AS brand_ads,
+    EXISTS (SELECT FROM domains WHERE domain = target AND ads > 0) AS has_ads,
+    named IS NOT NULL AND (
+        SELECT min(first_shown) < now() - :year AND NOT bool_or(domain = brand)
+        FROM domain_advertisers held WHERE held.advertiser_id = target
+    ) IS true AS is_namesake
+FROM finding LEFT JOIN paid USING (alert_id, target)
+ORDER BY found_at DESC, target, brand
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class Suspect:
+    """A finding, as far as its place among the others depends on it."""
+
+    alert_id: int
+    brand: str
+    target: str
+    company: str
+    """The advertiser, or a domain whose advertiser is no finding with the same review."""
+    brand_ads: int
+    has_ads: bool
+    is_namesake: bool
+
+
+def read_companies(
+    connection: Connection,
+    user_id: int,
+    review: Review = Review.UNKNOWN,
+    alert_id: int | None = None,
+) -> Sequence[Sequence[Suspect]]:
+    """Return the findings of a person's alerts, or of one, grouped by company.
+
+    Those with most ads that use the brand come first, namesakes and those without ads last.
+    """
+    values = {"user": user_id, "alert": alert_id, "review": review.value, "year": YEAR}
+    companies = defaultdict(list)
+    for row in connection.execute(_SUSPECTS, values):
+        companies[row.company].append(Suspect(*row))
+    return sorted(companies.values(), key=_harmlessness)
+
+
+def _harmlessness(company: Sequence[Suspect]) -> tuple[bool, bool, int]:
+    return (
+        not any(one.has_ads or one.brand_ads for one in company),
+        any(one.is_namesake for one in company),
+        -sum(one.brand_ads for one in company),
+    )

@@ -1,0 +1,49 @@
+"""Pages of rows for deciding: the findings of one alert, and the advertisers of one list."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+from sqlalchemy import Connection
+
+from ppcfetch.brands.companies import read_companies
+from ppcfetch.brands.findings import Review
+from ppcfetch.following.strangers import read_unreviewed
+from ppcfetch.inbox.decisions import PAGE, Decision, group_payers, illustrate, read_suspects
+
+
+@dataclass(frozen=True, slots=True)
+class Page:
+    """Some of the rows, the worst first."""
+
+    rows: Sequence[Decision]
+    number: int
+    pages: int
+    counts: Mapping[Review, int]
+    """Companies on all pages. In a list, own accounts are those that another user doubts."""
+
+
+def read_review(
+    connection: Connection, user_id: int, alert_id: int, review: Review, *, page: int
+) -> Page:
+    """Return a page of the companies that an alert has found and that have one review."""
+    every = {one: read_companies(connection, user_id, one, alert_id) for one in Review}
+    chosen, page, pages = _paging(len(every[review]), page)
+    rows = illustrate(connection, read_suspects(connection, every[review][chosen]))
+    return Page(rows, page, pages, {one: len(found) for one, found in every.items()})
+
+
+def read_list_review(
+    connection: Connection, user_id: int, list_id: int, part: str, *, page: int
+) -> Page:
+    """Return a page of a list's advertisers for review; `part` is as for `read_unreviewed`."""
+    rows = group_payers(read_unreviewed(connection, list_id, user_id, part))
+    chosen, page, pages = _paging(len(rows), page)
+    unknown = sum(any(one.suggested for one in row.questions) for row in rows)
+    counts = {Review.UNKNOWN: unknown, Review.OWN: len(rows) - unknown}
+    return Page(illustrate(connection, rows[chosen]), page, pages, counts)
+
+
+def _paging(count: int, asked: int) -> tuple[slice, int, int]:
+    pages = max(1, -(-count // PAGE))
+    page = min(max(1, asked), pages)
+    return slice((page - 1) * PAGE, page * PAGE), page, pages

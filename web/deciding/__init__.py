@@ -1,0 +1,11 @@
+"""The row for deciding, which the inbox, a list's review and the findings of an alert share."""
+
+from flask import Blueprint
+
+from web.deciding import answers, rows
+
+blueprint = Blueprint("deciding", __name__)
+blueprint.add_url_rule("/decisions", view_func=answers.decide, methods=["POST"])
+blueprint.add_app_template_global(rows.keys_of, "keys_of")
+blueprint.add_app_template_global(rows.reason_of, "reason_of")
+blueprint.add_app_template_global(rows.answers_to, "answers_to")
