@@ -97,6 +97,15 @@ JOIN brand_findings marked ON marked.alert_id = alert.id AND marked.target = pay
 WHERE paying.advertiser_id = found.target AND marked.review = 'other' LIMIT 1
 """
 
+MARKED_PAYERS = f"""
+SELECT alert.domain, paying.advertiser_id, user_id AS set_by, marked.found_at AS set_at,
+    false AS by_operator
+FROM brand_alerts alert JOIN brand_findings marked ON alert_id = alert.id AND review = 'other'
+JOIN domain_advertisers paying ON paying.domain = marked.target
+WHERE {own_verdict_sql("alert.domain", "paying.advertiser_id", "alert.user_id")} IS NULL
+"""
+"""Those who are somebody else because they advertise a marked domain, like `MARKED_OTHER`."""
+
 FINDINGS = f"""
 SELECT alert_id, target, found.found_at, said_at, check_every,
     coalesce(known.name, found.name) AS name, named,

@@ -9,10 +9,12 @@ from enum import StrEnum
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.brands.findings import MARKED_PAYERS
 from ppcfetch.verdicts.store import MARKED_OTHER
 
 MAX_KEPT = 10_000
 """Pictures that one account's verdicts keep: the oldest, of the advertisers it marked first."""
+_MARKED = f"{MARKED_OTHER} UNION ALL {MARKED_PAYERS}"
 
 
 def _pinned(marks: str) -> str:
@@ -20,7 +22,7 @@ def _pinned(marks: str) -> str:
     return f"""
     WITH marks AS (
         SELECT set_by, advertiser_id, min(set_at) AS set_at, bool_or(by_operator) AS by_operator
-        FROM ({MARKED_OTHER}) marked WHERE {marks} GROUP BY set_by, advertiser_id
+        FROM ({_MARKED}) marked WHERE {marks} GROUP BY set_by, advertiser_id
     ), shown AS (
         SELECT advertiser_id, picture FROM domain_advertisers held
         CROSS JOIN LATERAL (
@@ -48,7 +50,7 @@ SELECT NOT bool_or(by_operator) AND EXISTS (
     SELECT FROM ({_pinned("set_by = :user")}) pinned
     WHERE advertiser_id = :advertiser AND NOT is_kept
 ) AS is_over_limit
-FROM ({MARKED_OTHER}) marked WHERE advertiser_id = :advertiser AND (set_by = :user OR by_operator)
+FROM ({_MARKED}) marked WHERE advertiser_id = :advertiser AND (set_by = :user OR by_operator)
 HAVING count(*) > 0
 """)
 
@@ -61,7 +63,7 @@ GROUP BY advertiser_id ORDER BY sum(bytes) DESC LIMIT 1
 """)
 
 _MARKED_FOR = text(f"""
-SELECT min(domain) FROM ({MARKED_OTHER}) marked WHERE advertiser_id = :advertiser
+SELECT min(domain) FROM ({_MARKED}) marked WHERE advertiser_id = :advertiser
 """)
 
 

@@ -98,6 +98,7 @@ def judge_watchlist(model, who, person):
         {
             target_of(row[0].text_content().strip()): row[2].text_content().strip()
             for row in page.xpath("//tbody/tr")
+            if target_of(row[0].text_content().strip()) in news  # it has lists and brands too
         },
         {name: line["new"] for name, line in lines.items()},
         {one["domain"]: str(one["new"]) for one in answer},
@@ -138,7 +139,8 @@ def judge_alert(model, who, person):
         answer = person.get(f"/api/v1/brands/{BRAND}/findings?review={review}").json["findings"]
         expect("an alert finds each ad once", {one["name"]: one["ads"] for one in answer}, wanted)
         page = html.fromstring(person.get(f"/brands/{BRAND}?review={review}").text)
-        expect("the page has the findings", set(page.xpath("//th//bdi/text()")), set(wanted))
+        named = page.xpath("//bdi[@class='suspect']/text()")
+        expect("the page has each finding once", sorted(named), sorted(wanted))
 
 
 def judge_report(model, path, visitor):

@@ -320,13 +320,19 @@ class Model:
         return {BRAND, *self.alerts[who].checked} if who in self.alerts else set()
 
     def review(self, who, name):
-        """Return what the owner of an alert has said. A domain follows its advertisers."""
+        """Return what the owner of an alert has said. Domains and advertisers follow each other."""
+        if said := self._said(who, name):
+            return said
+        if name in DOMAINS:
+            payers = {self._said(who, ad.advertiser) for ad in self.domains[name].ads.values()}
+            return min(payers) if payers and all(payers) else "unknown"
+        marked = (self.domains[one] for one in DOMAINS if self._said(who, one) == "other")
+        payers = {ad.advertiser for domain in marked for ad in domain.ads.values()}
+        return "other" if name in payers else "unknown"
+
+    def _said(self, who, name):
         finding = self.alerts[who].findings.get(name)
-        said = self.verdicts.get((BRAND, name), {}).get(who) or (finding and finding.review)
-        if said or name not in DOMAINS:
-            return said or "unknown"
-        payers = {self.review(who, ad.advertiser) for ad in self.domains[name].ads.values()}
-        return min(payers) if payers and payers.isdisjoint(SUSPECT) else "unknown"
+        return self.verdicts.get((BRAND, name), {}).get(who) or (finding and finding.review) or None
 
     def plan(self, who):
         """A domain that only its payers have cleared stays checked, but weekly."""

@@ -1,0 +1,188 @@
+"""Coming back: watching works by itself, and the inbox is where a person decides."""
+
+from http.server import HTTPServer
+from threading import Thread
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.browser.accessibility import load_axe, violations
+from tests.contract.following.year.installation import Receiver
+from tests.e2e.loopback import ask
+from tests.e2e.plant import Plant
+from tests.support.evidence import unpack
+from tests.support.site import DOMAIN, PASSWORD
+from tests.support.suspects import OUTLET, RESELLER, store_finding, store_suspects
+from tests.support.waiting import wait_until
+
+RIVALS = ("tiny-teapot.example", "halfmoon-boots.example", "woolly-thistle.example")
+NEWCOMER, WORDING = "Kestrel Deals Ltd", "Boots resoled for life"
+
+_IDLE = """
+SELECT NOT EXISTS (
+    SELECT FROM jobs WHERE state IN ('queued', 'running')
+    UNION ALL SELECT FROM preview_backlog WHERE ads > 0
+    UNION ALL SELECT FROM ad_content WHERE to_transcribe AND picture IS NOT NULL
+    UNION ALL SELECT FROM watches LEFT JOIN domains USING (domain)
+        WHERE (checked_at > now() - interval '1 day') IS NOT true
+)
+"""
+_TIMES = {
+    "fetches": ("asked_at", "started_at", "finished_at"),
+    "domains": ("checked_at", "attempted_at", "walked_at"),
+    "watches": ("created_at",),
+    "visits": ("began_at", "last_at"),
+    "subscriptions": ("told_until", "chosen_at"),
+}
+
+
+@pytest.fixture
+def chat():
+    with HTTPServer(("127.0.0.1", 0), Receiver) as server:
+        server.received = []
+        Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+@pytest.fixture
+def plant(database_url, redis_url, tmp_path, born):
+    """Defaults, but for the pace, and for letting a webhook reach this machine."""
+    made = Plant(tmp_path, database_url, redis_url, nursery=born)
+    made.settings |= {"PPCFETCH_PREVIEWS": "", "PPCFETCH_WEBHOOK_NETWORKS": "127.0.0.1/32"}
+    try:
+        made.start_archive()
+        made.start_site()
+        made.start_worker()
+        made.start_worker("bulk")
+        yield made
+    finally:
+        made.stop()
+
+
+@pytest.fixture
+def ada(window, site, address):
+    def signed_in(width=1280, **options):
+        page = window(width, base_url=address, **options)
+        token = site.signed_in().get_cookie("session").value
+        page.context.add_cookies([{"name": "session", "value": token, "url": address}])
+        return page
+
+    store_suspects(site)
+    return signed_in
+
+
+def settle(plant):
+    wait_until(lambda: plant.one(_IDLE), describe="the watched domains are checked and read")
+
+
+def a_week_passes(plant):
+    """Age all that dates checks and visits. Monday comes once the workers have caught up."""
+    changes = (
+        f"{table}_aged AS (UPDATE {table} SET "
+        + ", ".join(f"{column} = {column} - interval '7 days'" for column in columns)
+        + ")"
+        for table, columns in _TIMES.items()
+    )
+    plant.query(f"WITH {', '.join(changes)} SELECT 1")
+    settle(plant)
+    plant.query("UPDATE subscriptions SET next_at = next_at - interval '7 days' RETURNING 1")
+
+
+@pytest.mark.proof
+def test_three_watches_and_one_step_bring_the_news_of_a_week(window, plant, chat):
+    page = window(1280, base_url=plant.site)
+    page.goto("/register")
+    page.get_by_label("E-mail address").fill("ann@mail.example")
+    page.get_by_label("Password").fill(PASSWORD)
+    page.get_by_role("button", name="Register").click()
+    expect(page.get_by_role("heading", name="Study rivals")).to_be_visible()
+    for rival in RIVALS:
+        page.goto(f"/domains/{rival}")
+        plant.wait_for_end(rival)
+        page.get_by_role("button", name="Watch", exact=True).click()  # actions 1 to 3
+        expect(page.get_by_role("button", name="Unwatch")).to_be_visible()
+    settle(plant)
+    page.get_by_role("link", name="Inbox").click()  # 4
+    page.get_by_label("Webhook URL").fill(f"http://127.0.0.1:{chat.server_port}/ann")  # 5
+    page.get_by_role("button", name="Subscribe").click()  # 6
+    expect(page.get_by_role("status")).to_contain_text("Saved")
+
+    owner = plant.one(
+        "SELECT name FROM domain_advertisers JOIN advertisers USING (advertiser_id)"
+        " WHERE domain = %s ORDER BY ads DESC LIMIT 1",
+        RIVALS[1],
+    )
+    for new in (
+        {"domain": RIVALS[0], "advertiser": NEWCOMER, "headline": "Teapots for less"},
+        {"domain": RIVALS[1], "advertiser": owner, "headline": WORDING},
+    ):
+        ask(f"{plant.archive}/_emulator/ads", method="POST", json=new).raise_for_status()
+    a_week_passes(plant)
+    wait_until(lambda: plant.one("SELECT sent_at FROM subscriptions"), describe="it is sent")
+    settle(plant)
+
+    page.goto("/")
+    [(_name, notification)] = chat.received
+    for news in (f"New advertiser: {NEWCOMER}", WORDING):
+        expect(page.get_by_role("region", name="New since")).to_contain_text(news)
+    expect(page.get_by_role("region", name="To decide")).to_contain_text(NEWCOMER)
+    assert NEWCOMER in notification["text"]
+    assert WORDING in notification["text"]
+
+
+def test_two_clicks_lead_from_the_inbox_to_a_zip_of_the_matching_ads(ada, site, tmp_path):
+    page = ada(java_script_enabled=False)
+    page.goto("/")
+
+    page.get_by_role("link", name="Summit Resale").click()
+    with page.expect_download() as download:
+        page.get_by_role("link", name="Download evidence").click()
+
+    folder = unpack(download.value.path(), tmp_path / "evidence")
+    index = (folder / "index.html").read_text()
+    theirs = site.run("SELECT creative_id FROM ads WHERE advertiser_id = :id", id=RESELLER)
+    matching = site.run("SELECT creative_id FROM brand_ads WHERE advertiser_id = :id", id=RESELLER)
+    assert {one for one in theirs if one.creative_id in index} == set(matching) != set(theirs)
+
+
+def test_rows_fill_and_take_their_answer_in_place(ada, site):
+    page = ada()
+    load_axe(page)
+    page.goto(f"/brands/{DOMAIN}")
+    rows, row = page.locator("#decisions > li"), page.locator(f"#row-{OUTLET}")
+    places = [one.bounding_box() for one in rows.all()]
+
+    store_finding(site, "bluebird-sale.example", "bluebird")
+    row.get_by_role("button", name="Suggested: Somebody else").click()
+
+    expect(row).to_contain_text("Marked: Somebody else")
+    expect(rows.last).to_contain_text("bluebird-sale.example")
+    expect(page.get_by_role("link", name="Somebody else 1")).to_be_visible()
+    assert [one.bounding_box() for one in rows.all()[:-1]] == places
+    assert violations(page) == []
+    page.keyboard.press("Enter")  # the focus is on Undo
+    expect(page.get_by_role("link", name="Inbox 5")).to_be_visible()
+
+
+def test_a_refused_answer_says_why(ada, site):
+    page = ada()
+    page.goto("/")
+    page.locator(f"#row-{OUTLET}").hover()
+    site.run("DELETE FROM brand_alerts")
+
+    with page.expect_response(lambda one: one.request.is_navigation_request()) as shown:
+        page.locator(f"#row-{OUTLET}").get_by_role("button", name="Partner").click()
+
+    assert shown.value.status == 404
+
+
+def test_deciding_needs_no_javascript_and_fits_a_phone(ada):
+    page = ada(390, java_script_enabled=False)
+    page.goto("/")
+    assert page.evaluate("document.documentElement.scrollWidth") == 390
+
+    page.locator(f"#row-{OUTLET}").get_by_role("button", name="Partner").click()
+
+    expect(page.get_by_role("status")).to_have_text("1 company was marked “Partner”.")
+    expect(page.get_by_role("link", name="Inbox 3")).to_be_visible()
