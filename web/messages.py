@@ -108,7 +108,7 @@ def delete(number: int) -> Answer:
 def test(number: int) -> Answer:
     """Send a message now."""
     _subscriptions().test(require_user().id, number)
-    return _done(_("A test message is on its way. If it does not arrive, this page says why."))
+    return _done(_("A test notification is on its way. If it does not arrive, this page says why."))
 
 
 @blueprint.post("/time-zone")

@@ -9,7 +9,7 @@ from datetime import datetime
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.figures import ACTIVE, RECENT
+from ppcfetch.catalogue.figures import ACTIVE
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.news import DomainNews, read_news, read_now
 from ppcfetch.inbox.scope import DOMAINS
@@ -19,23 +19,26 @@ PAGE = 30
 FAILURES = 10
 """Domains that are named as not working."""
 
+# Signs of news, the weightiest first: an advertiser has come, ads have, an advertiser has gone.
 _RANKED = text(f"""
 WITH followed AS MATERIALIZED (
     SELECT domain, checked_at, attempted_at, checked_at > :since AS is_checked
     FROM ({DOMAINS}) own LEFT JOIN domains USING (domain) WHERE is_followed
-), paying AS (
-    SELECT domain, bool_or(first_shown > :since - interval '{RECENT.days} days') AS may_have_come
-    FROM followed JOIN domain_advertisers USING (domain)
-    WHERE is_checked AND (
-        first_shown > :since - interval '{RECENT.days} days'
-        OR last_shown + interval '{ACTIVE.days} days' BETWEEN :since AND checked_at
-    )
-    GROUP BY domain
-), found AS (
-    SELECT domain, sum(new) AS new FROM followed JOIN fetches USING (domain)
-    WHERE is_checked AND state <> 'active' AND finished_at > :since AND new > 0 GROUP BY domain
+), checks AS MATERIALIZED (
+    SELECT id, domain, new + lost AS ads FROM followed JOIN fetches USING (domain)
+    WHERE is_checked AND state <> 'active' AND finished_at > :since
+), signs AS (
+    SELECT domain, min(weight) AS weight, sum(ads) AS ads FROM (
+        SELECT domain, CASE WHEN arrived_in IN (SELECT id FROM checks) THEN 0 ELSE 2 END, 0
+        FROM followed JOIN domain_advertisers USING (domain)
+        WHERE is_checked AND (
+            arrived_in IN (SELECT id FROM checks)
+            OR last_shown + interval '{ACTIVE.days} days' BETWEEN :since AND checked_at
+        )
+        UNION ALL SELECT domain, 1, ads FROM checks WHERE ads > 0
+    ) every (domain, weight, ads) GROUP BY domain
 ), failed AS MATERIALIZED (
-    SELECT domain, id, finished_at, error FROM followed CROSS JOIN LATERAL (
+    SELECT followed.domain, id, finished_at, error FROM followed CROSS JOIN LATERAL (
         SELECT * FROM fetches
         WHERE domain = followed.domain AND state IN ('done', 'partial', 'failed')
         ORDER BY id DESC LIMIT 1
@@ -44,8 +47,8 @@ WITH followed AS MATERIALIZED (
 )
 SELECT count(*) AS followed, count(*) FILTER (WHERE is_checked) AS checked,
     ARRAY(
-        SELECT domain FROM followed LEFT JOIN paying USING (domain) LEFT JOIN found USING (domain)
-        ORDER BY may_have_come IS true DESC, new DESC NULLS LAST, may_have_come IS NULL, domain
+        SELECT domain FROM followed LEFT JOIN signs USING (domain)
+        ORDER BY weight NULLS LAST, ads DESC, domain
         LIMIT {PAGE} OFFSET :skipped
     ) AS domains,
     (SELECT count(*) FROM failed) AS failed,

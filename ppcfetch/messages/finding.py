@@ -93,7 +93,7 @@ def _with_standing(
 def _reason(subscription: Subscription, domains: Sequence[DomainName], is_test: bool) -> str:  # noqa: FBT001
     """Return why a person gets a message."""
     if is_test:
-        return _("You asked for this test message. It covers the last seven days.")
+        return _("You asked for this test notification. It covers the last seven days.")
     watched = _("you watch {}").format(count_targets(domains))
     if not domains:
         watched = _("you have brand alerts")

@@ -218,7 +218,7 @@ class Subscriptions:
                 "most": MAX_SUBSCRIPTIONS,
             }
             if connection.scalar(_ADD, values) is None:
-                sentence = _("You already have {} messages, the maximum.")
+                sentence = _("You already have {} subscriptions, the maximum.")
                 raise NotAllowedNow(sentence.format(number(MAX_SUBSCRIPTIONS)))
         return secret
 

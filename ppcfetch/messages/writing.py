@@ -45,7 +45,7 @@ def write_text(notice: Notice, places: Places) -> str:
         rows = "\n".join(map(_row_as_text, notice.rows))
         parts.append(f"\n{notice.heading.upper()}\n\n{rows}")
     parts += map(_fill, notice.notes)
-    change, stop = _("Change this"), _("Stop these messages")
+    change, stop = _("Change this"), _("Stop these notifications")
     parts.append(f"-- \n{_fill(notice.reason)}\n{change}: {places.change}\n{stop}: {places.stop}")
     return "\n\n".join(filter(None, parts)) + "\n"
 

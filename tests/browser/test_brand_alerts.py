@@ -94,9 +94,9 @@ def register(page, box):
 
 
 def mark(page, name, review):
-    page.get_by_label(name).check()
-    page.get_by_role("button", name=review).click()
-    expect(page.get_by_label(name)).to_have_count(0)
+    row = page.locator("#decisions > li").filter(has=page.get_by_label(name))
+    row.get_by_role("button", name=review).click()
+    expect(row).to_contain_text(f"Marked: {review}")
 
 
 @pytest.mark.proof
@@ -113,9 +113,10 @@ def test_a_brands_domain_leads_to_suspects_a_message_and_evidence(window, plant,
     expect(page.get_by_text("never all ads")).to_be_visible()
 
     settle(plant)
-    page.reload()
-    for name in (RESELLER, LOOK_ALIKE, NAMESAKE):
+    for name in (RESELLER, ITS_PAYER, NAMESAKE):
         expect(page.get_by_label(name)).to_be_visible()
+    page.reload()
+    expect(page.get_by_label(LOOK_ALIKE)).to_have_count(0)  # it is in its payer's row
     mark(page, NAMESAKE, "Unrelated")
     expect(page.get_by_label(ITS_DOMAIN)).to_have_count(0)
     mark(page, ITS_PAYER, "Somebody else")
@@ -140,7 +141,7 @@ def test_a_brands_domain_leads_to_suspects_a_message_and_evidence(window, plant,
     assert next_mails(plant, box) == []
 
     page.get_by_role("link", name="Somebody else").click()
-    expect(page.get_by_label(ITS_PAYER)).to_be_visible()
+    page.get_by_role("link", name=ITS_PAYER).click()
     with page.expect_download() as download:
         page.get_by_role("link", name="Download evidence").click()
     folder = unpack(download.value.path(), tmp_path / "evidence")

@@ -79,7 +79,7 @@ def settle(plant):
 def a_week_passes(plant):
     """Age all that dates checks and visits. Monday comes once the workers have caught up."""
     changes = (
-        f"{table}_aged AS (UPDATE {table} SET "
+        f"{table}_aged AS (UPDATE {table} SET "  # noqa: S608 - our own names
         + ", ".join(f"{column} = {column} - interval '7 days'" for column in columns)
         + ")"
         for table, columns in _TIMES.items()

@@ -51,7 +51,7 @@ def test_a_check_finds_all_its_ads_and_changes_nothing_about_domains(plant):
 
     assert_truth(plant, RESELLER)
     assert about_domains() == before
-    assert RESELLER not in words(ann.get("/"))
+    assert RESELLER not in ask(plant.site).text
     every = rows_of(ann.client.get(f"{PAGE}/ads.csv"))
     assert sorted(row["ad_id"] for row in every) == sorted(plant.truth(RESELLER))
     assert len(every) > len(known)

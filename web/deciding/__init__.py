@@ -6,6 +6,7 @@ from web.deciding import answers, rows
 
 blueprint = Blueprint("deciding", __name__)
 blueprint.add_url_rule("/decisions", view_func=answers.decide, methods=["POST"])
+blueprint.record_once(lambda state: state.app.jinja_env.globals.update(review_words=rows.REVIEWS))
 blueprint.add_app_template_global(rows.keys_of, "keys_of")
 blueprint.add_app_template_global(rows.reason_of, "reason_of")
 blueprint.add_app_template_global(rows.answers_to, "answers_to")

@@ -351,10 +351,8 @@ def _by_age(page: DomainPage, complete: Fetch, window: timedelta) -> Bar:
     if complete.shrunk or complete.lost:
         return Bar("shrunk", headline, _joined(_missing(complete)), needs_care=True)
     held = _("{} stored.").format(count_ads(page.ads))
-    if page.total:
+    if page.total and page.ads < page.total.lower * NEARLY:
         lists = _("Only {} stored; the archive lists {}.")
-        if page.ads >= page.total.lower * NEARLY:
-            lists = _("{} stored; the archive lists {}.")
         held = lists.format(count_ads(page.ads), describe_total(page.total, complete))
     if page.freshness.is_stale(page.now, window):
         return Bar("stale", headline, _joined(held), needs_care=True)

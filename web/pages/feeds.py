@@ -15,7 +15,7 @@ from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.errors import NotFound
 from ppcfetch.following.feed import Entry, read_addresses_until, read_recent
 from ppcfetch.following.news_words import headline, lines
-from ppcfetch.following.watch_list import watched_by
+from ppcfetch.inbox.feed import read_own_feed
 from ppcfetch.words import _
 from web.http.targets import target_of
 from web.http.visitor import keep_private, services
@@ -73,8 +73,7 @@ def watch_feed(feed: UUID, kind: str) -> Response:
     owner = services().visits.owner_of(feed)
     if owner is None:
         raise NotFound("there is no such feed")
-    domains = services().catalogue.read(watched_by, owner)
-    entries = services().catalogue.read(read_recent, domains, LIST_DAYS, owner)
+    entries = services().catalogue.read(read_own_feed, owner, LIST_DAYS)
     page = url_for("pages.home", _external=True)
     items = [_item(entry, with_domain=True) for entry in entries]
     items += map(_brand_item, services().catalogue.read(read_brand_feed, owner, LIST_DAYS))

@@ -343,9 +343,9 @@ def test_a_lists_subscription_hears_only_of_its_own_brands(product, ada):
 
 def test_a_person_without_messages_is_told_so(product, ada):
     ada.save()
-    assert "No message tells you" not in ada.get(PAGE).text
+    assert "No notification tells you" not in ada.get(PAGE).text
     product.run("UPDATE subscriptions SET next_at = NULL")
-    assert "No message tells you" in ada.get(PAGE).text
+    assert "No notification tells you" in ada.get(PAGE).text
 
 
 def test_a_common_word_stays_within_limits_and_says_so(product, ada):

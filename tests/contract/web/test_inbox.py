@@ -6,9 +6,13 @@ import pytest
 from bs4 import BeautifulSoup
 
 from ppcfetch.domain_name import DomainName
+from ppcfetch.following.feed import read_recent
 from ppcfetch.following.summary import store_missing
+from ppcfetch.following.watch_list import watched_by
+from ppcfetch.inbox.feed import read_own_feed
 from ppcfetch.inbox.waiting import read_waiting
 from ppcfetch.refresh.fetch import FetchState
+from tests.support.followed import store_followed
 from tests.support.long_lists import store_long_list
 from tests.support.routes import store_list
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, a_fetch, an_ad, send
@@ -234,3 +238,18 @@ def test_a_refreshed_list_has_news_and_another_only_reviews(site):
     [row] = page_of(ada).select("tbody tr")
     assert DOMAIN.name in row.text
     assert "1 new ad" not in row.text
+
+
+def test_among_many_domains_the_page_begins_with_a_newcomer_and_the_feed_with_the_latest(site):
+    store_followed(site, 180, ADA)
+    site.run("UPDATE fetches SET new = 9 WHERE id % 10 = 8 AND new = 0")  # only old ads were found
+    ada, read = site.signed_in(), site.services.catalogue.read
+
+    pages = [page_of(ada, f"/?page={number}").select("tbody tr") for number in range(1, 7)]
+
+    assert ["New advertiser" in row.text for row in pages[0]] == [True] * 30
+    assert len({row.th.text for rows in pages for row in rows}) == sum(map(len, pages)) == 60
+    every = read(read_recent, read(watched_by, ADA.id), 7 * DAY, ADA.id)
+    times = [one.checked_at for one in read(read_own_feed, ADA.id, 7 * DAY)]
+    assert times == [one.checked_at for one in every]
+    assert len(times) == 50

@@ -87,7 +87,7 @@ def test_messages_stop_without_signing_in_but_not_by_opening_the_link(
     stopped = visitor.post(link, data=body, headers={"Origin": "https://mail.example"})
 
     assert stopped.status_code == 200
-    assert "These messages are stopped" in stopped.text
+    assert "These notifications are stopped" in stopped.text
     assert site.run("SELECT FROM subscriptions WHERE next_at IS NOT NULL") == []
     assert visitor.post(f"{PAGE}/stop/wrong").status_code == 404
 
@@ -136,8 +136,8 @@ def test_the_page_says_that_a_message_is_pending(site):
     site.store(a_fetch())
     site.run("UPDATE domains SET checked_at = now()")
 
-    assert "a message follows" not in before
-    assert "a message follows" in site.signed_in().get(PAGE).text
+    assert "a notification follows" not in before
+    assert "a notification follows" in site.signed_in().get(PAGE).text
 
 
 def test_a_mangled_link_is_not_found(site):

@@ -149,7 +149,7 @@ def test_an_owner_with_an_unlike_name_is_one_click(site, path):
 
     ada.post(form["action"], data=fields)
 
-    assert "100% of the ads, for 2 years; pays for no other domain here" in words(page)
+    assert "100% of the ads, for 2 years" in words(page)
     assert account_for(site, ADA) == "own"
 
 
@@ -194,11 +194,11 @@ def test_a_page_of_advertisers_takes_one_verdict(site):
     doubted = page.text.count("It counts as “Own account” so far")
     selected = [box["value"] for box in page.select("input[checked]")]
 
-    send(ada, "/lists/5/verdicts", "/lists/5", advertiser=selected, verdict="partner")
+    send(ada, "/decisions", "/lists/5", row=selected, answer="partner")
 
     assert page.h1.text == f"{before} advertisers to review"
-    assert f"{100 - doubted} verdicts were saved" in ada.get("/lists/5/review").text
-    assert f"Review {before + doubted - 100} advertisers" in words(ada.get("/lists/5"))
+    assert f"{25 - doubted} companies were marked" in ada.get("/lists/5/review").text
+    assert f"Review {before + doubted - 25} advertisers" in words(ada.get("/lists/5"))
 
 
 @pytest.mark.parametrize(
@@ -260,7 +260,7 @@ def test_a_watchlist_of_any_length_is_covered_by_every_door(site, ada):
     site.run("INSERT INTO list_domains SELECT 5, 'a' || generate_series(1, 1200) || '.example'")
     send(ada, "/lists/5/watch", "/lists/5")
 
-    assert "1 of your 1,201 domains" in words(ada.get("/watch"))
+    assert "of your 1,201 domains were checked" in words(ada.get("/watch"))
     assert len(lines(ada, "/watch.csv")) == 1201
     [entry] = ada.get(f"/watch/{site.services.visits.read(ADA.id).feed}.json").json["items"]
     assert "Summit" in entry["title"]

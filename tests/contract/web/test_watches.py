@@ -124,12 +124,12 @@ def test_domains_without_news_share_a_line_with_the_reason(site: Site) -> None:
         ("nothing to compare with:", "first.example"),
         ("Not checked since then:", "old.example"),
         ("Not checked yet:", "never.example"),
-        ('<th scope="col" class="num">Checked</th>', "failing.example"),
+        (">Not working<", "failing.example"),
     )
     for words, domain in lines:
         assert f'href="/domains/{domain}"' in page.partition(words)[2][:300], domain
     assert "No new ads on 1 of your 5 domains" in page
-    assert "Could not be read completely today" in page
+    assert "could not be checked completely" in page
     assert 'name="domains" value="failing.example never.example old.example"' in page
 
 
@@ -166,12 +166,14 @@ def test_the_list_can_be_downloaded(site: Site) -> None:
     ("every", "words"),
     [
         (None, "Watched domains are not checked automatically."),
-        (timedelta(hours=72), "automatically when the last check is older than 3 days."),
+        (timedelta(hours=72), "Checked every 3 days. Next check in about"),
     ],
 )
 def test_the_list_says_whether_it_is_checked_automatically(
     site: Site, every: timedelta | None, words: str
 ) -> None:
+    watched(site, DOMAIN.name)
+
     assert words in site.variant(schedule_every=every).signed_in().get("/watch").text
 
 

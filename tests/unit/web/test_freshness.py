@@ -50,10 +50,7 @@ def bar(
         (
             [done(2 * HOUR)],
             {"total": TotalRange(200, 300)},
-            (
-                "Checked 2 hours ago. 231 ads stored; the archive lists 200–300."
-                " Next check possible in 22 hours."
-            ),
+            ("Checked 2 hours ago. 231 ads stored. Next check possible in 22 hours."),
         ),
         (
             [done(12 * DAY)],
@@ -128,7 +125,7 @@ def test_a_page_says_how_old_and_how_complete_it_is(
             2_345,
             (
                 "Checked 12 days ago. The check of 30 Nov 2026, 10:59 UTC failed. Reference 42."
-                " 2,345 ads stored; the archive lists 2,000–3,000."
+                " 2,345 ads stored."
             ),
         ),
         (
@@ -138,7 +135,7 @@ def test_a_page_says_how_old_and_how_complete_it_is(
             (
                 "Checked 12 days ago. The check of 30 Nov 2026, 10:59 UTC ended early."
                 " Reference 42."
-                " 2,345 ads stored; the archive lists 2,000–3,000."
+                " 2,345 ads stored."
             ),
         ),
         (
@@ -146,7 +143,7 @@ def test_a_page_says_how_old_and_how_complete_it_is(
             100,
             2_345,
             (
-                "Checked 12 days ago. 2,345 ads stored; the archive lists 2,000–3,000."
+                "Checked 12 days ago. 2,345 ads stored."
                 " The check of 30 Nov 2026, 10:59 UTC was stopped."
             ),
         ),
