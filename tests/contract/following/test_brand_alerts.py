@@ -122,7 +122,7 @@ def test_words_that_come_late_are_found_and_their_quotation_stays(product, ada):
     product.read_words("shop.example", old, headline="Tents")
     assert ada.messages() == []
     assert "[Bluebird] Tents" in ada.get(PAGE).text
-    assert "Read from a picture" in ada.get(PAGE).text
+    assert "Words read from a picture" in ada.get(PAGE).text
 
 
 def test_words_that_are_committed_after_later_ones_are_not_missed(product, ada):
@@ -190,7 +190,7 @@ def test_only_the_owners_verdict_silences_an_advertiser(product, ada):
     assert set(ada.findings()) == {"Agency", "Bluebird Inc", "Summit"}
 
 
-def test_a_marked_domain_leads_to_its_advertiser_whose_pictures_are_not_kept_yet(product, ada):
+def test_a_marked_domain_leads_to_its_advertiser_whose_pictures_are_kept(product, ada):
     outlet, payer = "bluebird-outlet.example", f"/advertisers/{id_of('Harbor')}"
     ada.save()
     product.update_alerts()
@@ -202,7 +202,8 @@ def test_a_marked_domain_leads_to_its_advertiser_whose_pictures_are_not_kept_yet
 
     page = html.fromstring(ada.get(f"{PAGE}?review=other").text)
     assert page.xpath(f"//a[@href='{payer}']/bdi/text()") == ["Harbor"]
-    assert "only if the advertiser is marked too" in page.text_content()
+    assert "unless you mark it" not in ada.get(f"{payer}/evidence").text
+    ada.mark(outlet, "unknown")
     assert "unless you mark it" in ada.get(f"{payer}/evidence").text
 
 
@@ -269,7 +270,7 @@ def test_a_giant_is_only_read_to_its_end_while_it_is_marked_as_somebody_else(pro
     product.update_alerts()
     assert not goes_on_after_its_first_page()
     assert market not in ada.due_after(2)
-    assert "not scheduled" in ada.get(PAGE).text
+    assert "No check is scheduled" in ada.get(PAGE).text
     ada.mark(market, "other")
     assert goes_on_after_its_first_page()
     ada.mark(market, "partner")

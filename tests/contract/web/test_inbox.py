@@ -57,7 +57,8 @@ def store_clients(site):
     site.store(a_fetch(), ads=[own, an_ad(2, **AGENCY)], count=2)
     site.say(an_ad(2, **AGENCY), headline="Tents <b>cheap</b>")
     for number, name in enumerate(("tern.example", "other.example")):
-        site.store(a_fetch(id=50 + number, domain=DomainName(name)), ads=[an_ad(3, **AGENCY)])
+        check = a_fetch(id=50 + number, domain=DomainName(name))
+        site.store(check, ads=[an_ad(3, **AGENCY)], count=1)
     store_list(site, DOMAIN.name, "tern.example")
 
 
