@@ -162,7 +162,7 @@ def test_the_menu_counts_once_a_minute_and_after_each_form(site):
     store_suspects(site)
     ada = site.signed_in()
     assert counts(page_of(ada, "/account")) == ["4", "4"]
-    site.run("DELETE FROM brand_findings WHERE target = :target", target=BAKERY)
+    site.run("DELETE FROM brand_findings WHERE target = :target", target=RESELLER)
 
     assert counts(page_of(ada, "/lists")) == ["4", "4"]
     assert ada.get_cookie("waiting").max_age == 60

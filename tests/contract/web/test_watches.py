@@ -42,7 +42,7 @@ def test_domains_are_watched_on_their_page_and_removed_from_the_list(site: Site)
     for part in (f'href="{ADDRESS}"', "Not checked yet:", "bücher.example"):
         assert part in page
     assert ">Unwatch<" not in bob.get(ADDRESS).text
-    assert DOMAIN.name not in bob.get("/watch").text
+    assert "bücher" not in bob.get("/watch").text
 
     for path, following, back in (
         (ADDRESS, "https://evil.example/", ADDRESS),
