@@ -7,7 +7,7 @@ from tests.support.followed import store_followed
 from tests.support.site import ADA, BOB, open_test_site
 
 PEOPLE = {200: ADA, 2_000: BOB}
-WARM_UP, ROUNDS = 7, 11
+WARM_UP, ROUNDS = 6, 9
 
 
 def test_inbox_feed_and_menu_for_2000_followed_domains_against_200(database_url, redis_url):

@@ -1,5 +1,6 @@
 """Coming back: watching works by itself, and the inbox is where a person decides."""
 
+from datetime import UTC, datetime, timedelta
 from http.server import HTTPServer
 from threading import Thread
 
@@ -15,14 +16,13 @@ from tests.support.site import DOMAIN, PASSWORD
 from tests.support.suspects import OUTLET, RESELLER, store_finding, store_suspects
 from tests.support.waiting import wait_until
 
-RIVALS = ("tiny-teapot.example", "halfmoon-boots.example", "woolly-thistle.example")
+RIVALS = {f"{name.lower()}-boots.example": f"{name} Boots" for name in ("Tern", "Wren", "Heron")}
 NEWCOMER, WORDING = "Kestrel Deals Ltd", "Boots resoled for life"
 
 _IDLE = """
 SELECT NOT EXISTS (
     SELECT FROM jobs WHERE state IN ('queued', 'running')
     UNION ALL SELECT FROM preview_backlog WHERE ads > 0
-    UNION ALL SELECT FROM ad_content WHERE to_transcribe AND picture IS NOT NULL
     UNION ALL SELECT FROM watches LEFT JOIN domains USING (domain)
         WHERE (checked_at > now() - interval '1 day') IS NOT true
 )
@@ -72,6 +72,11 @@ def ada(window, site, address):
     return signed_in
 
 
+def advertise(plant, domain, advertiser, headline, **more):
+    ad = {"domain": domain, "advertiser": advertiser, "headline": headline, **more}
+    ask(f"{plant.archive}/_emulator/ads", method="POST", json=ad).raise_for_status()
+
+
 def settle(plant):
     wait_until(lambda: plant.one(_IDLE), describe="the watched domains are checked and read")
 
@@ -97,7 +102,9 @@ def test_three_watches_and_one_step_bring_the_news_of_a_week(window, plant, chat
     page.get_by_label("Password").fill(PASSWORD)
     page.get_by_role("button", name="Register").click()
     expect(page.get_by_role("heading", name="Study rivals")).to_be_visible()
-    for rival in RIVALS:
+    earlier = (datetime.now(UTC) - timedelta(days=20)).isoformat()
+    for rival, owner in RIVALS.items():
+        advertise(plant, rival, owner, "Winter sale", description="Ends soon.", shown_at=earlier)
         page.goto(f"/domains/{rival}")
         plant.wait_for_end(rival)
         page.get_by_role("button", name="Watch", exact=True).click()  # actions 1 to 3
@@ -108,16 +115,8 @@ def test_three_watches_and_one_step_bring_the_news_of_a_week(window, plant, chat
     page.get_by_role("button", name="Subscribe").click()  # 6
     expect(page.get_by_role("status")).to_contain_text("Saved")
 
-    owner = plant.one(
-        "SELECT name FROM domain_advertisers JOIN advertisers USING (advertiser_id)"
-        " WHERE domain = %s ORDER BY ads DESC LIMIT 1",
-        RIVALS[1],
-    )
-    for new in (
-        {"domain": RIVALS[0], "advertiser": NEWCOMER, "headline": "Teapots for less"},
-        {"domain": RIVALS[1], "advertiser": owner, "headline": WORDING},
-    ):
-        ask(f"{plant.archive}/_emulator/ads", method="POST", json=new).raise_for_status()
+    advertise(plant, "tern-boots.example", NEWCOMER, "Tern for less")
+    advertise(plant, "wren-boots.example", "Wren Boots", WORDING)
     a_week_passes(plant)
     wait_until(lambda: plant.one("SELECT sent_at FROM subscriptions"), describe="it is sent")
     settle(plant)
@@ -171,10 +170,10 @@ def test_a_refused_answer_says_why(ada, site):
     page.locator(f"#row-{OUTLET}").hover()
     site.run("DELETE FROM brand_alerts")
 
-    with page.expect_response(lambda one: one.request.is_navigation_request()) as shown:
-        page.locator(f"#row-{OUTLET}").get_by_role("button", name="Partner").click()
+    page.locator(f"#row-{OUTLET}").get_by_role("button", name="Partner").click()
 
-    assert shown.value.status == 404
+    expect(page.get_by_role("status")).to_be_visible()
+    expect(page.get_by_role("heading", name="Guard a brand")).to_be_visible()
 
 
 def test_deciding_needs_no_javascript_and_fits_a_phone(ada):

@@ -49,7 +49,7 @@
     if (!answers || form.dataset.refused) return;
     event.preventDefault();
     const body = new URLSearchParams(new FormData(form, button));
-    const response = await fetch(form.action, { method: "POST", headers, body }).catch(() => null);
+    const response = await fetch(form.action, { method: "POST", headers, body, redirect: "manual" }).catch(() => null);
     if (response?.status !== 204) {
       form.dataset.refused = "true"; // sent as a plain form, it leads to the page that says why
       return form.requestSubmit(button);
