@@ -2,6 +2,7 @@
 
 A verdict keeps them for as long as it stands, also after its author's account is disabled or
 deleted. Anybody may have an account, so only an operator's verdicts keep any number.
+The mark on a look-alike domain keeps those of its advertisers, for as long as its alert exists.
 """
 
 from dataclasses import dataclass

@@ -53,6 +53,24 @@ def followed_by(person: str, list_id: str = "NULL") -> str:
     """
 
 
+def in_inbox_of(person: str) -> str:
+    """Return a query of the domains that a person's inbox is about, each once.
+
+    In an own list that is neither watched nor refreshed, `is_followed` is false: such a domain has
+    advertisers to review, but no news.
+    """
+    return f"""
+    SELECT domain, bool_or(is_followed) AS is_followed FROM (
+        SELECT domain, true AS is_followed FROM ({WATCHED}) watched WHERE user_id = {person}
+        UNION ALL
+        SELECT domain, true FROM brand_alerts WHERE user_id = {person}
+        UNION ALL
+        SELECT domain, refresh_every IS NOT NULL
+        FROM lists JOIN list_domains ON list_id = lists.id WHERE user_id = {person}
+    ) every GROUP BY domain
+    """
+
+
 def listed_for(person: str) -> str:
     """Return a query of the domains in each list that a person sees. Its rows can be locked."""
     return f"""

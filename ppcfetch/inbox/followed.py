@@ -12,7 +12,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.catalogue.figures import ACTIVE
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.news import DomainNews, read_news, read_now
-from ppcfetch.inbox.scope import DOMAINS
+from ppcfetch.following.scope import in_inbox_of
 
 PAGE = 30
 """Domains whose news are read."""
@@ -23,7 +23,7 @@ FAILURES = 10
 _RANKED = text(f"""
 WITH followed AS MATERIALIZED (
     SELECT domain, checked_at, attempted_at, checked_at > :since AS is_checked
-    FROM ({DOMAINS}) own LEFT JOIN domains USING (domain) WHERE is_followed
+    FROM ({in_inbox_of(":viewer")}) own LEFT JOIN domains USING (domain) WHERE is_followed
 ), checks AS MATERIALIZED (
     SELECT id, domain, new + lost AS ads FROM followed JOIN fetches USING (domain)
     WHERE is_checked AND state <> 'active' AND finished_at > :since

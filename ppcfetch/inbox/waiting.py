@@ -7,6 +7,7 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.brands.companies import Suspect, read_companies
+from ppcfetch.following.scope import in_inbox_of
 from ppcfetch.following.strangers import read_chosen_payers
 from ppcfetch.following.summary import IS_MISSING, PER_ROUND, WITH_SUMMARY, summarise
 from ppcfetch.inbox.decisions import (
@@ -17,14 +18,14 @@ from ppcfetch.inbox.decisions import (
     merge,
     read_suspects,
 )
-from ppcfetch.inbox.scope import DOMAINS
 from ppcfetch.targets import is_domain_sql
+from ppcfetch.verdicts.store import has_verdict_sql
 
 # Those who pay for a minor part of a domain's ads come first, and of them the newest.
 _STRANGERS = text(f"""
 WITH summed AS MATERIALIZED (
     SELECT domains.domain, domains.ads, strangers, {IS_MISSING} AS is_missing
-    FROM ({DOMAINS}) own JOIN domains USING (domain) {WITH_SUMMARY}
+    FROM ({in_inbox_of(":viewer")}) own JOIN domains USING (domain) {WITH_SUMMARY}
     WHERE {is_domain_sql("domains.domain")} AND (strangers <> '{{}}' OR {IS_MISSING})
 ), unreviewed AS (
     SELECT domain, ads, unnest(strangers) AS advertiser_id FROM summed WHERE NOT is_missing
@@ -37,11 +38,7 @@ WITH summed AS MATERIALIZED (
         bool_or(held.ads * 2 <= unreviewed.ads) AS is_minor,
         advertiser_id = ANY(CAST(:suspects AS text[])) AS is_suspect
     FROM unreviewed JOIN domain_advertisers held USING (domain, advertiser_id)
-    WHERE NOT EXISTS (
-        SELECT FROM verdicts
-        WHERE (verdicts.domain, verdicts.advertiser_id) = (held.domain, held.advertiser_id)
-            AND (by_operator OR set_by = :viewer)
-    )
+    WHERE NOT {has_verdict_sql("held.domain", "held.advertiser_id", ":viewer")}
     GROUP BY advertiser_id
 )
 SELECT ARRAY(SELECT domain FROM summed WHERE is_missing ORDER BY 1 LIMIT {PER_ROUND}) AS missing,

@@ -101,6 +101,15 @@ def own_verdict_sql(domain: str, advertiser: str, person: str) -> str:
     )"""
 
 
+def has_verdict_sql(domain: str, advertiser: str, person: str) -> str:
+    """Return the condition that a verdict on an advertiser counts for a person."""
+    return f"""EXISTS (
+        SELECT FROM verdicts
+        WHERE (verdicts.domain, verdicts.advertiser_id) = ({domain}, {advertiser})
+            AND (by_operator OR set_by = {person})
+    )"""
+
+
 def change_own_verdicts(
     connection: Connection, domain: DomainName, said: Mapping[str, Verdict | None], user_id: int
 ) -> None:
