@@ -8,6 +8,7 @@ counted in the upper, middle and lower part of the line, and weighed by a logist
 import math
 from collections.abc import Iterator
 from functools import cache
+from itertools import compress
 from operator import mul
 from pathlib import Path
 
@@ -32,7 +33,8 @@ _PATTERN = ImageFilter.Kernel((3, 3), (1, 2, 4, 8, 16, 32, 64, 128, 0), scale=1)
 def likelihoods(line: Image.Image) -> dict[str, float]:
     """Return how likely each writing system is for a picture of one line, in any colours."""
     counts = [*patterns(line), 1]
-    scores = [math.exp(sum(map(mul, row, counts))) for row in _weights()]
+    found = list(filter(None, counts))  # most patterns do not occur
+    scores = [math.exp(sum(map(mul, compress(row, counts), found))) for row in _weights()]
     return {name: score / sum(scores) for name, score in zip(NAMES, scores, strict=True)}
 
 

@@ -27,6 +27,7 @@ class Tesseract:
     def __init__(self, deadline_ms: int, model: str = MODEL) -> None:
         self._api = PyTessBaseAPI(path=str(model_folder()), lang=model)
         self._deadline_ms = deadline_ms
+        self._is_retried = model != MODEL
         self._is_in_pieces = model in _IN_PIECES
 
     def lines(self, picture: Image.Image, *, is_block: bool) -> Sequence[Sequence[Found]]:
@@ -37,7 +38,7 @@ class Tesseract:
         """Return the words, or none if the deadline passes."""
         lines = self._read(ImageOps.expand(picture, (0, _MARGIN), "white"), PSM.SINGLE_LINE)
         words = [word for line in lines for word in line]
-        if confidence_in(words) < _RETRY_BELOW:
+        if self._is_retried and confidence_in(words) < _RETRY_BELOW:
             raw = [word for line in self._read(picture, PSM.RAW_LINE) for word in line]
             words = max(words, raw, key=confidence_in)
         return sorted(words, key=lambda word: word.box)
@@ -48,6 +49,10 @@ class Tesseract:
 
     def _read(self, picture: Image.Image, mode: PSM) -> list[list[Found]]:
         self._api.SetPageSegMode(mode)
+        # It reads doubtful lines again as white on black, which a single row never is.
+        self._api.SetVariable(
+            "tessedit_do_invert", str(int(mode not in {PSM.SINGLE_LINE, PSM.RAW_LINE}))
+        )
         self._api.SetImage(picture.convert("L"))
         if not self._api.Recognize(self._deadline_ms) or not self._api.GetUTF8Text().strip():
             return []
