@@ -124,11 +124,16 @@ def read_line(connection: Connection, plan: Plan, also: Collection[int] = ()) ->
         if row.id in also or not (row.pool in passed_over or row in late or row.due_at > now)
     ]
     spent = requests_today(connection, now) if plan.per_day else 0
-    claims = [claim for row in waiting for claim in claims_of(row, plan)]
+    claims = [
+        claim
+        for row in waiting
+        for claim in claims_of(row, plan)
+        if _has_budget(claim, Pool(row.pool), plan, spent)
+    ]
     return Line(
         now.timestamp(),
         msgspec.json.decode(stored, type=Turns) if stored else Turns(),
-        [claim for claim in claims if _has_budget(claim, plan, spent)],
+        claims,
         {row.id: row for row in rows},
     )
 
@@ -160,7 +165,11 @@ def note_permit(database: Engine, line: Line, claim: Claim) -> None:
         ask(raw, _NOTE_PERMIT, {"job": claim.job, "turns": turns})
 
 
-def _has_budget(claim: Claim, plan: Plan, spent: int) -> bool:
-    pool = Pool.BULK if claim.urgency is Urgency.BACKGROUND else Pool.INTERACTIVE
-    allowance = plan.allowance(Lane.SEARCHES, pool)
+def _has_budget(claim: Claim, pool: Pool, plan: Plan, spent: int) -> bool:
+    """Return whether to call a job. Pages and alarms know only why a whole pool waits.
+
+    So background work in the interactive pool is called, and rests if the rate limiter refuses it.
+    """
+    is_background = claim.urgency is Urgency.BACKGROUND
+    allowance = plan.allowance(Lane.SEARCHES, pool if is_background else Pool.INTERACTIVE)
     return allowance is None or spent < allowance
