@@ -350,8 +350,6 @@ class DomainPage:
     """Ads by the month in which they were first shown, oldest month first."""
     newest: tuple[StoredAd, ...] = ()
     """The ads that were first shown most recently."""
-    repeats: frozenset[str] = frozenset()
-    """The IDs of those among them that are new, but say what an older ad said."""
     choice: Choice = Choice()
 
     backlog: Backlog = field(default_factory=Backlog)
@@ -363,6 +361,8 @@ class DomainPage:
     """The one that stands in place of the domain, if it is known; part of the progress."""
     named: NamedDomains = field(default_factory=NamedDomains)
     """Where its ads lead."""
+    repeats: frozenset[str] = frozenset()
+    """The IDs of those among `newest` that are new, but say what an older ad said."""
 
     @property
     def title(self) -> str:
