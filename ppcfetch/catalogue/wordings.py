@@ -188,6 +188,18 @@ def longest(ads: Sequence[Ad | Outline]) -> int | None:
     return max([one.days_shown for one in ads if one.days_shown], default=None)
 
 
+def predecessors(new: Iterable[SameAds], others: Iterable[SameAds]) -> Sequence[SameAds | None]:
+    """Return the `predecessor` of each wording. The words of the others are folded only once."""
+    known = [(other, _words_of(other)) for other in others]
+    found = []
+    for wording in new:
+        words = _words_of(wording)
+        scored = [(_likeness(words, theirs), other) for other, theirs in known]
+        similar = sorted((one for one in scored if one[0] >= SIMILAR), key=lambda one: -one[0])
+        found.append(next((other for _, other in similar if predecessor(wording, [other])), None))
+    return found
+
+
 def changes(old: str, new: str) -> Iterator[Change]:
     """Return how a text became another one, word by word."""
     before, after = _PIECES.findall(old), _PIECES.findall(new)

@@ -18,9 +18,9 @@ from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
 from ppcfetch.catalogue.backlog import TRANSCRIBER
 from ppcfetch.catalogue.same_wording import Question, read_older
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.catalogue.wordings import MAX_GAP, MAX_OVERLAP, SameAds, predecessor, wordings
+from ppcfetch.catalogue.wordings import MAX_GAP, MAX_OVERLAP, SameAds, predecessors, wordings
 
-ENDED = 200
+ENDED = 100
 """Ads of each format among which the predecessors of a domain's new wordings are looked for."""
 TRIES = 3
 """Predecessors of a wording that may turn out to be still running in another ad."""
@@ -159,11 +159,9 @@ def _with_predecessors(
     for _try in range(TRIES):
         questions = []
         for one in asked:
-            ended = wordings(pool[one.domain])
-            found[one.domain] = [
-                Wording(same, predecessor(same, ended)) for same in new[one.domain]
-            ]
-            replaced = filter(None, (wording.replaced for wording in found[one.domain]))
+            before = predecessors(new[one.domain], wordings(pool[one.domain]))
+            found[one.domain] = list(map(Wording, new[one.domain], before))
+            replaced = {id(same): same for same in before if same}.values()
             questions += [one.question(same, same.last_shown) for same in replaced]
         later = _by_domain(read_older(connection, questions))
         asked = [one for one in asked if one.domain in later]

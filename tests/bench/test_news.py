@@ -61,12 +61,14 @@ def test_old_wordings_cost_nothing(product):  # noqa: F811
         person = Person(product.site, f"reader-{old}", operator=False)
         person.post(f"/domains/{name}/watch")
         [feed] = html.fromstring(person.get("/watch").text).xpath("//a[text()='JSON']/@href")
-        paths.append((person, ("/", "/watch", feed, f"/domains/{name}/feed.atom")))
+        page = html.fromstring(person.get(f"/domains/{name}").text)
+        [public] = page.xpath("//link[@type='application/atom+xml']/@href")
+        paths.append((person, ("/", "/watch", feed, public)))
     product.run("DELETE FROM brand_queue")
     product.run("ANALYZE")
 
     ratios = []
-    for place, page in enumerate(("start page", "watchlist", "own feed", "public feed")):
+    for place, title in enumerate(("start page", "watchlist", "own feed", "public feed")):
         spans = [[], []]
         for _ in range(LOOKS):
             for times, (person, own) in zip(spans, paths, strict=True):
@@ -75,7 +77,7 @@ def test_old_wordings_cost_nothing(product):  # noqa: F811
                 times.append((perf_counter() - begun) * 1000)
                 assert "New wording" in response.text or "Reworded" in response.text or not place
         none, many = map(median, spans)
-        print(f"\nnews, {page}: {many / none:.2f} times ({none:.0f} to {many:.0f} ms)")
+        print(f"\nnews, {title}: {many / none:.2f} times ({none:.0f} to {many:.0f} ms)")
         ratios.append(many / none)
     assert max(ratios) < LIMIT
 

@@ -209,10 +209,13 @@ class Domain:
             return set()
         new = {ad.number for before, check in later for ad in check.new_since(before)}
         active = {ad.number for ad in self.active(later[-1][1].day)}
-        if len(active) <= most_read and not active - new <= read:
+        then = (later[0][0] or later[0][1]).day
+        unfinished = self.ads.keys() - later[-1][1].ads.keys()
+        old = self.ads.keys() - new - {n for n in unfinished if self.ads[n].first > then - RECENT}
+        if len(active) <= most_read and not active & old <= read:
             return set()
         said = {number: wording_of(ad) for number, ad in self.ads.items() if number in read}
-        return {said[one] for one in said.keys() & new} - {said[one] for one in said.keys() - new}
+        return {said[one] for one in said.keys() & new} - {said[one] for one in said.keys() & old}
 
 
 @dataclass
