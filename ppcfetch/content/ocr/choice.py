@@ -115,8 +115,10 @@ class Models:
         ranked = _ranked(odds, [row.width for row in rows])
         seen = [ranked[0], *(name for name in ranked if any(row[name] > LIKELY for row in odds))]
         seen = [name for name in seen if name != VIETNAMESE]  # French has the same shapes
-        attempts = []
+        attempts: list[Attempt] = []
         for name in ranked:  # grows when a Latin model meets words that are not for it
+            if name not in {*seen, LATIN, VIETNAMESE} and _is_sure(attempts):
+                continue  # a doubtful word does not make up for letters that no row shows
             for model in self.names(name):
                 attempt = self._attempt(model, rows)
                 if name == LATIN:
@@ -165,6 +167,10 @@ def is_legible(row: Sequence[Found], least: float = MIN_OF_ROW) -> bool:
     lost = (word.box for word in row if word.confidence < NO_IDEA)
     is_whole = all(right - left < 1.5 * (bottom - top) for left, top, right, bottom in lost)
     return is_whole and confidence_in(row) >= least and all(word.text != LEFT_OUT for word in row)
+
+
+def _is_sure(attempts: Sequence[Attempt]) -> bool:
+    return any(attempt.confidence >= SURE for attempt in attempts)
 
 
 def _ranked(odds: Sequence[Mapping[str, float]], widths: Sequence[int]) -> list[str]:

@@ -110,10 +110,12 @@ def _remove_logo(ink: Image.Image, band: Span, usual: float) -> None:
     part = ink.crop((0, top, ink.width, bottom))
     columns = _columns(part, gap=ink.width / 50)
     for left, right in (columns[0], columns[-1]):
+        if right - left >= LOGO * ink.width:
+            continue
         rest = part.copy()
         rest.paste(0, (left, 0, right, rest.height))
         rows = [end - begin > MARK * usual for begin, end in _spans(_profile(rest))]
-        if right - left < LOGO * ink.width and sum(rows) > 1:
+        if sum(rows) > 1:
             ink.paste(rest, (0, top))
             return
 

@@ -8,7 +8,7 @@ counted in the upper, middle and lower part of the line, and weighed by a logist
 import math
 from collections.abc import Iterator
 from functools import cache
-from itertools import compress
+from itertools import chain, compress
 from operator import mul
 from pathlib import Path
 
@@ -42,7 +42,7 @@ def patterns(line: Image.Image) -> list[float]:
     """Return how common each pattern is in each part of a line."""
     ink = ImageOps.invert(on_white(line))
     ink = ink.crop(ink.point(lambda shade: shade > ZERO).getbbox())
-    return [math.sqrt(share) for height in _HEIGHTS for share in _shares(ink, height)]
+    return list(map(math.sqrt, chain(*(part for at in _HEIGHTS for part in _shares(ink, at)))))
 
 
 def on_white(line: Image.Image) -> Image.Image:
@@ -51,14 +51,14 @@ def on_white(line: Image.Image) -> Image.Image:
     return grey if ImageStat.Stat(grey).median[0] > ZERO else ImageOps.invert(grey)
 
 
-def _shares(ink: Image.Image, height: int) -> Iterator[float]:
+def _shares(ink: Image.Image, height: int) -> Iterator[list[float]]:
     width = max(min(round(ink.width / ink.height * height), _MAX_LENGTH * height), 1)
     small = ink.resize((width, height), Image.Resampling.BILINEAR)
     codes = ImageOps.expand(small.point(lambda shade: shade > 0.8 * ZERO), 2).filter(_PATTERN)
     for top in range(2, height + 2, height // 3):
         counts = codes.crop((1, top, width + 3, top + height // 3)).histogram()[1:]
         total = sum(counts) or 1
-        yield from (count / total for count in counts)
+        yield [count / total for count in counts]
 
 
 @cache

@@ -12,6 +12,7 @@ from ppcfetch.content.ocr.engine import Found, confidence_in
 
 _IN_PIECES = {"Thai", "Hangul", "Japanese", "HanS", "HanT"}
 """Models whose words are returned in pieces, which have no blanks between them."""
+_DOTS_PER_INCH = 96
 _MARGIN = 8
 _RETRY_BELOW = 80
 """Looking for the baseline usually helps, but fails on some short rows in Arabic or Chinese."""
@@ -53,7 +54,9 @@ class Tesseract:
         self._api.SetVariable(
             "tessedit_do_invert", str(int(mode not in {PSM.SINGLE_LINE, PSM.RAW_LINE}))
         )
-        self._api.SetImage(picture.convert("L"))
+        grey = picture.convert("L")
+        self._api.SetImageBytes(grey.tobytes(), grey.width, grey.height, 1, grey.width)
+        self._api.SetSourceResolution(_DOTS_PER_INCH)
         if not self._api.Recognize(self._deadline_ms) or not self._api.GetUTF8Text().strip():
             return []
         # The table has the letters of right-to-left words in reading order; the iterator has not.
