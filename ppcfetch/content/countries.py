@@ -32,6 +32,11 @@ SELECT advertiser_id, creative_id, last_shown FROM ({CURRENT}) newest
 
 _NEWEST = text(NEWEST)
 
+# After a takedown no search lists their ads, wherever those were shown.
+_REMOVED = text("""
+SELECT advertiser_id FROM domain_advertisers WHERE domain = :domain AND is_removed
+""")
+
 # The preview of an ad may not have been read yet. Where it was once shown, it stays shown.
 _STORE = text("""
 INSERT INTO ad_content AS held (domain, advertiser_id, creative_id, countries, platforms, looked_up)
@@ -157,13 +162,17 @@ def _store(
     connection: Connection, domain: DomainName, found: Mapping[str, Any], placements: Sequence[str]
 ) -> None:
     shown = {placement: set(found["shown"][placement]) for placement in placements}
+    removed = set(connection.scalars(_REMOVED, {"domain": domain.name}))
     ads = {}
     for place, (advertiser, creative) in enumerate(found["ads"]):
         answers = {
             placement: place in listed
             for placement, listed in shown.items()
             if place in listed
-            or _would_list(placement, found["reached"][placement], found["times"][place])
+            or (
+                advertiser not in removed
+                and _would_list(placement, found["reached"][placement], found["times"][place])
+            )
         }
         if answers:
             ads[advertiser, creative] = _placements(answers)

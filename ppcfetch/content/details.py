@@ -12,7 +12,7 @@ from ppcfetch.archive.details import AdDetails
 from ppcfetch.archive.placements import ALL_COUNTRIES
 from ppcfetch.content.countries import Placements, add_placements
 from ppcfetch.database.engine import translated
-from ppcfetch.errors import PreviewGone
+from ppcfetch.errors import Permanent, PreviewGone
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
 from ppcfetch.walk.fetch_page import ArchiveAccess, ask_archive
@@ -70,18 +70,29 @@ def read_many_details(
 ) -> Iterator[None]:
     """Store the details of those ads of an advertiser that still lack them, one step each.
 
+    An ad whose request fails for good is skipped, and goes on lacking them. Only if that happens to
+    all does the job fail.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
     task = dict(run.lease.job.task)
     while True:
+        skipped = run.lease.job.checkpoint.get("skipped", [])
+        left = [one for one in task["creatives"] if one not in skipped]
         with translated(), database.connect() as connection:
-            lacking = connection.scalars(_LACKING, task).all()
+            lacking = connection.scalars(_LACKING, task | {"creatives": left}).all()
         if not lacking:
             steps.save(run, {}, ended=True)
             return
         ad, is_last = {"advertiser": task["domain"], "creative": lacking[0]}, len(lacking) == 1
-        details = yield from _ask(run, ad, ad_pages, access)
-        steps.save(run, {}, write=partial(store_details, ad=ad, details=details), ended=is_last)
+        try:
+            details = yield from _ask(run, ad, ad_pages, access)
+        except Permanent as failure:
+            if len(left) == 1 or (failure.is_doubtful and not run.lease.job.attempts):
+                raise
+            steps.save(run, {"skipped": [*skipped, lacking[0]]}, ended=is_last)
+        else:
+            write = partial(store_details, ad=ad, details=details)
+            steps.save(run, {"skipped": skipped}, write=write, ended=is_last)
         if is_last:
             return
         yield

@@ -8,11 +8,11 @@ import pytest
 from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.archive.details import AdDetails, Exposure, Impressions, Platform
 from ppcfetch.content.countries import read_countries
-from ppcfetch.content.details import read_details
+from ppcfetch.content.details import read_details, read_many_details
 from ppcfetch.content.placements import most_pages
 from ppcfetch.content.request import COUNTRIES, JOBS_AT_ONCE, queue_countries
 from ppcfetch.domain_name import DomainName
-from ppcfetch.errors import NotAllowedNow
+from ppcfetch.errors import ArchiveRejected, ArchiveUnreadable, NotAllowedNow
 from ppcfetch.refresh.postgres.budget import BudgetUsed, pages_read
 from ppcfetch.walk.fetch_page import ArchiveAccess
 from tests.contract.content.content_rig import DOMAIN, text_ad
@@ -75,6 +75,57 @@ def test_platforms_are_stored_and_say_nothing_about_countries(content):
         "2": (["search", "youtube"], None, ["search", "youtube"]),
         "3": ([], None, ["search", "youtube"]),
     }
+
+
+def test_ads_that_were_taken_down_stay_unknown(content):
+    content.walked(*ADS[:2])
+    content.postgres.run("UPDATE domain_advertisers SET is_removed = true")
+
+    ask(content, "search", "DE")
+    work(content, search=[], DE=[])
+
+    assert not any(ad["looked_up"] for ad in content.stored().values())
+
+
+def complete(content, failure, failing, *, attempts=0):
+    """Have the details of three ads read; return the places of those that have them then."""
+    ids = [ad.creative_id for ad in ADS[:3]]
+    content.walked(*ADS[:3])
+    [(person,)] = content.postgres.run(
+        "INSERT INTO users (email, password_hash) VALUES ('cy@mail.example', '') RETURNING id"
+    )
+    content.requests.request_many_details(ADS[0].advertiser_id, ids, person)
+    content.postgres.run("UPDATE jobs SET attempts = :n WHERE kind = 'countries'", n=attempts)
+
+    def details(_advertiser, creative, *, via):
+        if ids.index(creative) in failing:
+            raise failure
+        return AdDetails()
+
+    steps = read_many_details(
+        content.leased(COUNTRIES),
+        ad_pages=SimpleNamespace(details=details),
+        access=access_to(None),
+        database=content.postgres.engine,
+        steps=content.steps,
+    )
+    list(steps)
+    assert not content.queued(COUNTRIES)
+    return {ids.index(one) for (one,) in content.postgres.run("SELECT creative_id FROM ad_details")}
+
+
+@pytest.mark.parametrize("failing", [{0}, {0, 2}])
+def test_a_rejected_ad_holds_up_no_other_and_stays_missing(content, failing):
+    assert complete(content, ArchiveRejected("no"), failing) == {0, 1, 2} - failing
+
+
+def test_an_ad_that_is_unreadable_again_is_skipped(content):
+    assert complete(content, ArchiveUnreadable("?", field="1"), {0}, attempts=1) == {1, 2}
+
+
+def test_a_job_fails_if_all_its_ads_are_rejected(content):
+    with pytest.raises(ArchiveRejected):
+        complete(content, ArchiveRejected("no"), {0, 1, 2})
 
 
 def test_a_later_request_adds_to_what_is_known(content):
