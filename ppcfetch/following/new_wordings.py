@@ -28,22 +28,24 @@ TRIES = 3
 _TEXT = FORMAT_CODES[AdFormat.TEXT]
 
 # Until a picture is read again, its words may differ from those of a new ad with the same picture.
+_IS_OUTDATED = f"""
+picture IS NOT NULL AND source IS DISTINCT FROM 'script' AND coalesce(tried_version, 0) < (
+    SELECT CAST(CAST(value AS json) ->> 'rereads' AS integer) FROM facts
+    WHERE name = '{TRANSCRIBER}'
+)
+"""
+
 _IS_READ = f"""
 SELECT FROM ad_content
 WHERE domain = old.domain AND advertiser_id = old.advertiser_id AND creative_id = old.creative_id
     AND (wording IS NOT NULL OR state <> 'waiting' AND NOT (to_transcribe AND old.format = {_TEXT}))
-    AND (
-        old.format = {_TEXT} AND picture IS NOT NULL AND source IS DISTINCT FROM 'script'
-        AND coalesce(tried_version, 0) < (
-            SELECT CAST(CAST(value AS json) ->> 'rereads' AS integer) FROM facts
-            WHERE name = '{TRANSCRIBER}'
-        )
-    ) IS NOT true
+    AND (old.format = {_TEXT} AND {_IS_OUTDATED}) IS NOT true
 OFFSET 0
 """
 
 _IS_OLD = "(first_fetch_id <= asked.base OR (first_shown >= asked.start) IS NOT true)"
 
+# Pictures are read again in the order of their hashes, so a sample shows whether that is going on.
 _READY = text(f"""
 SELECT asked.domain, CASE WHEN asked.active > unasked.most THEN unasked.most END AS read_ads
 FROM unnest(
@@ -58,6 +60,12 @@ WHERE CASE WHEN asked.active > unasked.most THEN EXISTS (
     WHERE domain = asked.domain
         AND (wording IS NOT NULL OR state <> 'waiting' AND NOT to_transcribe)
     OFFSET greatest(unasked.most * 9 / 10 - 1, 0)
+) AND NOT EXISTS (
+    SELECT FROM (
+        SELECT picture, source, tried_version, to_transcribe FROM ad_content
+        WHERE domain = asked.domain LIMIT unasked.most
+    ) sampled
+    WHERE NOT to_transcribe AND {_IS_OUTDATED}
 ) ELSE (
     SELECT true FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
     CROSS JOIN LATERAL (

@@ -262,7 +262,12 @@ def test_more_new_ads_than_are_looked_at_are_still_counted(
     assert len(rows(engine, "SELECT FROM ads")) == 8
 
 
-def test_a_wording_is_no_news_while_an_older_picture_is_going_to_be_read_again(engine, catalogue):
+@pytest.mark.parametrize("previews", [1, 10], ids=["large", "small"])
+def test_a_wording_is_no_news_while_an_older_picture_is_going_to_be_read_again(
+    engine, catalogue, previews
+):
+    settings = f'{{"PPCFETCH_PREVIEWS": {previews}}}'
+    run(engine, "INSERT INTO facts VALUES ('settings of workers', :settings)", settings=settings)
     checked(engine, 10, started(60, 1))
     checked(engine, 1, started(3, 3))
     says(engine, "Winter Coats Rating (270)", 1)
