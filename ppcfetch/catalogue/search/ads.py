@@ -7,6 +7,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
+from ppcfetch.archive.placements import ALL_COUNTRIES
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
 from ppcfetch.catalogue.search import filters
 from ppcfetch.catalogue.search.query import IN_TEXT, SearchWords
@@ -53,11 +54,16 @@ FROM (
 ORDER BY last_shown DESC NULLS LAST, kept.domain, kept.advertiser_id, kept.creative_id
 """)  # noqa: S608 -- our own names
 
-_BASIS = """
-SELECT count(*) AS ads, count(countries) AS with_countries,
-    count(*) FILTER (WHERE length(search) > 0) AS with_words
-FROM (SELECT countries, search FROM ad_content WHERE {conditions} LIMIT :looked_at) nearly
-"""
+_BASIS = f"""
+SELECT count(*) AS ads, count(*) FILTER (WHERE length(search) > 0) AS with_words,
+    count(*) FILTER (
+        WHERE '{ALL_COUNTRIES}' = ANY(looked_up) OR looked_up @> CAST(:asked AS text[])
+            OR countries && CAST(:asked AS text[])
+    ) AS with_countries
+FROM (
+    SELECT countries, looked_up, search FROM ad_content WHERE {{conditions}} LIMIT :looked_at
+) nearly
+"""  # noqa: S608 -- our own names
 _STORED = f"""
 SELECT CAST(coalesce(sum(ads), 0) AS bigint) FROM (
     SELECT {ads_once_sql("held")} AS ads FROM domain_advertisers held WHERE {{conditions}}
@@ -185,7 +191,8 @@ def read_gaps(
 
 def _values(search: SearchWords, resolved: filters.Resolved) -> dict[str, object]:
     words = {"words": search.wanted_words} if search.phrases else {}
-    return {**words, **resolved.values, "looked_at": MAX_LOOKED_AT}
+    asked = [code for name in _COUNTRIES for code in resolved.values.get(name, ())]
+    return {**words, **resolved.values, "asked": asked, "looked_at": MAX_LOOKED_AT}
 
 
 def _content(names: Collection[str]) -> str:

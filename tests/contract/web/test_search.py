@@ -33,6 +33,7 @@ def browser(shared_site):
             words=vector_of(headline, domain.name),
             id=ad.creative_id,
         )
+    site.run("UPDATE ad_content SET looked_up = '{*}' WHERE 'DE' = ANY(countries)")
     return site.visitor()
 
 
@@ -82,7 +83,9 @@ def test_page_and_api_apply_every_operator(browser, typed, ads):
         ('tents domain:""', "was not understood and was left out"),
         ("tents -advertiser:Nobody", "“-advertiser:Nobody” matches no advertiser"),
         ("tents country:Atlantis", "names no country"),
-        ("bluebird country:FR", "Countries are known for 2 of the 4 ads"),
+        ("bluebird country:US", "Countries are known for 2 of the 4 ads"),
+        ("bluebird country:FR", "Countries are known for 1 of the 4 ads"),
+        ("bluebird -country:FR", "Countries are known for 1 of the 4 ads"),
         ("-tents country:US", "Nothing was searched"),
         ("tents " * 13, "Only the first 12 words"),
     ],
