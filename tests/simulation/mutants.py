@@ -370,8 +370,8 @@ ppcfetch/verdicts/store.py
 - AND set_by = coalesce(CAST(:user AS bigint), set_by)
 + AND true
 * another user's warning changes nothing (contract/following/test_year.py)
-- AND (by_operator OR set_by
-+ AND (by_operator OR verdict = 'other' OR set_by
+- AND (by_operator OR set_by = CAST
++ AND (by_operator OR verdict = 'other' OR set_by = CAST
 ppcfetch/reports/report.py
 * a report names only the chosen rivals (contract/following/test_year.py)
 - AND (domain = :client OR coalesce(

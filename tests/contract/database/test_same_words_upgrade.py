@@ -30,6 +30,11 @@ INSERT INTO ad_details (advertiser_id, creative_id, details) VALUES ('AR1', 'CR1
 }}');
 DELETE FROM brand_queue;
 """
+REWORDED = """
+UPDATE ad_content SET headline = 'PikeAndPerch rods',
+    earlier = jsonb_build_array(jsonb_build_object('headline', headline, 'until', now()))
+WHERE creative_id = 'CR4'
+"""
 
 
 def test_an_upgrade_indexes_stored_words_and_keeps_what_details_said(empty_database_url):
@@ -39,9 +44,7 @@ def test_an_upgrade_indexes_stored_words_and_keeps_what_details_said(empty_datab
         connection.exec_driver_sql(STORED)
 
         migrate.upgrade(empty_database_url)
-        connection.execute(
-            text("UPDATE ad_content SET headline = 'PikeAndPerch rods' WHERE creative_id = 'CR4'")
-        )
+        connection.exec_driver_sql(REWORDED)
         update_alerts(engine, timedelta(hours=1))
 
         def rows(statement):
