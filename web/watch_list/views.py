@@ -10,6 +10,7 @@ from flask import Blueprint, Response, redirect, request, url_for
 from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.catalogue.export import harmless
+from ppcfetch.catalogue.figures import RECENT
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotAllowedNow
 from ppcfetch.following.news_words import headline
@@ -27,6 +28,10 @@ COLUMNS = (
     *("checked_at", "not_read_completely_since"),
 )
 _BETWEEN = re.compile(r"[\s,;]+")
+
+# For programs that knew the watchlist's page.
+AT_ONCE, CARDS, MORE_CARDS = inbox.AT_ONCE, inbox.CARDS, inbox.MORE_CARDS
+WEEK, LISTS, MAX_LISTED = RECENT, 5, 500
 
 blueprint = Blueprint("watch_list", __name__)
 
