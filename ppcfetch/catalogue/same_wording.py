@@ -16,7 +16,7 @@ ALIKE = 10
 """Older ads that are compared with a wording, if none has exactly its headline."""
 
 # The stored key of an ad begins with that of its headline, and leaves out numbers. These are the
-# expressions of the index `ad_content_by_wording`.
+# expressions of the index `ad_content_by_wording`. Without a description, the two keys are equal.
 _CANDIDATES = """
 SELECT old.* FROM ad_content worded
 CROSS JOIN LATERAL (
@@ -29,6 +29,8 @@ WHERE worded.domain = asked.domain AND worded.wording IS NOT NULL
     AND left(regexp_replace(coalesce(worded.headline, ''), '[^0-9]+', '', 'g'), 40) = asked.digits
     AND left(worded.wording, 100) BETWEEN left(asked.key, 100)
         AND left(asked.key, 100) || chr(1114111)
+    AND (worded.description IS NOT NULL OR worded.wording = asked.key
+        OR worded.headline = asked.headline)
     AND (old.first_fetch_id <= asked.known OR (old.first_shown >= asked.before) IS NOT true)
     AND (asked.after IS NULL OR old.last_shown > asked.after)
 """

@@ -274,7 +274,12 @@ def _known_look(known: list[int], look: int) -> int:
 
 def _words_of(wording: SameAds) -> frozenset[str]:
     words = wording.content.words
-    return frozenset(fold(f"{words.headline or ''} {words.description or ''}").split())
+    return _folded(f"{words.headline or ''} {words.description or ''}")
+
+
+@lru_cache(maxsize=10_000)
+def _folded(text: str) -> frozenset[str]:
+    return frozenset(fold(text).split())
 
 
 def _likeness(one: frozenset[str], other: frozenset[str]) -> float:
