@@ -85,7 +85,7 @@ def judge_list(model, who, person, list_id, *, running):
 
 
 def judge_watchlist(model, who, person):
-    """Its page, its file, its feed and the API, for the last week."""
+    """The inbox, its file, its feed and the API, for the last week."""
     first = model.today - RECENT + 1
     since, moment = f"?since={BEGINNING + first * DAY:%F}", model.moment_before(first)
     news = {name: model.domains[name].news(moment) for name in model.watched_by(who)}
@@ -94,12 +94,12 @@ def judge_watchlist(model, who, person):
     lines = _table(person.get(f"/watch.csv{since}"))
     answer = person.get(f"/api/v1/news{since}").json["domains"]
     expect("the watchlist has every domain", set(lines), set(news))
+    rows = {
+        target_of(row[0].text_content().strip()): row
+        for row in page.xpath("//section[@aria-labelledby='new']//tbody/tr")
+    }
     for found in (
-        {
-            target_of(row[0].text_content().strip()): row[2].text_content().strip()
-            for row in page.xpath("//tbody/tr")
-            if target_of(row[0].text_content().strip()) in news  # it has lists and brands too
-        },
+        {name: row[2].text_content().strip() for name, row in rows.items() if name in news},
         {name: line["new"] for name, line in lines.items()},
         {one["domain"]: str(one["new"]) for one in answer},
     ):
@@ -120,6 +120,20 @@ def judge_watchlist(model, who, person):
         wanted = sorted(came), sorted(model.new_wordings(name, moment)), bool(lost)
         expect("the feed tells each piece of news once", _told("\n".join(own)), wanted)
         expect("the API tells each piece of news once", _told(sentences.get(name, "")), wanted)
+        _judge_row(rows.get(name), sentences.get(name, "").splitlines(), wanted)
+
+
+def _judge_row(row, sentences, wanted):
+    """The inbox names the three weightiest pieces of a domain's news, and counts the others."""
+    lines, more = [], []
+    if row is not None:
+        for replaced in row.xpath(".//del"):
+            replaced.drop_tree()
+        lines = [" ".join(one.text_content().split()) for one in row[1].xpath("span")]
+        more = row[1].xpath("a/text()")
+    folded = [one for one in sentences if not re.match(r"\d+ new ads?$|Could not", one)][3:]
+    expect("the inbox counts the rest", more, [f"{len(folded)} more"] if folded else [])
+    expect("the inbox tells each piece of news once", _told("\n".join(lines + folded)), wanted)
 
 
 def _told(text):
