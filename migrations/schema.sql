@@ -191,6 +191,10 @@ BEGIN
                 '[\u0300-\u036F]', '', 'g'
             ), NFC),
             '[[:punct:]]|([\u3040-\u9FFF\uAC00-\uD7AF])', ' \1 ', 'g'
+        )) || array_to_tsvector(ARRAY(
+            -- Scripts without spaces are found by pairs of syllables. Those that are left stay.
+            SELECT pair FROM unnest(tsvector_to_array(NEW.search)) pair
+            WHERE ascii(pair) >= x'0E00'::integer AND strpos(CAST(said AS text), pair) > 0
         ));
         IF NEW.source IS DISTINCT FROM 'script' THEN
             -- The picture shows what was removed. Without its look, nobody requests it again.
