@@ -138,7 +138,7 @@ def describe(backlog: Backlog) -> str:
     elif backlog.time < timedelta(minutes=2):
         then = _("That takes a minute or two.")
     else:
-        then = _("That takes about {}.").format(duration(backlog.time))
+        then = _("That takes about {}, longer if others add work.").format(duration(backlog.time))
     return f"{left} {then}"
 
 

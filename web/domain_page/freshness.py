@@ -24,7 +24,7 @@ from ppcfetch.catalogue.words import (
 from ppcfetch.database.engine import NO_ROOM
 from ppcfetch.permits.forecast import Forecast
 from ppcfetch.queue.pause import Pause
-from ppcfetch.refresh.fetch import Fetch, FetchState
+from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState
 from ppcfetch.words import _, ago, duration, moment, number, plural, roughly
 from web.rendering.formatting import plain, time_tag
 
@@ -108,7 +108,9 @@ def bar_for(
         return replace(bar, action=Action.STOP, label=_("Stop and keep results"))
     if user.operator:
         return replace(bar, action=Action.END, label=_("Stop for everyone"))
-    return replace(bar, action=Action.CHECK, label=_("Keep it running"))
+    is_queued = not latest.pages and latest.reason in {FetchReason.IMPORT, FetchReason.SCHEDULE}
+    label = _("Check now") if is_queued else _("Keep it running")
+    return replace(bar, action=Action.CHECK, label=label)
 
 
 def pages_of(fetch: Fetch) -> tuple[int, int]:

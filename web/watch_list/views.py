@@ -76,7 +76,9 @@ def add() -> Answer:
     """Add domains, and have those checked that are outdated. If one is invalid, none is added."""
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
     refusal = requests().watch(_domains_in_form(), require_user().id)
-    leave_note(response, Note(refusal or _("Added. Whatever is outdated is being checked.")))
+    leave_note(
+        response, Note(refusal or _("Added. Outdated ones are being checked in the background."))
+    )
     return response
 
 
@@ -84,7 +86,9 @@ def add() -> Answer:
 def check() -> Answer:
     """Have the outdated ones among some domains checked."""
     requests().check_outdated(_domains_in_form(), require_user().id)
-    return redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
+    response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
+    leave_note(response, Note(_("They are being checked, ahead of background work.")))
+    return response
 
 
 @blueprint.post("/watch/feed")

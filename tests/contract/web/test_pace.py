@@ -102,5 +102,5 @@ def test_the_console_says_whose_the_next_requests_are(site, in_line):
     in_line()
     [(job,)] = site.run("SELECT id FROM jobs")
 
-    assert f"{BOB.email} waits for a first response" in words(operator.get("/ops"), "#upcoming")
+    assert f"{BOB.email} a person waits for a first" in words(operator.get("/ops"), "#upcoming")
     assert f"1 to {BOB.email} (class 1)" in operator.get(f"/ops/jobs/{job}").text

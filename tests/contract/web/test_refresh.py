@@ -78,16 +78,14 @@ def test_the_button_stops_a_fetch_when_nobody_else_requested_it(site: Site) -> N
 
 @pytest.mark.parametrize("reason", ["import", "schedule", "command"])
 def test_a_fetch_that_no_person_requested_can_be_requested_as_well(site: Site, reason: str) -> None:
-    site.store(a_fetch(FetchState.ACTIVE, reason=FetchReason(reason), asked_by=None))
+    site.store(a_fetch(FetchState.ACTIVE, reason=FetchReason(reason), asked_by=None, pages=0))
     before = site.signed_in().get(ADDRESS).text
 
     requested, withdrawn = press(site, ADA), press(site, ADA, "stop")
 
-    assert list(map(button, (before, requested, withdrawn))) == [
-        "Keep it running",
-        "Stop and keep results",
-        "Keep it running",
-    ]
+    join = "Keep it running" if reason == "command" else "Check now"
+    buttons = list(map(button, (before, requested, withdrawn)))
+    assert buttons == [join, "Stop and keep results", join]
     assert WITHDRAWN in withdrawn
     assert active(site) == [None]
 

@@ -80,7 +80,7 @@ def test_it_says_who_pays_what_is_new_and_what_is_not_known(site):
     assert lines(page, ".lead") == [
         (
             f"4 ads led to {DOMAIN}, 3 of them new in this period."
-            " That is 2 more than in the 30 days before. Somebody else paid for 1 ad."
+            " In all, that is 2 more than in the 30 days before. Somebody else paid for 1 ad."
         )
     ]
     assert lines(page, ".bars tbody tr") == [f"{RIVAL} 6 6 +6", f"{DOMAIN} 4 3 +2"]
