@@ -26,6 +26,8 @@ SCRIPTS_A_PICTURE = 0.4
 second."""
 NO_BURST = 1.1
 """One request, and a head start for people over bulk work."""
+NO_LIMIT = 1000
+"""Searches a second from which no job should have to wait for a new bucket to fill."""
 
 _KEYS = {Lane.SEARCHES: Keys(), Lane.PICTURES: PICTURES, Lane.SCRIPTS: SCRIPTS}
 
@@ -110,4 +112,4 @@ def _rules(settings: Settings, plan: Plan, lane: Lane) -> RateRules:
         return replace(rules, reserve=0.93, starts_full=True) if is_default else rules
     if settings.is_cautious:
         return replace(rules, burst=SEARCHES_AT_ONCE, reserve=0.75, starts_full=True)
-    return rules
+    return replace(rules, starts_full=(plan.rates[lane] or 0) >= NO_LIMIT)
