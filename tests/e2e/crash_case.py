@@ -29,7 +29,7 @@ MAX_LEASES = 12 if IS_SOAK else PATIENCE / LEASE_SECONDS
 """On an idle machine everything ends within five. Only `make soak` expects such a machine."""
 MAX_STARTS = 5
 MAX_LEASES_OF_A_JOB = 6
-CAUSES = ("job.handed_back", "job.spilled", "lease.lost")
+CAUSES = ("job.handed_back", "job.spilled", "job.waited", "lease.lost")
 """What ends a lease of a healthy worker early, also missed heartbeats on a busy machine."""
 INTERACTIVE = ("interactive",)
 STREAM = "{ppcfetch}:interactive"
@@ -153,10 +153,10 @@ class Case:
         return crashing
 
     def _start_others(self) -> None:
-        self._others = [
-            self._start_other(pool)
-            for pool in (("interactive", "bulk") if self.point.setting == "spill" else INTERACTIVE)
-        ]
+        # The check of an advertiser is followed by a bulk job for its profile.
+        needs_bulk = self.point.setting == "spill" or DomainName(self.domain).advertiser_id
+        pools = ("interactive", "bulk") if needs_bulk else INTERACTIVE
+        self._others = [self._start_other(pool) for pool in pools]
         wait_until(
             lambda: all(worker.events("worker.started") for worker in self._keep_others()),
             describe=f"the other workers have started; see {self.plant.folder}",
@@ -177,7 +177,7 @@ class Case:
 
     def _wait_for_ends(self) -> None:
         active = (
-            "SELECT j.*, f.state AS fetch FROM jobs j JOIN fetches f ON f.job_id = j.id"
+            "SELECT j.*, f.state AS fetch FROM jobs j LEFT JOIN fetches f ON f.job_id = j.id"
             " WHERE f.state = 'active' OR j.state IN ('queued', 'running')"
         )
         slept = SLEEP_LEASES if self.action == "stop" else 0
@@ -199,7 +199,7 @@ class Case:
         plant, exhausted = self.plant, self.point.setting == "exhausted"
         assert_truth(plant, self.due_without_message)
         states = plant.query("SELECT subject, kind, state, starts, fence FROM jobs ORDER BY id")
-        ends = [row["state"] for row in states]
+        ends = [row["state"] for row in states if row["kind"] == "walk"]
         assert ends == ["dead" if exhausted else "done", "done"], states
         with Redis.from_url(plant.redis) as letters:
             # A worker killed after updating the row leaves no dead letter.

@@ -11,6 +11,7 @@ from tests.support.waiting import wait_until
 pytestmark = pytest.mark.proof
 DOMAIN, OTHER = "ads-250.example", "ads-5.example"
 RESTING = "SELECT count(*) FROM jobs WHERE state = 'queued' AND due_at > now() + interval '10 min'"
+IN_LINE = "SELECT FROM jobs WHERE state = 'queued' AND needs_permit"
 
 
 def test_a_rest_outlasts_its_worker_and_redis_and_the_checks_finish_afterwards(plant):
@@ -28,11 +29,12 @@ def test_a_rest_outlasts_its_worker_and_redis_and_the_checks_finish_afterwards(p
     wait_until(lambda: plant.one(RESTING) == 1, describe="the check rests")
     worker = restart(worker)
     plant.ask(OTHER)
-    wait_until(lambda: plant.one(RESTING) == 2, describe="the next check rests as well")
+    wait_until(lambda: plant.query(IN_LINE), describe="the next check waits as well")
 
     assert plant.requests()["total"] == 3
     until = moment(plant.one("SELECT rest_until FROM blocks"))
-    assert until in ask(f"{plant.site}/domains/{DOMAIN}").text
+    for domain in (DOMAIN, OTHER):
+        assert until in ask(f"{plant.site}/domains/{domain}").text
 
     plant.behave()
     plant.query("UPDATE blocks SET rest_until = now() RETURNING 1")

@@ -74,13 +74,15 @@ class Judge:
     def _longest_wait(self, row: JobRow) -> float:
         """Return how many leases a job may wait: until its lease has expired and somebody looks.
 
-        After the clock of Redis was set back, a worker has to see the delivery twice. A suspect can
-        wait for a job that keeps killing its workers.
+        After the clock of Redis was set back, a worker has to see the delivery twice. A new group
+        delivers it again in the next round, and its age begins anew. A suspect can wait for a job
+        that keeps killing its workers.
         """
         faults = self.world.ledger.faults
         if row.job.starts and faults["poison"]:
             return MAX_LEASES_BEHIND_POISON
-        return 1 + ROUND_IN_LEASES * (2 if faults["redis clock back"] else 1)
+        again = bool(faults["redis clock back"]) + bool(faults["group destroyed"])
+        return 1 + ROUND_IN_LEASES * (1 + again)
 
     def _waits(self, row: JobRow) -> bool:
         if row.job.state is JobState.QUEUED:
