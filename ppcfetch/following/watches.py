@@ -69,6 +69,7 @@ ORDER BY watches.domain LIMIT :count
 """)
 
 # One that has not begun in somebody else's line stays due, so that it can move to a shorter one.
+# It comes last, or it would keep the person's other domains out.
 _DUE_NOW = f"""
 SELECT user_id, domain, min(due_at) AS due_at FROM ({DUE_TIMES}) times
 WHERE due_at <= clock_timestamp() AND (is_watch OR NOT :only_watches) AND NOT EXISTS (
@@ -83,17 +84,17 @@ GROUP BY user_id, domain
 # end, so under a budget nobody has more than one round of them active.
 _DUE = text(f"""
 WITH due AS (
-    SELECT *, row_number() OVER (PARTITION BY user_id ORDER BY due_at, domain) AS turn
-    FROM ({_DUE_NOW}) coming
+    SELECT *, row_number() OVER (PARTITION BY user_id ORDER BY is_queued, due_at, domain) AS turn
+    FROM ({_DUE_NOW}) coming, LATERAL (
+        SELECT EXISTS (SELECT FROM fetches WHERE domain = coming.domain AND state = 'active')
+    ) active (is_queued)
 ), room AS MATERIALIZED (
     SELECT user_id, CASE WHEN CAST(:pages AS bigint) IS NULL THEN :count ELSE (
         SELECT least(:pages - pages, :count - active) FROM ({pages_used("due.user_id")}) used
     ) END AS checks
     FROM due WHERE turn = 1
 ), charged AS (
-    SELECT DISTINCT ON (domain) *,
-        EXISTS (SELECT FROM fetches WHERE domain = due.domain AND state = 'active') AS is_queued
-    FROM due JOIN room USING (user_id) WHERE turn <= checks
+    SELECT DISTINCT ON (domain) * FROM due JOIN room USING (user_id) WHERE turn <= checks
     ORDER BY domain, turn, checks DESC, user_id
 )
 SELECT domain, user_id, CASE WHEN is_queued THEN 0 ELSE {cost_sql("charged.domain")} END AS requests
