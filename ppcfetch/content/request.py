@@ -7,7 +7,6 @@ from collections.abc import Iterable, Sequence
 from itertools import islice
 from typing import Any
 
-import structlog
 from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.content.line import LANES, join_line, take_next
@@ -24,11 +23,12 @@ from ppcfetch.content.window import (
 )
 from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
-from ppcfetch.errors import DatabaseUnavailable, NotAllowedNow, NotFound, StreamUnavailable
+from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.pool import Pool
+from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.job import Job, NewJob
 from ppcfetch.queue.ports import Publisher
-from ppcfetch.queue.postgres.admission import admit
+from ppcfetch.queue.postgres.admission import admit_committed
 from ppcfetch.queue.postgres.kinds import promote, put
 from ppcfetch.refresh.postgres.budget import BudgetUsed, checks_left, keep_budget
 from ppcfetch.words import _, plural
@@ -326,10 +326,7 @@ class ContentRequests:
         """Publish a job if it is its turn. What fails here is done by the next sweep."""
         if job_id is None:
             return False
-        try:
-            self._publisher.publish(admit(self._engine, self._window, [job_id]))
-        except (DatabaseUnavailable, StreamUnavailable) as silent:
-            structlog.get_logger().warning("publish.failed", job=job_id, error=str(silent))
+        publish_committed(self._publisher, admit_committed(self._engine, self._window, [job_id]))
         return True
 
 

@@ -8,9 +8,9 @@ from math import ceil
 import structlog
 
 from ppcfetch.domain_name import DomainName
-from ppcfetch.errors import StreamUnavailable
 from ppcfetch.following.watches import PostgresWatches
 from ppcfetch.pool import Pool
+from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.pause import Pauses
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.refresh.fetch import FetchReason, WalkScope
@@ -64,8 +64,5 @@ def schedule(  # noqa: PLR0913 - all but one are named
             jobs += answer.jobs
     log = structlog.get_logger().bind(due=len(chosen) + len(paced), asked=asked)
     log.info("schedule.requested")
-    try:
-        publisher.publish(jobs)
-    except StreamUnavailable as silent:
-        log.warning("publish.failed", error=str(silent))
+    publish_committed(publisher, jobs)
     return asked

@@ -17,8 +17,9 @@ from ppcfetch.following.scope import WANTED, visible_to
 from ppcfetch.messages.due import DOMAINS, IS_ACTIVE, IS_PENDING, covers_brand, put_message
 from ppcfetch.messages.rhythm import Rhythm, is_time_zone, next_time
 from ppcfetch.messages.webhook import is_webhook, new_secret
+from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.ports import Publisher
-from ppcfetch.queue.postgres.admission import admit
+from ppcfetch.queue.postgres.admission import admit_committed
 from ppcfetch.words import _, number
 
 MAX_SUBSCRIPTIONS = 20
@@ -249,7 +250,7 @@ class Subscriptions:
         self._own(user, subscription_id)
         with translated(), self._engine.begin() as connection:
             job = put_message(connection, subscription_id, user, is_test=True)
-        self._publisher.publish(admit(self._engine, self._window, [job]))
+        publish_committed(self._publisher, admit_committed(self._engine, self._window, [job]))
 
     def set_time_zone(self, user: int, zone: str) -> None:
         """Store a person's time zone, and move their messages to it. Raises: NotAllowedNow."""

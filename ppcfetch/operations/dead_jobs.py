@@ -11,6 +11,7 @@ import structlog
 from ppcfetch.audit import OperatorAction
 from ppcfetch.errors import NotAllowedNow, NotFound, StreamUnavailable
 from ppcfetch.pool import Pool
+from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.ports import DeadJobs, Publisher
 from ppcfetch.queue.redis.dead_letters import RedisDeadLetters
 
@@ -51,11 +52,8 @@ def retry_dead(
             results.append(Result(job_id, pool=queued.pool))
             to_publish |= dict(queued.jobs)
     # Letters first: a job that dies again at once must keep its new one.
-    if _forget(letters, results) and to_publish:
-        try:
-            publisher.publish(sorted(to_publish.items()))
-        except StreamUnavailable as unavailable:
-            structlog.get_logger().warning("publish.failed", error=str(unavailable))
+    if _forget(letters, results):
+        publish_committed(publisher, sorted(to_publish.items()))
     return results
 
 

@@ -4,11 +4,8 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import islice
 
-import structlog
-
 from ppcfetch.domain_name import DomainName
-from ppcfetch.errors import StreamUnavailable
-from ppcfetch.pool import Pool
+from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.refresh.domain_list import Entry
 from ppcfetch.refresh.postgres.bulk_request import BulkRequest, PostgresImports
@@ -64,7 +61,7 @@ def import_domains(
             keep(names)
         states = imports.look(names, wish) if dry_run else imports.ask(names, wish)
         report = _added(report, batch, names, fresh=states.fresh, active=states.active)
-        _publish(states.jobs, publisher)
+        publish_committed(publisher, states.jobs)
         told(report)
     return report
 
@@ -110,11 +107,3 @@ def _added(
 
 def _refused(batch: Iterable[Entry]) -> Iterator[Entry]:
     return (entry for entry in batch if entry.domain is None)
-
-
-def _publish(jobs: Sequence[tuple[int, Pool]], publisher: Publisher) -> None:
-    try:
-        if jobs:
-            publisher.publish(jobs)
-    except StreamUnavailable as silent:
-        structlog.get_logger().warning("publish.failed", error=str(silent))

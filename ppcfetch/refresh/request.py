@@ -7,8 +7,9 @@ from typing import Protocol
 import structlog
 
 from ppcfetch.domain_name import DomainName
-from ppcfetch.errors import NotAllowedNow, StreamUnavailable
+from ppcfetch.errors import NotAllowedNow
 from ppcfetch.pool import Pool
+from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.refresh.fetch import Fetch, FetchReason, WalkScope
 
@@ -87,8 +88,5 @@ def request_refresh(request: Request, *, fetches: Fetches, publisher: Publisher)
         fetch=asked.fetch.id, domain=str(request.domain), reason=str(request.reason)
     )
     log.info("fetch.joined" if asked.joined else "fetch.requested", asked_by=request.asked_by)
-    try:
-        publisher.publish(asked.jobs)
-    except StreamUnavailable as silent:
-        log.warning("publish.failed", error=str(silent))
+    publish_committed(publisher, asked.jobs)
     return asked

@@ -1,15 +1,15 @@
 """Request suggestions: one job for a text at a time, paid for by the person who caused it."""
 
-import structlog
 from sqlalchemy import Connection, Engine
 from sqlalchemy import text as sql
 
 from ppcfetch.database.engine import translated
-from ppcfetch.errors import NotAllowedNow, Unavailable
+from ppcfetch.errors import NotAllowedNow
 from ppcfetch.pool import Pool
+from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.ports import Publisher
-from ppcfetch.queue.postgres.admission import admit
+from ppcfetch.queue.postgres.admission import admit_committed
 from ppcfetch.queue.postgres.kinds import promote, put
 from ppcfetch.refresh.postgres.budget import keep_budget
 from ppcfetch.suggestions.answers import FRESH_SECONDS, checked_text, search_text, spellings
@@ -128,10 +128,7 @@ class SuggestionRequests:
             if waiting >= SEARCHES_AT_ONCE:
                 sentence = _("{} of your searches are waiting for the archive. Please try later.")
                 raise NotAllowedNow(sentence.format(waiting))
-        try:
-            self._publisher.publish(admit(self._engine, self._window, promoted))
-        except Unavailable as error:  # The next sweep publishes it.
-            structlog.get_logger().warning("publish.failed", error=str(error))
+        publish_committed(self._publisher, admit_committed(self._engine, self._window, promoted))
 
 
 def _requester(user_id: int) -> str:

@@ -19,6 +19,7 @@ from sqlalchemy import Engine
 from ppcfetch.database.driver import ask, lent
 from ppcfetch.database.engine import translated
 from ppcfetch.pool import Pool
+from ppcfetch.queue.after_commit import or_at_the_next_sweep
 
 WINDOW = 8
 """The jobs of a pool that are ready in the stream and not leased yet, unless set otherwise."""
@@ -76,3 +77,12 @@ def admit(engine: Engine, window: int, again: Collection[int] = ()) -> Sequence[
             cursor.nextset()
             rows += cursor.fetchall()
     return sorted({(row.id, Pool(row.pool)) for row in rows})
+
+
+def admit_committed(
+    engine: Engine, window: int, again: Collection[int] = ()
+) -> tuple[tuple[int, Pool], ...]:
+    """Admit after the commit of a request; while the database is unavailable, return no jobs."""
+    with or_at_the_next_sweep():
+        return tuple(admit(engine, window, again))
+    return ()

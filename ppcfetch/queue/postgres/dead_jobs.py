@@ -5,10 +5,10 @@ from sqlalchemy.exc import IntegrityError
 
 from ppcfetch.audit import OperatorAction, job_target, note
 from ppcfetch.database.engine import translated
-from ppcfetch.errors import DatabaseUnavailable, NotFound
+from ppcfetch.errors import NotFound
 from ppcfetch.pool import Pool
 from ppcfetch.queue.ports import RetryResult
-from ppcfetch.queue.postgres.admission import admit
+from ppcfetch.queue.postgres.admission import admit_committed
 from ppcfetch.queue.postgres.kinds import Kinds
 
 _RETRY = text("""
@@ -44,10 +44,7 @@ class PostgresDeadJobs:
         except IntegrityError:
             # Someone requested the same thing at this moment; now its kind sees it.
             pool = self._retry(job_id, action, from_start=from_start)
-        try:
-            return RetryResult(pool, tuple(admit(self._engine, self._window)))
-        except DatabaseUnavailable:
-            return RetryResult(pool, ())  # the next sweep admits
+        return RetryResult(pool, admit_committed(self._engine, self._window))
 
     def discard(self, job_id: int, action: OperatorAction) -> bool:
         """Hide a dead job; its state and what it belongs to stay as they are."""

@@ -9,7 +9,7 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
 from ppcfetch.pool import Pool
-from ppcfetch.queue.postgres.admission import admit
+from ppcfetch.queue.postgres.admission import admit_committed
 from ppcfetch.queue.postgres.kinds import put
 from ppcfetch.refresh.fetch import FetchReason, WalkScope
 from ppcfetch.refresh.postgres.budget import BudgetUsed, checks_left, keep_budget
@@ -171,7 +171,7 @@ class PostgresImports:
                 " in 24 hours. Please check the rest later."
             )
             raise BudgetUsed(sentence.format(number(wish.pages_per_day)))
-        jobs = tuple(admit(self._engine, self._window))
+        jobs = admit_committed(self._engine, self._window)
         return BulkResult(fresh, len(active) + len(needed) - made, jobs)
 
     def look(self, domains: Sequence[DomainName], wish: BulkRequest) -> BulkResult:

@@ -14,7 +14,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable, NotFound
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
-from ppcfetch.queue.postgres.admission import WINDOW, admit
+from ppcfetch.queue.postgres.admission import WINDOW, admit_committed
 from ppcfetch.queue.postgres.kinds import promote, put
 from ppcfetch.refresh.fetch import (
     WALK,
@@ -235,10 +235,7 @@ class PostgresFetches:
         """Join the domain's active fetch, or make one with its job."""
         with translated(), self._engine.begin() as connection:
             row, joined = ask(connection, request)
-        try:
-            jobs = tuple(admit(self._engine, self._window, [row.job_id]))
-        except DatabaseUnavailable:
-            jobs = ()  # the request is stored, and the next sweep admits
+        jobs = admit_committed(self._engine, self._window, [row.job_id])
         return RefreshResult(fetch_of(row), jobs, joined)
 
     def get(self, fetch_id: int) -> Fetch:

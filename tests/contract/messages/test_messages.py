@@ -3,6 +3,7 @@
 import json
 import re
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from datetime import timedelta
 from email.message import EmailMessage
 from ipaddress import ip_network
@@ -11,8 +12,11 @@ import pytest
 
 from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.messages.rhythm import Rhythm
-from ppcfetch.messages.subscriptions import Choice
+from ppcfetch.messages.subscriptions import Choice, Subscriptions
 from ppcfetch.operations.hidden_names import hide_name
+from ppcfetch.queue.redis.stream import RedisPublisher
+from ppcfetch.redis.connections import connect
+from ppcfetch.redis.keys import Keys
 from tests.contract.database_rig import RealRig
 from tests.contract.messages.messages_rig import DAY, SITE, Dying, Reader, new_ad, says
 from tests.support.servers.mail import Mailbox
@@ -237,6 +241,17 @@ def test_nothing_is_sent_after_the_person_has_stopped_it(
     assert reader.works() == []
     assert reader.comes_due() == 0
     assert box.mails == []
+
+
+def test_a_test_message_waits_for_the_next_sweep_while_redis_is_away(
+    reader: Reader, box: Mailbox, tmp_path
+) -> None:
+    with closing(connect(f"unix://{tmp_path}/none", block=timedelta(seconds=1))) as redis:
+        publisher = RedisPublisher(redis.rest, Keys())
+        Subscriptions(reader.postgres.engine, publisher, window=8).test(1, reader.subscribed().id)
+
+    assert reader.works() == []
+    assert len(box.mails) == 1
 
 
 def test_a_test_message_changes_nothing_and_says_at_once_what_is_wrong(
