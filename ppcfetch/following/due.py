@@ -62,9 +62,11 @@ WHERE rhythm.every IS NOT NULL
 _NEXT = text(f"""
 SELECT greatest(min(due_at), now()) AS at, now() AS now, min(every) AS every,
     max(every) FILTER (WHERE is_watch AND every > CAST(:every AS interval)) AS stretched_to,
-    max(every) AS longest
+    max(every) AS longest,
+    count(*) FILTER (WHERE domain IN (SELECT domain FROM fetches WHERE state = 'active')) AS active
 FROM (
-    SELECT DISTINCT ON (domain) is_watch, every, min(due_at) OVER (PARTITION BY domain) AS due_at
+    SELECT DISTINCT ON (domain) domain, is_watch, every,
+        min(due_at) OVER (PARTITION BY domain) AS due_at
     FROM ({DUE_TIMES}) times
     WHERE user_id = :user
         AND (CAST(:domains AS text[]) IS NULL OR domain = ANY(CAST(:domains AS text[])))
@@ -85,6 +87,8 @@ class NextCheck:
     longest: timedelta
     stretched_to: timedelta | None = None
     """The rhythm of the watched ones, if more is watched than the archive's pace allows."""
+    is_under_way: bool = False
+    """Whether a check of one of them is queued or running."""
 
     @property
     def is_stretched(self) -> bool:
@@ -96,7 +100,9 @@ class NextCheck:
         """All of it, for a page."""
         wait = self.at - self.now
         when = _("Next check in about {}.").format(duration(wait))
-        if wait < SOON:
+        if self.is_under_way:
+            when = _("A check is under way.")
+        elif wait < SOON:
             when = _("The next check is due.")
         return f"{self._rhythm} {when}"
 
@@ -128,4 +134,4 @@ def read_next_check(
     row = connection.execute(_NEXT, {"user": user_id, "every": every, "domains": names}).one()
     if row.every is None:
         return None
-    return NextCheck(row.at, row.now, row.every, row.longest, row.stretched_to)
+    return NextCheck(row.at, row.now, row.every, row.longest, row.stretched_to, row.active > 0)

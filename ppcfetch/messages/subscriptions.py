@@ -16,7 +16,7 @@ from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.following.scope import WANTED, visible_to
 from ppcfetch.messages.due import DOMAINS, IS_ACTIVE, IS_PENDING, covers_brand, put_message
 from ppcfetch.messages.rhythm import Rhythm, is_time_zone, next_time
-from ppcfetch.messages.webhook import is_webhook, new_secret
+from ppcfetch.messages.webhook import Network, Webhook, is_webhook, new_secret
 from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.queue.postgres.admission import admit_committed
@@ -163,8 +163,19 @@ def read_subscription(connection: Connection, subscription_id: int) -> Subscript
 class Subscriptions:
     """What people can do with their own subscriptions. Raises: NotFound for those of others."""
 
-    def __init__(self, engine: Engine, publisher: Publisher, *, window: int) -> None:
-        """Keep connections, and how many jobs of a pool are ready in the stream."""
+    def __init__(
+        self,
+        engine: Engine,
+        publisher: Publisher,
+        *,
+        window: int,
+        networks: Sequence[Network] | None = None,
+    ) -> None:
+        """Keep connections, and how many jobs of a pool are ready in the stream.
+
+        Given the private `networks` that webhooks may reach, those out of reach are refused.
+        """
+        self._networks = networks
         self._engine = engine
         self._publisher = publisher
         self._window = window
@@ -207,6 +218,14 @@ class Subscriptions:
         """
         if webhook is not None and not is_webhook(webhook):
             raise NotAllowedNow(_("A webhook URL must look like https://chat.example/hook."))
+        networks = self._networks
+        if webhook and networks is not None and Webhook(webhook, "", networks).is_out_of_reach:
+            raise NotAllowedNow(
+                _(
+                    "Notifications go only to public https:// addresses. An operator can allow"
+                    " others with PPCFETCH_WEBHOOK_NETWORKS."
+                )
+            )
         secret = None if webhook is None else new_secret()
         with translated(), self._engine.begin() as connection:
             count_alone(connection, user)

@@ -14,7 +14,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from http import HTTPStatus
-from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network
+from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address
 from urllib.parse import unquote, urlsplit
 
 from ppcfetch import http
@@ -48,6 +48,7 @@ _HOSTED = frozenset({Service.SLACK, Service.TEAMS, Service.DISCORD, Service.GOOG
 _TRANSLATED = IPv6Network("64:ff9b::/96")
 """IPv6 addresses that lead to the IPv4 address in their last bytes."""
 
+_LOOPBACK = (IPv4Address("127.0.0.1"), IPv6Address("::1"))
 _GLOBAL_UNICAST = IPv6Network("2000::/3")
 _KEY_IN_PATH = re.compile(r"[^/]{16,}")
 _VALUE_IN_QUERY = re.compile(r"(?<==)[^&]+|(?<![^&])[^&=]+(?![^&])")
@@ -75,6 +76,16 @@ class Webhook:
         return any(address in network for network in self.networks) or (
             self.url.lower().startswith("https:") and is_public(address)
         )
+
+    @property
+    def is_out_of_reach(self) -> bool:
+        """Whether the URL alone, without a look-up of its name, shows that nothing is sent."""
+        is_local = self.host.rstrip(".").rpartition(".")[2] == "localhost"
+        try:
+            addresses = _LOOPBACK if is_local else [ip_address(self.host)]
+        except ValueError:
+            return not self.networks and not self.url.lower().startswith("https:")
+        return not any(map(self.may_reach, addresses))
 
 
 def new_secret() -> str:

@@ -119,7 +119,9 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             requesters=PostgresRequesters(reading, writing),
             alerts=Alerts(writing),
             verdicts=PostgresVerdicts(writing),
-            subscriptions=Subscriptions(writing, publisher, window=settings.window),
+            subscriptions=Subscriptions(
+                writing, publisher, window=settings.window, networks=settings.private_networks
+            ),
             database_facts=partial(database_facts, writing),
             read_metrics=Metrics(
                 engine=reading,

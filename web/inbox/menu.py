@@ -11,7 +11,6 @@ from flask import Flask, Response, g, request
 
 from ppcfetch.errors import Unavailable
 from ppcfetch.inbox.waiting import Waiting, read_waiting
-from web.deciding.rows import is_in_place
 from web.http.forms import SAFE_METHODS
 from web.http.visitor import cookie, require_user, services, set_cookie
 
@@ -28,14 +27,14 @@ def count_waiting(rows: int = 0) -> Waiting:
 
 
 def menu_counts() -> Waiting:
-    """Return what the menu says. Without the database, and in parts of pages, it says nothing."""
+    """Return what the menu says. Without the database it says nothing."""
     if "waiting" in g:
         counted: Waiting = g.waiting
         return counted
     if request.method in SAFE_METHODS and (known := _COUNTS.fullmatch(cookie(COOKIE))):
         return Waiting(int(known[1]), int(known[2]))
     try:
-        return Waiting(0, 0) if is_in_place() else count_waiting()
+        return count_waiting()
     except Unavailable:
         return Waiting(0, 0)
 

@@ -81,6 +81,8 @@ def since_of(visit: Visit) -> datetime:
 
 def _news(found: Followed, visit: Visit, since: datetime, page: int) -> dict[str, object]:
     cards, is_all = cards_of(found.rows), len(found.news) == found.count
+    due = outdated(found.news, since, found.now - site().stale_window)
+    requested = services().requesters.active_of(require_user().id, MAX_WATCHES) if due else ()
     some = _("{} of your {} domains were checked")
     return {
         "title": title_of(since, found.now),
@@ -92,7 +94,7 @@ def _news(found: Followed, visit: Visit, since: datetime, page: int) -> dict[str
         else some.format(number(found.checked), number(found.count)),
         "rows": [(news, lines(news, found.now)) for news in found.rows],
         "groups": groups_of(found.news, since),
-        "outdated": outdated(found.news, since, found.now - site().stale_window)[:AT_ONCE],
+        "outdated": [domain for domain in due if domain not in requested][:AT_ONCE],
         "page": page,
         "pages": -(-found.count // PAGE),
         "cards": cards[: MORE_CARDS if request.args.get("all") == "ads" else CARDS],

@@ -172,6 +172,13 @@ def test_the_menu_counts_once_a_minute_and_after_each_form(site):
     assert counts(page_of(ada, "/lists")) == ["3", "3"]
 
 
+def test_a_page_that_updates_itself_keeps_the_counts_after_the_minute(site):
+    store_suspects(site)
+    update = site.signed_in().get(f"/brands/{DOMAIN}", headers={"HX-Request": "true"})
+
+    assert counts(BeautifulSoup(update.text, "html.parser")) == ["4", "4"]
+
+
 @pytest.mark.parametrize(
     ("only", "status"),
     [

@@ -42,6 +42,17 @@ def test_the_login_and_the_keys_in_a_webhook_are_masked(site: Site) -> None:
     assert f"<code>{shown}</code>" in ada.get(PAGE).text
 
 
+@pytest.mark.parametrize(
+    "hook", ["http://chat.example/hook", "https://127.0.0.1/hook", "https://localhost:9/hook"]
+)
+def test_a_webhook_that_would_never_be_sent_to_is_refused_at_once(site: Site, hook: str) -> None:
+    refused = send(site.signed_in(), PAGE, channel="webhook", webhook=hook, time="daily")
+
+    assert refused.status_code == 422
+    assert "only to public https:// addresses" in refused.text
+    assert site.run("SELECT FROM subscriptions") == []
+
+
 def test_a_webhook_shows_its_secret_once_and_its_address_to_nobody_else(site: Site) -> None:
     ada, bob = site.signed_in(), site.signed_in(BOB)
     refused = send(ada, PAGE, channel="webhook", webhook="chat.example", time="daily")

@@ -194,6 +194,18 @@ def test_after_a_first_check_the_watchlist_counts_quiet_ads_as_the_page_does(sit
     assert int(row["gone_quiet"]) == browser.get(f"/api/v1{ADDRESS}").json["gone_quiet"] == 2
 
 
+def test_the_inbox_says_that_a_check_is_under_way_and_offers_to_hurry_it_once(site):
+    ada = site.signed_in()
+    send(ada, "/watch", "/", domains="tern.example")
+    inbox = ada.get("/").text
+    assert "Checked daily. A check is under way." in inbox
+    assert "Check 1 domain now" in inbox
+
+    send(ada, "/watch/checks", "/", domains="tern.example")
+
+    assert "Check 1 domain now" not in ada.get("/").text
+
+
 def test_pages_say_when_the_next_check_is(site):
     site.run("UPDATE domains SET checked_at = now()")
     site.run("INSERT INTO lists (id, user_id, name) VALUES (1, :ada, 'Shops')", ada=ADA.id)
