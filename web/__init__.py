@@ -4,24 +4,9 @@ from flask import Flask
 from werkzeug.middleware.proxy_fix import ProxyFix
 
 from ppcfetch.wiring.site import Services
-from web import (
-    account,
-    api,
-    brands,
-    cases,
-    deciding,
-    evidence,
-    lists,
-    messages,
-    ops,
-    own_account,
-    pages,
-    password_links,
-    pictures,
-    reports,
-)
+from web.accounts import password_links
+from web.accounts import views as account
 from web.config import SiteConfig
-from web.domain_page import views
 from web.domain_page.cache import PageCache
 from web.domain_page.watching import SharedProgress
 from web.http import (
@@ -39,7 +24,7 @@ from web.http import (
 )
 from web.inbox import menu
 from web.rendering import template_globals
-from web.watch_list import views as watch_list
+from web.routes import BLUEPRINTS
 
 MAX_BODY_BYTES = 64 * 1024
 MAX_FORM_PARTS = 50
@@ -69,29 +54,8 @@ def create_app(services: Services, site: SiteConfig) -> Flask:
     template_globals.install(app)
     targets.install(app)
     menu.install(app)
-    for part in (
-        pages,
-        views,
-        watch_list,
-        brands,
-        cases,
-        deciding,
-        lists,
-        pictures,
-        evidence,
-        reports,
-        api,
-        account,
-        own_account,
-        password_links,
-        messages,
-        ops,
-        health,
-    ):
-        app.register_blueprint(part.blueprint)
-    # The addresses that these had in version 0.1.
-    app.add_url_rule("/domains", "pages.search")
-    app.add_url_rule("/domains/<domain>/cancel", "domains.stop", methods=["POST"])
+    for blueprint in BLUEPRINTS:
+        app.register_blueprint(blueprint)
     rate_limits.install(app, site.limiter_storage)
     addresses = app.extensions["ppcfetch.assets"]
     with_files = assets.StaticFiles(app.wsgi_app, addresses, https=site.https)

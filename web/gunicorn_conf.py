@@ -4,7 +4,7 @@ from typing import Any
 
 from ppcfetch import logs
 
-worker_class = "web.buffering_worker.BufferingWorker"
+worker_class = "web.http.buffering_worker.BufferingWorker"
 preload_app = False
 timeout = 30
 graceful_timeout = 20

@@ -9,11 +9,8 @@ from ppcfetch import logs
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.site import open_site
 from ppcfetch.wiring.site_background import site_background
-from ppcfetch.wiring.site_server import CONFIGURATION, gunicorn_arguments
 from web import create_app
 from web.config import config_of
-
-__all__ = ["CONFIGURATION", "application", "gunicorn_arguments"]
 
 
 def application(threads: int = 8) -> Flask:

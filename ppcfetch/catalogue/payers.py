@@ -23,8 +23,6 @@ from ppcfetch.words import plain
 DAY = timedelta(days=1)
 ELSEWHERE = 20
 """The most other domains of an advertiser that are looked at."""
-MIN_NAME, LONG_NAME = 4, 9
-"""Without effect: `ppcfetch.verdicts.names` compares names."""
 
 
 def other_domains_sql(row: str) -> str:

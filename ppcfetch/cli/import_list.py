@@ -15,7 +15,8 @@ from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.cli.terminal import json_option, naming, print_json, progress_bar
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, PpcFetchError, Unavailable
-from ppcfetch.following.lists import MAX_DOMAINS, requester_of
+from ppcfetch.following.cancelling import requester_of
+from ppcfetch.following.lists import MAX_DOMAINS
 from ppcfetch.refresh.domain_list import DomainList, Entry, UnknownColumn
 from ppcfetch.refresh.fetch import FetchReason
 from ppcfetch.refresh.import_domains import Report, import_domains

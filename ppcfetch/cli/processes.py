@@ -14,7 +14,6 @@ import click
 from ppcfetch import logs
 from ppcfetch.archive.content import Words
 from ppcfetch.cli.terminal import json_option, log_unknown_settings, print_rows
-from ppcfetch.cli.worker import MAX_SILENCE_SECONDS, worker
 from ppcfetch.content.model import has_rapid_wheels, missing_part
 from ppcfetch.content.ocr.install import ensure_engine
 from ppcfetch.content.transcribe import announced, read_sample, transcribe_all
@@ -23,8 +22,6 @@ from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_addresses, may_transcribe, secret_key
 from ppcfetch.wiring.connections import open_engine
 from ppcfetch.wiring.site_server import gunicorn_arguments
-
-__all__ = ["MAX_SILENCE_SECONDS", "transcribe", "web", "worker"]
 
 NICENESS = 10
 

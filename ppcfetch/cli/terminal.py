@@ -17,7 +17,6 @@ from rich.table import Table
 from rich.text import Text
 
 from ppcfetch.audit import Action, OperatorAction
-from ppcfetch.cli.files import new_file as new_file  # noqa: PLC0414 - released here
 from ppcfetch.errors import ConfigurationError, PpcFetchError, Unavailable
 from ppcfetch.pool import Pool
 from ppcfetch.settings import unknown_settings

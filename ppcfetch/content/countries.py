@@ -15,7 +15,6 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.order import reached
 from ppcfetch.archive.placements import PLATFORMS_BEGIN, is_platform, search_in
-from ppcfetch.content.placements import PAGE as PAGE  # noqa: PLC0414 - also imported from here
 from ppcfetch.content.placements import most_pages
 from ppcfetch.content.window import CURRENT, NEWEST, AdKey, lock_advertisers, window_of
 from ppcfetch.database.engine import translated

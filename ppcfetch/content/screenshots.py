@@ -17,7 +17,6 @@ from ppcfetch.catalogue.unread import UNCLEAR
 from ppcfetch.content.layout import Line, Word, address_in, fields_of, is_right_to_left, parts_of
 from ppcfetch.content.model import WRITING_SYSTEMS, installed_engines
 from ppcfetch.content.ocr.choice import (
-    DEADLINE_MS,
     LATIN,
     MIN_CONFIDENCE,
     SURE,
@@ -29,8 +28,6 @@ from ppcfetch.content.ocr.photos import without_photos
 from ppcfetch.content.ocr.rows import MARGIN, Row, rows_of
 from ppcfetch.content.ocr.shapes import likelihoods, on_white
 from ppcfetch.content.transcript import Transcript
-
-__all__ = ["DEADLINE_MS", "MIN_CONFIDENCE", "SURE", "Line", "PictureReader", "Word", "fields_of"]
 
 WIDTH = 720
 """Small letters are read best when the picture is enlarged to about this width."""

@@ -27,8 +27,6 @@ from ppcfetch.content.transcript import (
     read_before,
     store_transcript,
 )
-from ppcfetch.content.transcript import MAX_MISREAD as MAX_MISREAD  # noqa: PLC0414 - released here
-from ppcfetch.content.transcript import corrected as corrected  # noqa: PLC0414 - released here
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import DatabaseUnavailable
 

@@ -12,7 +12,6 @@ from ppcfetch.database.places import count_alone
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.following.cancelling import cancel_list, cancel_orphans
-from ppcfetch.following.cancelling import requester_of as requester_of  # noqa: PLC0414 - offered here
 from ppcfetch.following.scope import visible_to
 from ppcfetch.words import _, number
 

@@ -7,7 +7,8 @@ from datetime import timedelta
 
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.lists import PostgresLists, requester_of
+from ppcfetch.following.cancelling import requester_of
+from ppcfetch.following.lists import PostgresLists
 from ppcfetch.following.rows import Standing, read_list_rows
 from ppcfetch.following.watches import PostgresWatches
 from ppcfetch.queue.ports import Publisher

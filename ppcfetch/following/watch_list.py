@@ -12,8 +12,6 @@ from ppcfetch.following.news import DomainNews, read_news, read_now
 from ppcfetch.following.scope import followed_by
 from ppcfetch.refresh.postgres.budget import pages_read
 
-MOST = 1_000
-"""For programs that show one page of a watchlist."""
 LOOK_UPS = 5
 
 _NAMES = text(f"SELECT domain FROM ({followed_by(':user')}) followed ORDER BY domain")

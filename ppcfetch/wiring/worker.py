@@ -63,9 +63,11 @@ from ppcfetch.wiring.connections import (
     pruner,
 )
 from ppcfetch.wiring.kinds import KINDS
-from ppcfetch.wiring.pacing import PREVIEWS_AT_ONCE as PREVIEWS_AT_ONCE  # noqa: PLC0414 - public
-from ppcfetch.wiring.pacing import SCRIPTS_A_PICTURE as SCRIPTS_A_PICTURE  # noqa: PLC0414 - public
-from ppcfetch.wiring.pacing import Limiters, open_gate, open_limiters
+from ppcfetch.wiring.pacing import (
+    Limiters,
+    open_gate,
+    open_limiters,
+)
 from ppcfetch.wiring.verification import Verifier
 
 BESIDE_SLOTS = 4

@@ -23,7 +23,7 @@ async def asgi(scope, receive, send):
 SLOW, REQUESTS, PATIENCE = 100, 5, 45
 
 
-@pytest.mark.parametrize("worker", ["web.buffering_worker.BufferingWorker", "gthread", "asgi"])
+@pytest.mark.parametrize("worker", ["web.http.buffering_worker.BufferingWorker", "gthread", "asgi"])
 def test_requests_beside_slow_connections(worker, tmp_path):
     (tmp_path / "empty.py").write_text(APPLICATIONS)
     with socket.create_server(("127.0.0.1", 0)) as listener, ExitStack() as stack:

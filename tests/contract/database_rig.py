@@ -13,6 +13,8 @@ from ppcfetch.archive.ad import Ad, ArchivePage
 from ppcfetch.audit import PostgresAudit
 from ppcfetch.database.engine import make_engine
 from ppcfetch.domain_name import DomainName
+from ppcfetch.following.lists import PostgresLists
+from ppcfetch.following.watches import PostgresWatches
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
@@ -28,9 +30,7 @@ from ppcfetch.refresh.fetch import WALK, FetchReason, Freshness, WalkTask
 from ppcfetch.refresh.postgres.bulk_request import PostgresImports
 from ppcfetch.refresh.postgres.ends import KINDS
 from ppcfetch.refresh.postgres.fetches import PostgresFetches
-from ppcfetch.refresh.postgres.lists import PostgresLists
 from ppcfetch.refresh.postgres.requesters import PostgresRequesters
-from ppcfetch.refresh.postgres.watches import PostgresWatches
 from ppcfetch.refresh.request import Fetches, RefreshResult, Request
 from ppcfetch.walk.checkpoint import Checkpoint, checkpoint_after
 from ppcfetch.walk.postgres.page_write import PostgresPages

@@ -8,7 +8,7 @@ import pytest
 from tests.e2e.loopback import ask
 from tests.e2e.plant import Plant
 from tests.support.waiting import wait_until
-from web.buffering_worker import MAX_HEAD_BYTES, SECONDS_TO_SEND
+from web.http.buffering_worker import MAX_HEAD_BYTES, SECONDS_TO_SEND
 
 GET = b"GET /livez HTTP/1.1\r\nHost: localhost\r\n"
 POST = b"POST /login HTTP/1.1\r\nHost: localhost\r\n"

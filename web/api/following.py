@@ -8,7 +8,6 @@ from http import HTTPStatus
 from flask import url_for
 from pydantic import Field, field_validator
 
-from ppcfetch.catalogue.figures import RECENT
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotFound
 from ppcfetch.following.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
@@ -23,7 +22,6 @@ from web.http.problems import InvalidQuestion, WrongValue
 from web.http.requests import requests
 from web.http.visitor import require_requests, require_user, services
 
-WEEK = RECENT
 MAX_DIGITS = 18
 
 

@@ -2,10 +2,9 @@
 
 from flask import Blueprint
 
-from web.deciding import answers, rows
+from web.deciding import rows
 
 blueprint = Blueprint("deciding", __name__)
-blueprint.add_url_rule("/decisions", view_func=answers.decide, methods=["POST"])
 blueprint.record_once(lambda state: state.app.jinja_env.globals.update(review_words=rows.REVIEWS))
 blueprint.add_app_template_global(rows.keys_of, "keys_of")
 blueprint.add_app_template_global(rows.reason_of, "reason_of")

@@ -14,6 +14,7 @@ from ppcfetch.errors import NotFound
 from ppcfetch.inbox.decisions import MAX_QUESTIONS, PAGE
 from ppcfetch.targets import parse_target
 from ppcfetch.words import _, plural
+from web.deciding import blueprint
 from web.deciding.rows import FINDING, PAYER, REVIEWS, is_in_place
 from web.domain_page.selection import one_of
 from web.http.notes import Note, leave_note
@@ -25,6 +26,7 @@ MAX_KEYS = 2 * PAGE * MAX_QUESTIONS
 _Keys = Sequence[tuple[DomainName, str]]
 
 
+@blueprint.post("/decisions")
 def decide() -> Response:
     """Store the answer. A row's button sends it before the row's keys as `only`."""
     said, rows = request.form.get("answer"), request.form.getlist("row")

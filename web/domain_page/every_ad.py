@@ -56,7 +56,7 @@ def render(domain: DomainName) -> str:
     has_unread = any(map(is_missing, found.ads))
     is_live = form or state.backlog or state.previews.pool
     return render_template(
-        "every_ad.html",
+        "domain_page/every_ad.html",
         reading_form=form,
         has_unread=has_unread,
         backlog=describe(state.backlog) if state.backlog else None,

@@ -75,7 +75,7 @@ def render_update(selection: Selection) -> str:
 def render_bar(state: DomainPage, selection: Selection, *, has_asked: bool) -> str:
     """Return the bar alone."""
     live = _live(state, _bar(state), selection, has_asked=has_asked)
-    return render_template("parts/progress.html", **live)
+    return render_template("domain_page/progress.html", **live)
 
 
 def _html_version(page: DomainPage) -> object:
@@ -138,7 +138,7 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
     user_id = user.id if user else None
     facets = facets_of(page, selection)
     return render_template(
-        "advertiser.html" if page.domain.advertiser_id else "domain.html",
+        "domain_page/advertiser.html" if page.domain.advertiser_id else "domain_page/domain.html",
         paid=paid and replace(paid, rows=domains),
         page=page,
         title=page.title,

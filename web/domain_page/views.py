@@ -51,6 +51,7 @@ blueprint = Blueprint("domains", __name__)
 
 
 @blueprint.get("/domains/<domain>")
+@blueprint.get("/advertisers/<advertiser:domain>", build_only=True)  # `pages.advertiser` serves it
 def show(domain: str) -> Answer:
     """Show a domain. One that was never checked has the same page, with status 404."""
     name = parse_target(domain)
@@ -64,6 +65,7 @@ def show(domain: str) -> Answer:
 
 
 @blueprint.get("/domains/<domain>/progress")
+@blueprint.get("/advertisers/<advertiser:domain>/progress")
 def progress(domain: str) -> Answer:
     """Return what is outdated on an open page: all of it, its bar, or nothing."""
     name, sent = target_of(domain), request.args
@@ -86,18 +88,21 @@ def progress(domain: str) -> Answer:
 
 
 @blueprint.get("/domains/<domain>/ads")
+@blueprint.get("/advertisers/<advertiser:domain>/ads")
 def list_ads(domain: str) -> Answer:
     """List every single ad of a domain, however many there are."""
     return make_response(every_ad.render(target_of(domain)))
 
 
 @blueprint.get("/domains/<domain>/ads.<any(csv, jsonl):file_format>")
+@blueprint.get("/advertisers/<advertiser:domain>/ads.<any(csv, jsonl):file_format>")
 def download(domain: str, file_format: str) -> Answer:
     """Return all ads of a domain, or those chosen, as a file."""
     return download_ads(target_of(domain), FileFormat(file_format))
 
 
 @blueprint.post("/domains/<domain>/refresh")
+@blueprint.post("/advertisers/<advertiser:domain>/refresh")
 def refresh(domain: str) -> Answer:
     """Request a fetch, or add the person to those who requested the active one."""
     name = target_of(domain)
@@ -108,6 +113,7 @@ def refresh(domain: str) -> Answer:
 
 
 @blueprint.post("/domains/<domain>/previews")
+@blueprint.post("/advertisers/<advertiser:domain>/previews")
 def read_previews(domain: str) -> Answer:
     """Have texts and pictures read now, for a person who has the page open."""
     request_reading(target_of(domain))
@@ -120,7 +126,9 @@ def look_up_placements(domain: str) -> Answer:
     return redirect(request_placements(target_of(domain)), HTTPStatus.SEE_OTHER)
 
 
+@blueprint.post("/domains/<domain>/cancel")  # its address in version 0.1
 @blueprint.post("/domains/<domain>/stop")
+@blueprint.post("/advertisers/<advertiser:domain>/stop")
 def stop(domain: str) -> Answer:
     """Withdraw the person's request. Without any request left, the fetch ends.
 
@@ -150,7 +158,7 @@ def ask_verdict(domain: str, advertiser_id: str) -> Answer:
     if not found:
         raise NotFound(f"{advertiser_id} does not advertise {name}")
     page = render_template(
-        "verdict.html",
+        "domain_page/verdict.html",
         domain=name,
         advertiser_id=advertiser_id,
         payer=found[0],
@@ -177,6 +185,7 @@ def judge(domain: str) -> Answer:
 
 
 @blueprint.post("/domains/<domain>/watch")
+@blueprint.post("/advertisers/<advertiser:domain>/watch")
 def watch(domain: str) -> Answer:
     """Add the domain to the person's list."""
     name = target_of(domain)
@@ -186,6 +195,7 @@ def watch(domain: str) -> Answer:
 
 
 @blueprint.post("/domains/<domain>/unwatch")
+@blueprint.post("/advertisers/<advertiser:domain>/unwatch")
 def unwatch(domain: str) -> Answer:
     """Remove the domain from the person's list, and return to the page with the button."""
     name = target_of(domain)

@@ -1,6 +1,7 @@
 """Advertisers have the pages and forms of domains, below an address of their own.
 
 `url_for("domains.…", domain=ID)` returns that address, so no link needs to tell the two apart.
+For that, the advertiser's route is a view's lowest decorator: it is tried first for a link.
 """
 
 from flask import Flask, request
@@ -11,19 +12,6 @@ from ppcfetch.targets import parse_advertiser
 from web.http.visitor import API
 
 ADVERTISERS = "/advertisers/"
-
-_SHARED = (
-    ("GET", "/progress", "domains.progress"),
-    ("GET", "/ads", "domains.list_ads"),
-    ("GET", "/ads.<any(csv, jsonl):file_format>", "domains.download"),
-    ("GET", "/fetches/<int:fetch_id>", "pages.fetch"),
-    ("GET", "/new.<any(atom, json):kind>", "pages.domain_feed"),
-    ("POST", "/refresh", "domains.refresh"),
-    ("POST", "/previews", "domains.read_previews"),
-    ("POST", "/stop", "domains.stop"),
-    ("POST", "/watch", "domains.watch"),
-    ("POST", "/unwatch", "domains.unwatch"),
-)
 
 
 class _AdvertiserConverter(BaseConverter):
@@ -36,12 +24,8 @@ class _AdvertiserConverter(BaseConverter):
 
 
 def install(app: Flask) -> None:
-    """Add the addresses. Call it before the blueprints: the first rule that fits builds a link."""
+    """Add the converter `advertiser`. Call it before the blueprints, whose routes name it."""
     app.url_map.converters["advertiser"] = _AdvertiserConverter
-    page = f"{ADVERTISERS}<advertiser:domain>"
-    app.add_url_rule(page, "domains.show", build_only=True)  # `pages.advertiser` serves it
-    for method, path, endpoint in _SHARED:
-        app.add_url_rule(page + path, endpoint, methods=[method])
 
 
 def is_about_advertiser() -> bool:

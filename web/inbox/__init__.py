@@ -1,1 +1,1 @@
-"""The inbox, which is the start page of whoever is signed in, and its count in the menu."""
+"""What is new for a person: the inbox, the watchlist, messages and feeds."""

@@ -21,8 +21,8 @@ from ppcfetch.words import _, number
 from web.deciding import rows
 from web.http.visitor import require_user, services, site
 from web.inbox.menu import count_waiting
-from web.messages import problem_of
-from web.watch_list.summary import cards_of, choices, groups_of, outdated, sum_up, title_of
+from web.inbox.messages import problem_of
+from web.inbox.summary import cards_of, choices, groups_of, outdated, sum_up, title_of
 
 DECISIONS = 5
 """Rows before the news."""

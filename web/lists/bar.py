@@ -7,13 +7,11 @@ from zlib import crc32
 
 from ppcfetch.archive.pace import Pace
 from ppcfetch.catalogue.backlog import Backlog, describe
-from ppcfetch.following import table
 from ppcfetch.following.choice import Tab
 from ppcfetch.following.rows import ListRows
 from ppcfetch.following.table import Totals, totals_of
 from ppcfetch.words import _, ago, number, plural, roughly
 
-PACE_OF = table.PACE_OF
 MIN_ENDED = 5
 """Checks that must have ended for a pace."""
 FASTER, SLOWER = 0.8, 1.4

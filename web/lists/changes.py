@@ -13,6 +13,7 @@ from ppcfetch.words import _, plural
 from web.http.notes import Note, leave_note
 from web.http.requests import requests
 from web.http.visitor import require_user, services
+from web.lists import blueprint
 from web.lists.draft import sent_domains
 
 REFRESHES = {"": None, "daily": timedelta(days=1), "weekly": timedelta(days=7)}
@@ -34,12 +35,14 @@ def request_outdated(domains: Iterable[DomainName], user_id: int) -> str:
     return requests().check_in_bulk(domains, user_id)
 
 
+@blueprint.post("/lists/<int:list_id>/check")
 def check(list_id: int) -> Answer:
     """Request the outdated domains of a list, or try those again whose last check failed."""
     requests().check_list(list_id, require_user().id, failed=request.form.get("what") == "failed")
     return _back(list_id)
 
 
+@blueprint.post("/lists/<int:list_id>/cancel")
 def cancel(list_id: int) -> Answer:
     """Cancel the checks that were requested for a list."""
     cancelled = services().lists.cancel(list_id, require_user().id)
@@ -47,6 +50,7 @@ def cancel(list_id: int) -> Answer:
     return _back(list_id, note)
 
 
+@blueprint.post("/lists/<int:list_id>/watch")
 def watch(list_id: int) -> Answer:
     """Watch every domain of a list, or no longer."""
     user = require_user()
@@ -57,6 +61,7 @@ def watch(list_id: int) -> Answer:
     return _back(list_id)
 
 
+@blueprint.post("/lists/<int:list_id>/change")
 def change(list_id: int) -> Answer:
     """Change the name, who sees the list, or how often it is refreshed: what the form contains."""
     user, form = require_user(), request.form
@@ -72,12 +77,14 @@ def change(list_id: int) -> Answer:
     return _back(list_id, SHARED if is_shared else None)
 
 
+@blueprint.post("/lists/<int:list_id>/remove")
 def remove(list_id: int) -> Answer:
     """Remove the domains that the form names."""
     removed = services().lists.remove(list_id, require_user().id, sent_domains().domains)
     return _back(list_id, plural(removed, "{} domain was removed.", "{} domains were removed."))
 
 
+@blueprint.post("/lists/<int:list_id>/delete")
 def delete(list_id: int) -> Answer:
     """Delete a list."""
     services().lists.delete(list_id, require_user().id)

@@ -13,6 +13,7 @@ from ppcfetch.words import plural
 from web.http.notes import Note, leave_note
 from web.http.requests import requests
 from web.http.visitor import require_user, services, site
+from web.lists import blueprint
 from web.lists.changes import wish
 from web.lists.draft import (
     MAX_BYTES,
@@ -26,11 +27,13 @@ from web.lists.draft import (
 )
 
 
+@blueprint.get("/lists/new")
 def new() -> str:
     """Show the form for pasting domains or uploading a file."""
     return _form(_addressed())
 
 
+@blueprint.post("/lists/preview")
 def preview() -> Answer:
     """Show what a text or a file contains. Nothing is stored."""
     kept = _addressed()
@@ -48,6 +51,7 @@ def preview() -> Answer:
     return _preview(draft, kept, name, parts=parts, contents=contents)
 
 
+@blueprint.post("/lists")
 def create() -> Answer:
     """Create a list, and request its outdated domains."""
     user, draft = require_user(), sent_domains()
@@ -63,6 +67,7 @@ def create() -> Answer:
     return response
 
 
+@blueprint.post("/lists/<int:list_id>/add")
 def add(list_id: int) -> Answer:
     """Add domains to a list, and request those that are outdated."""
     user, draft = require_user(), sent_domains()
@@ -89,7 +94,7 @@ def _addressed() -> KeptList | None:
 
 def _form(kept: KeptList | None, problem: str | None = None) -> str:
     return render_template(
-        "list_new.html",
+        "lists/new.html",
         kept=kept,
         problem=problem,
         name=request.form.get("name", ""),
@@ -113,7 +118,7 @@ def _preview(
     has_choice = bool(contents) and any(len(part.columns) > 1 for part in parts.values())
     states = services().imports.look(draft.domains, wish(require_user().id))
     page = render_template(
-        "list_preview.html",
+        "lists/preview.html",
         kept=kept,
         draft=draft,
         parts=parts,

@@ -15,9 +15,11 @@ from web.domain_page.selection import one_of
 from web.http.notes import Note, leave_note
 from web.http.visitor import require_user, services
 from web.inbox.menu import count_waiting
+from web.lists import blueprint
 from web.lists.table import choice_from
 
 
+@blueprint.get("/lists/<int:list_id>/review")
 def review(list_id: int) -> str:
     """Show a row for each, the worst first."""
     user, choice = require_user(), choice_from(list_id, request.args)
@@ -26,9 +28,10 @@ def review(list_id: int) -> str:
         read_list_review, user.id, list_id, choice.text, page=choice.page
     )
     count_waiting()
-    return render_template("list_review.html", kept=kept, text=choice.text, found=found)
+    return render_template("lists/review.html", kept=kept, text=choice.text, found=found)
 
 
+@blueprint.post("/lists/<int:list_id>/verdicts")
 def judge(list_id: int) -> Answer:
     """Store the person's verdict on the selected advertisers, each given as domain/ID.
 

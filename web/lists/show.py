@@ -16,6 +16,7 @@ from ppcfetch.following.table import PAGE, Table, Totals, read_table
 from web.domain_page.payers import VERDICTS
 from web.domain_page.views import FILLS
 from web.http.visitor import require_user, services, site
+from web.lists import blueprint
 from web.lists.bar import ListBar, bar_of
 from web.lists.download import file_of
 from web.lists.table import (
@@ -31,23 +32,26 @@ SLOW_FROM = 1_000
 """Domains from which on an open page asks less often."""
 
 
+@blueprint.get("/lists")
 def index() -> str:
     """Show a person's own lists, and those that others share."""
     user = require_user()
     kept = services().lists.visible_to(user.id)
     return render_template(
-        "lists.html",
+        "lists/index.html",
         own=[one for one in kept if one.user_id == user.id],
         shared=[one for one in kept if one.user_id != user.id],
     )
 
 
+@blueprint.get("/lists/<int:list_id>")
 def show(list_id: int) -> str:
     """Show a list."""
     kept = services().lists.get(list_id, require_user().id)
     return _render(kept)
 
 
+@blueprint.get("/lists/<int:list_id>/progress")
 def progress(list_id: int) -> Answer:
     """Return the bar of an open page, or nothing if it is still right.
 
@@ -60,9 +64,10 @@ def progress(list_id: int) -> Answer:
         return make_response(_render(kept), HTTPStatus.OK, FILLS)
     if request.args.get("version") == bar.version:
         return make_response("", HTTPStatus.NO_CONTENT)
-    return make_response(render_template("parts/list_bar.html", **_live(kept, bar, shown=shown)))
+    return make_response(render_template("lists/bar.html", **_live(kept, bar, shown=shown)))
 
 
+@blueprint.get("/lists/<int:list_id>/domains.<any(csv, jsonl):file_format>")
 def download(list_id: int, file_format: str) -> Answer:
     """Return the chosen rows of a list as a file."""
     kept = services().lists.get(list_id, require_user().id)
@@ -89,7 +94,7 @@ def _render(kept: KeptList) -> str:
     table, read = _table(choice), services().catalogue.read
     counts, bar = table.totals.tabs, _bar(kept.id, table.totals)
     return render_template(
-        "list.html",
+        "lists/show.html",
         choice=choice,
         rows=table.rows,
         count=table.count,

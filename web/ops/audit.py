@@ -4,10 +4,12 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.audit import Action
 from ppcfetch.operations.console.audit_log import read_audit_log
+from web.ops import blueprint
 from web.ops.requests import after_id, commands, field
 from web.ops.responses import PAGE_SIZE, page
 
 
+@blueprint.get("/audit")
 def show_audit() -> Response:
     """Show who did what, newest first."""
     action = field("action")

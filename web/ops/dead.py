@@ -12,6 +12,7 @@ from ppcfetch.operations.dead_jobs import Result, discard_dead, retry_dead
 from ppcfetch.operations.status import MAX_COUNTED
 from ppcfetch.queue.job import JobState
 from ppcfetch.words import _, number, plural
+from web.ops import blueprint
 from web.ops.requests import by_this_operator, commands, field, parse_id
 from web.ops.responses import PAGE_SIZE, done, page
 
@@ -19,6 +20,7 @@ MAX_AT_ONCE = 1000
 """Each job is a transaction, and a proxy does not wait for ever."""
 
 
+@blueprint.get("/dead")
 def list_dead() -> Response:
     """Show the largest groups."""
     groups = commands().catalogue.read(read_dead_groups)
@@ -31,6 +33,7 @@ def list_dead() -> Response:
     )
 
 
+@blueprint.get("/dead/<any(retry, discard):action>")
 def confirm_dead(action: str) -> Response:
     """Show how many jobs an action would change: one job, one group, or all."""
     if field("job"):
@@ -54,6 +57,7 @@ def confirm_dead(action: str) -> Response:
     )
 
 
+@blueprint.post("/dead/retry")
 def retry() -> Response:
     """Queue the confirmed jobs again."""
     services = commands()
@@ -69,6 +73,7 @@ def retry() -> Response:
     return _report(plural(changed, "{} job was queued.", "{} jobs were queued."), results)
 
 
+@blueprint.post("/dead/discard")
 def discard() -> Response:
     """Take the confirmed jobs off the list."""
     services, action = commands(), by_this_operator(Action.DISCARD)

@@ -11,12 +11,14 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.targets import parse_target
 from ppcfetch.words import _
+from web.ops import blueprint
 from web.ops.requests import after_id, commands, console, field, parse_id
 from web.ops.responses import PAGE_SIZE, page
 
 CHOICES = {"state": list(map(str, JobState)), "pool": list(map(str, Pool))}
 
 
+@blueprint.get("/jobs")
 def list_jobs() -> Response:
     """Show the newest jobs that the filters select."""
     filters = {name: field(name) for name in (*CHOICES, "domain", "error") if field(name)}
@@ -35,6 +37,7 @@ def list_jobs() -> Response:
     )
 
 
+@blueprint.get("/jobs/<job>")
 def show_job(job: str) -> Response:
     """Show where a job is, why, and what operators have done to it."""
     job_id = parse_id(job)

@@ -9,12 +9,14 @@ from ppcfetch.audit import Action
 from ppcfetch.errors import NotFound
 from ppcfetch.operations.hidden_names import hidden_advertisers, hide_name
 from ppcfetch.words import _
+from web.ops import blueprint
 from web.ops.requests import by_this_operator, commands, field
 from web.ops.responses import PAGE_SIZE, done, page, sentence
 
 _ADVERTISER = re.compile(r"\bAR[0-9]+\b")
 
 
+@blueprint.get("/names")
 def list_names(problem: str | None = None) -> Response:
     """Show the advertisers whose names are hidden, and the form that hides another."""
     hidden = commands().catalogue.read(hidden_advertisers, PAGE_SIZE + 1, after=field("after"))
@@ -28,6 +30,7 @@ def list_names(problem: str | None = None) -> Response:
     )
 
 
+@blueprint.post("/names")
 def change_name() -> Response:
     """Hide or show the name of the advertiser whose ID or link was sent."""
     found = _ADVERTISER.search(field("advertiser"))

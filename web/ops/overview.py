@@ -16,6 +16,7 @@ from ppcfetch.operations.status import MAX_COUNTED
 from ppcfetch.pool import Pool
 from ppcfetch.words import _, plural
 from web.http.visitor import site
+from web.ops import blueprint
 from web.ops.requests import commands, console
 from web.ops.responses import page, sentence
 
@@ -41,6 +42,7 @@ class Concern:
     resume: Pool | None = None
 
 
+@blueprint.get("")
 def show_overview() -> Response:
     """Show what `status` knows."""
     overview = console().overview()

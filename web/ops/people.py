@@ -19,10 +19,11 @@ from ppcfetch.accounts.users import EmailAddress, User
 from ppcfetch.audit import Action
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import _
+from web.accounts.password_links import queue_link
 from web.http.visitor import require_user, services, site
+from web.ops import blueprint
 from web.ops.requests import by_this_operator, commands, field, parse_id
 from web.ops.responses import PAGE_SIZE, done, page
-from web.password_links import queue_link
 
 CHANGES = {
     Action.MAKE_OPERATOR: _("{} is now an operator."),
@@ -34,6 +35,7 @@ NEED_PASSWORD = frozenset({Action.MAKE_OPERATOR, Action.SET_PASSWORD})
 """With these, a stolen session could become a lasting way in."""
 
 
+@blueprint.get("/people")
 def list_accounts(problem: str | None = None) -> Response:
     """Show the accounts by address, and the form that invites."""
     query = field("q")
@@ -51,6 +53,7 @@ def list_accounts(problem: str | None = None) -> Response:
     )
 
 
+@blueprint.post("/people")
 def invite() -> Response:
     """Create an ordinary account, whose owner chooses the password."""
     action = by_this_operator(Action.ADD_USER)
@@ -63,6 +66,7 @@ def invite() -> Response:
     return _hand_over_link(user, is_invitation=True)
 
 
+@blueprint.get("/people/<person>")
 def show_account(person: str, problem: str | None = None) -> Response:
     """Show an account and what can be done with it."""
     found = commands().catalogue.read(read_person, parse_id(person))
@@ -76,6 +80,7 @@ def show_account(person: str, problem: str | None = None) -> Response:
     )
 
 
+@blueprint.post("/people/<person>")
 def change_account(person: str) -> Response:
     """Change the role or state of an account, or let its owner set a new password."""
     found = commands().catalogue.read(read_person, parse_id(person))

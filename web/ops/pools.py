@@ -9,10 +9,12 @@ from ppcfetch.operations.consumers import remove_consumer
 from ppcfetch.operations.status import MAX_COUNTED, pool_states
 from ppcfetch.pool import Pool
 from ppcfetch.words import _
+from web.ops import blueprint
 from web.ops.requests import by_this_operator, commands, field
 from web.ops.responses import done, page, sentence
 
 
+@blueprint.get("/pools/<pool>/pause")
 def confirm_pause(pool: str) -> Response:
     """Show what a pause would hold up."""
     wanted, services = _pool(pool), commands()
@@ -22,6 +24,7 @@ def confirm_pause(pool: str) -> Response:
     return page("pause", state=state, most=MAX_COUNTED)
 
 
+@blueprint.post("/pools/<pool>/pause")
 def pause(pool: str) -> Response:
     """Pause a pool."""
     changed = commands().pauses.pause(_pool(pool), by_this_operator(Action.PAUSE))
@@ -29,6 +32,7 @@ def pause(pool: str) -> Response:
     return done("ops.show_overview", words.format(pool))
 
 
+@blueprint.post("/pools/<pool>/resume")
 def resume(pool: str) -> Response:
     """Resume a pool."""
     changed = commands().pauses.resume(_pool(pool), by_this_operator(Action.RESUME))
@@ -36,11 +40,13 @@ def resume(pool: str) -> Response:
     return done("ops.show_overview", words.format(pool))
 
 
+@blueprint.get("/workers")
 def list_workers() -> Response:
     """Show each worker with its leases."""
     return page("workers", found=read_workers(commands().reading, commands().inspector))
 
 
+@blueprint.post("/workers/remove")
 def remove_worker() -> Response:
     """Remove the name of a worker that is gone."""
     name, action = field("name"), by_this_operator(Action.REMOVE_CONSUMER)

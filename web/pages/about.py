@@ -10,8 +10,10 @@ from ppcfetch.content.model import install_command
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.operations.verification import last_verification
 from web.http.visitor import services, site
+from web.pages import blueprint
 
 
+@blueprint.get("/about/data")
 def about() -> str:
     """Explain where the data comes from and what is missing."""
     verified = transcriber = None
@@ -21,7 +23,7 @@ def about() -> str:
         transcriber = services().catalogue.read(read_transcriber)
         awaited = services().catalogue.read(read_awaited_models)
     return render_template(
-        "about.html",
+        "pages/about.html",
         window=site().stale_window,
         verified=verified,
         transcriber=transcriber,

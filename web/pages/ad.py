@@ -19,6 +19,7 @@ from ppcfetch.content.window import unread_among
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import UNKNOWN, _, country, day, moment, number, shown_day
 from web.http.visitor import may_browse, require_user, services
+from web.pages import blueprint
 from web.rendering.formatting import ad_text, archive_ad, plain
 from web.rendering.template_globals import archive_name
 
@@ -50,6 +51,7 @@ class Place:
     first_day: str = ""
 
 
+@blueprint.get("/ads/<advertiser_id>/<creative_id>")
 def ad(advertiser_id: str, creative_id: str) -> str:
     """Show an ad, what is known about it, and other ads of its advertiser."""
     page = services().catalogue.ad(advertiser_id, creative_id)
@@ -66,7 +68,7 @@ def ad(advertiser_id: str, creative_id: str) -> str:
     if not may_browse():
         page = replace(page, sightings=[] if stored.domain.advertiser_id else [stored])
     return render_template(
-        "ad.html",
+        "pages/ad.html",
         page=page,
         stored=stored,
         stage=stage,
@@ -89,6 +91,7 @@ def ad(advertiser_id: str, creative_id: str) -> str:
     )
 
 
+@blueprint.post("/ads/<advertiser_id>/<creative_id>/preview")
 def request_preview(advertiser_id: str, creative_id: str) -> Answer:
     """Have the words and the picture of the ad read before all others."""
     g.back = url_for("pages.ad", advertiser_id=advertiser_id, creative_id=creative_id)
@@ -102,6 +105,7 @@ def request_preview(advertiser_id: str, creative_id: str) -> Answer:
     return redirect(g.back, HTTPStatus.SEE_OTHER)
 
 
+@blueprint.post("/ads/<advertiser_id>/<creative_id>/details")
 def request_details(advertiser_id: str, creative_id: str) -> Answer:
     """Have the archive's own page of the ad read."""
     g.back = url_for(

@@ -10,16 +10,15 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.targets import parse_advertiser
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _
-from web.domain_page.paid_domains import ANY_NUMBER, CARDS, SHARED_WORDS, sentence_of, shared_words
 from web.domain_page.render import render_page
 from web.domain_page.selection import one_of, selection_from
 from web.http.notes import Note, leave_note
 from web.http.return_path import with_query
 from web.http.visitor import require_user, services
+from web.pages import blueprint
 
-__all__ = ["ANY_NUMBER", "CARDS", "SHARED_WORDS", "advertiser", "sentence_of", "shared_words"]
 
-
+@blueprint.get("/advertisers/<advertiser_id>")
 def advertiser(advertiser_id: str) -> str:
     """Show an advertiser. One that is not known has the same page, with status 404."""
     target = parse_advertiser(advertiser_id)
@@ -33,6 +32,7 @@ def advertiser(advertiser_id: str) -> str:
     return html.decode()
 
 
+@blueprint.post("/advertisers/<advertiser_id>/verdicts")
 def mark_advertiser(advertiser_id: str) -> Response:
     """Store whose account a known advertiser is for a domain, or forget what the person said."""
     known = services().catalogue.advertiser(parse_advertiser(advertiser_id).name).advertiser_id

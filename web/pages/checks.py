@@ -15,6 +15,7 @@ from ppcfetch.words import _, day, duration, plural, shown_day
 from web.domain_page.freshness import describe_total
 from web.http.targets import target_of
 from web.http.visitor import current_user, services
+from web.pages import blueprint
 
 MAX_FETCH_ID = 2**63 - 1
 CARDS = 12
@@ -48,6 +49,8 @@ class Group:
         return sorted(cards, key=lambda same: len(same.ads), reverse=True)[:CARDS]
 
 
+@blueprint.get("/domains/<domain>/fetches/<int:fetch_id>")
+@blueprint.get("/advertisers/<advertiser:domain>/fetches/<int:fetch_id>")
 def fetch(domain: str, fetch_id: int) -> str:
     """Show when and why a domain was checked, how that went, and what was new."""
     name = target_of(domain)
@@ -56,7 +59,7 @@ def fetch(domain: str, fetch_id: int) -> str:
     is_own = user is not None and found.is_requested_by(user.id)
     profile = services().catalogue.read(read_profiles, [name.name]).get(name.name)
     return render_template(
-        "fetch.html",
+        "pages/fetch.html",
         fetch=found,
         page=page,
         domain=name.name,

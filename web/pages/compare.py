@@ -20,6 +20,7 @@ from ppcfetch.words import _, number
 from web.domain_page.figures import Figure, figures_of
 from web.domain_page.reading import read_domain
 from web.domain_page.selection import Selection, selection_from
+from web.pages import blueprint
 
 MOST = 4
 """Domains that fit beside each other."""
@@ -55,13 +56,14 @@ class SharedPayer:
     """It as an advertiser of each domain."""
 
 
+@blueprint.get("/compare")
 def compare() -> str:
     """Show up to four domains beside each other."""
     domains, problems = _domains(request.args.get("domains", "")[:MAX_TYPED])
     columns = [_column(domain, domains) for domain in domains]
     pages = [column.page for column in columns]
     return render_template(
-        "compare.html",
+        "pages/compare.html",
         columns=columns,
         rows=list(enumerate(ROWS)),
         typed=", ".join(domain.unicode for domain in domains),

@@ -6,14 +6,16 @@ from ppcfetch.catalogue.backlog import describe, read_backlog
 from ppcfetch.operations.public_status import PublicStatus, read_status
 from ppcfetch.words import _
 from web.http.visitor import services, site
+from web.pages import blueprint
 
 
+@blueprint.get("/status")
 def status() -> str:
     """Say whether domains are being checked as usual."""
     found = services().catalogue.read(read_status)
     backlog = describe(services().catalogue.read(read_backlog))
     return render_template(
-        "status.html", status=found, backlog=backlog, sentence=sentence_of(found)
+        "pages/status.html", status=found, backlog=backlog, sentence=sentence_of(found)
     )
 
 
@@ -33,18 +35,21 @@ def sentence_of(status: PublicStatus) -> str:
     return status.pace.sentence or _("Checks are running as usual.")
 
 
+@blueprint.get("/privacy")
 def privacy() -> str:
     """Say what is stored about visitors and about people with an account."""
     return render_template(
-        "privacy.html", session_length=site().session_length, public=site().public
+        "pages/privacy.html", session_length=site().session_length, public=site().public
     )
 
 
+@blueprint.get("/removal")
 def removal() -> str:
     """Say how to have a name removed."""
-    return render_template("removal.html")
+    return render_template("pages/removal.html")
 
 
+@blueprint.get("/terms")
 def terms() -> str:
     """Say what people can expect of this site, and what it expects of them."""
-    return render_template("terms.html", most=site().fetches_at_once)
+    return render_template("pages/terms.html", most=site().fetches_at_once)

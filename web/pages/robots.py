@@ -8,6 +8,7 @@ from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.catalogue.several import latest_checks
 from web.http.visitor import services, site
+from web.pages import blueprint
 from web.rendering.template_globals import static
 
 ROBOTS = """\
@@ -36,6 +37,7 @@ DOMAINS = 10_000
 """The latest checks whose domains are in the sitemap."""
 
 
+@blueprint.get("/robots.txt")
 def robots() -> Response:
     """Ask robots to skip pages that are useless to them. Nothing depends on it."""
     text = (CLOSED if site().signed_in_only else ROBOTS).replace(": /", f": {site().prefix}/")
@@ -44,6 +46,7 @@ def robots() -> Response:
     return Response(text, mimetype="text/plain")
 
 
+@blueprint.get("/sitemap.xml")
 def sitemap() -> Response:
     """List for search engines which domains with ads were checked, and when."""
     lines = (
@@ -54,6 +57,7 @@ def sitemap() -> Response:
     return Response(SITEMAP.format("".join(lines)), mimetype="application/xml")
 
 
+@blueprint.get("/favicon.ico")
 def favicon() -> Answer:
     """Redirect browsers that guess the icon's address."""
     return redirect(static("favicon.svg"), HTTPStatus.FOUND)

@@ -12,7 +12,7 @@ from web.http.forms import form_token
 from web.http.notes import take_note
 from web.http.return_path import here
 from web.http.visitor import may_browse, site
-from web.pictures import picture_address
+from web.pages.pictures import picture_address
 from web.rendering.formatting import (
     ad_text,
     archive_ad,

@@ -19,7 +19,6 @@ MAX_MATCHES = 2_000
 """Ads with the words that are looked at. The index cannot return the newest first."""
 MAX_LOOKED_AT = 10_000
 """Ads with all words in any order that are looked at to find a phrase, or to leave out others."""
-MAX_NAMED = filters.MAX_NAMED
 
 # Texts are only read where the index leaves a doubt.
 _CANDIDATES = """

@@ -11,7 +11,7 @@ from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.content.summary import finish_walk
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.rows import ListedDomain, Standing, read_list_rows
-from ppcfetch.following.verdicts import Verdict
+from ppcfetch.verdicts import Verdict
 from ppcfetch.walk.postgres.page_write import PostgresPages
 from tests.contract.pages_rig import NOON, ad, lease_of, page, rows, write
 

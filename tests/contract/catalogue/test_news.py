@@ -9,11 +9,11 @@ import pytest
 from sqlalchemy import Engine, text
 
 from ppcfetch.archive.ad import Ad
-from ppcfetch.catalogue import news as earlier_name
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.days import PACIFIC
 from ppcfetch.domain_name import DomainName
 from ppcfetch.folding import wording_key
+from ppcfetch.following import retired
 from ppcfetch.following.news import DomainNews, Window, read_news
 from ppcfetch.following.news_words import headline, is_warning, lines
 from ppcfetch.queue.job import JobState
@@ -133,7 +133,7 @@ def test_every_new_ad_is_news_once_and_no_other(engine: Engine, catalogue: Catal
         [],
     ]
     assert numbers(since(catalogue, 40)) == [2, 3, 6, 7]
-    assert numbers(*catalogue.read(earlier_name.read_news, [SHOES], ago(40))) == [3, 6, 7]
+    assert numbers(*catalogue.read(retired.read_news, [SHOES], ago(40))) == [3, 6, 7]
     assert [since(catalogue, days).compared for days in visits[1:4]] == [ago(10), ago(10), ago(6)]
     assert {since(catalogue, days).failing_since for days in visits} == {ago(4)}
 

@@ -8,7 +8,8 @@ import pytest
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Words
-from ppcfetch.content.transcribe import corrected, transcribe_all, transcribe_next
+from ppcfetch.content.transcribe import transcribe_all, transcribe_next
+from ppcfetch.content.transcript import corrected
 from tests.contract.content.content_rig import Content, image, picture, text_ad
 from tests.contract.content.test_previews import asked
 

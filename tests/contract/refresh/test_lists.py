@@ -7,7 +7,8 @@ import pytest
 
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound, PpcFetchError
-from ppcfetch.following.lists import MAX_DOMAINS, PostgresLists, requester_of
+from ppcfetch.following.cancelling import requester_of
+from ppcfetch.following.lists import MAX_DOMAINS, PostgresLists
 from ppcfetch.queue.outcome import Done
 from ppcfetch.refresh.fetch import FetchReason
 from ppcfetch.refresh.postgres.bulk_request import BulkRequest

@@ -5,14 +5,14 @@ from importlib import import_module
 from importlib.metadata import version
 from pathlib import Path
 
-from tests.contract.releases import names
+from tests.contract.releases import names, python_names
 from tests.support.site import ADDRESS, open_test_site
 
 FOLDER = Path(__file__).parent
 
 
-def released(kind):
-    return {line for file in FOLDER.glob(f"*.{kind}") for line in file.read_text().splitlines()}
+def released():
+    return {line for file in FOLDER.glob("*.names") for line in file.read_text().splitlines()}
 
 
 def test_commands_settings_routes_keys_columns_and_metrics(database_url, redis_url, tmp_path):
@@ -28,16 +28,18 @@ def test_commands_settings_routes_keys_columns_and_metrics(database_url, redis_u
         looked_up = site.visitor().get("/domains?q=bluebird-outdoor.example")
 
     if os.environ.get("RELEASE"):
-        added = sorted(offered - released("names"))
+        added = sorted(offered - released())
         with (FOLDER / f"{version('ppcfetch')}.names").open("a") as file:
             file.writelines(f"{name}\n" for name in added)
-    assert sorted(released("names") - offered) == []
+    assert sorted(released() - offered) == []
     assert looked_up.location == ADDRESS
 
 
-def test_modules_with_their_functions_and_classes():
+def test_modules_with_their_functions_classes_and_constants():
+    if os.environ.get("RELEASE"):
+        python_names.record(version("ppcfetch"))
     missing = []
-    for name, *members in map(str.split, released("imports")):
+    for name, members in python_names.released().items():
         module = import_module(name)
         missing += [f"{name}.{member}" for member in members if not hasattr(module, member)]
 

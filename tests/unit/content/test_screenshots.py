@@ -8,8 +8,9 @@ import pytest
 from PIL import Image, ImageDraw, ImageFont
 
 from ppcfetch.archive.content import Words
+from ppcfetch.content.layout import Line, Word, fields_of
 from ppcfetch.content.model import RAPID, TESSERACT, installed_engines
-from ppcfetch.content.screenshots import Line, PictureReader, Word, fields_of
+from ppcfetch.content.screenshots import PictureReader
 from tests.support.programs import require
 
 BLUE, GREY, BLACK = "#1558d6", "#4d5156", "#202124"

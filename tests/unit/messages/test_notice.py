@@ -10,9 +10,9 @@ from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.news import DomainNews
-from ppcfetch.following.verdicts import Verdict
 from ppcfetch.messages.notice import Notice, compose, is_worth_telling
 from ppcfetch.messages.writing import Places, write_json, write_text
+from ppcfetch.verdicts import Verdict
 
 NOW = datetime(2026, 12, 14, 7, tzinfo=UTC)
 THEN = NOW - timedelta(days=7)

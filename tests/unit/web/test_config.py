@@ -10,9 +10,9 @@ from ppcfetch.embedded import running
 from ppcfetch.embedded.running import Addresses
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
+from ppcfetch.wiring.site_server import gunicorn_arguments
 from web.config import config_of
 from web.http.permissions import is_trusted
-from web.wsgi import gunicorn_arguments
 
 
 def settings_of(folder: Path, **given: object) -> Settings:

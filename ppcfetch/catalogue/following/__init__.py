@@ -1,1 +1,0 @@
-"""What people follow: their watchlist, and feeds."""

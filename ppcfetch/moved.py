@@ -1,0 +1,149 @@
+"""Names that a release offered in another place. They keep working, and only for other programs.
+
+A row gives either the new name of a module, which is then the very same module under both, or the
+names that have left a module. For each of those it gives the module that has it now, with `:name`
+if that has changed too, or the value of a constant that has no effect any more.
+"""
+
+import sys
+from collections.abc import Mapping, Sequence
+from importlib import import_module
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from types import ModuleType
+
+
+def _now_in(module: str, *names: str) -> dict[str, str | int]:
+    return dict.fromkeys(names, module)
+
+
+MOVED: Mapping[str, str | Mapping[str, str | int]] = {
+    "ppcfetch.accounts.visits": "ppcfetch.following.visits",
+    "ppcfetch.catalogue.following.feed": "ppcfetch.following.feed",
+    "ppcfetch.catalogue.following.watch_list": "ppcfetch.following.watch_list",
+    "ppcfetch.catalogue.lists.rows": "ppcfetch.following.rows",
+    "ppcfetch.catalogue.lists.summary": "ppcfetch.following.summary",
+    "ppcfetch.catalogue.news": {
+        **_now_in("ppcfetch.following.news", "GONE", "SAMPLE", "DomainNews", "Window", "Wording"),
+        "read_news": "ppcfetch.following.retired",
+    },
+    "ppcfetch.catalogue.news_words": "ppcfetch.following.news_words",
+    "ppcfetch.catalogue.payers": {"MIN_NAME": 4, "LONG_NAME": 9},
+    "ppcfetch.catalogue.search.ads": {"MAX_NAMED": "ppcfetch.catalogue.search.filters"},
+    "ppcfetch.cli.processes": _now_in("ppcfetch.cli.worker", "MAX_SILENCE_SECONDS", "worker"),
+    "ppcfetch.cli.terminal": {"new_file": "ppcfetch.cli.files"},
+    "ppcfetch.content.countries": {"PAGE": "ppcfetch.content.placements"},
+    "ppcfetch.content.screenshots": {"DEADLINE_MS": "ppcfetch.content.ocr.choice"},
+    "ppcfetch.content.transcribe": _now_in(
+        "ppcfetch.content.transcript", "MAX_MISREAD", "corrected"
+    ),
+    "ppcfetch.following.lists": _now_in("ppcfetch.following.cancelling", "BATCH", "requester_of"),
+    "ppcfetch.following.news_sql": _now_in(
+        "ppcfetch.following.retired", "NOT_ALL_READ", "OLD_WORDINGS"
+    ),
+    "ppcfetch.following.verdicts": "ppcfetch.verdicts.store",
+    "ppcfetch.following.watch_list": {"MOST": 1_000},
+    "ppcfetch.refresh.postgres.lists": "ppcfetch.following.lists",
+    "ppcfetch.refresh.postgres.watches": "ppcfetch.following.watches",
+    "ppcfetch.refresh.schedule": "ppcfetch.following.schedule",
+    "ppcfetch.wiring.worker": _now_in(
+        "ppcfetch.wiring.pacing", "PREVIEWS_AT_ONCE", "SCRIPTS_A_PICTURE"
+    ),
+    "web.account": "web.accounts.views",
+    "web.accounts.password_links": _now_in("ppcfetch.accounts.account_mail", "SUBJECT", "TEXT"),
+    "web.api.following": {"WEEK": "ppcfetch.catalogue.figures:RECENT"},
+    "web.brands": {
+        **_now_in("web.brands.alerts", "blueprint", "index", "show"),
+        **_now_in("web.brands.alerts", "edit", "save", "review", "delete"),
+        "REVIEWS": "web.deciding.rows",
+    },
+    "web.buffering_worker": "web.http.buffering_worker",
+    "web.cases": "web.brands.cases",
+    "web.evidence": "web.brands.evidence",
+    "web.inbox.watch_list": {
+        **_now_in("web.inbox.page", "AT_ONCE", "CARDS", "MORE_CARDS"),
+        "WEEK": "ppcfetch.catalogue.figures:RECENT",
+        "LISTS": 5,
+        "MAX_LISTED": 500,
+    },
+    "web.lists.bar": {"PACE_OF": "ppcfetch.following.table"},
+    "web.messages": "web.inbox.messages",
+    "web.own_account": "web.accounts.own_account",
+    "web.pages.advertiser": {
+        **_now_in("web.domain_page.paid_domains", "ANY_NUMBER", "CARDS", "SHARED_WORDS"),
+        **_now_in("web.domain_page.paid_domains", "sentence_of", "shared_words"),
+    },
+    "web.pages.feeds": "web.inbox.feeds",
+    "web.pages.name_search": "web.search.name_search",
+    "web.pages.search": "web.search.views",
+    "web.password_links": "web.accounts.password_links",
+    "web.pictures": "web.pages.pictures",
+    "web.reports": _now_in(
+        "web.reports.views", "blueprint", "compose", "preview", "share", "revoke", "show"
+    ),
+    "web.watch_list.summary": "web.inbox.summary",
+    "web.watch_list.views": "web.inbox.watch_list",
+    "web.wsgi": _now_in("ppcfetch.wiring.site_server", "CONFIGURATION", "gunicorn_arguments"),
+}
+
+_KNOWN = {name.rsplit(".", up)[0] for name in MOVED for up in range(name.count(".") + 1)}
+"""The modules in the table, and the packages that lead to them."""
+
+
+def install() -> None:
+    """Make the old names work, also in modules that are being imported already."""
+    sys.meta_path.insert(0, _Finder())
+    for name in _KNOWN & sys.modules.keys():
+        _add_old_names(sys.modules[name])
+
+
+class _Finder:
+    """Takes over the import of the known modules, and of no other."""
+
+    def find_spec(
+        self, name: str, path: Sequence[str] | None, _target: ModuleType | None = None
+    ) -> ModuleSpec | None:
+        if name not in _KNOWN:
+            return None
+        spec = PathFinder.find_spec(name, path)
+        if spec and spec.origin:
+            spec.loader = _Present(name, spec.origin)
+            return spec
+        # As a package, so that old modules can be looked for below it.
+        return ModuleSpec(name, _Gone(name, ""), is_package=True)
+
+
+class _Present(SourceFileLoader):
+    """Loads a module that still has a file."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        _add_old_names(module)
+        super().exec_module(module)
+
+
+class _Gone(SourceFileLoader):
+    """Loads a module that has no file any more."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        if isinstance(successor := MOVED.get(self.name), str):
+            sys.modules[self.name] = import_module(successor)
+        else:
+            _add_old_names(module)
+
+
+def _add_old_names(module: ModuleType) -> None:
+    row = MOVED.get(module.__name__)
+    left = row if isinstance(row, Mapping) else {}
+
+    def find(name: str) -> object:
+        if isinstance(place := left.get(name), str):
+            home, _, renamed = place.partition(":")
+            return getattr(import_module(home), renamed or name)
+        if place is not None:
+            return place
+        if f"{module.__name__}.{name}" in _KNOWN:
+            return import_module(f"{module.__name__}.{name}")
+        if name == "__all__" and left:  # for `import *`
+            return [one for one in (*vars(module), *left) if not one.startswith("_")]
+        raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
+
+    vars(module)["__getattr__"] = find

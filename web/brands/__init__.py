@@ -1,0 +1,1 @@
+"""Guarding a brand: alerts, the case against a suspect, and evidence."""

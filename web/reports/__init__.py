@@ -1,0 +1,1 @@
+"""Client reports of a list, and their secret links."""

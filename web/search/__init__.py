@@ -1,0 +1,1 @@
+"""Searching what is stored, and asking the archive by name."""

@@ -1,1 +1,0 @@
-"""The watchlist: what is new on the domains that a person watches."""
