@@ -49,9 +49,9 @@ def flipped(seed):
     return bytes(damaged)
 
 
-def assert_every_row_is_stored(connection, content, *, but):
+def assert_every_row_is_stored(connection, content, *, but, empty=()):
     for name, columns, rows in tables(content):
-        assert rows, name
+        assert rows or name in empty, name
         if name not in but:
             with connection.cursor().copy(f"COPY {name} ({', '.join(columns)}) TO STDOUT") as copy:
                 stored = [bytes(row).decode()[:-1] for row in copy]

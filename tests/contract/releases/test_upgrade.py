@@ -2,18 +2,21 @@
 
 That release wrote the backup from the emulator of 2026-12-25, after it had sent every message. It
 has a list, verdicts, a brand alert, a report link, two subscriptions, and a table of the operator.
+The backup of a later release is the same data, after that release's workers have worked on it.
 """
 
+import os
+from importlib.metadata import version
 from io import BytesIO
 from pathlib import Path
 
 import psycopg
 import pytest
 
-from ppcfetch.database.backup import restore
+from ppcfetch.database.backup import back_up, restore, verify
 from ppcfetch.wiring.local_stack import free_port
 from tests.browser.test_brand_alerts import settle
-from tests.contract.releases.test_data import assert_every_row_is_stored
+from tests.contract.releases.test_data import assert_every_row_is_stored, tables
 from tests.e2e.plant import Plant
 from tests.e2e.visitor import PASSWORD
 from tests.support.servers.embedded import libpq
@@ -21,7 +24,9 @@ from tests.support.servers.mail import mailbox
 from tests.support.site import ADDRESS, open_test_site, send
 from tests.support.waiting import wait_until
 
-BACKUP = Path(__file__).with_name("0.3.0.backup").read_bytes()
+FOLDER = Path(__file__).parent
+BACKUP = (FOLDER / "0.3.0.backup").read_bytes()
+SINCE = sorted(set(FOLDER.glob("*.backup")) - {FOLDER / "0.2.0.backup"})
 DERIVED = {"domain_summaries", "revisions"}
 """Tables that migrations mark to be computed again."""
 TO_THE_PRESENT = """
@@ -86,5 +91,26 @@ def test_workers_finish_what_was_waiting_and_send_no_old_news(restored, redis_ur
             untold = "next_at = now(), told_until = told_until - interval '1 day'"
             plant.query(f"UPDATE subscriptions SET {untold} RETURNING 1")  # noqa: S608 - our own
             wait_until(lambda: box.mails, describe="news that was not told is sent")
+
+            named = plant.one("SELECT max(advertiser_id) FROM advertisers WHERE name <> ''")
+            assert plant.run("hide", named)[0] == 0
         finally:
             plant.stop()
+
+    written = BytesIO()
+    assert back_up(restored, written).rows == verify(BytesIO(written.getvalue())).rows
+    ours = FOLDER / f"{version('ppcfetch')}.backup"
+    if os.environ.get("RELEASE") and not ours.exists():
+        ours.write_bytes(written.getvalue())
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize("file", SINCE, ids=lambda file: file.stem)
+def test_the_backup_of_each_release_is_restored_whole(file, empty_database_url):
+    content = file.read_bytes()
+    empty = {name for name, _, rows in tables(content) if not rows}
+
+    restore(empty_database_url, BytesIO(content))
+
+    with psycopg.connect(libpq(empty_database_url)) as connection:
+        assert_every_row_is_stored(connection, content, but={"my_notes", *DERIVED}, empty=empty)
