@@ -180,10 +180,10 @@ ppcfetch/queue/worker_ports.py
 * a full disk makes a job wait (unit/walk/test_run_job.py)
 -         except (DatabaseFull, DatabaseUnfit) as lack:
 +         except ZeroDivisionError as lack:
-ppcfetch/refresh/request.py
+ppcfetch/queue/after_commit.py
 * a request needs no Redis (unit/workers/test_turns.py)
--     except StreamUnavailable as silent:
-+     except ZeroDivisionError as silent:
+-     except Unavailable as error:
++     except ZeroDivisionError as error:
 ppcfetch/walk/run_job.py
 * a walk without an end is left (seeds)
 - if after.lap_pages >= progress.job.pages - progress.barren + MAX_BARREN_PAGES:

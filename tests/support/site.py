@@ -234,6 +234,7 @@ def open_test_site(database_url: str, redis_url: str, *, as_owner: bool = False)
         database_url=database_url if as_owner else as_login(database_url, "site"),
         redis_url=redis_url,
         secret_key=SITE.secret_key,
+        webhook_networks="127.0.0.1/32",
     )
     engine = create_engine(database_url)
     with open_site(settings, threads=8) as services:

@@ -83,6 +83,7 @@ def admit_committed(
     engine: Engine, window: int, again: Collection[int] = ()
 ) -> tuple[tuple[int, Pool], ...]:
     """Admit after the commit of a request; while the database is unavailable, return no jobs."""
+    jobs: Sequence[tuple[int, Pool]] = ()
     with or_at_the_next_sweep():
-        return tuple(admit(engine, window, again))
-    return ()
+        jobs = admit(engine, window, again)
+    return tuple(jobs)

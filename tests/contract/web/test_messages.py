@@ -5,6 +5,7 @@ from datetime import timedelta
 
 import pytest
 
+from ppcfetch.messages.webhook import Webhook
 from tests.support.routes import store_list
 from tests.support.site import ADA, BOB, DOMAIN, Site, a_fetch, send
 
@@ -43,7 +44,7 @@ def test_the_login_and_the_keys_in_a_webhook_are_masked(site: Site) -> None:
 
 
 @pytest.mark.parametrize(
-    "hook", ["http://chat.example/hook", "https://127.0.0.1/hook", "https://localhost:9/hook"]
+    "hook", ["http://127.0.0.2/hook", "https://127.0.0.2/hook", "https://[::1]:9/hook"]
 )
 def test_a_webhook_that_would_never_be_sent_to_is_refused_at_once(site: Site, hook: str) -> None:
     refused = send(site.signed_in(), PAGE, channel="webhook", webhook=hook, time="daily")
@@ -51,6 +52,12 @@ def test_a_webhook_that_would_never_be_sent_to_is_refused_at_once(site: Site, ho
     assert refused.status_code == 422
     assert "only to public https:// addresses" in refused.text
     assert site.run("SELECT FROM subscriptions") == []
+
+
+def test_by_default_a_webhook_needs_https_and_a_public_name() -> None:
+    hooks = ["http://chat.example/hook", "https://localhost/hook", HOOK]
+
+    assert [Webhook(hook, "").is_out_of_reach for hook in hooks] == [True, True, False]
 
 
 def test_a_webhook_shows_its_secret_once_and_its_address_to_nobody_else(site: Site) -> None:
