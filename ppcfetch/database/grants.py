@@ -85,7 +85,7 @@ RIGHTS = {
     "list_watches": Rights(READ, WRITE, READ),
     "lists": Rights(READ, WRITE, READ),
     "reports": Rights(NONE, WRITE, NONE),
-    "subscriptions": Rights(NONE, WRITE, CHANGE),
+    "subscriptions": Rights("SELECT (user_id, list_id)", WRITE, CHANGE),
     "verdicts": Rights(READ, WRITE, READ),
     "visits": Rights(READ, WRITE, READ),
     "watched_domains": Rights(READ, READ, READ),

@@ -56,14 +56,17 @@ def followed_by(person: str, list_id: str = "NULL") -> str:
 def in_inbox_of(person: str) -> str:
     """Return a query of the domains that a person's inbox is about, each once.
 
-    In an own list that is neither watched nor refreshed, `is_followed` is false: such a domain has
-    advertisers to review, but no news.
+    In an own list that is not watched, subscribed to or refreshed, `is_followed` is false: such a
+    domain has advertisers to review, but no news.
     """
     return f"""
     SELECT domain, bool_or(is_followed) AS is_followed FROM (
         SELECT domain, true AS is_followed FROM ({WATCHED}) watched WHERE user_id = {person}
         UNION ALL
         SELECT domain, true FROM brand_alerts WHERE user_id = {person}
+        UNION ALL
+        SELECT domain, true FROM ({listed_for(person)}) listed JOIN subscriptions USING (list_id)
+        WHERE user_id = {person}
         UNION ALL
         SELECT domain, refresh_every IS NOT NULL
         FROM lists JOIN list_domains ON list_id = lists.id WHERE user_id = {person}
