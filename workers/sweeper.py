@@ -23,6 +23,7 @@ class Sweeper:
         self._schedule = ports.schedule
         self._queue_messages = ports.queue_messages
         self._update_alerts = ports.update_alerts
+        self._judge_wordings = ports.judge_wordings
         self._watch = ports.watch
         self._note_database = ports.note_database
         self._every = every
@@ -50,6 +51,7 @@ class Sweeper:
             schedule=self._schedule,
             queue_messages=self._queue_messages,
             update_alerts=self._update_alerts,
+            judge_wordings=self._judge_wordings,
         )
         if report is None:
             return

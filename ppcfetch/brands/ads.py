@@ -1,8 +1,9 @@
 """Compare ads with the words of alerts.
 
-A trigger queues an ad whenever its words change, so the order of commits does not matter and stored
-ads cost nothing. Only an alert with new words goes through all of them, once. If only our reading
-of an ad has changed, it is queued as quiet: findings are corrected, and nothing is announced.
+A trigger queues an ad whenever its words change or it is resumed, so the order of commits does not
+matter and stored ads cost nothing. Only an alert with new words goes through all of them, once. If
+only our reading of an ad has changed, it is queued as quiet: findings are corrected, and nothing is
+announced.
 """
 
 import json
@@ -74,12 +75,17 @@ ON CONFLICT (alert_id, target) DO UPDATE SET said_at = excluded.said_at
 """)
 
 # An old ad is no news just because it is read late, as in the first check of a suspect. It has to
-# be new for the alert, and in a recent check that found it by the rule of `following.news`.
+# be new for the alert, and in a recent check that found it by the rule of `following.news`. An
+# ad that is resumed after a pause is new again.
 _ADD_ADS = text(f"""
-INSERT INTO brand_ads
+INSERT INTO brand_ads AS held
     (alert_id, advertiser_id, creative_id, word, quote, from_picture, found_at, is_new)
 SELECT :alert, advertiser, creative, word, quote, from_picture, :now, (is_fresh AND (
-    reworded_at > greatest(:since, :now - interval '{RECENT.days} days') OR (
+    reworded_at > greatest(:since, :now - interval '{RECENT.days} days') OR EXISTS (
+        SELECT FROM resumed_ads
+        WHERE advertiser_id = hit.advertiser AND creative_id = hit.creative
+            AND found_at > greatest(:since, :now - interval '{ACTIVE.days} days')
+    ) OR (
         SELECT found.at > :now - interval '{ACTIVE.days} days'
             AND coalesce(first_shown, last_shown, :now) + interval '{RECENT.days} days'
                 > greatest(:since, coalesce(compared.at, found.at))
@@ -98,7 +104,14 @@ FROM jsonb_to_recordset(CAST(:hits AS jsonb)) AS hit (
     target text, advertiser text, creative text, word text, quote text, from_picture boolean,
     is_fresh boolean, reworded_at timestamptz
 )
-ON CONFLICT DO NOTHING RETURNING is_new
+ON CONFLICT (alert_id, advertiser_id, creative_id) DO UPDATE SET word = excluded.word,
+    quote = excluded.quote, from_picture = excluded.from_picture, found_at = :now, is_new = true
+WHERE excluded.is_new AND EXISTS (
+    SELECT FROM resumed_ads
+    WHERE advertiser_id = held.advertiser_id AND creative_id = held.creative_id
+        AND found_at > held.found_at
+)
+RETURNING is_new
 """)
 _HAS_NEWS = text("UPDATE brand_alerts SET news_at = :now WHERE id = :alert")
 
@@ -243,6 +256,7 @@ def _record(
         connection.execute(_ADD_ADVERTISERS, values | {"advertisers": added, "is_quiet": is_quiet})
         plan_checks(connection, alert.id)
         known.update(added)
-    kept = json.dumps([hit for hit in hits if hit["advertiser"] in known])
+    once = {(hit["advertiser"], hit["creative"]): hit for hit in reversed(hits)}
+    kept = json.dumps([hit for hit in once.values() if hit["advertiser"] in known])
     if any(connection.scalars(_ADD_ADS, values | {"hits": kept}).all()) or (added and not is_quiet):
         connection.execute(_HAS_NEWS, values)

@@ -21,7 +21,6 @@ from ppcfetch.catalogue.backlog import TRANSCRIBER
 from ppcfetch.content.transcript import (
     IS_OUTDATED,
     TRIED,
-    VERSION,
     Transcript,
     lock_picture,
     read_before,
@@ -89,8 +88,7 @@ WHERE picture = :hash AND {IS_OUTDATED} AND transcribe_at IS NOT NULL
 _REPORT = text("""
 INSERT INTO facts (name, value)
 VALUES (:name, json_build_object(
-    'engine', CAST(:engine AS text), 'seconds', CAST(:seconds AS float), 'at', clock_timestamp(),
-    'rereads', CAST(:rereads AS integer)
+    'engine', CAST(:engine AS text), 'seconds', CAST(:seconds AS float), 'at', clock_timestamp()
 ))
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
@@ -133,8 +131,7 @@ def transcribe_all(
         began, usable = time.monotonic(), models()
         try:
             if began >= report_at:
-                said = {"seconds": fmean(took), "rereads": VERSION if usable else None}
-                _note(engine, _REPORT, {"engine": name, **said})
+                _note(engine, _REPORT, {"engine": name, "seconds": fmean(took)})
                 report_at = began + REPORT_SECONDS
             if transcribe_next(engine, read, usable):
                 took.append(time.monotonic() - began)
@@ -156,7 +153,7 @@ def announced(engine: Engine, name: str) -> Iterator[None]:
     def report() -> None:
         while not done.is_set():
             with suppress(DatabaseUnavailable):
-                _note(engine, _REPORT, {"engine": name, "seconds": 1, "rereads": None})
+                _note(engine, _REPORT, {"engine": name, "seconds": 1})
             done.wait(REPORT_SECONDS)
 
     reporter = Thread(target=report, daemon=True)

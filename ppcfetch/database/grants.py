@@ -46,10 +46,12 @@ RIGHTS = {
     "domains": Rights(READ, WRITE, WRITE),
     "earlier_pictures": Rights(READ, PRUNE, WRITE),
     "hidden_names": Rights(NONE, WRITE, WRITE),
+    "new_wordings": Rights(READ, READ, ADD),
     "picture_addresses": Rights(READ, READ, WRITE),
     "pictures": Rights(READ, READ, WRITE),
     "preview_backlog": Rights(READ, WRITE, WRITE),
     "preview_claims": Rights(READ, READ, WRITE),
+    "resumed_ads": Rights(READ, READ, ADD),
     "revisions": Rights(READ, WRITE, WRITE),
     "suggestions": Rights(READ, WRITE, WRITE),
     # Work
@@ -63,6 +65,7 @@ RIGHTS = {
     "request_count": Rights(READ, READ, WRITE),
     "suggestion_requests": Rights(READ, ADD, WRITE),
     "turns": Rights(READ, WRITE, WRITE),
+    "wording_queue": Rights(READ, ADD, WRITE),
     "workers": Rights(READ, READ, WRITE),
     # Operations
     "alarms": Rights(READ, WRITE, WRITE),

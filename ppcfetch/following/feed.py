@@ -1,8 +1,11 @@
-"""What is new on domains as entries of a feed: one for each check that found something new."""
+"""What is new on domains as entries of a feed: one for each check that found something new.
+
+Wordings become known later, and readers show an entry only once. So they have entries of their own.
+"""
 
 from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
@@ -21,6 +24,10 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND state = 'done' AND NOT shrunk
     AND finished_at > :since
 ORDER BY id
 """)
+_WORDED = text("""
+SELECT DISTINCT domain FROM new_wordings
+WHERE domain = ANY(CAST(:domains AS text[])) AND known_at > :since
+""")
 _ADDRESSES_UNTIL = text("""
 SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'feed addresses until'
 """)
@@ -32,6 +39,7 @@ class Entry:
 
     fetch_id: int
     checked_at: datetime
+    """When it became known: at the end of the check, or when its ads had been read."""
     news: DomainNews
     """Only what is new since the check before."""
 
@@ -54,7 +62,8 @@ def read_feed(
     values = {"domains": [domain.name for domain in domains], "since": since}
     for row in connection.execute(_CHECKS, values):
         checks[row.domain].append(_Check(row.id, row.finished_at, row.new))
-    checked = [domain for domain in domains if domain.name in checks]
+    changed = {*checks, *connection.scalars(_WORDED, values)}
+    checked = [domain for domain in domains if domain.name in changed]
     entries = [
         entry
         for news in read_news(connection, checked, since, viewer=viewer)
@@ -77,15 +86,14 @@ def read_addresses_until(connection: Connection) -> datetime | None:
 
 
 def _entries(news: DomainNews, checks: Sequence[_Check]) -> Iterator[Entry]:
-    """Yield an entry for each complete check with news.
+    """Yield an entry for each complete check with news, and for wordings that were known later.
 
     What a check has found that failed belongs to the next complete one.
     """
     ids = [check.id for check in checks[:-1]]
-
-    def found_by(ads: Iterable[StoredAd]) -> int:
-        return min(bisect_left(ids, stored.first_fetch_id) for stored in ads)
-
+    worded = defaultdict(list)
+    for wording in news.wordings:
+        worded[wording.fetch_id, wording.known_at].append(wording)
     payers = {
         one.advertiser_id: bisect_left(ids, news.found_in[one.advertiser_id])
         for one in news.newcomers
@@ -95,7 +103,7 @@ def _entries(news: DomainNews, checks: Sequence[_Check]) -> Iterator[Entry]:
         place: [] for place in (*payers.values(), lost) if place is not None
     }
     for stored in news.ads:
-        groups.setdefault(found_by([stored]), []).append(stored)
+        groups.setdefault(bisect_left(ids, stored.first_fetch_id), []).append(stored)
     for place, ads in groups.items():
         check = checks[place]
         unseen, busy = news.new - len(news.ads), {one.ad.advertiser_id for one in ads}
@@ -107,7 +115,7 @@ def _entries(news: DomainNews, checks: Sequence[_Check]) -> Iterator[Entry]:
                 checked_at=check.finished_at,
                 new=min(len(ads) + unseen, max(len(ads), check.new)),
                 newcomers=[one for one in news.newcomers if payers[one.advertiser_id] == place],
-                wordings=[one for one in news.wordings if found_by(one.same.ads) == place],
+                wordings=worded.pop((check.id, check.finished_at), ()),
                 strangers=[one for one in news.strangers if one.advertiser_id in busy],
                 lost=news.lost if place == lost else 0,
                 gone=(),
@@ -115,3 +123,7 @@ def _entries(news: DomainNews, checks: Sequence[_Check]) -> Iterator[Entry]:
                 ads=ads,
             ),
         )
+    rest = replace(news, new=0, newcomers=(), strangers=(), lost=0, gone=(), failing_since=None)
+    for (fetch_id, known_at), said in worded.items():
+        ads = [stored for one in said for stored in one.same.ads]
+        yield Entry(fetch_id, known_at, replace(rest, wordings=said, ads=ads))

@@ -7,6 +7,8 @@ each ad once, and a check that failed, or is still running, adds none.
 
 An advertiser is news in the check in which it becomes active: new, back after a pause, or listed
 late. Saving a page notes that check, since only then is it known what the advertiser was before.
+
+A wording is news from the moment at which `wording_queue` has found it to be new.
 """
 
 from collections import defaultdict
@@ -20,14 +22,15 @@ from sqlalchemy import Connection, Row, TextClause, text
 from ppcfetch.archive.ad_codes import FORMATS
 from ppcfetch.catalogue.ads import stored_ad
 from ppcfetch.catalogue.figures import AsOf, new_from
-from ppcfetch.catalogue.payers import DAY, Payer, read_payers
+from ppcfetch.catalogue.payers import Payer, read_payers
 from ppcfetch.catalogue.titles import read_names, read_twins
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.days import archive_day, start_of
+from ppcfetch.catalogue.wordings import SameAds, wordings
+from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following import news_sql
-from ppcfetch.following.new_wordings import NewAds, NewWordings, read_new_wordings
-from ppcfetch.following.new_wordings import Wording as Wording  # noqa: PLC0414 - also from here
+from ppcfetch.following.replaced import Wording as Wording  # noqa: PLC0414 - also from here
+from ppcfetch.following.replaced import read_replaced
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts
 from ppcfetch.words import plain
@@ -111,7 +114,8 @@ class DomainNews:
     @property
     def is_news(self) -> bool:
         """Whether there is anything to say. Ads go quiet all the time."""
-        return bool(self.new or self.newcomers or self.lost or self.gone or self.failing_since)
+        told = (self.new, self.newcomers, self.wordings, self.lost, self.gone, self.failing_since)
+        return any(told)
 
 
 def read_news(
@@ -136,9 +140,10 @@ def read_news(
             news_sql.CHECKS, {"domains": names, "since": since, "with_first": with_first}
         ).all()
         checked = [row for row in checks if row.latest is not None]
-        found += map(_Reader(connection, checked, window, viewer).news, checks)
+        found += map(_Reader(connection, checked, window, viewer, since=since).news, checks)
     named = read_names(connection, domains)
     ids = {stored.ad.advertiser_id for news in found for stored in news.ads}
+    ids.update(*(one.same.advertisers for news in found for one in news.wordings))
     twins = read_twins(connection, ids.union(named))
     if named or twins:
         found = [replace(news, name=named.get(news.domain.name), twins=twins) for news in found]
@@ -167,7 +172,13 @@ class _Reader:
     """Reads the news of many domains with a few statements."""
 
     def __init__(
-        self, connection: Connection, checks: Sequence[Row[Any]], window: Window, viewer: int | None
+        self,
+        connection: Connection,
+        checks: Sequence[Row[Any]],
+        window: Window,
+        viewer: int | None,
+        *,
+        since: datetime,
     ) -> None:
         self._viewer = viewer
         self._connection = connection
@@ -187,30 +198,32 @@ class _Reader:
             )
         )
         self._read_ads([row for row in again if self._figures[row.domain].started])
+        self._read_wordings(checks, since)
 
     def _read_ads(self, checks: Sequence[Row[Any]]) -> None:
         """Read the ads of those domains where the checks since then may have found new ones."""
-        # A first check has no earlier wordings to compare with, so a few of its ads are enough.
         first = [row for row in checks if row.is_only]
         later = [row for row in checks if not row.is_only]
         new = self._read(news_sql.NEW_ADS, later, count=self._window.new)
         self._new = _by_domain([*new, *self._read(news_sql.NEW_ADS, first, count=FIRST_ADS)])
         self._ads = {name: list(map(stored_ad, rows)) for name, rows in self._new.items()}
-        asked = [
-            NewAds(
-                row.domain,
-                self._ads.get(row.domain, ()),
-                row.base,
-                new_from(row.compared),
-                start_of(AsOf(archive_day(row.checked_at)).quiet + DAY),
-                self._figures[row.domain].active,
-            )
-            for row in later
-        ]
-        self._wordings = read_new_wordings(self._connection, asked)
         keys = {(row.domain, row.advertiser_id) for row in new if row.domain != row.advertiser_id}
         accounts = read_accounts(self._connection, list(keys), self._viewer) if keys else {}
         self._others = {key for key, one in accounts.items() if one.verdict is Verdict.OTHER}
+
+    def _read_wordings(self, checks: Sequence[Row[Any]], since: datetime) -> None:
+        """Read the wordings that have become news, whenever their checks were."""
+        rows = self._read(news_sql.WORDINGS, checks, since=since, count=self._window.recent)
+        told = {name: _told(own, self._ads.get(name, ())) for name, own in _by_domain(rows).items()}
+        new = {name: [same for same, _ in own] for name, own in told.items()}
+        self._wordings = {
+            name: [
+                Wording(same, before, row.fetch_id, row.known_at)
+                for (same, row), before in zip(told[name], replaced, strict=True)
+            ]
+            for name, replaced in read_replaced(self._connection, new).items()
+        }
+        self._read_of = {row.domain: row.read_ads for row in rows if row.read_ads is not None}
 
     def _read(
         self, statement: TextClause, checks: Sequence[Row[Any]], **more: object
@@ -231,10 +244,7 @@ class _Reader:
         if check.latest is None:
             return DomainNews(domain, None, None, failing_since=check.failing_since)
         figures, new = self._figures[check.domain], self._new[check.domain]
-        came, worded = (
-            self._newcomers[check.domain],
-            self._wordings.get(check.domain, NewWordings()),
-        )
+        came = self._newcomers[check.domain]
         newcomers, strangers, gone = self._payers(check)
         return DomainNews(
             domain=domain,
@@ -244,7 +254,7 @@ class _Reader:
             new=self._count(new, check.new, figures.started),
             quiet=figures.quiet,
             newcomers=newcomers,
-            wordings=worded.wordings,
+            wordings=self._wordings.get(check.domain, ()),
             gone=gone,
             failing_since=check.failing_since,
             ads=self._ads.get(check.domain, ()),
@@ -254,7 +264,7 @@ class _Reader:
             strangers=strangers,
             lost=check.lost,
             lost_in=check.lost_in,
-            read_ads=worded.read_ads,
+            read_ads=self._read_of.get(check.domain),
         )
 
     def _count(self, new: Collection[Row[Any]], stored: int, started: int) -> int:
@@ -286,6 +296,19 @@ class _Reader:
             [one for one in payers if one.advertiser_id in others and one not in came],
             [one for one in payers if one.advertiser_id in gone],
         )
+
+
+def _told(rows: Sequence[Row[Any]], new: Sequence[StoredAd]) -> Sequence[tuple[SameAds, Row[Any]]]:
+    """Return each stored wording with its first row. New ads that say the same are counted too."""
+    stored = {(row.advertiser_id, row.creative_id): row for row in rows}
+    ads = {(one.ad.advertiser_id, one.ad.creative_id): one for one in new}
+    ads |= {key: stored_ad(row) for key, row in stored.items() if key not in ads}
+    found = []
+    for same in wordings(ads.values()):
+        keys = ((one.ad.advertiser_id, one.ad.creative_id) for one in same.ads)
+        if own := [stored[key] for key in keys if key in stored]:
+            found.append((same, min(own, key=lambda row: row.known_at)))
+    return sorted(found, key=lambda one: len(one[0].ads), reverse=True)
 
 
 def _by_domain(rows: Iterable[Row[Any]]) -> Mapping[str, Sequence[Row[Any]]]:

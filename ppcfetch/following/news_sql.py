@@ -84,6 +84,24 @@ LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
 ORDER BY kept.first_shown DESC, kept.advertiser_id, kept.creative_id
 """)
 
+WORDINGS = text(f"""
+SELECT fetch_id, known_at, read_ads, kept.*, advertisers.name, {CONTENT}
+FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+CROSS JOIN LATERAL (
+    SELECT * FROM new_wordings WHERE domain = asked.domain AND known_at > :since
+    ORDER BY known_at DESC LIMIT :count
+) told
+CROSS JOIN LATERAL (
+    SELECT * FROM ads
+    WHERE domain = asked.domain AND advertiser_id = told.advertiser_id
+        AND creative_id = told.creative_id
+    OFFSET 0
+) kept
+LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+{WITH_CONTENT}
+ORDER BY kept.first_shown DESC, kept.advertiser_id, kept.creative_id
+""")
+
 # Who was there at the first check is new only if all their ads were.
 NEWCOMERS = text(f"""
 SELECT asked.domain, came.*

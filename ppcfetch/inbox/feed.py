@@ -14,15 +14,18 @@ from ppcfetch.following.scope import followed_by
 _LATEST = text(f"""
 WITH watched AS MATERIALIZED (
     SELECT domain, checked_at FROM ({followed_by(":user")}) followed JOIN domains USING (domain)
-    WHERE checked_at > :since
 )
-SELECT domain,
-    max(CASE WHEN state = 'done' AND NOT shrunk THEN finished_at ELSE checked_at END) AS news_at
-FROM watched JOIN fetches USING (domain)
-WHERE state <> 'active' AND finished_at > :since AND (new > 0 OR lost > 0 OR id IN (
-    SELECT arrived_in FROM watched JOIN domain_advertisers USING (domain)
-    WHERE arrived_in IS NOT NULL
-))
+SELECT domain, max(at) AS news_at FROM (
+    SELECT domain, CASE WHEN state = 'done' AND NOT shrunk THEN finished_at ELSE checked_at END
+    FROM watched JOIN fetches USING (domain)
+    WHERE checked_at > :since AND state <> 'active' AND finished_at > :since
+        AND (new > 0 OR lost > 0 OR id IN (
+            SELECT arrived_in FROM watched JOIN domain_advertisers USING (domain)
+            WHERE arrived_in IS NOT NULL
+        ))
+    UNION ALL
+    SELECT domain, known_at FROM watched JOIN new_wordings USING (domain) WHERE known_at > :since
+) every (domain, at)
 GROUP BY domain ORDER BY news_at DESC, domain LIMIT {MOST + 1} OFFSET :skipped
 """)
 

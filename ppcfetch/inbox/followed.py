@@ -19,7 +19,7 @@ PAGE = 30
 FAILURES = 10
 """Domains that are named as not working."""
 
-# Signs of news, the weightiest first: an advertiser has come, ads have, an advertiser has gone.
+# Signs of news, the weightiest first: a newcomer, a wording, ads, an advertiser that has gone.
 _RANKED = text(f"""
 WITH followed AS MATERIALIZED (
     SELECT domain, checked_at, attempted_at, checked_at > :since AS is_checked
@@ -29,13 +29,15 @@ WITH followed AS MATERIALIZED (
     WHERE is_checked AND state <> 'active' AND finished_at > :since
 ), signs AS (
     SELECT domain, min(weight) AS weight, sum(ads) AS ads FROM (
-        SELECT domain, CASE WHEN arrived_in IN (SELECT id FROM checks) THEN 0 ELSE 2 END, 0
+        SELECT domain, CASE WHEN arrived_in IN (SELECT id FROM checks) THEN 0 ELSE 3 END, 0
         FROM followed JOIN domain_advertisers USING (domain)
         WHERE is_checked AND (
             arrived_in IN (SELECT id FROM checks)
             OR last_shown + interval '{ACTIVE.days} days' BETWEEN :since AND checked_at
         )
-        UNION ALL SELECT domain, 1, ads FROM checks WHERE ads > 0
+        UNION ALL
+        SELECT domain, 1, 0 FROM followed JOIN new_wordings USING (domain) WHERE known_at > :since
+        UNION ALL SELECT domain, 2, ads FROM checks WHERE ads > 0
     ) every (domain, weight, ads) GROUP BY domain
 ), failed AS MATERIALIZED (
     SELECT followed.domain, id, finished_at, error FROM followed CROSS JOIN LATERAL (

@@ -8,6 +8,7 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.database.engine import translated
 from ppcfetch.following.scope import followed_by
+from ppcfetch.following.wording_queue import IS_UPGRADING
 from ppcfetch.messages.rhythm import PAUSE, Rhythm, next_time
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
@@ -33,7 +34,10 @@ IS_UNTOLD = "greatest(wanted.since, subscriptions.chosen_at) >= subscriptions.to
 _PENDING = f"""
 FROM ({DOMAINS}) AS wanted JOIN domains ON domains.domain = wanted.domain
 WHERE domains.attempted_at > subscriptions.told_until
-    OR domains.checked_at IS NOT NULL AND {IS_UNTOLD}
+    OR domains.checked_at IS NOT NULL AND {IS_UNTOLD} OR EXISTS (
+        SELECT FROM new_wordings
+        WHERE new_wordings.domain = domains.domain AND known_at > subscriptions.told_until
+    )
 """
 
 
@@ -67,8 +71,8 @@ NOT EXISTS (
 """
 _LONG_AGO = "clock_timestamp() - CAST(:pause AS interval)"
 
-# At once is after a check, when the words of the new ads have been read as well. That may take
-# longer than people want to wait.
+# At once is after a check, and best when the new ads can be quoted. People do not wait long for
+# that: wordings that are read later are told later.
 _HAS_NEWS = f"""
 (
     SELECT count(*) = 0 AND {_HAS_FINDINGS}
@@ -77,22 +81,11 @@ _HAS_NEWS = f"""
 )
 """
 
-# Other rhythms wait as long for the words of a check that has just ended, or would never tell them.
-_AWAITS_WORDS = f"""
-next_at > {_LONG_AGO} AND EXISTS (
-    SELECT FROM ({DOMAINS}) AS wanted JOIN domains ON domains.domain = wanted.domain
-    JOIN fetches ON fetches.id = complete_fetch_id
-    WHERE checked_at > greatest(subscriptions.told_until, {_LONG_AGO}) AND fetches.new > 0
-        AND NOT ({_IS_READ})
-)
-"""
-
 _DUE = text(f"""
 SELECT subscriptions.id, user_id, rhythm, weekday, hour, time_zone, clock_timestamp() AS now
 FROM subscriptions JOIN users ON users.id = user_id
 WHERE next_at <= clock_timestamp() AND disabled_at IS NULL
-    AND NOT {IS_ACTIVE}
-    AND CASE rhythm WHEN 'at once' THEN {_HAS_NEWS} ELSE NOT ({_AWAITS_WORDS}) END
+    AND NOT {IS_ACTIVE} AND NOT {IS_UPGRADING} AND (rhythm <> 'at once' OR {_HAS_NEWS})
 ORDER BY next_at, subscriptions.id LIMIT :count
 FOR UPDATE OF subscriptions SKIP LOCKED
 """)  # noqa: S608 -- our own text

@@ -33,7 +33,7 @@ WHERE subscriptions.id = :id ORDER BY domain
 """)  # noqa: S608 -- our own text
 
 # A check ends while it has locked its domain. So with all of them locked, every check that has
-# ended can be seen, and every other one will end later.
+# ended can be seen, and every other one will end later. Wordings become news under that lock too.
 _LOCK = text("""
 SELECT FROM domains WHERE domain = ANY(CAST(:domains AS text[])) ORDER BY domain FOR SHARE
 """)

@@ -22,6 +22,7 @@ CHORES = {
     "orphans": "deleting messages that nobody receives",
     "forgotten": "removing unused consumer names",
     "alerts": "updating brand alerts",
+    "wordings": "finding new wordings",
     "scheduled": "requesting watched domains",
     "messages": "queueing messages",
     "pruned": "deleting old records",

@@ -40,6 +40,7 @@ class SweepReport:
     messages: int = 0
     pruned: int = 0
     alerts: int = 0
+    wordings: int = 0
 
 
 def nothing_scheduled() -> int:
@@ -65,6 +66,7 @@ def sweep(  # noqa: PLR0913 - one for each chore
     schedule: Schedule = nothing_scheduled,
     queue_messages: Schedule = nothing_scheduled,
     update_alerts: Schedule = nothing_scheduled,
+    judge_wordings: Schedule = nothing_scheduled,
 ) -> SweepReport | None:
     """Do all chores, or return None if another process has the turn.
 
@@ -82,6 +84,7 @@ def sweep(  # noqa: PLR0913 - one for each chore
         "orphans": maintenance.delete_orphans,
         "forgotten": lambda: len(maintenance.forget_consumers()),
         "alerts": update_alerts,
+        "wordings": judge_wordings,
         "scheduled": schedule,
         "messages": queue_messages,
         "pruned": partial(due.prune, turn / 4),

@@ -106,3 +106,4 @@ class WorkerPorts:
     update_alerts: Schedule = nothing_scheduled
     call_next: Callable[[], timedelta | None] | None = None
     """Admits jobs whose permits are free; returns when to look again, None if nobody waits."""
+    judge_wordings: Schedule = nothing_scheduled

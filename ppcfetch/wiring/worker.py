@@ -27,6 +27,7 @@ from ppcfetch.errors import ConfigurationError, DatabaseUnavailable, StreamUnava
 from ppcfetch.following.schedule import schedule
 from ppcfetch.following.summary import store_missing
 from ppcfetch.following.watches import PostgresWatches
+from ppcfetch.following.wording_queue import judge_wordings
 from ppcfetch.messages.delivery import Outlet, send_message
 from ppcfetch.messages.due import MESSAGE, queue_due
 from ppcfetch.operations.monitoring.shared_counts import sharing_counts
@@ -259,6 +260,7 @@ def open_worker(
             update_alerts=partial(
                 update_alerts, work, settings.sweep_every / 4, settings.pages_per_day
             ),
+            judge_wordings=partial(judge_wordings, work, settings.sweep_every / 4),
             watch=_watch(tools),
             # Also without a rate: jobs may still wait for one that was set before.
             call_next=partial(_gate(tools).call_next, RedisPublisher(redis.rest, keys)),

@@ -1,8 +1,4 @@
-"""What news costs on a domain with many old wordings, beside one with none.
-
-Whether the older active ads are read is looked up for each of them. So the limit holds against a
-domain with as many active ads, and one with only a few is measured as well.
-"""
+"""What news costs on a domain with many old wordings, beside one with none."""
 
 from dataclasses import replace
 from statistics import median
@@ -19,8 +15,6 @@ from tests.contract.following.year.model import Ad
 from tests.contract.refresh.test_due import OUTDATED
 
 OLD, PAGE, LOOKS = 20_000, 500, 40
-ACTIVE = 1_595
-"""So many of the old ones were shown in the last 30 days."""
 LIMIT = 1.5
 LETTERS = str.maketrans("0123456789", "abcdefghkm")
 
@@ -41,9 +35,9 @@ def check(installation, domain, ads):
         lease = replace(lease, job=job)
 
 
-def say(installation, ads, like=None):
+def say(installation, ads):
     """Every other headline differs only in a number, and the rest only in a word."""
-    numbers = [(like or ad).number for ad in ads]
+    numbers = [ad.number for ad in ads]
     words = [str(number).translate(LETTERS if number % 2 else {}) for number in numbers]
     headlines = [f"Winter offer {word}" for word in words]
     installation.run(
@@ -57,16 +51,15 @@ def say(installation, ads, like=None):
 def test_old_wordings_cost_nothing(product):  # noqa: F811
     product.begin(DEFAULTS)
     paths = []
-    for first, old, copies in ((0, 0, 0), (200, 0, ACTIVE), (100, OLD, 0)):
+    for first, old in ((0, 0), (100, OLD)):
         name = f"shop-{first}.example"
         running = [Ad(first + number, "Summit", -400, 0) for number in range(20)]
         ended = [Ad(1000 + one, "Summit", -400, -1 - one % 365) for one in range(old)]
         new = [Ad(first + 50 + number, "Summit", 0, 0) for number in range(10)]
-        same = [Ad(1000 + OLD + one, "Summit", -400, 0) for one in range(copies)]
-        check(product, name, running + same + ended)
-        check(product, name, new + running + same + ended)
+        check(product, name, running + ended)
+        check(product, name, new + running + ended)
         say(product, running + ended + new)
-        say(product, same, like=running[0])
+        product.judge_wordings()
         person = Person(product.site, f"reader-{first}", operator=False)
         person.post(f"/domains/{name}/watch")
         [feed] = html.fromstring(person.get("/").text).xpath("//a[text()='JSON']/@href")
@@ -78,16 +71,15 @@ def test_old_wordings_cost_nothing(product):  # noqa: F811
 
     ratios = []
     for place, title in enumerate(("inbox", "own feed", "public feed")):
-        spans = [[], [], []]
+        spans = [[], []]
         for _ in range(LOOKS):
             for times, (person, own) in zip(spans, paths, strict=True):
                 begun = perf_counter()
                 response = person.get(own[place])
                 times.append((perf_counter() - begun) * 1000)
                 assert "New wording" in response.text or "Reworded" in response.text
-        small, none, many = map(median, spans)
+        none, many = map(median, spans)
         print(f"\nnews, {title}: {many / none:.2f} times ({none:.0f} to {many:.0f} ms)")
-        print(f"news, {title}: {many / small:.2f} times a domain with 30 active ads")
         ratios.append(many / none)
     assert max(ratios) < LIMIT
 

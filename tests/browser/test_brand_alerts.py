@@ -19,6 +19,7 @@ _BUSY = """
 SELECT FROM jobs WHERE state IN ('queued', 'running')
 UNION ALL SELECT FROM preview_backlog WHERE ads > 0
 UNION ALL SELECT FROM brand_queue
+UNION ALL SELECT FROM wording_queue WHERE retry_at IS NULL
 UNION ALL SELECT FROM brand_alerts WHERE scan_after IS NOT NULL
     OR (planned_at > (SELECT max(read_at) FROM suggestions)) IS NOT true
 UNION ALL SELECT FROM brand_findings LEFT JOIN domains ON domain = target

@@ -399,7 +399,23 @@ ppcfetch/following/new_wordings.py
 * a large domain has new wordings (contract/following/test_year.py)
 - WHERE CASE WHEN asked.active > unasked.most
 + WHERE CASE WHEN false
+ppcfetch/following/wording_queue.py
+* a wording that is read late is news then (contract/following/test_year.py)
+- check.found_at if check.is_inherited else read_now(connection)
++ check.found_at
+* a wording waits for the older ads (contract/following/test_late_wordings.py)
+- waiting.update(row.id for row in found)
++ pass
+* a wording is told once (contract/following/test_late_wordings.py)
+- read_unsaid(connection, new, told)
++ read_unsaid(connection, new)
+* a message waits for wordings that are being stored (contract/following/test_late_wordings.py)
+- :domain FOR NO KEY UPDATE SKIP LOCKED
++ :domain
 ppcfetch/brands/ads.py
+* an ad that is resumed is new again (contract/following/test_brand_alerts.py)
+- WHERE excluded.is_new AND
++ WHERE false AND
 * an old alert calls no old ad new (contract/following/test_year.py)
 - (is_fresh AND (
 + (is_fresh AND (:since < (SELECT min(first_shown) FROM ads WHERE creative_id = creative) OR

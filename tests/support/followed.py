@@ -32,6 +32,8 @@ _ROWS = (
     FROM ad""",
     """ad_content (domain, advertiser_id, creative_id, state, source, headline, wording)
     SELECT domain, advertiser, creative, 'read', 'script', 'Offer ' || k, 'offer ' || k FROM ad""",
+    """new_wordings (domain, advertiser_id, creative_id, fetch_id, known_at)
+    SELECT domain, advertiser, creative, id + 8, at FROM ad WHERE is_new""",
     """domain_advertisers (domain, advertiser_id, ads, first_shown, last_shown, arrived_in)
     SELECT domain, advertiser, count(*), min(first), max(at),
         min(id) + CAST(bool_and(is_new) AS int) * 8
@@ -46,6 +48,7 @@ _ROWS = (
 def store_followed(site, size, user):
     for rows in _ROWS:
         site.run(_EACH + rows, size=size, user=user.id)
+    site.run("DELETE FROM wording_queue")
     site.run("ANALYZE")
     with site.engine.begin() as connection:
         store_summaries(connection, [f"shop{size}x{n + 1}.example" for n in range(size)])

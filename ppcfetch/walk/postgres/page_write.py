@@ -11,7 +11,7 @@ looks tiny. And statements are planned at each run: for a tiny table any index w
 that kept the wrong one would read the whole domain later.
 """
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, TypeAlias
 
 import msgspec
@@ -131,6 +131,21 @@ ON CONFLICT (domain, advertiser_id) DO UPDATE SET
     )
 """.encode()  # noqa: S608 -- our own text
 
+# So is an ad. Another target that lists it may have noticed the end of the same pause.
+_NOTE_RESUMED = f"""
+INSERT INTO resumed_ads (domain, advertiser_id, creative_id, shown_at, found_at)
+SELECT domain, advertiser_id, creative_id, shown_at, clock_timestamp()
+FROM domains, json_to_recordset(%(rows)s)
+    AS page (advertiser_id text, creative_id text, paused_at timestamptz, shown_at timestamptz)
+WHERE domain = %(domain)s AND paused_at < {_ACTIVE_FROM} AND shown_at >= {_ACTIVE_FROM}
+    AND NOT EXISTS (
+        SELECT FROM resumed_ads
+        WHERE advertiser_id = page.advertiser_id AND creative_id = page.creative_id
+            AND shown_at > page.paused_at
+        OFFSET 0
+    )
+""".encode()  # noqa: S608 -- our own text
+
 _COUNT_DAYS = b"""
 INSERT INTO ad_days AS stored (domain, advertiser_id, format, day, started, ended)
 SELECT %(domain)s, advertiser_id, format, day, started, ended
@@ -209,6 +224,8 @@ class PostgresPages:
                 changed = changes(page.ads, known, task.fetch_id)
                 if page.advertiser:
                     store_profile(connection, page.advertiser)
+                if resumed := list(_long_unseen(changed, known)):
+                    _send(raw, _NOTE_RESUMED, values, resumed)
                 counts = _store(raw, changed, values)
                 if checkpoint.ended:
                     close_fetches(connection, [lease.job.id], saw_all=checkpoint.saw_all)
@@ -267,6 +284,16 @@ def _written_before(raw: Raw, values: Mapping[str, Any]) -> _Counts:
     if row is None:
         raise LeaseLost(f"job {values['job']} has been leased again or cancelled")
     return row.new, row.changed, row.found, row.barren
+
+
+def _long_unseen(page: PageChanges, known: Known) -> Iterator[Mapping[str, Any]]:
+    """Yield the ads that may have had a pause. Perhaps the domain was only not checked."""
+    for ad in (stored.ad for stored in page.ads):
+        before = known.ads.get((ad.advertiser_id, ad.creative_id))
+        paused = before and before.ad.last_shown
+        if paused and ad.last_shown and ad.last_shown - paused >= ACTIVE:
+            key = {"advertiser_id": ad.advertiser_id, "creative_id": ad.creative_id}
+            yield {**key, "paused_at": paused, "shown_at": ad.last_shown}
 
 
 def _store(raw: Raw, page: PageChanges, values: Mapping[str, Any]) -> _Counts:

@@ -18,6 +18,7 @@ from ppcfetch.following.news import DomainNews, Window, read_news
 from ppcfetch.following.news_words import headline, is_warning, lines
 from ppcfetch.queue.job import JobState
 from tests.contract.pages_rig import ad, fetched, lease_of, page, rows, walk
+from tests.support.wordings import judge_now
 
 DAY = timedelta(days=1)
 SHOES = DomainName("shoes.example")
@@ -83,7 +84,7 @@ def half_checked(engine: Engine, days: float, *ads: Ad) -> None:
 
 
 def says(engine: Engine, headline: str, *numbers: int, domain: DomainName = SHOES) -> None:
-    """Store what some ads say."""
+    """Store what some ads say, and let a sweep pass."""
     run(
         engine,
         "INSERT INTO ad_content (domain, advertiser_id, creative_id, state, headline, wording)"
@@ -94,6 +95,7 @@ def says(engine: Engine, headline: str, *numbers: int, domain: DomainName = SHOE
         domain=domain.name,
         ids=[f"CR{number:04}" for number in numbers],
     )
+    judge_now(engine)
 
 
 def since(catalogue: Catalogue, days: float, domain: DomainName = SHOES) -> DomainNews:
@@ -200,8 +202,13 @@ def test_a_wording_is_no_news_while_an_older_active_ad_is_unread(engine, catalog
     says(engine, "Gift Cards", 5)
     assert headline(since(catalogue, 5), today()) == "New ads saying: Winter Coats, 2 ads"
 
-    says(engine, None, 1)
-    run(engine, "UPDATE ad_content SET to_transcribe = true WHERE wording IS NULL")
+    run(
+        engine,
+        "INSERT INTO ad_content (domain, advertiser_id, creative_id, state, to_transcribe)"
+        " SELECT domain, advertiser_id, creative_id, 'read', true FROM ads"
+        " WHERE creative_id = 'CR0001'",
+    )
+    judge_now(engine)
     assert not since(catalogue, 5).wordings
 
     run(engine, "DELETE FROM ad_content WHERE to_transcribe")
@@ -260,25 +267,6 @@ def test_more_new_ads_than_are_looked_at_are_still_counted(
 
     assert (len(news.ads), news.new) == (3, 7)
     assert len(rows(engine, "SELECT FROM ads")) == 8
-
-
-@pytest.mark.parametrize("previews", [1, 10], ids=["large", "small"])
-def test_a_wording_is_no_news_while_an_older_picture_is_going_to_be_read_again(
-    engine, catalogue, previews
-):
-    settings = f'{{"PPCFETCH_PREVIEWS": {previews}}}'
-    run(engine, "INSERT INTO facts VALUES ('settings of workers', :settings)", settings=settings)
-    checked(engine, 10, started(60, 1))
-    checked(engine, 1, started(3, 3))
-    says(engine, "Winter Coats Rating (270)", 1)
-    run(engine, "INSERT INTO pictures (hash, body, width, height) VALUES ('a', 'a', 1, 1)")
-    run(engine, "UPDATE ad_content SET source = 'picture', picture = 'a'")
-    says(engine, "Winter Coats", 3)
-    run(engine, """INSERT INTO facts (name, value) VALUES ('transcriber', '{"rereads": 1}')""")
-    assert not since(catalogue, 5).wordings
-
-    run(engine, "UPDATE ad_content SET tried_version = 1")
-    assert since(catalogue, 5).wordings
 
 
 STRANGER = {"advertiser_id": "AR07", "advertiser_name": "Summit Resale"}

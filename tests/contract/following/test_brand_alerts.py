@@ -110,6 +110,27 @@ def test_what_stands_is_summed_up_once_and_each_new_ad_is_told_once(product, ada
     assert "&lt;b&gt;BLUEBIRD" in ada.get(PAGE).text
 
 
+@pytest.mark.parametrize("was_read", [True, False])
+def test_an_old_ad_that_is_resumed_is_told_once(product, ada, was_read):
+    running = ada.ad("Summit", "Bluebird tents")
+    paused, targets = Ad(99, "Summit", -200, -90), ("shop.example", id_of("Summit"))
+    for target in targets:
+        ada.checked(target, running, paused)
+    if was_read:
+        product.read_words("shop.example", paused, headline="Bluebird boots")
+    ada.save()
+    assert ada.told() == [("Summit", 1 + was_read, 0)]
+
+    for target, told in zip(targets, ([("Summit", 1, 1)], []), strict=True):
+        ada.checked(target, running, Ad(99, "Summit", -200, 0))
+        product.read_words(target, paused, headline="Bluebird boots")
+        assert ada.told() == told
+
+    product.wait(40)
+    ada.checked("shop.example", Ad(99, "Summit", -200, 40))
+    assert ada.told() == [], "it ran on while nobody checked"
+
+
 def test_words_that_come_late_are_found_and_their_quotation_stays(product, ada):
     ada.save()
     old, _ = ada.ad("Summit", "Tents", first=-90), ada.ad("Harbor")

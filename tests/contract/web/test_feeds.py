@@ -9,6 +9,7 @@ import pytest
 from flask.testing import FlaskClient
 
 from tests.support.site import ADDRESS, BOB, DOMAIN, NOW, Site, a_fetch, an_ad, send
+from tests.support.wordings import judge_now
 
 ATOM = "{http://www.w3.org/2005/Atom}"
 DAY = timedelta(days=1)
@@ -22,6 +23,7 @@ def _stored(site: Site) -> None:
     site.run("UPDATE ads SET first_fetch_id = 41 WHERE creative_id = :id", id=an_ad(5).creative_id)
     site.say(an_ad(5), headline="Tents <b>that</b> stand\uffff\x02")
     site.say(an_ad(3), headline="Boots & more")
+    judge_now(site.engine)
 
 
 def entries(browser: FlaskClient, address: str) -> list[tuple[str, str]]:
@@ -48,7 +50,7 @@ def entries(browser: FlaskClient, address: str) -> list[tuple[str, str]]:
     ]
 
 
-def test_a_domain_has_a_feed_with_an_entry_for_each_check_that_found_something_new(
+def test_a_domain_has_a_feed_with_an_entry_for_each_check_with_news_and_for_its_wordings(
     site: Site,
 ) -> None:
     browser = site.visitor()
@@ -61,6 +63,8 @@ def test_a_domain_has_a_feed_with_an_entry_for_each_check_that_found_something_n
     assert found == [
         (f"{ADDRESS}/fetches/42", "New wording: Boots & more, 1 ad"),
         (f"{ADDRESS}/fetches/41", "New wording: Tents <b>that</b> stand, 1 ad"),
+        (f"{ADDRESS}/fetches/42", "New ads saying: Boots & more, 1 ad"),
+        (f"{ADDRESS}/fetches/41", "New ads saying: Tents <b>that</b> stand, 1 ad"),
     ]
     assert [urlsplit(item["id"]).path for item in feed["items"]] == [path for path, _title in found]
     assert "Tents &lt;b&gt;that&lt;/b&gt; stand" in feed["items"][1]["content_html"]

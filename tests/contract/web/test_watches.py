@@ -11,6 +11,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.following.visits import Visits
 from ppcfetch.refresh.fetch import FetchState
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, Site, a_fetch, an_ad, send
+from tests.support.wordings import judge_now
 
 OTHER = "xn--bcher-kva.example"
 DAY = timedelta(days=1)
@@ -23,6 +24,8 @@ def _stored(site: Site) -> None:
     new = [an_ad(1), an_ad(2, first_shown=NOW - 3 * DAY)]
     site.store(a_fetch(new=2), before, ads=[an_ad(60)], new=new, count=3)
     site.say(an_ad(1), headline="Tents <b>that</b> stand")
+    judge_now(site.engine)
+    site.run("UPDATE new_wordings SET known_at = finished_at FROM fetches WHERE id = fetch_id")
 
 
 def watched(site: Site, *domains: str) -> None:

@@ -26,15 +26,17 @@ class Finding:
 class Alert:
     words: tuple[str, ...] = ()
     day: int = 0
+    moment: int = 0
+    """At which its words were saved."""
     findings: dict[str, Finding] = field(default_factory=dict)
     """By the name of an advertiser or a domain."""
     checked: set[str] = field(default_factory=set)
     cleared: set[str] = field(default_factory=set)
 
-    def reword(self, words, today):
+    def reword(self, words, today, moment):
         if words == self.words:
             return
-        self.words, self.day = words, today
+        self.words, self.day, self.moment = words, today, moment
         for name, one in list(self.findings.items()):
             one.ads = {number: hit for number, hit in one.ads.items() if hit[0] in words}
             one.said = one.said if one.ads else None
@@ -42,11 +44,15 @@ class Alert:
             if not (one.ads or one.named or one.review):
                 del self.findings[name]
 
-    def see_ad(self, ad, moment, *, is_fresh):
+    def see_ad(self, ad, moment, *, is_fresh, resumed):
+        """Take in an ad, with the moment at which it was lately resumed, or 0."""
         if (word := word_in(ad)[0]) in self.words:
             one = self.findings.setdefault(ad.advertiser, Finding(moment))
             one.said = one.said or moment
-            one.ads.setdefault(ad.number, (word, moment, is_fresh and ad.first > self.day - 7))
+            is_new = (is_fresh and ad.first > self.day - 7) or resumed > self.moment
+            _, found, _ = one.ads.setdefault(ad.number, (word, moment, is_new))
+            if is_new and resumed > found:
+                one.ads[ad.number] = word, moment, True
 
     def see_name(self, name, moment):
         for word in self.words:

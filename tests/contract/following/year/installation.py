@@ -27,6 +27,7 @@ from ppcfetch.database.backup import back_up, restore
 from ppcfetch.errors import ArchiveRejected
 from ppcfetch.following.schedule import schedule
 from ppcfetch.following.summary import store_missing
+from ppcfetch.following.wording_queue import judge_wordings
 from ppcfetch.messages.delivery import Outlet, send_message
 from ppcfetch.messages.due import MESSAGE, queue_due
 from ppcfetch.operations.shared_settings import note_settings
@@ -50,6 +51,7 @@ from tests.support.fakes.tables import LIMITS
 from tests.support.logins import as_login
 from tests.support.servers.embedded import flush, migrate
 from tests.support.site import open_test_site, token_in
+from tests.support.wordings import judge_now
 from web.http.visitor import cookie_name
 
 DAY = timedelta(days=1)
@@ -236,8 +238,15 @@ class Installation:
     def webhook(self, name):
         return f"http://127.0.0.1:{self.receiver.server_port}/{name}"
 
+    def judge_wordings(self):
+        judge_now(self.engine)
+
     def send_messages(self):
-        """Send what is due; return the name of each webhook with what it has received."""
+        """Do what a sweep does for messages; return each webhook's name with what it received."""
+        judge_wordings(self.engine, DAY)
+        return self.deliver()
+
+    def deliver(self):
         self.receiver.received = []
         queue_due(self.engine)
         outlet = Outlet("http://localhost", networks=[ip_network("127.0.0.1/32")])

@@ -94,10 +94,7 @@ def judge_watchlist(model, who, person):
     lines = _table(person.get(f"/watch.csv{since}"))
     answer = person.get(f"/api/v1/news{since}").json["domains"]
     expect("the watchlist has every domain", set(lines), set(news))
-    rows = {
-        target_of(row[0].text_content().strip()): row
-        for row in page.xpath("//section[@aria-labelledby='new']//tbody/tr")
-    }
+    rows = _rows(page)
     for found in (
         {name: row[2].text_content().strip() for name, row in rows.items() if name in news},
         {name: line["new"] for name, line in lines.items()},
@@ -116,21 +113,46 @@ def judge_watchlist(model, who, person):
             for before, check in domain.since(moment)
             if check.new_since(before) or check.lost or domain.came_in(before, check)
         ]
-        expect("the feed has an entry for each check with news", len(own), len(checks))
-        wanted = sorted(came), sorted(model.new_wordings(name, moment)), bool(lost)
+        worded = {(known, check.moment) for known, check, _ in domain.wordings if known > moment}
+        expect("the feed has an entry for each time with news", len(own), len(checks) + len(worded))
+        wanted = sorted(came), sorted(domain.new_wordings(moment)), bool(lost)
         expect("the feed tells each piece of news once", _told("\n".join(own)), wanted)
         expect("the API tells each piece of news once", _told(sentences.get(name, "")), wanted)
         _judge_row(rows.get(name), sentences.get(name, "").splitlines(), wanted)
 
 
+def judge_visit(model, who, person, before):
+    """The inbox names the wordings that became known since the visit before, and no others."""
+    rows = _rows(html.fromstring(person.get("/").text))
+    followed = model.in_inbox_of(who)
+    expect("the inbox is about what a person follows", rows.keys() - followed, set())
+    for name in followed if before else ():
+        (lines, more), wanted = _lines(rows.get(name)), model.domains[name].new_wordings(before)
+        _, named, _ = _told("\n".join(lines))
+        wanted = wanted.intersection(named) if more else wanted
+        expect("each wording is new at one visit", named, sorted(wanted))
+
+
+def _rows(page):
+    return {
+        target_of(row[0].text_content().strip()): row
+        for row in page.xpath("//section[@aria-labelledby='new']//tbody/tr")
+    }
+
+
+def _lines(row):
+    """Return the news that a row names, and its link to the others."""
+    if row is None:
+        return [], []
+    for replaced in row.xpath(".//del"):
+        replaced.drop_tree()
+    lines = [" ".join(one.text_content().split()) for one in row[1].xpath("span")]
+    return lines, row[1].xpath("a/text()")
+
+
 def _judge_row(row, sentences, wanted):
     """The inbox names the three weightiest pieces of a domain's news, and counts the others."""
-    lines, more = [], []
-    if row is not None:
-        for replaced in row.xpath(".//del"):
-            replaced.drop_tree()
-        lines = [" ".join(one.text_content().split()) for one in row[1].xpath("span")]
-        more = row[1].xpath("a/text()")
+    lines, more = _lines(row)
     folded = [one for one in sentences if not re.match(r"\d+ new ads?$|Could not", one)][3:]
     expect("the inbox counts the rest", more, [f"{len(folded)} more"] if folded else [])
     expect("the inbox tells each piece of news once", _told("\n".join(lines + folded)), wanted)
@@ -206,8 +228,9 @@ def judge_message(model, subscription, received):
         if subscription.is_first or max(since, first_check) > told:
             standing = model.paying_as("unknown", subscription.who, name)
             standing |= model.paying_as("other", subscription.who, name)
-        if any(domain.news(told)) or standing or (domain.failing or 0) > told:
-            wanted[name] = (*domain.news(told), standing, model.new_wordings(name, told))
+        news = (*domain.news(told), standing, domain.new_wordings(told))
+        if any(news) or (domain.failing or 0) > told:
+            wanted[name] = news
     findings = model.findings_for(subscription)
     heard = [
         (one["name"], one["ads"]) for message in received for one in message.get("findings", ())

@@ -31,7 +31,7 @@ def target_of(name):
 
 
 def wording_of(ad):
-    return ad.number % 12
+    return ad.number if ad.is_original else ad.number % 12
 
 
 ADVERTISERS = {id_of(name): name for name in (*STRANGERS, *map(owner_of, DOMAINS))}
@@ -47,6 +47,8 @@ class Ad:
     last: int
     late: int = 0
     """Days until the archive lists it."""
+    is_original: bool = False
+    """Whether no other ad has its wording."""
 
 
 class Archive:
@@ -63,9 +65,9 @@ class Archive:
         for _ in range(20):
             self.start(LARGE, owner_of(LARGE), -50, 1)
 
-    def start(self, domain, advertiser, first, days, *, late=0):
+    def start(self, domain, advertiser, first, days, **more):
         self.count += 1
-        self.ads[domain].append(Ad(self.count, advertiser, first, first + days, late))
+        self.ads[domain].append(Ad(self.count, advertiser, first, first + days, **more))
 
     def resume(self, domain, advertiser, today):
         """Show an advertiser's oldest ad again."""
@@ -97,7 +99,8 @@ class Check:
     moment: int
     day: int
     ads: dict[int, Ad]
-    lost: int = 0
+    lost: int
+    fetch_id: int
 
     def new_since(self, before):
         known, then = (before.ads, before.day) if before else ({}, self.day)
@@ -123,6 +126,20 @@ class Domain:
     arrivals: dict[str, tuple[int, bool]] = field(default_factory=dict)
     """The moment at which each advertiser last became active, and whether it was back."""
     removed: set[str] = field(default_factory=set)
+    judged: set[int] = field(default_factory=set)
+    """The ads of which it is known whether their wording is new."""
+    wordings: list[tuple[int, Check, int]] = field(default_factory=list)
+    """The moment at which each became news, the check that found it, and its number."""
+
+    def resumed_among(self, ads):
+        """Return the ads that had gone quiet and are active again, each with its former end."""
+        quiet = -999 if self.day is None else self.day - ACTIVE
+        known = ((ad, self.ads[ad.number].last) for ad in ads if ad.number in self.ads)
+        return [
+            (ad, last)
+            for ad, last in known
+            if last <= min(quiet, ad.last - ACTIVE) and ad.last > quiet
+        ]
 
     def see(self, ads, moment):
         known = {ad.advertiser for ad in self.ads.values()}
@@ -133,8 +150,9 @@ class Domain:
             self.arrivals[who] = (moment, who in known)
         self.removed -= seen
 
-    def complete(self, moment, today, found, stored):
-        """End a check that has found these ads. Some were stored before it began."""
+    def complete(self, moment, today, fetch_id, walk):
+        """End a check, given the ads it has found and how many were stored before it began."""
+        found, stored = walk
         before = stored if self.size is None else self.size
         has_shrunk = before >= 20 and len(found) * 20 < before
         is_loss = has_shrunk or (before and not found)
@@ -148,7 +166,7 @@ class Domain:
         if has_shrunk and not lost:
             self.failing = self.failing or moment
             return
-        self.checks.append(Check(moment, today, dict(self.ads), lost))
+        self.checks.append(Check(moment, today, dict(self.ads), lost, fetch_id))
         self.failing = None
 
     def forget_until(self, day):
@@ -202,20 +220,24 @@ class Domain:
             max(check.lost for _, check in later),
         )
 
-    def new_wordings(self, moment, read, most_read):
-        """Return what only the new ads say, given the numbers of the ads that are read."""
-        later = self.since(moment)
-        if not later or len(self.checks) == 1:
-            return set()
-        new = {ad.number for before, check in later for ad in check.new_since(before)}
-        active = {ad.number for ad in self.active(later[-1][1].day)}
-        then = (later[0][0] or later[0][1]).day
-        unfinished = self.ads.keys() - later[-1][1].ads.keys()
-        old = self.ads.keys() - new - {n for n in unfinished if self.ads[n].first > then - RECENT}
-        if len(active) <= most_read and not active & old <= read:
-            return set()
+    def judge_wordings(self, moment, today, read, most_read):
+        """Note what only new ads say, given the numbers of the ads that are read."""
         said = {number: wording_of(ad) for number, ad in self.ads.items() if number in read}
-        return {said[one] for one in said.keys() & new} - {said[one] for one in said.keys() & old}
+        for before, check in self.since(-1):
+            found = check.ads.keys() - (before.ads if before else ())
+            if before and check.day > today - ACTIVE:
+                old = {n for n, ad in self.ads.items() if ad.first <= before.day - RECENT}
+                old.update(before.ads)
+                active = {ad.number for ad in self.active(self.day)}
+                if len(active) <= most_read and not active & old <= read:
+                    continue
+                known = {said[one] for one in old & read} | {one for *_, one in self.wordings}
+                new = {said[one] for one in (found & read) - old - self.judged} - known
+                self.wordings += [(moment, check, one) for one in new]
+            self.judged |= found & read
+
+    def new_wordings(self, moment):
+        return {wording for known, _, wording in self.wordings if known > moment}
 
 
 @dataclass
@@ -266,6 +288,10 @@ class Model:
         """By owner. All are about `BRAND`."""
         self.read, self.swept = {}, set()
         """Ads with words by number, and the numbers that a sweep has seen."""
+        self.resumed = {}
+        """By number: the moment at which an ad was found to be resumed, and its last day then."""
+        self.visits = {}
+        """By person: day and hour of the last visit, its end, and the end of the one before."""
         self.found = {}
         """By number: the first check that found an ad, its target, and the moment it began."""
         self.lists: dict[int, List] = {}
@@ -281,8 +307,32 @@ class Model:
         self.days.append(self.today)
         return len(self.days) - 1
 
-    def new_wordings(self, name, moment):
-        return self.domains[name].new_wordings(moment, set(self.read), self.most_read)
+    def see(self, name, ads):
+        """Take in a page of a check. Two targets may notice the end of the same pause."""
+        moment = self.moment()
+        for ad, paused in self.domains[name].resumed_among(ads):
+            if self.resumed.get(ad.number, (0, paused))[1] <= paused:
+                self.resumed[ad.number] = moment, ad.last
+                self.swept.discard(ad.number)
+        self.domains[name].see(ads, moment)
+
+    def judge_wordings(self):
+        moment = self.moment()
+        for domain in self.domains.values():
+            domain.judge_wordings(moment, self.today, set(self.read), self.most_read)
+
+    def visit(self, who, hour):
+        """Open the inbox; return the last moment of the visit before, None if there was none."""
+        when, last, before = self.visits.get(who, (None, None, None))
+        before = before if when == (self.today, hour) else last
+        self.visits[who] = (self.today, hour), self.moment(), before
+        return before
+
+    def in_inbox_of(self, who):
+        own = (one for one in self.subscriptions.values() if one.who == who)
+        daily = (one.domains for one in self.lists.values() if one.daily and one.owner == who)
+        alerted = [BRAND] if who in self.alerts else []
+        return set(self.watched_by(who)).union(*map(self.followed_by, own), *daily, alerted)
 
     def is_recent(self, ad, ends):
         """Return whether an ad was new in a recent check, given the days on which checks ended."""
@@ -350,7 +400,9 @@ class Model:
         for who, alert in self.alerts.items():
             for key, ad in reversed(self.read.items()):
                 is_fresh = key not in self.swept and self.is_recent(ad, ends)
-                alert.see_ad(ad, moment, is_fresh=is_fresh)
+                resumed, _ = self.resumed.get(key, (0, 0))
+                is_late = key in self.swept or self.days[resumed] <= self.today - ACTIVE
+                alert.see_ad(ad, moment, is_fresh=is_fresh, resumed=0 if is_late else resumed)
             is_enabled = who not in self.disabled
             if is_enabled and answered & {word.lower() for word in alert.words}:
                 for name in (*ADVERTISERS.values(), *DOMAINS[1:]):
@@ -414,6 +466,7 @@ class Model:
             name: one for name, one in self.subscriptions.items() if one.who != who
         }
         self.watches[who] = {}
+        self.visits.pop(who, None)
         self.alerts.pop(who, None)
         self.links = {path: one for path, one in self.links.items() if one.who != who}
         self.disabled.discard(who)

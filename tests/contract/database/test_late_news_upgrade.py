@@ -1,0 +1,69 @@
+"""After an upgrade, wordings that were told keep the time of their check, and no other is lost."""
+
+from datetime import timedelta
+
+import pytest
+from sqlalchemy import create_engine, text
+
+from ppcfetch.database import migrate
+from ppcfetch.domain_name import DomainName
+from ppcfetch.following.news import read_news, read_now
+from ppcfetch.messages.due import queue_due
+from tests.support.wordings import judge_now
+
+HOUR = timedelta(hours=1)
+DOMAINS = ("told.example", "new-ad-unread.example", "old-ad-unread.example", "reread.example")
+STORED = f"""
+INSERT INTO users (id, email, password_hash) VALUES (1, 'ann@mail.example', '');
+INSERT INTO subscriptions (user_id, channel, address, rhythm, stop_token, next_at)
+VALUES (1, 'mail', '', 'daily', 'x', now());
+INSERT INTO advertisers (advertiser_id) VALUES ('AR1');
+INSERT INTO pictures (hash, body, width, height) VALUES ('a', 'a', 1, 1);
+CREATE TEMPORARY TABLE ad AS SELECT domain, 'CR' || place || n AS creative, place * 10 + n AS id,
+    (ARRAY[26, 2])[n] AS hours, (ARRAY['tents', 'boots'])[n] AS words
+FROM unnest(ARRAY{list(DOMAINS)}) WITH ORDINALITY AS named (domain, place), generate_series(1, 2) n;
+INSERT INTO domains (domain, checked_at) SELECT DISTINCT domain, now() - interval '2 hours' FROM ad;
+INSERT INTO fetches (id, domain, state, reason, finished_at) OVERRIDING SYSTEM VALUE
+SELECT id, domain, 'done', 'schedule', now() - interval '1 hour' * hours FROM ad;
+INSERT INTO ads (domain, advertiser_id, creative_id, format, preview_kind,
+    first_fetch_id, last_fetch_id, first_shown, last_shown)
+SELECT domain, 'AR1', creative, 1, 0, id, id, now() - interval '1 day', now() FROM ad;
+INSERT INTO ad_content (domain, advertiser_id, creative_id, source, headline, wording, picture)
+SELECT domain, 'AR1', creative, 'picture', words, words, 'a' FROM ad WHERE id NOT IN (22, 31)
+"""  # noqa: S608 - our own
+READ_LATE = """
+INSERT INTO ad_content (domain, advertiser_id, creative_id, state, source, headline, wording)
+SELECT domain, 'AR1', creative, 'read', 'script', words, words FROM ad WHERE id IN (22, 31)
+"""
+REREAD = "UPDATE ad_content SET tried_version = 1, read_by = 'latin/1' WHERE creative_id = :id"
+
+
+@pytest.mark.parametrize("was_rereading", [False, True], ids=["0022", "0033"])
+def test_an_upgrade_tells_no_wording_again_and_loses_none(empty_database_url, was_rereading):
+    migrate.upgrade(empty_database_url, to="0033" if was_rereading else "0022")
+    engine = create_engine(empty_database_url)
+    with engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
+
+        def worded(age):
+            judge_now(engine)
+            found = read_news(
+                connection, list(map(DomainName, DOMAINS)), read_now(connection) - age
+            )
+            return {news.domain.name for news in found if news.wordings}
+
+        connection.exec_driver_sql(STORED)
+        if was_rereading:
+            connection.execute(text(REREAD), {"id": "CR42"})
+        migrate.upgrade(empty_database_url)
+        connection.execute(text(REREAD), {"id": "CR42"})
+        withheld = {DOMAINS[3]} if was_rereading else set()
+
+        assert queue_due(engine) == 0, "it would pass over wordings that are still to be stored"
+        assert worded(3 * HOUR) == {DOMAINS[0], DOMAINS[3]} - withheld
+        assert worded(HOUR) == set()
+        assert queue_due(engine) == 1
+
+        connection.exec_driver_sql(READ_LATE)
+        connection.execute(text(REREAD), {"id": "CR41"})
+        assert worded(HOUR) == {*DOMAINS[1:3], *withheld}
+    engine.dispose()
