@@ -89,7 +89,7 @@ words: .venv/dev.stamp ## update the catalogue of sentences after changing one
 	@$(BIN)/pybabel --quiet update --input-file var/messages.pot --output-file $(CATALOGUE) \
 		--locale en --no-fuzzy-matching --ignore-obsolete --omit-header $(WORDS)
 
-screenshots: .venv/dev.stamp ## take the pictures in README.md again, after the pages have changed
+screenshots: .venv/dev.stamp ## follow the walk-throughs and take the pictures of the docs again
 	@$(BIN)/python -m tests.support.screenshots
 
 lock: .venv/dev.stamp ## pin all requirements again, with hashes (UPGRADE=--upgrade for newer ones)

@@ -355,7 +355,7 @@ def _pages_left(connection: Connection, person: int, most: int | None) -> int | 
         return None
     promised: int = connection.execute(_PROMISED, {"requester": _requester(person)}).scalar_one()
     if left <= promised:
-        raise BudgetUsed(_("Your waiting requests need the rest of your daily budget. Try later."))
+        raise BudgetUsed(_("Your waiting requests need the rest of your allowance. Try later."))
     return left - promised
 
 

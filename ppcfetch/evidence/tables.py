@@ -1,4 +1,4 @@
-"""The rows of the CSV files. docs/evidence.md explains their columns."""
+"""The rows of the CSV files. docs/brands.md explains their columns."""
 
 import csv
 from collections.abc import Mapping

@@ -141,5 +141,5 @@ def _more(news: DomainNews) -> Line:
 
 def _failing(when: datetime, now: datetime) -> str:
     if when.astimezone(UTC).date() == now.astimezone(UTC).date():
-        return _("Could not be read completely today")
-    return _("Could not be read completely since {}").format(since(when, now))
+        return _("Could not be checked completely today")
+    return _("Could not be checked completely since {}").format(since(when, now))

@@ -182,7 +182,7 @@ def _lead(news: DomainNews, now: datetime) -> Notice:
         name = news.gone[0].label
         words = _("{} has gone quiet on {}").format(name, domain)
     else:
-        words = _("{} cannot be read").format(domain)
+        words = _("{} cannot be checked").format(domain)
     return Notice(words, f"{words}.", links=(Link(_("See the domain"), _path(news)),))
 
 
@@ -203,7 +203,7 @@ def _advertiser_lead(news: DomainNews) -> Notice:
     elif news.gone:
         words = _("{} has gone quiet").format(news.title)
     else:
-        words = _("The ads of {} cannot be read").format(news.title)
+        words = _("The ads of {} cannot be checked").format(news.title)
     shown = next((_ad_text(one) for one in news.ads if one.content.words.headline), None)
     return Notice(words, f"{words}.", ad=shown, links=links)
 
@@ -364,7 +364,7 @@ def _nothing(count: int, unread: int, failing: int) -> str:
         return plural(count, "Your domain was not checked.", "None of your {} domains was checked.")
     if unread + failing == count:
         return plural(
-            count, "Your domain could not be read.", "None of your {} domains could be read."
+            count, "Your domain could not be checked.", "None of your {} domains could be checked."
         )
     if unread or failing:
         known = _("Nothing is new on {} of your {} domains.")
@@ -394,7 +394,7 @@ def _failing(every: Sequence[DomainNews], now: datetime, zone: tzinfo) -> Iterat
         if news.failing_since
     ]
     if names:
-        yield _("Could not be read completely: {}. We keep trying.").format(_list(names))
+        yield _("Could not be checked completely: {}. We keep trying.").format(_list(names))
 
 
 def _list(names: Sequence[str]) -> str:

@@ -3,6 +3,8 @@
 import pytest
 from playwright.sync_api import expect
 
+from tests.browser import walk_throughs as steps
+from tests.browser.walk_throughs import BUSY, ITS_PAYER, LOOK_ALIKE, NAMESAKE, RESELLER
 from tests.e2e.loopback import ask
 from tests.e2e.plant import Plant
 from tests.support.evidence import unpack
@@ -10,21 +12,8 @@ from tests.support.servers.mail import mailbox
 from tests.support.site import DOMAIN, PASSWORD
 from tests.support.waiting import wait_until
 
-RESELLER = "Summit & Sons Resale"
-LOOK_ALIKE, ITS_PAYER = "bluebird-outlet.example", "Harbour Peak Trading Pte. Ltd."
-NAMESAKE, ITS_DOMAIN = "Bluebird Bakery Ltd", "bluebird-bakery.example"
+ITS_DOMAIN = "bluebird-bakery.example"
 HEADLINE = "Genuine BLUEBÍRD Parkas, 80% Off"
-
-_BUSY = """
-SELECT FROM jobs WHERE state IN ('queued', 'running')
-UNION ALL SELECT FROM preview_backlog WHERE ads > 0
-UNION ALL SELECT FROM brand_queue
-UNION ALL SELECT FROM wording_queue WHERE retry_at IS NULL
-UNION ALL SELECT FROM brand_alerts WHERE scan_after IS NOT NULL
-    OR (planned_at > (SELECT max(read_at) FROM suggestions)) IS NOT true
-UNION ALL SELECT FROM brand_findings LEFT JOIN domains ON domain = target
-    WHERE check_every IS NOT NULL AND (attempted_at > now() - check_every) IS NOT true
-"""
 
 
 @pytest.fixture
@@ -54,7 +43,7 @@ def plant(database_url, redis_url, tmp_path, born, *, box):
 
 
 def settle(plant):
-    idle = f"SELECT NOT EXISTS ({_BUSY})"
+    idle = f"SELECT NOT EXISTS ({BUSY})"
     wait_until(lambda: plant.one(idle), describe="the workers have nothing left to do")
 
 
@@ -94,33 +83,15 @@ def register(page, box):
     expect(page.get_by_role("button", name="Sign out")).to_be_visible()
 
 
-def mark(page, name, review):
-    row = page.locator("#decisions > li").filter(has=page.get_by_label(name))
-    row.get_by_role("button", name=review).click()
-    expect(row).to_contain_text(f"Marked: {review}")
-
-
 @pytest.mark.proof
 def test_a_brands_domain_leads_to_suspects_a_message_and_evidence(window, plant, box, tmp_path):
     page = window(1280, base_url=plant.site)
     register(page, box)
-    page.goto(f"/domains/{DOMAIN}")
-    plant.wait_for_end(DOMAIN.name)
-    page.get_by_role("link", name="Brand alert").click()
-    expect(page.get_by_label("Brand words")).to_have_value("Bluebird")
-    expect(page.get_by_label("Bluebird Outdoor, Inc.")).to_be_checked()
-    page.get_by_label("Nine Rivers Media").check()
-    page.get_by_role("button", name="Create alert").click()
-    expect(page.get_by_text("never all ads")).to_be_visible()
-
-    settle(plant)
-    for name in (RESELLER, ITS_PAYER, NAMESAKE):
-        expect(page.get_by_label(name)).to_be_visible()
-    page.reload()
-    expect(page.get_by_label(LOOK_ALIKE)).to_have_count(0)  # it is in its payer's row
-    mark(page, NAMESAKE, "Unrelated")
-    expect(page.get_by_label(ITS_DOMAIN)).to_have_count(0)
-    mark(page, ITS_PAYER, "Somebody else")
+    reader = steps.Reader(page, lambda: settle(plant))
+    steps.create_alert(reader)
+    for domain in (LOOK_ALIKE, ITS_DOMAIN):
+        expect(page.get_by_label(domain)).to_have_count(0)  # it is in its payer's row
+    steps.review_findings(reader)
     [standing] = next_mails(plant, box)
     assert RESELLER in text_of(standing)
     assert NAMESAKE not in text_of(standing)
@@ -141,11 +112,8 @@ def test_a_brands_domain_leads_to_suspects_a_message_and_evidence(window, plant,
     assert creative not in plant.truth(LOOK_ALIKE)
     assert next_mails(plant, box) == []
 
-    page.get_by_role("link", name="Somebody else").click()
-    page.get_by_role("link", name=ITS_PAYER).click()
-    with page.expect_download() as download:
-        page.get_by_role("link", name="Download evidence").click()
-    folder = unpack(download.value.path(), tmp_path / "evidence")
+    folder = unpack(steps.download_evidence(reader), tmp_path / "evidence")
+    assert reader.has_missed("Guard a brand") == set()
     assert list(folder.rglob("*.webp"))
     page.goto((folder / "index.html").as_uri())
     expect(page.get_by_text(HEADLINE).first).to_be_visible()

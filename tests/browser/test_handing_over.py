@@ -6,11 +6,13 @@ import pytest
 from PIL import Image
 from playwright.sync_api import expect
 
+from tests.browser import walk_throughs as steps
 from tests.browser.accessibility import load_axe, violations
 from tests.browser.test_site_in_a_browser import OVERFLOW, sign_in
 from tests.contract.web.test_reports import store_report
 from tests.support.evidence import unpack
-from tests.support.site import ADDRESS, ADVERTISER, an_ad
+from tests.support.site import ADDRESS, ADVERTISER, PASSWORD, an_ad
+from tests.support.waiting import wait_until
 
 pytestmark = pytest.mark.proof
 
@@ -36,6 +38,26 @@ def receive(page, link):
     assert page.evaluate(OVERFLOW) <= 0
     assert violations(page) == []
     return requests
+
+
+def test_pasted_domains_lead_to_a_report_with_one_rival_and_the_authors_verdicts(window, plant):
+    plant.start_worker("bulk")
+    page, idle = window(base_url=plant.site), f"SELECT NOT EXISTS ({steps.BUSY})"
+    reader = steps.Reader(page, lambda: wait_until(lambda: plant.one(idle), describe="all is done"))
+    page.goto("/register")
+    reader.fill("E-mail address", "ann@mail.example")
+    reader.fill("Password", PASSWORD)
+    reader.press("Register")
+    client = window()
+
+    client.goto(steps.report_to_a_client(reader))
+
+    assert reader.has_missed("Report to a client") == set()
+    report = client.get_by_role("article")
+    for words in (steps.SENDER, steps.COMMENT, steps.ITS_RIVAL, "Somebody else paid for"):
+        expect(report).to_contain_text(words)
+    expect(report.get_by_role("row", name=steps.AGENCY)).to_contain_text("Partner")
+    assert steps.OTHER_CLIENT not in client.content()
 
 
 def test_a_report_is_shared_printed_and_revoked(author, window, address):

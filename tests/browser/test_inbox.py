@@ -8,6 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.browser.accessibility import load_axe, violations
+from tests.browser.walk_throughs import BUSY, Reader, compare_rivals, subscribe, watch_rivals
 from tests.contract.following.year.installation import Receiver
 from tests.e2e.loopback import ask
 from tests.e2e.plant import Plant
@@ -16,17 +17,13 @@ from tests.support.site import DOMAIN, PASSWORD
 from tests.support.suspects import OUTLET, RESELLER, store_finding, store_suspects
 from tests.support.waiting import wait_until
 
-RIVALS = {f"{name.lower()}-boots.example": f"{name} Boots" for name in ("Tern", "Wren", "Heron")}
+RIVALS = {
+    "tern-boots.example": "Tern Boots",
+    "wren-sandals.example": "Wren Sandals",
+    "puffin-clogs.example": "Puffin Clogs",
+}
 NEWCOMER, WORDING = "Kestrel Deals Ltd", "Boots resoled for life"
 
-_IDLE = """
-SELECT NOT EXISTS (
-    SELECT FROM jobs WHERE state IN ('queued', 'running')
-    UNION ALL SELECT FROM preview_backlog WHERE ads > 0
-    UNION ALL SELECT FROM watches LEFT JOIN domains USING (domain)
-        WHERE (checked_at > now() - interval '1 day') IS NOT true
-)
-"""
 _TIMES = {
     "fetches": ("asked_at", "started_at", "finished_at"),
     "domains": ("checked_at", "attempted_at", "walked_at"),
@@ -78,7 +75,8 @@ def advertise(plant, domain, advertiser, headline, **more):
 
 
 def settle(plant):
-    wait_until(lambda: plant.one(_IDLE), describe="the watched domains are checked and read")
+    idle = f"SELECT NOT EXISTS ({BUSY})"
+    wait_until(lambda: plant.one(idle), describe="the watched domains are checked and read")
 
 
 def a_week_passes(plant):
@@ -105,18 +103,16 @@ def test_three_watches_and_one_step_bring_the_news_of_a_week(window, plant, chat
     earlier = (datetime.now(UTC) - timedelta(days=20)).isoformat()
     for rival, owner in RIVALS.items():
         advertise(plant, rival, owner, "Winter sale", description="Ends soon.", shown_at=earlier)
-        page.goto(f"/domains/{rival}")
-        plant.wait_for_end(rival)
-        page.get_by_role("button", name="Watch", exact=True).click()  # actions 1 to 3
-        expect(page.get_by_role("button", name="Unwatch")).to_be_visible()
-    settle(plant)
-    page.get_by_role("link", name="Inbox").click()  # 4
-    page.get_by_label("Webhook URL").fill(f"http://127.0.0.1:{chat.server_port}/ann")  # 5
-    page.get_by_role("button", name="Subscribe").click()  # 6
-    expect(page.get_by_role("status")).to_contain_text("Saved")
+    reader = Reader(page, lambda: settle(plant))
+
+    watch_rivals(reader, list(RIVALS))
+    subscribe(reader, f"http://127.0.0.1:{chat.server_port}/ann")
+    assert reader.actions == [*["Watch"] * 3, "Inbox", "Webhook URL", "Subscribe"]
+    compare_rivals(reader, list(RIVALS))
+    assert reader.has_missed("Study rivals") == set()
 
     advertise(plant, "tern-boots.example", NEWCOMER, "Tern for less")
-    advertise(plant, "wren-boots.example", "Wren Boots", WORDING)
+    advertise(plant, "wren-sandals.example", "Wren Sandals", WORDING)
     a_week_passes(plant)
     wait_until(lambda: plant.one("SELECT sent_at FROM subscriptions"), describe="it is sent")
     settle(plant)

@@ -1,4 +1,4 @@
-"""Split the ads into partitions with the statements in `docs/partitions.md`."""
+"""Split the ads into partitions with the statements in `deploy/partitions`."""
 
 import re
 from contextlib import suppress
@@ -8,10 +8,10 @@ import psycopg
 
 from tests.support.servers.embedded import libpq
 
-PAGE = Path(__file__).parents[2] / "docs" / "partitions.md"
+FOLDER = Path(__file__).parents[2] / "deploy" / "partitions"
 STEPS = ("prepare", "copy", "swap", "analyze")
 TRIES = 20
-"""A step that waited too long for a lock is repeated, as the page says."""
+"""A step that waited too long for a lock is repeated, as the manual says."""
 
 
 def take_step(url: str, step: str) -> None:
@@ -28,11 +28,9 @@ def take_step(url: str, step: str) -> None:
 
 
 def statements(step: str) -> str:
-    """Return the SQL of one step of the page."""
-    block = rf"^<!-- sql {step} -->\n```sql\n(.*?)\n```$"
-    found = re.findall(block, PAGE.read_text("utf-8"), re.DOTALL | re.MULTILINE)
-    assert len(found) == 1, f"{PAGE.name} has {len(found)} steps named {step}"
-    return str(found[0])
+    """Return the SQL of one step."""
+    [file] = FOLDER.glob(f"?-{step}.sql")
+    return file.read_text("utf-8")
 
 
 def _split(script: str) -> list[str]:

@@ -1,4 +1,4 @@
-"""The pictures in README.md, taken from a new site with the emulated archive.
+"""The pictures in the README and the walk-throughs, taken on a new site with default settings.
 
 `make screenshots` writes them again after the pages have changed.
 """
@@ -9,23 +9,35 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
 
+import psycopg
 from PIL import Image
-from playwright.sync_api import Page, expect, sync_playwright
+from playwright.sync_api import Locator, Page, sync_playwright
 
+from ppcfetch.cli.up import DEMO_LOGIN
+from ppcfetch.embedded import running
 from ppcfetch.wiring.local_stack import free_port
+from tests.browser import walk_throughs as steps
 from tests.browser.conftest import CHROMIUM, FLAGS
-from tests.support.servers.embedded import short_folder
+from tests.support.servers.embedded import libpq, short_folder
 from tests.support.source import ROOT
+from tests.support.waiting import PATIENCE, wait_until
 
-DOMAIN = "bluebird-outdoor.example"
-PATIENCE_MS = 300_000
-QUALITY = 80
+READING_SECONDS = 900
+QUALITY = 70
+WIDTH, MARGIN = 1100, 20
+_IDLE = f"""
+SELECT NOT EXISTS (
+    {steps.BUSY} UNION ALL SELECT FROM ad_content WHERE to_transcribe AND picture IS NOT NULL
+)
+"""  # noqa: S608 - our own statement
 
 
 @contextmanager
-def running_site() -> Iterator[str]:
-    """Start everything as `make run` does, and yield the address of the site."""
+def running_site() -> Iterator[tuple[str, Path]]:
+    """Start everything as `make run` does, and yield the site's address and its data folder."""
     port = free_port()
     own = {name: value for name, value in os.environ.items() if not name.startswith("PPCFETCH_")}
     with short_folder() as folder:
@@ -35,33 +47,60 @@ def running_site() -> Iterator[str]:
             assert process.stdout is not None
             if not any("ppcfetch is running at" in line for line in process.stdout):
                 sys.exit("ppcfetch did not start; its messages are above.")
-            yield f"http://127.0.0.1:{port}"
+            yield f"http://127.0.0.1:{port}", Path(folder, "var")
         finally:
             process.terminate()
             process.communicate()
 
 
-def save(page: Page, name: str) -> None:
-    """Write what the window shows into a small file."""
-    with Image.open(io.BytesIO(page.screenshot())) as picture:
-        picture.save(ROOT / "docs" / name, quality=QUALITY, method=6)
+def settle(data: Path) -> None:
+    """Wait until everything is checked and read, including the words in pictures."""
+    addresses = running.find(data)
+    assert addresses is not None
+    with psycopg.connect(libpq(addresses.database), autocommit=True) as connection:
+        wait_until(
+            lambda: connection.execute(_IDLE.encode()).fetchone() == (True,),
+            describe="all work is done",
+            timeout=READING_SECONDS,
+        )
 
 
-def main() -> None:
-    """Write both pictures: the top of a domain page, and its ads in dark colours."""
-    with running_site() as site, sync_playwright() as playwright:
+def save(page: Page, name: str, top: Locator, height: int) -> None:
+    """Write the page from the element `top` downwards into a small file."""
+    if page.locator("#progress").count():  # a page that has filled in place is not yet sorted
+        page.reload()
+    page.wait_for_load_state("networkidle")
+    start = top.evaluate("element => element.getBoundingClientRect().top + scrollY")
+    clip = {"x": 0, "y": max(start - MARGIN, 0), "width": WIDTH, "height": height}
+    with Image.open(io.BytesIO(page.screenshot(full_page=True, clip=clip))) as picture:
+        picture.save(ROOT / "docs" / "pictures" / f"{name}.webp", quality=QUALITY, method=6)
+
+
+def take_pictures(site: str, data: Path) -> None:
+    """Sign in with the printed login, and follow the three walk-throughs."""
+    with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=list(FLAGS))
-        page = browser.new_page(viewport={"width": 1200, "height": 960}, color_scheme="light")
-        page.goto(f"{site}/domains/{DOMAIN}")
-        expect(page.locator("[hx-get]")).to_have_count(0, timeout=PATIENCE_MS)  # all is read
-        page.reload(wait_until="networkidle")
-        save(page, "domain-page.webp")
-        page.emulate_media(color_scheme="dark")
-        page.locator("#ads").evaluate("heading => heading.scrollIntoView()")
-        page.wait_for_load_state("networkidle")
-        save(page, "domain-page-dark.webp")
+        page = browser.new_page(viewport={"width": WIDTH, "height": 900}, color_scheme="light")
+        page.set_default_timeout(PATIENCE * 1000)
+        reader = steps.Reader(page, partial(settle, data), save)
+        reader.settle()
+        page.goto(f"{site}/domains/{steps.BRAND}")
+        reader.picture("domain-page", page.locator("body"), 808)
+        address, password = (data / DEMO_LOGIN).read_text("utf-8").split()
+        reader.press("Sign in", within=page.get_by_role("banner"))
+        reader.fill("E-mail address", address)
+        reader.fill("Password", password)
+        reader.press("Sign in")
+        reader.see("Sign out", "button")
+        steps.watch_rivals(reader, steps.RIVALS)
+        steps.compare_rivals(reader, steps.RIVALS)
+        steps.create_alert(reader)
+        steps.review_findings(reader)
+        steps.download_evidence(reader)
+        steps.report_to_a_client(reader)
         browser.close()
 
 
 if __name__ == "__main__":
-    main()
+    with running_site() as started:
+        take_pictures(*started)

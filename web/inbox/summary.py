@@ -46,7 +46,7 @@ def sum_up(found: Iterable[DomainNews], since: datetime, count: int) -> str:
     if not checked:
         return plural(count, "Your domain was not checked", "None of your {} domains was checked")
     if not (compared or new) and (failing := sum(1 for one in checked if one.failing_since)):
-        return plural(failing, "{} domain could not be read", "{} domains could not be read")
+        return plural(failing, "{} domain could not be checked", "{} domains could not be checked")
     if not (compared or new):
         return plural(
             len(checked),
@@ -70,7 +70,7 @@ def _with_advertisers(checked: Sequence[DomainNews], watched: str) -> str:
         return _("You watch {}. There are new ads for {}").format(watched, count_targets(new))
     if read := [news.domain for news in checked if not news.failing_since]:
         return _("You watch {}. There are no new ads for {}").format(watched, count_targets(read))
-    return _("You watch {}. Nothing was read").format(watched)
+    return _("You watch {}. Nothing was checked").format(watched)
 
 
 def groups_of(

@@ -55,7 +55,7 @@ def test_each_ad_comes_once_and_says_how_it_is_known(content, postgres, download
     page = BeautifulSoup(files["index.html"], "lxml").get_text(" ", strip=True)
     for total in ("OCR 1", "re-encoded 2", "make room 1", "Still unread 1", "the ad itself 1"):
         assert f"{total} of 5" in page
-    manual = "".join((ROOT / f"docs/{name}.md").read_text() for name in ("evidence", "export"))
+    manual = "".join((ROOT / f"docs/{name}.md").read_text() for name in ("brands", "export"))
     assert [name for name in rows[0] if f"`{name}`" not in manual] == []
     alone = download(f"/ads/{ADVERTISER}/{rows[0]['ad_id']}")
     assert rows_in(alone) == rows[:1]

@@ -1,4 +1,4 @@
-"""The statements in `docs/partitions.md` split the table of ads while pages are being saved."""
+"""The statements in `deploy/partitions` split the table of ads while pages are being saved."""
 
 import random
 from collections.abc import Iterator

@@ -107,7 +107,7 @@ def test_completing_stays_within_the_budget_and_ends_with_the_account(site, work
     send(ada, f"{case}/evidence", case)
 
     assert "2 ads are waiting" in ada.get(case).text
-    assert "daily budget" in send(ada, f"{case}/evidence", case).text
+    assert "your allowance" in send(ada, f"{case}/evidence", case).text
     assert len(open_jobs(site)) == 1
     site.run("UPDATE users SET disabled_at = now() WHERE id = :ada", ada=ADA.id)
     worker.finish()

@@ -186,7 +186,7 @@ def test_half_a_domain_is_never_shown_as_a_whole_one(site: Site) -> None:
         ("New in the last 7 days", "1", "shown for the first time"),
         ("Gone quiet in the last 7 days", "–", "known once older ads are read"),
     ]
-    assert "From the ads read so far" in page
+    assert "From the ads found so far" in page
     assert "2 active ads</h2>" in page
     assert "3 ads so far</h2>" in site.visitor().get(f"{ADDRESS}?shown=all").text
     assert "Gone quiet</bdi></span></a>" in page  # without a number

@@ -45,7 +45,7 @@ def said(*every: DomainNews) -> Notice:
         ),
         (news(new=3), "3 new ads for shop.example."),
         (news(gone=[payer("Eve")]), "Eve has gone quiet on shop.example."),
-        (news(failing_since=NOW), "shop.example cannot be read."),
+        (news(failing_since=NOW), "shop.example cannot be checked."),
         (news(), "Nothing is new on your domain."),
     ],
 )

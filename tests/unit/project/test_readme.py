@@ -15,11 +15,15 @@ README = (ROOT / "README.md").read_text("utf-8")
 COMMAND_LIST = (ROOT / "docs/commands.md").read_text("utf-8")
 SETTING_LIST = (ROOT / "docs/settings.md").read_text("utf-8")
 TEXTS = README + COMMAND_LIST + SETTING_LIST
-PAGES = [*sorted(ROOT.glob("*.md")), *sorted((ROOT / "docs").glob("*.md"))]
+PAGES = [*sorted(ROOT.glob("*.md")), *sorted(ROOT.glob("docs/*.md")), ROOT / "fixtures/README.md"]
+IGNORED_SETTINGS = {"split_ads", "parts_at_once"}
+"""Still accepted, because a release had them."""
+SETTINGS = sorted(set(Settings.model_fields) - IGNORED_SETTINGS)
 SETTING_ROW = re.compile(rf"^\| `{PREFIX}(\w+)` \| (`[^`]+`|–|empty) \| \S.* \|$", re.MULTILINE)
 COMMAND_ROW = re.compile(r"^\| `ppcfetch ([a-z]+(?: [a-z]+)*)([^`]*)` \| \S.* \|$", re.MULTILINE)
 MENTIONED = re.compile(r"`(?:\.venv/bin/)?ppcfetch ([^`\n]+)`")
 LINK = re.compile(r"\[([^]\n]+)\]\(([^)\s#]+)(?:#[\w-]+)?\)")
+SECTION_LINK = re.compile(r"\]\(([\w./-]*)#([\w-]+)\)")
 CODE_LINK = re.compile(r"\[`([A-Za-z_]+)(?:\.([a-z_]+))?(?:\(\))?`\]\((\S+\.py)\)")
 
 
@@ -35,16 +39,20 @@ def leaves(command: click.Command, path: str = "") -> Iterator[tuple[str, click.
         yield from leaves(found, f"{path} {name}")
 
 
+def name_of(page: Path) -> str:
+    return str(page.relative_to(ROOT))
+
+
 COMMANDS = dict(leaves(entry))
 
 
 def test_every_setting_is_listed_once() -> None:
     listed = [name.lower() for name, _ in SETTING_ROW.findall(SETTING_LIST)]
 
-    assert sorted(listed) == sorted(Settings.model_fields)
+    assert sorted(listed) == SETTINGS
 
 
-@pytest.mark.parametrize("name", Settings.model_fields)
+@pytest.mark.parametrize("name", SETTINGS)
 def test_the_listed_defaults_are_right(name: str) -> None:
     defaults = dict(SETTING_ROW.findall(SETTING_LIST))
 
@@ -91,18 +99,35 @@ def test_every_command_in_the_text_exists(mentioned: str) -> None:
     )
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
+@pytest.mark.parametrize("page", PAGES, ids=name_of)
 def test_every_link_leads_to_a_file(page: Path) -> None:
     local = [where for _, where in LINK.findall(page.read_text("utf-8")) if "://" not in where]
 
     assert [where for where in local if not (page.parent / where).exists()] == []
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
+@pytest.mark.parametrize("page", PAGES, ids=name_of)
+def test_every_link_to_a_section_leads_to_its_heading(page: Path) -> None:
+    broken = [
+        f"{file}#{section}"
+        for file, section in SECTION_LINK.findall(page.read_text("utf-8"))
+        if section not in sections(page.parent / file if file else page)
+    ]
+
+    assert broken == []
+
+
+@pytest.mark.parametrize("page", PAGES, ids=name_of)
 def test_every_linked_function_is_in_its_file(page: Path) -> None:
     named = set(CODE_LINK.findall(page.read_text("utf-8")))
 
     assert [link for link in named if not is_defined(page.parent, *link)] == []
+
+
+def sections(page: Path) -> set[str]:
+    """Return the anchors of a page's headings."""
+    headings = re.findall(r"^#+ (.+)$", page.read_text("utf-8"), re.MULTILINE)
+    return {re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") for heading in headings}
 
 
 def written(default: object) -> str:

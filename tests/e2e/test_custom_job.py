@@ -1,6 +1,5 @@
-"""The program in docs/queue.md works as printed."""
+"""The example of a custom kind of job works."""
 
-import re
 import signal
 import subprocess
 import sys
@@ -14,15 +13,10 @@ from tests.support.servers.embedded import libpq
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
 
-PROGRAM = re.compile(r"```python\n(.*?)```", re.DOTALL)
-
 
 @pytest.mark.proof
 def test_the_program_runs_its_own_kind_of_job(plant: Plant, tmp_path: Path) -> None:
-    page = (ROOT / "docs" / "queue.md").read_text(encoding="utf-8")
-    (program,) = PROGRAM.findall(page)
-    file, output = tmp_path / "sums.py", tmp_path / "output"
-    file.write_text(program, encoding="utf-8")
+    file, output = ROOT / "docs" / "custom_job.py", tmp_path / "output"
 
     with (
         output.open("w") as written,

@@ -1,0 +1,22 @@
+-- Wait for running statements, at most 2 seconds, and rename the tables.
+BEGIN;
+SET LOCAL lock_timeout = '2s';
+LOCK TABLE ads, ads_parted IN ACCESS EXCLUSIVE MODE;
+DROP TRIGGER mirror_added ON ads;
+DROP TRIGGER mirror_changed ON ads;
+DROP TRIGGER mirror_refuses ON ads;
+DROP FUNCTION mirror_ads, keep_ads;
+DROP PROCEDURE copy_ads;
+ALTER TABLE ads RENAME TO ads_plain;
+ALTER INDEX ads_pkey RENAME TO ads_plain_pkey;
+ALTER INDEX ads_by_advertiser RENAME TO ads_plain_by_advertiser;
+ALTER INDEX ads_by_first_shown RENAME TO ads_plain_by_first_shown;
+ALTER INDEX ads_by_last_shown RENAME TO ads_plain_by_last_shown;
+ALTER TABLE ads_parted RENAME TO ads;
+ALTER INDEX ads_parted_pkey RENAME TO ads_pkey;
+ALTER INDEX ads_parted_by_advertiser RENAME TO ads_by_advertiser;
+ALTER INDEX ads_parted_by_first_shown RENAME TO ads_by_first_shown;
+ALTER INDEX ads_parted_by_last_shown RENAME TO ads_by_last_shown;
+CREATE TRIGGER inherit_content AFTER INSERT ON ads
+    REFERENCING NEW TABLE AS added FOR EACH STATEMENT EXECUTE FUNCTION inherit_content();
+COMMIT;

@@ -1,0 +1,2 @@
+-- Afterwards, run DROP TABLE ads_plain: it no longer receives writes.
+ANALYZE ads;

@@ -1,0 +1,38 @@
+"""A custom kind of job, which sums numbers. This queues one and runs until you stop it."""
+
+from collections.abc import Iterator
+from functools import partial
+
+from ppcfetch.database.engine import make_engine
+from ppcfetch.pool import Pool
+from ppcfetch.queue.job import NewJob
+from ppcfetch.queue.postgres.kinds import Steps, put
+from ppcfetch.queue.worker_ports import Handler, Run
+from ppcfetch.settings import load_settings
+from ppcfetch.wiring.addresses import find_addresses
+from ppcfetch.wiring.worker import Tools, open_worker
+from workers.main import run_worker
+
+
+def add_up(run: Run, *, steps: Steps) -> Iterator[None]:
+    """Continue where the last worker stopped."""
+    numbers = run.lease.job.task["numbers"]
+    for count in range(run.lease.job.checkpoint.get("count", 0), len(numbers)):
+        total = run.lease.job.checkpoint.get("total", 0) + numbers[count]
+        after = {"count": count + 1, "total": total}
+        steps.save(run, after, ended=count + 1 == len(numbers))
+        print(f"{count + 1} of {len(numbers)}: {total}", flush=True)
+        yield
+
+
+def handlers(tools: Tools) -> dict[str, Handler]:
+    """Return the kinds of jobs that this worker can run."""
+    return {"sum": partial(add_up, steps=tools.steps)}
+
+
+settings = load_settings()
+database = make_engine(find_addresses(settings).database, application="sums", pool_size=1)
+with database.begin() as connection:
+    put(connection, [NewJob("sum", {"numbers": [3, 4, 5]}, "three numbers", "me", Pool.BULK)])
+opening = partial(open_worker, make_handlers=handlers, kinds={})
+run_worker(settings, pool=Pool.BULK, threads=1, opening=opening)

@@ -1,0 +1,193 @@
+"""The steps of `docs/walk-throughs.md`, for the browser tests and for `make screenshots`."""
+
+import re
+from collections.abc import Callable
+from dataclasses import dataclass, field
+
+from playwright.sync_api import Page, expect
+
+from tests.support.source import ROOT
+
+RIVALS = ("copper-kettle.example", "halfmoon-boots.example", "woolly-thistle.example")
+BRAND = "bluebird-outdoor.example"
+RESELLER, NAMESAKE = "Summit & Sons Resale", "Bluebird Bakery Ltd"
+LOOK_ALIKE, ITS_PAYER = "bluebird-outlet.example", "Harbour Peak Trading Pte. Ltd."
+CLIENT, ITS_RIVAL = "halfmoon-boots.example", "woolly-thistle.example"
+OTHER_CLIENT = "larkspur-bikes.example"
+OWNER, AGENCY = "Halfmoon Boot Company Ltd", "Copperline Performance Ltd"
+SENDER, COMMENT = "Northlight Agency", "A reseller still advertises your shop. Shall we write?"
+
+BUSY = """
+SELECT FROM jobs WHERE state IN ('queued', 'running')
+UNION ALL SELECT FROM preview_backlog WHERE ads > 0
+UNION ALL SELECT FROM watches LEFT JOIN domains USING (domain)
+    WHERE (checked_at > now() - interval '1 day') IS NOT true
+UNION ALL SELECT FROM brand_queue
+UNION ALL SELECT FROM wording_queue WHERE retry_at IS NULL
+UNION ALL SELECT FROM brand_alerts WHERE scan_after IS NOT NULL
+    OR (planned_at > (SELECT max(read_at) FROM suggestions)) IS NOT true
+UNION ALL SELECT FROM brand_findings LEFT JOIN domains ON domain = target
+    WHERE check_every IS NOT NULL AND (attempted_at > now() - check_every) IS NOT true
+"""
+"""Has a row while the workers have something left to do."""
+
+
+@dataclass
+class Reader:
+    """A signed-in person who follows the manual, and the names and pictures met on the way."""
+
+    page: Page
+    settle: Callable[[], object]
+    """Waits until the workers have nothing left to do."""
+    camera: Callable[..., object] = lambda *_: None
+    met: set[str] = field(default_factory=set)
+    actions: list[str] = field(default_factory=list)
+
+    def press(self, name, within=None):
+        """Click a button or link. A count or a company may follow its name."""
+        place = within or self.page
+        label = re.compile(rf"^(Suggested: )?{re.escape(name)}($| ?:| \d)")
+        button = place.get_by_role("button", name=label)
+        button.or_(place.get_by_role("link", name=label)).last.click()
+        self._did(name)
+
+    def fill(self, label, text):
+        self.page.get_by_role("textbox", name=label).fill(text)
+        self._did(label)
+
+    def choose(self, label, option):
+        self.page.get_by_label(label, exact=True).select_option(option)
+        self._did(label)
+
+    def tick(self, group, name):
+        self.page.get_by_role("group", name=group).get_by_label(name).check()
+        self._did(group)
+
+    def see(self, name, role="heading"):
+        found = self.page.get_by_role(role, name=name).first
+        expect(found).to_be_visible()
+        self.met.add(name)
+        return found
+
+    def look_up(self, domain):
+        form = self.page.get_by_role("search").first
+        form.get_by_role("combobox").fill(domain)
+        form.get_by_role("button", name="Look up", exact=True).click()
+        self.met.add("Look up")
+        expect(self.page.get_by_role("heading", level=1)).to_have_text(domain)
+        self.see("Who pays")
+        self.settle()
+
+    def mark(self, company, answer):
+        row = self.page.locator("#decisions > li").filter(has=self.page.get_by_label(company))
+        self.press(answer, within=row)
+        expect(row).to_contain_text(f"Marked: {answer}")
+
+    def picture(self, name, top, height):
+        """Have a picture taken of the page, from the element `top` downwards."""
+        self.camera(self.page, name, top, height)
+        self.met.add(name)
+
+    def has_missed(self, job):
+        """Return the names in italics and the pictures of a walk-through that were not met."""
+        manual = (ROOT / "docs" / "walk-throughs.md").read_text("utf-8")
+        text = " ".join(manual.split(f"\n## {job}\n")[1].partition("\n## ")[0].split())
+        named = re.findall(r"\*([^*]+)\*", text) + re.findall(r"pictures/([\w-]+)\.webp", text)
+        assert named
+        return set(named) - self.met
+
+    def _did(self, name):
+        self.met.add(name)
+        self.actions.append(name)
+
+
+def watch_rivals(reader, rivals):
+    for rival in rivals:
+        reader.look_up(rival)
+        wordings = reader.see("What the ads say")
+        if rival == rivals[0]:
+            reader.picture("wordings", wordings, 365)
+        reader.press("Watch")
+        reader.see("Unwatch", "button")
+    reader.press("Inbox")
+    reader.picture("inbox", reader.see("New since"), 275)
+
+
+def subscribe(reader, webhook):
+    reader.see("Notifications")
+    reader.fill("Webhook URL", webhook)
+    reader.press("Subscribe")
+    expect(reader.page.get_by_role("status")).to_contain_text("Saved")
+
+
+def compare_rivals(reader, rivals):
+    reader.look_up(rivals[0])
+    reader.press("Compare")
+    reader.fill("Up to four domains", " ".join(rivals))
+    reader.press("Compare")
+    for rival in rivals:
+        reader.see(rival, "columnheader")
+
+
+def create_alert(reader):
+    reader.look_up(BRAND)
+    reader.press("Brand alert")
+    expect(reader.see("Brand words", "textbox")).to_have_value("Bluebird")
+    expect(reader.page.get_by_label("Bluebird Outdoor, Inc.")).to_be_checked()
+    reader.tick("Accounts that may use them", "Nine Rivers Media")
+    reader.press("Create alert")
+    expect(reader.page.get_by_text("never all ads")).to_be_visible()
+    reader.settle()
+    for name in (RESELLER, ITS_PAYER, NAMESAKE):
+        expect(reader.page.get_by_label(name)).to_be_visible()
+    reader.page.reload()
+    reader.picture("findings", reader.see("Who else uses"), 720)
+
+
+def review_findings(reader):
+    reader.mark(NAMESAKE, "Unrelated")
+    reader.mark(ITS_PAYER, "Somebody else")
+
+
+def download_evidence(reader):
+    page = reader.page
+    reader.press("Somebody else", within=page.get_by_role("navigation", name="Findings"))
+    page.get_by_role("link", name=ITS_PAYER).click()
+    reader.see("Complete the evidence", "button")
+    reader.picture("case", reader.see(ITS_PAYER), 668)
+    reader.press("Complete the evidence")
+    reader.settle()
+    page.reload()
+    expect(page.get_by_text("Nothing is missing")).to_be_visible()
+    with page.expect_download() as download:
+        reader.press("Download evidence")
+    return download.value.path()
+
+
+def report_to_a_client(reader):
+    """Return the secret link."""
+    page = reader.page
+    reader.press("Lists")
+    reader.press("Paste domains")
+    reader.fill("Name of the list", "Clients")
+    reader.fill("Domains", f"{CLIENT}\n{ITS_RIVAL}\n{OTHER_CLIENT}")
+    reader.press("Continue")
+    reader.press("Create the list")
+    reader.see("Client report", "link")
+    reader.settle()
+    page.reload()
+    reader.press("Review")
+    reader.mark(OWNER, "Own account")
+    reader.mark(AGENCY, "Partner")
+    reader.mark(RESELLER, "Somebody else")
+    reader.press("Clients")
+    reader.press("Client report")
+    reader.choose("Client", CLIENT)
+    reader.tick("Rivals to name", ITS_RIVAL)
+    reader.fill("Sender", SENDER)
+    reader.fill("Comment", COMMENT)
+    reader.press("Show report")
+    reader.picture("report", reader.see(f"Google ads to {CLIENT}"), 735)
+    reader.press("Create secret link")
+    reader.see("Revoke", "button")
+    return page.locator(".hist a").get_attribute("href")
