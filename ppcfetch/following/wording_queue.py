@@ -23,14 +23,17 @@ from ppcfetch.following.news import read_now
 
 BATCH = 5_000
 """Ads of one domain that are judged together."""
+REREADING = timedelta(days=7)
+"""How long a wording waits for pictures to be read again. The transcriber may have stopped."""
 
 IS_UPGRADING = "EXISTS (SELECT FROM wording_queue WHERE retry_at IS NULL AND is_inherited)"
 """Whether wordings from before an upgrade are still to be stored, each with a time in the past."""
 
-# Ads that have to wait are taken again after a tenth of their time in the queue.
+# Ads that have to wait are taken again after a tenth of their time in the queue, or a day.
 _TAKE = text(f"""
 UPDATE wording_queue
-SET retry_at = clock_timestamp() + greatest(clock_timestamp() - queued_at, interval '0') / 10
+SET retry_at = clock_timestamp()
+    + least(greatest(clock_timestamp() - queued_at, interval '0') / 10, interval '1 day')
 WHERE id = ANY(ARRAY(
     SELECT id FROM wording_queue
     WHERE domain = (
@@ -107,10 +110,14 @@ FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[])) AS ad (adv
 ON CONFLICT DO NOTHING
 """)
 
+_PUT_BACK = text("""
+UPDATE wording_queue SET retry_at = NULL WHERE id = ANY(CAST(:ids AS bigint[])) AND is_inherited
+""")
+
 _END = text("""
 WITH judged AS (DELETE FROM wording_queue WHERE id = ANY(CAST(:judged AS bigint[])))
 UPDATE wording_queue SET is_inherited = false
-WHERE id = ANY(CAST(:waiting AS bigint[])) AND is_inherited
+WHERE id = ANY(CAST(:untold AS bigint[])) AND is_inherited
 """)
 
 
@@ -149,6 +156,7 @@ def judge_domain(connection: Connection, domain: str, ids: Sequence[int]) -> int
     dropped = connection.execute(_DROP_OLD, values).rowcount
     checked_at = connection.scalar(_LOCK, values) if dropped < len(ids) else None
     if checked_at is None:
+        connection.execute(_PUT_BACK, values)  # so that notifications go on waiting for them
         return dropped
     rows, now = connection.execute(_QUEUED, values).all(), read_now(connection)
     waiting: set[int] = set()
@@ -164,7 +172,10 @@ def judge_domain(connection: Connection, domain: str, ids: Sequence[int]) -> int
         if not _judge_check(connection, found, checked_at):
             waiting.update(row.id for row in found)
     judged = [row.id for row in rows if row.id not in waiting]
-    connection.execute(_END, {"judged": judged, "waiting": list(waiting)})
+    # What waits from earlier checks may have been told before an unread ad was listed.
+    latest = (row for row in rows if row.found_at is None or row.found_at >= checked_at)
+    untold = [row.id for row in latest if row.id in waiting]
+    connection.execute(_END, {"judged": judged, "untold": untold})
     return dropped + len(judged)
 
 
@@ -181,7 +192,8 @@ def _judge_check(connection: Connection, rows: Sequence[Row[Any]], checked_at: d
         connection.execute(news_sql.FIGURES, days).one().active,
     )
     ready = read_ready(connection, [new])
-    if not ready or (not check.is_inherited and is_rereading(connection, new)):
+    may_wait = not check.is_inherited and check.found_at > read_now(connection) - REREADING
+    if not ready or (may_wait and is_rereading(connection, new)):
         return False
     values = {"domain": check.domain, "fetch": check.fetch_id, "found_at": check.found_at}
     told = list(map(stored_ad, connection.execute(_TOLD, values)))

@@ -35,6 +35,11 @@ READ_LATE = """
 INSERT INTO ad_content (domain, advertiser_id, creative_id, state, source, headline, wording)
 SELECT domain, 'AR1', creative, 'read', 'script', words, words FROM ad WHERE id IN (22, 31)
 """
+CHECKED_AGAIN = """
+INSERT INTO fetches (id, domain, state, reason, finished_at) OVERRIDING SYSTEM VALUE
+VALUES (33, 'old-ad-unread.example', 'done', 'schedule', now() - interval '90 minutes');
+UPDATE domains SET checked_at = now() - interval '90 minutes' WHERE domain = 'old-ad-unread.example'
+"""
 REREAD = "UPDATE ad_content SET tried_version = 1, read_by = 'latin/1' WHERE creative_id = :id"
 
 
@@ -67,3 +72,20 @@ def test_an_upgrade_tells_no_wording_again_and_loses_none(empty_database_url, wa
         connection.execute(text(REREAD), {"id": "CR41"})
         assert worded(HOUR) == {*DOMAINS[1:3], *withheld}
     engine.dispose()
+
+
+def test_an_ad_listed_late_just_before_the_upgrade_repeats_no_earlier_wording(empty_database_url):
+    migrate.upgrade(empty_database_url, to="0022")
+    engine, told = create_engine(empty_database_url), [DomainName(DOMAINS[2])]
+    with engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
+        connection.exec_driver_sql(STORED)
+        connection.exec_driver_sql(CHECKED_AGAIN)
+        migrate.upgrade(empty_database_url)
+        judge_now(engine)
+        connection.exec_driver_sql(READ_LATE)
+        judge_now(engine)
+
+        now = read_now(connection)
+        found = [read_news(connection, told, now - age)[0].wordings for age in (HOUR, 3 * HOUR)]
+    engine.dispose()
+    assert list(map(len, found)) == [0, 1]

@@ -159,6 +159,16 @@ def test_words_of_two_versions_of_the_reader_are_not_compared(product, ada, misr
     assert ada.hears() == (told,) * 3
 
 
+def test_a_wording_waits_only_a_week_for_a_transcriber_that_has_stopped(product, ada):
+    ada.transcribe(OLD, Transcript(unread="thai"), ["latin"])
+    ada.check(OLD, NEW)
+    ada.transcribe(NEW, Transcript(Words("Boots"), "thai"), ["latin", "thai"])
+    assert ada.hears() == NOTHING
+    product.wait(7)
+
+    assert ada.hears() == (["Boots"],) * 3
+
+
 def test_a_picture_that_is_read_again_is_no_news(ada):
     ada.read(OLD, "Tents")
     ada.check(OLD, NEW)
