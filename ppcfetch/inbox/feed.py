@@ -10,7 +10,8 @@ from ppcfetch.following.feed import MOST, Entry, read_feed
 from ppcfetch.following.news import read_now
 from ppcfetch.following.scope import followed_by
 
-# What an incomplete check has found belongs to a later one.
+# What an incomplete check has found belongs to a later one, however much later. After a long
+# gap, the record of the incomplete check may have been deleted.
 _LATEST = text(f"""
 WITH watched AS MATERIALIZED (
     SELECT domain, checked_at FROM ({followed_by(":user")}) followed JOIN domains USING (domain)
@@ -23,6 +24,13 @@ SELECT domain, max(at) AS news_at FROM (
             SELECT arrived_in FROM watched JOIN domain_advertisers USING (domain)
             WHERE arrived_in IS NOT NULL
         ))
+    UNION ALL
+    SELECT domain, checked_at FROM watched
+    WHERE checked_at > :since AND (
+        SELECT state <> 'done' OR shrunk OR finished_at < checked_at - interval '30 days'
+        FROM fetches
+        WHERE domain = watched.domain AND finished_at <= :since ORDER BY id DESC LIMIT 1
+    )
     UNION ALL
     SELECT domain, known_at FROM watched JOIN new_wordings USING (domain) WHERE known_at > :since
 ) every (domain, at)

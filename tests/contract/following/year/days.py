@@ -53,9 +53,9 @@ class Days(Stage):
     def _is_told_today(self, name):
         """Return whether a subscription had its turn. At once, it has none without a check."""
         return self.model.subscriptions[name].rhythm != "at once" or self.product.run(
-            "SELECT FROM subscriptions WHERE address = :to AND told_until > now() - :day",
+            "SELECT FROM subscriptions WHERE address = :to AND told_until > now() - :hour",
             to=self.product.webhook(name),
-            day=DAY,
+            hour=DAY / 24,
         )
 
     @rule()

@@ -108,10 +108,11 @@ def judge_watchlist(model, who, person):
     for name, (_, came, _, lost) in news.items():
         domain = model.domains[name]
         own = [entry["content_html"] for entry in entries if name in entry["id"]]
+        latest_loss = [check for _, check in domain.since(moment) if check.lost][-1:]
         checks = [
             check
             for before, check in domain.since(moment)
-            if check.new_since(before) or check.lost or domain.came_in(before, check)
+            if check.new_since(before) or check in latest_loss or domain.came_in(before, check)
         ]
         worded = {(known, check.moment) for known, check, _ in domain.wordings if known > moment}
         expect("the feed has an entry for each time with news", len(own), len(checks) + len(worded))
