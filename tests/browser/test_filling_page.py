@@ -43,10 +43,11 @@ def test_a_card_stays_in_place_while_all_around_it_fills(window, site, address, 
     expect(card).to_be_focused()
     expect(page.locator("select[name=verdict]")).to_be_visible()
     expect(page.locator("select[name=verdict]")).to_have_value("partner")
+    assert watched.complaints == []
 
+    # Leaving the page may abort an update, which htmx reports as an error.
     page.get_by_role("button", name="Sort again").click()
     expect(page.locator(CARDS).first).to_contain_text("Boots in size 15")
-    assert watched.complaints == []
 
 
 @pytest.mark.proof
