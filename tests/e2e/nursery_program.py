@@ -22,6 +22,7 @@ from typing import Any
 import ppcfetch.cli
 from ppcfetch import http
 from ppcfetch.cli import main
+from ppcfetch.domain_name import DomainName
 from tests.e2e import crashing_worker
 from tests.support.templates import share_compiled_templates
 
@@ -48,6 +49,7 @@ def serve() -> None:
     for module in WARM:
         importlib.import_module(module)
     http.Client()  # loads the certificate authorities, and starts no thread
+    DomainName.parse("example.com")  # loads the list of public suffixes
     gc.freeze()
     gc.enable()
     os.write(1, b"ready\n")

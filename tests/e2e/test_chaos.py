@@ -10,7 +10,7 @@ import pytest
 from tests.e2e.chaos.books import Figures
 from tests.e2e.chaos.clock import FAKETIME
 from tests.e2e.chaos.faults import FAULTS, schedule
-from tests.e2e.chaos.lanes import AT_ONCE
+from tests.e2e.chaos.lanes import at_once
 from tests.e2e.chaos.many import Outcome, is_late, play_many
 from tests.support.servers.embedded import require
 
@@ -32,8 +32,9 @@ def test_random_faults_on_real_servers_lose_and_double_nothing() -> None:
     """Some workers must also have tried to write too late, or the run would prove nothing."""
     require("Debian's faketime", found=FAKETIME)
     seeds = covering_seeds()
+    lanes = at_once(timed=False)
 
-    outcome = play_many(seeds, at_once=AT_ONCE, print_line=lambda _line: None, timed=False)
+    outcome = play_many(seeds, at_once=lanes, print_line=lambda _line: None, timed=False)
 
     assert not outcome.faults(), "\n".join(outcome.faults())
     assert outcome.together.schedules == len(seeds)

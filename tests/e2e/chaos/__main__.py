@@ -11,7 +11,7 @@ from pathlib import Path
 
 import structlog
 
-from tests.e2e.chaos.lanes import AT_ONCE
+from tests.e2e.chaos.lanes import at_once
 from tests.e2e.chaos.many import Outcome, play_many
 
 
@@ -20,7 +20,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tests.e2e.chaos", description=__doc__)
     parser.add_argument("--first", type=int, default=0)
     parser.add_argument("--schedules", type=int, default=100)
-    parser.add_argument("--at-once", type=int, default=AT_ONCE)
+    parser.add_argument("--at-once", type=int, help="by default, as many as there are cores for")
     parser.add_argument("--json", type=Path)
     parser.add_argument("--untimed", action="store_true", help="as make proof: judge no speed")
     chosen = parser.parse_args()
@@ -33,9 +33,10 @@ def main() -> int:
             chosen.json.write_text(f"{text}\n", encoding="utf-8")
 
     seeds = range(chosen.first, chosen.first + chosen.schedules)
-    faults = play_many(
-        seeds, at_once=chosen.at_once, print_line=_print_line, keep=keep, timed=not chosen.untimed
-    ).faults()
+    timed = not chosen.untimed
+    lanes = chosen.at_once or at_once(timed=timed)
+    outcome = play_many(seeds, at_once=lanes, print_line=_print_line, keep=keep, timed=timed)
+    faults = outcome.faults()
     for fault in faults:
         _print_line(fault)
     return int(bool(faults))

@@ -1,9 +1,9 @@
 """Lanes: schedules that are played side by side each have a database server of their own.
 
-A schedule mostly waits, so several at once cost little more than one. They share emulator and
-nursery, which have no faults. Each starts a Redis of its own.
+They share emulator and nursery, which have no faults. Each starts a Redis of its own.
 """
 
+import os
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
@@ -15,8 +15,8 @@ from tests.e2e.nursery import Nursery, nursery
 from tests.e2e.plant import Plant
 from tests.support.servers.embedded import Databases, short_folder, tune
 
-AT_ONCE = 3
-"""A schedule waits most of the time: three keep a core busy."""
+CORES = os.cpu_count() or 1
+"""A schedule keeps about one core busy, and two while its workers start and recover."""
 ARCHIVE_LATENCY_MS = 300
 """Slow enough that jobs last through faults and need little time on a core."""
 
@@ -30,6 +30,11 @@ class Lane:
     archive: str
     timed: bool
     """Whether the machine is expected to keep up with leases of a second."""
+
+
+def at_once(*, timed: bool) -> int:
+    """Return how many lanes this machine can serve: one that waits for a core recovers late."""
+    return min(4, max(1, CORES // 2) if timed else CORES)
 
 
 @contextmanager
