@@ -104,6 +104,8 @@ def _buckets(
 def _rules(settings: Settings, plan: Plan, lane: Lane) -> RateRules:
     # With long rests the rate recovers by the day, not with each answer.
     rules = RateRules(recovery=0, longest_rest=plan.first_rest) if plan.first_rest else RateRules()
+    # The worker that tries an egress may die, and then holds up everybody's work.
+    rules = replace(rules, trial=min(rules.trial, settings.limits.lease / 2))
     if lane is Lane.SCRIPTS:
         return replace(rules, burst=max(NO_BURST, plan.rates[lane] or 0))
     if lane is Lane.PICTURES:
