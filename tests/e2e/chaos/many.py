@@ -59,7 +59,7 @@ def play_many(
     keep: Callable[[Outcome], None] = lambda _outcome: None,
     timed: bool = True,
 ) -> Outcome:
-    """Play the schedule of each seed; one that fails keeps its folder.
+    """Play the schedule of each seed; one that fails or is late keeps its folder.
 
     If it is `timed` and work continued too late, the schedule is played again at the end, alone:
     the machine may have been busy. Nothing else gets a second try.
@@ -71,13 +71,13 @@ def play_many(
                 outcome.failed[seed] = why
             else:
                 outcome.together.add(figures)
-                late += [seed] if timed and is_late(figures) else []
+                late += [seed] if why else []
             print_line(f"schedule {seed}: {why or figures}")
             keep(outcome)
         for seed in late:
             _, figures, why = _play(seed, free)
-            if figures is None or is_late(figures):
-                outcome.failed[seed] = why or f"schedule {seed}: work continued too late: {figures}"
+            if why:
+                outcome.failed[seed] = f"schedule {seed}: {why}"
             print_line(f"schedule {seed} again, alone: {why or figures}")
             keep(outcome)
     return outcome
@@ -100,5 +100,7 @@ def _play(seed: int, free: "SimpleQueue[Lane]") -> tuple[int, Figures | None, st
         return seed, None, f"{traceback.format_exc(limit=-5)}\n  its logs: {folder}"
     finally:
         free.put(lane)
+    if lane.timed and is_late(figures):
+        return seed, figures, f"work continued too late: {figures}\n  its logs: {folder}"
     shutil.rmtree(folder, ignore_errors=True)
     return seed, figures, ""
