@@ -4,6 +4,7 @@ The untouched copy has to pass the same seeds and tests first.
 """
 
 import argparse
+import compileall
 import re
 import shutil
 import subprocess
@@ -11,6 +12,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
+from py_compile import PycInvalidationMode
 
 from tests.simulation.mutants import ALL, SEEDS, Mutant
 from tests.support.source import ROOT
@@ -31,6 +33,8 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as folder:
         copy = Path(folder) / "copy"
         copy_project(copy)
+        # By hash, because a sabotage may keep the size of a file and the second of its last change.
+        compileall.compile_dir(copy, quiet=1, invalidation_mode=PycInvalidationMode.CHECKED_HASH)
         for catcher in sorted({one.caught_by for one in chosen}):
             if noticed := run(copy, catcher):
                 _print_line(f"without any sabotage {catcher} fails: {noticed}")
@@ -73,8 +77,7 @@ def run(copy: Path, catcher: str) -> str:
     words = [*module, *catcher.split()]
     if catcher == SEEDS:
         words = ["tests.simulation", "--seeds", str(COUNT), "--most-broken", "1"]
-    # -B, because compiled code must not outlive the text that it was made of.
-    command = [sys.executable, "-B", "-m", *words]
+    command = [sys.executable, "-m", *words]
     try:
         done = subprocess.run(
             command, cwd=copy, capture_output=True, text=True, timeout=MAX_RUN_SECONDS, check=False
