@@ -72,6 +72,8 @@ def tune(server: EmbeddedPostgres) -> None:
             connection.execute("SET scram_iterations = 1")
         connection.execute(f"ALTER ROLE CURRENT_USER PASSWORD '{make_url(server.url).password}'")
         connection.execute("ALTER SYSTEM SET autovacuum = off")
+        # Without statistics every table looks large enough to start further processes for it.
+        connection.execute("ALTER SYSTEM SET max_parallel_workers_per_gather = 0")
         connection.execute("SELECT pg_reload_conf()")
 
 
