@@ -16,6 +16,10 @@ SPEED = float(os.environ.get("SPEED", "10"))
 HUGE = "ads-2000000.example"
 IN_LINE = "SELECT count(*) FROM jobs WHERE needs_permit"
 ACTIVE = "SELECT count(*) FROM fetches WHERE state = 'active' AND domain = ANY(%s)"
+TOOK = """
+SELECT CAST(extract(epoch FROM finished_at - asked_at) AS float) AS seconds FROM fetches
+WHERE domain = ANY(%s) ORDER BY 1
+"""
 
 
 class BusySite(Plant):
@@ -91,6 +95,8 @@ def test_three_look_ups(site):
     searches = site.searches()[before:]
     own = [place for place, domain in enumerate(searches) if domain in wanted]
     print(f"\nthree look-ups of 20 pages are complete within {own[-1] + 1} searches")
+    seconds = [f"{row['seconds'] * SPEED:.0f}" for row in site.query(TOOK, wanted)]
+    print(f"at the default rate, they take {', '.join(seconds)} seconds")
     assert own[-1] + 1 <= 26
 
 
