@@ -1,7 +1,7 @@
 """The ports on the database in memory and on PostgreSQL; tests decide when time passes."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from itertools import count
@@ -210,9 +210,9 @@ class RealRig(_Ports):
         self.watches = PostgresWatches(self.engine, self.engine)
         self.lists = PostgresLists(self.engine, self.engine)
 
-    def passes(self, length: timedelta) -> None:
-        for table, columns in _TIMES.items():
-            moved = ", ".join(f"{column} = {column} - :length" for column in columns)
+    def passes(self, length: timedelta, *, but: Collection[str] = ()) -> None:
+        for table in (one for one in _TIMES if one not in but):
+            moved = ", ".join(f"{column} = {column} - :length" for column in _TIMES[table])
             self.run(f"UPDATE {table} SET {moved}", length=length)  # noqa: S608 -- our own names
 
     def job(self, job_id: int) -> Job | None:

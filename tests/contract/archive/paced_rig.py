@@ -32,6 +32,8 @@ DUE_IN = """
 SELECT min(due_at) - clock_timestamp() FROM jobs WHERE state = 'queued' AND NOT needs_permit
 """
 LOOKS = 3
+LARGE = ("ad_content", "pictures", "page_log")
+"""Moving all their rows for the seconds between two permits would take most of the time."""
 MOVE = """
 for _, key in ipairs(KEYS) do
   for _, name in ipairs({'at', 'opened', 'trial', 'waited_bulk', 'waited_interactive'}) do
@@ -111,7 +113,8 @@ class PacedWorker(StageClock):
             wait = self.gate.call_next(self)
             if wait is None or self.postgres.run(NEXT):
                 return wait is not None
-            self.passes(wait)
+            self.sleep(wait.total_seconds())
+            self.postgres.passes(wait, but=LARGE)
         return False
 
     def finish(self):
