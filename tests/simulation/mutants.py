@@ -114,7 +114,7 @@ workers/active_leases.py
 - return self._now() - self._progressed > self._limits.stall.total_seconds()
 + return False
 workers/pool.py
-* a worker that stops waits for its running jobs (seeds)
+* a worker that stops waits for its running jobs (unit/workers/test_pool.py)
 - while any(not held.is_unresponsive() for held in self.leases.all()):
 + while False:
 * a process that cannot end ends in time (unit/workers/test_pool.py)

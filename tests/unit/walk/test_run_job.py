@@ -313,6 +313,7 @@ def test_without_any_accepted_beat_the_handler_stops_at_the_local_deadline() -> 
     (held,) = worker.lease()
     began = stage.clock.now
     stage.database.down = True
+    stage.clock.on_sleep = lambda: setattr(stage.database, "down", stage.clock.now < began + 600)
 
     outcome = worker.consumer.run(held)
 

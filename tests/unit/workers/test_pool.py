@@ -82,6 +82,20 @@ def test_a_lease_is_renewed_until_its_outcome_is_stored() -> None:
     assert worker.stage.database.actively_held([1]) == {1}
 
 
+def test_a_process_that_is_stopped_waits_for_the_page_under_way() -> None:
+    worker = Worker()
+    page = worker.stage.archive.page
+
+    def slowly(*asked, **way):
+        worker.scheduler.sleep(20)
+        return page(*asked, **way)
+
+    worker.stage.archive.page = slowly
+    worker.run(lambda pool: worker.stop_at(pool, 10))
+
+    assert (worker.codes, worker.stage.database.jobs[1].job.pages) == ([EXIT_OK], 1)
+
+
 def test_a_process_that_cannot_end_ends_in_time() -> None:
     """Its last job is done, but Redis never answers."""
     worker = Worker()
