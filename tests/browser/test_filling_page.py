@@ -10,7 +10,8 @@ from tests.support.site import ADDRESS, PASSWORD, an_ad
 CARDS = ".browse .ads > li"
 
 
-@pytest.mark.parametrize("width", [1200, pytest.param(390, marks=pytest.mark.proof)])
+@pytest.mark.proof
+@pytest.mark.parametrize("width", [1200, 390])
 def test_a_card_stays_in_place_while_all_around_it_fills(window, site, address, width):
     ads = [an_ad(n, format=AdFormat.TEXT, days_shown=n + 1) for n in range(20)]
     site.store(RUNNING, LONG_AGO, ads=ads[:4], count=4)

@@ -126,6 +126,7 @@ def test_three_watches_and_one_step_bring_the_news_of_a_week(window, plant, chat
     assert WORDING in notification["text"]
 
 
+@pytest.mark.proof
 def test_two_clicks_lead_from_the_inbox_to_a_zip_of_the_matching_ads(ada, site, tmp_path):
     page = ada(java_script_enabled=False)
     page.goto("/")
@@ -172,6 +173,7 @@ def test_a_refused_answer_says_why(ada, site):
     expect(page.get_by_role("heading", name="Guard a brand")).to_be_visible()
 
 
+@pytest.mark.proof
 def test_deciding_needs_no_javascript_and_fits_a_phone(ada):
     page = ada(390, java_script_enabled=False)
     page.goto("/")

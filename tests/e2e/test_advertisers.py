@@ -5,6 +5,8 @@ import json
 from collections import Counter
 from io import StringIO
 
+import pytest
+
 from tests.e2e.loopback import ask
 from tests.e2e.plant import assert_truth
 from tests.support.archives.emulated import advertiser_of
@@ -60,6 +62,7 @@ def test_a_check_finds_all_its_ads_and_changes_nothing_about_domains(plant):
     assert ann.client.get(f"/api/v1/ads/{RESELLER}/{known[0]['ad_id']}").json()["domain"] == BRAND
 
 
+@pytest.mark.proof
 def test_page_file_and_api_agree_on_the_domains_that_ads_name(plant):
     plant.settings["PPCFETCH_PREVIEWS"] = "20"
     new = {"domain": SHOP, "advertiser": "Summit & Sons Resale", "headline": "Quokka Tents"}
@@ -93,6 +96,7 @@ def test_page_file_and_api_agree_on_the_domains_that_ads_name(plant):
     assert check(SHOP) == [(SHOP, "archive")]
 
 
+@pytest.mark.proof
 def test_an_unknown_id_is_told_apart_from_an_advertiser_without_ads(plant):
     plant.start_worker()
     ann = plant.visitor()
@@ -123,6 +127,7 @@ def test_an_unknown_id_is_told_apart_from_an_advertiser_without_ads(plant):
     assert plant.one("SELECT count(*) FROM jobs WHERE state <> 'done'") == 0
 
 
+@pytest.mark.proof
 def test_its_pages_count_for_the_budget_and_it_is_watched_by_name(plant):
     plant.settings["PPCFETCH_PAGES_PER_DAY"] = "1"
     plant.start_worker()

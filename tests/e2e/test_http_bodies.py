@@ -4,6 +4,8 @@ import json
 import socket
 from urllib.parse import urlsplit
 
+import pytest
+
 from tests.e2e.loopback import ask
 
 LOOKUP = "/api/v1/lookup"
@@ -18,6 +20,7 @@ def chunks(body):
     return (body[at : at + 7_000] for at in range(0, len(body), 7_000))
 
 
+@pytest.mark.proof
 def test_bodies_are_served_up_to_the_limit_which_a_refusal_names(plant):
     key = {"Authorization": f"Bearer {plant.visitor().create_key()}"}
 

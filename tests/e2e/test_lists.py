@@ -76,6 +76,7 @@ def test_pasted_domains_fill_a_table_that_can_be_taken_away(
         assert {domain: [str(active), str(ads)] for domain, active, ads in opened} == table
 
 
+@pytest.mark.proof
 def test_table_file_and_first_message_name_the_new_advertiser_of_the_demo_domain(plant):
     domain = "bluebird-outdoor.example"
     ann = plant.visitor()

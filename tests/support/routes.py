@@ -20,7 +20,7 @@ from tests.support.site import (
     Site,
     a_fetch,
     an_ad,
-    send,
+    token_in,
 )
 
 AD = f"/ads/{ADVERTISER}/{an_ad(1).creative_id}"
@@ -340,8 +340,9 @@ def store_examples(site: Site) -> None:
     )
     site.run("INSERT INTO visits (user_id, feed) VALUES (:ada, :feed)", ada=ADA.id, feed=FEED)
     ada = site.signed_in()
+    form = {"csrf_token": token_in(ada.get("/account").text)}
     for path in (f"{ADDRESS}/watch", f"/domains/{BUSY}/refresh"):
-        assert send(ada, path, "/account").status_code == 303
+        assert ada.post(path, data=form).status_code == 303
     store_list(site, str(DOMAIN), BUSY, "unread.example")
     site.run(
         "INSERT INTO reports"

@@ -190,8 +190,7 @@ class Site:
             for fetch in fetches:
                 _insert(connection, "fetches", _fetch_row(fetch))
             for first, seen in ((fetches[-1], ads), (fetches[0], new)):
-                for ad in seen:
-                    _insert_ad(connection, domain, ad, first.id)
+                _insert_ads(connection, domain, seen, first.id)
             for advertiser in {ad.advertiser_id for ad in (*ads, *new)} or {ADVERTISER}:
                 _insert(connection, "advertisers", {"advertiser_id": advertiser, "name": NAME})
             others = {"others": count - len(ads) - len(new), "advertiser": ADVERTISER}
@@ -259,13 +258,14 @@ def _password_hash() -> str:
     return Passwords().hash(PASSWORD)
 
 
-def _insert(connection: Connection, table: str, row: Mapping[str, object]) -> None:
-    """Insert a row, with its times moved to the present."""
+def _insert(connection: Connection, table: str, *rows: Mapping[str, object]) -> None:
+    """Insert rows, with their times moved to the present."""
     moved = datetime.now(UTC) - NOW
-    values = {
-        name: value + moved if isinstance(value, datetime) else value for name, value in row.items()
-    }
-    names, marks = ", ".join(values), ", ".join(f":{name}" for name in values)
+    values = [
+        {name: one + moved if isinstance(one, datetime) else one for name, one in row.items()}
+        for row in rows
+    ]
+    names, marks = ", ".join(rows[0]), ", ".join(f":{name}" for name in rows[0])
     insert = f"INSERT INTO {table} ({names}) VALUES ({marks}) ON CONFLICT DO NOTHING"  # noqa: S608 - our own names
     connection.execute(text(insert), values)
 
@@ -276,9 +276,15 @@ def _counters(formats: Collection[AdFormat], count: int) -> Mapping[str, object]
     return each | {"ads": count}
 
 
-def _insert_ad(connection: Connection, domain: str, ad: Ad, first_fetch_id: int) -> None:
-    advertiser = {"advertiser_id": ad.advertiser_id, "name": ad.advertiser_name}
-    row = {
+def _insert_ads(connection: Connection, domain: str, ads: Sequence[Ad], fetch_id: int) -> None:
+    for key, name in dict.fromkeys((ad.advertiser_id, ad.advertiser_name) for ad in ads):
+        _insert(connection, "advertisers", {"advertiser_id": key, "name": name})
+    if ads:
+        _insert(connection, "ads", *(_ad_row(domain, ad, fetch_id) for ad in ads))
+
+
+def _ad_row(domain: str, ad: Ad, first_fetch_id: int) -> Mapping[str, object]:
+    return {
         "domain": domain,
         "advertiser_id": ad.advertiser_id,
         "creative_id": ad.creative_id,
@@ -293,8 +299,6 @@ def _insert_ad(connection: Connection, domain: str, ad: Ad, first_fetch_id: int)
         "first_fetch_id": first_fetch_id,
         "last_fetch_id": first_fetch_id,
     }
-    _insert(connection, "advertisers", advertiser)
-    _insert(connection, "ads", row)
 
 
 def _fetch_row(fetch: Fetch) -> Mapping[str, object]:

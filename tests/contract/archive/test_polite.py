@@ -20,7 +20,6 @@ from ppcfetch.wiring.verification import Verifier
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.operations.test_alarms import problems
 from tests.support.archives.emulated import behave, running_emulator
-from tests.support.tiers import first_only
 
 MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
 REFUSED = ArchiveBlocked("the archive refuses this address (403)")
@@ -51,15 +50,14 @@ def forget(worker, **settings):
     worker.start(**settings)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     "case",
-    first_only(
-        [
-            ("captcha_redirect", KINDS, True),
-            ("html_429", KINDS, False),
-            ("empty_object", (SEARCHES, QUESTIONS), True),
-        ]
-    ),
+    [
+        ("captcha_redirect", KINDS, True),
+        ("html_429", KINDS, False),
+        ("empty_object", (SEARCHES, QUESTIONS), True),
+    ],
 )
 def test_a_block_of_a_day_costs_at_most_ten_requests_and_loses_nothing(worker, postgres, case):
     fault, kinds, forgets = case
@@ -340,6 +338,7 @@ def test_one_forbidden_preview_rests_the_others_only_once(worker, postgres, faul
     assert postgres.run("SELECT state FROM ad_content") == [("read",)]
 
 
+@pytest.mark.proof
 def test_403_for_all_previews_is_still_a_block(worker, postgres):
     for kind in (PICTURES, SCRIPTS):
         worker.emulator.calls.behave(kind, Behaviour(fault="forbidden_403"))
@@ -351,6 +350,7 @@ def test_403_for_all_previews_is_still_a_block(worker, postgres):
     assert len(worker.emulator.calls.requests()["others"]) <= 20
 
 
+@pytest.mark.proof
 def test_domains_stay_in_line_while_the_hosts_of_previews_are_down(worker, postgres):
     for kind in (PICTURES, SCRIPTS):
         worker.emulator.calls.behave(kind, Behaviour(fault="unavailable_503"))

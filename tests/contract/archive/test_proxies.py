@@ -96,6 +96,7 @@ def walk(archive: ArchiveClient, limiter: RedisRateLimiter) -> set[str]:
             return found
 
 
+@pytest.mark.proof
 def test_a_walk_continues_over_the_good_proxies_and_leaves_the_bad_ones_alone(
     redis: Connections, emulator: EmulatorServer, commands: Commands
 ) -> None:

@@ -162,6 +162,7 @@ def word_and_text(draw):
 ANY_WORD = st.text(st.characters(codec="utf-8", min_codepoint=1), max_size=8)
 
 
+@pytest.mark.proof
 @settings(max_examples=150)
 @given(word_and_text() | ANY_WORD.map(lambda word: (word, f"Buy {word} now")))
 def test_search_finds_whatever_an_alert_matches(connection, pair):

@@ -370,6 +370,7 @@ def test_a_person_without_messages_is_told_so(product, ada):
     assert "No notification tells you" in ada.get(PAGE).text
 
 
+@pytest.mark.proof
 def test_a_common_word_stays_within_limits_and_says_so(product, ada):
     product.run(
         "INSERT INTO ad_content (domain, advertiser_id, creative_id, headline)"

@@ -18,6 +18,7 @@ from ppcfetch.messages.subscriptions import Choice
 from tests.contract import pages_rig
 from tests.contract.following.year.installation import DEFAULTS, Person
 from tests.contract.following.year.model import Ad, id_of
+from tests.support.tiers import first_only
 from tests.support.waiting import wait_until
 
 SHOP = "shop.example"
@@ -86,7 +87,7 @@ def ada(product):
     return Follower(product)
 
 
-@pytest.mark.parametrize("rhythm", [Rhythm.AT_ONCE, Rhythm.DAILY])
+@pytest.mark.parametrize("rhythm", first_only([Rhythm.AT_ONCE, Rhythm.DAILY]))
 @pytest.mark.parametrize("order", [(OLD, NEW), (NEW, OLD)], ids=["the new ad", "an older ad"])
 def test_a_wording_is_told_once_when_an_ad_is_read_a_day_late(product, rhythm, order):
     product.begin(DEFAULTS)

@@ -13,7 +13,7 @@ from hypothesis.stateful import run_state_machine_as_test
 from tests.contract.following.year.machine import Year
 from tests.support.tiers import first_only
 
-SHORT = 4
+SHORT = 1
 LONG = 30
 """Seeds of `make proof`. Later ones take fewer steps, so that a thousand are affordable."""
 SEEDS = range(*map(int, os.environ.get("YEARS", f"0:{LONG}").split(":")))

@@ -64,7 +64,7 @@ def excess_over_the_rate(site):
 @pytest.mark.timeout(max(END - FIRST, 30) * 20)
 @pytest.mark.parametrize(
     "seeds",
-    [range(2, 4), pytest.param(range(FIRST, END), marks=pytest.mark.proof)],
+    [range(3, 4), pytest.param(range(FIRST, END), marks=pytest.mark.proof)],
     ids=["few", "many"],
 )
 def test_people_wait_hardly_longer_than_the_rule_demands(open_site, seeds):

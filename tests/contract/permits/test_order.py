@@ -43,6 +43,7 @@ def test_everybody_sees_a_first_page_before_anybody_gets_a_second(open_site):
     assert len(sent) - len(people) <= 2
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("how", ["look-up", "watch"])
 def test_twenty_domains_of_one_person_do_not_delay_the_first_page_of_another(open_site, how):
     other = Ask(41, 4, "look-up", "other.example", 40)
@@ -61,6 +62,7 @@ def test_first_pages_beyond_a_few_a_minute_take_turns_with_look_ups(open_site):
     assert people[:9] == [3, 3, 3, 2, 3, 2, 3, 2, 3]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("how", ["schedule", "alert"])
 def test_what_is_due_for_one_person_does_not_wait_for_all_that_is_due_for_another(open_site, how):
     [own] = many(30, 4, how, 1)
@@ -116,6 +118,7 @@ def test_a_huge_domain_lets_the_rest_of_its_list_go_first_after_a_minute(open_si
     assert until_served(open_site(Mix([huge, small])), [small]) == [huge] * 12 + [small]
 
 
+@pytest.mark.proof
 def test_a_pool_without_workers_does_not_stop_the_other(open_site):
     look_up = Ask(20, 3, "look-up", "long.example", 1450)
     site = open_site(Mix([*many(0, 2, "list", 3), look_up]))
@@ -138,6 +141,7 @@ def test_background_work_without_budget_leaves_the_rest_of_the_day_to_people(ope
     assert site.postgres.run("SELECT max(fence) < 12 FROM jobs") == [(True,)]
 
 
+@pytest.mark.proof
 def test_jobs_in_line_go_on_when_the_rate_limit_is_taken_away(open_site):
     site = open_site(Mix(many(0, 2, "list", 12))).start()
     site.run(lambda: len(site.postgres.run(IN_LINE)) == 11 and site.now > 1, limit=60)
@@ -171,6 +175,7 @@ def test_a_walk_that_starts_again_remembers_it_while_it_waits(open_site):
     assert (refused, site.postgres.run("SELECT state FROM jobs")) == (["7"], [("done",)])
 
 
+@pytest.mark.proof
 def test_operators_see_the_next_requests_as_they_then_come(open_site):
     site = open_site(THREE_LOOK_UPS).start()
     site.run(lambda: False, limit=31)
@@ -184,6 +189,7 @@ def test_operators_see_the_next_requests_as_they_then_come(open_site):
     assert [(one.person, one.subject) for one in upcoming] == sent
 
 
+@pytest.mark.proof
 def test_the_last_of_a_long_list_is_told_when_its_turn_comes(open_site):
     own = many(1, 2, "list", 16)
     site = open_site(Mix([BUSY[0], *own])).start()

@@ -71,6 +71,7 @@ def test_every_row_is_restored_and_shown(empty_database_url, redis_url):
         assert catch_up(site.engine) > 0, "ads that the release did not read get a job"
 
 
+@pytest.mark.proof
 def test_a_file_is_verified_without_a_database(tmp_path):
     runner = CliRunner(env={"PPCFETCH_DATA_DIR": str(tmp_path)})
 
@@ -83,6 +84,7 @@ def test_a_file_is_verified_without_a_database(tmp_path):
             verify(BytesIO(flipped(seed)))
 
 
+@pytest.mark.proof
 def test_a_damaged_file_leaves_the_database_empty(empty_database_url):
     lines = gzip.decompress(WHOLE)
     plausible = gzip.compress(lines.replace(b"moving", b"mowing"), 1)[:-8] + WHOLE[-8:]

@@ -153,6 +153,7 @@ def hide(site, **undo):
     assert send(operator, "/ops/names", **fields).status_code == 303
 
 
+@pytest.mark.proof
 def test_no_route_and_no_table_has_a_hidden_name(site, workers):
     store_examples(site)
     the_archive_names_her(workers, first_picture=100)

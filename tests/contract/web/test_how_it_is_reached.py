@@ -18,6 +18,7 @@ def under_path(site):
     return site.variant(address="http://localhost/ads")
 
 
+@pytest.mark.proof
 def test_every_route_keeps_to_the_path(under_path):
     """Forms are sent by a visitor, so that each leads somewhere and none deletes an example."""
     operator, visitor = under_path.signed_in(OPERATOR), under_path.visitor()

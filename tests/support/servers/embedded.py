@@ -29,6 +29,7 @@ BEGIN
     SET LOCAL session_replication_role = replica;  -- in any order, whatever refers to what
     FOR each IN SELECT tablename AS name FROM pg_tables WHERE schemaname = 'public' LOOP
         CONTINUE WHEN each.name IN ('alembic_version', 'facts');
+        CONTINUE WHEN pg_relation_size(format('%I', each.name)) = 0;
         EXECUTE format('DELETE FROM %I', each.name);
     END LOOP;
     DELETE FROM facts WHERE name <> 'epoch';

@@ -26,6 +26,7 @@ from ppcfetch.content.model import (
 from ppcfetch.content.screenshots import PictureReader
 from ppcfetch.content.transcript import Transcript
 from tests.support.programs import require
+from tests.support.tiers import first_only
 from tests.unit.content.test_screenshots import ADDRESS, BLUE, BUSINESS, GREY, drawn, saved
 from tests.unit.content.test_screenshots import reader as reader  # noqa: PLC0414 - a fixture
 
@@ -82,7 +83,7 @@ def test_the_layouts_of_real_ads(reader, wording, look):
     assert (words.business, words.sitelinks) == (wording.business, wording.links)
 
 
-@pytest.mark.parametrize("language", SYSTEMS)
+@pytest.mark.parametrize("language", first_only(SYSTEMS, 2))
 def test_each_writing_system_is_read_by_its_model(tesseract, language):
     true = ADS[language]
 
@@ -100,6 +101,7 @@ def test_an_ad_that_is_read_from_the_right_has_its_business_and_links_in_order(t
     assert (words.business, words.sitelinks) == (ADS["he"].business, ADS["he"].links)
 
 
+@pytest.mark.proof
 def test_a_picture_waits_for_its_model_which_is_used_as_soon_as_it_is_there(install):
     with PictureReader(TESSERACT) as latin:
         for language, name in SYSTEMS.items():
@@ -153,6 +155,7 @@ def test_a_writing_system_without_a_model_gives_no_words(reader):
     assert reader.transcribe(saved(ad)) == Transcript(unread="unsupported")
 
 
+@pytest.mark.proof
 def test_a_banner_in_another_writing_system_gives_its_words_or_none(install):
     banner = Image.new("RGB", (336, 280), "#204060")
     ImageDraw.Draw(banner).text((20, 40), "Скидки на светильники", "white", font(26))

@@ -15,6 +15,7 @@ from hypothesis import strategies as st
 from ppcfetch.domain_name import DomainName
 from ppcfetch.refresh.domain_list import DomainList
 from ppcfetch.refresh.list_text import NotText
+from tests.support.tiers import first_only
 from tests.support.workbooks import excel_xml, flat_ods, formula, link, ods, xlsx
 
 BOTH = ["fir.example", "oak.test"]
@@ -270,7 +271,7 @@ def test_a_hidden_sheet_is_only_offered():
     assert (read.domains, read.others) == (BOTH, {"Old!Domain": 1})
 
 
-@pytest.mark.parametrize("corner", ["XFD1048576", "BZ1048576"])
+@pytest.mark.parametrize("corner", first_only(["XFD1048576", "BZ1048576"]))
 def test_a_stray_cell_in_the_far_corner_cannot_end_the_process(corner):
     with pytest.raises(NotText, match="too large: the limit is 768 MiB of memory"):
         Read(xlsx(Sheet={"A1": "fir.example", corner: "x"}))
