@@ -132,6 +132,17 @@ def test_a_look_alike_and_its_payer_are_one_case(site, worker):
     assert site.run("SELECT FROM verdicts WHERE domain = 'wrenfield.example'") == []
 
 
+def test_a_sentence_that_ends_with_a_legal_form_has_one_full_stop(site, worker):
+    advertises(site, worker, "Quay Trading Pte. Ltd.", LOOK_ALIKE, saying=["Parkas"])
+    site.run("UPDATE ad_content SET display_url = NULL, business = NULL")
+    guards(site, worker)
+    site.run("DELETE FROM brand_findings WHERE target <> :domain", domain=LOOK_ALIKE)
+
+    page = " ".join(html.fromstring(site.signed_in().get(BRAND).text).text_content().split())
+
+    assert "paid for by Quay Trading Pte. Ltd. " in page
+
+
 def test_an_advertiser_has_one_table_of_domains_and_is_marked_there(site, worker, case):
     ada, page = site.signed_in(), f"/advertisers/{case.rpartition('/')[2]}"
     worker.emulator.calls.archive.add(
