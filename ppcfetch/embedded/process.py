@@ -37,7 +37,8 @@ def spawn(launch: Launch, *, log: int) -> subprocess.Popen[bytes]:
     return start_child(
         launch.command,
         log=log,
-        environment={"LC_ALL": "C", "PATH": "/usr/bin:/bin"},
+        # Without padding, glibc gives memory back after each planned statement, and asks again.
+        environment={"LC_ALL": "C", "PATH": "/usr/bin:/bin", "MALLOC_TOP_PAD_": str(4 * 2**20)},
         folder=Path("/"),
         death_signal=launch.polite,
         account=launch.account,
