@@ -117,7 +117,7 @@ def _shown(value: float | Sequence[float]) -> str:
     """Return a number, or one early and one late in the run."""
     if isinstance(value, Sequence):
         return " → ".join(map(_shown, value))
-    return f"{value:,}"
+    return f"{value:,}".removesuffix(".0")
 
 
 if __name__ == "__main__":
