@@ -17,6 +17,8 @@ from tests.support.site import DOMAIN, PASSWORD
 from tests.support.suspects import OUTLET, RESELLER, store_finding, store_suspects
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 RIVALS = {
     "tern-boots.example": "Tern Boots",
     "wren-sandals.example": "Wren Sandals",
@@ -92,7 +94,6 @@ def a_week_passes(plant):
     plant.query("UPDATE subscriptions SET next_at = next_at - interval '7 days' RETURNING 1")
 
 
-@pytest.mark.proof
 def test_three_watches_and_one_step_bring_the_news_of_a_week(window, plant, chat):
     page = window(1280, base_url=plant.site)
     page.goto("/register")
@@ -126,7 +127,6 @@ def test_three_watches_and_one_step_bring_the_news_of_a_week(window, plant, chat
     assert WORDING in notification["text"]
 
 
-@pytest.mark.proof
 def test_two_clicks_lead_from_the_inbox_to_a_zip_of_the_matching_ads(ada, site, tmp_path):
     page = ada(java_script_enabled=False)
     page.goto("/")
@@ -173,7 +173,6 @@ def test_a_refused_answer_says_why(ada, site):
     expect(page.get_by_role("heading", name="Guard a brand")).to_be_visible()
 
 
-@pytest.mark.proof
 def test_deciding_needs_no_javascript_and_fits_a_phone(ada):
     page = ada(390, java_script_enabled=False)
     page.goto("/")

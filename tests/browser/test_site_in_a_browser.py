@@ -324,6 +324,7 @@ def test_the_chosen_colours_stay(window: Window, address: str) -> None:
     expect(page.get_by_role("button", name="Dark")).to_have_attribute("aria-pressed", "true")
 
 
+@pytest.mark.proof
 def test_a_domain_is_found_with_the_keyboard_then_printed_and_an_ad_copied(
     window: Window, site: Site, address: str
 ) -> None:

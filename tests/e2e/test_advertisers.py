@@ -12,6 +12,8 @@ from tests.e2e.plant import assert_truth
 from tests.support.archives.emulated import advertiser_of
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 BRAND, SHOP = "bluebird-outdoor.example", "summit-and-sons.example"
 RESELLER = advertiser_of(BRAND, 3, seed=1)
 PAGE = f"/advertisers/{RESELLER}"
@@ -62,7 +64,6 @@ def test_a_check_finds_all_its_ads_and_changes_nothing_about_domains(plant):
     assert ann.client.get(f"/api/v1/ads/{RESELLER}/{known[0]['ad_id']}").json()["domain"] == BRAND
 
 
-@pytest.mark.proof
 def test_page_file_and_api_agree_on_the_domains_that_ads_name(plant):
     plant.settings["PPCFETCH_PREVIEWS"] = "20"
     new = {"domain": SHOP, "advertiser": "Summit & Sons Resale", "headline": "Quokka Tents"}
@@ -96,7 +97,6 @@ def test_page_file_and_api_agree_on_the_domains_that_ads_name(plant):
     assert check(SHOP) == [(SHOP, "archive")]
 
 
-@pytest.mark.proof
 def test_an_unknown_id_is_told_apart_from_an_advertiser_without_ads(plant):
     plant.start_worker()
     ann = plant.visitor()
@@ -127,7 +127,6 @@ def test_an_unknown_id_is_told_apart_from_an_advertiser_without_ads(plant):
     assert plant.one("SELECT count(*) FROM jobs WHERE state <> 'done'") == 0
 
 
-@pytest.mark.proof
 def test_its_pages_count_for_the_budget_and_it_is_watched_by_name(plant):
     plant.settings["PPCFETCH_PAGES_PER_DAY"] = "1"
     plant.start_worker()

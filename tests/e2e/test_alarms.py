@@ -16,6 +16,8 @@ from tests.support.servers.mail import mailbox
 from tests.support.servers.raw_server import Connection, serving
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 
 @pytest.fixture(autouse=True)
 def _early_alarms(plant: Plant) -> None:
@@ -47,7 +49,6 @@ def test_a_pool_without_workers_is_reported_once_and_so_is_its_end(plant: Plant)
     assert "no worker" in output
 
 
-@pytest.mark.proof
 def test_the_usual_mistakes_of_other_programs_on_our_streams_are_named(plant: Plant) -> None:
     """The incidents, with the usual code in place of our workers: only the site looks."""
     heard: dict[str, str] = {}
@@ -89,7 +90,6 @@ def test_the_usual_mistakes_of_other_programs_on_our_streams_are_named(plant: Pl
     assert "no worker has renewed or recovered" in heard["pending_bulk"]
 
 
-@pytest.mark.proof
 def test_when_no_worker_is_left_the_site_mails_the_alarm(plant: Plant) -> None:
     with mailbox() as box:
         plant.settings |= {

@@ -35,16 +35,12 @@ def made_by_a_program(site: str, key: str, size: int) -> list[tuple[str, int, in
     return [(row["domain"], row["active"], row["ads"]) for row in answer.json()["rows"]]
 
 
-@pytest.mark.parametrize(
-    ("size", "pages"), [(12, 1), pytest.param(200, 2, marks=pytest.mark.proof)]
-)
-def test_pasted_domains_fill_a_table_that_can_be_taken_away(
-    plant: Plant, tmp_path: Path, size: int, pages: int
-) -> None:
+@pytest.mark.proof
+def test_pasted_domains_fill_a_table_that_can_be_taken_away(plant: Plant, tmp_path: Path) -> None:
     import duckdb  # late, like pandas: each test process would need a second for them
     import pandas as pd
 
-    ann = plant.visitor()
+    ann, size, pages = plant.visitor(), 200, 2
     text = "; ".join(f"https://www.ads-{ads}.example/shop" for ads in range(size))
 
     address = ann.create_list("Shops", text)

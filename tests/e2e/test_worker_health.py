@@ -3,6 +3,7 @@
 import os
 import signal
 
+import pytest
 import yaml
 
 from ppcfetch.embedded.valkey import EmbeddedValkey
@@ -14,6 +15,7 @@ from tests.support.waiting import wait_until
 COMPOSE = yaml.safe_load((ROOT / "docker-compose.yml").read_text("utf-8"))
 
 
+@pytest.mark.proof
 def test_a_worker_is_healthy_without_redis_and_unhealthy_when_it_hangs(
     plant: Plant, valkey_server: EmbeddedValkey
 ) -> None:

@@ -13,6 +13,7 @@ from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.verify import LINES, MAX_REQUESTS, NOBODY, Check, Journal, Session, verify
 from ppcfetch.archive.wire.names import read_suggestions
 from tests.support.archives.emulated import NOW, running_emulator
+from tests.support.tiers import first_only
 
 BROKEN = [
     (SEARCHES, "captcha_redirect", "answer"),
@@ -88,10 +89,9 @@ def test_every_line_has_a_fault_that_breaks_it() -> None:
     assert {line.name for line in LINES} == {name for _, _, name in BROKEN}
 
 
-@pytest.mark.parametrize(("kind", "fault", "name"), BROKEN)
-def test_a_fault_breaks_exactly_one_line(
-    emulator: EmulatorServer, kind: str, fault: str, name: str
-) -> None:
+@pytest.mark.parametrize("case", first_only(BROKEN, 6), ids="-".join)
+def test_a_fault_breaks_exactly_one_line(emulator: EmulatorServer, case) -> None:
+    kind, fault, name = case
     emulator.calls.behave_well()
     emulator.calls.behave(kind, Behaviour(fault=fault, **AIMED.get(name, {})))
 

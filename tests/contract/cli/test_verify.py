@@ -58,6 +58,7 @@ def test_the_result_decides_the_exit_code_and_doctor_repeats_it(
         assert ours & theirs <= {None}
 
 
+@pytest.mark.proof
 def test_workers_verify_daily_and_as_soon_as_an_hourly_question_finds_a_change(
     commands: Commands, emulator: EmulatorServer
 ) -> None:

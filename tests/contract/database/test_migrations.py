@@ -117,6 +117,7 @@ def test_a_newer_schema_is_left_as_it_is(database_url: str) -> None:
     assert "newer than this release" in result.output
 
 
+@pytest.mark.proof
 def test_an_upgrade_locks_nothing_while_others_are_in_the_way(
     empty_database_url: str,
 ) -> None:

@@ -104,6 +104,7 @@ def test_it_never_runs_as_root(module_server: EmbeddedPostgres) -> None:
     assert process.gids().real != 0 or not _AS_ROOT
 
 
+@pytest.mark.proof
 def test_a_private_parent_folder_works_and_stays_private(
     closed: Path,
 ) -> None:
@@ -210,6 +211,7 @@ def test_it_starts_although_its_old_process_id_belongs_to_another_process(
             other.kill()
 
 
+@pytest.mark.proof
 def test_it_starts_although_processes_of_the_killed_server_are_left(
     server: EmbeddedPostgres,
 ) -> None:

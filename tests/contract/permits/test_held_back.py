@@ -2,6 +2,8 @@
 
 from datetime import timedelta
 
+import pytest
+
 from ppcfetch.pool import Pool
 from tests.contract.permits.mix import HUGE, Ask, Mix
 
@@ -22,6 +24,7 @@ def test_one_message_that_is_lost_does_not_stop_its_pool(open_site):
     assert len(site.sent) - before >= 5
 
 
+@pytest.mark.proof
 def test_a_long_check_that_somebody_joins_rests_once_its_budget_is_spent(open_site):
     huge, other = (Ask(0, person, "list", f"of-{person}.example", HUGE) for person in (2, 4))
     site = open_site(Mix([huge, other]), requests_per_day=20, interactive_pages=5).start()

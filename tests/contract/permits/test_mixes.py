@@ -17,7 +17,7 @@ from tests.contract.permits.mix import (
     waiting_of,
 )
 
-FIRST, END = map(int, os.environ.get("MIXES", "4:12").split(":"))
+FIRST, END = map(int, os.environ.get("MIXES", "2:12").split(":"))
 EVERY_SECONDS = 37
 
 
@@ -61,14 +61,11 @@ def excess_over_the_rate(site):
     )
 
 
+@pytest.mark.proof
 @pytest.mark.timeout(max(END - FIRST, 30) * 20)
-@pytest.mark.parametrize(
-    "seeds",
-    [range(3, 4), pytest.param(range(FIRST, END), marks=pytest.mark.proof)],
-    ids=["few", "many"],
-)
-def test_people_wait_hardly_longer_than_the_rule_demands(open_site, seeds):
+def test_people_wait_hardly_longer_than_the_rule_demands(open_site):
     ours, judged, estimates = [], [], []
+    seeds = range(FIRST, END)
     for seed in seeds:
         mix = mix_of(seed)
         site = open_site(mix)

@@ -25,6 +25,7 @@ from tests.support.site import (
     open_test_site,
     send,
 )
+from tests.support.tiers import first_only
 
 FORM = "/lists/5/report"
 RESELLER = {"advertiser_id": f"AR{2:020}", "advertiser_name": "<b>Summit</b>"}
@@ -214,7 +215,7 @@ ENDS = {
 }
 
 
-@pytest.mark.parametrize("end", ENDS)
+@pytest.mark.parametrize("end", first_only(ENDS, 2))
 def test_a_link_that_has_ended_says_so(site, end):
     set_shared(site, "yes")
     link = share(site, BOB)

@@ -74,7 +74,7 @@ def install(tmp_path, monkeypatch):
     return add
 
 
-@pytest.mark.parametrize("look", [0, 3])
+@pytest.mark.parametrize("look", first_only([0, 3]))
 @pytest.mark.parametrize("wording", ENGLISH, ids=["rating", "place", "promotion"])
 def test_the_layouts_of_real_ads(reader, wording, look):
     words = reader.read(picture_of(wording, look))
@@ -185,6 +185,7 @@ def test_a_bar_is_told_from_the_word_i(reader):
     assert reader.read(picture_of(true)).headline == true.headline
 
 
+@pytest.mark.proof
 def test_french_does_not_wait_for_the_vietnamese_model(install):
     true = replace(
         ENGLISH[1], headline="Été à prix réduit", description="Bébé, fête, hôtel à côté."
