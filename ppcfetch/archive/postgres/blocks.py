@@ -96,9 +96,11 @@ def note_block(
     )
 
 
-def claim_trial(connection: Connection, egress: str, *, of_previews: bool) -> bool:
+def claim_trial(
+    connection: Connection, egress: str, *, of_previews: bool, trial: timedelta = TRIAL
+) -> bool:
     """Return whether the caller may send the one request that follows a rest."""
-    values = {"egress": egress, "of_previews": of_previews, "trial": TRIAL}
+    values = {"egress": egress, "of_previews": of_previews, "trial": trial}
     return bool(connection.execute(_TRY, values).rowcount)
 
 

@@ -12,7 +12,6 @@ import structlog
 from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.pace import Lane, Plan
 from ppcfetch.archive.postgres.blocks import (
-    TRIAL,
     Standing,
     claim_trial,
     lift_block,
@@ -120,7 +119,7 @@ class PoliteRateLimiter:
 
     def _admit(self, egress: str, pool: Pool) -> tuple[Standing, timedelta]:
         """Return how an egress stands, and how long the budget makes the request wait."""
-        plan, of_previews = self._plan, self._lane.is_preview
+        plan, of_previews, trial = self._plan, self._lane.is_preview, self._spacing.trial
         with translated(), self._database.connect() as connection:
             now = database_time(connection)
             known = (
@@ -130,9 +129,9 @@ class PoliteRateLimiter:
             if standing.rest:
                 return standing, NO_TIME
             if standing.needs_trial and not claim_trial(
-                connection, egress, of_previews=of_previews
+                connection, egress, of_previews=of_previews, trial=trial
             ):
-                return Standing(TRIAL, standing.factor, reason=standing.reason), NO_TIME
+                return Standing(trial, standing.factor, reason=standing.reason), NO_TIME
             if plan.per_day and not count_request(
                 connection, now, plan.allowance(self._lane, pool)
             ):

@@ -122,6 +122,11 @@ class RedisRateLimiter:
         self._retry_at = -1.0
         self._is_clean = False
 
+    @property
+    def trial(self) -> timedelta:
+        """How long one call that tries an egress keeps all others waiting."""
+        return self._rules.trial
+
     def acquire(self, pool: Pool) -> Permit | timedelta:
         """Count a call and return its permit, or return how long to wait.
 

@@ -170,17 +170,20 @@ def test_one_request_tries_after_a_rest_and_an_answer_does_not_reset_the_doublin
     assert round(block(worker) / MINUTE) == 30
 
 
+@pytest.mark.parametrize("error", [ArchiveUnavailable("timeout"), REFUSED])
 @pytest.mark.parametrize(("lease", "seconds"), [(30, 15), (3600, 30)])
-def test_a_trial_whose_worker_dies_is_repeated_within_half_a_lease(worker, lease, seconds):
-    worker.start(lease_seconds=lease, archive_requests_per_second=1000)
-    while not (rest := block(worker, error=ArchiveUnavailable("timeout"))):
+def test_a_trial_whose_worker_dies_is_repeated_within_half_a_lease(worker, error, lease, seconds):
+    worker.start(lease_seconds=lease, archive_requests_per_second=1000, block_rest_minutes=15)
+    while not (rest := block(worker, error=error)):
         pass
-    worker.passes(rest)
+    worker.passes(rest + MINUTE)
     assert turn(worker) == PERMIT
-    died_at = worker.now
 
-    assert turn(worker) == PERMIT
-    assert 0 < worker.now - died_at <= seconds + 0.01
+    wait = worker.limiters[Lane.SEARCHES].acquire(Pool.INTERACTIVE)
+    worker.passes(wait + timedelta(seconds=0.1))
+
+    assert wait <= timedelta(seconds=seconds)
+    assert worker.limiters[Lane.SEARCHES].acquire(Pool.INTERACTIVE) == PERMIT
 
 
 def test_the_archive_may_ask_for_a_longer_rest(worker):
