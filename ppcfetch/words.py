@@ -109,6 +109,11 @@ def plain(text: str | None, longest: int = MAX_NAME_LENGTH) -> str:
     return cleaned if len(cleaned) <= longest else cleaned[: longest - 1] + "…"
 
 
+def with_one_full_stop(sentence: str) -> str:
+    """Return a sentence that may end with a name such as "Pte. Ltd."."""
+    return sentence.removesuffix(".") if sentence.endswith("..") else sentence
+
+
 # Pages repeat many numbers and dates, and Babel would take a quarter of their time.
 
 

@@ -19,7 +19,7 @@ from ppcfetch.days import PACIFIC
 from ppcfetch.following.news import DomainNews
 from ppcfetch.following.news_words import Line, basis, is_warning, lines, said, since
 from ppcfetch.verdicts import Verdict
-from ppcfetch.words import _, number, plain, plural
+from ppcfetch.words import _, number, plain, plural, with_one_full_stop
 
 MAX_DOMAINS = 50
 """Domains that have a row of their own."""
@@ -205,7 +205,7 @@ def _advertiser_lead(news: DomainNews) -> Notice:
     else:
         words = _("The ads of {} cannot be checked").format(news.title)
     shown = next((_ad_text(one) for one in news.ads if one.content.words.headline), None)
-    return Notice(words, f"{words}.", ad=shown, links=links)
+    return Notice(words, with_one_full_stop(f"{words}."), ad=shown, links=links)
 
 
 def _leading(news: DomainNews) -> Payer | None:
@@ -340,7 +340,7 @@ def _gone(told: Sequence[DomainNews], first: DomainNews | None) -> Iterator[str]
         if not (is_said and news is first)
     ]
     if names:
-        yield _("Gone quiet: {}.").format(_list(names))
+        yield with_one_full_stop(_("Gone quiet: {}.").format(_list(names)))
 
 
 def _is_unread(news: DomainNews, told_until: datetime) -> bool:

@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from ppcfetch.words import ago, day, duration, moment, number, plural
+from ppcfetch.words import ago, day, duration, moment, number, plural, with_one_full_stop
 
 NOW = datetime(2026, 11, 30, 12, 0, tzinfo=UTC)
 
@@ -43,3 +43,8 @@ def test_a_duration_uses_the_largest_unit_that_fits_twice(length: timedelta, wor
 )
 def test_an_age_is_at_least_a_minute(age: timedelta, words: str) -> None:
     assert ago(NOW - age, NOW) == words
+
+
+@pytest.mark.parametrize("name", ["Quay Pte. Ltd.", "Quay Pte. Ltd"])
+def test_a_sentence_ends_with_one_full_stop(name):
+    assert with_one_full_stop(f"An ad by {name}.") == "An ad by Quay Pte. Ltd."

@@ -17,7 +17,7 @@ from ppcfetch.catalogue.words import KINDS, describe_first_day
 from ppcfetch.content.store import MAX_EARLIER
 from ppcfetch.content.window import unread_among
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.words import UNKNOWN, _, country, day, moment, number, shown_day
+from ppcfetch.words import UNKNOWN, _, country, day, moment, number, shown_day, with_one_full_stop
 from web.http.visitor import may_browse, require_user, services
 from web.pages import blueprint
 from web.rendering.formatting import ad_text, archive_ad, plain
@@ -129,11 +129,12 @@ def citation_of(page: AdPage) -> str:
     stored = page.newest
     found, checked = stored.ad, page.checks.get(stored.last_fetch_id)
     said = ad_text(stored.content.words.headline or stored.content.words.description, 200)
+    whose = (_("{} by {}.") if stored.domain.advertiser_id else _("{} by {} for {}.")).format(
+        KINDS[found.format], plain(found.advertiser_name) or found.advertiser_id, stored.domain
+    )
     parts = [
         f"“{said}”." if said else "",
-        (_("{} by {}.") if stored.domain.advertiser_id else _("{} by {} for {}.")).format(
-            KINDS[found.format], plain(found.advertiser_name) or found.advertiser_id, stored.domain
-        ),
+        with_one_full_stop(whose),
         _shown(found),
         _("Words read from its picture.") if stored.content.source is Source.PICTURE else "",
         _("Read from {} on {}.").format(archive_name(), moment(checked)) if checked else "",
