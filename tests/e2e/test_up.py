@@ -166,7 +166,6 @@ def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
         assert running.find(folder / "var") is None
 
 
-@pytest.mark.proof
 def test_a_port_in_use_is_reported_before_anything_starts(folder: Path) -> None:
     """The message names the setting and suggests another port."""
     with socket.socket() as taken:
