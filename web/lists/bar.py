@@ -76,7 +76,10 @@ def bar_of(
     elif total:
         headline = _ended(totals, backlog)
     if running:
-        left = _("Done in about {}.").format(roughly(forecast)) if forecast else left_of(totals)
+        done = _("Done in about {}.")
+        if unread:  # their size is not known
+            done = _("Done in about {}, or later if the remaining domains are large.")
+        left = done.format(roughly(forecast)) if forecast else left_of(totals)
         left = "" if pace and pace.continues_at else left
         details = [pace.sentence if pace else "", left, _("You may close this page.")]
     elif totals.oldest and totals.now and not unread:

@@ -91,7 +91,8 @@ def test_a_list_and_a_search_by_name_in_line_give_theirs(site, in_line):
 
     assert "The archive is asked in about 3 minutes." in ada.get("/search?q=wren").text
     assert words(ada.get(created.location), ".fresh p") == (
-        "0 of 30 domains checked. Done in about 105 minutes. You may close this page."
+        "0 of 30 domains checked. Done in about 105 minutes, or later if the remaining domains are"
+        " large. You may close this page."
     )
 
 
