@@ -38,7 +38,7 @@ run: .venv/runtime.stamp ## start everything: database, stream, archive emulator
 	@exec $(BIN)/ppcfetch up --install-ocr requirements-ocr.lock
 
 test: .venv/dev.stamp ## run the tests, or one file or folder of them (T=tests/unit/queue)
-	@$(PYTEST) $(if $(T),$(T) -m "not bench",$(PARALLEL) -m "not bench and not proof")
+	@$(PYTEST) $(if $(T),$(T) -m "not bench",$(PARALLEL) --ignore tests/bench -m "not proof")
 
 proof: .venv/dev.stamp .venv/ocr/installed.lock .venv/fuzz.stamp $(SERVERS) ## run the long tests: crashes, chaos, deployments, sabotage, all servers
 	@$(PYTEST) $(PARALLEL) -m "proof or hypothesis" --hypothesis-profile thorough --ignore tests/e2e/test_chaos.py

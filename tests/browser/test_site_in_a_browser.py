@@ -290,6 +290,7 @@ def test_a_stale_page_requests_a_refresh_once_and_not_again_after_it_was_stopped
     wait_until(lambda: requests(site), describe="the button has requested a refresh")
 
 
+@pytest.mark.proof
 def test_everything_works_without_scripts(window: Window, site: Site, address: str) -> None:
     store(site, LONG_AGO, ads=[an_ad(number) for number in range(30)])
     page = window(java_script_enabled=False)
@@ -309,6 +310,7 @@ def test_everything_works_without_scripts(window: Window, site: Site, address: s
     assert requests(site) == 1
 
 
+@pytest.mark.proof
 def test_the_chosen_colours_stay(window: Window, address: str) -> None:
     page = window(color_scheme="light")
     page.goto(address)

@@ -3,11 +3,14 @@
 import re
 from pathlib import Path
 
+import pytest
+
 from tests.e2e.plant import Plant
 
 DOCS = Path(__file__).parents[2] / "docs/api.md"
 
 
+@pytest.mark.proof
 def test_the_program_in_the_documentation_checks_a_domain_and_prints_its_ads(plant: Plant) -> None:
     plant.start_worker()
     key = plant.visitor().create_key()

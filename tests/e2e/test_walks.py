@@ -54,6 +54,7 @@ def pages_down_to(plant: Plant, mark: str) -> int:
     return next(older) // PAGE + 1
 
 
+@pytest.mark.proof
 def test_a_refresh_requests_only_pages_with_changes(complete: Plant) -> None:
     mark = complete.one("SELECT mark FROM domains").isoformat(timespec="microseconds")
     show_again(complete, 250)

@@ -8,12 +8,12 @@ from fixtures.emulator.behaviour import Behaviour
 from fixtures.emulator.calls import SEARCHES
 from ppcfetch.wiring.connections import make_alarms
 from tests.contract.archive.paced_rig import PacedWorker
-from tests.support.tiers import first_only
 
 SLOWEST_SWEEP = timedelta(seconds=20)
 
 
-@pytest.mark.parametrize("domains", first_only([6, 1]))
+@pytest.mark.proof
+@pytest.mark.parametrize("domains", [6, 1])
 def test_jobs_rest_and_the_alarm_names_the_change_within_two_minutes(postgres, redis_url, domains):
     worker = PacedWorker(postgres, redis_url)
     with worker.stack:

@@ -163,6 +163,7 @@ def test_an_import_can_be_kept_as_a_list_of_a_person(commands: Commands, listed:
     assert commands.run("import", listed, "--list", "Clients").exit_code == 2
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("options", [(), ("--dry-run",)])
 def test_too_many_for_a_list_are_refused_before_anything_is_stored(commands, options):
     """Those that are in the list already count as well."""

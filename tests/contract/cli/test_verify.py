@@ -31,6 +31,7 @@ def emulator(commands: Commands) -> Iterator[EmulatorServer]:
         yield server
 
 
+@pytest.mark.proof
 def test_the_result_decides_the_exit_code_and_doctor_repeats_it(
     commands: Commands, emulator: EmulatorServer, tmp_path: Path
 ) -> None:

@@ -67,6 +67,7 @@ def test_new_ads_of_a_large_domain_are_read_even_if_others_were_shown_later(post
     assert order(content)[SCREEN:] == [99, SCREEN + 1, SCREEN + 2, SCREEN + 3]
 
 
+@pytest.mark.proof
 def test_every_domain_gets_a_first_screen_before_any_gets_more(content):
     for number in range(4):
         content.walked(*ads(100 * number, SCREEN + 2), domain=f"{number}.example")

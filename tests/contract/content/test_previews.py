@@ -248,6 +248,7 @@ def test_an_ad_that_the_archive_has_emptied_keeps_words_and_picture(content, lat
     assert (ad["headline"], ad["picture"], ad["earlier"]) == ("Offer I", picture(1).hash, [])
 
 
+@pytest.mark.proof
 def test_every_earlier_wording_and_landing_page_is_kept(content):
     pages = [f"https://shop.example/{version}" for version in range(23)]
     for version, page in enumerate(pages):

@@ -80,6 +80,7 @@ def test_what_others_have_added_is_left_out_and_named(database_url, empty_databa
         assert connection.execute("SELECT name FROM advertisers").fetchall() == [("Shop",)]
 
 
+@pytest.mark.proof
 def test_what_cannot_be_restored_is_named_and_changes_nothing(
     database_url: str, empty_database_url: str
 ) -> None:

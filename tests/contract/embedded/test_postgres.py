@@ -179,6 +179,7 @@ def test_a_moved_folder_finds_its_data_and_a_copied_one_is_refused(closed: Path)
     moved.destroy()
 
 
+@pytest.mark.proof
 def test_it_starts_although_a_power_cut_has_garbled_its_process_id(
     server: EmbeddedPostgres,
 ) -> None:

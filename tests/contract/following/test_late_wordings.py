@@ -132,6 +132,7 @@ def test_a_notification_waits_for_a_wording_that_is_being_committed(product, ada
     assert [one["text"] for one in message["domains"][0]["new_wordings"]] == ["Boots"]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("older", "told"), [("Boots", []), ("Tents", ["Boots"])])
 def test_a_new_model_reads_the_older_pictures_before_its_wordings_count(ada, older, told):
     ada.transcribe(OLD, Transcript(unread="thai"), ["latin"])
@@ -143,6 +144,7 @@ def test_a_new_model_reads_the_older_pictures_before_its_wordings_count(ada, old
     assert ada.hears() == (told,) * 3
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("misread", [OLD, NEW], ids=["an older ad", "the new ad"])
 @pytest.mark.parametrize("said", ["Boots", "Tents"])
 def test_words_of_two_versions_of_the_reader_are_not_compared(product, ada, misread, said):

@@ -52,6 +52,7 @@ def test_twenty_domains_of_one_person_do_not_delay_the_first_page_of_another(ope
     assert until_served(site, [other]) == [other]
 
 
+@pytest.mark.proof
 def test_first_pages_beyond_a_few_a_minute_take_turns_with_look_ups(open_site):
     long = Ask(0, 2, "look-up", "long.example", 1950)
     site = open_site(Mix([long, *many(10, 3, "look-up", 12)])).start()
@@ -71,6 +72,7 @@ def test_what_is_due_for_one_person_does_not_wait_for_all_that_is_due_for_anothe
     assert until_served(site, [own]) == [own]
 
 
+@pytest.mark.proof
 def test_a_person_gets_one_share_however_much_they_queue(open_site):
     theirs = [ask for how in ("list", "schedule", "alert") for ask in many(0, 3, how, 4)]
     site = open_site(Mix([*theirs, *many(1, 4, "list", 8)])).start()
@@ -82,6 +84,7 @@ def test_a_person_gets_one_share_however_much_they_queue(open_site):
     assert {ask.how for ask in later[:6:2]} == {"list", "schedule", "alert"}
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("theirs", "how"),
     [("list", "list"), ("list", "schedule"), ("list", "look-up"), ("look-up", "look-up")],
@@ -158,6 +161,7 @@ def test_jobs_in_line_go_on_when_the_rate_limit_is_taken_away(open_site):
     assert site.now - began < 5
 
 
+@pytest.mark.proof
 def test_a_walk_that_starts_again_remembers_it_while_it_waits(open_site):
     look_up = Ask(0, 2, "look-up", "long.example", 950)
     site = open_site(Mix([look_up]))

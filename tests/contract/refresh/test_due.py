@@ -73,6 +73,7 @@ def test_a_backlog_at_the_upgrade_does_not_reach_the_queue(postgres):
     assert sweep(postgres) == 0, "nothing is added while nothing is worked off"
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("rate", "per_day"), [(0.01, None), (None, 1080)])
 def test_watches_use_a_quarter_of_the_pace(postgres, rate, per_day):
     """Both leave 9 requests an hour. Checks turn out to cost more than was expected."""

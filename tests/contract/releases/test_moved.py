@@ -49,6 +49,7 @@ def imported_by(file):
         yield from (f"{found['module']}.{one}" for one in re.findall(r"\w+", found["names"] or ""))
 
 
+@pytest.mark.proof
 def test_a_program_that_knows_only_old_names_runs():
     subprocess.run([sys.executable, "-c", PROGRAM], check=True, cwd=ROOT)
 

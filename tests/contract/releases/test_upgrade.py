@@ -44,6 +44,7 @@ def restored(empty_database_url):
     return empty_database_url
 
 
+@pytest.mark.proof
 def test_every_row_is_restored_and_shown(restored, redis_url):
     with psycopg.connect(libpq(restored)) as connection:
         assert_every_row_is_stored(connection, BACKUP, but={"my_notes", *DERIVED})

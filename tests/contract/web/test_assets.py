@@ -92,6 +92,7 @@ def store_a_full_page(site: Site) -> None:
         site.say(ad, None, **words, landing_url=place, countries=countries)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("store", first_only([store_a_full_page, store_examples]))
 def test_every_page_stays_small(site: Site, store: Callable[[Site], None]) -> None:
     store(site)

@@ -100,6 +100,7 @@ def test_one_click_and_one_job_complete_the_ads_of_a_case(site, worker, case):
     assert site.services.catalogue.read(checks_left, ADA.id, 100) == before - 3
 
 
+@pytest.mark.proof
 def test_completing_stays_within_the_budget_and_ends_with_the_account(site, worker, case):
     used = 100 - site.services.catalogue.read(checks_left, ADA.id, 100)
     ada = site.variant(pages_per_day=used + 2).signed_in()
@@ -114,6 +115,7 @@ def test_completing_stays_within_the_budget_and_ends_with_the_account(site, work
     assert (open_jobs(site), site.run("SELECT FROM ad_details")) == ([], [])
 
 
+@pytest.mark.proof
 def test_a_look_alike_and_its_payer_are_one_case(site, worker):
     payer = advertises(site, worker, "Quay Trading", LOOK_ALIKE, saying=["Parkas"])
     advertises(site, worker, "Quay Trading", "quay.example", saying=["Ropes"])
@@ -143,6 +145,7 @@ def test_a_sentence_that_ends_with_a_legal_form_has_one_full_stop(site, worker):
     assert "paid for by Quay Trading Pte. Ltd. " in page
 
 
+@pytest.mark.proof
 def test_an_advertiser_has_one_table_of_domains_and_is_marked_there(site, worker, case):
     ada, page = site.signed_in(), f"/advertisers/{case.rpartition('/')[2]}"
     worker.emulator.calls.archive.add(

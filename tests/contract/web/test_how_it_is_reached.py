@@ -42,6 +42,7 @@ def test_every_route_keeps_to_the_path(under_path):
     assert {one for one in addresses - in_openapi if not one.startswith("/ads/")} == set()
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("kept", ["/ads", ""], ids=["proxy keeps it", "proxy removes it"])
 def test_a_proxy_may_keep_the_path_or_remove_it(under_path, kept):
     visitor = under_path.visitor()

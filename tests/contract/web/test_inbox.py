@@ -248,6 +248,7 @@ def test_a_refreshed_list_has_news_and_another_only_reviews(site):
     assert "1 new ad" not in row.text
 
 
+@pytest.mark.proof
 def test_among_many_domains_the_page_begins_with_a_newcomer_and_the_feed_with_the_latest(site):
     store_followed(site, 180, ADA)
     site.run("UPDATE fetches SET new = 9 WHERE id % 10 = 8 AND new = 0")  # only old ads were found

@@ -99,13 +99,14 @@ def assert_as_its_row_says(site: Site, route: Route) -> None:
     assert changed == (route.changes or route.notes), route
 
 
-@pytest.mark.parametrize("name", WRITING)
+@pytest.mark.parametrize("name", first_only(WRITING, 12))
 def test_a_route_changes_what_its_row_says_and_only_for_those_who_may(
     site: Site, name: str
 ) -> None:
     assert_as_its_row_says(site, ROUTES[name])
 
 
+@pytest.mark.proof
 def test_the_other_routes_change_nothing_and_answer_only_those_who_may(site: Site) -> None:
     for name in sorted(ROUTES.keys() - WRITING):
         assert_as_its_row_says(site, ROUTES[name])

@@ -49,6 +49,7 @@ def said(choice):
     }
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("shown", Shown)
 def test_the_window_changes_no_count_and_no_date(site, shown):
     past = archive_today() - timedelta(days=12)

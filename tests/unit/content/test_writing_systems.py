@@ -179,6 +179,7 @@ def test_the_command_names_all_packages_of_a_writing_system():
     assert install_command(["Korean", "Chinese"]).endswith(f"apt-get install {packages}")
 
 
+@pytest.mark.proof
 def test_a_bar_is_told_from_the_word_i(reader):
     true = replace(ENGLISH[0], headline="Lamps I Love | Größen 36 | Big Sale")
 
