@@ -5,6 +5,7 @@ The untouched copy has to pass the same seeds and tests first.
 
 import argparse
 import compileall
+import os
 import re
 import shutil
 import subprocess
@@ -19,6 +20,8 @@ from tests.support.source import ROOT
 
 COUNT = 200
 """How many seeds have a chance to notice."""
+YEARS = "0:30"
+"""The same for the simulated year."""
 MAX_RUN_SECONDS = 600
 COPIED = ("ppcfetch", "web", "workers", "migrations", "fixtures", "tests", "pyproject.toml")
 NOTICED = re.compile(r"^(?:(seed \d+); replay|(?:FAILED|ERROR) (\S+))", re.MULTILINE)
@@ -80,7 +83,13 @@ def run(copy: Path, catcher: str) -> str:
     command = [sys.executable, "-m", *words]
     try:
         done = subprocess.run(
-            command, cwd=copy, capture_output=True, text=True, timeout=MAX_RUN_SECONDS, check=False
+            command,
+            cwd=copy,
+            env=os.environ | {"YEARS": YEARS},
+            capture_output=True,
+            text=True,
+            timeout=MAX_RUN_SECONDS,
+            check=False,
         )
     except subprocess.TimeoutExpired:
         return "a run without end"

@@ -15,8 +15,8 @@ from tests.support.tiers import first_only
 
 SHORT = 1
 LONG = 30
-"""Seeds of `make proof`. Later ones take fewer steps, so that a thousand are affordable."""
-SEEDS = range(*map(int, os.environ.get("YEARS", f"0:{LONG}").split(":")))
+"""Seeds of `make mutants`. Later ones take fewer steps, so that a thousand are affordable."""
+SEEDS = range(*map(int, os.environ.get("YEARS", "0:16").split(":")))
 ONE_RUN = hypothesis.settings(
     max_examples=1,
     phases=[hypothesis.Phase.generate],
