@@ -1,16 +1,17 @@
 """Servers that stop, lose everything or hang during a fetch."""
 
-import os
 import signal
 
 import pytest
 from redis import Redis
 
+from ppcfetch.database.connection import PROMPT_SECONDS
+from ppcfetch.embedded.postgres import EmbeddedPostgres
 from ppcfetch.embedded.valkey import EmbeddedValkey
 from tests.e2e.loopback import ask
 from tests.e2e.plant import SHORT_LEASES, SLOW_PAGE_MS, Plant, assert_truth
 from tests.e2e.test_fetches import DOMAIN, LAP, PAGES
-from tests.support.servers.embedded import heal
+from tests.support.servers.embedded import frozen, heal
 from tests.support.waiting import wait_until
 from workers.heartbeat import EXIT_STUCK
 
@@ -84,32 +85,30 @@ def test_a_worker_that_slept_past_its_lease_writes_nothing(plant: Plant) -> None
 
 
 @pytest.mark.proof
-def test_a_worker_that_is_asked_to_stop_ends_though_the_database_hangs(plant: Plant) -> None:
-    """It does not wait for statements forever; its jobs are leased again later."""
-    plant.settings |= SHORT_LEASES
+def test_a_worker_that_is_asked_to_stop_ends_though_the_database_hangs(
+    plant: Plant, postgres_server: EmbeddedPostgres
+) -> None:
+    """It does not wait for statements forever; its jobs are leased again later.
+
+    A worker that gives up on the database first ends in order. So the stall limit is shorter than
+    any wait for a server, and the many threads bring enough connections that none waits for one.
+    """
+    seconds = str(PROMPT_SECONDS - 2)
     visitor = plant.visitor()
     plant.behave(latency_ms=SLOW_PAGE_MS)
-    worker = plant.start_worker(PPCFETCH_STALL_SECONDS="8")
+    worker = plant.start_worker(
+        threads=16, PPCFETCH_LEASE_SECONDS=seconds, PPCFETCH_STALL_SECONDS=seconds
+    )
     visitor.refresh(DOMAIN)
     plant.wait_for_pages(DOMAIN, 2)
-    sessions = plant.query(
-        "SELECT pid FROM pg_stat_activity"
-        " WHERE application_name LIKE 'ppcfetch%%interactive' AND datname = current_database()"
-    )
 
-    for session in sessions:
-        os.kill(session["pid"], signal.SIGSTOP)
-    try:
+    with frozen(postgres_server):
         worker.signal(signal.SIGTERM)
         code = worker.wait()
-    finally:
-        for session in sessions:
-            os.kill(session["pid"], signal.SIGCONT)
     plant.behave(latency_ms=0)
-    plant.start_worker()
+    plant.start_worker(**SHORT_LEASES)
     plant.wait_for_end(DOMAIN)
 
-    assert sessions
     assert code == EXIT_STUCK
     assert worker.events("worker.stuck")
     assert_truth(plant, DOMAIN)

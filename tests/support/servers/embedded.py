@@ -5,11 +5,12 @@ import shutil
 import signal
 import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from importlib import import_module
 from itertools import count
 from pathlib import Path
 
+import psutil
 import psycopg
 from redis import Redis
 from sqlalchemy import Connection, make_url, text
@@ -90,6 +91,23 @@ def heal(server: EmbeddedServer) -> None:
 
     # A killed server stays alive for a moment, so wait for an answer.
     wait_until(answers, describe=f"{server.name} answers again")
+
+
+@contextmanager
+def frozen(server: EmbeddedServer) -> Iterator[None]:
+    """Suspend a server with all its processes, so that old and new connections hang."""
+    root = psutil.Process(server.pid)
+    root.suspend()
+    children = root.children(recursive=True)
+    try:
+        for child in children:
+            with suppress(psutil.NoSuchProcess):
+                child.suspend()
+        yield
+    finally:
+        for process in (*children, root):
+            with suppress(psutil.NoSuchProcess):
+                process.resume()
 
 
 def flush(url: str) -> None:
