@@ -115,9 +115,9 @@ class NextCheck:
             )
             return stretched.format(duration(self.stretched_to))
         if self.every != self.longest:
-            return _("Checked at least every {}.").format(duration(self.longest))
-        named = {DAY: _("Checked daily."), 7 * DAY: _("Checked weekly.")}
-        return named.get(self.every) or _("Checked every {}.").format(duration(self.every))
+            return _("Checked about every {} or more often.").format(duration(self.longest))
+        named = {DAY: _("Checked about once a day."), 7 * DAY: _("Checked about once a week.")}
+        return named.get(self.every) or _("Checked about every {}.").format(duration(self.every))
 
 
 def read_next_check(

@@ -361,15 +361,21 @@ def _nothing(count: int, unread: int, failing: int) -> str:
     if not count:
         return _("There are no domains to tell you about yet.")
     if unread == count:
-        return plural(count, "Your domain was not checked.", "None of your {} domains was checked.")
+        return plural(
+            count, "The domain you follow was not checked.", "None of your {} domains was checked."
+        )
     if unread + failing == count:
         return plural(
-            count, "Your domain could not be checked.", "None of your {} domains could be checked."
+            count,
+            "The domain you follow could not be checked.",
+            "None of your {} domains could be checked.",
         )
     if unread or failing:
         known = _("Nothing is new on {} of your {} domains.")
         return known.format(number(count - unread - failing), number(count))
-    return plural(count, "Nothing is new on your domain.", "Nothing is new on your {} domains.")
+    return plural(
+        count, "Nothing is new on the domain you follow.", "Nothing is new on your {} domains."
+    )
 
 
 def _others(count: int, *, are_all: bool) -> Iterator[str]:
@@ -384,7 +390,7 @@ def _others(count: int, *, are_all: bool) -> Iterator[str]:
 def _unread(unread: Sequence[DomainNews], day: str) -> Iterator[str]:
     if unread:
         names = _list([news.title for news in unread])
-        yield _("Not checked since {}: {}.").format(day, names)
+        yield with_one_full_stop(_("Not checked since {}: {}.").format(day, names))
 
 
 def _failing(every: Sequence[DomainNews], now: datetime, zone: tzinfo) -> Iterator[str]:

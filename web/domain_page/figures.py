@@ -35,7 +35,7 @@ def figures_of(page: DomainPage, selection: Selection) -> tuple[Figure, ...]:
         if is_known(page, as_of.quieter)
         else _("complete"),
         Shown.NEW: _newcomer(page, total.new) or _("shown for the first time"),
-        Shown.QUIET: _("not shown for 30 days"),
+        Shown.QUIET: _("30 days after last being shown"),
     }
 
     def figure(name: str, shown: Shown, since: date) -> Figure:

@@ -277,8 +277,10 @@ def _so_far(page: DomainPage, fetch: Fetch) -> str:
 
 def _page_of(current: int, least: int, most: int) -> str:
     """Return the current page and how many there may be. Most fetches end near the lower end."""
-    if current > most:
+    if not most:
         return _("page {}").format(number(current))
+    if current > most:
+        return _("page {}, more than expected").format(number(current))
     if current > least:
         return _("page {} of up to {}").format(number(current), number(most))
     if least == most:

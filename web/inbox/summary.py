@@ -44,7 +44,9 @@ def sum_up(found: Iterable[DomainNews], since: datetime, count: int) -> str:
     if any(news.domain.advertiser_id for news in found):
         return _with_advertisers(checked, count_targets([news.domain for news in found]))
     if not checked:
-        return plural(count, "Your domain was not checked", "None of your {} domains was checked")
+        return plural(
+            count, "The domain you follow was not checked", "None of your {} domains was checked"
+        )
     if not (compared or new) and (failing := sum(1 for one in checked if one.failing_since)):
         return plural(failing, "{} domain could not be checked", "{} domains could not be checked")
     if not (compared or new):
@@ -56,12 +58,12 @@ def sum_up(found: Iterable[DomainNews], since: datetime, count: int) -> str:
     if new:
         ads, some = plural(new, "{} new ad", "{} new ads"), sum(1 for one in checked if one.new)
         if count == 1:
-            return _("{} on your domain").format(ads)
+            return _("{} on the domain you follow").format(ads)
         return _("{} on {} of your {} domains").format(ads, number(some), number(count))
     if len(compared) < count:
         sentence = _("No new ads on {} of your {} domains")
         return sentence.format(number(len(compared)), number(count))
-    return plural(count, "No new ads on your domain", "No new ads on your {} domains")
+    return plural(count, "No new ads on the domain you follow", "No new ads on your {} domains")
 
 
 def _with_advertisers(checked: Sequence[DomainNews], watched: str) -> str:

@@ -12,6 +12,7 @@ from typing import Any
 from redis import Redis
 
 from ppcfetch.archive.egress import Permit
+from ppcfetch.archive.postgres.blocks import TRIAL
 from ppcfetch.archive.rate_limit.local import LocalRateLimiter
 from ppcfetch.clock import Clock
 from ppcfetch.errors import (
@@ -45,7 +46,7 @@ class RateRules:
     longest_rest: timedelta = timedelta(minutes=3)
     longest_asked: timedelta = timedelta(days=1)
     """The longest rest that the archive can ask for."""
-    trial: timedelta = timedelta(seconds=30)
+    trial: timedelta = TRIAL
     """After a rest, one call tries the egress; after this time another call may."""
     suspected_rest: timedelta = timedelta(seconds=30)
     """After an unreadable answer; longer than its job waits, so that it uses another egress."""

@@ -170,7 +170,7 @@ def test_a_message_is_doubled_under_the_same_id_if_the_process_dies_after_sendin
     first, second = box.mails
     assert first["Message-ID"] == second["Message-ID"]
     assert body(first) == body(second)
-    assert body(first).startswith("Your domain was not checked.")
+    assert body(first).startswith("The domain you follow was not checked.")
 
 
 def test_a_check_that_ends_while_a_message_is_written_is_told_once(

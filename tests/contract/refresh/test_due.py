@@ -93,7 +93,7 @@ def test_only_those_who_watch_more_than_their_share_are_stretched(postgres):
     limit(postgres, 0.01)
     watch(postgres, 7, 630, age=1.3 * DAY)
     watch(postgres, 8, 3, age=1.3 * DAY)
-    assert next_check(postgres, 8).sentence == "Checked daily. The next check is due."
+    assert next_check(postgres, 8).sentence == "Checked about once a day. The next check is due."
 
     sweep(postgres)
 
@@ -101,7 +101,7 @@ def test_only_those_who_watch_more_than_their_share_are_stretched(postgres):
     many, few = next_check(postgres, 7), next_check(postgres, 8)
     assert (many.stretched_to, few.stretched_to) == (3 * DAY, None)
     assert "checked only about every 3 days" in many.sentence
-    assert few.sentence == "Checked daily. A check is under way."
+    assert few.sentence == "Checked about once a day. A check is under way."
     postgres.run("DELETE FROM watches WHERE domain LIKE 'shop-7-___.example'")
     sweep(postgres)
     assert not next_check(postgres, 7).is_stretched
@@ -144,7 +144,9 @@ def test_lists_are_refreshed_even_if_watches_never_are(postgres):
 
     assert sweep(postgres, None) == 3
     finish(postgres)
-    assert next_check(postgres, 7, None).sentence.startswith("Checked weekly. Next check in about")
+    assert next_check(postgres, 7, None).sentence.startswith(
+        "Checked about once a week. Next check in about"
+    )
 
 
 def test_what_some_do_not_need_goes_to_the_others():

@@ -198,7 +198,8 @@ def test_a_page_of_advertisers_takes_one_verdict(site):
 
     assert page.h1.text == f"{before} advertisers to review"
     assert f"{25 - doubted} companies were marked" in ada.get("/lists/5/review").text
-    assert f"Review {before + doubted - 25} advertisers" in words(ada.get("/lists/5"))
+    assert sum(int(line["unreviewed"] or 0) for line in lines(ada)) == before + doubted - 25
+    assert "Review advertisers" in words(ada.get("/lists/5"))
 
 
 @pytest.mark.parametrize(

@@ -74,7 +74,7 @@ def test_news_stay_until_the_visit_is_over(site: Site) -> None:
     browser = site.signed_in()
     first = [browser.get("/watch").text for _ in range(2)]
     for page in first:
-        for part in ("2 new ads on your domain", "New wording:", "Tents &lt;b&gt;that"):
+        for part in ("2 new ads on the domain you follow", "New wording:", "Tents &lt;b&gt;that"):
             assert part in page
 
     site.run("UPDATE visits SET last_at = last_at - interval '31 minutes'")
@@ -85,7 +85,7 @@ def test_news_stay_until_the_visit_is_over(site: Site) -> None:
 
     assert ahead.before is None
     for page in later:
-        assert "Your domain was not checked since your last visit" in page
+        assert "The domain you follow was not checked since your last visit" in page
         assert f'<a href="{ADDRESS}">{DOMAIN}</a>' in page.partition("Not checked since then")[2]
     assert "2 new ads" in browser.get(f"/watch?since={NOW.date() - 9 * DAY}").text
 
@@ -100,7 +100,7 @@ def test_the_list_can_be_read_while_the_database_refuses_writes(site: Site) -> N
     page = browser.get("/watch")
     reader.dispose()
 
-    assert (page.status_code, "2 new ads on your domain" in page.text) == (200, True)
+    assert (page.status_code, "2 new ads on the domain you follow" in page.text) == (200, True)
     assert site.run("SELECT FROM visits") == []
 
 
@@ -169,7 +169,7 @@ def test_the_list_can_be_downloaded(site: Site) -> None:
     ("every", "words"),
     [
         (None, "Watched domains are not checked automatically."),
-        (timedelta(hours=72), "Checked every 3 days. Next check in about"),
+        (timedelta(hours=72), "Checked about every 3 days. Next check in about"),
     ],
 )
 def test_the_list_says_whether_it_is_checked_automatically(
@@ -201,7 +201,7 @@ def test_the_inbox_says_that_a_check_is_under_way_and_offers_to_hurry_it_once(si
     ada = site.signed_in()
     send(ada, "/watch", "/", domains="tern.example")
     inbox = ada.get("/").text
-    assert "Checked daily. A check is under way." in inbox
+    assert "Checked about once a day. A check is under way." in inbox
     assert "Check 1 domain now" in inbox
 
     send(ada, "/watch/checks", "/", domains="tern.example")
@@ -220,7 +220,7 @@ def test_pages_say_when_the_next_check_is(site):
     site.run("INSERT INTO list_watches (user_id, list_id) VALUES (:ada, 1)", ada=ADA.id)
     never = site.variant(schedule_every=None).signed_in()
     for path in (domain, "/lists/1"):
-        assert "Checked daily. Next check in about" in ada.get(path).text
+        assert "Checked about once a day. Next check in about" in ada.get(path).text
         assert "Not checked automatically." in never.get(path).text
 
     site.run("INSERT INTO facts VALUES ('stretch', :stretch)", stretch=f'{{"{ADA.id}": 3}}')
@@ -234,4 +234,4 @@ def test_pages_say_when_the_next_check_is(site):
         name=DOMAIN.name,
     )
     for path in (domain, f"/brands/{DOMAIN}"):
-        assert "Checked daily. Next check in about" in ada.get(path).text
+        assert "Checked about once a day. Next check in about" in ada.get(path).text

@@ -46,7 +46,7 @@ def said(*every: DomainNews) -> Notice:
         (news(new=3), "3 new ads for shop.example."),
         (news(gone=[payer("Eve")]), "Eve has gone quiet on shop.example."),
         (news(failing_since=NOW), "shop.example cannot be checked."),
-        (news(), "Nothing is new on your domain."),
+        (news(), "Nothing is new on the domain you follow."),
     ],
 )
 def test_the_first_sentence_says_what_matters(found: DomainNews, beginning: str) -> None:
@@ -62,12 +62,29 @@ def test_domains_that_were_not_checked_are_not_said_to_have_no_news() -> None:
     some = write_text(said(news("new.example", new=1), known, old), PLACES)
 
     assert [text.splitlines()[0] for text in texts] == [
-        "Your domain was not checked.",
+        "The domain you follow was not checked.",
         "Nothing is new on 1 of your 2 domains.",
     ]
     for text in (*texts, some):
         assert "Not checked since 7 December: old.example." in text
     assert "Nothing new on your other domain." in some
+
+
+@pytest.mark.parametrize(
+    ("others", "values"),
+    [
+        ([], {"new": 2}),
+        ([news(new=1)], {"gone": [payer("Quay Pte. Ltd.")]}),
+        ([news(new=1)], {"checked_at": THEN}),
+    ],
+)
+def test_a_sentence_that_ends_with_a_name_has_one_full_stop(others, values) -> None:
+    advertiser = replace(news("AR" + "1" * 20, name="Quay Pte. Ltd."), **values)
+
+    text = " ".join(write_text(said(*others, advertiser), PLACES).split())
+
+    assert "Quay Pte. Ltd." in text
+    assert ".." not in text
 
 
 def test_a_stored_message_says_the_same() -> None:

@@ -270,7 +270,7 @@ def test_only_operators_read_who_has_paused_checks() -> None:
         (13, TotalRange(20_000, 30_000), "page 14 of 200 to 300", (13, 200)),
         (19, TOTAL, "page 20 of 20 to 30", (19, 20)),
         (20, TOTAL, "page 21 of up to 30", (20, 21)),
-        (31, TOTAL, "page 32", (31, 32)),
+        (31, TOTAL, "page 32, more than expected", (31, 32)),
         (1, TotalRange(142, 142), "page 2 of about 2", (1, 2)),
         (1, None, "page 2", None),
     ],
