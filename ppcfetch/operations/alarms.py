@@ -10,6 +10,7 @@ from datetime import datetime, timedelta
 from functools import partial
 from pathlib import Path
 from shutil import disk_usage
+from uuid import uuid4
 
 import structlog
 from redis import Redis
@@ -21,14 +22,16 @@ from ppcfetch.database.engine import NO_ROOM, translated
 from ppcfetch.errors import PpcFetchError, StreamUnavailable
 from ppcfetch.evidence.kept import marked_for, read_kept_space
 from ppcfetch.operations.ledger import Kind, Ledger, read_books
-from ppcfetch.operations.monitoring.alarm_news import Post, news_of
+from ppcfetch.operations.monitoring.alarm_news import MAIL_DEADLINE, POST_DEADLINE, Post, news_of
 from ppcfetch.operations.planned_waiting import waits_as_planned
 from ppcfetch.operations.servers import FULL, MAX_MEMORY_USED, REFUSALS, memory_used, require_writes
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.sweeper import failed_chores, sweeper_turn
 from ppcfetch.operations.verification import last_verification
 from ppcfetch.pool import Pool
+from ppcfetch.queue.lease import Holder
 from ppcfetch.queue.postgres.pauses import PostgresPauses
+from ppcfetch.queue.postgres.sweep import take_turn
 from ppcfetch.queue.redis.stream import live_messages
 from ppcfetch.redis.keys import Keys
 from ppcfetch.words import duration
@@ -48,6 +51,8 @@ Cause = Callable[[], Problem | None]
 
 STANDSTILL_LEASES = 1.5
 """A delivery is renewed four times a lease, or recovered by another worker after one."""
+POSTING_TURN = 2 * (POST_DEADLINE + MAIL_DEADLINE)
+"""How long news waits for a process that has died while posting."""
 MAX_DELIVERIES = 5
 MAX_DEAD_PER_HOUR = 5
 MIN_FREE_BYTES = 2**30
@@ -184,6 +189,7 @@ class Alarms:
         self._causes = causes
         self._patience = patience
         self._post = post
+        self._holder = Holder("alarms", uuid4().hex)
 
     def current(self) -> list[Alarm]:
         """Return the alarms that are on. Raises: DatabaseUnavailable.
@@ -240,6 +246,19 @@ class Alarms:
         return present, unknown
 
     def _post_news(self) -> None:
+        """Post in one process at a time: another may begin to watch while a receiver is slow."""
+        with translated(), self._engine.connect() as connection:
+            has_news = connection.execute(_NEWS).first() is not None
+        if has_news and self._take_turn(POSTING_TURN):
+            try:
+                self._post_in_turn()
+            finally:
+                self._take_turn(timedelta(0))
+
+    def _take_turn(self, length: timedelta) -> bool:
+        return take_turn(self._engine, "alarm news", self._holder, length)
+
+    def _post_in_turn(self) -> None:
         with translated(), self._engine.begin() as connection:
             connection.execute(_FORGET_UNKNOWN)
             news = connection.execute(_NEWS).all()
@@ -251,6 +270,8 @@ class Alarms:
             done = _BEGINNING_POSTED if row.ended_at is None else _END_POSTED
             with translated(), self._engine.begin() as connection:
                 connection.execute(done, {"name": row.name})
+            if not self._take_turn(POSTING_TURN):
+                return
 
 
 def causes(

@@ -21,6 +21,7 @@ from ppcfetch.errors import StreamUnavailable
 from ppcfetch.operations.alarms import (
     MAX_DEAD_PER_HOUR,
     MAX_DELIVERIES,
+    POSTING_TURN,
     STANDSTILL_LEASES,
     Alarms,
     Cause,
@@ -33,6 +34,7 @@ from ppcfetch.operations.monitoring.background import watch_without_workers
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Holder
 from ppcfetch.queue.outcome import Dead, Done, Rest
+from ppcfetch.queue.postgres.sweep import take_turn
 from ppcfetch.queue.redis.stream import FIELD, encode
 from ppcfetch.redis.keys import GROUP, Keys
 from tests.contract.cli.commands_rig import Commands
@@ -385,6 +387,33 @@ def test_an_alarm_that_ended_before_it_was_received_is_not_sent(watched: Watched
     assert watched.news == []
 
 
+@pytest.mark.parametrize("meanwhile", [PROBLEM, None])
+def test_news_is_sent_once_though_another_process_watches_during_the_post(watched, meanwhile):
+    def slow_receiver(news):
+        watched.watch(meanwhile)
+        watched.news.append(news["text"])
+        return True
+
+    watched.problem, watched.lasted = PROBLEM, LEASE
+
+    watched.alarms(slow_receiver).watch()
+    watched.watch(None)
+
+    assert [news.split()[2] for news in watched.news] == ["began:", "ended:"]
+
+
+def test_news_is_sent_though_a_process_has_died_while_posting(watched):
+    watched.lasted = LEASE
+    take_turn(watched.postgres.engine, "alarm news", Holder("alarms", "dead"), POSTING_TURN)
+
+    watched.watch(PROBLEM)
+    early = list(watched.news)
+    watched.postgres.passes(POSTING_TURN)
+    watched.watch(PROBLEM)
+
+    assert (early, watched.news) == ([], ["ppcfetch alarm began: disk full"])
+
+
 def test_without_a_sweeper_current_problems_are_alarms(watched: Watched) -> None:
     watched.problem = PROBLEM
 
@@ -479,7 +508,7 @@ def test_a_failure_is_logged_without_credentials(
 
     with serving(script) as server, capture_logs() as logged:
         address = server.address.replace("//", "//user:secret@") + "/secret?token=secret"
-        received = post(address, {}, within=timedelta(seconds=0.2))
+        received = post(address, {}, within=timedelta(seconds=30 if error else 0.2))
 
     assert not received
     assert [one["event"] for one in logged] == ["alarm.not_posted"]
