@@ -100,6 +100,8 @@ class Plant:
     archive: str = ""
     site: str = ""
     nursery: Nursery | None = None
+    program: Sequence[str] = ("-m", "ppcfetch")
+    """How Python runs our commands."""
     _logins: dict[tuple[str, str], str] = field(default_factory=dict)
     _connections: dict[str, psycopg.Connection[dict[str, Any]]] = field(default_factory=dict)
 
@@ -187,7 +189,7 @@ class Plant:
             key = self.database, PARTS[arguments[0]]
             self._logins[key] = self._logins.get(key) or as_login(*key)
             settings["PPCFETCH_DATABASE_URL"] = self._logins[key]
-        return self.start("-".join(arguments[:2]), "-m", "ppcfetch", *arguments, **settings)
+        return self.start("-".join(arguments[:2]), *self.program, *arguments, **settings)
 
     def run(self, *arguments: str) -> tuple[int, str]:
         """Run one of our commands; return its exit code and its output."""

@@ -8,10 +8,10 @@ from functools import cache
 import pytest
 
 from tests.e2e.chaos.books import Figures
-from tests.e2e.chaos.clock import FAKETIME
 from tests.e2e.chaos.faults import FAULTS, schedule
 from tests.e2e.chaos.lanes import at_once
 from tests.e2e.chaos.many import Outcome, is_late, play_many
+from tests.support.servers.clocked import FAKETIME
 from tests.support.servers.embedded import require
 
 

@@ -19,7 +19,9 @@ from tests.browser.test_brand_alerts import settle
 from tests.contract.releases.test_data import assert_every_row_is_stored, tables
 from tests.e2e.plant import Plant
 from tests.e2e.visitor import PASSWORD
-from tests.support.servers.embedded import libpq
+from tests.support.programs import require
+from tests.support.servers.clocked import FAKETIME, ClockedPostgres
+from tests.support.servers.embedded import Databases, libpq, short_folder, tune
 from tests.support.servers.mail import mailbox
 from tests.support.site import ADDRESS, open_test_site, send
 from tests.support.waiting import wait_until
@@ -29,12 +31,23 @@ BACKUP = (FOLDER / "0.3.0.backup").read_bytes()
 SINCE = sorted(set(FOLDER.glob("*.backup")) - {FOLDER / "0.2.0.backup"})
 DERIVED = {"domain_summaries", "revisions"}
 """Tables that migrations mark to be computed again."""
-TO_THE_PRESENT = """
-WITH latest AS (SELECT now() - CAST(value AS timestamptz) AS ago FROM facts WHERE name = :fact),
-    moved AS (UPDATE fetches SET finished_at = finished_at + ago FROM latest)
-UPDATE facts SET value = CAST(now() AS text) WHERE name = :fact
+SOON_AFTER = "2026-12-25 21:00:00"
+"""The database's time. Later on, checks would be due and the backup's news would be too old."""
+ANY_CLOCK = """
+import datetime, runpy
+from ppcfetch.operations.servers import finding
+finding.MAX_OFFSET_TO_WORK_WITH = datetime.timedelta.max
+runpy.run_module("ppcfetch", run_name="__main__")
 """
-"""Feeds only look back some days."""
+"""Workers go by the database's time, but refuse to start if it is far from their own."""
+
+
+@pytest.fixture(scope="module")
+def databases():
+    require("Debian's faketime", found=FAKETIME)
+    with short_folder() as folder, ClockedPostgres(folder / "postgres", SOON_AFTER) as server:
+        tune(server)
+        yield Databases(server)
 
 
 @pytest.fixture
@@ -52,7 +65,6 @@ def test_every_row_is_restored_and_shown(restored, redis_url):
         ann = site.visitor()
         send(ann, "/login", email="ann@mail.example", password=PASSWORD)
         [report] = site.run("SELECT secret FROM reports")
-        site.run(TO_THE_PRESENT, fact="feed addresses until")
 
         assert "tiny-teapot.example" in ann.get("/lists/1").text
         assert "Summit &amp; Sons Resale" in ann.get(ADDRESS).text
@@ -65,8 +77,8 @@ def test_every_row_is_restored_and_shown(restored, redis_url):
 
 
 @pytest.mark.proof
-def test_workers_finish_what_was_waiting_and_send_no_old_news(restored, redis_url, tmp_path, born):
-    plant, port = Plant(tmp_path, restored, redis_url, nursery=born), free_port()
+def test_workers_finish_what_was_waiting_and_send_no_old_news(restored, redis_url, tmp_path):
+    plant, port = Plant(tmp_path, restored, redis_url, program=("-c", ANY_CLOCK)), free_port()
     plant.archive = f"http://127.0.0.1:{port}"
     plant.query("DELETE FROM pauses RETURNING 1")
     with mailbox() as box:

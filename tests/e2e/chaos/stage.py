@@ -16,9 +16,9 @@ from redis import Redis
 from redis.exceptions import RedisError
 
 from ppcfetch.embedded.postgres import EmbeddedPostgres
-from tests.e2e.chaos.clock import ClockedValkey
 from tests.e2e.chaos.lanes import Lane
 from tests.e2e.plant import Plant, Process
+from tests.support.servers.clocked import ClockedValkey
 from tests.support.servers.embedded import heal, libpq
 from tests.support.servers.link import (
     POSTGRES,

@@ -1,9 +1,11 @@
-"""A Valkey whose clock can be set, while all others are right."""
+"""Servers whose clock can be set, while all others are right."""
 
 import shlex
+from dataclasses import replace
 from pathlib import Path
 
 from ppcfetch.embedded import wheels
+from ppcfetch.embedded.postgres import EmbeddedPostgres
 from ppcfetch.embedded.valkey import EmbeddedValkey
 
 FAKETIME = next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1"), None)
@@ -35,3 +37,22 @@ class ClockedValkey(EmbeddedValkey):
         """Set the clock back from the right time; return False if that is not possible here."""
         self._offset.write_text(f"-{seconds:.3f}")
         return FAKETIME is not None
+
+
+class ClockedPostgres(EmbeddedPostgres):
+    """PostgreSQL whose clock starts at a given time in UTC, such as "2026-12-25 21:00:00"."""
+
+    def __init__(self, folder, start):
+        super().__init__(folder, durable=False)
+        self._start_at = start
+
+    def _prepare(self):
+        launch = super()._prepare()
+        clock = [
+            f"LD_PRELOAD={FAKETIME}",
+            f"FAKETIME=@{self._start_at}",
+            "FAKETIME_DISABLE_SHM=1",
+            "FAKETIME_DONT_FAKE_MONOTONIC=1",
+            "TZ=UTC",
+        ]
+        return replace(launch, command=["/usr/bin/env", *clock, *launch.command])
