@@ -84,12 +84,14 @@ def _ours(rig: Rig) -> Figures:
     rig.request(EARLY)
     load, asked = list(LOAD), list(EARLY)
     for number in range(DEPLOYS):
-        workers = rig.start_workers("interactive")
+        workers, stop = rig.start_workers("interactive"), SIGNALS[number % len(SIGNALS)]
+        if stop == signal.SIGKILL:  # real deployments are more than a lease apart
+            rig.wait(lambda: len(inspector.owners()) == 1, "the last killed worker's name is free")
         new = [load.pop(), load.pop()]
         asked.extend(new)
         rig.request(new)
         rig.wait(lambda: _is_time_to_deploy(rig, asked), "a job is in the middle")
-        rig.stop(workers, number=SIGNALS[number % len(SIGNALS)])
+        rig.stop(workers, number=stop)
     workers = rig.start_workers("interactive")
     rig.request(load)
     wait_until_all_ended(rig, JOBS)

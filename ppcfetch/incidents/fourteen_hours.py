@@ -33,7 +33,8 @@ def replay(rig: Rig) -> Replay:
     naive = _naive(rig)
     ours = _ours(rig)
     rig.behave()
-    shown = naive["workers_on_it_at_once"] == WORKERS
+    have_waited = naive["others_that_waited_a_lease"] == naive["other_jobs"]
+    shown = naive["workers_on_it_at_once"] == WORKERS and have_waited
     return Replay("fourteen-hours", STORY, naive, ours, shown)
 
 

@@ -37,13 +37,13 @@ def test_kill_9_in_the_middle_repeats_at_most_one_page(plant: Plant) -> None:
     plant.settings |= SHORT_LEASES
     visitor = plant.visitor()
     plant.behave(latency_ms=SLOW_PAGE_MS)
-    first, second = plant.start_worker(), plant.start_worker()
+    holder = plant.start_worker()
     visitor.refresh(DOMAIN)
-    holder, other = plant.holder_and_other(first, second)
     plant.wait_for_pages(DOMAIN, 2)
 
     holder.kill()
     plant.behave(latency_ms=0)
+    other = plant.start_worker()
     fetch = plant.wait_for_end(DOMAIN)
 
     lost_leases = plant.one("SELECT fence - 1 FROM jobs WHERE id = %s", fetch["job_id"])

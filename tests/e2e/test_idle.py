@@ -7,8 +7,9 @@ from tests.e2e.plant import Plant
 from tests.support.waiting import wait_until
 
 DOMAIN = "ads-150.example"
-LEASES = 4
-LEASE_SECONDS = 4.0
+LEASES = 3
+LEASE_SECONDS = 8.0
+"""A worker warns of a server that takes a quarter of this to answer."""
 
 
 @pytest.mark.proof
@@ -18,7 +19,8 @@ def test_an_idle_worker_keeps_its_connections_and_logs_no_trouble(plant: Plant) 
     worker = plant.start_worker()
     visitor.refresh("ads-250.example")
     plant.wait_for_end("ads-250.example")
-    said, before, turn = len(worker.events()), connections(plant), sweepers_turn(plant)
+    turn = wait_until(lambda: sweepers_turn(plant), describe="the worker has swept")
+    said, before = len(worker.events()), connections(plant)
 
     wait_until(
         lambda: sweepers_turn(plant) - turn >= LEASES * LEASE_SECONDS,

@@ -22,8 +22,8 @@ def walk_of(plant: Plant, domain: str) -> int:
 @pytest.mark.proof
 def test_a_job_of_twenty_leases_runs_once_and_delays_nobody(plant: Plant) -> None:
     """Nobody takes over a job from a healthy worker."""
-    plant.settings |= SHORT_LEASES
-    plant.behave(latency_ms=1700)
+    plant.settings |= SHORT_LEASES | {"PPCFETCH_LEASE_SECONDS": "3.5"}
+    plant.behave(latency_ms=2950)
     first, second = plant.start_worker(), plant.start_worker()
     plant.ask(LARGE)
     for number in range(1, 6):

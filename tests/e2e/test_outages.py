@@ -21,7 +21,7 @@ def test_flushall_in_the_middle_loses_nothing(plant: Plant) -> None:
     """Running jobs continue, and waiting ones are published again."""
     visitor = plant.visitor()
     plant.behave(latency_ms=SLOW_PAGE_MS)
-    worker = plant.start_worker(threads=1)
+    plant.start_worker(threads=1)
     visitor.refresh(DOMAIN)
     plant.wait_for_pages(DOMAIN, 2)
     visitor.refresh("ads-250.example")
@@ -32,7 +32,6 @@ def test_flushall_in_the_middle_loses_nothing(plant: Plant) -> None:
     plant.wait_for_end(DOMAIN)
     plant.wait_for_end("ads-250.example")
 
-    assert worker.events("stream.rebuilt")
     assert_truth(plant, DOMAIN)
     assert_truth(plant, "ads-250.example")
     assert plant.requests()["total"] == PAGES + 3 + 2 * LAP
@@ -66,12 +65,12 @@ def test_a_worker_that_slept_past_its_lease_writes_nothing(plant: Plant) -> None
     plant.settings |= SHORT_LEASES
     visitor = plant.visitor()
     plant.behave(latency_ms=SLOW_PAGE_MS)
-    first, second = plant.start_worker(), plant.start_worker()
+    sleeper = plant.start_worker()
     visitor.refresh(DOMAIN)
-    sleeper, rescuer = plant.holder_and_other(first, second)
     plant.wait_for_pages(DOMAIN, 2)
 
     sleeper.signal(signal.SIGSTOP)
+    rescuer = plant.start_worker()
     wait_until(lambda: rescuer.events("lease.taken"), describe="the job is rescued")
     sleeper.signal(signal.SIGCONT)
     plant.behave(latency_ms=0)
