@@ -47,6 +47,7 @@ class ElasticPool(Pool):
         self._count = 0
         self._crowded_until = 0.0
         self._timer: Timer | None = None
+        self._is_disposed = False
 
     def size(self) -> int:
         """Return how many connections there may be."""
@@ -66,8 +67,9 @@ class ElasticPool(Pool):
         return ElasticPool(self._creator, self._size, self._timeout, self._idle_seconds, **options)
 
     def dispose(self) -> None:
-        """Close the idle connections."""
+        """Close the idle connections, and from now on each that is given back."""
         with self._changed:
+            self._is_disposed = True
             if self._timer:
                 self._timer.cancel()
                 self._timer = None
@@ -95,7 +97,7 @@ class ElasticPool(Pool):
     def _do_return_conn(self, record: ConnectionPoolEntry) -> None:
         with self._changed:
             is_single_use = record.info.pop(_SINGLE_USE, False) and self._count > 1
-            if is_single_use or record.dbapi_connection is None:
+            if is_single_use or self._is_disposed or record.dbapi_connection is None:
                 self._discard(record)
                 return
             self._idle.append((monotonic(), record))

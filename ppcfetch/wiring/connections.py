@@ -47,7 +47,8 @@ def open_engine(
         read_only=read_only,
         one_plan=one_plan,
     )
-    stack.callback(engine.dispose)
+    # The engine's own `dispose` would give a thread that outlives us a new pool.
+    stack.callback(lambda: engine.pool.dispose())  # noqa: PLW0108 - the pool at that time
     return engine
 
 

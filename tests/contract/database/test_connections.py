@@ -19,6 +19,7 @@ from ppcfetch.database.engine import (
 from ppcfetch.database.snapshot import snapshot
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable
 from ppcfetch.operations.servers import database_facts, findings_of_database
+from ppcfetch.wiring.connections import open_engine
 from tests.support.logins import as_login
 from tests.support.servers.daemons import daemons
 from tests.support.servers.link import engine_over_link
@@ -191,3 +192,16 @@ def test_a_busy_pool_names_the_server_that_it_waits_for(postgres, make):
             with pytest.raises(DatabaseUnavailable, match=r"busy: .+ not answered"), translated():
                 engine.connect()
             link.heal(drop=False)
+
+
+def test_threads_that_outlive_an_engine_leave_no_connection_open(database_url):
+    with ExitStack() as stack:
+        engine = open_engine(stack, database_url, "outlived", size=2)
+        running = engine.connect()
+    used = [running.connection.driver_connection]
+
+    running.close()
+    with engine.connect() as late:
+        used.append(late.connection.driver_connection)
+
+    assert [connection.closed for connection in used] == [True, True]
