@@ -17,6 +17,8 @@ RUNS = {
     "previews": 20_000,
     "messages": 100_000,
 }
+FROM_A_SMALL_PARENT = ("sh", "-c", '"$@"; exit $?', "sh")
+"""Linux counts the memory of the process that starts a program into that program's peak."""
 
 
 @pytest.mark.proof
@@ -34,6 +36,7 @@ def test_a_search_for_bad_input_finds_none(reader: str, tmp_path: Path) -> None:
 
     ran = subprocess.run(
         [
+            *FROM_A_SMALL_PARENT,
             sys.executable,
             "-m",
             "tests.support.fuzz",
