@@ -176,7 +176,7 @@ def report_to_a_client(reader):
     reader.see("Client report", "link")
     reader.settle()
     page.reload()
-    reader.press("Review")
+    reader.press("Review advertisers")
     reader.mark(OWNER, "Own account")
     reader.mark(AGENCY, "Partner")
     reader.mark(RESELLER, "Somebody else")
