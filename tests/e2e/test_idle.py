@@ -55,4 +55,5 @@ def connections(plant: Plant) -> dict[str, set[int]]:
 
 def sweepers_turn(plant: Plant) -> float:
     """Return when the sweeper's turn expires, in seconds."""
-    return float(plant.one("SELECT coalesce(extract(epoch FROM max(expires_at)), 0) FROM turns"))
+    rows = plant.query("SELECT expires_at FROM turns WHERE name = 'sweeper'")
+    return rows[0]["expires_at"].timestamp() if rows else 0

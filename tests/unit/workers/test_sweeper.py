@@ -3,7 +3,11 @@
 import threading
 from dataclasses import replace
 from datetime import timedelta
+from types import SimpleNamespace
 
+from structlog.testing import capture_logs
+
+from ppcfetch.queue.lease import Holder
 from tests.support.stage import Stage
 from tests.support.waiting import wait_until
 from workers.sweeper import Sweeper
@@ -35,3 +39,23 @@ def test_an_alarm_that_is_hard_to_post_delays_no_sweep() -> None:
     thread.join()
 
     assert looks_meanwhile == 1
+
+
+def test_a_process_without_the_turn_refills_an_emptied_redis() -> None:
+    stage = Stage()
+    stage.request()
+    ports = stage.worker().ports
+    assert ports.due.take_turn(Holder("bulk.1", "another"), timedelta(days=1))
+    stops = iter([False, True])
+
+    def pause(_seconds):
+        if not (stop := next(stops)):
+            stage.redis.flushall()
+        return stop
+
+    ports.maintenance.restore(ports.due.epoch())
+    with capture_logs() as logged:
+        Sweeper(ports, every=timedelta(seconds=1)).run(SimpleNamespace(wait=pause))
+
+    assert [one["event"] for one in logged] == ["stream.rebuilt"]
+    assert stage.messages() == 1
