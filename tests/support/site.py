@@ -56,14 +56,15 @@ FROM (
     SELECT advertiser_id, format, first_shown, last_shown FROM ads WHERE domain = :domain
     UNION ALL
     SELECT :advertiser, (CAST(:formats AS smallint[]))[1 + n % cardinality(:formats)],
-        now() - n % 360 * interval '1 day', now() - greatest(n % 360 - 30, 0) * interval '1 day'
-    FROM generate_series(1, :others) n
+        seen - n % 360 * interval '1 day', seen - greatest(n % 360 - 30, 0) * interval '1 day'
+    FROM generate_series(1, :others) n,
+        coalesce((SELECT checked_at FROM domains WHERE domain = :domain), now()) AS seen
 ) ad
 CROSS JOIN LATERAL (VALUES (first_shown, 1, NULL), (last_shown, NULL, 1)) AS shown (at, first, last)
 CROSS JOIN LATERAL coalesce(CAST(at AT TIME ZONE 'America/Los_Angeles' AS date), '-infinity') AS day
 GROUP BY GROUPING SETS ((format, day, advertiser_id), (format, day))
 """
-"""Ads that are counted without being stored ran for 30 days each, spread over a year."""
+"""Ads that are counted without being stored ran for 30 days each, in the year of the check."""
 
 _SHARES = """
 INSERT INTO domain_advertisers (domain, advertiser_id, ads, first_shown, last_shown)
