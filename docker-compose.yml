@@ -1,6 +1,7 @@
 # PostgreSQL, Redis, the site, both pools and OCR. Put PPCFETCH_SECRET_KEY, POSTGRES_PASSWORD and
 # REDIS_PASSWORD into .env (each from `openssl rand -hex 24`), then run: docker compose up -d
-# For the real archive, set PPCFETCH_ARCHIVE_URL; for the emulator, add `--profile emulator`.
+# For real ads, set PPCFETCH_SOURCE and a provider's PPCFETCH_SOURCE_KEY there too; for the
+# emulator, add `--profile emulator`.
 
 x-ppcfetch: &ppcfetch
   build: .
@@ -10,6 +11,9 @@ x-ppcfetch: &ppcfetch
   environment:
     PPCFETCH_DATABASE_URL: postgresql://ppcfetch:${POSTGRES_PASSWORD:?set it in .env}@postgres/ppcfetch
     PPCFETCH_REDIS_URL: redis://:${REDIS_PASSWORD:?set it in .env}@redis:6379/0
+    PPCFETCH_SOURCE: ${PPCFETCH_SOURCE:-}
+    PPCFETCH_SOURCE_KEY: ${PPCFETCH_SOURCE_KEY:-}
+    PPCFETCH_SOURCE_URL: ${PPCFETCH_SOURCE_URL:-}
     PPCFETCH_ARCHIVE_URL: ${PPCFETCH_ARCHIVE_URL:-http://archive:8100}
     PPCFETCH_SECRET_KEY: ${PPCFETCH_SECRET_KEY:?set it in .env}
     PPCFETCH_HOST: 0.0.0.0

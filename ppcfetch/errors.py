@@ -7,12 +7,17 @@ PpcFetchError
 │   └── NotYet                     nothing is wrong with the job: wait without counting an attempt
 │       ├── NoPermit                   our rate limit: leave the thread, and wait in line
 │       ├── NeedsConsent               the rest is long: a person has to say that it is wanted
+│       ├── ProviderRefused            our account at a provider allows no search now; not a block
+│       │   ├── PlanUsedUp                 no searches are left until the plan renews
+│       │   ├── HourlyLimitReached         the plan's searches for this hour are used
+│       │   └── KeyRefused                 the key is wrong, or its account is closed
 │       ├── ArchiveThrottled           429, perhaps with the archive's own delay
 │       └── ArchiveBlocked             captcha, 403, HTML instead of JSON: pause this egress
 │           ├── PreviewForbidden           403 for a preview: perhaps for this one only
 │           └── ProxyFailed                the proxy refuses or cannot be reached: pause it as well
 ├── Permanent                   → the job is dead
 │   ├── MessageRefused             a mail server or webhook that will never take this message
+│   ├── NotOffered                 the source lacks this feature
 │   ├── ArchiveRejected            400, or a refused cursor: our request is wrong
 │   └── ArchiveChanged             an answer that we do not understand; names the field
 │       └── ArchiveUnreadable          not even readable: dead when it happens again
@@ -82,6 +87,22 @@ class MessageNotSent(Retryable):
     lasts_hours = True
 
 
+class ProviderRefused(NotYet):
+    """A provider allows our account no search now. This is neither a block nor "no ads"."""
+
+
+class PlanUsedUp(ProviderRefused):
+    """No searches are left in the provider's plan."""
+
+
+class HourlyLimitReached(ProviderRefused):
+    """The searches that the provider's plan allows in an hour are used."""
+
+
+class KeyRefused(ProviderRefused):
+    """The provider does not accept our key."""
+
+
 class ArchiveThrottled(NotYet):
     """The archive wants fewer requests."""
 
@@ -107,6 +128,10 @@ class Permanent(PpcFetchError):
 
 class MessageRefused(Permanent):
     """The receiver's server refuses this message for good."""
+
+
+class NotOffered(Permanent):
+    """The chosen source lacks the feature that was asked for; nothing was sent."""
 
 
 class ArchiveRejected(Permanent):

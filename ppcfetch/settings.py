@@ -13,6 +13,7 @@ from ipaddress import IPv4Network, IPv6Network, ip_network
 from math import ceil, inf
 from pathlib import Path
 from typing import Annotated, Any, Self
+from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, Field, SecretStr, ValidationError, model_validator
 from pydantic_settings import BaseSettings, DotEnvSettingsSource, SettingsConfigDict
@@ -20,6 +21,7 @@ from pydantic_settings import BaseSettings, DotEnvSettingsSource, SettingsConfig
 from ppcfetch.accounts.registration import Registration
 from ppcfetch.archive.egress import Proxy, egress_names, parse_proxies
 from ppcfetch.archive.placements import parse_countries, parse_platform
+from ppcfetch.archive.sources import EMULATOR, GOOGLE, SOURCES
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.mail import MailServer, parse_address
 from ppcfetch.pool import Pool
@@ -43,6 +45,8 @@ SECRET = frozenset(
         "previous_secret_key",
         "proxies",
         "secret_key",
+        "source_key",
+        "source_url",
     }
 )
 """Never repeated in a message."""
@@ -134,6 +138,27 @@ def _worker_name(value: str) -> str:
     return value
 
 
+def _source(value: str) -> str:
+    name = value.strip().lower()
+    if name not in SOURCES:
+        # Without the value: it may be the key, in the wrong variable.
+        raise ValueError(f"must be one of {', '.join(SOURCES)}")
+    return name
+
+
+def _source_key(value: SecretStr) -> SecretStr:
+    key = value.get_secret_value().strip()
+    if not re.fullmatch(r"[!-~]{1,500}", key):
+        raise ValueError("must be the key as the provider shows it, without spaces or line breaks")
+    return SecretStr(key)
+
+
+def _source_url(url: str) -> str:
+    if not re.fullmatch(r"https?://[^/?#@\s]+(/[^?#\s]*)?", url):
+        raise ValueError("must be an address without password or query, such as https://host:8100")
+    return url.rstrip("/")
+
+
 def _readers(value: str) -> str:
     if value not in READERS:
         raise ValueError(f"must be {' or '.join(READERS)}")
@@ -187,6 +212,9 @@ class Settings(BaseSettings):
     # Without an address, the embedded part of a running `ppcfetch up` is used.
     database_url: DatabaseUrl | None = None
     redis_url: RedisUrl | None = None
+    source: Annotated[str, AfterValidator(_source)] | None = None
+    source_key: Annotated[SecretStr, AfterValidator(_source_key)] | None = None
+    source_url: Annotated[str, AfterValidator(_source_url)] | None = None
     archive_url: (
         Annotated[str, _url("https://", "http://", example="https://archive.example")] | None
     ) = None
@@ -283,6 +311,41 @@ class Settings(BaseSettings):
             raise ValueError(f"{PREFIX}MAIL_URL {error}") from None
         return self
 
+    @model_validator(mode="after")
+    def _has_one_source(self) -> Self:
+        if self.source is None and self.source_url:
+            raise ValueError(f"{PREFIX}SOURCE_URL also needs {PREFIX}SOURCE, which says what it is")
+        host = urlsplit(self.source_address or "").hostname if self.source else None
+        if self.source == EMULATOR.name and host == urlsplit(GOOGLE.address).hostname:
+            raise ValueError(
+                f"{PREFIX}SOURCE is the emulator, but the address is Google's: unset"
+                f" {PREFIX}{'SOURCE' if self.source_url else 'ARCHIVE'}_URL"
+            )
+        return self
+
+    @property
+    def source_address(self) -> str | None:
+        """Where searches go; None for the source of a running `ppcfetch up`, or its emulator.
+
+        A real source ignores `archive_url`, which deployment files always set: neither can a key
+        go there, nor can an emulator there pass for real.
+        """
+        if self.source is None:
+            return self.archive_url
+        return self.source_url or SOURCES[self.source].address or self.archive_url
+
+    @property
+    def is_billed(self) -> bool:
+        """Whether the source is a provider, which charges for each search."""
+        return self.source is not None and SOURCES[self.source].is_billed
+
+    @property
+    def says_invented(self) -> bool | None:
+        """Whether the settings call the source's ads invented; None if they do not say."""
+        if self.source is None:
+            return self.archive_emulated
+        return SOURCES[self.source].is_invented or bool(self.source_url and self.archive_emulated)
+
     @property
     def mail_server(self) -> MailServer | None:
         """The server that sends our mail; None if there is none."""
@@ -365,20 +428,20 @@ class Settings(BaseSettings):
     @property
     def is_cautious(self) -> bool:
         """Whether the archive may be the real one, and nobody has chosen a rate for it."""
-        may_be_real = self.archive_url is not None and not self.archive_emulated
+        may_be_real = self.source_address is not None and not self.says_invented
         return may_be_real and self.archive_requests_per_second is None
 
     @property
     def requests_per_second(self) -> float | None:
         """The rate limit of each egress; None for no limit, as for the embedded emulator."""
-        if self.archive_requests_per_second is None and self.archive_url is not None:
+        if self.archive_requests_per_second is None and self.source_address is not None:
             return CAUTIOUS_RATE if self.is_cautious else 1.0
         return self.archive_requests_per_second
 
     @property
     def pictures_per_second(self) -> float | None:
         """The rate limit of previews over each egress; None for no limit, as for requests."""
-        if self.previews_per_second is None and self.archive_url is not None:
+        if self.previews_per_second is None and self.source_address is not None:
             return 1.0
         return self.previews_per_second
 

@@ -2,16 +2,18 @@
 
 from dataclasses import dataclass, field
 from datetime import timedelta
-from ipaddress import ip_address
 from urllib.parse import urlsplit
 
 from ppcfetch.accounts.registration import Registration
+from ppcfetch.archive.sources import GOOGLE
+from ppcfetch.archive.sources.source import Source
 from ppcfetch.refresh.fetch import WalkScope
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import (
     EXAMPLES,
     PUBLIC_ARCHIVE,
-    is_invented,
+    find_source,
+    is_loopback,
     secret_key,
 )
 
@@ -57,6 +59,8 @@ class SiteConfig:
     schedule_every: timedelta | None = timedelta(days=1)
     """The age at which watched domains are refreshed automatically, if they are."""
     previous_secret_key: str | None = field(default=None, repr=False)
+    source: Source = GOOGLE
+    """Where the ads come from, and what can be asked there."""
 
     @property
     def prefix(self) -> str:
@@ -75,7 +79,8 @@ def config_of(settings: Settings, limiter_storage: str) -> SiteConfig:
     A site that listens on loopback only and names no hosts accepts only loopback names, so that
     no page from elsewhere can reach it under another name.
     """
-    invented = is_invented(settings)
+    source = find_source(settings)
+    invented = source.is_invented
     token, previous = settings.metrics_token, settings.previous_secret_key
     named = tuple(filter(None, map(str.strip, settings.trusted_hosts.split(","))))
     return SiteConfig(
@@ -100,13 +105,10 @@ def config_of(settings: Settings, limiter_storage: str) -> SiteConfig:
         sends_mail=settings.mail_server is not None,
         metrics_token=token.get_secret_value() if token else None,
         schedule_every=settings.schedule_every,
+        source=source,
     )
 
 
 def _own_names(host: str) -> tuple[str, ...]:
     """Return the names of a site that listens only for its own machine; none for any other."""
-    try:
-        is_own = host == "localhost" or ip_address(host).is_loopback
-    except ValueError:
-        return ()
-    return (*LOOPBACK, f"[{host}]" if ":" in host else host) if is_own else ()
+    return (*LOOPBACK, f"[{host}]" if ":" in host else host) if is_loopback(host) else ()

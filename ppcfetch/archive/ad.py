@@ -73,6 +73,8 @@ class Query:
     """The domain had some, so an empty answer is always checked."""
     platform: str | None = None
     """Only ads shown on this platform, such as ``youtube``."""
+    bypasses_cache: bool = field(default=False, compare=False)
+    """A provider must ask the archive again, although its stored response would be free."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -20,11 +20,14 @@ class Addresses:
     redis: str = field(repr=False)
     archive: str
     emulated: bool
+    source: str | None = None
+    """The name of the source at `archive`, if one was chosen. Its key is never written down."""
 
 
 def announce(data_dir: Path, addresses: Addresses) -> None:
     """Write the addresses to a file that only this user can read."""
-    files.write(data_dir / _FILE, json.dumps(asdict(addresses)))
+    known = {name: value for name, value in asdict(addresses).items() if value is not None}
+    files.write(data_dir / _FILE, json.dumps(known))
 
 
 def withdraw(data_dir: Path) -> None:

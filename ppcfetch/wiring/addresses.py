@@ -1,18 +1,22 @@
 """Where database, Redis and archive are, and the key that signs forms."""
 
 import secrets
+from dataclasses import replace
+from ipaddress import ip_address
 from pathlib import Path
 from urllib.parse import urlsplit
 
 from pydantic import SecretStr
 
+from ppcfetch.archive.sources import EMULATOR, GOOGLE, SOURCES
+from ppcfetch.archive.sources.source import Source
 from ppcfetch.embedded import folder as files
 from ppcfetch.embedded import running
 from ppcfetch.embedded.running import Addresses
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.settings import Settings
 
-PUBLIC_ARCHIVE = "https://adstransparency.google.com"
+PUBLIC_ARCHIVE = GOOGLE.address
 EXAMPLES = (
     "bluebird-outdoor.example",
     "meridian-travel.example",
@@ -32,11 +36,14 @@ def find_addresses(settings: Settings) -> Addresses:
     """
     nothing = Addresses(database="", redis="", archive="", emulated=False)
     found = running.find(settings.data_dir) or nothing
+    if settings.source == EMULATOR.name and not found.emulated:
+        found = replace(found, archive="", source=EMULATOR.name)
     addresses = Addresses(
         database=_plain(settings.database_url) or found.database,
         redis=_plain(settings.redis_url) or found.redis,
-        archive=settings.archive_url or found.archive,
-        emulated=settings.archive_url is None and found.emulated,
+        archive=settings.source_address or found.archive,
+        emulated=settings.source_address is None and found.emulated,
+        source=settings.source if settings.source_address else found.source,
     )
     needed = {
         "PPCFETCH_DATABASE_URL": addresses.database,
@@ -51,23 +58,49 @@ def find_addresses(settings: Settings) -> Addresses:
     return addresses
 
 
-def is_invented(settings: Settings) -> bool:
-    """Return whether the archive is an emulator, so that pages can say that its data is invented.
+def find_source(settings: Settings) -> Source:
+    """Return the source that is set, or else that of a running `ppcfetch up`, with its address.
 
-    Any address but that of the public archive counts as an emulator, unless
+    If only an address is set, any but Google's counts as an emulator, unless
     PPCFETCH_ARCHIVE_EMULATED says otherwise.
     Raises: ConfigurationError, as `find_addresses`.
     """
-    address = settings.archive_url
+    name, address = settings.source, settings.source_address
     if address is None:
         found = find_addresses(settings)
-        if found.emulated:
-            return True
-        address = found.archive
-    if settings.archive_emulated is not None:
-        return settings.archive_emulated
+        name, address = EMULATOR.name if found.emulated else found.source, found.archive
     host = urlsplit(address).hostname
-    return host is not None and host != urlsplit(PUBLIC_ARCHIVE).hostname
+    if name is None:
+        is_elsewhere = host is not None and host != urlsplit(PUBLIC_ARCHIVE).hostname
+        said = settings.archive_emulated
+        if not (is_elsewhere if said is None else said):
+            return replace(GOOGLE, address=address)
+        name = EMULATOR.name
+    invented = SOURCES[name].is_invented or bool(settings.source and settings.says_invented)
+    previews = address if invented or is_loopback(host or "") else None
+    return replace(SOURCES[name], address=address, is_invented=invented, preview_address=previews)
+
+
+def is_invented(settings: Settings) -> bool:
+    """Return whether the source's ads are invented. Raises: ConfigurationError."""
+    return find_source(settings).is_invented
+
+
+def source_key(settings: Settings, source: Source) -> str:
+    """Return the key of a provider. Raises: ConfigurationError if it is not set."""
+    if settings.source_key is None:
+        raise ConfigurationError(
+            f"PPCFETCH_SOURCE_KEY is not set: set it to the API key of your {source.title} account"
+        )
+    return settings.source_key.get_secret_value()
+
+
+def is_loopback(host: str) -> bool:
+    """Return whether a name or an IP address is this machine's own."""
+    try:
+        return host == "localhost" or ip_address(host).is_loopback
+    except ValueError:
+        return False
 
 
 def may_transcribe(settings: Settings) -> bool:

@@ -25,7 +25,7 @@ from ppcfetch.embedded.wheels import require_local
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.pool import Pool
 from ppcfetch.settings import Settings
-from ppcfetch.wiring.addresses import ensure_secret_key, may_transcribe
+from ppcfetch.wiring.addresses import ensure_secret_key, find_source, may_transcribe, source_key
 
 READY_SECONDS = 90.0
 POLL_SECONDS = 0.1
@@ -59,6 +59,8 @@ class LocalStack:
         Call `stop` also after an error. Raises: ConfigurationError if something is in the way.
         """
         _require_parts(self._settings)
+        if self._settings.is_billed:
+            source_key(self._settings, find_source(self._settings))
         self._folder.mkdir(parents=True, exist_ok=True)
         files.lock(self._folder)
         self._logs.mkdir(exist_ok=True)
@@ -130,8 +132,9 @@ class LocalStack:
         return Addresses(
             database=database or self._serve(_postgres(self._folder)),
             redis=redis or self._serve(_valkey(self._folder)),
-            archive=settings.archive_url or f"http://{LOOPBACK}:{free_port()}",
-            emulated=settings.archive_url is None,
+            archive=settings.source_address or f"http://{LOOPBACK}:{free_port()}",
+            emulated=settings.source_address is None,
+            source=settings.source,
         )
 
     def _serve(self, server: EmbeddedServer) -> str:
@@ -192,8 +195,12 @@ def _valkey(data_dir: Path) -> EmbeddedValkey:
 
 def _require_parts(settings: Settings) -> None:
     """Raise ConfigurationError if a part would have to be embedded and is not installed."""
-    names = ("database_url", "redis_url", "archive_url")
-    unset = [f"PPCFETCH_{name.upper()}" for name in names if getattr(settings, name) is None]
+    parts = {
+        "PPCFETCH_DATABASE_URL": settings.database_url,
+        "PPCFETCH_REDIS_URL": settings.redis_url,
+        "PPCFETCH_ARCHIVE_URL": settings.source_address,
+    }
+    unset = [name for name, address in parts.items() if address is None]
     if unset:
         require_local("`ppcfetch up`", otherwise=f", or set {', '.join(unset)}")
 

@@ -1,0 +1,15 @@
+"""The sources of ads: Google's own site, its emulator, and providers that sell the same archive.
+
+A provider is a folder here, with its description in `__init__.py` and a `client.py`.
+"""
+
+from collections.abc import Mapping
+
+from ppcfetch.archive.sources.searchapi import SEARCHAPI
+from ppcfetch.archive.sources.serpapi import SERPAPI
+from ppcfetch.archive.sources.source import Source
+
+EMULATOR = Source("emulator", "the emulator", address="", is_invented=True)
+GOOGLE = Source("google", "Google", address="https://adstransparency.google.com")
+
+SOURCES: Mapping[str, Source] = {one.name: one for one in (EMULATOR, GOOGLE, SERPAPI, SEARCHAPI)}

@@ -1,0 +1,64 @@
+"""What the rest of the product may know about a source of ads, without importing its client."""
+
+from dataclasses import dataclass
+from datetime import date, timedelta
+from enum import Enum, auto
+
+DEADLINE = timedelta(seconds=30)
+PROVIDER_DEADLINE = timedelta(seconds=90)
+"""A provider retries on its side, and an empty search has taken more than half a minute."""
+
+
+class Feature(Enum):
+    """What a source may offer beyond listing ads by domain, advertiser, country and platform."""
+
+    DETAILS = auto()
+    """An ad's countries, with the days on which it was shown there."""
+    AUDIENCE = auto()
+    """Within those details: audience, topic, impressions by platform, and every variant."""
+    PROFILES = auto()
+    """An advertiser's legal name and country, also if it has no ads."""
+    VERIFICATION = auto()
+    """Whether an advertiser's identity is verified."""
+    NAME_SEARCH = auto()
+
+
+@dataclass(frozen=True, slots=True)
+class Source:
+    """A way to read the archive."""
+
+    name: str
+    """As in the settings."""
+    title: str
+    """As people know it."""
+    address: str
+    """Empty for an emulator that is not running."""
+    features: frozenset[Feature] = frozenset(Feature)
+    is_billed: bool = False
+    """Whether it is a provider, which needs a key and charges for each search."""
+    is_invented: bool = False
+    preview_address: str | None = None
+    """What serves previews in place of Google's hosts, if anything does."""
+    profile_cost: int = 1
+    """The most searches that reading an advertiser's profile is billed as."""
+
+    def offers(self, feature: Feature) -> bool:
+        """Return whether the source has a feature."""
+        return feature in self.features
+
+    @property
+    def deadline(self) -> timedelta:
+        """How long a response may take."""
+        return PROVIDER_DEADLINE if self.is_billed else DEADLINE
+
+
+@dataclass(frozen=True, slots=True)
+class Account:
+    """What a provider says about our plan, counted in searches; None if it does not say."""
+
+    searches_left: int
+    per_month: int | None = None
+    """None also for credits that never renew."""
+    per_hour: int | None = None
+    renews_on: date | None = None
+    used_this_hour: int | None = None
