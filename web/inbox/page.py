@@ -9,6 +9,7 @@ from ppcfetch.brands.alerts import read_full_alerts
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.wordings import changes
 from ppcfetch.catalogue.words import count_targets
+from ppcfetch.domain_name import DomainName
 from ppcfetch.following.news_words import lines
 from ppcfetch.following.visits import Visit
 from ppcfetch.following.watch_list import read_look_ups, read_since
@@ -66,7 +67,7 @@ def show() -> str:
         most_pages=site().pages_per_day,
         pages_read=read(pages_read, user) if site().pages_per_day else 0,
         schedule=site().schedule_every,
-        examples=site().examples,
+        examples=[DomainName(example) for example in site().examples],
         **_news(found, visit, since, page),
     )
 

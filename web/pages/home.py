@@ -17,7 +17,7 @@ def home() -> str:
         return str(current_app.view_functions["watch_list.show"]())  # within its rate limit
     examples = [DomainName(example) for example in site().examples]
     if not may_browse():
-        return render_template("pages/home.html", examples=examples)
+        return render_template("pages/home.html", examples=examples, checks=None)
     catalogue = services().catalogue
     checks = catalogue.read(read_checks)
     return render_template(

@@ -3,6 +3,7 @@
 from datetime import datetime
 
 from flask import Flask, current_app, request
+from jinja2 import StrictUndefined
 
 from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.words import FORMATS, KINDS, count_ads, public_error
@@ -36,6 +37,7 @@ THEMES = frozenset({"light", "dark"})
 def install(app: Flask) -> None:
     """Add the catalogue of sentences and the functions for numbers, times, names and links."""
     app.jinja_env.trim_blocks = True
+    app.jinja_env.undefined = StrictUndefined
     app.jinja_env.add_extension("jinja2.ext.i18n")
     app.jinja_env.install_gettext_translations(CATALOGUED, newstyle=True)  # type: ignore[attr-defined]  # added by the extension
     app.jinja_env.filters["country"] = country

@@ -70,6 +70,7 @@ def test_an_empty_inbox_offers_the_three_jobs_and_nothing_of_others(site):
 
     jobs = ["Study rivals", "Guard a brand", "Look after clients"]
     assert [one.text for one in page.select("main h2")] == jobs
+    assert [one.text for one in page.select(".names a")] == [str(DOMAIN)]
     assert counts(page) == ["", ""]
     assert "Stored here" in site.visitor().get("/").text
     assert bob.get("/brands?domain=WWW.Tern.example").location == "/brands/tern.example"

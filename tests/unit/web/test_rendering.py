@@ -3,7 +3,10 @@
 from datetime import datetime, timedelta, timezone
 
 import pytest
+from flask import Flask
+from jinja2 import UndefinedError
 
+from web.rendering import template_globals
 from web.rendering.formatting import (
     ad_text,
     exact_time_tag,
@@ -63,3 +66,12 @@ def test_only_a_language_becomes_a_language(given: str | None, used: str | None)
 def test_only_an_id_becomes_the_address_of_a_video(given: str | None) -> None:
     assert video_address(given) is None
     assert video_address("dQw4w9WgXcQ") == "https://www.youtube.com/watch?v=dQw4w9WgXcQ"
+
+
+@pytest.mark.parametrize("source", ["{{ missing }}", "{{ 'text'.unicode }}", "{{ 1 if missing }}"])
+def test_a_template_fails_on_an_undefined_name(source):
+    app = Flask(__name__)
+    template_globals.install(app)
+
+    with pytest.raises(UndefinedError):
+        app.jinja_env.from_string(source).render()
