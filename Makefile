@@ -29,7 +29,7 @@ TESSERACT := $(OPTIONAL) -r requirements-read.lock 2>.venv/tesseract.log \
 .DEFAULT_GOAL := help
 CATALOGUE := ppcfetch/locale/en/LC_MESSAGES/messages.po
 
-.PHONY: help run test check package proof ha bench simulate soak mutants schema words screenshots lock clean
+.PHONY: help run test check package proof servers ha bench simulate soak mutants schema words screenshots lock clean
 
 help: ## list these commands
 	@sed -n 's/^\([a-z]*\):.*## /  make \1	/p' Makefile
@@ -40,9 +40,13 @@ run: .venv/runtime.stamp ## start everything: database, stream, archive emulator
 test: .venv/dev.stamp ## run the tests, or one file or folder of them (T=tests/unit/queue)
 	@$(PYTEST) $(if $(T),$(T) -m "not bench",$(PARALLEL) --ignore tests/bench -m "not proof")
 
-proof: .venv/dev.stamp .venv/ocr/installed.lock .venv/fuzz.stamp $(SERVERS) ## run the long tests: crashes, chaos, deployments, sabotage, all servers
+proof: .venv/dev.stamp .venv/ocr/installed.lock .venv/fuzz.stamp ## run the long tests: crashes, chaos, deployments, sabotage, Debian's Redis
 	@$(PYTEST) $(PARALLEL) -m "proof or hypothesis" --hypothesis-profile thorough --ignore tests/e2e/test_chaos.py
 	@$(PYTEST) tests/e2e/test_chaos.py -m proof
+
+servers: .venv/dev.stamp $(SERVERS) ## test the stream and the rate limit on other versions of Redis and Valkey
+	@ALL_SERVERS=1 $(PYTEST) $(PARALLEL) tests/contract -k "redis-server- or valkey-server-" \
+		--hypothesis-profile thorough
 
 package: .venv/dev.stamp $(NEWEST_PYTHON) ## install the built wheel outside the checkout and try the main job, also on the newest Python
 	@$(PYTEST) tests/e2e/installed_package.py
@@ -65,7 +69,7 @@ bench: .venv/dev.stamp ## compare speeds with a minimal program measured in the 
 simulate: .venv/dev.stamp ## replay one simulated run and print what happened (SEED=7)
 	@$(BIN)/python -m tests.simulation --seed $(or $(SEED),0)
 
-soak: .venv/dev.stamp ## run thousands of simulations and crashes, and publish the figures (SEEDS=10000 FIRST=0 CHAOS=100 DEPLOYS=20 MINUTES=60)
+soak: .venv/dev.stamp servers ## run thousands of simulations and crashes, and publish the figures (SEEDS=10000 FIRST=0 CHAOS=100 DEPLOYS=20 MINUTES=60)
 	@mkdir -p var $(dir $(or $(JSON),var/soak.json))
 	@$(BIN)/python -m tests.simulation --first $(or $(FIRST),0) --seeds $(or $(SEEDS),10000) \
 		--json $(or $(JSON),var/soak.json)

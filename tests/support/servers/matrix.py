@@ -1,7 +1,7 @@
 """The Redis servers that the stream and the rate limit are tested on.
 
-`make test` uses the Valkey of the wheel. `make proof` adds Debian's Redis, the builds from
-conda-forge that the Makefile installs, and the program that `EXTRA_REDIS` names.
+`make test` uses the Valkey of the wheel. `make proof` adds Debian's Redis and the program that
+`EXTRA_REDIS` names. `make servers`, a part of `make soak`, tests the builds from conda-forge.
 """
 
 import os
@@ -21,7 +21,11 @@ DEBIAN_REDIS = Path("/usr/bin/redis-server")
 CONDA_FORGE = ("redis-server-6.2", "redis-server-8", "valkey-server-9.0")
 EXTRA_REDIS = os.environ.get("EXTRA_REDIS")
 
-_OTHERS = ["debian", *CONDA_FORGE, *(["extra"] if EXTRA_REDIS else [])]
+_OTHERS = [
+    "debian",
+    *(CONDA_FORGE if os.environ.get("ALL_SERVERS") == "1" else ()),
+    *(["extra"] if EXTRA_REDIS else []),
+]
 REAL = [WHEEL, *(pytest.param(name, marks=pytest.mark.proof) for name in _OTHERS)]
 
 
@@ -38,5 +42,5 @@ def program_of(name: str) -> Path:
     if IS_BARE or not (program.is_file() or shutil.which("micromamba")):
         # Also with REQUIRE_ALL=1, because Debian has no package of it.
         pytest.skip(f"micromamba is not installed, so {', '.join(CONDA_FORGE)} are not tested")
-    require(f"{name}, which `make proof` takes from conda-forge,", found=program.is_file())
+    require(f"{name}, which `make servers` takes from conda-forge,", found=program.is_file())
     return program
