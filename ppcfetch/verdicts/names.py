@@ -1,7 +1,8 @@
 """How much a name is like a domain. Whole words are compared: Pineapple is no Apple."""
 
 import pickle
-from collections.abc import Iterator, Sequence
+import re
+from collections.abc import Collection, Iterator, Sequence
 from enum import IntEnum
 from functools import cache, lru_cache
 from pathlib import Path
@@ -24,8 +25,28 @@ MIN_SHARED = 4
 _MORE_FORMS = (
     "株式会社 有限会社 合同会社 有限公司 有限责任公司 股份有限公司 주식회사 유한회사 тов ао зао "  # noqa: RUF001 - Cyrillic
     "בע״מ ذ.م.م aktiebolag aktiengesellschaft anonim şirketi şti dmcc fz fzco fze jsc p.a. "
-    "pvt se ug haftungsbeschränkt tnhh"
+    "pvt pty pte se ug haftungsbeschränkt tnhh osakeyhtiö aksjeselskap aktieselskab "
+    "anpartsselskab kommanditgesellschaft berhad osaühing aktsiaselts s.l.u. s.a.u."
 )
+_PHRASES = (
+    "private limited, proprietary limited, public limited company, limited liability company, "
+    "limited liability partnership, limited partnership, designated activity company, "
+    "professional corporation, public company, joint stock company, free zone, sendirian berhad, "
+    "sociedad limitada, sociedad limitada unipersonal, sociedad anónima, de capital variable, "
+    "sociedad de responsabilidad limitada, sociedad por acciones simplificada, sociedade anônima, "
+    "limitada, unipessoal, société anonyme, société par actions simplifiée, "
+    "société à responsabilité limitée, società per azioni, società a responsabilità limitata, "
+    "gesellschaft mit beschränkter haftung, eingetragener verein, besloten vennootschap, "
+    "naamloze vennootschap, spółka akcyjna, spółka z ograniczoną odpowiedzialnością, "
+    "spółka komandytowa, spółka jawna, akciová společnost, společnost s ručením omezeným, "
+    "korlátolt felelősségű társaság, uždaroji akcinė bendrovė, kabushiki kaisha, godo kaisha, "
+    "perseroan terbatas, công ty, cổ phần, trách nhiệm hữu hạn, акционерное общество, "
+    "общество с ограниченной ответственностью, товариство з обмеженою відповідальністю"  # noqa: RUF001 - Cyrillic
+)
+_ORDINARY = re.compile(
+    r"\b(?:[Ss]pa|[Ss]ad|[Aa][dst]|[Vv]at|[Cc]oop|[Pp]rivate|[Uu]nlimited)\b(?!\.)"
+)
+"""Words that are legal forms only when written as such: S.p.A., SpA and SPA are, but Spa is not."""
 _ARTICLES = "the and of das der die und el la las los le les l il lo de het"
 _REGIONS = (
     "america anz apac benelux dach emea eu global iberia international korea latam nordic nordics "
@@ -50,20 +71,21 @@ class Likeness(IntEnum):
 def likeness(name: str | None, domain: DomainName) -> Likeness:
     """Return how much a name is like a domain, with or without its ending."""
     written = plain(name).lower()
+    ordinary = {word.lower() for word in _ORDINARY.findall(plain(name))}
     label, whole = _joined(domain.unicode.partition(".")[0]), _joined(domain.unicode)
     found = max(
-        _likeness(fold(spelling).split(), label, whole)
+        _likeness(fold(spelling).split(), label, whole, ordinary)
         for spelling in (written, written.translate(_SPELLED_OUT))
     )
     return found if len(label) >= MIN_LETTERS else min(found, Likeness.SIMILAR)
 
 
-def _likeness(words: Sequence[str], label: str, whole: str) -> Likeness:
+def _likeness(words: Sequence[str], label: str, whole: str, ordinary: Collection[str]) -> Likeness:
     found = Likeness.NONE
     for start, end in (*_runs(words, label), *_runs(words, whole)):
-        if not _are_neutral(words[:start]):
+        if not _are_neutral(words[:start], ordinary):
             found = max(found, Likeness.SIMILAR)
-        elif _are_neutral(words[end:]):
+        elif _are_neutral(words[end:], ordinary):
             return Likeness.SAME
         else:
             found = Likeness.BEGINS
@@ -85,11 +107,12 @@ def _runs(words: Sequence[str], wanted: str) -> Iterator[tuple[int, int]]:
                 break
 
 
-def _are_neutral(words: Sequence[str]) -> bool:
+def _are_neutral(words: Sequence[str], ordinary: Collection[str]) -> bool:
     """Return whether words are only legal forms, articles and places, such as B.V. or New York."""
     ends = [0]
     for end in range(1, len(words) + 1):
-        if any("".join(words[start:end]) in _neutral() for start in ends):
+        runs = ("".join(words[start:end]) for start in ends)
+        if any(run in _neutral() and run not in ordinary for run in runs):
             ends.append(end)
     return ends[-1] == len(words)
 
@@ -98,7 +121,7 @@ def _are_neutral(words: Sequence[str]) -> bool:
 def _neutral() -> frozenset[str]:
     forms = (" ".join(words) for _count, words in prepare_default_terms())
     cities = (zone.partition("/")[2] for zone in get_global("zone_territories") if _is_city(zone))
-    listed = f"{_MORE_FORMS} {_ARTICLES} {_REGIONS}".split()
+    listed = [*f"{_MORE_FORMS} {_ARTICLES} {_REGIONS}".split(), *_PHRASES.split(", ")]
     english = LOCALE.territories.values()
     return frozenset(map(_joined, (*forms, *listed, *cities, *english, *_native_countries())))
 
