@@ -16,7 +16,8 @@ _RECORDS = text("""
 WITH asked AS (
     SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[])) AS one (domain, id)
 ), whole AS MATERIALIZED (
-    SELECT * FROM (SELECT DISTINCT domain FROM asked) each CROSS JOIN LATERAL (
+    SELECT *, (SELECT created_at FROM domains WHERE domain = each.domain) AS tracked_since
+    FROM (SELECT DISTINCT domain FROM asked) each CROSS JOIN LATERAL (
         SELECT CAST(sum(ads) AS bigint) AS all_ads,
             min(first_shown) FILTER (WHERE last_shown - first_shown >= :established)
                 AS established_since,
@@ -24,7 +25,7 @@ WITH asked AS (
         FROM domain_advertisers WHERE domain = each.domain
     ) counted
 )
-SELECT asked.domain, asked.id, all_ads, established_since, has_undated, held.*,
+SELECT asked.domain, asked.id, all_ads, established_since, has_undated, tracked_since, held.*,
     (SELECT name FROM advertisers WHERE advertiser_id = asked.id) AS name
 FROM asked JOIN whole USING (domain)
 LEFT JOIN LATERAL (
@@ -95,4 +96,5 @@ def _record(row: Row[Any]) -> Record:
         first_shown=row.first_shown,
         last_shown=row.last_shown,
         established_since=RECORDS_BEGIN if is_beside_undated else row.established_since,
+        tracked_since=row.tracked_since,
     )

@@ -13,7 +13,7 @@ from ppcfetch.verdicts.names import Likeness
 YEAR = timedelta(days=330)
 """About a year: the archive drops older ads, so a steady payer may seem a little younger."""
 ESTABLISHED = timedelta(days=30)
-"""An account that has paid for so long is an established payer."""
+"""An account that has paid for so long is an established payer. Only then does its name count."""
 TOGETHER = timedelta(days=7)
 """Accounts that began within this time came together."""
 SETTLED = timedelta(days=90)
@@ -39,7 +39,7 @@ class Evidence(StrEnum):
 
     PERSON = "person"
     NAME = "name"
-    """It has the name of the domain, and is no newcomer."""
+    """It has the name of the domain, is an established payer, and is no newcomer."""
     MAIN_PAYER = "main payer"
     """Its name begins like the domain, and it has long paid for most of the ads."""
     OTHER_NAME = "other name"
@@ -68,6 +68,8 @@ class Record:
     """When the domain's first established payer began."""
     early_share: float = 0
     """Of the ads that began over half a year before its last one. Read only if it `may_be_main`."""
+    tracked_since: datetime | None = None
+    """When the domain's first check was requested."""
 
     @property
     def paid_for(self) -> timedelta:
@@ -76,11 +78,23 @@ class Record:
         return last - first if first and last else timedelta()
 
     @property
-    def is_newcomer(self) -> bool:
-        """Whether it came after an established payer, and has not paid for a year yet."""
-        if self.established_since is None or self.paid_for >= YEAR:
+    def is_established(self) -> bool:
+        """Whether it has paid long enough for its name and its share to mean something."""
+        return self.paid_for >= ESTABLISHED
+
+    @property
+    def follows_established(self) -> bool:
+        """Whether it came after an established payer."""
+        if self.established_since is None:
             return False
         return self.first_shown is None or self.first_shown > self.established_since + TOGETHER
+
+    @property
+    def is_newcomer(self) -> bool:
+        """Whether it came after an established payer or our first check, under a year ago."""
+        first, tracked = self.first_shown, self.tracked_since
+        follows_first_check = first is not None and tracked is not None and first > tracked
+        return (self.follows_established or follows_first_check) and self.paid_for < YEAR
 
     @property
     def has_most_ads(self) -> bool:
@@ -95,7 +109,8 @@ class Record:
     @property
     def proof(self) -> Evidence | None:
         """What shows that it is the own account, if anything does."""
-        if self.likeness is Likeness.SAME and self.share and not self.is_newcomer:
+        has_history = self.share and self.is_established and not self.is_newcomer
+        if self.likeness is Likeness.SAME and has_history:
             return Evidence.NAME
         return Evidence.MAIN_PAYER if self.may_be_main and self.early_share * 2 > 1 else None
 
@@ -138,7 +153,7 @@ def suggest(record: Record, other_domains: int) -> Verdict:
     if record.is_newcomer:
         is_owner = record.likeness is Likeness.SAME and record.has_most_ads
         return Verdict.OWN if is_owner and record.paid_for >= SETTLED else Verdict.OTHER
-    if record.share < LARGE:
+    if record.share < LARGE or not (record.is_established or record.likeness is Likeness.SAME):
         return Verdict.OTHER
     if record.likeness or (record.has_most_ads and other_domains < AGENCY):
         return Verdict.OWN

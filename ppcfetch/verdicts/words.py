@@ -23,8 +23,10 @@ def facts_of(record: Record) -> Iterator[str]:
     """Yield what a verdict or a suggestion rests on, as parts of a sentence."""
     if record.likeness:
         yield _NAMES[record.likeness]
-    if record.is_newcomer:
+    if record.is_newcomer and record.follows_established:
         yield _("came after an established payer")
+    elif record.is_newcomer:
+        yield _("began after the first check")
     if not record.share:
         return
     share = _share(record.share)

@@ -238,7 +238,8 @@ def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) ->
     run(
         engine,
         "INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, by_operator)"
-        " VALUES ('other.example', 'AR07', 'other', 1, true)",
+        " VALUES ('other.example', 'AR07', 'other', 1, true),"
+        " ('owner.example', 'AR08', 'own', 1, true)",
     )
 
     found = catalogue.read(read_news, [DomainName(name) for name in second], ago(5))

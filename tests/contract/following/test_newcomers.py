@@ -51,6 +51,10 @@ class Domain:
         [news] = self.read(read_news, [self.name], since)
         return [line.advertiser_id for line in lines(news, since) if line.advertiser_id]
 
+    def suggested(self):
+        payers = self.read(read_payers, self.name, self.read(read_as_of, self.name), count=99)
+        return [one.suggested for one in payers if one.suggested]
+
     def own(self):
         """Return the own accounts, on which pages, lists and notifications must agree."""
         payers = self.read(read_payers, self.name, self.read(read_as_of, self.name), count=99)
@@ -116,3 +120,41 @@ def test_a_payer_without_dates_is_taken_for_established(product):
     domain.check()
 
     assert domain.own() == set()
+
+
+@pytest.mark.parametrize("name", ["{} Global Ltd", "{} Refund Helpline", "Xq Media 88"])
+def test_the_first_payer_after_a_check_without_ads_is_a_newcomer(product, name):
+    domain = Domain(product.postgres.engine, "harbor")
+    domain.check()
+    product.wait(2)
+    account = domain.pays(name, 1, 1)
+
+    assert domain.check() == [account]
+    assert (domain.own(), domain.suggested()) == (set(), [Verdict.OTHER])
+
+    product.wait(60)
+    domain.ads.clear()
+    domain.pays(name, 1, 0, account)
+    domain.check()
+
+    assert (domain.own(), domain.suggested()) == (set(), [Verdict.OTHER])
+
+
+@pytest.mark.parametrize(
+    ("name", "days", "is_own", "suggested"),
+    [
+        ("{} Ltd", 29, False, [Verdict.OWN]),
+        ("{} Ltd", 30, True, []),
+        ("{} Refund Helpline", 29, False, [Verdict.OTHER]),
+        ("Xq Media 88", 29, False, [Verdict.OTHER]),
+        ("Xq Media 88", 30, False, [Verdict.OWN]),
+    ],
+)
+def test_the_only_payer_at_a_first_check_needs_thirty_days(
+    product, *, name, days, is_own, suggested
+):
+    domain = Domain(product.postgres.engine, "harbor")
+    domain.pays(name, 3, days)
+    domain.check()
+
+    assert (bool(domain.own()), domain.suggested()) == (is_own, suggested)

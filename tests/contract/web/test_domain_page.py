@@ -26,6 +26,9 @@ from tests.support.site import (
 )
 from tests.support.waiting import wait_until
 
+ENDED = an_ad(40)
+"""An old ad, with which the owner has paid long enough for its name to count."""
+
 
 def a_running_fetch() -> Fetch:
     return a_fetch(FetchState.ACTIVE, id=42, asked_at=NOW - timedelta(seconds=3))
@@ -94,7 +97,7 @@ def test_a_card_shows_an_ad_or_says_why_not(
 @pytest.mark.parametrize(
     ("others", "sentence"),
     [
-        ([], "One advertiser pays for the only active ad: Bluebird Outdoor GmbH"),
+        ([ENDED], "One advertiser pays for the only active ad: Bluebird Outdoor GmbH"),
         (
             [an_ad(2, advertiser_id="AR9", first_shown=NOW - timedelta(days=90))],
             "another advertiser has been paying for ads to this domain: Bluebird Outdoor GmbH",
@@ -111,7 +114,7 @@ def test_a_card_shows_an_ad_or_says_why_not(
             "2 advertisers pay for 2 active ads, led by Bluebird Outdoor GmbH",
         ),
         (
-            [an_ad(2, advertiser_id="AR9")],
+            [ENDED, an_ad(2, advertiser_id="AR9")],
             "another advertiser has been paying for ads to this domain: Summit & Sons, 1 ad",
         ),
     ],

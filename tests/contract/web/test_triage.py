@@ -40,7 +40,8 @@ SUMMIT = "AR2"
 def ada(site):
     """Return Ada's browser. On the domain of her list, a stranger began two days ago."""
     stranger = an_ad(2, advertiser_id=SUMMIT, advertiser_name="Summit <Deals>")
-    site.store(a_fetch(), ads=[an_ad(20), an_ad(21), stranger], count=3, advertisers=2)
+    own = [an_ad(20), an_ad(21, first_shown=NOW - 60 * DAY)]
+    site.store(a_fetch(), ads=[*own, stranger], count=3, advertisers=2)
     store_list(site, DOMAIN.name)
     return site.signed_in()
 
