@@ -55,7 +55,7 @@ MAX_AHEAD = 1000
 # A job whose worker has gone waits for another one.
 _JOB = text("""
 SELECT id, pool, CASE state WHEN 'queued' THEN due_at ELSE beat_at + CAST(:lease AS interval) END
-    AS due_at, error, admitted, turn, progressed_at
+    AS due_at, error, admitted, turn, progressed_at, needs_consent
 FROM jobs
 WHERE id = :id AND (state = 'queued' OR (
     state = 'running' AND beat_at <= clock_timestamp() - CAST(:lease AS interval)
@@ -177,6 +177,7 @@ def _waiting_of(
     if job["due_at"] > now:
         return Waiting(
             resumes_at=job["due_at"],
+            for_consent=job["needs_consent"],
             stored_at=job["progressed_at"],
             error=job["error"],
             pause=pause,

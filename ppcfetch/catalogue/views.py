@@ -23,7 +23,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.permits.forecast import Forecast
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
-from ppcfetch.refresh.fetch import UNTIL_WANTED, Fetch, Freshness
+from ppcfetch.refresh.fetch import Fetch, Freshness
 from ppcfetch.words import plain
 
 
@@ -68,10 +68,11 @@ class Waiting:
     """How fast its pool may search, and when again."""
     forecast: Forecast | None = None
     """When its requests are sent, if the rate limit decides that."""
+    for_consent: bool = False
 
-    def needs_consent(self, now: datetime) -> bool:
+    def needs_consent(self, now: datetime) -> bool:  # noqa: ARG002 - callers pass it
         """Return whether it waits until a person wants the rest."""
-        return self.resumes_at is not None and self.resumes_at - now > UNTIL_WANTED / 2
+        return self.for_consent
 
 
 class ContentState(StrEnum):

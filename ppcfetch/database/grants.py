@@ -62,6 +62,7 @@ RIGHTS = {
     "jobs": Rights(READ, WRITE, WRITE),
     "page_log": Rights(READ, READ, WRITE),
     "pauses": Rights(READ, WRITE, WRITE),
+    "quota": Rights(READ, READ, WRITE),
     "request_count": Rights(READ, READ, WRITE),
     "suggestion_requests": Rights(READ, ADD, WRITE),
     "turns": Rights(READ, WRITE, WRITE),

@@ -3,7 +3,8 @@
 A domain is due one rhythm after its last complete check, plus up to a quarter of the rhythm, so
 that domains which were checked together drift apart. No other outcome moves that time, with two
 exceptions. A scheduled check that began after it and did not complete is repeated with a backoff.
-And a person's own Stop holds back their own next check.
+And a person's own Stop holds back their own next check. A time in the future says nothing, since
+the clock has been set back: a domain with such a check is due at once.
 """
 
 from collections.abc import Collection
@@ -14,7 +15,8 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.scope import WANTED
-from ppcfetch.words import _, duration
+from ppcfetch.refresh.fetch import IN_THE_FUTURE
+from ppcfetch.words import _, duration, plural
 
 DAY = timedelta(days=1)
 FIRST_RETRY = timedelta(hours=1)
@@ -35,7 +37,8 @@ CROSS JOIN LATERAL (
     ), 1)) AS every
 ) rhythm
 CROSS JOIN LATERAL (
-    SELECT coalesce(domains.checked_at + rhythm.every, wish.since, '-infinity')
+    SELECT CASE WHEN coalesce(domains.checked_at, wish.since) {IN_THE_FUTURE} THEN '-infinity'
+            ELSE coalesce(domains.checked_at + rhythm.every, wish.since, '-infinity') END
         + CASE WHEN domains.checked_at IS NULL THEN least(rhythm.every, interval '1 day')
             ELSE rhythm.every END
         * (abs(hashtextextended(wish.domain, coalesce(domains.complete_fetch_id, 0)) % 1000) / 4e3)
@@ -52,6 +55,7 @@ CROSS JOIN LATERAL (
     FROM fetches
     WHERE domains.attempted_at IS DISTINCT FROM domains.checked_at
         AND fetches.domain = wish.domain AND fetches.id > coalesce(domains.complete_fetch_id, 0)
+        AND NOT finished_at {IN_THE_FUTURE}
         AND CASE WHEN reason = 'schedule' THEN asked_at >= regular.at
             ELSE state = 'cancelled' AND asked_by = wish.user_id END
 ) tried
@@ -60,10 +64,12 @@ WHERE rhythm.every IS NOT NULL
 """When each domain is due for each reason that a person has to want it."""
 
 _NEXT = text(f"""
-SELECT greatest(min(due_at), now()) AS at, now() AS now, min(every) AS every,
+SELECT greatest(min(due_at) FILTER (WHERE needs_consent IS NOT true), now()) AS at,
+    now() AS now, min(every) AS every,
     max(every) FILTER (WHERE is_watch AND every > CAST(:every AS interval)) AS stretched_to,
     max(every) AS longest,
-    count(*) FILTER (WHERE domain IN (SELECT domain FROM fetches WHERE state = 'active')) AS active
+    count(*) FILTER (WHERE NOT needs_consent) AS active,
+    count(*) FILTER (WHERE needs_consent) AS unconfirmed, count(*) AS domains
 FROM (
     SELECT DISTINCT ON (domain) domain, is_watch, every,
         min(due_at) OVER (PARTITION BY domain) AS due_at
@@ -72,6 +78,10 @@ FROM (
         AND (CAST(:domains AS text[]) IS NULL OR domain = ANY(CAST(:domains AS text[])))
     ORDER BY domain, every
 ) fastest
+LEFT JOIN (
+    SELECT fetches.domain, needs_consent FROM fetches JOIN jobs ON jobs.id = job_id
+    WHERE fetches.state = 'active'
+) running USING (domain)
 """)
 
 
@@ -89,6 +99,9 @@ class NextCheck:
     """The rhythm of the watched ones, if more is watched than the archive's pace allows."""
     is_under_way: bool = False
     """Whether a check of one of them is queued or running."""
+    unconfirmed: int = 0
+    """How many of them are not checked until somebody chooses to read all their ads."""
+    is_all_unconfirmed: bool = False
 
     @property
     def is_stretched(self) -> bool:
@@ -98,13 +111,22 @@ class NextCheck:
     @property
     def sentence(self) -> str:
         """All of it, for a page."""
+        if self.is_all_unconfirmed:
+            return _("Not checked again until somebody chooses “Read all” on the domain’s page.")
         wait = self.at - self.now
         when = _("Next check in about {}.").format(duration(wait))
         if self.is_under_way:
             when = _("A check is under way.")
         elif wait < SOON:
             when = _("The next check is due.")
-        return f"{self._rhythm} {when}"
+        if not self.unconfirmed:
+            return f"{self._rhythm} {when}"
+        waiting = plural(
+            self.unconfirmed,
+            "{} domain waits until somebody chooses “Read all” on its page.",
+            "{} domains wait until somebody chooses “Read all” on their pages.",
+        )
+        return f"{self._rhythm} {when} {waiting}"
 
     @property
     def _rhythm(self) -> str:
@@ -134,4 +156,13 @@ def read_next_check(
     row = connection.execute(_NEXT, {"user": user_id, "every": every, "domains": names}).one()
     if row.every is None:
         return None
-    return NextCheck(row.at, row.now, row.every, row.longest, row.stretched_to, row.active > 0)
+    return NextCheck(
+        row.at,
+        row.now,
+        row.every,
+        row.longest,
+        row.stretched_to,
+        is_under_way=row.active > 0,
+        unconfirmed=row.unconfirmed,
+        is_all_unconfirmed=row.unconfirmed == row.domains,
+    )

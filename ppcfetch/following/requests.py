@@ -35,7 +35,9 @@ class Requests:
     at_once: int
     pages_per_day: int | None
 
-    def check(self, domain: DomainName, user_id: int, *, force: bool = False) -> Fetch:
+    def check(
+        self, domain: DomainName, user_id: int, *, force: bool = False, gives_consent: bool = True
+    ) -> Fetch:
         """Return a new or running check. Raises: AlreadyFresh, TooManyActive, BudgetUsed."""
         wanted = Request(
             domain=domain,
@@ -46,6 +48,7 @@ class Requests:
             reach=self.reach,
             limit=self.at_once,
             pages_per_day=self.pages_per_day,
+            gives_consent=gives_consent,
         )
         return request_refresh(wanted, fetches=self.fetches, publisher=self.publisher).fetch
 
@@ -53,7 +56,7 @@ class Requests:
         """Check the outdated ones of a few domains at once. Raises: TooManyActive, BudgetUsed."""
         for domain in domains:
             with suppress(AlreadyFresh):
-                self.check(domain, user_id)
+                self.check(domain, user_id, gives_consent=False)
 
     def watch(self, domains: Sequence[DomainName], user_id: int) -> str:
         """Watch a few domains and check the outdated ones; return the refusal, if any."""

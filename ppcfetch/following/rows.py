@@ -16,7 +16,6 @@ from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.following.summary import ACTIVE_ADS, IS_MISSING, WITH_SUMMARY, Summary, summarise
-from ppcfetch.refresh.fetch import UNTIL_WANTED
 from ppcfetch.verdicts.rule import Verdict, whose
 from ppcfetch.verdicts.store import seen_verdicts
 from ppcfetch.words import plain
@@ -29,9 +28,7 @@ FROM list_domains listed
 LEFT JOIN domains ON domains.domain = listed.domain
 {WITH_SUMMARY}
 LEFT JOIN (
-    SELECT fetches.domain, coalesce((
-        SELECT due_at > now() + interval '{UNTIL_WANTED.days // 2} days' FROM jobs WHERE id = job_id
-    ), false) AS is_asking
+    SELECT fetches.domain, (SELECT needs_consent FROM jobs WHERE id = job_id) IS true AS is_asking
     FROM fetches WHERE state = 'active'
 ) running ON running.domain = listed.domain
 """

@@ -17,7 +17,6 @@ from ppcfetch.archive.pace import Pace
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.due import DAY
 from ppcfetch.following.scope import WANTED
-from ppcfetch.refresh.fetch import UNTIL_WANTED
 
 SHARE = 0.25
 AHEAD = timedelta(minutes=10)
@@ -64,8 +63,7 @@ WITH spent AS (
     SELECT asked_by, CASE WHEN is_going THEN now() ELSE asked_at END,
         greatest(running.pages, CASE WHEN is_going THEN {cost_sql("running.domain")} ELSE 1 END)
     FROM fetches running JOIN jobs ON jobs.id = running.job_id, LATERAL (
-        SELECT attempts = 0 AND due_at < now() + interval '{UNTIL_WANTED.days // 2} days'
-            AS is_going
+        SELECT attempts = 0 AND NOT needs_consent AS is_going
     ) judged
     WHERE running.state = 'active' AND is_paced
 )

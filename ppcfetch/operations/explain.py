@@ -28,7 +28,6 @@ from ppcfetch.queue.pause import Pause
 from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.queue.sweep import longest_gap
 from ppcfetch.redis.keys import Keys
-from ppcfetch.refresh.fetch import UNTIL_WANTED
 from ppcfetch.settings import Settings
 from ppcfetch.words import duration
 
@@ -298,7 +297,10 @@ def _obstacles(it: Situation) -> Iterator[Reason]:
         yield f"no worker of the pool {job.pool} is alive", then
     if it.pause is not None:
         yield _paused(it.pause), f"nothing until you resume it: ppcfetch resume {job.pool}"
-    if job.state is JobState.QUEUED and job.due_at > it.now:
+    if job.state is JobState.QUEUED and job.needs_consent:
+        then = f"`ppcfetch fetch {job.subject}` does, and so does its page"
+        yield f"{job.error}; {then}", "nothing until then"
+    elif job.state is JobState.QUEUED and job.due_at > it.now:
         due = f"it is due at {moment(job.due_at)}"
         yield _not_due(it), f"{due}; a sweep publishes it within {duration(it.sweep)}"
     elif it.rest:
@@ -319,8 +321,6 @@ def _resting(it: Situation) -> str:
 def _not_due(it: Situation) -> str:
     job = it.job
     error = f": {job.error}" if job.error else ""
-    if job.due_at - it.now > UNTIL_WANTED / 2:
-        return f"{job.error}; `ppcfetch fetch {job.subject}` does, and so does its page"
     until = f"not due until {moment(job.due_at)}"
     if (job.error or "").startswith(NO_ROOM):
         return f"{until}{error}"

@@ -10,6 +10,7 @@ from enum import StrEnum
 
 from ppcfetch.errors import (
     LeaseLost,
+    NeedsConsent,
     NoPermit,
     NotYet,
     Permanent,
@@ -54,6 +55,8 @@ class Rest:
 
     delay: timedelta
     error: str
+    needs_consent: bool = False
+    """Whether only a person can end the rest."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,7 +126,8 @@ def decide(error: Exception, job: Job, *, max_attempts: int, jitter: float) -> O
         case NoPermit():
             return WaitForPermit(error.checkpoint)
         case NotYet():
-            return Rest(_wait(job, jitter, error.retry_after), text)
+            delay = _wait(job, jitter, error.retry_after)
+            return Rest(delay, text, needs_consent=isinstance(error, NeedsConsent))
         case Permanent() if not error.is_doubtful or (job.attempts and job.error == text):
             return Dead(text)
     asked = error.retry_after if isinstance(error, Retryable) else None

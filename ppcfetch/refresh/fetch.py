@@ -46,7 +46,8 @@ class FetchReason(StrEnum):
 
 
 UNTIL_WANTED = timedelta(days=3650)
-"""How long a walk rests that needs a person's consent: a request for its domain wakes it."""
+"""Keeps a walk that needs consent out of the queue. Only `jobs.needs_consent` says that it does."""
+_CLOCK_TOLERANCE = timedelta(minutes=5)
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,15 +56,18 @@ class WalkTask:
 
     fetch_id: int
     domain: DomainName
+    is_unconfirmed: bool = False
+    """Whether it is the domain's first check, and nobody has chosen to read all of it."""
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> "WalkTask":
         """Return the task that `to_json` made. Raises: KeyError, TypeError, InvalidDomain."""
-        return cls(int(stored["fetch"]), DomainName(stored["domain"]))
+        return cls(int(stored["fetch"]), DomainName(stored["domain"]), "unconfirmed" in stored)
 
     def to_json(self) -> dict[str, Any]:
         """Return it as the queue stores it."""
-        return {"fetch": self.fetch_id, "domain": self.domain.name}
+        stored = {"fetch": self.fetch_id, "domain": self.domain.name}
+        return stored | {"unconfirmed": True} if self.is_unconfirmed else stored
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,12 +138,20 @@ class Freshness:
 
     def is_stale(self, now: datetime, window: timedelta) -> bool:
         """Return whether the domain was not read to its end within the window."""
-        return self.checked_at is None or now - self.checked_at >= window
+        return not _is_recent(self.checked_at, now, window)
 
     def auto_refreshes(self, now: datetime, window: timedelta) -> bool:
         """Return whether opening the page may request a fetch: stale, and not tried recently."""
-        tried = self.attempted_at is not None and now - self.attempted_at < window
-        return self.is_stale(now, window) and not tried
+        return self.is_stale(now, window) and not _is_recent(self.attempted_at, now, window)
+
+
+def _is_recent(at: datetime | None, now: datetime, window: timedelta) -> bool:
+    """Return whether a time lies within the window. One in the future is from a wrong clock."""
+    return at is not None and -_CLOCK_TOLERANCE <= now - at < window
+
+
+IN_THE_FUTURE = f"> clock_timestamp() + interval '{_CLOCK_TOLERANCE.seconds} seconds'"
+"""SQL that follows a stored time: it was written by a clock that has been set back since."""
 
 
 MIN_TO_SHRINK = 20

@@ -39,6 +39,8 @@ class Request:
     pages_per_day: int | None = None
     """The most pages that the user's fetches may read, None for no limit."""
     reach: WalkScope = field(default_factory=WalkScope)
+    gives_consent: bool = True
+    """Whether a first check that waits for consent continues."""
 
     @property
     def requester(self) -> str:

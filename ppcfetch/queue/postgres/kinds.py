@@ -46,7 +46,8 @@ UPDATE jobs SET pool = 'interactive', due_at = least(due_at, clock_timestamp()),
     requester = CASE pool WHEN 'bulk' THEN :requester ELSE requester END,
     turn = CASE pool WHEN 'bulk'
         THEN next_turn('interactive', CAST(:requester AS text), id) ELSE turn END
-WHERE id = :id AND state = 'queued' AND (pool = 'bulk' OR due_at > clock_timestamp())
+WHERE id = :id AND state = 'queued' AND NOT needs_consent
+    AND (pool = 'bulk' OR due_at > clock_timestamp())
 """)
 
 _CANCEL = text("""
@@ -108,7 +109,10 @@ def put(connection: Connection, jobs: Iterable[NewJob]) -> Sequence[int]:
 
 
 def promote(connection: Connection, job_id: int, requester: str) -> None:
-    """Make a queued job due now, and interactive, for someone who waits for it."""
+    """Make a queued job due now, and interactive, for someone who waits for it.
+
+    One that needs consent stays as it is.
+    """
     connection.execute(_PROMOTE, {"id": job_id, "requester": requester})
 
 

@@ -30,8 +30,10 @@ WITH told AS (
         CAST(%(ids)s AS bigint[]), CAST(%(requests)s AS text[]), CAST(%(states)s AS text[]),
         CAST(%(pools)s AS text[]), CAST(%(delays)s AS interval[]), CAST(%(attempts)s AS integer[]),
         CAST(%(errors)s AS text[]), CAST(%(waits)s AS boolean[]),
-        CAST(%(needs_permit)s AS boolean[]), CAST(%(checkpoints)s AS jsonb[])
-    ) AS told (id, request, state, pool, delay, attempts, error, waits, needs_permit, checkpoint)
+        CAST(%(needs_permit)s AS boolean[]), CAST(%(checkpoints)s AS jsonb[]),
+        CAST(%(needs_consent)s AS boolean[])
+    ) AS told (id, request, state, pool, delay, attempts, error, waits, needs_permit, checkpoint,
+        needs_consent)
 ), found AS (
     SELECT told.*, jobs.kind, jobs.state AS old_state
     FROM jobs JOIN told USING (id, request)
@@ -43,6 +45,7 @@ WITH told AS (
         pool = coalesce(found.pool, jobs.pool),
         admitted = jobs.admitted AND NOT found.waits,
         needs_permit = found.needs_permit,
+        needs_consent = found.needs_consent,
         checkpoint = coalesce(found.checkpoint, jobs.checkpoint),
         due_at = CASE found.state
             WHEN 'queued' THEN clock_timestamp() + found.delay ELSE jobs.due_at END,
@@ -75,6 +78,7 @@ class _Change:
     """Whether it has to be admitted again; unless it needs a permit, it draws a new turn."""
     needs_permit: bool = False
     checkpoint: Mapping[str, object] | None = None
+    needs_consent: bool = False
 
 
 def settle_outcomes(raw: Raw, outcomes: Sequence[tuple[Lease, Outcome]]) -> Sequence[Any]:
@@ -94,6 +98,7 @@ def settle_outcomes(raw: Raw, outcomes: Sequence[tuple[Lease, Outcome]]) -> Sequ
         "errors": [change.error for change in changes],
         "waits": [change.waits for change in changes],
         "needs_permit": [change.needs_permit for change in changes],
+        "needs_consent": [change.needs_consent for change in changes],
         "checkpoints": [
             None if change.checkpoint is None else json.dumps(change.checkpoint)
             for change in changes
@@ -106,8 +111,10 @@ def _change(outcome: Outcome) -> _Change:
     match outcome:
         case RetryLater(delay, error):
             return _Change(JobState.QUEUED, delay=delay, attempts=1, error=error, waits=True)
-        case Rest(delay, error):
-            return _Change(JobState.QUEUED, delay=delay, error=error, waits=True)
+        case Rest(delay, error, needs_consent):
+            return _Change(
+                JobState.QUEUED, delay=delay, error=error, waits=True, needs_consent=needs_consent
+            )
         case WaitForPermit(checkpoint):
             return _Change(JobState.QUEUED, waits=True, needs_permit=True, checkpoint=checkpoint)
         case HandBack():

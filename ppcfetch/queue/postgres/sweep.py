@@ -14,6 +14,7 @@ from ppcfetch.queue.postgres.admission import WINDOW, admit
 _SWEEPER = "sweeper"
 _AFTER_ALL = 2**63 - 1
 
+# A turn that would last far longer than ours was taken before the clock was set back.
 _TAKE_TURN = text("""
 INSERT INTO turns (name, holder, process, expires_at)
 VALUES (:name, :holder, :process, clock_timestamp() + CAST(:length AS interval))
@@ -21,6 +22,7 @@ ON CONFLICT (name) DO UPDATE SET holder = excluded.holder,
     process = excluded.process, expires_at = excluded.expires_at
 WHERE (turns.holder, turns.process) = (excluded.holder, excluded.process)
     OR turns.expires_at <= clock_timestamp()
+    OR turns.expires_at > excluded.expires_at + CAST(:length AS interval) + interval '1 hour'
 RETURNING holder
 """)
 

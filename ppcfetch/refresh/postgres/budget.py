@@ -3,7 +3,6 @@
 from sqlalchemy import Connection, text
 
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.refresh.fetch import UNTIL_WANTED
 from ppcfetch.words import _, number
 
 _OTHER_PAGES = """((
@@ -44,9 +43,8 @@ def pages_used(person: str) -> str:
             + {_OTHER_PAGES.format(person)} AS pages
     FROM (
         SELECT pages, asked_at, state = 'active' AND (
-            SELECT due_at < now() + interval '{UNTIL_WANTED.days // 2} days'
-            FROM jobs WHERE jobs.id = fetches.job_id
-        ) IS NOT false AS is_busy
+            SELECT needs_consent FROM jobs WHERE jobs.id = fetches.job_id
+        ) IS NOT true AS is_busy
         FROM fetches
         WHERE asked_by = {person} AND (state = 'active' OR asked_at > now() - interval '1 day')
         OFFSET 0

@@ -11,7 +11,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.admission import admit_committed
 from ppcfetch.queue.postgres.kinds import put
-from ppcfetch.refresh.fetch import FetchReason, WalkScope
+from ppcfetch.refresh.fetch import IN_THE_FUTURE, FetchReason, WalkScope
 from ppcfetch.refresh.postgres.budget import BudgetUsed, checks_left, keep_budget
 from ppcfetch.refresh.postgres.fetches import POOLS, walk_job
 from ppcfetch.words import _, number
@@ -36,9 +36,10 @@ CROSS JOIN LATERAL (
 # Active ones first: a domain that is being fetched is not fresh, whatever its marks say. Each
 # domain is looked up separately (OFFSET 0): a list grows the tables while it is read, and a plan
 # that reads whole tables costs each batch more than the one before.
-_STATES = text("""
+_STATES = text(f"""
 SELECT asked.domain, active.id AS active,
-    coalesce(known.checked_at > clock_timestamp() - CAST(:window AS interval), false) AS fresh
+    (known.checked_at > clock_timestamp() - CAST(:window AS interval)
+        AND NOT known.checked_at {IN_THE_FUTURE}) IS true AS fresh
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 LEFT JOIN LATERAL (
     SELECT fetches.id FROM fetches
@@ -49,7 +50,7 @@ LEFT JOIN LATERAL (
     SELECT domains.checked_at FROM domains WHERE domains.domain = asked.domain
     OFFSET 0
 ) known ON true
-""")
+""")  # noqa: S608 -- our own text
 
 _OF_OTHERS = """
 id = ANY(CAST(:ids AS bigint[])) AND NOT also_wanted
@@ -110,7 +111,8 @@ SELECT domain, :reason, CAST(:user AS bigint), clock_timestamp(), kind,
     CASE kind WHEN 'refresh' THEN until END, nextval('jobs_id_seq'), :is_paced
 FROM wanted ORDER BY domain
 ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
-RETURNING id, job_id, domain, until
+RETURNING id, job_id, domain, until,
+    (SELECT checked_at IS NULL FROM domains WHERE domains.domain = fetches.domain) AS is_first
 """)
 
 
@@ -213,5 +215,6 @@ def _make(connection: Connection, domains: Sequence[str], wish: BulkRequest) -> 
         "overlap": wish.reach.overlap,
     }
     rows = connection.execute(_ADD_FETCHES, values).all()
-    put(connection, [walk_job(row, POOLS[wish.reason], wish.requester) for row in rows])
+    pool = POOLS[wish.reason]
+    put(connection, [walk_job(row, pool, wish.requester, is_first=row.is_first) for row in rows])
     return len(rows)

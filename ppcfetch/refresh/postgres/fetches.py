@@ -121,6 +121,10 @@ ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
 RETURNING {FETCH_COLUMNS}
 """)  # noqa: S608 -- our own names
 
+_CONSENT = text("""
+UPDATE jobs SET needs_consent = false, task = task - 'unconfirmed' WHERE id = :job AND needs_consent
+""")
+
 
 def ask(connection: Connection, request: Request) -> tuple[Row[Any], bool]:
     """Return the row of the fetch that will refresh the domain, and whether it was active.
@@ -145,10 +149,10 @@ def ask(connection: Connection, request: Request) -> tuple[Row[Any], bool]:
     raise DatabaseUnavailable(f"fetches of {request.domain} begin and end too fast")
 
 
-def walk_job(row: Any, pool: Pool, requester: str) -> NewJob:
+def walk_job(row: Any, pool: Pool, requester: str, *, is_first: bool = False) -> NewJob:
     """Return the job of a new fetch, from a row with its id, job_id, domain and until."""
     until: datetime | None = row.until
-    task = WalkTask(row.id, DomainName(row.domain))
+    task = WalkTask(row.id, DomainName(row.domain), is_unconfirmed=is_first)
     return NewJob(
         kind=WALK,
         task=task.to_json(),
@@ -163,6 +167,8 @@ def walk_job(row: Any, pool: Pool, requester: str) -> NewJob:
 def _join(connection: Connection, request: Request, active: Row[Any]) -> None:
     """Add the requester to an active fetch. For a person it is interactive and no longer rests."""
     if POOLS[request.reason] is Pool.INTERACTIVE:
+        if request.gives_consent:
+            connection.execute(_CONSENT, {"job": active.job_id})
         promote(connection, active.job_id, request.requester)
     add_requester(connection, active.id, request.asked_by)
 
@@ -211,7 +217,8 @@ def _make(connection: Connection, request: Request) -> Row[Any] | None:
     }
     row = connection.execute(_ADD_FETCH, values).one_or_none()
     if row is not None:
-        put(connection, [walk_job(row, POOLS[request.reason], request.requester)])
+        pool, is_first = POOLS[request.reason], domain.checked_at is None
+        put(connection, [walk_job(row, pool, request.requester, is_first=is_first)])
         if request.asked_by is not None:
             add_requester(connection, row.id, request.asked_by)
     return row

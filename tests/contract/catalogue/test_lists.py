@@ -106,11 +106,11 @@ def test_somebody_else_who_pays_is_named_first_until_they_have_gone_quiet(
 def test_a_check_that_waits_for_consent_is_not_running(
     engine: Engine, catalogue: Catalogue
 ) -> None:
-    for name, delay in (("unread", "10 years"), ("quiet", "1 minute")):
+    for name in ("unread", "quiet"):
         lease = lease_of(engine, f"{name}.example")
         with engine.begin() as connection:
-            due = text("UPDATE jobs SET due_at = now() + CAST(:delay AS interval) WHERE id = :id")
-            connection.execute(due, {"delay": delay, "id": lease.job.id})
+            due = text("UPDATE jobs SET needs_consent = :asks WHERE id = :id")
+            connection.execute(due, {"asks": name == "unread", "id": lease.job.id})
 
     found = read(catalogue)
 

@@ -60,7 +60,8 @@ def test_a_domain_means_the_job_of_its_active_or_else_newest_fetch(commands: Com
 
 def test_a_check_that_waits_for_consent_says_who_can_give_it(commands: Commands) -> None:
     lease = commands.database.lease(commands.database.queued("shop.example"))
-    commands.database.jobs.settle([(lease, Rest(UNTIL_WANTED, "there are many more ads"))])
+    rest = Rest(UNTIL_WANTED, "there are many more ads", needs_consent=True)
+    commands.database.jobs.settle([(lease, rest)])
 
     *_, why = explained(commands, "shop.example")["why"]
 

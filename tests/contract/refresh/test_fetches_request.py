@@ -150,7 +150,7 @@ def test_nobody_can_have_more_pages_read_in_a_day_than_the_budget(postgres: Real
 def test_a_check_that_waits_for_consent_uses_the_budget_of_one_day_only(postgres):
     [(job, _)] = postgres.ask("large.example", who=postgres.person(70)).jobs
     postgres.write(postgres.lease(job))
-    postgres.run("UPDATE jobs SET due_at = now() + :rest", rest=UNTIL_WANTED)
+    postgres.run("UPDATE jobs SET needs_consent = true, due_at = now() + :rest", rest=UNTIL_WANTED)
     watches = PostgresWatches(postgres.engine, postgres.engine)
     watches.add(70, SHOP)
     assert watches.due_for(timedelta(0), 1, pages=1) == {}

@@ -11,7 +11,16 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.job import ACTIVE, Job, JobState, NewJob
 from ppcfetch.queue.lease import Holder
 from ppcfetch.queue.ports import RetryResult
-from ppcfetch.refresh.fetch import WALK, Fetch, FetchKind, FetchState, Freshness, WalkTask, kind_of
+from ppcfetch.refresh.fetch import (
+    UNTIL_WANTED,
+    WALK,
+    Fetch,
+    FetchKind,
+    FetchState,
+    Freshness,
+    WalkTask,
+    kind_of,
+)
 from ppcfetch.refresh.postgres.fetches import POOLS
 from ppcfetch.refresh.request import AlreadyFresh, RefreshResult, Request
 from ppcfetch.walk.checkpoint import Checkpoint
@@ -93,6 +102,12 @@ class FakeFetches(FakeJobs):
     def _promote(self, row: JobRow, request: Request) -> None:
         if row.job.state is not JobState.QUEUED:
             return
+        if row.due_at - self.moment() > UNTIL_WANTED / 2:
+            if not request.gives_consent:
+                return
+            row.change(
+                task=replace(WalkTask.from_json(row.job.task), is_unconfirmed=False).to_json()
+            )
         row.due_at = min(row.due_at, self.moment())
         if row.job.pool is Pool.BULK:
             row.change(pool=Pool.INTERACTIVE)
@@ -115,6 +130,7 @@ class FakeFetches(FakeJobs):
         self.domains.setdefault(request.domain.name, DomainRow())
         fetch = _new_fetch(self.next("fetches"), self.next("jobs"), request, self)
         self.fetches[fetch.id] = fetch
+        is_first = self.domains[request.domain.name].checked_at is None
         self.put(
             NewJob(
                 id=fetch.job_id,
@@ -122,7 +138,7 @@ class FakeFetches(FakeJobs):
                 pool=POOLS[request.reason],
                 subject=request.domain.name,
                 requester=request.requester,
-                task=WalkTask(fetch.id, request.domain).to_json(),
+                task=WalkTask(fetch.id, request.domain, is_first).to_json(),
                 checkpoint=Checkpoint(until=fetch.until).to_json(),
             )
         )

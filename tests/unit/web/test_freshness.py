@@ -10,7 +10,7 @@ from ppcfetch.archive.ad import TotalRange
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress, Waiting
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
-from ppcfetch.refresh.fetch import UNTIL_WANTED, Fetch, FetchKind, FetchState, Freshness
+from ppcfetch.refresh.fetch import Fetch, FetchKind, FetchState, Freshness
 from tests.support.site import ADA, DOMAIN, NOW, OPERATOR, a_fetch
 from web.domain_page.freshness import Action, Bar, bar_for
 
@@ -321,7 +321,7 @@ def test_a_large_domain_waits_until_somebody_wants_the_rest() -> None:
     fetch = a_fetch(
         ACTIVE, pages=200, found=20_000, started_at=NOW - DAY, total=TotalRange(900_000, 10**6)
     )
-    waiting = Waiting(resumes_at=NOW + UNTIL_WANTED, stored_at=NOW - DAY + timedelta(minutes=4))
+    waiting = Waiting(for_consent=True, stored_at=NOW - DAY + timedelta(minutes=4))
 
     visitor, ada = (bar(fetch, user=user, ads=20_000, waiting=waiting) for user in (None, ADA))
 
