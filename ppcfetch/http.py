@@ -25,6 +25,8 @@ import certifi
 import httpx
 from socksio import SOCKSError
 
+from ppcfetch.errors import ConfigurationError
+
 MAX_CONNECT_SECONDS = 10
 """Where there may be another way: through another proxy, or to another address of the name."""
 KEEP_ALIVE_SECONDS = 60
@@ -79,8 +81,8 @@ class Response:
 class Client:
     """Sends one request at a time and keeps its connections. Close it after a failure.
 
-    It sends no cookies, follows no redirects and takes neither proxies nor certificates from the
-    environment.
+    It sends no cookies, follows no redirects and takes no proxies from the environment. Beside
+    `certificates`, it trusts the certificate authorities in the file that SSL_CERT_FILE names.
     """
 
     def __init__(
@@ -90,7 +92,7 @@ class Client:
         *,
         certificates: str = certifi.where(),
     ) -> None:
-        trusted = _trusting(certificates)
+        trusted = _trusting(certificates, os.environ.get("SSL_CERT_FILE"))
         self._was_used = False
         self._is_proxied = proxy is not None
         self._transport = httpx.AsyncHTTPTransport(
@@ -262,8 +264,16 @@ def _failure(error: Exception, *, connected: bool) -> RequestFailed:
 
 
 @cache
-def _trusting(certificates: str) -> ssl.SSLContext:
-    return ssl.create_default_context(cafile=certificates)
+def _trusting(certificates: str, more: str | None) -> ssl.SSLContext:
+    """Return a context that trusts two files. Raises: ConfigurationError for a bad second one."""
+    context = ssl.create_default_context(cafile=certificates)
+    if more:
+        try:
+            context.load_verify_locations(more)
+        except OSError as error:
+            why = "no certificate in PEM format" if isinstance(error, ssl.SSLError) else None
+            raise ConfigurationError(f"SSL_CERT_FILE: {more}: {why or error.strerror}") from None
+    return context
 
 
 def _wait_for(work: Coroutine[Any, Any, T]) -> T:

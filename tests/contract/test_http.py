@@ -1,11 +1,13 @@
 """What every request has in common, on real sockets."""
 
 import ssl
+from contextlib import closing
 from datetime import timedelta
 
 import pytest
 
 from ppcfetch import http
+from ppcfetch.errors import ConfigurationError
 from tests.support.servers.raw_server import serving
 from tests.support.source import ROOT
 
@@ -48,6 +50,28 @@ def test_a_checked_address_is_connected_under_its_name(client):
 
     assert names == ["localhost"]
     assert b"host: localhost:" in requests[0]
+
+
+def test_the_authority_in_ssl_cert_file_is_trusted(monkeypatch):
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(CERTIFICATE)
+    monkeypatch.setenv("SSL_CERT_FILE", str(CERTIFICATE))
+
+    def script(connection):
+        with tls.wrap_socket(connection.socket, server_side=True) as connection.socket:
+            recording([])(connection)
+
+    with serving(script) as server, closing(http.Client()) as client:
+        url = server.address.replace("http://127.0.0.1", "https://localhost")
+        assert client.send(http.Request(url, body=b"a"), within=LONG).body == b"ok"
+
+
+@pytest.mark.parametrize(("name", "why"), [("gone.pem", "No such file"), ("Makefile", "no cert")])
+def test_an_unusable_ssl_cert_file_is_named(monkeypatch, name, why):
+    monkeypatch.setenv("SSL_CERT_FILE", str(ROOT / name))
+
+    with pytest.raises(ConfigurationError, match=f"SSL_CERT_FILE: .*{name}: {why}"):
+        http.Client()
 
 
 def test_credentials_in_the_address_are_sent_and_cookies_are_not(client):
