@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import timedelta
+from itertools import takewhile
 from urllib.parse import SplitResult, unquote_to_bytes, urlsplit
 
 DIRECT = "direct"
@@ -20,7 +21,7 @@ MAX_PORT = 65_535
 _HOST = re.compile(r"[a-z0-9_.-]{1,253}|[0-9a-f:.]{2,45}", re.IGNORECASE)
 _EXPECTED = (
     "must be http://, https:// or socks5://, then host:port or user:password@host:port;"
-    " write / ? # @ and , in a password as %2F %3F %23 %40 and %2C"
+    " write / ? # @ and , in a user name or password as %2F %3F %23 %40 and %2C"
 )
 
 
@@ -91,6 +92,12 @@ def _proxies(words: list[str]) -> Iterator[Proxy]:
         with suppress(ValueError):  # its text may contain the password
             parts = urlsplit(word)
             wrong = _wrong_part(parts)
+        if wrong and "@" not in word and _ends_a_login(words[number:]):
+            message = (
+                f"number {number}: a comma or a space cuts its user name or password in two;"
+                " write them as %2C and %20"
+            )
+            raise ValueError(message)
         if wrong:
             message = f"number {number}: {wrong} is wrong; it {_EXPECTED}"
             raise ValueError(message)
@@ -98,6 +105,11 @@ def _proxies(words: list[str]) -> Iterator[Proxy]:
         seen[place] += 1
         name = place if seen[place] == 1 else f"{place}#{seen[place]}"
         yield Proxy(name, f"{SCHEMES[parts.scheme]}://{place}", _credentials(parts, number))
+
+
+def _ends_a_login(following: list[str]) -> bool:
+    """Return whether an @ comes before the next proxy begins."""
+    return any("@" in word for word in takewhile(lambda word: "://" not in word, following))
 
 
 def _wrong_part(parts: SplitResult) -> str:

@@ -55,6 +55,8 @@ def test_special_characters_in_a_password_are_percent_encoded() -> None:
         ("http://me:{}@one.example:99999", "its port"),
         ("http://me:{}#@one.example:3128", "its port"),
         ("http://me:{}/x@one.example:3128", "its port"),
+        ("http://me,de:{}@one.example:3128", "number 2: a comma or a space cuts its user name"),
+        ("http://me:{0},x,{0}@one.example:3128", "a comma or a space"),
         ("http://me:{}@ö:3128", "its host"),
         ("http://me:{}@[one.example:3128", "its host"),
         ("http://me:{}@one.example:3128/path", "what follows its port"),
