@@ -1,6 +1,6 @@
 """What the archive's own page of an ad says: where it was shown, to whom, and in which variants."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date
 from enum import StrEnum
 from typing import Any
@@ -71,6 +71,19 @@ class Exposure:
     """When the count of impressions begins. Without `first_day`, the ad may be older."""
     count_due: date | None = None
     """When the archive will publish the impressions, if it has not yet."""
+
+    def completed_by(self, earlier: "Exposure | None") -> "Exposure":
+        """Return it with what an earlier reading said and this one leaves out."""
+        if earlier is None:
+            return self
+        return Exposure(
+            first_day=self.first_day or earlier.first_day,
+            last_day=self.last_day or earlier.last_day,
+            impressions=self.impressions or earlier.impressions,
+            platforms=self.platforms or earlier.platforms,
+            counted_from=self.counted_from or earlier.counted_from,
+            count_due=self.count_due or (None if self.impressions else earlier.count_due),
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -151,6 +164,23 @@ class AdDetails:
             for platform, count in sorted(in_countries, key=lambda listed: listed[1].lower or 0)
         }
         return at_least | ((self.total and self.total.platforms) or {})
+
+    def completed_by(self, earlier: "AdDetails") -> "AdDetails":
+        """Return them with what an earlier reading said, perhaps from a source that says more."""
+        known = earlier.countries or {}
+        now = {
+            code: shown.completed_by(known.get(code))
+            for code, shown in (self.countries or {}).items()
+        }
+        return replace(
+            self,
+            variants=max(self.variants, earlier.variants, key=len),
+            countries=known | now or earlier.countries,
+            total=self.total.completed_by(earlier.total) if self.total else earlier.total,
+            audience=earlier.audience if self.audience is None else self.audience,
+            payer=self.payer or earlier.payer,
+            topic=self.topic or earlier.topic,
+        )
 
     def audience_by(self, *, excluded: bool) -> list[Targeting]:
         """Return by what people were included, or else excluded."""

@@ -2,7 +2,6 @@
 
 import json
 from collections.abc import Generator, Iterator, Mapping
-from dataclasses import replace
 from functools import partial
 from typing import Protocol
 
@@ -111,11 +110,9 @@ def _ask(
 
 
 def store_details(connection: Connection, ad: Mapping[str, str], details: AdDetails) -> None:
-    """Store details without forgetting a country, also where filters and exports find them."""
+    """Store details without forgetting earlier ones, also where filters and exports find them."""
     if (held := connection.scalar(_HELD, ad)) is not None:
-        before = AdDetails.from_json(held)
-        countries = {**(before.countries or {}), **(details.countries or {})}
-        details = before if details == AdDetails() else replace(details, countries=countries)
+        details = details.completed_by(AdDetails.from_json(held))
     stored, summary = json.dumps(details.to_json()), json.dumps(details.summary.to_json())
     connection.execute(_STORE, {**ad, "details": stored, "summary": summary})
     if details.countries:

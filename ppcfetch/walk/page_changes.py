@@ -135,17 +135,28 @@ def each_once(ads: Iterable[Ad]) -> Iterable[Ad]:
 def merged(earlier: Ad, later: Ad) -> Ad:
     """Return an ad as two rows of the archive show it.
 
-    Dates only widen. Otherwise the later row counts, except where it leaves something out.
+    Dates only widen. Otherwise the later row counts, except where it leaves something out, as a
+    provider does with fractions of a second and with the sizes of some pictures.
     """
     return replace(
         later,
         advertiser_name=later.advertiser_name or earlier.advertiser_name,
         format=earlier.format if later.format is AdFormat.UNKNOWN else later.format,
-        first_shown=_known(min, earlier.first_shown, later.first_shown),
+        first_shown=_known(_earlier_second, earlier.first_shown, later.first_shown),
         last_shown=_known(max, earlier.last_shown, later.last_shown),
         days_shown=_known(max, earlier.days_shown, later.days_shown),
-        preview=earlier.preview if later.preview.kind is PreviewKind.NONE else later.preview,
+        preview=earlier.preview if _says_less(later.preview, earlier.preview) else later.preview,
     )
+
+
+def _earlier_second(stored: datetime, other: datetime) -> datetime:
+    """Return the earlier time; within the same second, the stored one."""
+    return other if other < stored.replace(microsecond=0) else stored
+
+
+def _says_less(preview: Preview, stored: Preview) -> bool:
+    """Return whether a preview is missing, or is the stored one without its size."""
+    return preview.kind is PreviewKind.NONE or preview == Preview(stored.kind, stored.url)
 
 
 def _after(before: StoredAd | None, ad: Ad, fetch_id: int) -> StoredAd:
@@ -153,8 +164,11 @@ def _after(before: StoredAd | None, ad: Ad, fetch_id: int) -> StoredAd:
     if before is None:
         return StoredAd(ad, first_fetch_id=fetch_id, last_fetch_id=fetch_id)
     now = merged(before.ad, ad)
+    was = before.ad
+    if was.preview == Preview(now.preview.kind, now.preview.url):  # Learning its size is no change.
+        was = replace(was, preview=now.preview)
     # An ad that is new in this fetch does not count as changed as well.
-    changed = before.first_fetch_id != fetch_id and _looks(now) != _looks(before.ad)
+    changed = before.first_fetch_id != fetch_id and _looks(now) != _looks(was)
     return StoredAd(
         now,
         first_fetch_id=before.first_fetch_id,

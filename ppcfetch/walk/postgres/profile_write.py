@@ -14,12 +14,15 @@ ON CONFLICT (advertiser_id) DO UPDATE SET
     name = coalesce(excluded.name, stored.name),
     legal_name = coalesce(excluded.legal_name, stored.legal_name),
     country = coalesce(excluded.country, stored.country),
-    verified = excluded.verified,
-    political = excluded.political,
+    verified = coalesce(excluded.verified, stored.verified),
+    political = excluded.political OR excluded.verified IS NULL AND stored.political,
     profile_at = excluded.profile_at
 """)
 
 
 def store_profile(connection: Connection, advertiser: Advertiser) -> None:
-    """Store a profile. Names and the country stay if the archive has left them out."""
+    """Store a profile. Names and the country stay if the archive has left them out.
+
+    A source that says nothing about verification says nothing about politics either.
+    """
     connection.execute(_STORE, asdict(advertiser))

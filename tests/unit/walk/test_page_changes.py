@@ -20,6 +20,7 @@ from tests.support.builders import NOON, an_ad
 
 DAY = timedelta(days=1)
 PICTURE = Preview(PreviewKind.IMAGE, "https://pictures.example/1", 300, 200)
+UNSIZED = Preview(PICTURE.kind, PICTURE.url)
 SCRIPT = Preview(PreviewKind.SCRIPT, "https://scripts.example/?sig=1")
 KNOWN = an_ad(first_shown=NOON - 10 * DAY, last_shown=NOON, days_shown=5, preview=PICTURE)
 OWNER = KNOWN.advertiser_id
@@ -48,6 +49,7 @@ def counts(page: PageChanges) -> tuple[int, int, int]:
         pytest.param({"advertiser_name": None}, {}, id="no name"),
         pytest.param({"format": AdFormat.UNKNOWN}, {}, id="no format"),
         pytest.param({"preview": Preview(PreviewKind.NONE)}, {}, id="no preview"),
+        pytest.param({"preview": UNSIZED}, {}, id="no size"),
         *(
             pytest.param(change, change, id=next(iter(change)))
             for change in (
@@ -84,6 +86,9 @@ def test_dates_widen_and_what_a_later_row_leaves_out_is_kept(
         pytest.param({}, {"preview": replace(PICTURE, width=200)}, 1, id="another picture"),
         pytest.param({}, {"first_shown": NOON - 11 * DAY}, 1, id="an earlier first day"),
         pytest.param({}, {"first_shown": NOON - 9 * DAY}, 0, id="a later first day"),
+        pytest.param({"first_shown": NOON + DAY / 10**6}, {"first_shown": NOON}, 0, id="a second"),
+        pytest.param({}, {"preview": UNSIZED}, 0, id="no size"),
+        pytest.param({"preview": UNSIZED}, {}, 0, id="a size at last"),
         pytest.param({"first_shown": None}, {}, 1, id="a first day at last"),
     ],
 )
