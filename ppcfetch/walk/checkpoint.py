@@ -7,7 +7,7 @@ fits on one page, which is a look at one moment.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from datetime import datetime
 from typing import Any
 
@@ -22,6 +22,8 @@ LOOKS_AT_NOTHING = 3
 """How often the archive must say so, each time later than before, to be believed."""
 MAX_RESTARTS = 5
 """After rejected cursors, in one walk. Each repeats the requests of its lap."""
+SHORTEST_LAP = 2
+"""The pages of the shortest lap during which an ad can move past the walk."""
 
 _TIMES = frozenset({"oldest", "newest", "until"})
 
@@ -55,6 +57,8 @@ class Checkpoint:
     """How many pages this lap had when its cursor was last rejected."""
     identifies: bool = False
     """Whether an advertiser has no ads, so that the last step asks whether it exists."""
+    provider: str | None = None
+    """The provider that issued the cursor; None if the archive itself did."""
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> "Checkpoint":
@@ -94,17 +98,24 @@ class Checkpoint:
             rejected_after=self.lap_pages,
         )
 
+    def from_the_top(self) -> "Checkpoint":
+        """Return the beginning of the same lap, for a source that cannot use another's cursor."""
+        return replace(self.restart(), restarted=self.restarted, restarts=self.restarts)
+
     def is_cycle(self, next_cursor: str | None) -> bool:
         """Return whether the lap has had the next cursor before, so that it would never end."""
         return next_cursor is not None and next_cursor in {self.cursor, self.mark}
 
 
-def checkpoint_after(before: Checkpoint, page: ArchivePage) -> Checkpoint:
+def checkpoint_after(
+    before: Checkpoint, page: ArchivePage, *, shortest_lap: int = SHORTEST_LAP
+) -> Checkpoint:
     """Return the checkpoint after a page that is about to be stored.
 
     A page that breaks the order takes `until` away: the lap then reads to the archive's end. So
     does an end of lap 0 that comes before any ad older than `until`: it has read everything there
-    is. Ads without a date and single rows out of order are ignored.
+    is. Ads without a date and single rows out of order are ignored. A lap of fewer pages than
+    `shortest_lap` is the last one.
     """
     times = times_of(page.ads)
     shown = without_strays(times) or times
@@ -134,7 +145,8 @@ def checkpoint_after(before: Checkpoint, page: ArchivePage) -> Checkpoint:
             restarts=before.restarts,
             rejected_after=before.rejected_after,
             ended=at_end or arrived,
-        )
+        ),
+        shortest_lap,
     )
 
 
@@ -151,12 +163,15 @@ def is_suspicious_end(job: Job, before: Checkpoint, page: ArchivePage) -> bool:
 
 def keeps_order(before: Checkpoint, page: ArchivePage) -> bool:
     """Return whether ads come newest last shown first, also compared with the page before."""
-    return without_strays(times_of(page.ads), before.oldest) is not None
+    ceiling = before.oldest
+    if ceiling and not ceiling.microsecond:  # Perhaps from a provider, which drops the fraction.
+        ceiling = ceiling.replace(microsecond=999_999)
+    return without_strays(times_of(page.ads), ceiling) is not None
 
 
-def _next_lap(walked: Checkpoint) -> Checkpoint:
+def _next_lap(walked: Checkpoint, shortest: int) -> Checkpoint:
     """Return the start of the next lap if one is needed, else the checkpoint as it is."""
-    if not walked.ended or walked.lap_pages == 1 or walked.dirty or walked.lap == MAX_LAPS:
+    if not walked.ended or walked.lap_pages < shortest or walked.dirty or walked.lap == MAX_LAPS:
         return walked
     # Many ads may share the newest time and fill several pages. If no newer one has come since the
     # lap before, that lap already saw them all.

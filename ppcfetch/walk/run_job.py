@@ -12,18 +12,22 @@ from ppcfetch.clock import Clock
 from ppcfetch.errors import (
     ArchiveChanged,
     ArchiveRejected,
+    ArchiveThrottled,
     ArchiveUnavailable,
     InvalidDomain,
     NeedsConsent,
     NoPermit,
     NotYet,
+    Permanent,
 )
 from ppcfetch.queue.job import Job, JobState
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.worker_ports import Run, until_answered
 from ppcfetch.refresh.fetch import UNTIL_WANTED, WalkTask
+from ppcfetch.walk.billing import Provider
 from ppcfetch.walk.checkpoint import (
     NOTHING_LEFT,
+    SHORTEST_LAP,
     Checkpoint,
     checkpoint_after,
     is_suspicious_end,
@@ -79,6 +83,7 @@ def run_job(  # noqa: PLR0913 - all but one are named
     patience: timedelta,
     ask_above: int | None = None,
     gate: Gate | None = None,
+    provider: Provider | None = None,
 ) -> Iterator[Progress | None]:
     """Walk a domain from the job's checkpoint to its end.
 
@@ -87,24 +92,25 @@ def run_job(  # noqa: PLR0913 - all but one are named
     An archive without an end is read completely once it has brought as many ads as it counts. If it
     rejects the cursor of a later page, the walk starts again from the top, a few times. The
     first read of a domain that has more than `ask_above` pages rests there until somebody wants it.
+    With a `provider`, the walk saves searches as `billing.History` describes.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
     access = ArchiveAccess(archive, rate_limiter, clock, patience, gate)
-    query, before = _task_of(run.lease.job)
-    query = replace(query, expects_ads=before.until is not None)
+    task, before = _task_of(run.lease.job)
+    base = Query(task.domain, expects_ads=before.until is not None)
+    issuer = provider.name if provider else None
+    history = provider and until_answered(run, clock, partial(provider.read_history, task))
+    shortest_lap = history.shortest_lap if history else SHORTEST_LAP
     while True:
         job = run.lease.job
-        try:
-            page = yield from _next_page(run, query, before, access)
-        except ArchiveRejected:
-            if not before.may_restart:
-                raise
-            before = before.restart()
+        query = history.query_for(base, job, before) if history else base
+        page = yield from _page_or_restart(run, query, before, access, issuer=issuer)
+        if isinstance(page, Checkpoint):
+            before = page
             continue
-        except NoPermit:
-            raise NoPermit(before.to_json()) from None  # a restart is no stored step
         page = _checked(job, before, page)
-        after = checkpoint_after(before, page)
+        after = checkpoint_after(before, page, shortest_lap=shortest_lap)
+        after = replace(after, provider=issuer) if after.cursor else after
         if query.domain.advertiser_id and after.ended and not (job.pages or page.ads):
             # A step of its own: at a slow rate, no run may ever get two requests in a row.
             after = replace(before, identifies=True)
@@ -123,6 +129,32 @@ def run_job(  # noqa: PLR0913 - all but one are named
         yield progress
 
 
+def _page_or_restart(
+    run: Run, query: Query, before: Checkpoint, access: ArchiveAccess, *, issuer: str | None
+) -> Generator[None, None, ArchivePage | Checkpoint]:
+    """Return the next page, or the beginning of the lap if the cursor is of no use.
+
+    The source may have been changed since the last page. Some sources share their cursors, so the
+    other's is tried, but only ads that continue the list show that it was understood.
+    """
+    is_foreign = before.cursor is not None and before.provider != issuer
+    try:
+        page = yield from _next_page(run, query, before, access)
+    except NoPermit:
+        raise NoPermit(before.to_json()) from None  # a restart is no stored step
+    except (Permanent, ArchiveUnavailable, ArchiveThrottled) as error:
+        # While the breaker is open, a failure arrives as the cause of ArchiveThrottled.
+        failure = error.__cause__ if isinstance(error, ArchiveThrottled) else error
+        if is_foreign and isinstance(failure, Permanent | ArchiveUnavailable):
+            return before.from_the_top()
+        if isinstance(error, ArchiveRejected) and before.may_restart:
+            return before.restart()
+        raise
+    if is_foreign and not (page.ads and keeps_order(before, page)):
+        return before.from_the_top()
+    return page
+
+
 def _next_page(
     run: Run, query: Query, before: Checkpoint, access: ArchiveAccess
 ) -> Generator[None, None, ArchivePage]:
@@ -133,10 +165,10 @@ def _next_page(
     return ArchivePage((), None, None, advertiser=known)
 
 
-def _task_of(job: Job) -> tuple[Query, Checkpoint]:
+def _task_of(job: Job) -> tuple[WalkTask, Checkpoint]:
     """Return what to read, and from where. Raises: NotYet if only a newer release can tell."""
     try:
-        return Query(WalkTask.from_json(job.task).domain), Checkpoint.from_json(job.checkpoint)
+        return WalkTask.from_json(job.task), Checkpoint.from_json(job.checkpoint)
     except (InvalidDomain, KeyError, TypeError, ValueError) as unknown:
         message = "written by a newer release: update the workers"
         raise NotYet(message, retry_after=timedelta(minutes=1)) from unknown
