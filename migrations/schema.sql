@@ -22,6 +22,28 @@ BEGIN
 END
 $$;
 
+CREATE FUNCTION assign_position() RETURNS trigger
+    LANGUAGE plpgsql
+    SET enable_seqscan TO 'off'
+    AS $$
+DECLARE
+    assigned bigint := next_position();
+BEGIN
+    CASE TG_TABLE_NAME
+    WHEN 'events' THEN
+        UPDATE events SET position = assigned WHERE id = NEW.id;
+    WHEN 'brand_findings' THEN
+        UPDATE brand_findings SET position = assigned
+        WHERE alert_id = NEW.alert_id AND target = NEW.target;
+    WHEN 'brand_ads' THEN
+        UPDATE brand_ads SET position = assigned
+        WHERE alert_id = NEW.alert_id AND advertiser_id = NEW.advertiser_id
+            AND creative_id = NEW.creative_id;
+    END CASE;
+    RETURN NULL;
+END
+$$;
+
 CREATE TABLE ad_content (
     domain text NOT NULL COLLATE "C",
     advertiser_id text NOT NULL COLLATE "C",
@@ -329,6 +351,17 @@ BEGIN
 END
 $$;
 
+CREATE FUNCTION last_position() RETURNS bigint
+    LANGUAGE plpgsql STABLE
+    AS $$
+BEGIN
+    RETURN greatest(
+        0, (SELECT max(position) FROM events),
+        (SELECT max(position) FROM brand_ads), (SELECT max(position) FROM brand_findings)
+    );
+END
+$$;
+
 CREATE FUNCTION lock_content(advertisers text[], is_writing boolean) RETURNS void
     LANGUAGE plpgsql
     AS $$
@@ -354,6 +387,15 @@ CREATE FUNCTION name_key(name text) RETURNS text
 $$;
 
 COMMENT ON FUNCTION name_key(name text) IS 'equal for names that a reader would take for the same';
+
+CREATE FUNCTION next_position() RETURNS bigint
+    LANGUAGE plpgsql
+    AS $$
+BEGIN
+    PERFORM pg_advisory_xact_lock(hashtextextended('ppcfetch.positions', 0));
+    RETURN nextval('positions');
+END
+$$;
 
 CREATE FUNCTION next_turn(of_pool text, of_requester text, beside bigint) RETURNS bigint
     LANGUAGE plpgsql
@@ -734,12 +776,15 @@ CREATE TABLE brand_ads (
     quote text NOT NULL,
     from_picture boolean NOT NULL,
     found_at timestamp with time zone NOT NULL,
-    is_new boolean NOT NULL
+    is_new boolean NOT NULL,
+    "position" bigint
 );
 
 COMMENT ON COLUMN brand_ads.quote IS 'the text with the brand word, even if the ad is reworded later';
 
 COMMENT ON COLUMN brand_ads.is_new IS 'false if it said this before the alert had its words';
+
+COMMENT ON COLUMN brand_ads."position" IS 'of found_at, among the events';
 
 CREATE TABLE brand_alerts (
     id bigint NOT NULL,
@@ -775,6 +820,7 @@ CREATE TABLE brand_findings (
     said_at timestamp with time zone,
     review text,
     check_every interval,
+    "position" bigint,
     CONSTRAINT brand_findings_review_check CHECK ((review = ANY (ARRAY['own'::text, 'partner'::text, 'other'::text, 'unrelated'::text])))
 );
 
@@ -789,6 +835,8 @@ COMMENT ON COLUMN brand_findings.said_at IS 'when its first ad with a brand word
 COMMENT ON COLUMN brand_findings.review IS 'of an advertiser only unrelated; the others are verdicts';
 
 COMMENT ON COLUMN brand_findings.check_every IS 'null: the schedule does not check it';
+
+COMMENT ON COLUMN brand_findings."position" IS 'of found_at, among the events';
 
 CREATE TABLE brand_queue (
     id bigint NOT NULL,
@@ -812,7 +860,8 @@ CREATE TABLE domain_advertisers (
     last_shown timestamp with time zone,
     arrived_in bigint,
     away_since timestamp with time zone,
-    is_removed boolean DEFAULT false NOT NULL
+    is_removed boolean DEFAULT false NOT NULL,
+    state text
 );
 
 COMMENT ON COLUMN domain_advertisers.arrived_in IS 'the fetch in which it last became active; null: long ago';
@@ -820,6 +869,8 @@ COMMENT ON COLUMN domain_advertisers.arrived_in IS 'the fetch in which it last b
 COMMENT ON COLUMN domain_advertisers.away_since IS 'when it was last shown before that; null: never';
 
 COMMENT ON COLUMN domain_advertisers.is_removed IS 'the archive has dropped all its ads';
+
+COMMENT ON COLUMN domain_advertisers.state IS 'active, quiet or removed at the last complete check; null: not known then';
 
 CREATE TABLE domain_days (
     domain text NOT NULL COLLATE "C",
@@ -910,6 +961,54 @@ CREATE TABLE earlier_pictures (
 );
 
 COMMENT ON TABLE earlier_pictures IS 'pictures that an ad showed before its present one';
+
+CREATE TABLE event_queue (
+    domain text NOT NULL COLLATE "C",
+    task text NOT NULL,
+    first_day date NOT NULL,
+    last_day date NOT NULL,
+    news_from date,
+    queued_at timestamp with time zone DEFAULT now() NOT NULL,
+    retry_at timestamp with time zone
+);
+
+COMMENT ON TABLE event_queue IS 'days whose events a sweep has yet to derive';
+
+COMMENT ON COLUMN event_queue.task IS 'past: ads and advertisers; endings: wordings that ended';
+
+COMMENT ON COLUMN event_queue.news_from IS 'events of this day or later are news; null: none are';
+
+CREATE TABLE events (
+    id bigint NOT NULL,
+    "position" bigint,
+    fetch_id bigint NOT NULL,
+    known_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    ads bigint DEFAULT 0 NOT NULL,
+    day date NOT NULL,
+    away_since date,
+    read_ads integer,
+    is_news boolean DEFAULT true NOT NULL,
+    is_doubted boolean DEFAULT false NOT NULL,
+    domain text NOT NULL COLLATE "C",
+    kind text NOT NULL COLLATE "C",
+    advertiser_id text COLLATE "C",
+    creative_ids text[] DEFAULT '{}'::text[] NOT NULL COLLATE "C",
+    old_creative_id text COLLATE "C"
+);
+
+COMMENT ON TABLE events IS 'what checks and readings have found; see ppcfetch/events/kinds.py';
+
+COMMENT ON COLUMN events."position" IS 'in the order of commits, not unique; null if it is no news';
+
+COMMENT ON COLUMN events.fetch_id IS 'the complete fetch that it belongs to, which may be deleted';
+
+COMMENT ON COLUMN events.known_at IS 'when we learnt it';
+
+COMMENT ON COLUMN events.day IS 'when it happened';
+
+COMMENT ON COLUMN events.is_news IS 'false if it was filled in afterwards';
+
+ALTER TABLE events ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY;
 
 CREATE TABLE facts (
     name text NOT NULL,
@@ -1174,6 +1273,15 @@ CREATE TABLE pauses (
     CONSTRAINT pauses_pool_check CHECK ((pool = ANY (ARRAY['interactive'::text, 'bulk'::text])))
 );
 
+CREATE TABLE pending_ads (
+    domain text NOT NULL COLLATE "C",
+    advertiser_id text NOT NULL COLLATE "C",
+    creative_id text NOT NULL COLLATE "C",
+    first_shown timestamp with time zone NOT NULL
+);
+
+COMMENT ON TABLE pending_ads IS 'recently started ads that were found since the last complete check';
+
 CREATE TABLE picture_addresses (
     address bytea NOT NULL,
     picture bytea NOT NULL,
@@ -1196,6 +1304,13 @@ ALTER TABLE ONLY pictures ALTER COLUMN body SET STORAGE EXTERNAL;
 COMMENT ON COLUMN pictures.hash IS 'SHA-256 of the body';
 
 COMMENT ON COLUMN pictures.body IS 'WebP';
+
+CREATE SEQUENCE positions
+    START WITH 1
+    INCREMENT BY 1
+    NO MINVALUE
+    NO MAXVALUE
+    CACHE 1;
 
 CREATE TABLE preview_backlog (
     domain text NOT NULL COLLATE "C",
@@ -1342,6 +1457,7 @@ CREATE TABLE subscriptions (
     problem text,
     created_at timestamp with time zone DEFAULT now() NOT NULL,
     chosen_at timestamp with time zone DEFAULT now(),
+    told_position bigint DEFAULT last_position() NOT NULL,
     CONSTRAINT subscriptions_channel_check CHECK ((channel = ANY (ARRAY['mail'::text, 'webhook'::text]))),
     CONSTRAINT subscriptions_rhythm_check CHECK ((rhythm = ANY (ARRAY['at once'::text, 'daily'::text, 'weekly'::text])))
 );
@@ -1363,6 +1479,8 @@ COMMENT ON COLUMN subscriptions.sent_at IS 'when the last message was accepted';
 COMMENT ON COLUMN subscriptions.problem IS 'why the last message could not be sent';
 
 COMMENT ON COLUMN subscriptions.chosen_at IS 'when its list or the watchlist was chosen; the next message tells what stands';
+
+COMMENT ON COLUMN subscriptions.told_position IS 'the last event that it was told';
 
 ALTER TABLE subscriptions ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -1396,6 +1514,21 @@ COMMENT ON COLUMN suggestions.job_id IS 'the latest job, which may have been del
 COMMENT ON COLUMN suggestions.read_at IS 'null until the first answer';
 
 ALTER TABLE suggestions ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
+
+CREATE VIEW takedowns AS
+ SELECT id,
+    "position",
+    domain,
+    fetch_id,
+    day,
+    known_at,
+    ads
+   FROM events down
+  WHERE ((kind = 'taken_down'::text) AND (advertiser_id IS NULL) AND (NOT (EXISTS ( SELECT
+           FROM events
+          WHERE ((events.domain = down.domain) AND (events.kind = ANY (ARRAY['taken_down'::text, 'ads_back'::text])) AND (events.advertiser_id IS NULL) AND (events.fetch_id > down.fetch_id))))));
+
+COMMENT ON VIEW takedowns IS 'the event of each domain whose ads were taken down and are not back';
 
 CREATE TABLE turns (
     name text NOT NULL,
@@ -1446,7 +1579,8 @@ CREATE TABLE visits (
     began_at timestamp with time zone DEFAULT now() NOT NULL,
     last_at timestamp with time zone DEFAULT now() NOT NULL,
     before timestamp with time zone,
-    feed uuid DEFAULT gen_random_uuid() NOT NULL
+    feed uuid DEFAULT gen_random_uuid() NOT NULL,
+    seen_position bigint
 );
 
 COMMENT ON TABLE visits IS 'when each person last looked at what is new';
@@ -1454,6 +1588,8 @@ COMMENT ON TABLE visits IS 'when each person last looked at what is new';
 COMMENT ON COLUMN visits.before IS 'end of the visit before this one; null: this is the first';
 
 COMMENT ON COLUMN visits.feed IS 'the secret in the address of their feed';
+
+COMMENT ON COLUMN visits.seen_position IS 'the last event that the person has seen; null: none';
 
 CREATE TABLE watches (
     user_id bigint NOT NULL,
@@ -1567,6 +1703,12 @@ ALTER TABLE ONLY domains
 
 ALTER TABLE ONLY earlier_pictures
     ADD CONSTRAINT earlier_pictures_pkey PRIMARY KEY (advertiser_id, creative_id, picture);
+
+ALTER TABLE ONLY event_queue
+    ADD CONSTRAINT event_queue_pkey PRIMARY KEY (domain, task);
+
+ALTER TABLE ONLY events
+    ADD CONSTRAINT events_pkey PRIMARY KEY (id);
 
 ALTER TABLE ONLY facts
     ADD CONSTRAINT facts_pkey PRIMARY KEY (name);
@@ -1705,6 +1847,8 @@ CREATE INDEX ad_content_to_transcribe ON ad_content USING btree (priority, read_
 
 CREATE INDEX ad_content_to_transcribe_by_domain ON ad_content USING btree (domain, picture) WHERE (to_transcribe AND (picture IS NOT NULL));
 
+CREATE INDEX ad_content_with_numbers ON ad_content USING btree (domain, advertiser_id, "left"(wording, 100)) WHERE (headline ~ '[0-9]'::text);
+
 CREATE INDEX ad_days_empty ON ad_days USING btree (domain) WHERE ((started = 0) AND (ended = 0));
 
 CREATE INDEX ad_details_by_time ON ad_details USING btree (read_at);
@@ -1725,9 +1869,13 @@ CREATE INDEX audit_by_target ON audit USING btree (target, id DESC);
 
 CREATE INDEX brand_ads_by_time ON brand_ads USING btree (alert_id, advertiser_id, found_at);
 
+CREATE INDEX brand_ads_in_order ON brand_ads USING btree ("position");
+
 CREATE INDEX brand_alerts_by_domain ON brand_alerts USING btree (domain);
 
 CREATE INDEX brand_findings_checked ON brand_findings USING btree (target) WHERE (check_every IS NOT NULL);
+
+CREATE INDEX brand_findings_in_order ON brand_findings USING btree ("position");
 
 CREATE INDEX domain_advertisers_by_ads ON domain_advertisers USING btree (domain, ads DESC, advertiser_id);
 
@@ -1738,6 +1886,18 @@ CREATE INDEX domain_advertisers_by_arrival ON domain_advertisers USING btree (do
 CREATE INDEX domains_by_piece ON domains USING gin (pieces(COALESCE(title, domain)));
 
 CREATE INDEX earlier_pictures_by_picture ON earlier_pictures USING btree (picture);
+
+CREATE INDEX event_queue_in_order ON event_queue USING btree (task, retry_at NULLS FIRST, queued_at);
+
+CREATE INDEX events_by_day ON events USING btree (domain, day);
+
+CREATE INDEX events_by_position ON events USING btree (domain, "position") WHERE ("position" IS NOT NULL);
+
+CREATE INDEX events_by_time ON events USING btree (domain, known_at) WHERE is_news;
+
+CREATE INDEX events_in_order ON events USING btree ("position") WHERE ("position" IS NOT NULL);
+
+CREATE INDEX events_of_domains ON events USING btree (domain, kind, fetch_id) WHERE (advertiser_id IS NULL);
 
 CREATE INDEX fetches_active_by_user ON fetches USING btree (asked_by) WHERE (state = 'active'::text);
 
@@ -1787,6 +1947,8 @@ CREATE INDEX page_log_by_time ON page_log USING btree (written_at);
 
 CREATE INDEX password_links_by_user ON password_links USING btree (user_id);
 
+CREATE INDEX pending_ads_by_domain ON pending_ads USING btree (domain);
+
 CREATE INDEX picture_addresses_by_picture ON picture_addresses USING btree (picture);
 
 CREATE INDEX pictures_by_time ON pictures USING btree (stored_at);
@@ -1825,6 +1987,12 @@ CREATE TRIGGER apply_hidden AFTER UPDATE ON advertisers FOR EACH ROW WHEN ((old.
 
 CREATE TRIGGER apply_hidden_at_once AFTER INSERT ON advertisers FOR EACH ROW WHEN (new.hidden) EXECUTE FUNCTION apply_hidden();
 
+CREATE CONSTRAINT TRIGGER assign_position AFTER INSERT ON brand_ads DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN ((new."position" IS NULL)) EXECUTE FUNCTION assign_position();
+
+CREATE CONSTRAINT TRIGGER assign_position AFTER INSERT ON brand_findings DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN ((new."position" IS NULL)) EXECUTE FUNCTION assign_position();
+
+CREATE CONSTRAINT TRIGGER assign_position AFTER INSERT ON events DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN ((new.is_news AND (new."position" IS NULL))) EXECUTE FUNCTION assign_position();
+
 CREATE TRIGGER hide_name BEFORE INSERT OR UPDATE OF headline, description, business, call_to_action, sitelinks, picture_text, earlier ON ad_content FOR EACH ROW EXECUTE FUNCTION hide_in_ad();
 
 CREATE TRIGGER hide_name BEFORE INSERT OR UPDATE OF details ON ad_details FOR EACH ROW EXECUTE FUNCTION hide_in_copy();
@@ -1855,11 +2023,15 @@ CREATE TRIGGER queue_reworded AFTER UPDATE ON ad_content FOR EACH ROW WHEN (((((
 
 CREATE TRIGGER queue_wording AFTER INSERT ON ad_content FOR EACH ROW WHEN ((new.wording IS NOT NULL)) EXECUTE FUNCTION queue_wording();
 
+CREATE CONSTRAINT TRIGGER renew_position AFTER UPDATE OF found_at ON brand_ads DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN ((new.is_new AND (new.found_at > old.found_at))) EXECUTE FUNCTION assign_position();
+
 CREATE TRIGGER revise AFTER INSERT OR DELETE OR UPDATE ON ad_content FOR EACH ROW EXECUTE FUNCTION revise('domain');
 
 CREATE TRIGGER revise AFTER UPDATE ON advertisers FOR EACH ROW WHEN (((old.name IS DISTINCT FROM new.name) OR (old.legal_name IS DISTINCT FROM new.legal_name))) EXECUTE FUNCTION revise('all');
 
 CREATE TRIGGER revise AFTER INSERT OR DELETE ON domain_advertisers FOR EACH ROW EXECUTE FUNCTION revise('all');
+
+CREATE TRIGGER revise AFTER INSERT ON events FOR EACH ROW EXECUTE FUNCTION revise('domain');
 
 CREATE TRIGGER share_added AFTER INSERT ON ad_content FOR EACH ROW WHEN ((pg_trigger_depth() = 0)) EXECUTE FUNCTION share_content();
 
@@ -1885,6 +2057,12 @@ ALTER TABLE ONLY domain_summaries
 
 ALTER TABLE ONLY earlier_pictures
     ADD CONSTRAINT earlier_pictures_picture_fkey FOREIGN KEY (picture) REFERENCES pictures(hash) ON DELETE CASCADE;
+
+ALTER TABLE ONLY event_queue
+    ADD CONSTRAINT event_queue_domain_fkey FOREIGN KEY (domain) REFERENCES domains(domain) ON DELETE CASCADE;
+
+ALTER TABLE ONLY events
+    ADD CONSTRAINT events_domain_fkey FOREIGN KEY (domain) REFERENCES domains(domain) ON DELETE CASCADE;
 
 ALTER TABLE ONLY fetches
     ADD CONSTRAINT fetches_domain_fkey FOREIGN KEY (domain) REFERENCES domains(domain);
@@ -1915,6 +2093,9 @@ ALTER TABLE ONLY new_wordings
 
 ALTER TABLE ONLY password_links
     ADD CONSTRAINT password_links_user_id_fkey FOREIGN KEY (user_id) REFERENCES users(id) ON DELETE CASCADE;
+
+ALTER TABLE ONLY pending_ads
+    ADD CONSTRAINT pending_ads_domain_fkey FOREIGN KEY (domain) REFERENCES domains(domain) ON DELETE CASCADE;
 
 ALTER TABLE ONLY picture_addresses
     ADD CONSTRAINT picture_addresses_picture_fkey FOREIGN KEY (picture) REFERENCES pictures(hash) ON DELETE CASCADE;

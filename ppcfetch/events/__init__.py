@@ -1,0 +1,1 @@
+"""What happened to the ads of a domain: stored once, then selected, ranked and worded."""

@@ -1,0 +1,45 @@
+"""The kinds of events, and what the columns of the table `events` mean for each.
+
+`day` is when it happened, in the archive's calendar, and `known_at` is when we learnt it. Only news
+has a `position`. `creative_ids` name at most `SHOWN` ads of `advertiser_id`, the newest first.
+"""
+
+from enum import StrEnum
+
+SHOWN = 24
+"""The most ads that one event names."""
+
+
+class Kind(StrEnum):
+    """What happened."""
+
+    TRACKING_BEGAN = "tracking_began"
+    """The first complete check ended, with `ads` stored. What is earlier comes from their dates."""
+    ADVERTISER_ACTIVE = "advertiser_active"
+    """An advertiser became active with `ads` ads. If it is back, it was last shown `away_since`."""
+    ADVERTISER_QUIET = "advertiser_quiet"
+    """On `day`, an advertiser had not been shown for 30 days. It was last shown `away_since`."""
+    NEW_ADS = "new_ads"
+    """A check found `ads` ads of an advertiser that were first shown on `day`."""
+    WORDING_NEW = "wording_new"
+    """`ads` ads have a headline that no earlier ad of the domain had.
+
+    For all kinds of wordings, `read_ads` is set if only so many of the active ads were read.
+    """
+    WORDING_CHANGED = "wording_changed"
+    """The headline of `ads` ads differs only in numbers from that of `old_creative_id`.
+
+    That ad has the same advertiser and may still run. `is_doubted` says that one of the two
+    headlines was read from just one picture.
+    """
+    WORDING_ENDED = "wording_ended"
+    """On `day`, a headline had not been shown for 7 days. It was last shown `away_since`."""
+    TAKEN_DOWN = "taken_down"
+    """The archive no longer lists `ads` ads, and next to none are left.
+
+    The view `takedowns` has those that still last.
+    """
+    ADS_BACK = "ads_back"
+    """The archive lists `ads` ads again after the takedown of `away_since`."""
+    BRAND = "brand"
+    """A brand alert found something. This is personal, and so never stored among the events."""
