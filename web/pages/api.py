@@ -1,16 +1,66 @@
 """The reference of the API, for people."""
 
+from datetime import UTC, date, datetime
+
 from flask import render_template
 
+from ppcfetch.verdicts import Verdict
 from web.api import OPERATIONS
+from web.api.answers import Domain, DomainAdvertiser, Wording
 from web.http.visitor import site
 from web.pages import blueprint
 from web.rendering.formatting import with_code
+
+_ADVERTISER = "AR01234567890123456789"
+_FIRST, _LAST = date(2026, 3, 2), date(2026, 11, 29)
+_SAMPLE = Domain(
+    domain="shop.example",
+    checked_at=datetime(2026, 11, 30, 12, tzinfo=UTC),
+    is_outdated=False,
+    active_check=None,
+    active=42,
+    new=5,
+    gone_quiet=2,
+    ads=130,
+    advertisers=[
+        DomainAdvertiser(
+            advertiser_id=_ADVERTISER,
+            advertiser="Shop Ltd",
+            account=Verdict.OWN,
+            verdict=Verdict.OWN,
+            active=42,
+            new=5,
+            gone_quiet=2,
+            ads=130,
+            first_shown=_FIRST,
+            last_shown=_LAST,
+            reason="Name matches the domain",
+        )
+    ],
+    wordings=[
+        Wording(
+            headline="Boots from £49",
+            description="Free returns for 100 days.",
+            landing_page="/boots",
+            ads=42,
+            advertiser_ids=[_ADVERTISER],
+            first_shown=_FIRST,
+            last_shown=_LAST,
+            days_shown=273,
+        )
+    ],
+    words_known=42,
+)
+"""Built from the models of the API, so that it has the same fields as a real response."""
 
 
 @blueprint.get("/api")
 def api() -> str:
     """Show what the API can do, and how to begin."""
     return render_template(
-        "pages/api.html", operations=OPERATIONS, address=site().address, with_code=with_code
+        "pages/api.html",
+        operations=OPERATIONS,
+        address=site().address,
+        sample=_SAMPLE.model_dump_json(indent=2),
+        with_code=with_code,
     )

@@ -158,6 +158,7 @@ def test_every_error_is_written_for_programs(
     assert body(answer)["status"] == status
     if status == 422:
         assert [one["name"] for one in body(answer)["errors"]] == words.split()
+        assert all(f"{name}: " in body(answer)["detail"] for name in words.split())
     else:
         assert words in body(answer)["detail"]
 
@@ -222,8 +223,11 @@ def test_every_operation_is_documented_for_people(site: Site) -> None:
 
     assert len(paths) > 5
     for path, methods in paths.items():
-        for method in methods:
-            assert f"{method.upper()} {path}" in page
+        for method, described in methods.items():
+            section = page.partition(f"{method.upper()} {path}<")[2].partition("</section>")[0]
+            asked = [one["name"] for one in described["parameters"] if one["in"] == "query"]
+            assert section
+            assert all(f"<dt><code>{name}</code></dt>" in section for name in asked)
 
 
 def test_an_ad_and_its_advertiser_have_addresses(site: Site) -> None:
