@@ -99,7 +99,7 @@ def install(app: Flask, forms: Mapping[str, Form]) -> None:
 def _for_program(status: int, error: Exception) -> Answer:
     """Return the error as the API writes it."""
     _log(status, error)
-    said = str(error) if isinstance(error, NotFound) else _reason(error)
+    said = str(error) if isinstance(error, NotFound | InvalidQuestion) else _reason(error)
     if isinstance(error, Unauthorized | Forbidden):
         said = error.description
     errors = error.errors if isinstance(error, InvalidQuestion) else None
@@ -178,7 +178,8 @@ def _back(status: int, text: str, error: Exception) -> Answer | None:
     if status >= HTTPStatus.INTERNAL_SERVER_ERROR:
         text = " ".join((text, _("Reference: {}").format(request_id())))
     checks = url_for("accounts.show", _anchor="checks")
-    leave_note(response, Note(text, checks if isinstance(error, TooManyActive) else None))
+    more = checks if isinstance(error, TooManyActive) else None
+    leave_note(response, Note(text, more, is_refusal=True))
     return response
 
 

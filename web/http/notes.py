@@ -3,7 +3,7 @@
 People stay on the page that they sent a form from; the note reaches it in a signed cookie.
 """
 
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass
 from datetime import timedelta
 
 from flask import Flask, Response, g
@@ -23,11 +23,12 @@ class Note:
 
     text: str
     more: str | None = None
+    is_refusal: bool = False
 
 
 def leave_note(response: Answer, note: Note) -> None:
     """Have the next page show a note."""
-    set_cookie(response, COOKIE, _signer().dumps([note.text, note.more]), LIFE)
+    set_cookie(response, COOKIE, _signer().dumps(astuple(note)), LIFE)
 
 
 def take_note() -> Note | None:
@@ -37,10 +38,9 @@ def take_note() -> Note | None:
         return None
     g.note_taken = True
     try:
-        text, more = _signer().loads(given)
+        return Note(*_signer().loads(given))
     except BadSignature:
         return None
-    return Note(text, more)
 
 
 def install(app: Flask) -> None:
