@@ -52,6 +52,8 @@ class Selection:
     period: Period = Period()  # noqa: RUF009 - frozen
     platform: str | None = None
     """Only ads that are known to have been shown there."""
+    site: str | None = None
+    """The address of the site. Without it, the ads have no link."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -166,6 +168,14 @@ COLUMNS = (
         "advertisers.verified",
         "CAST(advertisers.verified AS text)",
     ),
+    Column(
+        "display_url", "address that the ad shows", "said.display_url", _safe("said.display_url")
+    ),
+    Column(
+        "link",
+        "the ad's page on this site",
+        "%(site)s::text || '/ads/' || ads.advertiser_id || '/' || ads.creative_id",
+    ),
 )
 
 # The driver puts the values into the text of these statements, so a condition without a value
@@ -253,6 +263,7 @@ def _reading(engine: Engine, selection: Selection) -> Iterator[tuple[Any, dict[s
         "last_until": selection.bounds.last_until,
         "ads": None if selection.ads is None else list(selection.ads),
         "platform": selection.platform,
+        "site": selection.site,
         **selection.period.values,
     }
     with (

@@ -97,11 +97,12 @@ def export(
         filtered = Selection(period=Period.parse(first, last), platform=platform)
     except InvalidFilter as invalid:
         raise click.UsageError(str(invalid)) from None
-    with open_commands(load_settings()) as services:
+    settings = load_settings()
+    with open_commands(settings) as services:
         wanted: Sequence[DomainName | None] = [parse_target(domain) if domain else None]
         if list_id is not None:
             wanted = services.catalogue.read(domains_of_list, list_id)
-        selections = [replace(filtered, domain=one) for one in wanted]
+        selections = [replace(filtered, domain=one, site=settings.links_to) for one in wanted]
         for number, one in enumerate(selections):
             parts = services.catalogue.export(one, FileFormat(file_format))
             start = next(parts, b"")

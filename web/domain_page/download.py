@@ -14,7 +14,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import _
 from web.domain_page.every_ad import bounds_of
 from web.domain_page.selection import selection_from
-from web.http.visitor import services
+from web.http.visitor import services, site
 
 TYPES = {FileFormat.CSV: "text/csv", FileFormat.JSONL: "application/jsonl"}
 BYTE_ORDER_MARK = "\N{BYTE ORDER MARK}".encode()
@@ -39,6 +39,7 @@ def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
         ads=ads,
         period=query.period,
         platform=query.platform,
+        site=site().address,
     )
     if not _free.acquire(blocking=False):
         raise NotAllowedNow(_("Other downloads are running. Please try again in a minute."))

@@ -160,8 +160,9 @@ def test_the_api_and_all_files_give_the_same_details(site, is_known):
     assert ("Seen on Google Search, YouTube" in words(site, PAGE)) == is_known
     assert all(advertiser[name] == expected[name] for name in ("legal_name", "is_verified"))
     for file in (get(f"{ADDRESS}/ads.csv").data, evidence):
-        last = [row[-len(KNOWN) :] for row in csv.reader(StringIO(file.decode()))]
-        assert last == [list(KNOWN), CELLS if is_known else [""] * len(KNOWN)]
+        [row] = csv.DictReader(StringIO(file.decode()))
+        assert [row[name] for name in KNOWN] == (CELLS if is_known else [""] * len(KNOWN))
+    assert objects[-1]["link"] == f"http://localhost{PAGE}"
 
 
 def test_details_of_an_earlier_release_get_their_summary(empty_database_url):
