@@ -20,6 +20,7 @@ SELECT id, email, operator, disabled_at, created_at,
     (SELECT count(*) FROM api_keys WHERE user_id = users.id) AS keys,
     greatest(
         (SELECT max(created_at) FROM sessions WHERE user_id = users.id),
+        (SELECT last_at FROM visits WHERE user_id = users.id),
         (SELECT max(used_at) FROM api_keys WHERE user_id = users.id)
     ) AS last_seen
 FROM users

@@ -9,7 +9,7 @@ from ppcfetch.accounts.sessions import Sessions
 from ppcfetch.accounts.users import AddressTaken, EmailAddress, Users
 from ppcfetch.database.engine import make_engine
 from ppcfetch.errors import DatabaseUnavailable
-from tests.support.site import ADA, BOB, PASSWORD, Site, send
+from tests.support.site import ADA, BOB, OPERATOR, PASSWORD, Site, send
 
 NEW = "eleven quiet otters"
 
@@ -198,3 +198,12 @@ def test_over_https_cookies_are_bound_to_this_host(site: Site) -> None:
     assert cookie.startswith("__Host-form=")
     assert {"Secure", "HttpOnly", "Path=/", "SameSite=Lax"} <= set(cookie.split("; "))
     assert "Domain=" not in cookie
+
+
+def test_an_account_was_last_seen_when_it_was_last_used_not_when_it_signed_in(site):
+    ada = site.signed_in()
+    site.run("UPDATE sessions SET created_at = '2026-01-04 12:00Z'")
+
+    ada.get("/")
+
+    assert "4 Jan 2026" not in site.signed_in(OPERATOR).get("/ops/people").text
