@@ -3,8 +3,9 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row, text
 
 from ppcfetch.brands.findings import FINDINGS, Quote, Review
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
@@ -80,7 +81,8 @@ _STANDINGS = text(f"""
 SELECT domain, {own_verdict_sql("alert.domain", ":target", ":user")} AS verdict, found.*
 FROM brand_alerts alert CROSS JOIN LATERAL (
     SELECT count(*) > 0 AS has_case,
-        bool_or(target = :target AND review = 'unrelated') IS true AS is_unrelated
+        bool_or(target = :target AND review = 'unrelated') IS true AS is_unrelated,
+        bool_or(review = 'other') IS true AS has_marked_look_alike
     FROM brand_findings
     WHERE alert_id = alert.id AND (said_at IS NOT NULL OR named IS NOT NULL) AND {_ITS_OWN}
 ) found
@@ -132,7 +134,7 @@ class Standing:
 
     domain: DomainName
     verdict: Verdict | None
-    """The person's own."""
+    """The person's own, which may be about a look-alike domain that it pays for."""
     has_case: bool
     is_unrelated: bool
 
@@ -142,12 +144,18 @@ def read_standings(connection: Connection, user_id: int, advertiser_id: str) -> 
     return [
         Standing(
             domain=DomainName(row.domain),
-            verdict=Verdict(row.verdict) if row.verdict else None,
+            verdict=_verdict(row),
             has_case=row.has_case,
             is_unrelated=row.is_unrelated and not row.verdict,
         )
         for row in connection.execute(_STANDINGS, {"user": user_id, "target": advertiser_id})
     ]
+
+
+def _verdict(standing: Row[Any]) -> Verdict | None:
+    if standing.verdict:
+        return Verdict(standing.verdict)
+    return Verdict.OTHER if standing.has_marked_look_alike and not standing.is_unrelated else None
 
 
 def read_case(connection: Connection, user_id: int, brand: DomainName, suspect: DomainName) -> Case:

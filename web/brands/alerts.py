@@ -15,6 +15,7 @@ from ppcfetch.brands.alerts import Alert, Alerts, read_alerts
 from ppcfetch.brands.companies import read_companies
 from ppcfetch.brands.findings import PAGE, Review
 from ppcfetch.brands.matching import DISTINCTIVE, MAX_WORDS
+from ppcfetch.brands.progress import is_following_up
 from ppcfetch.brands.suspects import GIANT, MAX_CHECKED
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidAdvertiser, NotAllowedNow, NotFound
@@ -65,6 +66,7 @@ def show(domain: str) -> Response:
             alert=alert,
             found=found,
             answers=read(read_answers, alert.searches),
+            is_following_up=read(is_following_up, alert.id),
             is_sent=services().subscriptions.cover_brand(user, name),
             chosen=chosen,
             reviews=REVIEWS,

@@ -134,6 +134,32 @@ def test_a_look_alike_and_its_payer_are_one_case(site, worker):
     assert site.run("SELECT FROM verdicts WHERE domain = 'wrenfield.example'") == []
 
 
+def test_the_payer_of_a_marked_look_alike_is_somebody_else_on_every_page(site, worker):
+    payer = advertises(site, worker, "Quay Trading", LOOK_ALIKE, saying=["Parkas"])
+    site.run("UPDATE ad_content SET display_url = NULL, business = NULL")
+    guards(site, worker)
+    ada, case = site.signed_in(), f"{BRAND}/suspects/{payer}"
+
+    send(ada, f"{BRAND}/reviews", BRAND, finding=LOOK_ALIKE, review="other")
+
+    marked = html.fromstring(ada.get(f"{BRAND}?review=other").text)
+    assert marked.xpath("//a[bdi='Quay Trading']/@href") == [case]
+    assert '<span class="warn">Somebody else</span>' in ada.get(f"/advertisers/{payer}").text
+
+
+def test_the_search_is_not_finished_until_the_suspects_are_checked(site, worker):
+    advertises(site, worker, "Quay Trading", LOOK_ALIKE, saying=["Parkas"])
+    guards(site, worker)
+    update_alerts(worker.engine, timedelta(minutes=1))
+    ada = site.signed_in()
+    site.run("DELETE FROM brand_findings WHERE target <> :domain", domain=LOOK_ALIKE)
+    assert "not finished yet" not in ada.get(BRAND).text
+
+    site.run("UPDATE domains SET attempted_at = NULL")
+
+    assert "not finished yet" in ada.get(BRAND).text
+
+
 def test_a_sentence_that_ends_with_a_legal_form_has_one_full_stop(site, worker):
     advertises(site, worker, "Quay Trading Pte. Ltd.", LOOK_ALIKE, saying=["Parkas"])
     site.run("UPDATE ad_content SET display_url = NULL, business = NULL")
