@@ -23,10 +23,14 @@ def next_check(domains: Collection[DomainName | str] | None = None) -> str:
 
 
 def next_check_of_list(kept: KeptList) -> str:
-    """Return the sentence for a list, which its owner may have refreshed and the person watch."""
+    """Return the sentence for a list, which the person and its owner may each have checked."""
     user, read = current_user(), services().catalogue.read
     ways = [(user.id, site().schedule_every)] if user and kept.watched else []
-    ways += [(kept.user_id, None)] if kept.refresh_every else []
+    is_own = user is not None and user.id == kept.user_id
+    if not is_own and services().lists.get(kept.id, kept.user_id).watched:
+        ways.append((kept.user_id, site().schedule_every))
+    elif kept.refresh_every:
+        ways.append((kept.user_id, None))
     domains = read(domains_of_list, kept.id) if ways else ()
     found = filter(None, (read(read_next_check, *way, domains) for way in ways))
     first = min(found, key=lambda one: one.longest, default=None)

@@ -223,6 +223,10 @@ def test_pages_say_when_the_next_check_is(site):
         assert "Checked about once a day. Next check in about" in ada.get(path).text
         assert "Not checked automatically." in never.get(path).text
 
+    site.run("UPDATE lists SET shared = true")
+    assert "only when I ask" not in ada.get("/lists/1").text
+    assert "Checked about once a day." in site.signed_in(BOB).get("/lists/1").text
+
     site.run("INSERT INTO facts VALUES ('stretch', :stretch)", stretch=f'{{"{ADA.id}": 3}}')
     for path in (domain, "/lists/1"):
         assert "checked only about every 3 days" in ada.get(path).text
