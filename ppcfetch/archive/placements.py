@@ -12,7 +12,7 @@ from ppcfetch.archive.regions import REGIONS
 from ppcfetch.days import start_of
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter
-from ppcfetch.words import _
+from ppcfetch.words import _, country
 
 PLATFORM_NAMES: Mapping[str, str] = {
     Platform.SEARCH: _("Google Search"),
@@ -24,6 +24,9 @@ PLATFORMS_BEGIN = start_of(date(2023, 9, 4))
 """A search for a platform lists no ad that was last shown earlier."""
 ALL_COUNTRIES = "*"
 """Stands for every country among the placements that an ad was looked up in."""
+COUNTRY_NAMES: Mapping[str, str] = {code: country(code) for code in sorted(REGIONS, key=country)}
+"""The countries that can be looked up, by ISO code, in the order of their names."""
+_CODES = {name.casefold(): code for code, name in COUNTRY_NAMES.items()}
 _QUOTED = 40
 
 
@@ -37,13 +40,16 @@ def parse_platform(typed: str) -> Platform:
 
 
 def parse_countries(typed: str) -> tuple[str, ...]:
-    """Return the ISO codes in a text such as ``us, de``, each once. Raises: InvalidFilter."""
-    codes = tuple(dict.fromkeys(typed.upper().replace(",", " ").split()))
-    for code in codes:
-        if code not in REGIONS:
-            problem = _("{} is not a country; use ISO codes such as US,GB,DE.")
-            raise InvalidFilter(problem.format(repr(code[:_QUOTED])))
-    return codes
+    """Return the ISO codes of a text such as ``Germany, us``, each once. Raises: InvalidFilter."""
+    codes: list[str] = []
+    for part in typed.split(","):
+        named = _CODES.get(" ".join(part.casefold().split()))
+        found = [named] if named else part.upper().split()
+        if not all(code in REGIONS for code in found):
+            problem = _("{} is not a country; use names or ISO codes, such as Germany,US,GB.")
+            raise InvalidFilter(problem.format(repr(part.strip()[:_QUOTED])))
+        codes += found
+    return tuple(dict.fromkeys(codes))
 
 
 def is_platform(placement: str) -> bool:

@@ -110,8 +110,8 @@ def describe_gaps(
         gaps.append(
             plural(
                 undated,
-                "{} ad lacks a first or last day, and counts unless its other day rules it out.",
-                "{} ads lack a first or last day, and count unless their other day rules them out.",
+                "{} ad has no start or end date. It is included if it may have run then.",
+                "{} ads have no start or end date. Those that may have run then are included.",
             )
         )
     return gaps

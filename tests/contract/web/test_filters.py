@@ -160,7 +160,7 @@ def test_a_platform_that_nobody_looked_up_has_no_number(site):
 def test_a_period_says_how_many_ads_lack_a_date(site):
     browser, query = site.visitor(), f"from={ago(15)}"
 
-    assert "4 ads lack a first or last day" in browser.get(f"{ADDRESS}?{query}").text
+    assert "4 ads have no start or end date" in browser.get(f"{ADDRESS}?{query}").text
     assert browser.get(f"/api/v1{ADDRESS}/ads?{query}").json["coverage"]["undated"] == 4
 
 
@@ -244,6 +244,12 @@ def test_wrong_countries_cost_nothing(idle, countries, words):
 
 
 def test_a_request_covers_no_more_ads_than_there_are(idle):
-    send(idle.signed_in(), f"{ADDRESS}/placements", ADDRESS, countries="de,us", count="9" * 30)
+    send(
+        idle.signed_in(),
+        f"{ADDRESS}/placements",
+        ADDRESS,
+        countries="de, united states",
+        count="9" * 30,
+    )
 
     assert [(task["placements"], task["ads"]) for task in tasks(idle)] == [(["DE", "US"], 12)]
