@@ -1,0 +1,78 @@
+"""An event as its readers get it."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import date, datetime
+from typing import Protocol
+
+from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.domain_name import DomainName
+from ppcfetch.events.kinds import Kind
+from ppcfetch.verdicts import Verdict
+
+
+class BrandFinding(Protocol):
+    """What a brand alert says about one suspect."""
+
+    @property
+    def target(self) -> DomainName:
+        """The suspect: an advertiser or a domain."""
+
+    @property
+    def label(self) -> str:
+        """What people read as the suspect's name."""
+
+    @property
+    def claim(self) -> str:
+        """What follows that name in a sentence."""
+
+
+@dataclass(frozen=True, slots=True)
+class Event:
+    """Something that happened to a domain. `Kind` says what the stored fields mean."""
+
+    kind: Kind
+    domain: DomainName
+    """For a brand finding, the brand's."""
+    day: date
+    known_at: datetime
+    id: int = 0
+    position: int | None = None
+    fetch_id: int = 0
+    advertiser_id: str | None = None
+    ads: int = 0
+    creative_ids: Sequence[str] = ()
+    old_creative_id: str | None = None
+    away_since: date | None = None
+    read_ads: int | None = None
+    is_doubted: bool = False
+    verdict: Verdict | None = None
+    """Whose account the advertiser is for the viewer. None if an advertiser is itself followed."""
+    finding: BrandFinding | None = None
+    parts: Sequence["Event"] = ()
+    """The events that `ranking.merge` has put together in this one."""
+
+    # Only `selection.with_details` fills in these:
+    title: str = ""
+    """What people call the domain, or the advertiser in its place."""
+    advertiser: str = ""
+    """What people call the advertiser."""
+    shown: Sequence[StoredAd] = ()
+    old: StoredAd | None = None
+    """The ad with the headline from before a change."""
+
+    @property
+    def count(self) -> int:
+        """How many events it stands for."""
+        return len(self.parts) or 1
+
+    @property
+    def new_ads(self) -> int:
+        """How many new ads it reports. Summed over any events, no ad counts twice."""
+        return sum(one.ads for one in self.parts or (self,) if one.kind is Kind.NEW_ADS)
+
+    @property
+    def ad_keys(self) -> Iterator[tuple[str, str]]:
+        """The IDs of advertiser and creative of each ad that it names."""
+        for one in self.parts or (self,):
+            yield from ((one.advertiser_id or "", creative) for creative in one.creative_ids)

@@ -1,0 +1,183 @@
+"""Select the events of some domains, with the viewer's verdicts.
+
+`read_events` returns every event in scope, without names or words, so that all can be ranked before
+a page is cut. `with_details` then reads the rest for those that are shown.
+"""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import date, datetime
+from functools import cache
+from itertools import islice
+from typing import Any
+
+from sqlalchemy import Connection, Row, TextClause, text
+
+from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
+from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.domain_name import DomainName
+from ppcfetch.events.event import Event
+from ppcfetch.events.kinds import Kind
+from ppcfetch.verdicts import Verdict
+from ppcfetch.verdicts.accounts import read_accounts
+from ppcfetch.words import plain
+
+REPORTED = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
+"""The stored kinds that are worth telling."""
+
+_EVENTS = """
+SELECT kind, domain, day, known_at, id, position, fetch_id, advertiser_id, ads, creative_ids,
+    old_creative_id, away_since, read_ads, is_doubted
+FROM events
+WHERE domain = ANY(CAST(:domains AS text[])) AND kind = ANY(CAST(:kinds AS text[])) AND {limits}
+"""
+_LIMITS = {
+    "after": "position > :after",
+    "until": "position <= :until",
+    "known_after": "is_news AND known_at > :known_after",
+    "first_day": "day >= :first_day",
+    "last_day": "day <= :last_day",
+}
+
+_TRACKING_BEGAN = text(f"""
+SELECT domain, min(day) AS day FROM events
+WHERE domain = ANY(CAST(:domains AS text[])) AND kind = '{Kind.TRACKING_BEGAN}'
+    AND advertiser_id IS NULL
+GROUP BY domain
+""")
+
+_NAMES = text("SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(:ids)")
+
+_ADS = text(f"""
+SELECT kept.*, advertisers.name, {CONTENT}
+FROM unnest(CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
+    AS asked (domain, advertiser_id, creative_id)
+CROSS JOIN LATERAL (
+    SELECT * FROM ads
+    WHERE domain = asked.domain AND advertiser_id = asked.advertiser_id
+        AND creative_id = asked.creative_id
+    OFFSET 0
+) kept
+LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+{WITH_CONTENT}
+""")
+
+_AdKey = tuple[str, str, str]
+
+
+@dataclass(frozen=True, slots=True)
+class Span:
+    """Which events are wanted: those within every limit that is given.
+
+    Limits of position or of `known_after` select only news. Days alone also select the past that
+    was filled in afterwards.
+    """
+
+    after: int | None = None
+    """The position that was seen already."""
+    until: int | None = None
+    """The last position."""
+    known_after: datetime | None = None
+    first_day: date | None = None
+    last_day: date | None = None
+
+
+def read_events(
+    connection: Connection,
+    domains: Iterable[DomainName | str],
+    span: Span,
+    viewer: int | None = None,
+    *,
+    kinds: Collection[Kind] = REPORTED,
+) -> list[Event]:
+    """Return all events of some domains in a span, in no order. A viewer of None is a visitor."""
+    limits = {name: value for name in _LIMITS if (value := getattr(span, name)) is not None}
+    values = {"domains": list(map(str, domains)), "kinds": list(map(str, kinds)), **limits}
+    rows = connection.execute(_statement(*limits), values).all() if values["domains"] else ()
+    keys = {(row.domain, row.advertiser_id) for row in rows}
+    payers = [(domain, payer) for domain, payer in keys if payer not in {None, domain}]
+    accounts = read_accounts(connection, payers, viewer)
+    verdicts = {key: account.verdict for key, account in accounts.items()}
+    names = {domain: DomainName(domain) for domain, _payer in keys}
+    return [
+        _event(row, names[row.domain], verdicts.get((row.domain, row.advertiser_id)))
+        for row in rows
+    ]
+
+
+def has_news_sql(domain: str, position: str) -> str:
+    """Return the condition that `read_events` finds news after a position. Arguments are SQL."""
+    kinds = ", ".join(f"'{kind}'" for kind in sorted(REPORTED))
+    return f"""EXISTS (
+        SELECT FROM events
+        WHERE events.domain = {domain} AND events.position > {position} AND events.kind IN ({kinds})
+    )"""
+
+
+def read_last_position(connection: Connection) -> int:
+    """Return the position up to which this snapshot sees all news. Later news gets a larger one."""
+    position: int = connection.execute(text("SELECT last_position()")).scalar_one()
+    return position
+
+
+def read_tracking_began(
+    connection: Connection, domains: Iterable[DomainName | str]
+) -> Mapping[str, date]:
+    """Return the day of the first complete check of each domain that has had one."""
+    rows = connection.execute(_TRACKING_BEGAN, {"domains": list(map(str, domains))})
+    return {row.domain: row.day for row in rows}
+
+
+def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) -> list[Event]:
+    """Return the events with their names, and each with at most this many of its ads."""
+    wanted = [
+        [(event.domain.name, *key) for key in islice(dict.fromkeys(event.ad_keys), ads)]
+        for event in events
+    ]
+    old = {key for key in map(_old_key, events) if key}
+    stored = _read_ads(connection, old.union(*wanted))
+    labels = _read_labels(connection, events)
+    return [
+        replace(
+            event,
+            title=labels.get(event.domain.name) or event.domain.unicode,
+            advertiser=labels.get(event.advertiser_id or "") or event.advertiser_id or "",
+            shown=[stored[key] for key in keys if key in stored],
+            old=stored.get(old_key) if (old_key := _old_key(event)) else None,
+        )
+        for event, keys in zip(events, wanted, strict=True)
+    ]
+
+
+@cache
+def _statement(*limits: str) -> TextClause:
+    return text(_EVENTS.format(limits=" AND ".join(_LIMITS[name] for name in limits) or "true"))
+
+
+def _event(row: Row[Any], domain: DomainName, verdict: Verdict | None) -> Event:
+    """Return the event in a row of `_EVENTS`, whose columns are in the order of its fields."""
+    kind, _domain, day, known_at, *stored = row
+    return Event(Kind(kind), domain, day, known_at, *stored, verdict=verdict)  # type: ignore[misc]
+
+
+def _old_key(event: Event) -> _AdKey | None:
+    if event.advertiser_id is None or event.old_creative_id is None:
+        return None
+    return event.domain.name, event.advertiser_id, event.old_creative_id
+
+
+def _read_ads(connection: Connection, keys: Collection[_AdKey]) -> Mapping[_AdKey, StoredAd]:
+    if not keys:
+        return {}
+    domains, advertisers, creatives = map(list, zip(*keys, strict=True))
+    values = {"domains": domains, "advertisers": advertisers, "creatives": creatives}
+    rows = connection.execute(_ADS, values)
+    return {(row.domain, row.advertiser_id, row.creative_id): stored_ad(row) for row in rows}
+
+
+def _read_labels(connection: Connection, events: Sequence[Event]) -> Mapping[str, str]:
+    """Return what to call the advertisers of some events, also those in place of a domain."""
+    ids = {key for one in events for key in (one.advertiser_id, one.domain.advertiser_id) if key}
+    rows = connection.execute(_NAMES, {"ids": list(ids)}) if ids else ()
+    return {key: plain(name) for key, name in rows} | dict(read_twins(connection, ids))

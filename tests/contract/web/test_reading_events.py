@@ -1,0 +1,98 @@
+"""Events are selected, ranked and worded in one way for all their readers."""
+
+from datetime import timedelta
+
+import pytest
+
+from ppcfetch.days import archive_today
+from ppcfetch.events.kinds import Kind
+from ppcfetch.events.ranking import merge
+from ppcfetch.events.selection import Span, read_events, read_last_position, with_details
+from ppcfetch.events.words import describe
+from tests.support.site import ADA, BOB, DOMAIN, NAME, a_fetch, an_ad
+from tests.support.stored_events import store_event
+
+STRANGER = {"advertiser_id": f"AR{5:020}", "advertiser_name": "Summit Resale"}
+OLD, NEW, THEIRS = an_ad(60), an_ad(1), an_ad(2, **STRANGER)
+
+
+@pytest.fixture(autouse=True)
+def _stored(site):
+    site.store(a_fetch(), ads=[OLD, NEW, THEIRS], count=3)
+    site.say(OLD, headline="Tents from £27")
+    site.say(NEW, headline="Tents from £21")
+    site.run("DELETE FROM events")
+
+
+def store(site, kind, ad=NEW, **columns):
+    named = {"advertiser_id": ad.advertiser_id, "creative_ids": [ad.creative_id]} if ad else {}
+    store_event(site.engine, DOMAIN, kind, **named, **columns)
+
+
+def sentences(site, span=None, viewer=None):
+    with site.engine.connect() as connection:
+        events = merge(read_events(connection, [DOMAIN], span or Span(), viewer))
+        return [str(describe(event)) for event in with_details(connection, events)]
+
+
+def test_verdicts_apply_when_events_are_read(site):
+    store(site, Kind.NEW_ADS, THEIRS, days_ago=2)
+    store(site, Kind.NEW_ADS, THEIRS, ads=2)
+    store(site, Kind.NEW_ADS, ads=3_000)
+    site.run(
+        "INSERT INTO verdicts (domain, advertiser_id, verdict, set_by)"
+        " VALUES (:domain, :advertiser, 'other', :ada)",
+        domain=DOMAIN.name,
+        advertiser=THEIRS.advertiser_id,
+        ada=ADA.id,
+    )
+
+    assert sentences(site, viewer=ADA.id) == [
+        "Somebody else: Summit Resale has 3 new ads",
+        "3,000 new ads",
+    ]
+    assert sentences(site, viewer=BOB.id) == sentences(site) == ["3,003 new ads"]
+
+
+def test_every_kind_has_its_place_and_its_words(site):
+    changed = {"old_creative_id": OLD.creative_id}
+    store(site, Kind.NEW_ADS)
+    store(site, Kind.NEW_ADS, THEIRS, ads=2)
+    store(site, Kind.ADVERTISER_QUIET)
+    store(site, Kind.WORDING_ENDED, OLD)
+    store(site, Kind.WORDING_NEW, read_ads=1_000)
+    store(site, Kind.WORDING_CHANGED, is_doubted=True, **changed)
+    store(site, Kind.WORDING_CHANGED, ads=2, **changed)
+    store(site, Kind.ADS_BACK, None, ads=90)
+    store(site, Kind.ADVERTISER_ACTIVE, THEIRS, ads=2)
+    store(site, Kind.TAKEN_DOWN, None, ads=93)
+    store(site, Kind.TRACKING_BEGAN, None)
+    store(site, "of_a_later_release")
+
+    *found, quiet, routine = sentences(site)
+
+    assert found == [
+        "Takedown: 93 ads no longer in the archive, in two checks",
+        "New advertiser: Summit Resale, 2 ads",
+        "Ads are back: 90 ads in the archive again",
+        "Changed: Tents from £21 (was: Tents from £27), 2 ads",
+        (
+            "Perhaps changed: Tents from £21 (was: Tents from £27), 1 ad"
+            " (a number was read from just one picture, and may be wrong)"
+        ),
+        "New wording: Tents from £21, 1 ad (only about 1,000 of the active ads are read)",
+        "Wording ended: Tents from £27",
+    ]
+    assert quiet.startswith(f"Gone quiet: {NAME}")
+    assert routine == "1 new ad"
+
+
+def test_positions_select_news_and_days_also_the_past(site):
+    store(site, Kind.NEW_ADS, days_ago=1)
+    seen = site.services.catalogue.read(read_last_position)
+    store(site, Kind.NEW_ADS, days_ago=9, ads=10)
+    store(site, Kind.NEW_ADS, days_ago=3, ads=100, is_news=False)
+
+    assert sentences(site, Span(after=seen)) == ["10 new ads"]
+    assert sentences(site, Span(until=seen)) == ["1 new ad"]
+    assert sentences(site, Span(first_day=archive_today() - timedelta(days=5))) == ["101 new ads"]
