@@ -861,16 +861,19 @@ CREATE TABLE domain_advertisers (
     arrived_in bigint,
     away_since timestamp with time zone,
     is_removed boolean DEFAULT false NOT NULL,
-    state text
+    state text,
+    seen_in bigint
 );
 
 COMMENT ON COLUMN domain_advertisers.arrived_in IS 'the fetch in which it last became active; null: long ago';
 
-COMMENT ON COLUMN domain_advertisers.away_since IS 'when it was last shown before that; null: never';
+COMMENT ON COLUMN domain_advertisers.away_since IS 'when it was last shown before its last pause; null: it had none';
 
 COMMENT ON COLUMN domain_advertisers.is_removed IS 'the archive has dropped all its ads';
 
 COMMENT ON COLUMN domain_advertisers.state IS 'active, quiet or removed at the last complete check; null: not known then';
+
+COMMENT ON COLUMN domain_advertisers.seen_in IS 'the last fetch that found one of its ads; null: long ago';
 
 CREATE TABLE domain_days (
     domain text NOT NULL COLLATE "C",

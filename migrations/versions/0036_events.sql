@@ -46,8 +46,10 @@ COMMENT ON TABLE event_queue IS 'days whose events a sweep has yet to derive';
 COMMENT ON COLUMN event_queue.task IS 'past: ads and advertisers; endings: wordings that ended';
 COMMENT ON COLUMN event_queue.news_from IS 'events of this day or later are news; null: none are';
 
-ALTER TABLE domain_advertisers ADD COLUMN state text;
+ALTER TABLE domain_advertisers ADD COLUMN state text, ADD COLUMN seen_in bigint;
 COMMENT ON COLUMN domain_advertisers.state IS 'active, quiet or removed at the last complete check; null: not known then';
+COMMENT ON COLUMN domain_advertisers.seen_in IS 'the last fetch that found one of its ads; null: long ago';
+COMMENT ON COLUMN domain_advertisers.away_since IS 'when it was last shown before its last pause; null: it had none';
 
 ALTER TABLE brand_ads ADD COLUMN position bigint;
 ALTER TABLE brand_findings ADD COLUMN position bigint;
@@ -154,7 +156,11 @@ UPDATE domain_advertisers held SET state = CASE
     WHEN arrived_in > checks.id THEN 'quiet'
     WHEN pg_temp.day_of(last_shown) > day - 30 THEN 'active'
     ELSE 'quiet'
-END, away_since = CASE WHEN arrived_in > checks.id THEN away_since ELSE last_shown END
+END, away_since = CASE
+    WHEN is_removed THEN last_shown
+    WHEN arrived_in > checks.id OR pg_temp.day_of(last_shown) > day - 30 THEN away_since
+    ELSE last_shown
+END
 FROM checks WHERE checks.domain = held.domain AND is_last;
 
 -- All that has happened gets a position by its time, and so does what people have seen of it.
@@ -174,7 +180,7 @@ UPDATE subscriptions SET told_position = coalesce(
     (SELECT position FROM moments WHERE at <= told_until ORDER BY at DESC LIMIT 1), 0
 );
 -- During a visit, the inbox showed what was new since the one before.
-UPDATE visits SET seen_position = coalesce(
+UPDATE visits SET before = seen.until, seen_position = coalesce(
     (SELECT position FROM moments WHERE at <= seen.until ORDER BY at DESC LIMIT 1), 0
 )
 FROM (

@@ -16,11 +16,11 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.ad import Ad, AdFormat
 from ppcfetch.archive.ad_codes import FORMATS
 from ppcfetch.days import ACTIVE as ACTIVE  # noqa: PLC0414 - also imported from here
+from ppcfetch.days import RECENT as RECENT  # noqa: PLC0414 - also imported from here
 from ppcfetch.days import archive_day, start_of
 from ppcfetch.days import end_of as end_of  # noqa: PLC0414 - also imported from here
 from ppcfetch.domain_name import DomainName
 
-RECENT = timedelta(days=7)
 MONTHS = 13
 """Twelve whole months and the current one."""
 

@@ -1,6 +1,7 @@
 """Archive pages, leases and queries for tests of what is stored."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, nullcontext
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -24,6 +25,14 @@ from tests.support.fakes.tables import LIMITS
 
 NOON = datetime(2026, 11, 1, 12, tzinfo=UTC)
 PICTURE = Preview(PreviewKind.IMAGE, "https://pictures.example/1", 300, 200)
+
+_BEGIN_AT = "UPDATE fetches SET asked_at = :at WHERE job_id = :job"
+_END_WHEN_BEGUN = """
+CREATE FUNCTION end_when_begun() RETURNS trigger LANGUAGE plpgsql
+    AS 'BEGIN NEW.finished_at = NEW.asked_at; RETURN NEW; END';
+CREATE TRIGGER end_when_begun BEFORE UPDATE OF finished_at ON fetches
+    FOR EACH ROW EXECUTE FUNCTION end_when_begun()
+"""
 
 
 def ad(number: int = 1, **values: Any) -> Ad:
@@ -74,11 +83,27 @@ def walk(engine: Engine, lease: Lease, written: Sequence[ArchivePage]) -> Lease:
     return lease
 
 
-def fetched(engine: Engine, *ads: Ad, domain: str = "shoes.example") -> int:
-    """Fetch a domain that has these ads, to its end; return the ID of the fetch."""
+def fetched(
+    engine: Engine, *ads: Ad, domain: str = "shoes.example", at: datetime | None = None
+) -> int:
+    """Fetch a domain that has these ads, to its end, now or `at`; return the ID of the fetch."""
     lease = lease_of(engine, domain)
-    walk(engine, lease, [page(*ads, cursor=None)])
+    with _ending(engine, lease, at) if at else nullcontext():
+        walk(engine, lease, [page(*ads, cursor=None)])
     return WalkTask.from_json(lease.job.task).fetch_id
+
+
+@contextmanager
+def _ending(engine: Engine, lease: Lease, at: datetime) -> Iterator[None]:
+    """Let a fetch take place at another time, so that its events are those of that day."""
+    with engine.begin() as connection:
+        connection.execute(text(_BEGIN_AT), {"at": at, "job": lease.job.id})
+        connection.execute(text(_END_WHEN_BEGUN))
+    try:
+        yield
+    finally:
+        with engine.begin() as connection:
+            connection.execute(text("DROP FUNCTION end_when_begun CASCADE"))
 
 
 def rows(engine: Engine, query: str, **values: Any) -> list[Mapping[str, Any]]:

@@ -17,7 +17,9 @@ from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.users import User
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind, TotalRange
 from ppcfetch.archive.ad_codes import FORMAT_CODES, PREVIEW_CODES
+from ppcfetch.database.driver import driver
 from ppcfetch.domain_name import DomainName
+from ppcfetch.events.checks import CompleteCheck, write_events
 from ppcfetch.folding import wording_key
 from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState
 from ppcfetch.settings import load_settings
@@ -71,7 +73,16 @@ INSERT INTO domain_advertisers (domain, advertiser_id, ads, first_shown, last_sh
 SELECT domain, advertiser_id, sum(started), min(day) FILTER (WHERE started > 0 AND isfinite(day)),
     max(day) FILTER (WHERE ended > 0 AND isfinite(day))
 FROM ad_days WHERE domain = :domain AND advertiser_id <> '' GROUP BY 1, 2
+ON CONFLICT (domain, advertiser_id) DO UPDATE SET
+    ads = excluded.ads, first_shown = excluded.first_shown, last_shown = excluded.last_shown
 """
+
+_PENDING = """
+INSERT INTO pending_ads SELECT domain, advertiser_id, creative_id, first_shown FROM ads
+WHERE domain = :domain AND creative_id = ANY(:creatives)
+    AND first_shown > (SELECT min(asked_at) FROM fetches WHERE domain = :domain) - interval '8d'
+"""
+_FINISHED_AT = "SELECT finished_at FROM fetches WHERE id = :id"
 
 
 def a_fetch(state: FetchState = FetchState.DONE, **changes: Any) -> Fetch:
@@ -190,14 +201,23 @@ class Site:
             _insert(connection, "domains", {"domain": domain, **marks, **_counters(formats, count)})
             for fetch in fetches:
                 _insert(connection, "fetches", _fetch_row(fetch))
-            for first, seen in ((fetches[-1], ads), (fetches[0], new)):
-                _insert_ads(connection, domain, seen, first.id)
-            for advertiser in {ad.advertiser_id for ad in (*ads, *new)} or {ADVERTISER}:
-                _insert(connection, "advertisers", {"advertiser_id": advertiser, "name": NAME})
+            _insert_ads(connection, domain, ads, fetches[-1].id)
+            if not (ads or new):
+                _insert(connection, "advertisers", {"advertiser_id": ADVERTISER, "name": NAME})
             others = {"others": count - len(ads) - len(new), "advertiser": ADVERTISER}
-            codes = [FORMAT_CODES[each] for each in formats]
-            for statement in (_DAYS, _SHARES):
-                connection.execute(text(statement), others | {"domain": domain, "formats": codes})
+            counted = others | {"domain": domain, "formats": [FORMAT_CODES[f] for f in formats]}
+            for fetch in reversed(fetches):
+                found = [*(ads if fetch is fetches[-1] else ())]
+                if fetch is fetches[0]:
+                    _insert_ads(connection, domain, new, fetch.id)
+                    found += new
+                if found or fetch is fetches[-1]:
+                    connection.execute(text("DELETE FROM ad_days WHERE domain = :domain"), counted)
+                    for statement in (_DAYS, _SHARES):
+                        connection.execute(text(statement), counted)
+                    creatives = {"creatives": [ad.creative_id for ad in found]}
+                    connection.execute(text(_PENDING), counted | creatives)
+                _write_events(connection, fetch)
 
     def say(self, ad: Ad, picture: bytes | None = None, **content: object) -> None:
         """Store what an ad says and looks like, as columns of `ad_content`."""
@@ -269,6 +289,14 @@ def _insert(connection: Connection, table: str, *rows: Mapping[str, object]) -> 
     names, marks = ", ".join(rows[0]), ", ".join(f":{name}" for name in rows[0])
     insert = f"INSERT INTO {table} ({names}) VALUES ({marks}) ON CONFLICT DO NOTHING"  # noqa: S608 - our own names
     connection.execute(text(insert), values)
+
+
+def _write_events(connection: Connection, fetch: Fetch) -> None:
+    if fetch.state is FetchState.DONE and fetch.finished_at and not fetch.shrunk:
+        moved = connection.scalar(text(_FINISHED_AT), {"id": fetch.id})
+        ended = (fetch.domain.name, fetch.id, moved, None)
+        with driver(connection) as raw:
+            write_events(raw, CompleteCheck(*ended, fetch.found, fetch.found, fetch.lost))
 
 
 def _counters(formats: Collection[AdFormat], count: int) -> Mapping[str, object]:

@@ -1,4 +1,4 @@
-"""The end of a fetch: it ends with its job, in the same transaction.
+"""The end of a fetch: it ends with its job and gets its events, all in one transaction.
 
 Every transaction locks jobs first, by id, then domains by name, then fetches by id.
 """
@@ -10,6 +10,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.database.driver import Raw, ask, driver
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.events.checks import CompleteCheck, write_events
 from ppcfetch.queue.job import ACTIVE, JobState
 from ppcfetch.queue.postgres.kinds import Kinds, cancel
 from ppcfetch.refresh.fetch import WALK, FetchKind, FetchState, Shrinkage, outcome_of
@@ -17,12 +18,13 @@ from ppcfetch.refresh.fetch import WALK, FetchKind, FetchState, Shrinkage, outco
 # The domains are locked before the first fetch, because the fetches are joined with them.
 _LOCK = b"""
 WITH locked AS MATERIALIZED (
-    SELECT domain, ads, walked_ads, complete_fetch_id FROM domains
+    SELECT domain, ads, walked_ads, complete_fetch_id, checked_at FROM domains
     WHERE domain IN (SELECT domain FROM fetches WHERE job_id = ANY(CAST(%(jobs)s AS bigint[])))
     ORDER BY domain
     FOR NO KEY UPDATE
 )
 SELECT fetches.id, fetches.state, fetches.kind, fetches.pages, fetches.found,
+    fetches.domain, locked.checked_at,
     coalesce(locked.walked_ads, locked.ads - fetches.new) AS before,
     (
         SELECT shrunk OR kind = 'full' AND found = 0 AND pages > 0 FROM fetches previous
@@ -76,16 +78,7 @@ UPDATE domains SET
     total_lower = coalesce(over.total_lower, domains.total_lower),
     total_upper = coalesce(over.total_upper, domains.total_upper)
 FROM over WHERE domains.domain = over.domain
-"""
-
-# Whoever of them is seen again is back, however recently their ads were shown.
-_REMOVE_ADVERTISERS = b"""
-UPDATE domain_advertisers held SET is_removed = true
-FROM fetches WHERE fetches.id = %(fetch)s AND held.domain = fetches.domain AND NOT EXISTS (
-    SELECT FROM ads
-    WHERE domain = held.domain AND advertiser_id = held.advertiser_id
-        AND last_fetch_id >= fetches.id
-)
+RETURNING over.id, over.finished_at
 """
 
 _JOB_OF = text("SELECT job_id FROM fetches WHERE id = :fetch AND state = 'active'")
@@ -160,10 +153,19 @@ def _end(raw: Raw, over: Sequence[Any], *, saw_all: bool) -> None:
         "lost": [size.lost for size in sizes],
         "saw_all": saw_all,
     }
-    ask(raw, _END_FETCHES, ended)
-    for row, size in zip(over, sizes, strict=True):
-        if size.lost:
-            ask(raw, _REMOVE_ADVERTISERS, {"fetch": row.id})
+    finished_at = dict(ask(raw, _END_FETCHES, ended).fetchall())
+    for row, state, size in zip(over, states, sizes, strict=True):
+        if state is FetchState.DONE and not size.shrunk:
+            check = CompleteCheck(
+                domain=row.domain,
+                fetch_id=row.id,
+                finished_at=finished_at[row.id],
+                checked_before=row.checked_at,
+                found=row.found,
+                listed_before=row.before,
+                lost=size.lost,
+            )
+            write_events(raw, check)
 
 
 def _state_of(row: Any) -> FetchState:

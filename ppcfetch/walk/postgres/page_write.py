@@ -12,6 +12,7 @@ that kept the wrong one would read the whole domain later.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from datetime import datetime
 from typing import Any, TypeAlias
 
 import msgspec
@@ -21,7 +22,7 @@ from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS, PREVIEW_CODES, PREVIEWS
 from ppcfetch.database.driver import Cursor, Raw, ask, driver
 from ppcfetch.database.engine import translated
-from ppcfetch.days import ACTIVE, archive_day_sql, start_of_sql
+from ppcfetch.days import ACTIVE, RECENT, archive_day_sql, start_of_sql
 from ppcfetch.errors import LeaseLost
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.postgres.kinds import STEP, STORED_BEFORE, step
@@ -34,7 +35,13 @@ from ppcfetch.walk.run_job import Progress
 
 _PLAN_AT_EACH_RUN = b"SET LOCAL plan_cache_mode = force_custom_plan"
 
-_LOCK_DOMAIN = b"SELECT FROM domains WHERE domain = %(domain)s FOR NO KEY UPDATE"
+# No ad that was first shown earlier can be new. The last complete check is no older than the last
+# full walk, and a day is added for whole days.
+_LOCK_DOMAIN = f"""
+SELECT least(checked_at, walked_at, now(), (SELECT asked_at FROM fetches WHERE id = %(fetch)s))
+    - interval '{RECENT.days + 1} days' AS new_from
+FROM domains WHERE domain = %(domain)s FOR NO KEY UPDATE
+""".encode()  # noqa: S608 -- our own text
 
 _STORED_ADS = b"""
 SELECT stored.* FROM json_populate_recordset(NULL::ads, %(rows)s) page
@@ -98,6 +105,12 @@ ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET
 """
 )
 
+_NOTE_PENDING = b"""
+INSERT INTO pending_ads (domain, advertiser_id, creative_id, first_shown)
+SELECT %(domain)s, advertiser_id, creative_id, first_shown
+FROM json_populate_recordset(NULL::pending_ads, %(rows)s)
+"""
+
 _STORE_NAMES = b"""
 INSERT INTO advertisers (advertiser_id, name)
 SELECT advertiser_id, name FROM json_populate_recordset(NULL::advertisers, %(rows)s)
@@ -110,14 +123,15 @@ _ACTIVE_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {ACTIVE.days - 1
 # An advertiser is back if it was not active at the last check, and now would have been.
 _COUNT_ADVERTISERS = f"""
 INSERT INTO domain_advertisers AS stored
-    (domain, advertiser_id, ads, first_shown, last_shown, arrived_in)
-SELECT %(domain)s, advertiser_id, ads, first_shown, last_shown, %(fetch)s
+    (domain, advertiser_id, ads, first_shown, last_shown, seen_in, arrived_in)
+SELECT %(domain)s, advertiser_id, ads, first_shown, last_shown, %(fetch)s, %(fetch)s
 FROM json_populate_recordset(NULL::domain_advertisers, %(rows)s)
 ON CONFLICT (domain, advertiser_id) DO UPDATE SET
     ads = stored.ads + excluded.ads,
     first_shown = least(stored.first_shown, excluded.first_shown),
     last_shown = greatest(stored.last_shown, excluded.last_shown),
     is_removed = false,
+    seen_in = excluded.seen_in,
     (arrived_in, away_since) = (
         SELECT CASE WHEN is_back THEN excluded.arrived_in ELSE stored.arrived_in END,
             CASE WHEN is_back THEN stored.last_shown ELSE stored.away_since END
@@ -218,15 +232,16 @@ class PostgresPages:
         values = _values(lease, page, checkpoint, task)
         with translated(), self._engine.connect() as connection:
             with connection.begin(), driver(connection) as raw:
-                known = _lock_and_read(raw, page.ads, values)
-                if known is None:
+                locked = _lock_and_read(raw, page.ads, values)
+                if locked is None:
                     return _progress(lease, checkpoint, _written_before(raw, values))
+                known, new_from = locked
                 changed = changes(page.ads, known, task.fetch_id)
                 if page.advertiser:
                     store_profile(connection, page.advertiser)
                 if resumed := list(_long_unseen(changed, known)):
                     _send(raw, _NOTE_RESUMED, values, resumed)
-                counts = _store(raw, changed, values)
+                counts = _store(raw, changed, values, list(_started(changed, known, new_from)))
                 if checkpoint.ended:
                     close_fetches(connection, [lease.job.id], saw_all=checkpoint.saw_all)
                     self._after_walk(connection, task.domain.name)
@@ -256,24 +271,30 @@ def _values(
     }
 
 
-def _lock_and_read(raw: Raw, page: Sequence[Ad], values: Mapping[str, Any]) -> Known | None:
-    """Move the job, lock the domain and read what is known; None if the job is not as leased."""
+def _lock_and_read(
+    raw: Raw, page: Sequence[Ad], values: Mapping[str, Any]
+) -> tuple[Known, datetime] | None:
+    """Move the job and lock the domain; return what is known, and from when ads may be new.
+
+    Return None if the job is not as leased.
+    """
     ad_keys = [{"advertiser_id": ad.advertiser_id, "creative_id": ad.creative_id} for ad in page]
     advertiser_keys = [{"advertiser_id": each} for each in {ad.advertiser_id for ad in page}]
     with raw.pipeline():
         raw.execute(_PLAN_AT_EACH_RUN)
         moved = ask(raw, STEP, values)
-        ask(raw, _LOCK_DOMAIN, values)
+        domain = ask(raw, _LOCK_DOMAIN, values)
         ads = _send(raw, _STORED_ADS, values, ad_keys)
         advertisers = _send(raw, _STORED_ADVERTISERS, values, advertiser_keys)
     if moved.rowcount != 1:
         return None
     owners = advertisers.fetchall()
-    return Known(
+    known = Known(
         ads={(row.advertiser_id, row.creative_id): _stored_ad(row) for row in ads.fetchall()},
         names={row.advertiser_id: row.name for row in owners},
         in_domain={row.advertiser_id for row in owners if row.is_in_domain},
     )
+    return known, domain.fetchall()[0].new_from
 
 
 def _written_before(raw: Raw, values: Mapping[str, Any]) -> _Counts:
@@ -296,7 +317,18 @@ def _long_unseen(page: PageChanges, known: Known) -> Iterator[Mapping[str, Any]]
             yield {**key, "paused_at": paused, "shown_at": ad.last_shown}
 
 
-def _store(raw: Raw, page: PageChanges, values: Mapping[str, Any]) -> _Counts:
+def _started(page: PageChanges, known: Known, new_from: datetime) -> Iterator[Mapping[str, Any]]:
+    """Yield the ads that were not stored before and have started recently."""
+    for ad in (stored.ad for stored in page.ads):
+        is_recent = ad.first_shown is not None and ad.first_shown >= new_from
+        if is_recent and (ad.advertiser_id, ad.creative_id) not in known.ads:
+            key = {"advertiser_id": ad.advertiser_id, "creative_id": ad.creative_id}
+            yield {**key, "first_shown": ad.first_shown}
+
+
+def _store(
+    raw: Raw, page: PageChanges, values: Mapping[str, Any], started: Sequence[Mapping[str, Any]]
+) -> _Counts:
     """Write the ads and all counters; return what `Progress` says of them."""
     counts = {
         **values,
@@ -333,6 +365,8 @@ def _store(raw: Raw, page: PageChanges, values: Mapping[str, Any]) -> _Counts:
         # Looking for conflicts costs a search for each row, and new ads have none.
         statement = _ADD_ADS if page.new == len(page.ads) else _STORE_ADS
         _send(raw, statement, values, map(_row, page.ads))
+        if started:
+            _send(raw, _NOTE_PENDING, values, started)
         if names:
             _send(raw, _STORE_NAMES, values, names)
         _send(raw, _COUNT_ADVERTISERS, values, advertisers)

@@ -24,6 +24,8 @@ RECOUNTED = {"ad_days"}
 """Counters that migrations compute again from the ads."""
 RENEWED = {
     "facts": {"value"},
+    "visits": {"before"},
+    "domain_advertisers": {"away_since"},
     "ad_content": {"to_transcribe", "countries", "read_at", "named_domain", "search"},
 }
 """Columns that get new values on purpose."""

@@ -1,0 +1,237 @@
+"""Write the events of a complete check, in the transaction that ends it.
+
+Nothing here reads the table of ads. Saving a page notes its recently started ads in `pending_ads`,
+and `domain_advertisers.state` says what each advertiser was at the last complete check. So what an
+incomplete check has found belongs to the next complete one.
+
+An ad is new in the check that first finds it, unless it was first shown more than 7 days before the
+previous one: then a more thorough check has found an old ad. A first check is compared with itself.
+"""
+
+from dataclasses import dataclass
+from datetime import date, datetime, timedelta
+from typing import Any
+
+from ppcfetch.database.driver import Raw, ask
+from ppcfetch.days import ACTIVE, RECENT, archive_day, archive_day_sql, start_of
+from ppcfetch.events.kinds import SHOWN, Kind
+
+PAST = timedelta(days=365)
+"""How far before a domain's first check its events are filled in."""
+UNSHOWN = timedelta(days=7)
+"""A wording has ended when no ad has shown it for this long."""
+
+_DAY = timedelta(days=1)
+
+_BEFORE = f"""
+SELECT previous.finished_at AS compared_at, (
+    SELECT day FROM events
+    WHERE domain = %(domain)s AND advertiser_id IS NULL AND kind = '{Kind.TRACKING_BEGAN}' LIMIT 1
+) AS tracked_from, (SELECT max(day) FROM takedowns WHERE domain = %(domain)s) AS taken_down_on, (
+    SELECT CAST(sum(new) AS bigint) FROM fetches
+    WHERE domain = %(domain)s AND id > coalesce(previous.id, 0)
+) AS new
+FROM (SELECT) one LEFT JOIN (
+    SELECT id, finished_at FROM fetches
+    WHERE domain = %(domain)s AND id < %(fetch)s AND state = 'done' AND NOT shrunk
+    ORDER BY id DESC LIMIT 1
+) previous ON true
+""".encode()
+
+_OF_DOMAIN = b"""
+INSERT INTO events (domain, kind, fetch_id, known_at, day, ads, away_since)
+VALUES (%(domain)s, %(kind)s, %(fetch)s, %(known_at)s, %(day)s, %(ads)s, %(away_since)s)
+"""
+
+# Whoever of them is seen again is back, however recently their ads were shown.
+_REMOVE_ADVERTISERS = b"""
+UPDATE domain_advertisers held SET is_removed = true, state = 'removed', away_since = last_shown
+WHERE domain = %(domain)s AND seen_in IS DISTINCT FROM %(fetch)s
+"""
+
+# An advertiser has come if it was not active at the last check, and now would have been. It must
+# have been shown since: otherwise only the clock was set back.
+_ADVERTISERS = b"""
+WITH judged AS (
+    SELECT advertiser_id, state, first_shown, last_shown, away_since, has_come,
+        (has_come OR state = 'active') IS true AS was_active,
+        ((has_come OR state = 'active') AND last_shown >= %(active_from)s) IS true AS is_active
+    FROM domain_advertisers, LATERAL (
+        SELECT state IS DISTINCT FROM 'active' AND last_shown >= %(was_active_from)s
+            AND (state = 'quiet' AND last_shown <= away_since) IS NOT true AS has_come
+    ) arrival
+    WHERE domain = %(domain)s AND NOT is_removed
+)
+UPDATE domain_advertisers held SET
+    state = CASE WHEN is_active THEN 'active' ELSE 'quiet' END,
+    away_since = CASE WHEN is_active THEN judged.away_since ELSE judged.last_shown END
+FROM judged
+WHERE domain = %(domain)s AND held.advertiser_id = judged.advertiser_id AND (
+    judged.state IS DISTINCT FROM CASE WHEN is_active THEN 'active' ELSE 'quiet' END
+    OR NOT is_active AND judged.away_since IS DISTINCT FROM judged.last_shown
+)
+RETURNING judged.*
+"""
+
+# Of those who pay at a first check, only those are new whose ads all are. An advertiser is not new
+# to its own check. One that has come and gone between two checks is no news.
+_CAME = f"""
+INSERT INTO events (domain, kind, fetch_id, known_at, advertiser_id, day, away_since, ads, is_news)
+SELECT %(domain)s, '{Kind.ADVERTISER_ACTIVE}', %(fetch)s, %(known_at)s, came.advertiser_id,
+    least(came.day, resumed.day), away_since, counted.ads, is_news
+FROM unnest(
+    CAST(%(advertisers)s AS text[]), CAST(%(days)s AS date[]), CAST(%(away)s AS date[]),
+    CAST(%(news)s AS boolean[])
+) AS came (advertiser_id, day, away_since, is_news)
+CROSS JOIN LATERAL (
+    SELECT coalesce(sum(ended) FILTER (WHERE day > %(quiet_until)s), 0) AS ads,
+        bool_or(day = '-infinity' AND started > 0) AS is_undated
+    FROM ad_days WHERE domain = %(domain)s AND advertiser_id = came.advertiser_id
+) counted
+CROSS JOIN LATERAL (
+    SELECT min(day) AS day FROM ad_days
+    WHERE domain = %(domain)s AND advertiser_id = came.advertiser_id AND started > 0
+        AND day > came.away_since
+) resumed
+WHERE (%(is_first)s AND is_undated) IS NOT true
+ORDER BY came.advertiser_id
+""".encode()
+
+_WENT_QUIET = f"""
+INSERT INTO events (domain, kind, fetch_id, known_at, advertiser_id, day, away_since, is_news)
+SELECT %(domain)s, '{Kind.ADVERTISER_QUIET}', %(fetch)s, %(known_at)s, advertiser_id,
+    away_since + {ACTIVE.days}, away_since, is_news
+FROM unnest(
+    CAST(%(advertisers)s AS text[]), CAST(%(away)s AS date[]), CAST(%(news)s AS boolean[])
+) AS gone (advertiser_id, away_since, is_news)
+ORDER BY advertiser_id
+""".encode()
+
+_NEW_ADS = f"""
+WITH found AS (
+    DELETE FROM pending_ads WHERE domain = %(domain)s
+    RETURNING *, {archive_day_sql("first_shown")} AS day
+)
+INSERT INTO events
+    (domain, kind, fetch_id, known_at, advertiser_id, day, ads, creative_ids, is_news)
+SELECT %(domain)s, '{Kind.NEW_ADS}', %(fetch)s, %(known_at)s, advertiser_id, day, count(*),
+    (array_agg(creative_id ORDER BY first_shown DESC, creative_id))[:{SHOWN}], day > %(old_until)s
+FROM found GROUP BY advertiser_id, day ORDER BY day, advertiser_id
+RETURNING ads
+""".encode()
+
+QUEUE_DAYS = """
+ON CONFLICT (domain, task) DO UPDATE SET
+    first_day = least(event_queue.first_day, excluded.first_day),
+    last_day = greatest(event_queue.last_day, excluded.last_day),
+    news_from = least(event_queue.news_from, excluded.news_from),
+    retry_at = NULL
+"""
+"""How an `INSERT INTO event_queue` adds to the days that already wait."""
+
+_QUEUE_PAST = f"""
+INSERT INTO event_queue (domain, task, first_day, last_day)
+VALUES (%(domain)s, 'past', %(past_from)s, %(today)s) {QUEUE_DAYS}
+""".encode()
+
+_QUEUE_ENDINGS = f"""
+INSERT INTO event_queue (domain, task, first_day, last_day, news_from)
+SELECT %(domain)s, 'endings', %(next_day)s, %(today)s, %(next_day)s
+WHERE EXISTS (
+    SELECT FROM ad_days
+    WHERE domain = %(domain)s AND advertiser_id = '' AND ended > 0
+        AND day BETWEEN %(next_day)s - {UNSHOWN.days} AND %(today)s - {UNSHOWN.days}
+) {QUEUE_DAYS}
+""".encode()
+
+
+@dataclass(frozen=True, slots=True)
+class CompleteCheck:
+    """A check that has just read its domain to the end, and is believed."""
+
+    domain: str
+    fetch_id: int
+    finished_at: datetime
+    checked_before: datetime | None
+    """End of the check before it that reached the end, believed or not."""
+    found: int
+    listed_before: int
+    """How many ads the last full walk found."""
+    lost: int
+
+
+def write_events(raw: Raw, check: CompleteCheck) -> None:
+    """Store what a check has found, and queue what takes longer. Its domain must be locked."""
+    values: dict[str, Any] = {"domain": check.domain, "fetch": check.fetch_id}
+    before = ask(raw, _BEFORE, values).fetchall()[0]
+    is_first, today = before.tracked_from is None, archive_day(check.finished_at)
+    # Retention may have deleted the previous fetch, and the clock may have been set back.
+    compared_at = None if is_first else before.compared_at or check.checked_before
+    then = min(archive_day(compared_at or check.finished_at), today)
+    values |= {
+        "known_at": check.finished_at,
+        "is_first": is_first,
+        "today": today,
+        "next_day": then + _DAY,
+        "old_until": then - RECENT,
+        "quiet_until": today - ACTIVE,
+        "active_from": start_of(today - ACTIVE + _DAY),
+        "was_active_from": start_of(then - ACTIVE + _DAY),
+        "past_from": (before.tracked_from or today) - PAST,
+    }
+    _write_for_domain(raw, check, before, values)
+    _write_for_advertisers(raw, values)
+    recent = sum(row.ads for row in ask(raw, _NEW_ADS, values).fetchall())
+    if recent < (before.new or 0) or (is_first and check.found):
+        ask(raw, _QUEUE_PAST, values)
+    if today > then:
+        ask(raw, _QUEUE_ENDINGS, values)
+
+
+def _write_for_domain(raw: Raw, check: CompleteCheck, before: Any, values: dict[str, Any]) -> None:
+    def write(kind: Kind, **columns: object) -> None:
+        defaults = {"day": values["today"], "ads": check.found, "away_since": None}
+        ask(raw, _OF_DOMAIN, {**values, **defaults, "kind": kind.value, **columns})
+
+    if values["is_first"]:
+        write(Kind.TRACKING_BEGAN)
+    if check.lost:
+        ask(raw, _REMOVE_ADVERTISERS, values)
+        if before.taken_down_on is None:
+            first_missed = archive_day(check.checked_before or check.finished_at)
+            write(Kind.TAKEN_DOWN, ads=check.lost, day=min(first_missed, values["today"]))
+    elif before.taken_down_on and (before.new or check.found > check.listed_before):
+        write(Kind.ADS_BACK, away_since=before.taken_down_on)
+
+
+def _write_for_advertisers(raw: Raw, values: dict[str, Any]) -> None:
+    changed = ask(raw, _ADVERTISERS, values).fetchall()
+    if came := [row for row in changed if row.has_come and _is_arrival(row, values)]:
+        rows = {
+            "advertisers": [row.advertiser_id for row in came],
+            "days": [min(_arrived_on(row, values), values["today"]) for row in came],
+            "away": [row.away_since and archive_day(row.away_since) for row in came],
+            "news": [row.is_active for row in came],
+        }
+        ask(raw, _CAME, values | rows)
+    if gone := [row for row in changed if row.was_active and row.last_shown and not row.is_active]:
+        rows = {
+            "advertisers": [row.advertiser_id for row in gone],
+            "away": [archive_day(row.last_shown) for row in gone],
+            "news": [not row.has_come for row in gone],
+        }
+        ask(raw, _WENT_QUIET, values | rows)
+
+
+def _is_arrival(row: Any, values: dict[str, Any]) -> bool:
+    if row.away_since is not None:
+        return True
+    is_recent = row.first_shown and archive_day(row.first_shown) > values["old_until"]
+    return row.advertiser_id != values["domain"] and bool(is_recent or not values["is_first"])
+
+
+def _arrived_on(row: Any, values: dict[str, Any]) -> date:
+    """Return the day by which an advertiser had arrived. A new ad may prove an earlier one."""
+    if row.state == "removed":
+        return archive_day(values["known_at"])
+    return archive_day(row.last_shown if row.away_since else row.first_shown or row.last_shown)
