@@ -11,9 +11,9 @@ from ppcfetch.audit import Action
 from ppcfetch.cli.files import FILE, is_standard_output, new_file
 from ppcfetch.cli.terminal import by_this_user, json_option, naming, print_json, reason_option
 from ppcfetch.evidence.bundle import write_evidence
+from ppcfetch.evidence.unmark import release_pictures
 from ppcfetch.settings import load_settings
 from ppcfetch.targets import parse_advertiser
-from ppcfetch.verdicts.store import unmark_advertiser
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE, find_addresses, is_invented
 from ppcfetch.wiring.commands import open_commands
 from ppcfetch.wiring.connections import open_engine
@@ -58,16 +58,20 @@ def evidence(advertiser: str, file: Path, *, ad: str | None, force: bool, as_jso
 def unmark(advertiser: str, reason: str | None, *, as_json: bool) -> None:
     """Remove everybody's verdict "somebody else" on ADVERTISER, for all domains.
 
+    Look-alike domains that it pays for lose that mark too, as it would keep the pictures.
     The next sweep may delete its pictures. Save them first with `ppcfetch evidence`.
     """
     advertiser_id = parse_advertiser(advertiser).name
     action = by_this_user(Action.REMOVE_VERDICT, reason)
     with open_commands(load_settings()) as services:
-        removed = unmark_advertiser(services.writing, advertiser_id, action)
+        removed = release_pictures(services.writing, advertiser_id, action)
+    verdicts, domains = removed.verdicts, removed.look_alikes
     if as_json:
-        print_json({"advertiser": advertiser_id, "removed": removed})
-    else:
-        click.echo(f"Verdicts removed: {removed:,}. Its pictures are no longer kept as evidence.")
+        print_json({"advertiser": advertiser_id, "removed": verdicts, "look_alikes": domains})
+        return
+    if domains:
+        click.echo(f"These look-alike domains are no longer marked: {', '.join(domains)}.")
+    click.echo(f"Verdicts removed: {verdicts:,}. Its pictures are no longer kept as evidence.")
 
 
 def _save(parts: Generator[bytes], file: Path) -> tuple[int, str]:

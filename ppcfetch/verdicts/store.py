@@ -126,14 +126,28 @@ def unmark_advertiser(engine: Engine, advertiser_id: str, action: OperatorAction
     Raises: NotFound.
     """
     with translated(), engine.begin() as connection:
-        removed = connection.execute(_UNMARK, {"advertiser": advertiser_id}).all()
-        for row in removed:
-            what = f"{advertiser_id}: other, set by user {row.set_by}"
-            done = replace(action, reason="; ".join(filter(None, (what, action.reason))))
-            note(connection, done, verdicts_target(DomainName(row.domain)))
+        removed = remove_marks(connection, advertiser_id, action)
     if not removed:
         raise NotFound(f"nobody has marked {advertiser_id} as somebody else")
+    return removed
+
+
+def remove_marks(connection: Connection, advertiser_id: str, action: OperatorAction) -> int:
+    """Do what `unmark_advertiser` does inside a transaction; none to remove is no error."""
+    removed = connection.execute(_UNMARK, {"advertiser": advertiser_id}).all()
+    for row in removed:
+        note_removed_mark(connection, action, (row.domain, advertiser_id), row.set_by)
     return len(removed)
+
+
+def note_removed_mark(
+    connection: Connection, action: OperatorAction, key: Key, set_by: int
+) -> None:
+    """Write to the audit log that an operator removed a user's "somebody else"."""
+    domain, marked = key
+    what = f"{marked}: other, set by user {set_by}"
+    done = replace(action, reason="; ".join(filter(None, (what, action.reason))))
+    note(connection, done, verdicts_target(DomainName(domain)))
 
 
 def verdicts_target(domain: DomainName) -> str:

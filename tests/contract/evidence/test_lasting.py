@@ -2,6 +2,8 @@
 
 from datetime import timedelta
 
+import pytest
+
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.content import AdContent, Words
 from ppcfetch.brands.alerts import Alerts
@@ -154,6 +156,31 @@ def test_an_operator_removes_verdicts_that_no_page_shows(site, content, postgres
     assert site.run("SELECT verdict FROM verdicts") == [("partner",)]
     assert len(site.run("SELECT 1 FROM audit WHERE right(reason, 4) = 'disk'")) == 2
     assert isinstance(commands.run("unmark", ADVERTISER).exception, NotFound)
+
+
+@pytest.mark.parametrize("has_verdict", [False, True])
+def test_unmarking_also_frees_the_pictures_that_a_look_alike_domain_keeps(
+    site, content, postgres, commands, *, has_verdict
+):
+    shows(content, 1, AdContent(Words("Brand sale"), picture(11)))
+    site.signed_in()
+    [(ada,)] = site.run("SELECT id FROM users WHERE email = :email", email=ADA.email)
+    said = {ADVERTISER: Verdict.OTHER} if has_verdict else {}
+    Alerts(site.engine).save(ada, DomainName("brand.example"), "Brand", said)
+    site.run(
+        "INSERT INTO brand_findings (alert_id, target, named, found_at, review)"
+        " SELECT id, unnest(ARRAY[:paid, 'brand-help.example']), 'Brand', now(), 'other'"
+        " FROM brand_alerts",
+        paid=str(DOMAIN),
+    )
+    assert prune(postgres, room_for=0) == 0
+
+    assert f"no longer marked: {DOMAIN}." in commands.run("unmark", ADVERTISER).output
+
+    assert prune(postgres, room_for=0) == 1
+    marked = site.run("SELECT target FROM brand_findings WHERE review = 'other'")
+    assert marked == [("brand-help.example",)]
+    assert site.run("SELECT reason FROM audit ORDER BY id")[-1][0].startswith(f"{DOMAIN}: other")
 
 
 def test_hiding_a_name_keeps_the_countries(site, content, commands, download):
