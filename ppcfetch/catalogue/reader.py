@@ -61,7 +61,13 @@ SELECT
 FROM guessed
 """)  # noqa: S608 -- our own names
 
-_PICTURE = text("SELECT body FROM pictures WHERE hash = :hash")
+# Hiding a name takes a picture from its ads at once. Only a later sweep deletes it.
+_PICTURE = text("""
+SELECT body FROM pictures WHERE hash = :hash AND (
+    EXISTS (SELECT FROM ad_content WHERE picture = pictures.hash OFFSET 0)
+    OR EXISTS (SELECT FROM earlier_pictures WHERE picture = pictures.hash OFFSET 0)
+)
+""")
 
 _SMALL = 50_000
 """Tables with fewer rows are counted."""
@@ -143,7 +149,7 @@ class Catalogue:
             return read_ad(connection, _storable(advertiser_id), _storable(creative_id))
 
     def picture(self, digest: bytes) -> bytes:
-        """Return a stored picture as WebP. Raises: NotFound."""
+        """Return the picture of an ad as WebP. Raises: NotFound."""
         with snapshot(self._engine) as connection:
             found: bytes | None = connection.scalar(_PICTURE, {"hash": digest})
         if found is None:

@@ -168,6 +168,18 @@ DELETE FROM pictures USING used, oldest
 WHERE pictures.hash = oldest.hash AND (freed - bytes < excess OR freed <= excess + :bytes / 100)
 """)  # noqa: S608 -- our own names
 
+# A picture that showed a hidden name belongs to no ad any more, and must not wait until space runs
+# out. A new picture is stored a moment before its ad gets it.
+_HIDDEN_PICTURES = text("""
+DELETE FROM pictures WHERE EXISTS (SELECT FROM hidden_names) AND hash IN (
+    SELECT hash FROM pictures
+    WHERE stored_at < now() - interval '1 hour'
+        AND NOT EXISTS (SELECT FROM ad_content WHERE picture = hash)
+        AND NOT EXISTS (SELECT FROM earlier_pictures WHERE picture = hash)
+    LIMIT :count FOR UPDATE SKIP LOCKED
+)
+""")
+
 # Left by ads that have been seen again on a later day. Pages that are being saved come first.
 _EMPTY_DAYS = text("""
 DELETE FROM ad_days WHERE (domain, advertiser_id, day, format) IN (
@@ -224,6 +236,7 @@ class Pruner:
             self._prune_fetches,
             partial(self._delete, _SESSIONS, age=timedelta(0)),
             partial(self._delete, _AUDIT, age=keeping.fetches),
+            partial(self._delete, _HIDDEN_PICTURES),
             partial(self._delete, _PICTURES, bytes=keeping.picture_bytes),
             partial(self._delete, _EMPTY_DAYS),
             self._prune_advertisers,

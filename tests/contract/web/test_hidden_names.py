@@ -3,6 +3,7 @@
 import json
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from datetime import timedelta
 from io import BytesIO
 from zipfile import ZipFile
 
@@ -22,7 +23,9 @@ from ppcfetch.content.window import DueAd, unread_among
 from ppcfetch.database import migrate
 from ppcfetch.errors import DatabaseUnfit
 from ppcfetch.operations.hidden_names import hide_name
+from ppcfetch.operations.retention import Pruner
 from ppcfetch.walk.postgres.profile_write import store_profile
+from tests.contract.database_rig import KEEPING
 from tests.support.logins import as_login
 from tests.support.routes import ADDRESSES, FEED, KEY, KEY_USED, ROUTES, store_examples
 from tests.support.servers.embedded import libpq
@@ -215,7 +218,15 @@ def test_a_picture_with_the_name_goes_and_is_read_again_when_the_name_is_shown(s
             store_words(connection, number, picture=number)
         transcribe_next(workers, lambda _body, read=read: read)
 
+    def served():
+        return [site.visitor().get(f"/pictures/{one:064x}.webp").status_code for one in (1, 2)]
+
+    assert served() == [200, 200]
     hide(site)
+    assert served() == [404, 200]
+    site.run("UPDATE pictures SET stored_at = stored_at - interval '2 hours'")
+    Pruner(workers, KEEPING).prune(timedelta(0))
+    assert site.run("SELECT hash FROM pictures") == [((2).to_bytes(32),)]
     assert site.run("SELECT picture_text FROM ad_content WHERE picture IS NOT NULL") == [("Sale",)]
     assert "<bdi>Sale at […]</bdi>" in site.visitor().get(f"{ADDRESS}/ads").text
     assert due() == 0
