@@ -25,7 +25,8 @@ MOST = 8
 NEWEST = 30
 """The newest ads of a domain among which the largest group of equal ones is looked for."""
 
-CHECKED_ON = archive_day_sql("coalesce(domains.checked_at, clock_timestamp())")
+# A comparison with `clock_timestamp()`, which is volatile, could not be an index condition.
+CHECKED_ON = archive_day_sql("coalesce(domains.checked_at, now())")
 IS_RECENT = f"""
 domains.checked_at > clock_timestamp() - interval '{RECENT.days} days' AS is_recent
 """

@@ -67,17 +67,24 @@ SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(CAST(:ids 
 """)
 
 _COUNTRIES = text("""
-SELECT domain, array_agg(DISTINCT country ORDER BY country) AS countries
+SELECT asked.domain, known.countries
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
-JOIN ad_content USING (domain)
-CROSS JOIN LATERAL unnest(countries) AS country
-GROUP BY domain
+CROSS JOIN LATERAL (
+    SELECT array_agg(DISTINCT country ORDER BY country) AS countries
+    FROM (
+        SELECT DISTINCT countries FROM ad_content
+        WHERE domain = asked.domain AND countries IS NOT NULL
+    ) sets, unnest(sets.countries) AS country
+) known
+WHERE known.countries IS NOT NULL
 """)
 
 _SHOWN_IN = text("""
 SELECT domain FROM list_domains WHERE list_id = :list AND EXISTS (
     SELECT FROM ad_content
-    WHERE ad_content.domain = list_domains.domain AND :country = ANY(countries)
+    WHERE ad_content.domain = list_domains.domain AND countries IS NOT NULL
+        AND :country = ANY(countries)
+    OFFSET 0
 )
 """)
 

@@ -14,7 +14,8 @@ from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import MARKED_OTHER, Key, seen_verdicts
 
 _PAYERS = f"""
-SELECT held.*, advertisers.name, {ACTIVE_ADS} AS active, {other_domains_sql("held")} AS elsewhere
+SELECT held.*, advertisers.name, {other_domains_sql("held")} AS elsewhere,
+    CASE WHEN :count_ads THEN {ACTIVE_ADS} ELSE 0 END AS active
 FROM domains
 JOIN domain_advertisers held USING (domain)
 LEFT JOIN advertisers USING (advertiser_id)
@@ -45,17 +46,18 @@ def read_strangers(
 
 
 def read_unreviewed(
-    connection: Connection, list_id: int, viewer: int, part: str = ""
+    connection: Connection, list_id: int, viewer: int, part: str = "", *, count_ads: bool = True
 ) -> Sequence[tuple[DomainName, Payer]]:
     """Return a list's advertisers for review: first own accounts that another user doubts.
 
-    `part` is one of its domains, or part of the name of a domain or an advertiser.
+    `part` is one of its domains, or part of the name of a domain or an advertiser. Without
+    `count_ads`, active ads are given as 0; `read_chosen_payers` counts them for the rows to show.
     """
     domains, wanted = domains_of_list(connection, list_id), part.casefold()
     named = [domain for domain in domains if domain.name == wanted]
     found = [
         (domain, payer)
-        for domain, payer in _read_active(connection, named or domains, viewer)
+        for domain, payer in _read_active(connection, named or domains, viewer, count_ads=count_ads)
         if payer.account.is_for_review
         and (named or wanted in f"{domain.unicode} {payer.label}".casefold())
     ]
@@ -67,7 +69,8 @@ def read_chosen_payers(
 ) -> Sequence[tuple[DomainName, Payer]]:
     """Return the active ones among some advertisers of domains, the newest first."""
     values = {"domains": [key[0] for key in keys], "ids": [key[1] for key in keys]}
-    return _identify(connection, connection.execute(_CHOSEN, values) if keys else (), viewer)
+    rows = connection.execute(_CHOSEN, {**values, "count_ads": True}) if keys else ()
+    return _identify(connection, rows, viewer)
 
 
 def has_flagged(connection: Connection, list_id: int, viewer: int) -> bool:
@@ -76,10 +79,11 @@ def has_flagged(connection: Connection, list_id: int, viewer: int) -> bool:
 
 
 def _read_active(
-    connection: Connection, domains: Sequence[DomainName], viewer: int
+    connection: Connection, domains: Sequence[DomainName], viewer: int, *, count_ads: bool = True
 ) -> Sequence[tuple[DomainName, Payer]]:
     names = [domain.name for domain in domains if not domain.advertiser_id]
-    return _identify(connection, connection.execute(_ACTIVE, {"domains": names}), viewer)
+    rows = connection.execute(_ACTIVE, {"domains": names, "count_ads": count_ads})
+    return _identify(connection, rows, viewer)
 
 
 def _identify(

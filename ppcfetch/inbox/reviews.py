@@ -1,13 +1,13 @@
 """Pages of rows for deciding: the findings of one alert, and the advertisers of one list."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from sqlalchemy import Connection
 
 from ppcfetch.brands.companies import read_companies
 from ppcfetch.brands.findings import Review
-from ppcfetch.following.strangers import read_unreviewed
+from ppcfetch.following.strangers import read_chosen_payers, read_unreviewed
 from ppcfetch.inbox.decisions import PAGE, Decision, group_payers, illustrate, read_suspects
 
 
@@ -36,11 +36,32 @@ def read_list_review(
     connection: Connection, user_id: int, list_id: int, part: str, *, page: int
 ) -> Page:
     """Return a page of a list's advertisers for review; `part` is as for `read_unreviewed`."""
-    rows = group_payers(read_unreviewed(connection, list_id, user_id, part))
+    rows = group_payers(read_unreviewed(connection, list_id, user_id, part, count_ads=False))
     chosen, page, pages = _paging(len(rows), page)
     unknown = sum(any(one.suggested for one in row.questions) for row in rows)
     counts = {Review.UNKNOWN: unknown, Review.OWN: len(rows) - unknown}
-    return Page(illustrate(connection, rows[chosen]), page, pages, counts)
+    shown = _with_active_ads(connection, rows[chosen], user_id)
+    return Page(illustrate(connection, shown), page, pages, counts)
+
+
+def _with_active_ads(
+    connection: Connection, rows: Sequence[Decision], viewer: int
+) -> Sequence[Decision]:
+    keys = [(one.domain.name, row.company.name) for row in rows for one in row.questions]
+    payers = {
+        (domain, payer.advertiser_id): payer
+        for domain, payer in read_chosen_payers(connection, keys, viewer)
+    }
+    return [
+        replace(
+            row,
+            questions=[
+                replace(one, payer=payers.get((one.domain, row.company.name), one.payer))
+                for one in row.questions
+            ],
+        )
+        for row in rows
+    ]
 
 
 def _paging(count: int, asked: int) -> tuple[slice, int, int]:

@@ -12,6 +12,7 @@ from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
 from ppcfetch.catalogue.search import filters
 from ppcfetch.catalogue.search.query import IN_TEXT, SearchWords
 from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.database.planner import without_table_scans
 from ppcfetch.targets import ads_once_sql, is_domain_sql
 from ppcfetch.words import _, number
 
@@ -118,7 +119,8 @@ def find_ads(
     """
     if not search.is_specific:
         return AdHits()
-    found = _matching(connection, search, most)
+    with without_table_scans(connection):
+        found = _matching(connection, search, most)
     only_text = IN_TEXT in search.filters
     values = {
         "domains": [row.domain for row in found],
@@ -161,7 +163,7 @@ def read_coverage(connection: Connection, resolved: filters.Resolved) -> tuple[i
     """
     values = _values(SearchWords(), resolved)
     names = [name for name in values if name not in _COUNTRIES]
-    read = connection.execute(text(_BASIS.format(conditions=_content(names))), values).one()
+    read = _count(connection, names, values)
     if read.ads >= MAX_LOOKED_AT:
         return None
     stored = connection.scalar(text(_STORED.format(conditions=_where(names))), values)
@@ -174,18 +176,24 @@ def read_gaps(
     """Yield a sentence for each reason why a search may have missed ads that were read."""
     values = _values(search, resolved)
     if search.excluded or any(len(phrase) > 1 for phrase in search.phrases):
-        nearly = connection.execute(text(_BASIS.format(conditions=_content(values))), values).one()
+        nearly = _count(connection, values, values)
         if nearly.ads >= MAX_LOOKED_AT:
             note = _("Only {} ads with these words were looked at. Add a word or a filter.")
             yield note.format(number(MAX_LOOKED_AT))
     if _COUNTRIES & values.keys():
-        where = _content([name for name in values if name not in _COUNTRIES])
-        anywhere = connection.execute(text(_BASIS.format(conditions=where)), values).one()
+        anywhere = _count(connection, [name for name in values if name not in _COUNTRIES], values)
         if anywhere.with_countries < anywhere.ads:
             yield _(
                 "Countries are known for {} of the {} ads looked at. They are collected only when"
                 " somebody asks on the page of a domain or an ad, or the operator has chosen some."
             ).format(number(anywhere.with_countries), number(anywhere.ads))
+
+
+def _count(connection: Connection, names: Collection[str], values: dict[str, object]) -> Row[Any]:
+    """Count the read ads that pass the named conditions, up to `MAX_LOOKED_AT`."""
+    statement = text(_BASIS.format(conditions=_content(names)))
+    with without_table_scans(connection):
+        return connection.execute(statement, values).one()
 
 
 def _values(search: SearchWords, resolved: filters.Resolved) -> dict[str, object]:

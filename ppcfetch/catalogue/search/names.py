@@ -12,6 +12,7 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.search.spelling import LETTERS, misspelled
+from ppcfetch.database.planner import without_table_scans
 from ppcfetch.domain_name import DomainName
 from ppcfetch.folding import distance
 from ppcfetch.targets import ads_once_sql, is_domain_sql
@@ -119,8 +120,10 @@ def find_advertisers(connection: Connection, words: str, count: int) -> Sequence
         "most": MAX_CANDIDATES,
         "count": count,
     }
-    rows = connection.execute(_ADVERTISERS, values) if parts else ()
-    return [AdvertiserHit(*row) for row in rows]
+    if not parts:
+        return []
+    with without_table_scans(connection):
+        return [AdvertiserHit(*row) for row in connection.execute(_ADVERTISERS, values)]
 
 
 def similar_domains(connection: Connection, typed: str, count: int) -> Sequence[DomainHit]:
@@ -148,7 +151,8 @@ def find_parts(name: str, words: str) -> Iterator[tuple[str, bool]]:
 
 
 def _domains(connection: Connection, part: str, count: int) -> Iterator[DomainHit]:
-    return map(_domain, connection.execute(_DOMAINS, _values(part, count)))
+    with without_table_scans(connection):
+        return map(_domain, connection.execute(_DOMAINS, _values(part, count)).all())
 
 
 def _values(part: str, count: int) -> dict[str, object]:

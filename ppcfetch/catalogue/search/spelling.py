@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from sqlalchemy import Connection, text
 
 from ppcfetch.comparing.index import words_of
+from ppcfetch.database.planner import without_table_scans
 from ppcfetch.folding import distance
 
 MIN_LENGTH, MAX_LENGTH = 4, 30
@@ -34,7 +35,9 @@ def corrected(connection: Connection, words: Sequence[str]) -> str | None:
 
     Words that an ad or an advertiser has stay as they are.
     """
-    meant = [_meant(connection, word) for word in words[:MAX_CORRECTED]] + [*words[MAX_CORRECTED:]]
+    with without_table_scans(connection):
+        meant = [_meant(connection, word) for word in words[:MAX_CORRECTED]]
+    meant += words[MAX_CORRECTED:]
     return " ".join(meant) if meant != [*words] else None
 
 

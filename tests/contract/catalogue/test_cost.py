@@ -73,6 +73,9 @@ class Watched:
         found = []
         with self.engine.connect() as connection:
             for statement, values in list(self.sent):
+                if statement.startswith("SET "):
+                    connection.exec_driver_sql(statement)
+                    continue
                 explain = f"EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) {statement}"
                 (plan,) = connection.exec_driver_sql(explain, values).one()
                 found.append(plan[0]["Plan"])
