@@ -1,11 +1,11 @@
-"""What alerts have to report since a moment, for messages and feeds.
+"""What brand alerts have to report, for the inbox, notifications and feeds.
 
 A suspect is reported when it is found, when its first ad with a brand word is, and for each new ad.
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from datetime import datetime, timedelta
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime, time, timedelta
 from itertools import groupby
 from typing import Any
 
@@ -13,7 +13,11 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.brands.findings import FINDINGS, ITS_ADS, QUOTE, SUSPECT, Quote, Review, name_in
 from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.days import PACIFIC, archive_day
 from ppcfetch.domain_name import DomainName
+from ppcfetch.events.event import Event
+from ppcfetch.events.kinds import Kind
+from ppcfetch.events.selection import Span
 from ppcfetch.following.feed import MOST
 from ppcfetch.words import _, plural
 
@@ -35,6 +39,8 @@ class BrandNews:
     quote: Quote | None
     twin_name: str | None = None
     """Its name with a part of its ID, if another advertiser has the same."""
+    is_first: bool = False
+    """Whether the suspect is reported for the first time."""
 
     @property
     def label(self) -> str:
@@ -58,18 +64,48 @@ count(creative_id) AS ads, count(*) FILTER (WHERE is_new) AS new_ads,
 (array_agg({QUOTE} ORDER BY is_new DESC, from_picture, creative_id))[1] AS quote
 """
 
-_SINCE = text(f"""
-SELECT brand.domain, finding.*, said.*
-FROM unnest(CAST(:alerts AS bigint[]), CAST(:since AS timestamptz[])) AS asked (id, told)
-CROSS JOIN coalesce(told, '-infinity') AS since
-JOIN brand_alerts brand ON brand.id = asked.id AND news_at > since
-JOIN ({FINDINGS}) finding ON alert_id = brand.id
+# Whoever was found quietly has said it since the epoch, which only a span without limits includes.
+_IN_SPAN = text(f"""
+WITH asked AS (
+    SELECT alert_id, coalesce(after, 0) AS after, coalesce(until, last_position()) AS until,
+        coalesce(since, CASE WHEN after IS NULL THEN timestamptz '-infinity' ELSE 'epoch' END)
+            AS since,
+        coalesce(before, 'infinity') AS before
+    FROM unnest(
+        CAST(:alerts AS bigint[]), CAST(:after AS bigint[]), CAST(:until AS bigint[]),
+        CAST(:since AS timestamptz[]), CAST(:before AS timestamptz[])
+    ) AS span (alert_id, after, until, since, before)
+), touched AS MATERIALIZED (
+    SELECT asked.*, target, bool_or(is_found) AS is_found, max(position) AS position,
+        max(found_at) AS known_at
+    FROM asked CROSS JOIN LATERAL (
+        SELECT target, position, found_at, true AS is_found FROM brand_findings
+        WHERE alert_id = asked.alert_id
+        UNION ALL
+        SELECT advertiser_id, position, found_at, false FROM brand_ads
+        WHERE alert_id = asked.alert_id
+    ) found
+    WHERE position > after AND position <= until AND found_at > since AND found_at <= before
+    GROUP BY asked.alert_id, after, until, since, before, target
+)
+SELECT brand.domain, finding.*, said.*, touched.position, known_at, is_first OR is_found AS is_first
+FROM touched JOIN brand_alerts brand ON brand.id = touched.alert_id
 CROSS JOIN LATERAL (
-    SELECT {_SUMS} FROM {ITS_ADS} AND found_at > since AND (is_new OR said_at > since)
+    SELECT * FROM ({FINDINGS}) every
+    WHERE alert_id = touched.alert_id AND target = touched.target OFFSET 0
+) finding
+CROSS JOIN LATERAL (
+    SELECT said_at > since AND NOT EXISTS (SELECT FROM {ITS_ADS} AND position <= after) AS is_first
+) earlier
+CROSS JOIN LATERAL (
+    SELECT {_SUMS} FROM {ITS_ADS} AND (is_new OR is_first)
+        AND position > after AND position <= until AND found_at > since AND found_at <= before
 ) said
-WHERE review IN {SUSPECT} AND (ads > 0 OR named IS NOT NULL AND finding.found_at > since)
-ORDER BY new_ads DESC, ads DESC, brand.domain, target
+WHERE review IN {SUSPECT} AND (ads > 0 OR named IS NOT NULL AND is_found)
+ORDER BY new_ads DESC, ads DESC, brand.domain, finding.target
 """)
+
+_ALERTS = text("SELECT id FROM brand_alerts WHERE user_id = :user")
 
 _RECENT = text(f"""
 SELECT * FROM (
@@ -84,28 +120,74 @@ SELECT * FROM (
     ) said
     WHERE brand.user_id = :user AND review IN {SUSPECT}
         AND said.found_at > now() - CAST(:age AS interval)
-) recent WHERE entry <= {MOST} ORDER BY entry, ads DESC, target
+) recent WHERE entry <= coalesce(CAST(:most AS bigint), entry) ORDER BY entry, ads DESC, target
 """)
+
+
+def read_brand_events(connection: Connection, user_id: int, span: Span) -> list[Event]:
+    """Return what all alerts of a person have found in a span: one event for each suspect."""
+    alerts = connection.scalars(_ALERTS, {"user": user_id})
+    return read_alert_events(connection, dict.fromkeys(alerts, span))
+
+
+def read_alert_events(connection: Connection, spans: Mapping[int, Span]) -> list[Event]:
+    """Return what some alerts have found, given a span for the ID of each."""
+    return [
+        Event(
+            Kind.BRAND,
+            news.domain,
+            archive_day(row.known_at),
+            row.known_at,
+            position=row.position,
+            advertiser_id=news.target.advertiser_id,
+            ads=news.ads,
+            verdict=news.review.verdict,
+            finding=news,
+        )
+        for row, news in _read(connection, spans)
+    ]
 
 
 def read_brand_news(
     connection: Connection, since: Mapping[int, datetime | None]
 ) -> Sequence[BrandNews]:
     """Return the news of alerts, new ads first. Without a moment, that is all that stands."""
-    values = {"alerts": list(since), "since": list(since.values())}
-    rows = connection.execute(_SINCE, values).all() if since else ()
-    twins = read_twins(connection, {row.target for row in rows})
-    return [_news(row, twins) for row in rows]
+    spans = {alert: Span(known_after=moment) for alert, moment in since.items()}
+    return [news for _row, news in _read(connection, spans)]
 
 
 def read_brand_feed(
-    connection: Connection, user_id: int, age: timedelta
+    connection: Connection, user_id: int, age: timedelta, most: int | None = MOST
 ) -> Sequence[Sequence[BrandNews]]:
-    """Return a person's latest news, grouped by the alert and the moment that found it."""
-    rows = connection.execute(_RECENT, {"user": user_id, "age": age}).all()
+    """Return a person's latest news, grouped by the alert and the moment that found it.
+
+    Of those groups the latest `most` are returned, or with None all.
+    """
+    rows = connection.execute(_RECENT, {"user": user_id, "age": age, "most": most}).all()
     twins = read_twins(connection, {row.target for row in rows})
     entries = groupby(rows, lambda row: row.entry)
     return [[_news(row, twins) for row in same] for _entry, same in entries]
+
+
+def _read(connection: Connection, spans: Mapping[int, Span]) -> list[tuple[Row[Any], BrandNews]]:
+    values = {
+        "alerts": list(spans),
+        "after": [span.after for span in spans.values()],
+        "until": [span.until for span in spans.values()],
+        "since": [_start(span) for span in spans.values()],
+        "before": [
+            span.last_day and datetime.combine(span.last_day, time.max, PACIFIC)
+            for span in spans.values()
+        ],
+    }
+    rows = connection.execute(_IN_SPAN, values).all() if spans else ()
+    twins = read_twins(connection, {row.target for row in rows})
+    return [(row, replace(_news(row, twins), is_first=bool(row.is_first))) for row in rows]
+
+
+def _start(span: Span) -> datetime | None:
+    first = span.first_day and datetime.combine(span.first_day, time.min, PACIFIC).astimezone(UTC)
+    return max(filter(None, (first, span.known_after)), default=None)
 
 
 def _news(row: Row[Any], twins: Mapping[str, str]) -> BrandNews:
