@@ -16,6 +16,7 @@ from fixtures.emulator.behaviour import Behaviour, Director
 from fixtures.emulator.calls import Calls
 from fixtures.emulator.cursor import Position
 from fixtures.emulator.directory import Directory
+from fixtures.emulator.providers.gateway import Gateway
 from fixtures.emulator.server import EmulatorServer
 from ppcfetch.archive.transport import Reply
 from ppcfetch.errors import LeaseLost
@@ -92,6 +93,7 @@ class InProcess:
 
     def __init__(self, today=TODAY):
         self.calls = Calls(EmulatorArchive(SEED, today), Director())
+        self.providers = Gateway(self.calls)
         self.requests = []
 
     def connect(self, _proxy):
@@ -99,7 +101,9 @@ class InProcess:
 
     def answer(self, request):
         if not request.form:
-            return self.calls.preview("/" + request.url.split("/", 3)[3])
+            target = "/" + request.url.split("/", 3)[3]
+            sold = self.providers.answer(target, request.headers.get("authorization", ""))
+            return sold or self.calls.preview(target)
         if "SearchCreatives" in request.url:
             return self.calls.search(request.form)
         return self.calls.question(request.url.split("/rpc/")[1].split("?")[0], request.form)
