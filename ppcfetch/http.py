@@ -12,7 +12,7 @@ import socket
 import ssl
 import threading
 from collections.abc import Callable, Container, Coroutine, Mapping
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import timedelta
@@ -33,6 +33,8 @@ KEEP_ALIVE_SECONDS = 60
 MAX_PORT = 65_535
 NAME_LOOKUPS = 64
 """At once. One that is given up holds its thread until the resolver gives up too."""
+
+_POLL_SECONDS = 0.25
 
 T = TypeVar("T")
 
@@ -59,7 +61,7 @@ class Request:
     """A POST, or a GET if it has no body."""
 
     url: str = field(repr=False)
-    headers: Mapping[str, str] = field(default_factory=dict)
+    headers: Mapping[str, str] = field(default_factory=dict, repr=False)
     body: bytes | None = None
     max_bytes: int = 64 * 1024
     """A longer body of the response is cut one byte after this."""
@@ -101,13 +103,16 @@ class Client:
             proxy=_Proxy(proxy, credentials, trusted) if proxy else None,
         )
 
-    def send(self, request: Request, *, within: timedelta) -> Response:
+    def send(
+        self, request: Request, *, within: timedelta, is_abandoned: Callable[[], bool] | None = None
+    ) -> Response:
         """Return the response; `within` covers everything from name lookup to the last byte.
 
+        `is_abandoned` is asked several times a second whether to give up earlier.
         Raises: RequestFailed.
         """
         self._was_used = True
-        return _wait_for(self._send(request, within.total_seconds()))
+        return _wait_for(self._send(request, within.total_seconds()), is_abandoned)
 
     def close(self) -> None:
         """Close the connections."""
@@ -276,10 +281,14 @@ def _trusting(certificates: str, more: str | None) -> ssl.SSLContext:
     return context
 
 
-def _wait_for(work: Coroutine[Any, Any, T]) -> T:
+def _wait_for(work: Coroutine[Any, Any, T], is_abandoned: Callable[[], bool] | None = None) -> T:
     with _STARTING:
         loop = _loop_of(os.getpid())
-    return asyncio.run_coroutine_threadsafe(work, loop).result()
+    future = asyncio.run_coroutine_threadsafe(work, loop)
+    while is_abandoned and not wait([future], _POLL_SECONDS).done:
+        if is_abandoned() and future.cancel():
+            raise RequestFailed("given up", connected=True)
+    return future.result()
 
 
 _STARTING = threading.Lock()

@@ -106,6 +106,7 @@ class WorkerPool:
         log.info("worker.started", threads=work.threads, pid=os.getpid(), process=holder.process)
         self._loop()
         log.info("worker.draining", running=len(self.leases.all()))
+        self._ports.hurry()
         self._drain()
         self._finished.set()
         log.info("worker.stopped", code=self._exit_code)

@@ -29,8 +29,8 @@ KNOWN_TO_ADVERTISE = DomainName("google.com")
 
 
 @dataclass(frozen=True, slots=True)
-class _Egress:
-    """Each has a control query of its own: one can be blocked silently while others are not."""
+class Route:
+    """An egress with its connections and its own control query: one alone can be blocked."""
 
     name: str
     transport: Transport
@@ -72,7 +72,7 @@ class ArchiveClient:
         """
         self._address = checked_address(address)
         self._egresses = {
-            proxy.name if proxy else DIRECT: _Egress(
+            proxy.name if proxy else DIRECT: Route(
                 proxy.name if proxy else DIRECT,
                 connect(proxy),
                 Control(control, control_memory, clock),
@@ -102,7 +102,7 @@ class ArchiveClient:
             raise
 
     def _believable_page(
-        self, egress: _Egress, query: Query, cursor: str | None, by: float
+        self, egress: Route, query: Query, cursor: str | None, by: float
     ) -> ArchivePage:
         try:
             found = self._page(egress, query, cursor, by)
@@ -160,7 +160,7 @@ class ArchiveClient:
         return found or Suggestions()
 
     def _look_up(
-        self, egress: _Egress, question: Question[Answer | None], by: float, *, afresh: bool
+        self, egress: Route, question: Question[Answer | None], by: float, *, afresh: bool
     ) -> Answer | None:
         """Return an answer; an empty one only if the control query rules out a silent block."""
         try:
@@ -171,6 +171,9 @@ class ArchiveClient:
         if found is None:
             self._confirm(egress, by, afresh=afresh)
         return found
+
+    def hurry(self) -> None:
+        """Note that the worker is stopping. This client's deadline is short enough as it is."""
 
     def close(self) -> None:
         """Close the connections."""
@@ -188,7 +191,7 @@ class ArchiveClient:
     ) -> None:
         self.close()
 
-    def _begin(self, via: str | None) -> tuple[_Egress, float]:
+    def _begin(self, via: str | None) -> tuple[Route, float]:
         """Return an egress, and the time of the monotonic clock at which the call must end."""
         egress = self._egresses[via or next(iter(self._egresses))]
         by = time.monotonic() + self._deadline.total_seconds()
@@ -196,7 +199,7 @@ class ArchiveClient:
             self._confirm(egress, by, afresh=True)
         return egress, by
 
-    def _confirm(self, egress: _Egress, by: float, *, afresh: bool = False) -> None:
+    def _confirm(self, egress: Route, by: float, *, afresh: bool = False) -> None:
         def search(query: Query, until: float) -> ArchivePage:
             self._on_extra(egress.name)
             # Ads for any domain show that the archive answers, so none is left out.
@@ -214,7 +217,7 @@ class ArchiveClient:
 
     def _page(
         self,
-        egress: _Egress,
+        egress: Route,
         query: Query,
         cursor: str | None,
         by: float,
@@ -228,7 +231,7 @@ class ArchiveClient:
 
         return self._ask(egress, Question(PATH, request_body(query, cursor), read), by)
 
-    def _ask(self, egress: _Egress, question: Question[Answer], by: float) -> Answer:
+    def _ask(self, egress: Route, question: Question[Answer], by: float) -> Answer:
         left = timedelta(seconds=by - time.monotonic())
         if left <= timedelta(0):
             raise ArchiveUnavailable("no time was left to ask the archive")

@@ -44,9 +44,13 @@ class Control:
             if not self._has_ads(search, by):
                 domain = self._query.domain
                 raise ArchiveBlocked(f"the archive answers nothing, not even for {domain}")
-            self._good_until = self._clock.monotonic() + self._memory
+            self.remember()
         finally:
             self._lock.release()
+
+    def remember(self) -> None:
+        """Note that a search has just found ads, which is what the control query would show."""
+        self._good_until = self._clock.monotonic() + self._memory
 
     def forget(self) -> None:
         """Check again at the next confirmation, however recent the last one was."""

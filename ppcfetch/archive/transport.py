@@ -1,12 +1,13 @@
 """HTTP to the archive, directly or through a proxy, with one deadline for a whole exchange."""
 
+import json
 import zlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import timedelta
 from http import HTTPStatus
-from urllib.parse import urlsplit
+from urllib.parse import quote_plus, urlsplit
 
 import certifi
 
@@ -26,6 +27,8 @@ FORM_HEADERS = [
     "x-same-domain: 1",
 ]
 _READ = frozenset({HTTPStatus.OK, HTTPStatus.BAD_REQUEST, HTTPStatus.INTERNAL_SERVER_ERROR})
+_MIN_SECRET_LENGTH = 8
+"""A shorter key is no real one, and could be a part of any word or number of a response."""
 _GZIP = 31  # zlib's number for: gzip with its header, largest window
 
 
@@ -33,10 +36,15 @@ _GZIP = 31  # zlib's number for: gzip with its header, largest window
 class Request:
     """What is requested; without a form, a file."""
 
-    url: str
+    url: str = field(repr=False)
     form: bytes | None = None
     max_bytes: int = MAX_BODY_BYTES
     """Of the body, before and after decompression."""
+    headers: Mapping[str, str] = field(default_factory=dict, repr=False, hash=False)
+    secret: str | None = field(default=None, repr=False)
+    """A provider's key in the URL or headers. The reply has it nowhere, and any status's body."""
+    is_abandoned: Callable[[], bool] | None = None
+    """Is asked while the response is awaited; if it says so, the exchange fails at once."""
 
     @property
     def host(self) -> str:
@@ -98,21 +106,26 @@ class Transport:
 
     def _exchange(self, client: http.Client, request: Request, within: timedelta) -> Reply:
         lines = HEADERS if request.form is None else FORM_HEADERS
-        sent = dict(line.split(": ") for line in lines)
+        sent = dict(line.split(": ") for line in lines) | dict(request.headers)
+        read = range(1000) if request.secret else _READ
         try:
             response = client.send(
-                http.Request(request.url, sent, request.form, request.max_bytes, read=_READ),
+                http.Request(request.url, sent, request.form, request.max_bytes, read=read),
                 within=within,
+                is_abandoned=request.is_abandoned,
             )
         except http.RequestFailed as failure:
             raise self._error_for(failure, request.host) from None
         status, headers = response.status, response.headers
+        if secret := request.secret:
+            headers = {name: _hide(secret, one.encode()).decode() for name, one in headers.items()}
         if self._proxy and status == HTTPStatus.PROXY_AUTHENTICATION_REQUIRED:
             raise ProxyFailed(f"the proxy refuses us with status {status}")
-        if status not in _READ:
+        if status not in read:
             return Reply(status, headers)
         encoding = headers.get("content-encoding", "")
-        return Reply(status, headers, decompress(response.body, encoding, request.max_bytes))
+        body = decompress(response.body, encoding, request.max_bytes)
+        return Reply(status, headers, _hide(secret, body) if secret else body)
 
     def _error_for(self, failure: http.RequestFailed, host: str) -> Exception:
         if self._proxy and not failure.connected:
@@ -120,6 +133,14 @@ class Transport:
         if failure.timed_out:
             return ArchiveUnavailable(f"the archive at {host} did not answer in time")
         return ArchiveUnavailable(f"the connection to the archive at {host} failed: {failure}")
+
+
+def _hide(secret: str, text: bytes) -> bytes:
+    """Return a text without a secret, as it is written plainly, in a URL or in JSON."""
+    if len(secret) >= _MIN_SECRET_LENGTH:
+        for written in (secret, quote_plus(secret), json.dumps(secret)[1:-1]):
+            text = text.replace(written.encode(), b"***")
+    return text
 
 
 def decompress(body: bytes, encoding: str, max_bytes: int = MAX_BODY_BYTES) -> bytes:

@@ -72,13 +72,13 @@ def probe(domain: str, cursor: str | None) -> None:
     from ppcfetch.cli.terminal import print_json, print_unknown_settings
     from ppcfetch.settings import load_settings
     from ppcfetch.targets import parse_target
-    from ppcfetch.wiring.addresses import find_addresses
+    from ppcfetch.wiring.addresses import find_source
     from ppcfetch.wiring.connections import open_client
 
     print_unknown_settings()
     query, settings = Query(parse_target(domain)), load_settings()
     with ExitStack() as stack:
-        address = settings.archive_url or find_addresses(settings).archive
+        address = find_source(settings).address
         page = open_client(stack, settings, address).page(query, cursor)
     print_json(
         {

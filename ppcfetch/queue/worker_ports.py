@@ -107,3 +107,5 @@ class WorkerPorts:
     call_next: Callable[[], timedelta | None] | None = None
     """Admits jobs whose permits are free; returns when to look again, None if nobody waits."""
     judge_wordings: Schedule = nothing_scheduled
+    hurry: Callable[[], object] = lambda: None
+    """Tells handlers that the worker is stopping, so that they end long waits in time."""

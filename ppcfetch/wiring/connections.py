@@ -8,10 +8,13 @@ from functools import partial
 from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.egress import Proxy
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
+from ppcfetch.archive.sources.clients import CLIENTS
+from ppcfetch.archive.sources.source import DEADLINE
 from ppcfetch.archive.transport import Transport
 from ppcfetch.clock import Clock
 from ppcfetch.database.engine import Engine, make_engine
 from ppcfetch.domain_name import DomainName
+from ppcfetch.embedded import running
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.operations.alarms import Alarms, causes
 from ppcfetch.operations.database_alarm import DatabaseAlarm
@@ -20,6 +23,7 @@ from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.redis.connections import Connections, connect
 from ppcfetch.redis.keys import Keys
 from ppcfetch.settings import Settings
+from ppcfetch.wiring.addresses import find_source, source_key
 
 MAX_BLOCK = timedelta(seconds=2)
 MAX_ANSWER = timedelta(seconds=5)
@@ -69,12 +73,19 @@ def open_client(
     connect: Callable[[Proxy | None], Transport] = Transport,
     clock: Clock | None = None,
 ) -> ArchiveClient:
-    """Return a client of the archive. Raises: ConfigurationError if its address is empty."""
+    """Return a client of the chosen source at an address; for a provider, a `ProviderClient`.
+
+    Raises: ConfigurationError if the address is empty, or a provider has no key.
+    """
     if not archive:
         raise ConfigurationError("PPCFETCH_ARCHIVE_URL is not set, and no `ppcfetch up` is running")
     control = DomainName.parse(settings.archive_control_domain)
     make = partial(
-        ArchiveClient, archive, proxies=settings.ways, control=control, connect=connect, clock=clock
+        _client_for(settings, archive),
+        proxies=settings.ways,
+        control=control,
+        connect=connect,
+        clock=clock,
     )
     client = (
         make(
@@ -87,6 +98,16 @@ def open_client(
     )
     stack.callback(client.close)
     return client
+
+
+def _client_for(settings: Settings, address: str) -> Callable[..., ArchiveClient]:
+    is_known = settings.source_address or running.find(settings.data_dir)
+    source = find_source(settings) if is_known else None
+    if source is None or not source.is_billed:
+        return partial(ArchiveClient, address)
+    # A job may wait for a lease before its call, and must then be done within the stall limit.
+    deadline = max(settings.limits.stall - settings.limits.lease, DEADLINE)
+    return partial(CLIENTS[source.name], source, source_key(settings, source), deadline=deadline)
 
 
 def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarms:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import timedelta
 from functools import partial
 
@@ -54,7 +54,7 @@ from ppcfetch.suggestions.request import SUGGESTIONS
 from ppcfetch.walk.fetch_page import ArchiveAccess
 from ppcfetch.walk.postgres.page_write import PostgresPages
 from ppcfetch.walk.run_job import run_job
-from ppcfetch.wiring.addresses import find_addresses, is_invented
+from ppcfetch.wiring.addresses import find_addresses, find_source, is_invented
 from ppcfetch.wiring.connections import (
     make_alarms,
     make_database_alarm,
@@ -90,6 +90,8 @@ class Tools:
     consumer: str
     kinds: Kinds
     connect: Callable[[Proxy | None], Transport] = Transport
+    stopping: ExitStack = field(default_factory=ExitStack)
+    """Its callbacks are called when the worker begins to stop."""
 
     @property
     def steps(self) -> Steps:
@@ -111,6 +113,7 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
         connect=tools.connect,
         clock=tools.clock,
     )
+    tools.stopping.callback(archive.hurry)
     finish = partial(
         finish_walk,
         previews=settings.previews,
@@ -184,9 +187,9 @@ def _gate(tools: Tools) -> Gate:
 def _previews(tools: Tools, limiters: Limiters) -> PreviewAccess:
     """Return the way to previews, whose hosts have rate limits of their own."""
     settings = tools.settings
-    emulator = tools.addresses.archive if is_invented(settings) else None
+    source = find_source(settings)
     client = PreviewClient(
-        emulator,
+        source.preview_address and tools.addresses.archive,
         proxies=settings.ways,
         connect=tools.connect,
         on_extra=limiters[Lane.PICTURES].charge,
@@ -264,6 +267,7 @@ def open_worker(
             watch=_watch(tools),
             # Also without a rate: jobs may still wait for one that was set before.
             call_next=partial(_gate(tools).call_next, RedisPublisher(redis.rest, keys)),
+            hurry=tools.stopping.close,
             note_database=make_database_alarm(redis, settings).note,
         )
 

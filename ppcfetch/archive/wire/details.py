@@ -152,12 +152,12 @@ def _exposure(shown: _Shown) -> Exposure:
         if one.place in PLATFORMS and (impressions := _impressions(one))
     }
     return Exposure(
-        first_day=_day(shown.first_day),
-        last_day=_day(shown.last_day),
+        first_day=numbered_day(shown.first_day),
+        last_day=numbered_day(shown.last_day),
         impressions=_impressions(shown),
         platforms=platforms or None,
-        counted_from=_day(shown.counted_from),
-        count_due=_day(shown.count_due),
+        counted_from=numbered_day(shown.counted_from),
+        count_due=numbered_day(shown.count_due),
     )
 
 
@@ -170,7 +170,7 @@ def _impressions(shown: _Shown) -> Impressions | None:
     return None if lower is None and upper is None else Impressions(lower, upper)
 
 
-def _day(number: int | None) -> date | None:
+def numbered_day(number: int | None) -> date | None:
     """Return the day of a number such as 20261130."""
     with suppress(ValueError, OverflowError):
         year, rest = divmod(number or 0, 10_000)

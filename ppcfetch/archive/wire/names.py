@@ -1,7 +1,7 @@
 """Requests for an advertiser by its ID and for suggestions by name, and their answers."""
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 
@@ -95,9 +95,9 @@ def read_advertiser(body: bytes, *, advertiser_id: str) -> Advertiser | None:
     identity = profile.identity or _Identity()
     return Advertiser(
         advertiser_id,
-        _name(profile.name),
-        _country(profile.country),
-        legal_name=_name(identity.legal_name),
+        stored_name(profile.name),
+        country_code(profile.country),
+        legal_name=stored_name(identity.legal_name),
         is_verified=identity.status == _VERIFIED,
         is_political=_POLITICAL in (profile.topics or ()),
     )
@@ -118,23 +118,43 @@ def read_suggestions(body: bytes) -> Suggestions | None:
     if not items:
         refuse_error(decode(body, Anomalies()))
         return None
-    accounts = [item.account for item in items if item and item.account][:LIMIT]
-    sites = [item.site.domain for item in items if item and item.site and item.site.domain][:LIMIT]
-    advertisers = {one.id: _suggested(one) for one in accounts if ADVERTISER.fullmatch(one.id)}
+    accounts = [_suggested(item.account) for item in items if item and item.account]
+    sites = [item.site.domain for item in items if item and item.site and item.site.domain]
+    return suggestions_of(accounts, sites, limit=LIMIT)
+
+
+def suggestions_of(
+    accounts: Sequence[SuggestedAdvertiser], sites: Sequence[str], *, limit: int
+) -> Suggestions:
+    """Return those that are well-formed, of up to `limit` each. Raises: ArchiveUnreadable."""
+    accounts, sites = accounts[:limit], sites[:limit]
+    advertisers = {
+        one.advertiser_id: one for one in accounts if ADVERTISER.fullmatch(one.advertiser_id)
+    }
     if not advertisers and (accounts or not sites):
         raise ArchiveUnreadable("the archive's suggestions cannot be read", field="1[0]")
     return Suggestions(
         tuple(advertisers.values()),
         tuple(dict.fromkeys(_domains(sites))),
-        truncated=LIMIT in {len(accounts), len(sites)},
+        truncated=limit in {len(accounts), len(sites)},
     )
 
 
+def suggested_advertiser(
+    advertiser_id: str | None,
+    name: str | None,
+    country: str | None,
+    size: tuple[str | None, str | None],
+) -> SuggestedAdvertiser:
+    """Return a suggestion without its impossible values; the ID is not checked yet."""
+    total = read_total(*size, Anomalies())
+    ads = (total.lower, total.upper) if total else (None, None)
+    return SuggestedAdvertiser(advertiser_id or "", stored_name(name), country_code(country), *ads)
+
+
 def _suggested(account: _Account) -> SuggestedAdvertiser:
-    ads = account.size.ads if account.size else None
-    total = read_total(ads.lower, ads.upper, Anomalies()) if ads else None
-    size = (total.lower, total.upper) if total else (None, None)
-    return SuggestedAdvertiser(account.id, _name(account.name), _country(account.country), *size)
+    ads = (account.size.ads if account.size else None) or _Range()
+    return suggested_advertiser(account.id, account.name, account.country, (ads.lower, ads.upper))
 
 
 def _domains(names: Iterable[str]) -> Iterator[str]:
@@ -143,9 +163,11 @@ def _domains(names: Iterable[str]) -> Iterator[str]:
             yield DomainName.parse(name).name
 
 
-def _name(name: str | None) -> str | None:
+def stored_name(name: str | None) -> str | None:
+    """Return a name as it can be stored, or None if nothing is left of it."""
     return Anomalies().text(name or "", longest=MAX_NAME_LENGTH, name="name") or None
 
 
-def _country(code: str | None) -> str | None:
+def country_code(code: str | None) -> str | None:
+    """Return a text if it looks like an ISO code, else None."""
     return code if code and _COUNTRY.fullmatch(code) else None

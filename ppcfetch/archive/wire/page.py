@@ -54,10 +54,14 @@ def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> Arch
     findings = Anomalies()
     answer = decode(body, findings)
     refuse_error(answer)
-    rows = answer.rows or []
+    return page_in(answer, RowReader(now, query.domain.name if query else None, findings))
+
+
+def page_in(answer: Answer, reader: RowReader) -> ArchivePage:
+    """Return the page in a decoded answer, within the limits. Raises: ArchiveUnreadable."""
+    rows, findings = answer.rows or [], reader.findings
     if len(rows) > MAX_ROWS:
         raise ArchiveUnreadable(f"the archive's page has {len(rows)} rows", field="1")
-    reader = RowReader(now, query.domain.name if query else None, findings)
     ads = reader.read(rows)
     if len(rows) > PAGE_SIZE:
         findings.note(f"page of more than {PAGE_SIZE} rows")

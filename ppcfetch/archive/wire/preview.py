@@ -35,7 +35,7 @@ def read_preview(content: Content | None, findings: Anomalies) -> Preview:
         return _picture(content.inline.markup, findings)
     for script in (content.script, content.older):
         if script and script.address:
-            return _checked(Preview(PreviewKind.SCRIPT, script.address), findings)
+            return checked_preview(Preview(PreviewKind.SCRIPT, script.address), findings)
     findings.note("row without content")
     return _NOTHING
 
@@ -77,10 +77,12 @@ def _picture(markup: str, findings: Anomalies) -> Preview:
         findings.note("inline content without a picture")
         return _NOTHING
     src, width, height = picture
-    return _checked(Preview(kind, src, width=_pixels(width), height=_pixels(height)), findings)
+    return checked_preview(
+        Preview(kind, src, width=_pixels(width), height=_pixels(height)), findings
+    )
 
 
-def _checked(preview: Preview, findings: Anomalies) -> Preview:
+def checked_preview(preview: Preview, findings: Anomalies) -> Preview:
     """Return the preview if its URL is on a host of the archive, otherwise an empty one."""
     address = preview.url or ""
     if len(address) > MAX_ADDRESS_LENGTH or not _is_link(address):

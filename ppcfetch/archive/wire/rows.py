@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 
-from ppcfetch.archive.ad import Ad, AdFormat
+from ppcfetch.archive.ad import Ad, AdFormat, Preview
 from ppcfetch.archive.wire.anomalies import Anomalies
 from ppcfetch.archive.wire.answer import Moment, Row
 from ppcfetch.archive.wire.preview import read_preview
@@ -86,8 +86,11 @@ class RowReader:
             first_shown=first,
             last_shown=last,
             days_shown=self._days(row.days),
-            preview=read_preview(row.content, self.findings),
+            preview=self._preview(row),
         )
+
+    def _preview(self, row: Row) -> Preview:
+        return read_preview(row.content, self.findings)
 
     def _name(self, name: str | None) -> str | None:
         if not name:

@@ -1,0 +1,184 @@
+"""What the clients of all providers share: the key, the deadline, and when "no ads" is believed."""
+
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from datetime import timedelta
+from math import inf
+from typing import Any, NoReturn, TypeVar
+from urllib.parse import urlencode
+
+from ppcfetch.archive.ad import Advertiser, ArchivePage, Query, TotalRange
+from ppcfetch.archive.client import ArchiveClient, Route
+from ppcfetch.archive.details import AdDetails
+from ppcfetch.archive.sources.failures import refuse
+from ppcfetch.archive.sources.source import DEADLINE, Account, Source
+from ppcfetch.archive.suggestions import Suggestions
+from ppcfetch.archive.transport import Request
+from ppcfetch.archive.wire.page import says_nothing
+from ppcfetch.errors import (
+    ArchiveBlocked,
+    ArchiveChanged,
+    ArchiveUnavailable,
+    NotOffered,
+    NotYet,
+)
+
+_CONTROL_MEMORY = timedelta(hours=1)
+"""Longer than for Google: each control query is billed, and a provider blocks nobody silently."""
+_FIRST_REST = timedelta(minutes=1)
+_LONGEST_REST = timedelta(hours=6)
+"""While the control query fails. Useless responses are billed too, so the rests grow quickly."""
+
+_T = TypeVar("_T")
+Parameters = Mapping[str, str | int]
+Get = Callable[[str, Parameters, Callable[[bytes], _T]], _T]
+"""Requests a path with parameters, and returns what its last argument reads in the body."""
+
+
+class ProviderClient(ArchiveClient, ABC):
+    """Reads the archive through a provider, and sends the key to the source's address only.
+
+    Every billed request beyond the first of a call is reported to `on_extra`. All methods may
+    raise ProviderRefused, and none raises ArchiveBlocked unless a proxy of ours fails.
+    """
+
+    def __init__(
+        self, source: Source, key: str, *, stop_within: timedelta = DEADLINE, **options: Any
+    ) -> None:
+        """Take the options of `ArchiveClient`; within its `deadline`, a request has the source's.
+
+        `stop_within` is how long requests may still take after `hurry`.
+        """
+        defaults = {"deadline": source.deadline, "control_memory": _CONTROL_MEMORY}
+        super().__init__(source.address, **(defaults | options))
+        self.source = source
+        self._key = key
+        self._stop_within = stop_within
+        self._give_up_at = inf
+        self._rest = _FIRST_REST
+
+    def account(self, *, via: str | None = None) -> Account:
+        """Return what is left of the plan. This request is free, also when nothing is left.
+
+        Raises: KeyRefused, ArchiveUnavailable, ArchiveChanged.
+        """
+        egress = self._egresses[via or next(iter(self._egresses))]
+        return self._account(self._getter(egress, time.monotonic() + DEADLINE.total_seconds()))
+
+    def details(self, advertiser_id: str, creative_id: str, *, via: str | None = None) -> AdDetails:  # noqa: ARG002 - for providers that have them
+        """Raise NotOffered, unless the provider overrides this."""
+        raise NotOffered(f"{self.source.title} gives no details of ads")
+
+    def advertiser(self, advertiser_id: str, *, via: str | None = None) -> Advertiser | None:  # noqa: ARG002 - as above
+        """Return the bare ID without a request, unless the provider overrides this.
+
+        None would claim that the archive does not know it.
+        """
+        return Advertiser(advertiser_id, None)
+
+    def suggestions(
+        self,
+        text: str,  # noqa: ARG002 - as above
+        *,
+        via: str | None = None,  # noqa: ARG002
+        expects_some: bool = False,  # noqa: ARG002
+    ) -> Suggestions:
+        """Raise NotOffered, unless the provider overrides this."""
+        raise NotOffered(f"{self.source.title} cannot search by name")
+
+    def hurry(self) -> None:
+        """Give up requests that would keep a stopping worker beyond its time, with NotYet."""
+        self._give_up_at = time.monotonic() + self._stop_within.total_seconds()
+
+    @abstractmethod
+    def _account(self, get: Get[Account]) -> Account:
+        """Request the account."""
+
+    @abstractmethod
+    def _search(
+        self, get: Get[ArchivePage], query: Query, cursor: str | None, *, any_domain: bool
+    ) -> ArchivePage:
+        """Request a page; unless `any_domain`, leave out ads that the query did not ask for."""
+
+    @abstractmethod
+    def _credentials(self) -> tuple[Parameters, Mapping[str, str]]:
+        """Return the parameters and the headers that carry the key."""
+
+    def _believable_page(
+        self, egress: Route, query: Query, cursor: str | None, by: float
+    ) -> ArchivePage:
+        """Return a page. Where ads were expected, none must be the answer twice, past the cache."""
+        found = self._page(egress, query, cursor, by)
+        if says_nothing(found) and (query.expects_ads or cursor is not None):
+            self._on_extra(egress.name)
+            found = self._page(egress, replace(query, bypasses_cache=True), cursor, by)
+        if not says_nothing(found):
+            return found
+        self._confirm(egress, by, afresh=query.expects_ads)
+        return found if cursor is not None else replace(found, total=TotalRange(0, 0))
+
+    def _page(
+        self,
+        egress: Route,
+        query: Query,
+        cursor: str | None,
+        by: float,
+        *,
+        any_domain: bool = False,
+    ) -> ArchivePage:
+        if any_domain:  # the control query, which a stored response would not answer
+            query = replace(query, bypasses_cache=True)
+        found = self._search(self._getter(egress, by), query, cursor, any_domain=any_domain)
+        if found.ads:
+            egress.control.remember()
+            self._rest = _FIRST_REST
+        return found
+
+    def _confirm(self, egress: Route, by: float, *, afresh: bool = False) -> None:
+        try:
+            super()._confirm(egress, by, afresh=afresh)
+        except ArchiveBlocked as nothing:
+            if type(nothing) is not ArchiveBlocked:
+                raise
+            self._leave_alone(f"{self.source.title} finds no ads for any domain", nothing)
+        except ArchiveUnavailable as failure:
+            if not isinstance(failure.__cause__, ArchiveChanged):
+                raise
+            self._leave_alone(str(failure), failure.__cause__)
+
+    def _leave_alone(self, why: str, cause: Exception) -> NoReturn:
+        rest, self._rest = self._rest, min(self._rest * 2, _LONGEST_REST)
+        raise ArchiveUnavailable(why, retry_after=rest) from cause
+
+    def _getter(self, egress: Route, by: float) -> Get[Any]:
+        """Return what sends the requests of one call, which ends at `by` on the monotonic clock."""
+
+        def get(path: str, parameters: Parameters, read: Callable[[bytes], _T]) -> _T:
+            left = min(timedelta(seconds=by - time.monotonic()), self.source.deadline)
+            if left <= timedelta(0):
+                raise ArchiveUnavailable(f"no time was left to ask {self.source.title}")
+            try:
+                with egress.transport.exchange(self._request(path, parameters), within=left) as got:
+                    refuse(got, provider=self.source.title, now=self._now())
+                    return read(got.body)
+            except ArchiveUnavailable:
+                if self._has_given_up():
+                    raise NotYet("its worker stopped before the response came") from None
+                raise
+
+        return get
+
+    def _request(self, path: str, parameters: Parameters) -> Request:
+        in_query, headers = self._credentials()
+        query = urlencode({**parameters, **in_query})
+        return Request(
+            f"{self._address}{path}{'?' if query else ''}{query}",
+            headers=headers,
+            secret=self._key,
+            is_abandoned=self._has_given_up,
+        )
+
+    def _has_given_up(self) -> bool:
+        return time.monotonic() >= self._give_up_at

@@ -1,0 +1,1 @@
+"""Every source of ads behind the same seam."""
