@@ -51,7 +51,9 @@ from ppcfetch.refresh.postgres.bulk_request import PostgresImports
 from ppcfetch.settings import Settings
 from ppcfetch.suggestions.job import fetch_suggestions
 from ppcfetch.suggestions.request import SUGGESTIONS
+from ppcfetch.walk.billing import Provider
 from ppcfetch.walk.fetch_page import ArchiveAccess
+from ppcfetch.walk.postgres.history import read_history
 from ppcfetch.walk.postgres.page_write import PostgresPages
 from ppcfetch.walk.run_job import run_job
 from ppcfetch.wiring.addresses import find_addresses, find_source, is_invented
@@ -102,7 +104,7 @@ class Tools:
 def all_kinds(tools: Tools) -> Mapping[str, Handler]:
     """Return the handlers of the product's own kinds of jobs."""
     settings, patience = tools.settings, tools.settings.limits.lease
-    limiters = _limiters(tools)
+    source, limiters = find_source(settings), _limiters(tools)
     rate_limiter = limiters[Lane.SEARCHES]
     gate = _gate(tools) if settings.requests_per_second else None
     archive = open_client(
@@ -129,6 +131,9 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
         patience=patience,
         ask_above=settings.ask_above_pages,
         gate=gate,
+        provider=Provider(source.name, partial(read_history, tools.database))
+        if source.is_billed
+        else None,
     )
     access = ArchiveAccess(archive, rate_limiter, tools.clock, patience, gate)
     countries = partial(
