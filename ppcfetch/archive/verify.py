@@ -6,7 +6,7 @@ was written is known from recordings; `ppcfetch archive verify` says whether it 
 
 import base64
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from datetime import timedelta
@@ -23,13 +23,14 @@ from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.placements import search_in
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.preview.overlay import overlay_parts
+from ppcfetch.archive.sources import GOOGLE
+from ppcfetch.archive.sources.source import Feature, Source
 from ppcfetch.archive.transport import Reply, Request, Transport
 from ppcfetch.archive.wire.names import ADVERTISER_PATH, SUGGESTIONS_PATH
 from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.days import RECORDS_BEGIN, archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import (
-    ArchiveBlocked,
     ArchiveUnavailable,
     NotYet,
     Permanent,
@@ -148,6 +149,9 @@ class Session:
     first: ArchivePage = field(default_factory=lambda: ArchivePage((), None, None))
     paced: Callable[[Lane, Callable[..., Any]], Any] | None = None
     """Sends a request within the workers' rate limits, in place of `take_turn`."""
+    source: Source = GOOGLE
+    refusal: NotYet | None = None
+    """What ended the verification early, such as a block. It says nothing about the answers."""
 
     def ask(self, lane: Lane, request: Callable[..., T], *arguments: object) -> T:
         """Return the answer to a request, which gets its egress as `via`."""
@@ -171,19 +175,24 @@ class Session:
         return sum(int(count) for count, _, what in counts if any(kind in what for kind in kinds))
 
 
-def verify(session: Session) -> list[Check]:
-    """Check everything in turn; without a first page, or once the archive refuses us, no more."""
+def verify(session: Session, *, with_one_search: bool = False) -> list[Check]:
+    """Check in turn all that the source offers, or only its first page and previews from there.
+
+    Without a first page, or once the archive refuses us, nothing more is requested.
+    """
     checks: list[Check] = []
     refusal = ""
     for line in LINES:
+        if not line.applies_to(session.source) or (with_one_search and line.searches):
+            continue
         holds, found = None, refusal
         if not refusal:
             try:
                 holds, found = line.judge(session)
+            except NotYet as error:
+                session.refusal, refusal, found = error, "not checked", str(error)
             except PpcFetchError as error:
-                refusal = "not checked" if isinstance(error, NotYet) else ""
-                # For workers a block is no change of the archive: it has its own alarm.
-                holds, found = None if refusal and session.paced else False, str(error)
+                holds, found = False, str(error)
         checks.append(Check(line.name, line.asked, line.expected, found, holds, line.breaks))
         if not session.ads:
             refusal = "not checked"
@@ -197,7 +206,7 @@ def answers_as_expected(session: Session) -> bool:
     except Permanent:
         return False
     except Retryable as silent:
-        return not isinstance(silent, NotYet if session.paced else ArchiveBlocked)
+        return not isinstance(silent, NotYet)
 
 
 def _answer(session: Session) -> Verdict:
@@ -411,7 +420,24 @@ class _Line:
     judge: Callable[[Session], Verdict]
     breaks: str
 
+    @property
+    def searches(self) -> bool:
+        """Whether it needs a search beyond the first page."""
+        return self.asked != _FIRST and self.judge not in {_script, _picture, _web_page}
 
+    def applies_to(self, source: Source) -> bool:
+        """Return whether we rely on it with this source. A provider's cursors are its own."""
+        if self.judge is _cursor:
+            return not source.is_billed
+        return self.judge not in _NEEDS or source.offers(_NEEDS[self.judge])
+
+
+_NEEDS: Mapping[Callable[[Session], Verdict], Feature] = {
+    _details: Feature.DETAILS,
+    _advertiser: Feature.PROFILES,
+    _suggested_names: Feature.NAME_SEARCH,
+    _suggested_domains: Feature.NAME_SEARCH,
+}
 _FIRST = "first page"
 LINES = (
     _Line("answer", _FIRST, "ads", _answer, "everything: no domain can be checked"),

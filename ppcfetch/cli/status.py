@@ -37,7 +37,7 @@ from ppcfetch.operations.sweeper import failed_chores, sweeper_turn
 from ppcfetch.operations.verification import last_verification
 from ppcfetch.refresh.fetch import Fetch
 from ppcfetch.settings import Settings, load_settings, unknown_settings
-from ppcfetch.wiring.addresses import is_invented, may_transcribe
+from ppcfetch.wiring.addresses import find_source, may_transcribe
 from ppcfetch.wiring.commands import CommandServices, open_commands
 from ppcfetch.words import _
 
@@ -204,7 +204,8 @@ def _examine(services: CommandServices, settings: Settings) -> list[Finding]:
     if awaited := read(read_awaited_models):
         findings.append(finding_of_models(awaited))
     last = read(last_verification)
-    if last or not is_invented(settings):
+    source = find_source(settings)
+    if last or not (source.is_invented or source.is_billed):
         findings.append(finding_of_verification(last))
     alarms, chores = services.alarms.current(), failed_chores(services.reading)
     return [*findings_of_alarms(alarms, chores), *findings]

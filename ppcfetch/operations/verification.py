@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 from enum import StrEnum
 
 import msgspec
@@ -27,27 +27,24 @@ INSERT INTO facts (name, value) VALUES ('archive answered', CAST(clock_timestamp
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
 
-_DUE = text("""
-WITH last AS (
-    SELECT max(CAST(CAST(value AS json) ->> 'at' AS timestamptz))
-            FILTER (WHERE name = 'verification') AS verified,
-        max(CAST(value AS timestamptz)) FILTER (WHERE name = 'archive answered') AS answered
-    FROM facts WHERE name IN ('verification', 'archive answered')
-), died AS (
-    SELECT max(finished_at) AS last
-    FROM (SELECT finished_at FROM jobs WHERE state = 'dead' ORDER BY id DESC LIMIT 100) AS newest
-)
-SELECT CASE
-    WHEN verified IS NULL OR verified < clock_timestamp() - interval '1 day' THEN 'everything'
-    WHEN greatest(verified, answered) < clock_timestamp() - interval '1 hour'
-        OR greatest(verified, answered) < died.last THEN 'one question'
-END FROM last, died
+_FORGET = text("DELETE FROM facts WHERE name IN ('verification', 'archive answered')")
+
+_ACTIVITY = text("""
+SELECT clock_timestamp() AS now,
+    (SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'archive answered') AS answered,
+    (SELECT max(finished_at) FROM fetches WHERE state <> 'active') AS checked,
+    (
+        SELECT max(finished_at)
+        FROM (SELECT finished_at FROM jobs WHERE state = 'dead' ORDER BY id DESC LIMIT 100) newest
+    ) AS died
 """)
 
 
 class Due(StrEnum):
     """What is to be asked now, to notice a change of the archive."""
 
+    FIRST_PAGE = "first page"
+    """All that one search shows. Some addresses are blocked after a handful."""
     EVERYTHING = "everything"
     ONE_QUESTION = "one question"
     """If its answer is not as expected, everything is asked."""
@@ -63,6 +60,13 @@ class Verification:
     """How many checks found what they expected; others may have been impossible."""
     broken: tuple[str, ...]
     """The names of those that found something else."""
+
+    @property
+    def lasts(self) -> timedelta:
+        """How long it is believed on a site that checks domains."""
+        if not self.held:
+            return timedelta(hours=1)  # Repeating it ends with the first search if that fails.
+        return timedelta(days=1 if self.broken else 7)
 
 
 def store_verification(engine: Engine, checks: Sequence[Check]) -> None:
@@ -82,6 +86,11 @@ def last_verification(connection: Connection) -> Verification | None:
     return None if value is None else msgspec.json.decode(value, type=Verification)
 
 
+def forget_verification(connection: Connection) -> None:
+    """Delete the last result, which says nothing about another source."""
+    connection.execute(_FORGET)
+
+
 def note_answer(engine: Engine) -> None:
     """Note that the archive has just answered as expected. Raises: DatabaseUnavailable."""
     with translated(), engine.begin() as connection:
@@ -89,10 +98,17 @@ def note_answer(engine: Engine) -> None:
 
 
 def due_question(engine: Engine) -> Due | None:
-    """Return what to ask now: everything once a day, something each hour and after a job has died.
+    """Return what to ask now. After its first start, an idle site asks nothing.
 
+    One that checks domains asks everything when the last result is old, and one question after a
+    job has died.
     Raises: DatabaseUnavailable.
     """
     with translated(), engine.connect() as connection:
-        due: str | None = connection.scalar(_DUE)
-    return None if due is None else Due(due)
+        last, seen = last_verification(connection), connection.execute(_ACTIVITY).one()
+    if last is None:
+        return Due.FIRST_PAGE
+    if seen.checked and seen.checked > last.at and seen.now - last.at > last.lasts:
+        return Due.EVERYTHING
+    has_died = seen.died and seen.died > max(last.at, seen.answered or last.at)
+    return Due.ONE_QUESTION if has_died else None

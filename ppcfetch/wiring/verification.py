@@ -7,6 +7,7 @@ from threading import Event, Thread
 
 from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.pace import Lane, read_pace
+from ppcfetch.archive.postgres.origin import AdKind, read_origin
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.rate_limit.local import LocalRateLimiter
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
@@ -25,7 +26,7 @@ from ppcfetch.permits.gate import Gate
 from ppcfetch.pool import Pool
 from ppcfetch.queue.sweep import attempt
 from ppcfetch.settings import Settings
-from ppcfetch.wiring.addresses import find_addresses, is_invented
+from ppcfetch.wiring.addresses import find_source
 from ppcfetch.wiring.connections import open_client
 from ppcfetch.wiring.pacing import Limiters
 
@@ -39,14 +40,14 @@ def watch_archive(
     acquire: Acquire,
     succeeded: Callable[[Permit], object] = lambda _permit: None,
 ) -> None:
-    """Verify the archive's answers once a day, and as soon as a single question finds a change.
+    """Verify the archive's answers when that is due, and as soon as one question finds a change.
 
-    That is asked every hour, and after a job has died: the archive may be the reason. If it is not,
+    That is asked after a job has died: the archive may be the reason. If it is not,
     `succeeded` tells the rate limiter, so that jobs no longer rest because of it.
 
     Nothing is asked while the rate limiter allows no request.
     """
-    due = due_question(database)
+    due = _due(settings, database)
     if due is None or not isinstance(permit := acquire(), Permit):
         return
     with open_session(settings, Journal(), acquire) as session:
@@ -86,7 +87,7 @@ class Verifier:
 
     def run(self) -> None:
         """Ask what is due, unless the archive is being left alone."""
-        if (due := due_question(self._database)) is None:
+        if (due := _due(self._settings, self._database)) is None:
             return
         with translated(), self._database.connect() as connection:
             if read_pace(connection).continues_at:
@@ -119,12 +120,21 @@ class Verifier:
         raise NotYet("not requested: the rate limit allows none at the moment")
 
 
+def _due(settings: Settings, database: Engine) -> Due | None:
+    """Return what to ask. A provider's searches cost money, and its interface is documented."""
+    source = find_source(settings)
+    if source.is_billed or (due := due_question(database)) is None:
+        return None
+    with translated(), database.connect() as connection:
+        return due if read_origin(connection).kind in {None, AdKind.of(source)} else None
+
+
 def _ask_what_is_due(due: Due, session: Session, database: Engine) -> bool:
     """Store what the archive answers; return whether one question was enough."""
     if due is Due.ONE_QUESTION and answers_as_expected(session):
         note_answer(database)
         return True
-    checks = verify(session)
+    checks = verify(session, with_one_search=due is Due.FIRST_PAGE)
     if checks[0].holds is not None:
         store_verification(database, checks)
     return False
@@ -142,7 +152,7 @@ def open_session(
 
     `acquire` is that of the workers' rate limiter; without it, the process limits itself.
     """
-    address = settings.archive_url or find_addresses(settings).archive
+    source = find_source(settings)
     clock = SystemClock()
     if acquire is None:
         own = LocalRateLimiter(settings.egresses, settings.requests_per_second, clock)
@@ -155,13 +165,15 @@ def open_session(
         return permit.egress
 
     domain = DomainName.parse(settings.archive_control_domain)
-    emulator = address if is_invented(settings) else None
     with ExitStack() as stack:
         yield Session(
-            open_client(stack, settings, address, limiter, connect=journal.connect),
+            open_client(stack, settings, source.address, limiter, connect=journal.connect),
             stack.enter_context(
-                PreviewClient(emulator, proxies=settings.ways, connect=journal.connect)
+                PreviewClient(
+                    source.preview_address, proxies=settings.ways, connect=journal.connect
+                )
             ),
             domain,
             take_turn,
+            source=source,
         )

@@ -16,8 +16,6 @@ from tests.support.archives.emulated import NOW, running_emulator
 from tests.support.tiers import first_only
 
 BROKEN = [
-    (SEARCHES, "captcha_redirect", "answer"),
-    (SEARCHES, "empty_object", "answer"),
     (SEARCHES, "empty_page", "answer"),
     (SEARCHES, "wrong_shape", "answer"),
     (SEARCHES, "exchanged_types", "types"),
@@ -107,9 +105,9 @@ def test_once_the_archive_refuses_us_it_is_left_alone(emulator: EmulatorServer) 
 
     checks, journal = verified(emulator)
 
-    refused = next(place for place, check in enumerate(checks) if check.holds is False)
+    refused = next(place for place, check in enumerate(checks) if not check.holds)
     assert checks[refused].name == "next page"
-    assert {check.holds for check in checks[refused + 1 :]} == {None}
+    assert {check.holds for check in checks[refused:]} == {None}
     assert journal.requests == 2
 
 

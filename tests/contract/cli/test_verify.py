@@ -59,48 +59,84 @@ def test_the_result_decides_the_exit_code_and_doctor_repeats_it(
         assert ours & theirs <= {None}
 
 
+@pytest.mark.parametrize(
+    ("fault", "after"), [("captcha_redirect", 0), ("json_429", 3), ("empty_object", 0)]
+)
+def test_a_block_is_called_a_block_and_raises_no_alarm(commands, emulator, fault, after):
+    behave(emulator, fault=fault, after_calls=after)
+
+    result = commands.run("archive", "verify")
+
+    assert result.exit_code == 1
+    assert "This address is blocked. Wait" in result.stdout
+    assert "or use a provider" in result.stdout
+    assert "can be checked" not in result.stdout
+    assert "cannot be checked" not in result.stdout
+    assert "does not answer as expected" not in commands.run("status").output
+
+
 @pytest.mark.proof
-def test_workers_verify_daily_and_as_soon_as_an_hourly_question_finds_a_change(
+def test_workers_verify_once_then_weekly_while_they_check_and_after_a_job_has_died(
     commands: Commands, emulator: EmulatorServer
 ) -> None:
     settings = Settings(archive_url=emulator.url, archive_requests_per_second=10_000)
-    database = commands.database.engine
-
+    rig = commands.database
     fine: list[Permit] = []
 
     def total() -> int:
         return int(str(emulator.calls.requests()["total"]))
 
     def requests_after(wait: timedelta, *, is_allowed: bool = True) -> int:
-        """Return how many requests were made by the next look."""
-        commands.database.run("DELETE FROM facts WHERE name = 'archive answered'")
-        commands.database.run(
-            "UPDATE facts SET value = jsonb_set(value::jsonb, '{at}',"
-            " to_jsonb(clock_timestamp() - CAST(:wait AS interval)))::text"
+        """Return how many searches were made by the next look."""
+        rig.passes(wait)
+        rig.run(
+            "UPDATE facts SET value = jsonb_set(value::jsonb, '{at}', to_jsonb("
+            "(value::jsonb ->> 'at')::timestamptz - CAST(:wait AS interval)))::text"
             " WHERE name = 'verification'",
+            wait=wait,
+        )
+        rig.run(
+            "UPDATE facts SET value = (value::timestamptz - CAST(:wait AS interval))::text"
+            " WHERE name = 'archive answered'",
             wait=wait,
         )
         before = total()
         permit = Permit(DIRECT) if is_allowed else timedelta(1)
-        watch_archive(settings, database, lambda: permit, fine.append)
+        watch_archive(settings, rig.engine, lambda: permit, fine.append)
         return total() - before
 
-    hour, day = timedelta(hours=1, minutes=1), timedelta(days=1, minutes=1)
-    asked = [requests_after(day, is_allowed=False), requests_after(day)]
-    asked += [requests_after(wait) for wait in (MOMENT, hour)]
-    assert asked == [0, asked[1], 0, 1]
-    assert asked[1] > 1
-    assert "24 of 24" in commands.findings()["archive's answers"]["found"]
+    def requests_after_a_check(wait: timedelta) -> int:
+        rig.write(rig.lease(rig.queued()), last=True)
+        return requests_after(wait)
 
-    rig = commands.database
+    idle = [requests_after(MOMENT, is_allowed=False), requests_after(MOMENT)]
+    assert [*idle, requests_after(timedelta(365))] == [0, 1, 0]
+    assert "15 of 15" in commands.findings()["archive's answers"]["found"]
+    assert requests_after_a_check(MOMENT) > 1
+    assert "24 of 24" in commands.findings()["archive's answers"]["found"]
+    assert requests_after_a_check(timedelta(6)) == 0
+
     rig.jobs.settle([(rig.lease(rig.queued()), Dead("wrong shape"))])
-    assert requests_after(MOMENT) == 1
-    assert fine == [Permit(DIRECT)] * 2
+    assert [requests_after(MOMENT), requests_after(MOMENT)] == [1, 0]
+    assert fine == [Permit(DIRECT)]
 
     behave(emulator, fault="deep_json")
-    assert requests_after(hour) > 1
-    assert "but not" in commands.findings()["archive's answers"]["found"]
+    rig.jobs.settle([(rig.lease(rig.queued()), Dead("wrong shape"))])
+    assert requests_after(MOMENT) > 1
     assert "does not answer as expected" in commands.run("status").output
+
+    behave(emulator)
+    assert requests_after_a_check(timedelta(hours=2)) > 1
+    assert "does not answer as expected" not in commands.run("status").output
+
+
+def test_a_provider_is_never_verified_unasked(commands, emulator):
+    settings = Settings(source="serpapi", source_url=emulator.url, source_key="key")
+
+    watch_archive(settings, commands.database.engine, lambda: pytest.fail("it wants a permit"))
+    commands.settings = {"PPCFETCH_SOURCE": "serpapi", "PPCFETCH_SOURCE_URL": emulator.url}
+
+    assert "archive's answers" not in commands.findings()
 
 
 def test_workers_verify_only_the_real_archive(
@@ -108,9 +144,10 @@ def test_workers_verify_only_the_real_archive(
 ) -> None:
     monkeypatch.setenv("PPCFETCH_DATABASE_URL", commands.database_url)
     monkeypatch.setenv("PPCFETCH_REDIS_URL", commands.redis_url)
-    behave(emulator, fault="captcha_redirect")  # else it would ask the real hosts of previews
+    behave(emulator, fault="captcha_redirect")
 
     for is_emulated in (True, False):
+        commands.run("db", "kind", "invented" if is_emulated else "real")
         settings = Settings(archive_url=emulator.url, archive_emulated=is_emulated)
         with open_worker(settings, pool=Pool.BULK, threads=1) as ports:
             assert ports.watch

@@ -1,0 +1,142 @@
+"""Whether a database holds real or invented ads, and whether the workers' source has that kind.
+
+Checked against the other kind, all its ads would seem to be gone, and people would be told so. Both
+facts are rows of the database, so a backup carries them.
+"""
+
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from enum import StrEnum
+
+import msgspec
+from sqlalchemy import Connection, text
+
+from ppcfetch.archive.sources.source import Source
+from ppcfetch.words import _
+
+_READ = text("""
+SELECT clock_timestamp() AS now,
+    (SELECT value FROM facts WHERE name = 'kind of ads') AS kind,
+    (SELECT value FROM facts WHERE name = 'source of workers') AS source
+""")
+
+# Nobody can advertise a reserved name. The emulator has no other domain but that of its control
+# query, and an advertiser's ID could be from either.
+_KINDS_STORED = text("""
+SELECT DISTINCT CASE WHEN domain LIKE '%.example' THEN 'invented' ELSE 'real' END
+FROM domains WHERE ads > 0 AND domain LIKE '%.%' AND domain <> 'google.com'
+""")
+
+_SETTLE_KIND = text("""
+INSERT INTO facts (name, value) VALUES ('kind of ads', :kind) ON CONFLICT (name) DO NOTHING
+""")
+
+_SET_KIND = text("""
+INSERT INTO facts (name, value) VALUES ('kind of ads', :kind)
+ON CONFLICT (name) DO UPDATE SET value = excluded.value
+""")
+
+_NOTE_SOURCE = text("""
+INSERT INTO facts (name, value)
+VALUES ('source of workers', json_build_object(
+    'name', CAST(:name AS text), 'title', CAST(:title AS text), 'kind', CAST(:kind AS text),
+    'at', clock_timestamp()
+)::text)
+ON CONFLICT (name) DO UPDATE SET value = excluded.value
+""")
+
+
+class AdKind(StrEnum):
+    """What the ads of a database or a source are."""
+
+    REAL = "real"
+    INVENTED = "invented"
+
+    @classmethod
+    def of(cls, source: Source) -> "AdKind":
+        """Return the kind that a source delivers."""
+        return cls.INVENTED if source.is_invented else cls.REAL
+
+
+@dataclass(frozen=True, slots=True)
+class NotedSource:
+    """The source of the worker that last said which it has."""
+
+    name: str
+    title: str
+    kind: AdKind
+    at: datetime
+
+
+@dataclass(frozen=True, slots=True)
+class Origin:
+    """Where the stored ads are from, and where new ones would come from."""
+
+    kind: AdKind | None = None
+    """None before the first start."""
+    source: NotedSource | None = None
+    source_age: timedelta = timedelta(0)
+
+    @property
+    def problem(self) -> str:
+        """Why nothing is checked or sent, as a sentence; empty if the kinds agree."""
+        if self.kind is None or self.source is None or self.source.kind is self.kind:
+            return ""
+        if self.kind is AdKind.REAL:
+            return _("This database holds real ads, but ppcfetch was started with an emulator.")
+        words = _("This database holds invented ads, but ppcfetch was started with {}.")
+        return words.format(self.source.title)
+
+    @property
+    def advice(self) -> str:
+        """What an operator can do about the problem, in sentences; empty without one."""
+        if not self.problem:
+            return ""
+        if self.kind is AdKind.REAL:
+            return _(
+                "Start it again with PPCFETCH_SOURCE set to google, serpapi or searchapi. For the"
+                " demo, use another PPCFETCH_DATA_DIR or database. If these ads are invented after"
+                " all, run: ppcfetch db kind invented"
+            )
+        return _(
+            "For real ads, start it again with a new PPCFETCH_DATA_DIR or database. For the demo,"
+            " start it with the emulator. To mix real ads with these, run: ppcfetch db kind real"
+        )
+
+    @property
+    def warning(self) -> str:
+        """The problem, its effect and the advice, for a terminal; empty without one."""
+        return self.problem and f"Nothing is checked or sent. {self.problem} {self.advice}"
+
+
+def read_origin(connection: Connection) -> Origin:
+    """Return the kind of the stored ads and the workers' source."""
+    row = connection.execute(_READ).one()
+    kind = AdKind(row.kind) if row.kind else None
+    if row.source is None:
+        return Origin(kind)
+    source = msgspec.json.decode(row.source, type=NotedSource)
+    return Origin(kind, source, row.now - source.at)
+
+
+def read_kind(connection: Connection) -> AdKind | None:
+    """Return the kind of the stored ads, inferred before the first start; None if unclear."""
+    if kind := read_origin(connection).kind:
+        return kind
+    stored = connection.scalars(_KINDS_STORED).all()
+    return AdKind(stored[0]) if len(stored) == 1 else None
+
+
+def note_source(connection: Connection, source: Source) -> Origin:
+    """Store the source of a start, whose kind unclear data takes, and return the result."""
+    kind = AdKind.of(source)
+    connection.execute(_SETTLE_KIND, {"kind": str(read_kind(connection) or kind)})
+    connection.execute(
+        _NOTE_SOURCE, {"name": source.name, "title": source.title, "kind": str(kind)}
+    )
+    return read_origin(connection)
+
+
+def set_kind(connection: Connection, kind: AdKind) -> None:
+    """Declare what the stored ads are; none of them changes."""
+    connection.execute(_SET_KIND, {"kind": str(kind)})
