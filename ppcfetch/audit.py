@@ -30,6 +30,7 @@ class Action(StrEnum):
     DELETE_USER = "delete user"
     SET_VERDICT = "set verdict"
     REMOVE_VERDICT = "remove verdict"
+    SET_KIND = "set kind of ads"
     OTHER = "other"
 
     @classmethod

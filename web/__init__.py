@@ -15,6 +15,7 @@ from web.http import (
     forms,
     health,
     notes,
+    origin,
     permissions,
     prefix,
     rate_limits,
@@ -30,8 +31,11 @@ MAX_BODY_BYTES = 64 * 1024
 MAX_FORM_PARTS = 50
 
 
-def create_app(services: Services, site: SiteConfig) -> Flask:
-    """Return the site as a WSGI application. It connects to nothing before the first request."""
+def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = False) -> Flask:
+    """Return the site as a WSGI application. It connects to nothing before the first request.
+
+    With `follows_origin`, the database and not `site` says whether the ads are invented.
+    """
     app = Flask(__name__, static_folder=None)
     app.config.from_mapping(
         MAX_CONTENT_LENGTH=MAX_BODY_BYTES,
@@ -45,6 +49,8 @@ def create_app(services: Services, site: SiteConfig) -> Flask:
     app.extensions["ppcfetch.progress"] = SharedProgress(services.catalogue.state)
     app.extensions["ppcfetch.pages"] = PageCache(services.catalogue)
     errors.install(app, account.FORMS | password_links.FORMS)
+    if follows_origin:
+        origin.install(app, services.catalogue)
     visitor.install(app)
     responses.install(app, https=site.https)
     permissions.install(app)

@@ -61,6 +61,11 @@ class SiteConfig:
     previous_secret_key: str | None = field(default=None, repr=False)
     source: Source = GOOGLE
     """Where the ads come from, and what can be asked there."""
+    is_public_as_demo: bool = False
+    """Whether `public` was not chosen, but follows from the emulator."""
+    source_problem: str = ""
+    """Why nothing is checked: the source has the wrong kind of ads for the database."""
+    source_advice: str = ""
 
     @property
     def prefix(self) -> str:
@@ -106,6 +111,7 @@ def config_of(settings: Settings, limiter_storage: str) -> SiteConfig:
         metrics_token=token.get_secret_value() if token else None,
         schedule_every=settings.schedule_every,
         source=source,
+        is_public_as_demo=invented and settings.public is None,
     )
 
 

@@ -24,7 +24,8 @@ def application(threads: int = 8) -> Flask:
     atexit.register(stack.close)
     services = stack.enter_context(open_site(settings, threads=threads))
     stack.enter_context(site_background(settings))
-    app = create_app(services, config_of(settings, services.limiter_storage))
+    config = config_of(settings, services.limiter_storage)
+    app = create_app(services, config, follows_origin=True)
     for template in app.jinja_env.list_templates():
         app.jinja_env.get_template(template)  # compiled now, not while the first visitor waits
     return app

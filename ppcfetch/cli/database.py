@@ -1,19 +1,31 @@
 """`ppcfetch db`, `backup` and `restore`: the whole database."""
 
+from contextlib import ExitStack
 from dataclasses import asdict
 from pathlib import Path
 from typing import IO, cast
 
 import click
 
+from ppcfetch.archive.postgres.origin import AdKind, read_kind, read_origin, set_kind
+from ppcfetch.audit import Action, note
 from ppcfetch.cli.files import FILE, Counted, is_standard_output, new_file, source
-from ppcfetch.cli.terminal import json_option, naming, print_json, printable
+from ppcfetch.cli.terminal import (
+    by_this_user,
+    json_option,
+    naming,
+    print_json,
+    printable,
+    reason_option,
+)
 from ppcfetch.database import migrate
 from ppcfetch.database.backup import Backup, back_up, verify
 from ppcfetch.database.backup import restore as restore_from
+from ppcfetch.database.engine import translated
 from ppcfetch.database.grants import Part, grant
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_addresses
+from ppcfetch.wiring.connections import open_engine
 from ppcfetch.wiring.local_stack import running_database
 
 REDIS_RIGHTS = "reset on >PASSWORD ~{ppcfetch}:* +@all -@admin -@dangerous +info"
@@ -40,6 +52,39 @@ def upgrade(*, as_json: bool) -> None:
         click.echo(f"The schema is already at the newest revision ({after}).")
     else:
         click.echo(f"Updated the schema from {before or 'nothing'} to {after}.")
+
+
+@db.command("kind")
+@click.argument("kind", type=click.Choice([kind.value for kind in AdKind]), required=False)
+@reason_option
+@json_option
+def _kind(kind: str | None, reason: str | None, *, as_json: bool) -> None:
+    """Show whether the stored ads are real or invented, or declare them to be of KIND.
+
+    Workers check and send nothing while their source is of the other kind. No stored ad changes, so
+    those that the source does not have will be reported as gone. Running processes follow at once.
+    """
+    with running_database(load_settings()) as url, ExitStack() as stack:
+        engine = open_engine(stack, url, "ppcfetch command", size=1)
+        with translated(), engine.begin() as connection:
+            before = read_kind(connection)
+            if kind is not None:
+                set_kind(connection, AdKind(kind))
+                note(connection, by_this_user(Action.SET_KIND, reason), f"{kind} ads")
+            now, warning = read_kind(connection), read_origin(connection).warning
+    if as_json:
+        print_json({"before": before, "kind": now})
+    elif now is None:
+        click.echo("The kind is not settled: the database takes that of its first start.")
+    elif before in {None, now}:
+        click.echo(f"The ads of this database are {now}.")
+    else:
+        click.echo(
+            f"The ads of this database now count as {now}. The {before} ones stay, and a check of"
+            " their domains will report them as gone."
+        )
+    if warning:
+        click.echo(warning, err=True)
 
 
 @db.command("grant")

@@ -7,6 +7,7 @@ from dataclasses import asdict, replace
 
 import click
 
+from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.catalogue.views import DomainPage, DomainSummary
 from ppcfetch.catalogue.words import (
     SHRUNK,
@@ -66,6 +67,8 @@ def fetch(domain: str, *, wait: bool, if_stale: bool, full: bool, as_json: bool)
             else:
                 click.echo(f"Nothing to do: {fresh}.")
             return
+        if warning := services.catalogue.read(read_origin).warning:
+            click.echo(warning, err=True)
         for pool in sorted({pool for _job, pool in result.jobs}):
             if pause := services.pauses.pause_of(pool):
                 resume = f"it waits for: ppcfetch resume {pool}"

@@ -18,9 +18,10 @@ from ppcfetch.embedded.supervisor import Supervisor
 from ppcfetch.refresh.fetch import FetchReason
 from ppcfetch.refresh.request import Request, request_refresh
 from ppcfetch.settings import Settings, load_settings
-from ppcfetch.wiring.addresses import EXAMPLES
+from ppcfetch.wiring.addresses import EXAMPLES, find_source
 from ppcfetch.wiring.commands import open_commands
 from ppcfetch.wiring.local_stack import LocalStack
+from ppcfetch.wiring.origin import start_with
 from workers.signals import on_signals
 
 DEMO_EMAIL = "demo@ppcfetch.example"
@@ -44,8 +45,8 @@ def up(
 ) -> None:
     """Start everything: PostgreSQL, Valkey, an archive emulator, the site, both pools and OCR.
 
-    All data is kept in ./var. Set PPCFETCH_DATABASE_URL, PPCFETCH_REDIS_URL or PPCFETCH_ARCHIVE_URL
-    to use your own server instead of the embedded one. Ctrl-C or SIGTERM stops everything.
+    All data is kept in ./var. Set PPCFETCH_DATABASE_URL or PPCFETCH_REDIS_URL to use your own
+    server, and PPCFETCH_SOURCE for real ads. Ctrl-C or SIGTERM stops everything.
     """
     began = time.monotonic()
     settings = load_settings(host=host, port=port, data_dir=data_dir)
@@ -54,12 +55,17 @@ def up(
     stack = LocalStack(settings, supervisor, print_line=click.echo, ocr_lock=install_ocr)
     try:
         addresses = stack.start()
+        with open_commands(settings) as services:
+            warning = start_with(services.writing, find_source(settings)).warning
         login = _demo_login(settings)
-        if addresses.emulated and login is not None:
+        is_demo = addresses.emulated and not warning
+        if is_demo and login is not None:
             _request_examples(settings)
         stack.wait_until_ready()
         if not supervisor.stopping.is_set():
-            _welcome(settings, login, emulated=addresses.emulated, began=began)
+            _welcome(settings, login, emulated=is_demo, began=began)
+            if warning:
+                click.secho(f"{click.wrap_text(warning)}\n", bold=True)
         supervisor.watch(stack.look_after_servers)
         click.echo("\nStopping …")
     finally:

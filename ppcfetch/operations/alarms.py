@@ -18,6 +18,7 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.accounts.account_mail import lasting_failure
 from ppcfetch.archive.pace import Lane, read_pace
+from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.database.engine import NO_ROOM, translated
 from ppcfetch.errors import PpcFetchError, StreamUnavailable
 from ppcfetch.evidence.kept import marked_for, read_kept_space
@@ -303,11 +304,12 @@ def causes(
     found["evidence_large"] = partial(_large_evidence, engine, pictures_mb)
     found["archive_away"] = partial(_silent_archive, engine, inspector, egresses)
     found["archive_changed"] = partial(_changed_archive, engine)
+    found["wrong_source"] = partial(_wrong_source, engine, lease)
     return found
 
 
 def _pending(engine: Engine, redis: Redis, pool: Pool, lease: timedelta) -> Problem | None:
-    if PostgresPauses(engine).pause_of(pool):
+    if PostgresPauses(engine).pause_of(pool) or _wrong_source(engine, lease):
         return None
     held = {one.job_id or 0: one.token.deliveries for one in live_messages(redis, Keys(), pool)}
     often = {job for job, deliveries in held.items() if deliveries > MAX_DELIVERIES}
@@ -341,7 +343,7 @@ def _stuck(
     limit = lease * STANDSTILL_LEASES
     with translated(), engine.connect() as connection:
         work = connection.execute(_WORK, {"pool": pool, "limit": limit}).one()
-    if not work.jobs:
+    if not work.jobs or _wrong_source(engine, lease):
         return None
     if pause := PostgresPauses(engine).pause_of(pool):
         return Problem(
@@ -463,6 +465,13 @@ def _silent_archive(
         f"the archive cannot be read: {found[0].why}; checks wait until it answers,"
         " and ppcfetch status --egresses says more"
     )
+
+
+def _wrong_source(engine: Engine, patience: timedelta) -> Problem | None:
+    """Return it as having lasted long enough: it does not pass by itself."""
+    with translated(), engine.connect() as connection:
+        warning = read_origin(connection).warning
+    return Problem(warning, lasted=patience) if warning else None
 
 
 def _changed_archive(engine: Engine) -> Problem | None:

@@ -25,9 +25,9 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Limits
 from ppcfetch.queue.pause import Pause
-from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.queue.sweep import longest_gap
 from ppcfetch.redis.keys import Keys
+from ppcfetch.refresh.postgres.hold import HELD_BY, read_any_pause
 from ppcfetch.settings import Settings
 from ppcfetch.words import duration
 
@@ -173,7 +173,8 @@ def _explain_rows(
     broken: Sequence[Finding] = (),
 ) -> list[Explanation]:
     """Read what the jobs share once, and wait for a silent Redis once."""
-    pauses = {pool: PostgresPauses(engine).pause_of(pool) for pool in Pool}
+    with translated(), engine.connect() as connection:
+        pauses = {pool: read_any_pause(connection, pool) for pool in Pool}
     errors = tuple(str(one) for one in failed_chores(engine) if one.chore in PUBLISHING)
     situations = [
         Situation(
@@ -296,7 +297,7 @@ def _obstacles(it: Situation) -> Iterator[Reason]:
         then = f"start one: ppcfetch worker --pool {job.pool}"
         yield f"no worker of the pool {job.pool} is alive", then
     if it.pause is not None:
-        yield _paused(it.pause), f"nothing until you resume it: ppcfetch resume {job.pool}"
+        yield _paused(it.pause), _until_resumed(it.pause)
     if job.state is JobState.QUEUED and job.needs_consent:
         then = f"`ppcfetch fetch {job.subject}` does, and so does its page"
         yield f"{job.error}; {then}", "nothing until then"
@@ -308,6 +309,12 @@ def _obstacles(it: Situation) -> Iterator[Reason]:
     for error in it.sweep_errors:
         then = "the next sweep tries again; if that does not help, read the workers' logs"
         yield error, then
+
+
+def _until_resumed(pause: Pause) -> str:
+    if pause.by == HELD_BY:
+        return "nothing until that is corrected: ppcfetch doctor says how"
+    return f"nothing until you resume it: ppcfetch resume {pause.pool}"
 
 
 def _paused(pause: Pause) -> str:

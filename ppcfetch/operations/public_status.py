@@ -7,6 +7,7 @@ from datetime import datetime
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import Pace, read_pace
+from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.operations.verification import Verification, last_verification
 from ppcfetch.pool import Pool
 from ppcfetch.refresh.fetch import FetchState
@@ -67,6 +68,8 @@ class PublicStatus:
 def read_status(connection: Connection) -> PublicStatus:
     """Return how checks are doing."""
     facts = connection.execute(_FACTS, {"most": MOST}).one()
+    problem = read_origin(connection).problem
+    paused = connection.scalars(_PAUSED_POOLS).all()
     return PublicStatus(
         now=facts.now,
         active=facts.active,
@@ -74,8 +77,8 @@ def read_status(connection: Connection) -> PublicStatus:
         ended={
             FetchState(row.state): row.checks for row in connection.execute(_ENDED, {"most": MOST})
         },
-        pauses=connection.scalars(_PAUSES).all(),
-        is_only_bulk_paused=connection.scalars(_PAUSED_POOLS).all() == [Pool.BULK],
+        pauses=[problem] if problem else connection.scalars(_PAUSES).all(),
+        is_only_bulk_paused=not problem and paused == [Pool.BULK],
         has_alarm=facts.has_alarm,
         verification=last_verification(connection),
         pace=read_pace(connection),

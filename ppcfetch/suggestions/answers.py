@@ -17,7 +17,7 @@ from ppcfetch.catalogue.words import public_error
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.permits.forecast import read_forecast
 from ppcfetch.pool import Pool
-from ppcfetch.queue.postgres.pauses import read_pause
+from ppcfetch.refresh.postgres.hold import read_any_pause
 from ppcfetch.words import _, roughly
 
 MIN_LENGTH, MAX_LENGTH = 2, 100
@@ -181,7 +181,7 @@ def read_checked(connection: Connection, targets: Collection[str]) -> dict[str, 
 
 def _why_waiting(connection: Connection, job: Row[Any]) -> str:
     pool, error = Pool(job.pool), job.error
-    if read_pause(connection, pool):
+    if read_any_pause(connection, pool):
         return _("An operator has paused this work. The search continues afterwards.")
     pace = read_pace(connection, Lane.SEARCHES, pool)
     forecast = read_forecast(connection, job.id) if job.needs_permit else None

@@ -97,6 +97,8 @@ def _of_this_request() -> dict[str, object]:
         "here": here(),
         "contact": site().contact,
         "invented": site().invented,
+        "source_problem": site().source_problem,
+        "source_advice": site().source_advice,
         "may_browse": may_browse(),
         "registration": site().registration,
         "signed_in_only": site().signed_in_only,

@@ -1,0 +1,56 @@
+"""Workers whose source has the wrong kind of ads for the database hold all jobs, as in a pause."""
+
+from datetime import timedelta
+from time import monotonic
+
+from sqlalchemy import Connection, Engine
+
+from ppcfetch.archive.postgres.origin import AdKind, Origin, note_source, read_origin
+from ppcfetch.archive.sources.source import Source
+from ppcfetch.database.engine import translated
+from ppcfetch.pool import Pool
+from ppcfetch.queue.pause import Pause
+from ppcfetch.queue.postgres.pauses import PostgresPauses, read_pause
+
+HELD_BY = "ppcfetch itself"
+"""In place of an operator's name. `ppcfetch resume` cannot end such a pause."""
+_RECHECK_SECONDS = 3.0
+_SILENCE = timedelta(seconds=30)
+"""After it, a worker that was holding its jobs is taken to have stopped."""
+
+
+def read_any_pause(connection: Connection, pool: Pool) -> Pause | None:
+    """Return why a pool starts nothing: the wrong kind of source, or an operator's pause."""
+    return _hold(read_origin(connection), pool) or read_pause(connection, pool)
+
+
+class GuardedPauses(PostgresPauses):
+    """The pauses as one worker sees them. Only its own source counts, not that of other workers."""
+
+    def __init__(self, engine: Engine, source: Source) -> None:
+        super().__init__(engine)
+        self._source = source
+        self._held = Origin()
+        self._recheck_at = 0.0
+
+    def pause_of(self, pool: Pool) -> Pause | None:
+        """Return the hold or the pool's pause. Raises: DatabaseUnavailable."""
+        return _hold(self._origin(), pool) or super().pause_of(pool)
+
+    def _origin(self) -> Origin:
+        """Return the origin if it holds this worker, else an empty one; keep pages informed."""
+        if monotonic() >= self._recheck_at:
+            with translated(), self._engine.begin() as connection:
+                origin = read_origin(connection)
+                is_left_over = origin.problem and origin.source_age > _SILENCE
+                if origin.kind is not AdKind.of(self._source) or is_left_over:
+                    origin = note_source(connection, self._source)
+            self._held = Origin() if origin.kind is AdKind.of(self._source) else origin
+            self._recheck_at = monotonic() + _RECHECK_SECONDS
+        return self._held
+
+
+def _hold(origin: Origin, pool: Pool) -> Pause | None:
+    if origin.source is None or not origin.problem:
+        return None
+    return Pause(pool, origin.source.at, HELD_BY, origin.problem)

@@ -1,0 +1,28 @@
+"""What a start does about its source: the database learns which it is, or refuses it."""
+
+import structlog
+
+from ppcfetch.archive.postgres.origin import Origin, note_source, read_origin
+from ppcfetch.archive.sources.source import Source
+from ppcfetch.database.engine import Engine, translated
+from ppcfetch.operations.verification import forget_verification
+from ppcfetch.queue.postgres.pauses import PostgresPauses
+from ppcfetch.refresh.postgres.hold import GuardedPauses
+
+
+def start_with(database: Engine, source: Source) -> Origin:
+    """Note the source, and forget what was verified of another. Raises: DatabaseUnavailable."""
+    with translated(), database.begin() as connection:
+        before = read_origin(connection).source
+        if source.is_billed if before is None else before.name != source.name:
+            forget_verification(connection)
+        return note_source(connection, source)
+
+
+def open_pauses(database: Engine, source: Source) -> PostgresPauses:
+    """Return the pauses of a starting worker. One without a source runs only jobs of its own."""
+    if not source.address:
+        return PostgresPauses(database)
+    if warning := start_with(database, source).warning:
+        structlog.get_logger().error("source.refused", message=warning)
+    return GuardedPauses(database, source)

@@ -1,0 +1,68 @@
+"""Which kind of ads a database takes at its first start, and keeps."""
+
+from datetime import timedelta
+
+import pytest
+
+from ppcfetch.archive.postgres.origin import AdKind, read_origin
+from ppcfetch.archive.sources import EMULATOR, GOOGLE, SERPAPI
+from ppcfetch.archive.verify import Check
+from ppcfetch.operations.verification import last_verification, store_verification
+from ppcfetch.pool import Pool
+from ppcfetch.refresh.postgres.hold import GuardedPauses
+from ppcfetch.wiring.origin import start_with
+
+ADVERTISER = "AR" + "1" * 20
+
+
+@pytest.mark.parametrize("source", [EMULATOR, GOOGLE], ids=lambda one: one.name)
+@pytest.mark.parametrize(
+    ("ads", "kind"),
+    [
+        ({}, None),
+        ({"shop.example": 3, "nike.com": 0, "google.com": 9}, AdKind.INVENTED),
+        ({"example.com": 3, "shop.example": 0, ADVERTISER: 3}, AdKind.REAL),
+        ({"shop.example": 3, "shop.com": 3}, None),
+        ({"google.com": 9, ADVERTISER: 3, "shop.com": 0}, None),
+    ],
+)
+def test_earlier_data_is_judged_by_its_domains_or_else_by_the_start(postgres, ads, kind, source):
+    for domain, count in ads.items():
+        postgres.run("INSERT INTO domains (domain, ads) VALUES (:one, :ads)", one=domain, ads=count)
+
+    first = start_with(postgres.engine, source)
+    later = [start_with(postgres.engine, one) for one in (EMULATOR, SERPAPI)]
+
+    assert first.kind is (kind or AdKind.of(source))
+    assert [one.kind for one in later] == [first.kind] * 2
+    assert [bool(one.problem) for one in later] == [first.kind is one for one in AdKind]
+
+
+def test_the_warning_of_a_stopped_worker_ends_while_others_work(postgres):
+    def problem_after(silence):
+        postgres.run(
+            "UPDATE facts SET value = jsonb_set(value::jsonb, '{at}',"
+            " to_jsonb(clock_timestamp() - CAST(:silence AS interval)))::text"
+            " WHERE name = 'source of workers'",
+            silence=silence,
+        )
+        assert GuardedPauses(postgres.engine, GOOGLE).pause_of(Pool.BULK) is None
+        with postgres.engine.connect() as connection:
+            return read_origin(connection).problem
+
+    start_with(postgres.engine, GOOGLE)
+    start_with(postgres.engine, EMULATOR)
+
+    assert problem_after(timedelta(0))
+    assert not problem_after(timedelta(minutes=1))
+
+
+def test_a_verification_lasts_until_the_source_changes(postgres):
+    def is_kept_by(source):
+        start_with(postgres.engine, source)
+        with postgres.engine.connect() as connection:
+            return last_verification(connection) is not None
+
+    store_verification(postgres.engine, [Check("order", "", "", "", holds=False, breaks="")])
+
+    assert [is_kept_by(one) for one in (GOOGLE, GOOGLE, SERPAPI)] == [True, True, False]
