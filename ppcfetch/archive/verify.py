@@ -55,6 +55,11 @@ _NAME = re.compile(rb"""("12":\s*|"22":\s*(?:\{\s*"1":\s*)?)("(?:[^"\\]|\\.)*+")
 """In a row of a search, and in the page of an ad."""
 _ANY_NAME = re.compile(rb"""("[0-9]+":\s*)(?!"(?:[A-Z]{2}|(?:AR)?[0-9]+)")("(?:[^"\\]|\\.)*+")""")
 """In answers about names: every text but a country, an ID or a number."""
+_PROVIDERS_NAME = re.compile(
+    rb"""("(?:advertiser|\w*name|ad_funded_by|headline|q|\w+_(?:endpoint|file|url))":\s*)"""
+    rb"""("(?:[^"\\]|\\.)*+")"""
+)
+"""In a provider's responses: names, and the addresses under which it keeps the original."""
 _NEAR = timedelta(days=1)
 
 T = TypeVar("T")
@@ -99,6 +104,9 @@ class Journal:
         name = f"{self.requests:02}-{urlsplit(request.url).path.rpartition('/')[2]}"
         if request.url.endswith((ADVERTISER_PATH, SUGGESTIONS_PATH)):
             self.answers[f"{name}.json"] = _ANY_NAME.sub(_other_name, without_names(reply.body))
+        elif request.secret:
+            anonymous = _PROVIDERS_NAME.sub(_other_name, without_names(reply.body))
+            self.answers[f"{name.removesuffix('.json')}.json"] = anonymous
         elif request.form:
             self.answers[f"{name}.json"] = without_names(reply.body)
         else:

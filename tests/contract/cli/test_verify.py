@@ -17,6 +17,7 @@ from ppcfetch.wiring.worker import open_worker
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.database_rig import MOMENT
 from tests.support.archives.emulated import behave, running_emulator, truth
+from tests.support.archives.sources import KEY, behave_as_provider, billed, settings_for
 from tests.support.waiting import wait_until
 
 
@@ -128,6 +129,28 @@ def test_workers_verify_once_then_weekly_while_they_check_and_after_a_job_has_di
     behave(emulator)
     assert requests_after_a_check(timedelta(hours=2)) > 1
     assert "does not answer as expected" not in commands.run("status").output
+
+
+@pytest.mark.parametrize(("source", "checks"), [("serpapi", 21), ("searchapi", 21)])
+def test_a_provider_is_verified_for_what_it_offers(commands, emulator, tmp_path, source, checks):
+    given = settings_for(source, emulator.url).items()
+    commands.settings |= {f"PPCFETCH_{name.upper()}": value for name, value in given}
+
+    found = commands.json("archive", "verify", "--save", str(tmp_path / "kept"))
+    searches = billed(emulator)
+    behave_as_provider(emulator, fault="plan_used_up")
+    refused = commands.run("archive", "verify")
+
+    assert [one for one in found if not one["holds"]] == []
+    assert len(found) == checks
+    assert searches <= 10
+    kept = "".join(one.read_text() for one in (tmp_path / "kept").glob("*.json"))
+    ad = truth(emulator, "google.com")[0]
+    assert "ad_creatives" in kept
+    assert not any(text in kept for text in (KEY, ad["name"], ad["advertiser"]))
+    assert refused.exit_code == 1
+    assert "Stopped: " in refused.stdout
+    assert "blocked" not in refused.stdout
 
 
 def test_a_provider_is_never_verified_unasked(commands, emulator):
