@@ -7,9 +7,11 @@ from pathlib import Path
 
 import click
 
+from ppcfetch.archive.postgres.origin import AdKind, read_kind
 from ppcfetch.audit import Action
 from ppcfetch.cli.files import FILE, is_standard_output, new_file
 from ppcfetch.cli.terminal import by_this_user, json_option, naming, print_json, reason_option
+from ppcfetch.database.engine import translated
 from ppcfetch.evidence.bundle import write_evidence
 from ppcfetch.evidence.unmark import release_pictures
 from ppcfetch.settings import load_settings
@@ -39,9 +41,10 @@ def evidence(advertiser: str, file: Path, *, ad: str | None, force: bool, as_jso
     with ExitStack() as stack:
         url = find_addresses(settings).database
         engine = open_engine(stack, url, "ppcfetch evidence", size=1, read_only=True)
-        parts = write_evidence(
-            engine, advertiser_id, ad, archive=PUBLIC_ARCHIVE, invented=is_invented(settings)
-        )
+        with translated(), engine.connect() as connection:
+            kind = read_kind(connection)
+        invented = kind is AdKind.INVENTED if kind else is_invented(settings)
+        parts = write_evidence(engine, advertiser_id, ad, archive=PUBLIC_ARCHIVE, invented=invented)
         size, digest = _save(parts, file)
     if as_json:
         print_json({"file": str(file), "bytes": size, "sha256": digest}, err=err)

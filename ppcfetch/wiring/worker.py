@@ -35,9 +35,9 @@ from ppcfetch.operations.servers import Verdict, database_facts, examine_servers
 from ppcfetch.operations.shared_settings import note_settings
 from ppcfetch.permits.gate import Gate
 from ppcfetch.pool import Pool
+from ppcfetch.queue.pause import Pauses
 from ppcfetch.queue.postgres.jobs import PostgresJobs
 from ppcfetch.queue.postgres.kinds import Kinds, Steps
-from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.queue.postgres.sweep import PostgresDue, forget_worker, note_worker, read_epoch
 from ppcfetch.queue.redis.consumers import ConsumerName, take_name, this_process
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
@@ -66,6 +66,7 @@ from ppcfetch.wiring.connections import (
     pruner,
 )
 from ppcfetch.wiring.kinds import KINDS
+from ppcfetch.wiring.origin import open_pauses
 from ppcfetch.wiring.pacing import (
     Limiters,
     open_gate,
@@ -246,6 +247,7 @@ def open_worker(
         consumer = name.holder.consumer
         tools = Tools(stack, settings, addresses, work, redis, SystemClock(), consumer, kinds)
         handlers = make_handlers(tools)
+        pauses = open_pauses(work, find_source(settings))
         open_jobs = partial(PostgresJobs, limits=limits, kinds=kinds, runs=handlers.keys())
         yield WorkerPorts(
             holder=name.holder,
@@ -260,10 +262,10 @@ def open_worker(
             due=PostgresDue(work, limits, pruner(work, settings).prune, settings.window),
             publisher=RedisPublisher(redis.rest, keys),
             maintenance=RedisStreamMaintenance(redis.rest, keys),
-            pauses=PostgresPauses(work),
+            pauses=pauses,
             handlers=handlers,
             clock=tools.clock,
-            schedule=_schedule(settings, work, redis),
+            schedule=_schedule(settings, work, redis, pauses),
             queue_messages=partial(queue_due, work),
             update_alerts=partial(
                 update_alerts, work, settings.sweep_every / 4, settings.pages_per_day
@@ -327,7 +329,7 @@ def _take_name(
     return name
 
 
-def _schedule(settings: Settings, work: Engine, redis: Connections) -> Schedule:
+def _schedule(settings: Settings, work: Engine, redis: Connections, pauses: Pauses) -> Schedule:
     """Return what a sweep calls to request outdated domains, and previews that wait in line."""
     checks = partial(
         schedule,
@@ -335,7 +337,7 @@ def _schedule(settings: Settings, work: Engine, redis: Connections) -> Schedule:
         watched=PostgresWatches(work, work),
         imports=PostgresImports(work, settings.window),
         publisher=RedisPublisher(redis.rest, Keys()),
-        pauses=PostgresPauses(work),
+        pauses=pauses,
         reach=settings.reach,
         pages_per_day=settings.pages_per_day,
         is_paced=settings.schedule_hours is None,
