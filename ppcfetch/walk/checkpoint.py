@@ -50,7 +50,7 @@ class Checkpoint:
     dirty: bool = False
     """Whether a page broke the archive's order: ads may have been missed."""
     restarted: bool = False
-    """Whether the archive has rejected one of its own cursors, so that a lap began again."""
+    """Whether a cursor was of no use, so that a lap began again."""
     ended: bool = False
     restarts: int = 0
     rejected_after: int = 0
@@ -100,7 +100,7 @@ class Checkpoint:
 
     def from_the_top(self) -> "Checkpoint":
         """Return the beginning of the same lap, for a source that cannot use another's cursor."""
-        return replace(self.restart(), restarted=self.restarted, restarts=self.restarts)
+        return replace(self.restart(), restarts=self.restarts, rejected_after=0)
 
     def is_cycle(self, next_cursor: str | None) -> bool:
         """Return whether the lap has had the next cursor before, so that it would never end."""

@@ -17,7 +17,7 @@ from ppcfetch.wiring.worker import open_worker
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.database_rig import MOMENT
 from tests.support.archives.emulated import behave, running_emulator, truth
-from tests.support.archives.sources import KEY, behave_as_provider, billed, settings_for
+from tests.support.archives.sources import KEY, PROVIDERS, behave_as_provider, billed, settings_for
 from tests.support.waiting import wait_until
 
 
@@ -131,8 +131,8 @@ def test_workers_verify_once_then_weekly_while_they_check_and_after_a_job_has_di
     assert "does not answer as expected" not in commands.run("status").output
 
 
-@pytest.mark.parametrize(("source", "checks"), [("serpapi", 21), ("searchapi", 21)])
-def test_a_provider_is_verified_for_what_it_offers(commands, emulator, tmp_path, source, checks):
+@pytest.mark.parametrize("source", PROVIDERS)
+def test_a_provider_is_verified_for_what_it_offers(commands, emulator, tmp_path, source):
     given = settings_for(source, emulator.url).items()
     commands.settings |= {f"PPCFETCH_{name.upper()}": value for name, value in given}
 
@@ -142,7 +142,7 @@ def test_a_provider_is_verified_for_what_it_offers(commands, emulator, tmp_path,
     refused = commands.run("archive", "verify")
 
     assert [one for one in found if not one["holds"]] == []
-    assert len(found) == checks
+    assert len(found) == 21
     assert searches <= 10
     kept = "".join(one.read_text() for one in (tmp_path / "kept").glob("*.json"))
     ad = truth(emulator, "google.com")[0]

@@ -1,0 +1,157 @@
+"""Checks through providers: what they are billed, and a change of the source in the middle."""
+
+from datetime import timedelta
+from itertools import permutations
+
+import pytest
+
+from fixtures.emulator.behaviour import Behaviour
+from ppcfetch.domain_name import DomainName
+from ppcfetch.refresh.fetch import FetchReason, WalkScope
+from ppcfetch.refresh.request import Request
+from tests.contract.archive.paced_rig import PacedWorker
+from tests.support.archives.emulated import InProcess
+from tests.support.archives.sources import PROVIDERS, REAL_SOURCES, settings_for
+
+DOMAIN, ADS, PAGES = "ads-450.example", 450, 5
+STORED = """
+SELECT creative_id, format, first_shown, days_shown, preview_kind, preview_width FROM ads ORDER BY 1
+"""
+LAST_FETCH = "SELECT state, pages, found, new, changed, unseen FROM fetches ORDER BY id DESC"
+
+
+class Stopped(BaseException):
+    """The worker is stopped before its next request."""
+
+
+class Interrupted(InProcess):
+    """Stops the worker after some searches."""
+
+    stop_after = None
+
+    def answer(self, request):
+        if self.stop_after == 0:
+            self.stop_after = None
+            raise Stopped
+        self.stop_after = self.stop_after and self.stop_after - 1
+        return super().answer(request)
+
+
+@pytest.fixture
+def worker(postgres, redis_url):
+    made = PacedWorker(postgres, redis_url, Interrupted())
+    with made.stack:
+        yield made
+
+
+def start(worker, source):
+    worker.start(
+        **settings_for(source, "http://127.0.0.1:1"), archive_requests_per_second=10_000, previews=0
+    )
+
+
+def request(worker, domain=DOMAIN, *, full=False):
+    worker.passes(timedelta(minutes=5))
+    worker.emulator.providers.clear_cache()
+    asked = Request(DomainName(domain), FetchReason.IMPORT, force=True, reach=WalkScope(full=full))
+    worker.postgres.fetches.request(asked)
+
+
+def check(worker, domain=DOMAIN, *, full=False):
+    """Run a check; return how many searches it was billed."""
+    before = billed(worker)
+    request(worker, domain, full=full)
+    worker.finish()
+    return billed(worker) - before
+
+
+def billed(worker):
+    return worker.emulator.providers.billing.state()["billed"]
+
+
+def interrupt(worker, *, after):
+    worker.emulator.stop_after = after
+    with pytest.raises(Stopped):
+        worker.finish()
+    worker.postgres.run("UPDATE jobs SET state = 'queued', holder = NULL WHERE state = 'running'")
+
+
+def last_fetch(worker):
+    return worker.postgres.run(LAST_FETCH)[0]
+
+
+@pytest.mark.parametrize("source", PROVIDERS)
+def test_what_a_short_first_check_misses_is_found_by_the_next(worker, source):
+    start(worker, source)
+    worker.emulator.calls.behave("searches", Behaviour(churn_per_page=3))
+
+    first, missed = check(worker), ADS - last_fetch(worker).found
+    check(worker)
+
+    assert first == PAGES
+    assert missed > 0
+    assert worker.postgres.run("SELECT count(*) FROM ads") == [(ADS,)]
+
+
+def test_a_long_first_check_and_later_checks_look_at_the_top_again_past_the_cache(worker):
+    start(worker, "serpapi")
+    worker.emulator.calls.behave("searches", Behaviour(churn_per_page=1))
+
+    for _ in range(2):
+        check(worker, "ads-1950.example", full=True)
+        assert (last_fetch(worker).found, last_fetch(worker).unseen) == (1950, 0)
+
+
+def test_only_a_domain_that_had_ads_pays_for_doubting_that_it_has_none(worker):
+    start(worker, "serpapi")
+    check(worker, "ads-5.example")
+
+    never_had = check(worker, "none.example")
+    worker.emulator.calls.behave("searches", Behaviour(fault="empty_object", for_calls=1))
+    had = check(worker, "ads-5.example", full=True)
+
+    assert (never_had, had) == (1, 2)
+    assert last_fetch(worker).found == 5
+
+
+@pytest.mark.parametrize(("first", "second"), [*permutations(REAL_SOURCES, 2)])
+def test_a_change_of_source_within_a_check_changes_no_ad_and_makes_no_news(worker, first, second):
+    start(worker, first)
+    check(worker)
+    ads = worker.postgres.run(STORED)
+    events = worker.postgres.run("TABLE events")
+
+    request(worker, full=True)
+    interrupt(worker, after=2)
+    start(worker, second)
+    worker.finish()
+
+    fetch = last_fetch(worker)
+    assert fetch.state == "done"
+    assert (fetch.found, fetch.new, fetch.changed, fetch.unseen) == (ADS, 0, 0, 0)
+    assert worker.postgres.run(STORED) == ads
+    assert len(worker.postgres.run("TABLE events")) == len(events)
+    if "searchapi" not in {first, second}:  # The others share their cursors.
+        assert fetch.pages == PAGES + 1
+
+
+@pytest.mark.parametrize(
+    ("kind", "fault", "calls"),
+    [
+        ("searches", "empty_object", 2),
+        ("searches", "repeat_page", 1),
+        ("searches", "refused_cursor", 1),
+        ("providers", "failed_search", 1),
+        ("providers", "unknown_error", 1),
+    ],
+)
+def test_a_cursor_that_the_new_source_does_not_understand_loses_no_ad(worker, kind, fault, calls):
+    start(worker, "google")
+    request(worker)
+    interrupt(worker, after=2)
+
+    start(worker, "serpapi")
+    worker.emulator.calls.behave(kind, Behaviour(fault=fault, for_calls=calls))
+    worker.finish()
+
+    assert last_fetch(worker)[:3] == ("done", 2 + PAGES, ADS)
