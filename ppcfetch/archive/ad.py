@@ -91,6 +91,11 @@ class Advertiser:
     is_political: bool = False
     """Whether the archive counts it as a political advertiser. Our searches miss such ads."""
 
+    @property
+    def has_profile(self) -> bool:
+        """Whether more is known of it than its ads say."""
+        return self.is_verified is not None or self.legal_name is not None
+
 
 @dataclass(frozen=True, slots=True)
 class ArchivePage:

@@ -12,9 +12,16 @@ from ppcfetch.brands.suspects import stop_giants, update_suspects
 from ppcfetch.database.engine import translated
 
 
-def update_alerts(engine: Engine, length: timedelta, pages_per_day: int | None = None) -> int:
+def update_alerts(
+    engine: Engine,
+    length: timedelta,
+    pages_per_day: int | None = None,
+    *,
+    searches_names: bool = True,
+) -> int:
     """Work in batches for this long, at least one of each kind; return how many there were.
 
+    Without `searches_names`, the source is not asked for look-alikes.
     Raises: DatabaseUnavailable.
     """
 
@@ -27,7 +34,7 @@ def update_alerts(engine: Engine, length: timedelta, pages_per_day: int | None =
     steps: list[Callable[[Connection], int]] = [
         match_queued,
         match_stored,
-        partial(update_suspects, pages_per_day=pages_per_day),
+        partial(update_suspects, pages_per_day=pages_per_day, searches_names=searches_names),
     ]
     while steps := list(filter(has_worked, steps)):
         batches += len(steps)

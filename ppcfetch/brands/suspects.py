@@ -121,7 +121,9 @@ def stop_giants(engine: Engine) -> None:
         cancel_orphans(engine, row.user_id, [row.target])
 
 
-def update_suspects(connection: Connection, pages_per_day: int | None) -> int:
+def update_suspects(
+    connection: Connection, pages_per_day: int | None, *, searches_names: bool = True
+) -> int:
     """Take in the suggestions of one alert and ask for newer ones; return 0 if none is due."""
     alert = connection.execute(_NEXT).one_or_none()
     if alert is None:
@@ -133,7 +135,7 @@ def update_suspects(connection: Connection, pages_per_day: int | None) -> int:
     plan_checks(connection, alert.id)
     connection.execute(_PLANNED, values)
     room = MAX_WAITING - count_waiting(connection, alert.user_id, Pool.BULK)
-    for search in sorted(alert.searches):
+    for search in sorted(alert.searches) if searches_names else ():
         if room > 0 and checks_left(connection, alert.user_id, pages_per_day) != 0:
             room -= request_suggestions(connection, search, user_id=alert.user_id, pool=Pool.BULK)
     return 1

@@ -107,7 +107,13 @@ def _client_for(settings: Settings, address: str) -> Callable[..., ArchiveClient
         return partial(ArchiveClient, address)
     # A job may wait for a lease before its call, and must then be done within the stall limit.
     deadline = max(settings.limits.stall - settings.limits.lease, DEADLINE)
-    return partial(CLIENTS[source.name], source, source_key(settings, source), deadline=deadline)
+    return partial(
+        CLIENTS[source.name],
+        source,
+        source_key(settings, source),
+        deadline=deadline,
+        stop_within=min(settings.limits.lease / 2, DEADLINE),
+    )
 
 
 def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarms:

@@ -89,7 +89,7 @@ def folder() -> Iterator[Path]:
 
 
 @contextmanager
-def up(folder: Path, port: int) -> Iterator[Up]:
+def up(folder: Path, port: int, settings=SETTINGS) -> Iterator[Up]:
     """Start everything in a data folder, and stop it at the end of the test."""
     output = folder / f"output-{port}-{len(list(folder.iterdir()))}"
     kept = {name: value for name, value in os.environ.items() if not name.startswith("PPCFETCH_")}
@@ -97,7 +97,7 @@ def up(folder: Path, port: int) -> Iterator[Up]:
         popen = subprocess.Popen(
             [sys.executable, "-m", "ppcfetch", "up", "--port", str(port)],
             cwd=folder,
-            env=kept | SETTINGS,
+            env=kept | settings,
             stdin=subprocess.DEVNULL,
             stdout=out,
             stderr=out,

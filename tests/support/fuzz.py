@@ -8,6 +8,7 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from datetime import UTC, date, datetime
+from functools import partial
 from io import BytesIO
 from itertools import islice
 from pathlib import Path
@@ -17,6 +18,10 @@ import atheris
 
 with atheris.instrument_imports(include=["ppcfetch"]):
     from ppcfetch.archive.preview.script import read_script
+    from ppcfetch.archive.sources.failures import refuse
+    from ppcfetch.archive.sources.searchapi import responses as searchapi
+    from ppcfetch.archive.sources.serpapi import responses as serpapi
+    from ppcfetch.archive.transport import Reply
     from ppcfetch.archive.wire.page import read_page
     from ppcfetch.domain_name import DomainName
     from ppcfetch.errors import PpcFetchError
@@ -26,12 +31,16 @@ with atheris.instrument_imports(include=["ppcfetch"]):
     from ppcfetch.refresh.domain_list import DomainList
 
 from fixtures.emulator.archive import Archive
+from fixtures.emulator.behaviour import Director
+from fixtures.emulator.calls import Calls
 from fixtures.emulator.companies import COMPANIES
 from fixtures.emulator.previews.scripts import SCRIPTED, script
+from fixtures.emulator.providers.gateway import Gateway
 
 ANSWERS = Path(__file__).parents[2] / "fixtures/answers"
 NOW = datetime(2026, 12, 1, tzinfo=UTC)
 SCRIPTS = 200
+SHOP = "bluebird-outdoor.example"
 
 
 def read_name(data: bytes) -> None:
@@ -50,6 +59,40 @@ def read_list(data: bytes) -> None:
 def read_answer(data: bytes) -> None:
     """Read an answer of the archive."""
     read_page(data, now=NOW)
+
+
+def read_provided(data: bytes) -> None:
+    """Read a provider's response as every kind that there is."""
+    readers: list[Callable[[bytes], object]] = [
+        partial(serpapi.read_page, now=NOW),
+        partial(searchapi.read_page, now=NOW),
+        partial(serpapi.read_advertiser, advertiser_id="AR1"),
+        serpapi.read_details,
+        serpapi.read_account,
+        searchapi.read_suggestions,
+        searchapi.read_account,
+        lambda body: refuse(Reply(429, {}, body), provider="It", now=NOW),
+    ]
+    for read in readers:
+        with suppress(PpcFetchError):
+            read(data)
+
+
+def provided() -> Iterator[bytes]:
+    """Return responses of all kinds from both providers."""
+    archive = Archive(1, date(2026, 12, 1))
+    gateway, ad = Gateway(Calls(archive, Director())), next(archive.all_ads(SHOP))
+    engine = "engine=google_ads_transparency_center"
+    for target in (
+        "/account.json?",
+        "/api/v1/me?",
+        f"/search.json?{engine}&num=3&text={SHOP}",
+        f"/search.json?{engine}&num=1&advertiser_id={ad.advertiser}&get_advertiser=true",
+        f"/search.json?{engine}_ad_details&advertiser_id={ad.advertiser}&creative_id={ad.creative}",
+        f"/api/v1/search?{engine}&num=3&domain={SHOP}",
+        f"/api/v1/search?{engine}_advertiser_search&q=bluebird",
+    ):
+        yield gateway.answer(f"{target}&api_key=any").body
 
 
 def read_message(data: bytes) -> None:
@@ -74,6 +117,7 @@ READERS: dict[str, tuple[Callable[[bytes], object], Callable[[], Iterator[bytes]
         lambda: iter([b"domain;owner\nshop.example;Ann\n", b"a.example, b.example"]),
     ),
     "answers": (read_answer, lambda: (path.read_bytes() for path in ANSWERS.iterdir())),
+    "providers": (read_provided, provided),
     "previews": (read_script, scripts),
     "messages": (read_message, lambda: iter([encode(7)])),
 }

@@ -14,6 +14,7 @@ RUNS = {
     "names": 50_000,
     "lists": 20_000,
     "answers": 20_000,
+    "providers": 10_000,
     "previews": 20_000,
     "messages": 100_000,
 }

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, closing
+from dataclasses import replace
 from datetime import UTC, datetime
 from http import HTTPStatus
 from itertools import chain
@@ -11,14 +12,22 @@ from flask import Blueprint, Response, g, redirect, render_template, request, ur
 from werkzeug.utils import secure_filename
 from werkzeug.wrappers import Response as Answer
 
+from ppcfetch.archive.sources.source import Feature
 from ppcfetch.content.request import DETAILS_AT_ONCE
 from ppcfetch.database.spool import spooled
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.evidence.gaps import count_at_least, read_gaps, request_countries, request_unread
+from ppcfetch.evidence.gaps import (
+    Gaps,
+    count_at_least,
+    read_gaps,
+    request_countries,
+    request_unread,
+)
 from ppcfetch.evidence.kept import MAX_KEPT, read_keeping
 from ppcfetch.evidence.stored import Choice, Subject, read_subject
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
 from ppcfetch.words import _, number
+from web.http.requests import require_feature
 from web.http.visitor import require_user, services, site
 
 MAX_ADS = 50_000
@@ -61,7 +70,7 @@ def gaps_of(advertiser_id: str, ads: Sequence[str] | None = None) -> Mapping[str
     """Return what `brands/gaps.html` says about some ads of an advertiser, or all."""
     read = services().catalogue.read
     return {
-        "gaps": read(read_gaps, advertiser_id, ads),
+        "gaps": _gaps(advertiser_id, ads),
         "keeping": read(read_keeping, advertiser_id, require_user().id),
         "max_kept": MAX_KEPT,
         "at_once": DETAILS_AT_ONCE,
@@ -70,7 +79,9 @@ def gaps_of(advertiser_id: str, ads: Sequence[str] | None = None) -> Mapping[str
 
 def request_missing(advertiser_id: str, ads: Sequence[str] | None = None) -> None:
     """Have words, pictures and countries read, or `what` the form names. Raises: NotAllowedNow."""
-    gaps, what = services().catalogue.read(read_gaps, advertiser_id, ads), request.form.get("what")
+    gaps, what = _gaps(advertiser_id, ads), request.form.get("what")
+    if what == "countries":
+        require_feature(Feature.DETAILS)
     content, person = services().content, require_user().id
     try:
         if what != "countries":
@@ -78,6 +89,12 @@ def request_missing(advertiser_id: str, ads: Sequence[str] | None = None) -> Non
     finally:  # They have different limits, so the refusal of one does not hold back the other.
         if what != "ads":
             request_countries(gaps, content, person, site().pages_per_day)
+
+
+def _gaps(advertiser_id: str, ads: Sequence[str] | None) -> Gaps:
+    """Return what some ads lack, and what of that the source can give next."""
+    gaps = services().catalogue.read(read_gaps, advertiser_id, ads)
+    return gaps if site().source.offers(Feature.DETAILS) else replace(gaps, next_countries=())
 
 
 def _subject(advertiser_id: str) -> Subject:

@@ -1,6 +1,7 @@
 """The use cases that start checks, with the limits of this site."""
 
-from ppcfetch.errors import ConfigurationError
+from ppcfetch.archive.sources.source import Feature
+from ppcfetch.errors import ConfigurationError, NotAllowedNow
 from ppcfetch.following.requests import Requests
 from web.http.visitor import services, site
 
@@ -22,8 +23,15 @@ def requests() -> Requests:
     )
 
 
+def require_feature(feature: Feature) -> None:
+    """Raise NotAllowedNow, with the reason, if the site's source lacks a feature."""
+    if missing := site().source.lacking(feature):
+        raise NotAllowedNow(missing)
+
+
 def ask_by_name(text: str, user_id: int) -> None:
     """Request the archive's suggestions for a name. Raises: InvalidName, NotAllowedNow."""
+    require_feature(Feature.NAME_SEARCH)
     suggestions = services().suggestions
     if suggestions is None:
         raise ConfigurationError("the site's services lack `suggestions`")

@@ -10,6 +10,7 @@ from werkzeug.wrappers import Response as Answer
 from ppcfetch.archive.ad import Ad
 from ppcfetch.archive.content import Source
 from ppcfetch.archive.details import AdDetails, Exposure, Impressions, Platform, Targeting
+from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.backlog import read_backlog
 from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.catalogue.views import StoredAd
@@ -18,6 +19,7 @@ from ppcfetch.content.store import MAX_EARLIER
 from ppcfetch.content.window import unread_among
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import UNKNOWN, _, country, day, moment, number, shown_day, with_one_full_stop
+from web.http.requests import require_feature
 from web.http.visitor import may_browse, require_user, services
 from web.pages import blueprint
 from web.rendering.formatting import ad_text, archive_ad, plain
@@ -112,6 +114,7 @@ def request_details(advertiser_id: str, creative_id: str) -> Answer:
         "pages.ad", advertiser_id=advertiser_id, creative_id=creative_id, _anchor="details"
     )
     advertiser, creative = (one.replace("\0", "") for one in (advertiser_id, creative_id))
+    require_feature(Feature.DETAILS)
     services().content.request_details(advertiser, creative, require_user().id)
     return redirect(g.back, HTTPStatus.SEE_OTHER)
 

@@ -5,6 +5,7 @@ from datetime import datetime
 from flask import Flask, current_app, request
 from jinja2 import StrictUndefined
 
+from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.words import FORMATS, KINDS, count_ads, public_error
 from ppcfetch.days import archive_day, archive_today
@@ -65,6 +66,7 @@ def install(app: Flask) -> None:
         plural=plural,
         public_error=public_error,
         shown_tag=shown_tag,
+        source_lacks=source_lacks,
         start_tag=start_tag,
         static=static,
         take_note=take_note,
@@ -85,6 +87,11 @@ def is_quiet(last_shown: datetime | None) -> bool:
     return last_shown is not None and archive_day(last_shown) <= AsOf(archive_today()).quiet
 
 
+def source_lacks(feature: str) -> str:
+    """Return the sentence that says that the source lacks a feature; empty if it has it."""
+    return site().source.lacking(Feature[feature.upper()])
+
+
 def archive_name() -> str:
     """Return what this site calls the archive."""
     return EMULATOR if site().invented else ARCHIVE
@@ -97,6 +104,7 @@ def _of_this_request() -> dict[str, object]:
         "here": here(),
         "contact": site().contact,
         "invented": site().invented,
+        "provider": site().source if site().source.is_billed else None,
         "source_problem": site().source_problem,
         "source_advice": site().source_advice,
         "may_browse": may_browse(),

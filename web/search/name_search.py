@@ -23,7 +23,7 @@ from ppcfetch.suggestions.answers import (
 )
 from ppcfetch.words import _, country, number
 from web.http.requests import ask_by_name
-from web.http.visitor import current_user, require_user, services
+from web.http.visitor import current_user, require_user, services, site
 from web.pages import blueprint
 from web.rendering.formatting import plain
 
@@ -101,6 +101,7 @@ def _section(typed: str) -> Section:
         search,
         tuple(_advertiser_row(one, checked) for one in largest),
         tuple(Row(one, DomainName(one).unicode, "", checked.get(one)) for one in domains),
+        site().source.max_suggestions,
     )
 
 

@@ -13,7 +13,7 @@ from ppcfetch.archive.ad import Advertiser, ArchivePage, Query, TotalRange
 from ppcfetch.archive.client import ArchiveClient, Route
 from ppcfetch.archive.details import AdDetails
 from ppcfetch.archive.sources.failures import refuse
-from ppcfetch.archive.sources.source import DEADLINE, Account, Source
+from ppcfetch.archive.sources.source import DEADLINE, Account, Feature, Source
 from ppcfetch.archive.suggestions import Suggestions
 from ppcfetch.archive.transport import Request
 from ppcfetch.archive.wire.page import says_nothing
@@ -69,7 +69,7 @@ class ProviderClient(ArchiveClient, ABC):
 
     def details(self, advertiser_id: str, creative_id: str, *, via: str | None = None) -> AdDetails:  # noqa: ARG002 - for providers that have them
         """Raise NotOffered, unless the provider overrides this."""
-        raise NotOffered(f"{self.source.title} gives no details of ads")
+        raise NotOffered(self.source.lacking(Feature.DETAILS))
 
     def advertiser(self, advertiser_id: str, *, via: str | None = None) -> Advertiser | None:  # noqa: ARG002 - as above
         """Return the bare ID without a request, unless the provider overrides this.
@@ -86,7 +86,7 @@ class ProviderClient(ArchiveClient, ABC):
         expects_some: bool = False,  # noqa: ARG002
     ) -> Suggestions:
         """Raise NotOffered, unless the provider overrides this."""
-        raise NotOffered(f"{self.source.title} cannot search by name")
+        raise NotOffered(self.source.lacking(Feature.NAME_SEARCH))
 
     def hurry(self) -> None:
         """Give up requests that would keep a stopping worker beyond its time, with NotYet."""

@@ -4,6 +4,9 @@ from dataclasses import dataclass
 from datetime import date, timedelta
 from enum import Enum, auto
 
+from ppcfetch.archive.suggestions import LIMIT
+from ppcfetch.words import _
+
 DEADLINE = timedelta(seconds=30)
 PROVIDER_DEADLINE = timedelta(seconds=90)
 """A provider retries on its side, and an empty search has taken more than half a minute."""
@@ -21,6 +24,16 @@ class Feature(Enum):
     VERIFICATION = auto()
     """Whether an advertiser's identity is verified."""
     NAME_SEARCH = auto()
+
+
+_MISSING = {
+    Feature.DETAILS: _("Through {}, this site cannot read the countries or audience of an ad."),
+    Feature.AUDIENCE: _("{} does not give an ad’s audience, topic, platforms or variants."),
+    Feature.PROFILES: _("{} does not give an advertiser’s legal name, country or verification."),
+    Feature.VERIFICATION: _("{} does not say whether an advertiser is verified."),
+    Feature.NAME_SEARCH: _("{} cannot search the archive by name."),
+}
+_PART_OF = {Feature.AUDIENCE: Feature.DETAILS, Feature.VERIFICATION: Feature.PROFILES}
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,10 +54,24 @@ class Source:
     """What serves previews in place of Google's hosts, if anything does."""
     profile_cost: int = 1
     """The most searches that reading an advertiser's profile is billed as."""
+    max_suggestions: int = LIMIT
+    """How many advertisers, and how many domains, a search by name can give."""
 
     def offers(self, feature: Feature) -> bool:
         """Return whether the source has a feature."""
         return feature in self.features
+
+    def lacking(self, feature: Feature) -> str:
+        """Return the sentence that says that a feature is missing; empty if it is offered."""
+        if self.offers(feature):
+            return ""
+        whole = _PART_OF.get(feature, feature)
+        return _MISSING[feature if self.offers(whole) else whole].format(self.title)
+
+    @property
+    def limitations(self) -> list[str]:
+        """A sentence for each thing that the source lacks."""
+        return list(dict.fromkeys(filter(None, map(self.lacking, Feature))))
 
     @property
     def deadline(self) -> timedelta:

@@ -181,7 +181,7 @@ def test_details_have_googles_countries_and_days_or_are_not_offered(client, goog
             given = found.countries[code]
             assert (given.first_day, given.last_day) == (shown.first_day, shown.last_day)
             assert given.impressions == shown.impressions
-        assert {one.url for one in found.variants} <= {one.url for one in expected.variants}
+        assert bool(found.variants) == source.offers(Feature.AUDIENCE)
         assert (found.audience is not None) == source.offers(Feature.AUDIENCE)
     with pytest.raises(PreviewGone):
         client.details(ads[0].advertiser_id, f"CR{1:020}")

@@ -47,9 +47,9 @@ def answers(domain: str) -> Iterator[bytes]:
 
 
 @contextmanager
-def running_emulator() -> Iterator[EmulatorServer]:
+def running_emulator(today=TODAY) -> Iterator[EmulatorServer]:
     """Run an emulator on a free port."""
-    server = EmulatorServer(host="127.0.0.1", port=0, seed=SEED, today=TODAY)
+    server = EmulatorServer(host="127.0.0.1", port=0, seed=SEED, today=today)
     thread = Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True)
     thread.start()
     try:

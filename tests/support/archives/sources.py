@@ -20,6 +20,11 @@ def settings_for(source, url, key=KEY):
     return {"source": source, "source_url": url, "source_key": key}
 
 
+def environment_for(source, url, key=KEY):
+    """Return the same as variables of a process."""
+    return {f"PPCFETCH_{name.upper()}": one for name, one in settings_for(source, url, key).items()}
+
+
 @contextmanager
 def client_of(source, url, key=KEY, **options):
     """Yield the client of a source at an emulator's address."""

@@ -8,4 +8,5 @@ SEARCHAPI = Source(
     address="https://www.searchapi.io",
     features=frozenset({Feature.NAME_SEARCH}),
     is_billed=True,
+    max_suggestions=100,
 )

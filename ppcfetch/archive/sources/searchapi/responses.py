@@ -27,7 +27,7 @@ from ppcfetch.archive.wire.anomalies import Anomalies
 from ppcfetch.archive.wire.answer import decode_as
 from ppcfetch.archive.wire.names import suggested_advertiser, suggestions_of
 
-MAX_SUGGESTIONS = 100
+MAX_SUGGESTIONS = SEARCHAPI.max_suggestions
 _TITLE = SEARCHAPI.title
 
 

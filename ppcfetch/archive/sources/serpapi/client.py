@@ -22,7 +22,7 @@ class Client(ProviderClient):
     """The client of SerpApi, which repeats a response from its cache for an hour, for free."""
 
     def details(self, advertiser_id: str, creative_id: str, *, via: str | None = None) -> AdDetails:
-        """Return an ad's countries and pictures. Raises: PreviewGone; what `page` raises."""
+        """Return an ad's countries. Raises: PreviewGone; what `page` raises."""
         asked = {
             "engine": f"{_LISTING}_ad_details",
             "advertiser_id": advertiser_id,

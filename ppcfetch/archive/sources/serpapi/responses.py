@@ -25,9 +25,8 @@ from ppcfetch.archive.sources.values import (
 )
 from ppcfetch.archive.wire.anomalies import Anomalies
 from ppcfetch.archive.wire.answer import Moment, decode_as
-from ppcfetch.archive.wire.details import MAX_VARIANTS, numbered_day
+from ppcfetch.archive.wire.details import numbered_day
 from ppcfetch.archive.wire.names import country_code, stored_name
-from ppcfetch.archive.wire.preview import checked_preview
 from ppcfetch.errors import ArchiveUnreadable
 
 _TITLE = SERPAPI.title
@@ -122,28 +121,24 @@ def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> Arch
 
 
 def read_details(body: bytes) -> AdDetails | None:
-    """Return an ad's countries and pictures; None if SerpApi does not find the ad.
+    """Return an ad's countries; None if SerpApi does not find the ad.
+
+    Its variants are left out: only some have a preview, so their number would be wrong.
 
     Raises: ArchiveUnavailable, ArchiveUnreadable.
     """
-    findings = Anomalies()
-    search = _search_in(body, findings)
+    search = _search_in(body, Anomalies())
     about = search.search_information
     if search.found_nothing or (about is None and search.error):
         return None
     if about is None or about == _Information():
         raise search.unknown(_TITLE, "search_information")
-    # Here `link` is the landing page, not a preview.
-    shown = [ad for ad in (search.ad_creatives or [])[:MAX_VARIANTS] if ad]
-    pictures = filter(None, (preview_of(ad.image, None, ad.width, ad.height) for ad in shown))
-    variants = (checked_preview(one, findings) for one in pictures)
     countries = {
         COUNTRIES[one.region]: _exposure(one)
         for one in about.regions or ()
         if one.region in COUNTRIES
     }
     return AdDetails(
-        variants=tuple(dict.fromkeys(one for one in variants if one.url)),
         countries=None if about.regions is None else countries,
         payer=stored_name(about.ad_funded_by),
     )
