@@ -1357,6 +1357,7 @@ CREATE TABLE quota (
     ends_at timestamp with time zone,
     left_at_start bigint DEFAULT 0 NOT NULL,
     automatic bigint DEFAULT 0 NOT NULL,
+    was_automatic boolean DEFAULT false NOT NULL,
     read_at timestamp with time zone,
     asked_at timestamp with time zone,
     searched_at timestamp with time zone,
@@ -1372,6 +1373,8 @@ COMMENT ON COLUMN quota.searches_left IS 'as last reported, less the searches si
 COMMENT ON COLUMN quota.began_at IS 'the start of the period over which searches are spread';
 
 COMMENT ON COLUMN quota.automatic IS 'searches of that period for watches, lists and alerts';
+
+COMMENT ON COLUMN quota.was_automatic IS 'whether the last search was one of those';
 
 COMMENT ON COLUMN quota.asked_at IS 'the last attempt to read the account; read_at is the last success';
 

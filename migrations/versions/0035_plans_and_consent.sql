@@ -22,6 +22,7 @@ CREATE TABLE quota (
     ends_at timestamptz,
     left_at_start bigint NOT NULL DEFAULT 0,
     automatic bigint NOT NULL DEFAULT 0,
+    was_automatic boolean NOT NULL DEFAULT false,
     read_at timestamptz,
     asked_at timestamptz,
     searched_at timestamptz,
@@ -32,5 +33,6 @@ COMMENT ON TABLE quota IS 'the searches in the plan of a provider; empty with an
 COMMENT ON COLUMN quota.searches_left IS 'as last reported, less the searches since';
 COMMENT ON COLUMN quota.began_at IS 'the start of the period over which searches are spread';
 COMMENT ON COLUMN quota.automatic IS 'searches of that period for watches, lists and alerts';
+COMMENT ON COLUMN quota.was_automatic IS 'whether the last search was one of those';
 COMMENT ON COLUMN quota.asked_at IS 'the last attempt to read the account; read_at is the last success';
 COMMENT ON COLUMN quota.refusal IS 'why the provider refused the last request';
