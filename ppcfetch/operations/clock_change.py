@@ -1,0 +1,79 @@
+"""After the clock was set back, correct the stored times that work would otherwise wait for.
+
+Times of complete checks stay as they are: `ppcfetch.following.due` checks those domains again.
+"""
+
+from datetime import timedelta
+
+import structlog
+from sqlalchemy import Engine, text
+
+from ppcfetch.database.engine import translated
+
+_TOLERANCE = timedelta(minutes=5)
+
+# The newest job covers a time in which only the site was running.
+_AHEAD = text("""
+SELECT greatest(
+    (SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'clock'),
+    (SELECT created_at FROM jobs ORDER BY id DESC LIMIT 1)
+) - clock_timestamp()
+""")
+
+_NOTE_TIME = text("""
+INSERT INTO facts (name, value) VALUES ('clock', CAST(now() AS text))
+ON CONFLICT (name) DO UPDATE SET value = excluded.value
+""")
+
+# What has happened is dated now at the latest. What lies ahead keeps its distance.
+_CORRECTIONS = (
+    """
+    UPDATE jobs SET created_at = least(created_at, now()),
+        beat_at = CASE WHEN beat_at > now() THEN now() ELSE beat_at END,
+        due_at = CASE WHEN due_at > now() AND NOT needs_consent
+            THEN greatest(due_at - :ahead, now()) ELSE due_at END
+    WHERE id = ANY(ARRAY(
+        SELECT id FROM jobs WHERE state IN ('queued', 'running') OR created_at > now()
+        ORDER BY id FOR UPDATE
+    ))
+    """,
+    """
+    UPDATE fetches SET asked_at = least(asked_at, now()),
+        started_at = CASE WHEN started_at > now() THEN now() ELSE started_at END,
+        finished_at = CASE WHEN finished_at > now() THEN now() ELSE finished_at END
+    WHERE greatest(asked_at, finished_at) > now()
+    """,
+    """
+    UPDATE blocks SET rest_until = greatest(rest_until - :ahead, least(rest_until, now())),
+        tried_at = CASE WHEN tried_at > now() THEN now() ELSE tried_at END,
+        lifted_at = CASE WHEN lifted_at > now() THEN now() ELSE lifted_at END
+    """,
+    "UPDATE quota SET refused_until = refused_until - :ahead, searched_at = searched_at - :ahead",
+    "UPDATE preview_backlog SET due_at = greatest(due_at - :ahead, now()) WHERE due_at > now()",
+    """
+    UPDATE ad_content SET transcribe_at = greatest(transcribe_at - :ahead, now())
+    WHERE to_transcribe AND transcribe_at > now()
+    """,
+    "UPDATE suggestion_requests SET asked_at = now() WHERE asked_at > now()",
+    "UPDATE suggestions SET read_at = now() WHERE read_at > now()",
+    "UPDATE brand_alerts SET planned_at = NULL WHERE planned_at > now()",
+    "UPDATE alarms SET since = now() WHERE since > now()",
+    "UPDATE workers SET expires_at = expires_at - :ahead WHERE expires_at > now() + :ahead / 2",
+    "DELETE FROM facts WHERE name = 'permits'",
+)
+
+
+def correct_future_times(engine: Engine) -> bool:
+    """Compare the clock with the last call; return whether it has been set back since.
+
+    Raises: DatabaseUnavailable.
+    """
+    with translated(), engine.begin() as connection:
+        ahead: timedelta | None = connection.scalar(_AHEAD)
+        connection.execute(_NOTE_TIME)
+        if ahead is None or ahead <= _TOLERANCE:
+            return False
+        for correction in _CORRECTIONS:
+            connection.execute(text(correction), {"ahead": ahead})
+    structlog.get_logger().warning("clock.set_back", seconds=round(ahead.total_seconds()))
+    return True
