@@ -97,6 +97,7 @@ def run_job(  # noqa: PLR0913 - all but one are named
     """
     access = ArchiveAccess(archive, rate_limiter, clock, patience, gate)
     task, before = _task_of(run.lease.job)
+    _require_consent(task, run.lease.job, before, ask_above)  # The last run may have been killed.
     base = Query(task.domain, expects_ads=before.until is not None)
     issuer = provider.name if provider else None
     history = provider and until_answered(run, clock, partial(provider.read_history, task))
@@ -123,8 +124,7 @@ def run_job(  # noqa: PLR0913 - all but one are named
             if page.total is not None and progress.found >= page.total.lower:
                 return
             raise ArchiveChanged(f"{endless} after page {job.pages + 1}", field="2")
-        if ask_above == progress.job.pages:
-            _require_consent(page, after, progress)
+        _require_consent(task, progress.job, after, ask_above)
         before = after
         yield progress
 
@@ -193,11 +193,10 @@ def _why_endless(before: Checkpoint, after: Checkpoint, progress: Progress) -> s
     return ""
 
 
-def _require_consent(page: ArchivePage, after: Checkpoint, progress: Progress) -> None:
-    """Let the first read of a domain rest if it is far from its end. Raises: NeedsConsent."""
-    is_first_read = after.until is None and progress.new * 2 > len(page.ads)
-    known = len(page.ads) * progress.job.pages
-    if is_first_read and page.total is not None and page.total.lower > known:
+def _require_consent(task: WalkTask, job: Job, at: Checkpoint, ask_above: int | None) -> None:
+    """Stop a first check that has had its pages, but not its end. Raises: NeedsConsent."""
+    has_more = at.cursor is not None and not at.lap
+    if task.is_unconfirmed and has_more and ask_above is not None and job.pages >= ask_above:
         message = "there are many more ads: the rest is read when somebody asks for it"
         raise NeedsConsent(message, retry_after=UNTIL_WANTED)
 

@@ -24,7 +24,7 @@ RECOUNTED = {"ad_days"}
 """Counters that migrations compute again from the ads."""
 RENEWED = {
     "facts": {"value"},
-    "jobs": {"due_at"},
+    "jobs": {"task"},
     "visits": {"before"},
     "domain_advertisers": {"away_since"},
     "ad_content": {"to_transcribe", "countries", "read_at", "named_domain", "search"},
