@@ -57,6 +57,10 @@ SHARED = (
 """Site and workers must agree on these."""
 CAUTIOUS_RATE = 0.2
 """Searches a second. No rate is known to be safe; other clients report blocks at higher ones."""
+_PROVIDER_RATE = 5.0
+"""The most searches a second. As a rule, the hourly limit of the account allows fewer."""
+_PROVIDER_DEFAULTS = {"registration": "closed", "ask_above_pages": 20}
+"""Neither a stranger nor one large domain should spend the operator's money unasked."""
 MIN_SECRET_LENGTH = 32
 MAX_COUNTRIES = 20
 """Each costs several requests after every fetch."""
@@ -289,6 +293,12 @@ class Settings(BaseSettings):
         port = os.environ.get("PORT", "")
         return rest | {"port": port} if port.isascii() and port.isdigit() else rest
 
+    @model_validator(mode="before")
+    @classmethod
+    def _defaults_of_provider(cls, given: dict[str, Any]) -> dict[str, Any]:
+        source = SOURCES.get(str(given.get("source")).strip().lower())
+        return _PROVIDER_DEFAULTS | given if source and source.is_billed else given
+
     @model_validator(mode="after")
     def _can_work(self) -> Self:
         if self.limits.stall < self.limits.lease:
@@ -429,11 +439,13 @@ class Settings(BaseSettings):
     def is_cautious(self) -> bool:
         """Whether the archive may be the real one, and nobody has chosen a rate for it."""
         may_be_real = self.source_address is not None and not self.says_invented
-        return may_be_real and self.archive_requests_per_second is None
+        return may_be_real and not self.is_billed and self.archive_requests_per_second is None
 
     @property
     def requests_per_second(self) -> float | None:
         """The rate limit of each egress; None for no limit, as for the embedded emulator."""
+        if self.is_billed:
+            return self.archive_requests_per_second or _PROVIDER_RATE
         if self.archive_requests_per_second is None and self.source_address is not None:
             return CAUTIOUS_RATE if self.is_cautious else 1.0
         return self.archive_requests_per_second

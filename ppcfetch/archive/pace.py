@@ -1,15 +1,16 @@
 """How fast the archive is read at the moment, and when work continues: for pages and alarms."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
-from math import ceil
+from math import ceil, inf
 
 import msgspec
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.postgres.blocks import Standing, read_standings
+from ppcfetch.archive.postgres.quota import Hold, Quota, read_quota
 from ppcfetch.archive.postgres.request_count import next_midnight, requests_today
 from ppcfetch.pool import Pool
 from ppcfetch.words import _, moment
@@ -22,6 +23,12 @@ INSERT INTO facts (name, value) VALUES ('pace', :plan)
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
 _PLAN = text("SELECT value, clock_timestamp() AS now FROM facts WHERE name = 'pace'")
+
+_SMALLEST_PLAN = 50
+"""Searches an hour, assumed if a provider does not say."""
+_MAX_BURST = 100
+_KEPT_FOR_LOOK_UPS = 0.4
+"""The part of a provider's burst that background work leaves."""
 
 
 class Lane(StrEnum):
@@ -54,10 +61,30 @@ class Plan:
     """After as many, a bulk job goes behind the others of its requester."""
     reserve: float = 0.0
     """The searches that background work leaves in each bucket."""
+    is_billed: bool = False
+    """Whether searches go to a provider. Previews then count against no budget."""
+    burst: float | None = None
+    """How many searches each bucket of a provider holds."""
+
+    def within(self, quota: Quota) -> "Plan":
+        """Return the limits under a provider's plan, whose hourly limit all egresses share.
+
+        A burst and the hour after it stay within that limit, wherever the provider's hour begins.
+        """
+        per_hour = (quota.per_hour or _SMALLEST_PLAN) / len(self.egresses)
+        burst = min(per_hour / 2, _MAX_BURST)
+        rate = min((per_hour - burst) / 3600, self.rates.get(Lane.SEARCHES) or inf)
+        burst = max(burst, 2)
+        return replace(
+            self,
+            rates={**self.rates, Lane.SEARCHES: rate},
+            burst=burst,
+            reserve=burst * _KEPT_FOR_LOOK_UPS,
+        )
 
     def allowance(self, lane: Lane, pool: Pool) -> int | None:
         """Return at how many requests of a day this work stops, to leave some to more urgent."""
-        if self.per_day is None:
+        if self.per_day is None or (self.is_billed and lane.is_preview):
             return None
         previews, searches = (60, 80) if pool is Pool.BULK else (90, 100)
         return max(self.per_day * (previews if lane.is_preview else searches) // 100, 1)
@@ -70,7 +97,7 @@ class Pace:
     per_second: float | None = None
     """Over all egresses that can be used, after slowdowns; None for no limit."""
     continues_at: datetime | None = None
-    """Set while no request may be sent, because of a block or the daily budget."""
+    """Set while no request may be sent, because of a block, the daily budget or the plan."""
     wait: timedelta = timedelta(0)
     block: str = ""
     """How the archive refused, if that is the cause."""
@@ -78,6 +105,10 @@ class Pace:
     per_day: int | None = None
     left_today: int = 0
     until_midnight: timedelta = timedelta(0)
+    quota: Quota | None = None
+    """The plan, if these requests are billed by a provider."""
+    hold: Hold | None = None
+    """Why the plan allows none now."""
 
     def time_for(self, requests: int) -> timedelta:
         """Return how long this many requests take from now, if no other work competes."""
@@ -94,6 +125,8 @@ class Pace:
     @property
     def sentence(self) -> str:
         """Why work waits and until when, or why it is slow; else empty."""
+        if self.quota and self.hold:
+            return self.quota.explain(self.hold)
         if self.continues_at is None:
             slow = _("The archive is read more slowly, because it recently refused our requests.")
             return slow if self.is_slowed else ""
@@ -113,15 +146,31 @@ def note_plan(connection: Connection, plan: Plan) -> None:
 def read_plan(connection: Connection) -> Plan | None:
     """Return the workers' limits, None before any has started."""
     stored: str | None = connection.scalar(_PLAN)
-    return None if stored is None else msgspec.json.decode(stored, type=Plan)
+    return None if stored is None else _with_quota(connection, stored)[0]
 
 
-def read_pace(connection: Connection, lane: Lane = Lane.SEARCHES, pool: Pool = Pool.BULK) -> Pace:
-    """Return the pace of a kind of request in a pool; no limit before any worker has started."""
+def _with_quota(connection: Connection, stored: str) -> tuple[Plan, Quota | None]:
+    plan = msgspec.json.decode(stored, type=Plan)
+    quota = read_quota(connection) if plan.is_billed else None
+    return plan.within(quota) if quota else plan, quota
+
+
+def read_pace(
+    connection: Connection,
+    lane: Lane = Lane.SEARCHES,
+    pool: Pool = Pool.BULK,
+    *,
+    is_automatic: bool = False,
+) -> Pace:
+    """Return the pace of a kind of request in a pool; no limit before any worker has started.
+
+    Automatic work is that of watches, lists and alerts, which get only a share of a plan.
+    """
     row = connection.execute(_PLAN).one_or_none()
     if row is None:
         return Pace()
-    plan, now = msgspec.json.decode(row.value, type=Plan), row.now
+    (plan, quota), now = _with_quota(connection, row.value), row.now
+    quota = None if lane.is_preview else quota
     blocked = (
         read_standings(connection, now, of_previews=lane.is_preview) if plan.first_rest else {}
     )
@@ -132,6 +181,9 @@ def read_pace(connection: Connection, lane: Lane = Lane.SEARCHES, pool: Pool = P
     left = max(allowance - requests_today(connection, now), 0) if allowance else 0
     until_midnight = next_midnight(now) - now
     wait = max(first.rest, until_midnight) if allowance and not left else first.rest
+    hold = quota.hold(is_automatic=is_automatic) if quota else None
+    if quota and hold:
+        wait = max(wait, quota.end_of(hold) - now)
     return Pace(
         per_second=rate and rate * factors,
         continues_at=now + wait if wait else None,
@@ -141,4 +193,6 @@ def read_pace(connection: Connection, lane: Lane = Lane.SEARCHES, pool: Pool = P
         per_day=allowance,
         left_today=left,
         until_midnight=until_midnight,
+        quota=quota,
+        hold=hold,
     )

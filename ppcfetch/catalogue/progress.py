@@ -12,9 +12,9 @@ from ppcfetch.catalogue.views import DomainPage, PreviewProgress, Waiting
 from ppcfetch.domain_name import DomainName
 from ppcfetch.permits.forecast import read_forecast
 from ppcfetch.pool import Pool
-from ppcfetch.queue.postgres.pauses import read_pause
-from ppcfetch.refresh.fetch import Fetch, FetchState, Freshness
+from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState, Freshness
 from ppcfetch.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of, total_of
+from ppcfetch.refresh.postgres.hold import read_any_pause
 from ppcfetch.verdicts.store import version_of
 
 FETCHES = 10
@@ -55,7 +55,7 @@ MAX_AHEAD = 1000
 # A job whose worker has gone waits for another one.
 _JOB = text("""
 SELECT id, pool, CASE state WHEN 'queued' THEN due_at ELSE beat_at + CAST(:lease AS interval) END
-    AS due_at, error, admitted, turn, progressed_at, needs_consent
+    AS due_at, error, admitted, turn, progressed_at, needs_consent, requester
 FROM jobs
 WHERE id = :id AND (state = 'queued' OR (
     state = 'running' AND beat_at <= clock_timestamp() - CAST(:lease AS interval)
@@ -172,8 +172,9 @@ def _waiting_of(
     if found is None:
         return Waiting(pace=read_pace(connection, pool=Pool.INTERACTIVE), forecast=forecast)
     job = dict(found)
-    pause = read_pause(connection, Pool(job["pool"]))
-    pace = read_pace(connection, pool=Pool(job["pool"]))
+    pause = read_any_pause(connection, Pool(job["pool"]))
+    is_automatic = fetch.reason is FetchReason.SCHEDULE and job["requester"].startswith("schedule")
+    pace = read_pace(connection, pool=Pool(job["pool"]), is_automatic=is_automatic)
     if job["due_at"] > now:
         return Waiting(
             resumes_at=job["due_at"],

@@ -6,6 +6,7 @@ from dataclasses import asdict
 
 import click
 
+from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.backlog import read_backlog, read_transcriber
 from ppcfetch.catalogue.unread import read_awaited_models
 from ppcfetch.catalogue.words import describe_scope
@@ -24,6 +25,7 @@ from ppcfetch.operations.doctor import (
     findings_of_queue,
 )
 from ppcfetch.operations.ledger import differences
+from ppcfetch.operations.plan import finding_of_plan
 from ppcfetch.operations.servers import Finding, Verdict, good
 from ppcfetch.operations.shared_settings import differing_settings
 from ppcfetch.operations.status import (
@@ -203,6 +205,8 @@ def _examine(services: CommandServices, settings: Settings) -> list[Finding]:
     findings.append(finding_of_transcriber(running, waiting, is_on=may_transcribe(settings)))
     if awaited := read(read_awaited_models):
         findings.append(finding_of_models(awaited))
+    if quota := read(read_quota):
+        findings.append(finding_of_plan(quota))
     last = read(last_verification)
     source = find_source(settings)
     if last or not (source.is_invented or source.is_billed):

@@ -13,6 +13,7 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.archive.postgres.quota import Hold, read_quota
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.scope import WANTED
 from ppcfetch.refresh.fetch import IN_THE_FUTURE
@@ -24,17 +25,19 @@ FIRST_RETRY = timedelta(hours=1)
 SOON = timedelta(minutes=5)
 
 # `:every` is the rhythm of watches, null for never. `share.py` says by how much it is stretched for
-# whom. The spread depends on the name and the last complete check, so all rounds agree.
+# whom: that of watches, and with a provider any other too. The spread depends on the name and the
+# last complete check, so all rounds agree.
 DUE_TIMES = f"""
-SELECT wish.user_id, wish.domain, wish.every IS NULL AS is_watch, rhythm.every,
+SELECT wish.user_id, wish.domain, wish.every IS NULL AS is_watch, rhythm.every, rhythm.stretch,
     greatest(regular.at, tried.again_at) AS due_at
 FROM ({WANTED}) wish
 LEFT JOIN domains ON domains.domain = wish.domain
 CROSS JOIN LATERAL (
-    SELECT coalesce(wish.every, CAST(:every AS interval) * coalesce(CAST(
+    SELECT coalesce(wish.every, CAST(:every AS interval)) * stretch AS every, stretch
+    FROM (SELECT coalesce(CASE WHEN wish.every IS NULL OR EXISTS (SELECT FROM quota) THEN CAST(
         (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch') ->> CAST(user_id AS text)
         AS float8
-    ), 1)) AS every
+    ) END, 1) AS stretch) stretched
 ) rhythm
 CROSS JOIN LATERAL (
     SELECT CASE WHEN coalesce(domains.checked_at, wish.since) {IN_THE_FUTURE} THEN '-infinity'
@@ -66,12 +69,12 @@ WHERE rhythm.every IS NOT NULL
 _NEXT = text(f"""
 SELECT greatest(min(due_at) FILTER (WHERE needs_consent IS NOT true), now()) AS at,
     now() AS now, min(every) AS every,
-    max(every) FILTER (WHERE is_watch AND every > CAST(:every AS interval)) AS stretched_to,
+    max(every) FILTER (WHERE stretch > 1) AS stretched_to,
     max(every) AS longest,
     count(*) FILTER (WHERE NOT needs_consent) AS active,
     count(*) FILTER (WHERE needs_consent) AS unconfirmed, count(*) AS domains
 FROM (
-    SELECT DISTINCT ON (domain) domain, is_watch, every,
+    SELECT DISTINCT ON (domain) domain, stretch, every,
         min(due_at) OVER (PARTITION BY domain) AS due_at
     FROM ({DUE_TIMES}) times
     WHERE user_id = :user
@@ -102,6 +105,10 @@ class NextCheck:
     unconfirmed: int = 0
     """How many of them are not checked until somebody chooses to read all their ads."""
     is_all_unconfirmed: bool = False
+    is_billed: bool = False
+    """Whether the searches in a provider's plan set the rhythm."""
+    held: str = ""
+    """Why that plan allows no automatic check now."""
 
     @property
     def is_stretched(self) -> bool:
@@ -113,6 +120,8 @@ class NextCheck:
         """All of it, for a page."""
         if self.is_all_unconfirmed:
             return _("Not checked again until somebody chooses “Read all” on the domain’s page.")
+        if self.held:
+            return self.held
         wait = self.at - self.now
         when = _("Next check in about {}.").format(duration(wait))
         if self.is_under_way:
@@ -130,6 +139,11 @@ class NextCheck:
 
     @property
     def _rhythm(self) -> str:
+        if self.stretched_to and self.is_billed:
+            words = _("Checked only about every {}: the searches in the plan allow no more.")
+            if self.every != self.longest:
+                words = _("Some are checked only about every {}: the plan’s searches are few.")
+            return words.format(duration(self.longest))
         if self.stretched_to:
             stretched = _(
                 "Watched domains are checked only about every {}: you watch more than your share"
@@ -156,6 +170,8 @@ def read_next_check(
     row = connection.execute(_NEXT, {"user": user_id, "every": every, "domains": names}).one()
     if row.every is None:
         return None
+    quota = read_quota(connection)
+    hold = quota.hold(is_automatic=True) if quota else None
     return NextCheck(
         row.at,
         row.now,
@@ -165,4 +181,6 @@ def read_next_check(
         is_under_way=row.active > 0,
         unconfirmed=row.unconfirmed,
         is_all_unconfirmed=row.unconfirmed == row.domains,
+        is_billed=quota is not None,
+        held=quota.explain(hold) if quota and hold and hold is not Hold.HOURLY else "",
     )

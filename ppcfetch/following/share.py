@@ -1,5 +1,6 @@
 """The share of the archive's pace that watches get unless the operator has chosen their rhythm.
 
+With a provider it is a share of the plan, and holds for every rhythm, of lists and alerts as well.
 Two things keep to it. The rhythm of those who watch the most is stretched until everything fits.
 And a check only starts when the earlier ones are paid for, so a backlog never reaches the queue.
 """
@@ -9,18 +10,25 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
+from itertools import zip_longest
 from math import ceil, inf
 
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import Pace
+from ppcfetch.archive.sources import SOURCES
+from ppcfetch.archive.sources.source import Feature
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.due import DAY
 from ppcfetch.following.scope import WANTED
+from ppcfetch.refresh.fetch import IN_THE_FUTURE
 
 SHARE = 0.25
 AHEAD = timedelta(minutes=10)
 """The share of this time may be requested at once."""
+_MAX_LARGE_DEBTS = 10
+"""With as many people in deep debt, everybody waits: the queue must stay short."""
+_MAX_STRETCH = 365.0
 
 # An empty response costs a control query as well.
 _REQUESTS = "greatest(pages, 1) + CAST(found = 0 AND state = 'done' AS int)"
@@ -30,6 +38,19 @@ def cost_sql(domain: str) -> str:
     """Return SQL for the requests that a domain's next check will take: as many as the last."""
     return f"""coalesce((
         SELECT {_REQUESTS} FROM domains known JOIN fetches ON fetches.id = known.complete_fetch_id
+        WHERE known.domain = {domain}
+    ), 1)"""
+
+
+def refresh_cost_sql(domain: str) -> str:
+    """Return the same, but after a full walk only the pages with the ads of the last few days."""
+    return f"""coalesce((
+        SELECT CASE WHEN kind = 'refresh' OR pages <= 1 THEN {_REQUESTS} ELSE (
+            SELECT 1 + floor(coalesce(sum(ended), 0) / 100) FROM ad_days
+            WHERE ad_days.domain = known.domain AND advertiser_id = ''
+                AND day >= CAST(known.checked_at AS date) - 4
+        ) END
+        FROM domains known JOIN fetches ON fetches.id = known.complete_fetch_id
         WHERE known.domain = {domain}
     ), 1)"""
 
@@ -47,18 +68,46 @@ SELECT user_id, CAST(sum(cost) AS float8) AS requests FROM (
 GROUP BY user_id
 """)
 
+# Searches a day. The spread in `due` makes a rhythm an eighth longer on average.
+_BILLED_DEMANDS = text(f"""
+WITH wishes AS (
+    SELECT user_id, domain, min(coalesce(every, CAST(:every AS interval))) AS every
+    FROM ({WANTED}) wanted GROUP BY user_id, domain
+), fastest AS (
+    SELECT domain, every, array_agg(user_id) AS people FROM (
+        SELECT *, min(every) OVER (PARTITION BY domain) AS shortest FROM wishes
+    ) ranked
+    WHERE every = shortest GROUP BY domain, every
+), costs AS (
+    SELECT people, every, {refresh_cost_sql("fastest.domain")} AS searches FROM fastest
+)
+SELECT user_id, CAST(sum(per_day) AS float8) FROM (
+    SELECT unnest(people) AS user_id,
+        searches * 86400 / extract(epoch FROM every) / 1.125 / cardinality(people) AS per_day
+    FROM costs
+    UNION ALL
+    SELECT user_id, cardinality(searches) FROM brand_alerts JOIN users ON users.id = user_id
+    WHERE :names AND disabled_at IS NULL
+) demands GROUP BY user_id
+""")
+
 _NOTE = text("""
 INSERT INTO facts (name, value) SELECT 'stretch', CAST(:stretch AS text)
 WHERE CAST(:stretch AS text) <> coalesce((SELECT value FROM facts WHERE name = 'stretch'), '{}')
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
 
+_STRETCH = text("""
+SELECT CAST(CAST(value AS jsonb) ->> :user AS float8) FROM facts, quota WHERE name = 'stretch'
+""")
+
 # A check that is under way counts in full and as of now. One that is backing off, or that waits for
 # somebody's consent, counts with what it has used: it must not hold up the others.
-_DEBT = text(f"""
+_SPENT = text(f"""
 WITH spent AS (
     SELECT asked_by, finished_at AS at, {_REQUESTS} AS requests FROM fetches
     WHERE state <> 'active' AND finished_at > now() - interval '1 day' AND is_paced
+        AND NOT finished_at {IN_THE_FUTURE}
     UNION ALL
     SELECT asked_by, CASE WHEN is_going THEN now() ELSE asked_at END,
         greatest(running.pages, CASE WHEN is_going THEN {cost_sql("running.domain")} ELSE 1 END)
@@ -67,11 +116,9 @@ WITH spent AS (
     ) judged
     WHERE running.state = 'active' AND is_paced
 )
-SELECT asked_by, CAST(sum(requests) AS bigint) AS requests, CAST(max(debt) AS float8) AS debt FROM (
-    SELECT *, sum(requests) OVER (ORDER BY at DESC)
-        - :per_second * extract(epoch FROM now() - at) AS debt
-    FROM spent
-) paid GROUP BY asked_by
+SELECT asked_by, CAST(sum(requests) AS bigint) AS requests,
+    CAST(greatest(floor(extract(epoch FROM now() - at) / 60), 0) AS int) AS minutes_ago
+FROM spent GROUP BY asked_by, minutes_ago ORDER BY minutes_ago DESC
 """)
 
 
@@ -85,24 +132,79 @@ class Due:
     """What it adds to the queue: nothing if it already waits there for somebody else."""
 
 
+class Debts:
+    """What each person's automatic checks have used, and how much of that is not paid off yet.
+
+    The share pays off all debts in equal parts, so a large one delays only its owner.
+    """
+
+    def __init__(self, connection: Connection, share: float, ahead: timedelta = AHEAD) -> None:
+        """Read the last day. The share of the time `ahead` may be requested at once."""
+        self._room = share * (ahead / DAY)
+        self._large = self._room + max(share * (AHEAD / DAY), 1)
+        self._used = Counter[int]()
+        self._owed: dict[int, float] = {}
+        rows = connection.execute(_SPENT).all()
+        for row, following in zip_longest(rows, rows[1:]):
+            self._add(row.asked_by, row.requests)
+            if minutes := row.minutes_ago - (following.minutes_ago if following else 0):
+                paid = _divide(self._owed, share * (timedelta(minutes=minutes) / DAY))
+                left = {person: debt - paid[person] for person, debt in self._owed.items()}
+                self._owed = {person: debt for person, debt in left.items() if debt > 0}
+
+    @property
+    def large_debtors(self) -> list[int]:
+        """Those who wait on their own, without holding up anybody else."""
+        return [person for person, debt in self._owed.items() if debt >= self._large]
+
+    def choose(self, due: Iterable[Due]) -> list[Due]:
+        """Return the checks that may start now. Who has used the least within a day comes first."""
+        waiting = list(due)
+        chosen = [one for one in waiting if not one.requests]
+        waiting = [one for one in waiting if one.requests]
+        while self._has_room():
+            large = self.large_debtors
+            allowed = [one for one in waiting if one.user_id not in large]
+            if not allowed:
+                break
+            first = min(allowed, key=lambda one: self._used[one.user_id])
+            waiting.remove(first)
+            chosen.append(first)
+            self._add(first.user_id, first.requests)
+        return chosen
+
+    def _add(self, person: int, requests: int) -> None:
+        self._used[person] += requests
+        self._owed[person] = self._owed.get(person, 0) + requests
+
+    def _has_room(self) -> bool:
+        small = sum(debt for debt in self._owed.values() if debt < self._large)
+        return small < self._room and len(self.large_debtors) < _MAX_LARGE_DEBTS
+
+
 def share_of(pace: Pace) -> float:
-    """Return the requests a day that watches may use."""
+    """Return the requests a day that watches may use; with a provider, lists and alerts too."""
     by_rate = pace.per_second * DAY.total_seconds() if pace.per_second else inf
-    return SHARE * min(by_rate, pace.per_day or inf)
+    most = min(by_rate, pace.per_day or inf)
+    return min(pace.quota.automatic_per_day, most) if pace.quota else SHARE * most
 
 
 def stretches(demands: Mapping[int, float], share: float) -> Mapping[int, float]:
-    """Return by how much to stretch whose rhythm, so that all demands fit into the share.
+    """Return by how much to stretch whose rhythm, so that all demands fit into the share."""
+    return {
+        person: min(ceil(demands[person] / part * 4) / 4, _MAX_STRETCH) if part else _MAX_STRETCH
+        for person, part in _divide(demands, share).items()
+        if demands[person] > part
+    }
 
-    Everybody gets an equal part, and what some do not need goes to the others.
-    """
-    left, found = share, {}
+
+def _divide(demands: Mapping[int, float], total: float) -> dict[int, float]:
+    """Give everybody an equal part of a total. What some do not need goes to the others."""
+    parts = {}
     for place, person in enumerate(sorted(demands, key=demands.__getitem__)):
-        part = left / (len(demands) - place)
-        if demands[person] > part:
-            found[person] = ceil(demands[person] / part * 4) / 4
-        left -= min(demands[person], part)
-    return found
+        parts[person] = min(demands[person], total / (len(demands) - place))
+        total -= parts[person]
+    return parts
 
 
 def note_stretch(connection: Connection, every: timedelta | None, share: float) -> None:
@@ -114,20 +216,21 @@ def note_stretch(connection: Connection, every: timedelta | None, share: float) 
     connection.execute(_NOTE, {"stretch": json.dumps(found, sort_keys=True)})
 
 
+def note_billed_stretch(connection: Connection, every: timedelta | None, pace: Pace) -> None:
+    """Store the same under a provider's plan, where the rhythms of lists and alerts count too."""
+    source = SOURCES.get(pace.quota.source) if pace.quota else None
+    values = {"every": every, "names": source is not None and source.offers(Feature.NAME_SEARCH)}
+    demands = {row[0]: row[1] for row in connection.execute(_BILLED_DEMANDS, values)}
+    found = stretches(demands, share_of(pace))
+    connection.execute(_NOTE, {"stretch": json.dumps(found, sort_keys=True)})
+
+
+def read_billed_stretch(connection: Connection, user_id: int) -> float:
+    """Return by how much a provider's plan stretches a person's rhythms; 1 without one."""
+    return connection.scalar(_STRETCH, {"user": str(user_id)}) or 1.0
+
+
 def affordable(connection: Connection, due: Iterable[Due], share: float) -> list[Due]:
-    """Return the checks that may start now. Who has used the least within a day comes first."""
+    """Return the checks that may start now, as `Debts.choose` does."""
     waiting = list(due)
-    if not waiting or share == inf:
-        return waiting
-    rows = connection.execute(_DEBT, {"per_second": share / DAY.total_seconds()}).all()
-    used = Counter({row.asked_by: row.requests for row in rows})
-    room = share * (AHEAD / DAY) - max([0, *(row.debt for row in rows)])
-    chosen = [one for one in waiting if not one.requests]
-    waiting = [one for one in waiting if one.requests]
-    while waiting and room > 0:
-        first = min(waiting, key=lambda one: used[one.user_id])
-        waiting.remove(first)
-        chosen.append(first)
-        used[first.user_id] += first.requests
-        room -= first.requests
-    return chosen
+    return Debts(connection, share).choose(waiting) if waiting and share < inf else waiting

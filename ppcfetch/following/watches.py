@@ -1,8 +1,9 @@
 """Watched domains: each person's list, and those that the schedule should request."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from functools import partial
 from math import inf
 
 from sqlalchemy import Connection, Engine, text
@@ -12,9 +13,17 @@ from ppcfetch.database.engine import translated
 from ppcfetch.database.places import count_alone
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.following.due import DUE_TIMES
+from ppcfetch.following.due import DAY, DUE_TIMES
 from ppcfetch.following.scope import WANTED, WATCHED
-from ppcfetch.following.share import Due, affordable, cost_sql, note_stretch, share_of
+from ppcfetch.following.share import (
+    AHEAD,
+    Debts,
+    Due,
+    cost_sql,
+    note_billed_stretch,
+    note_stretch,
+    share_of,
+)
 from ppcfetch.refresh.postgres.budget import pages_used
 from ppcfetch.words import _, number
 
@@ -88,6 +97,7 @@ WITH due AS (
     FROM ({_DUE_NOW}) coming, LATERAL (
         SELECT EXISTS (SELECT FROM fetches WHERE domain = coming.domain AND state = 'active')
     ) active (is_queued)
+    WHERE is_queued OR (user_id = ANY(CAST(:without AS bigint[]))) IS NOT true
 ), room AS MATERIALIZED (
     SELECT user_id, CASE WHEN CAST(:pages AS bigint) IS NULL THEN :count ELSE (
         SELECT least(:pages - pages, :count - active) FROM ({pages_used("due.user_id")}) used
@@ -170,20 +180,32 @@ class PostgresWatches:
     ) -> tuple[Sequence[Due], Sequence[Due]]:
         """Return what to check now: at a rhythm that somebody chose, and within the watches' share.
 
-        Unless `is_paced`, the rhythm of watches is a chosen one too.
+        Unless `is_paced`, the rhythm of watches is a chosen one too. With a provider, everything
+        is within the share.
         """
         with translated(), self._writing.begin() as connection:
-            pace = read_pace(connection) if is_paced else Pace()
+            read = partial(_read_due, connection, every, count, pages)
+            pace = read_pace(connection, is_automatic=True)
+            if pace.quota:
+                note_billed_stretch(connection, every, pace)
+                if pace.continues_at:
+                    return (), ()
+                # The hourly limit paces the queue, so a day's checks may start together.
+                return (), _within_share(connection, read, share_of(pace), ahead=DAY)
+            pace = pace if is_paced else Pace()
             note_stretch(connection, every, share_of(pace))
             if share_of(pace) == inf:
-                return _read_due(connection, every, count, pages), ()
+                return read(), ()
             chosen = _read_due(connection, None, count, pages)
             if pace.continues_at:
                 return chosen, ()
             taken = {one.domain for one in chosen}
-            watched = _read_due(connection, every, count, pages, only_watches=True)
-            rest = (one for one in watched if one.domain not in taken)
-            return chosen, affordable(connection, rest, share_of(pace))
+
+            def watched(without: Sequence[int] = ()) -> list[Due]:
+                due = read(only_watches=True, without=without)
+                return [one for one in due if one.domain not in taken]
+
+            return chosen, _within_share(connection, watched, share_of(pace))
 
     def facts(self, every: timedelta | None) -> WatchFacts:
         """Count the domains that are watched and due."""
@@ -193,6 +215,16 @@ class PostgresWatches:
         return WatchFacts(row.watched, row.due if every else None)
 
 
+def _within_share(
+    connection: Connection, read: Callable[..., list[Due]], share: float, ahead: timedelta = AHEAD
+) -> list[Due]:
+    """Return what may start now. A domain that others want too does not wait for a large debt."""
+    if not (due := read()):
+        return due
+    debts = Debts(connection, share, ahead)
+    return debts.choose(read(without=debts.large_debtors) if debts.large_debtors else due)
+
+
 def _read_due(
     connection: Connection,
     every: timedelta | None,
@@ -200,7 +232,8 @@ def _read_due(
     pages: int | None,
     *,
     only_watches: bool = False,
+    without: Sequence[int] = (),
 ) -> list[Due]:
     values = {"every": every, "count": count, "pages": pages, "only_watches": only_watches}
-    rows = connection.execute(_DUE, values)
+    rows = connection.execute(_DUE, {**values, "without": list(without)})
     return [Due(DomainName(row.domain), row.user_id, row.requests) for row in rows]

@@ -5,7 +5,7 @@ it. To add a cause, write a function that returns a problem or None, and list it
 """
 
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
 from pathlib import Path
@@ -19,11 +19,13 @@ from sqlalchemy import Engine, text
 from ppcfetch.accounts.account_mail import lasting_failure
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.archive.postgres.origin import read_origin
+from ppcfetch.archive.postgres.quota import Hold, Quota, read_quota
 from ppcfetch.database.engine import NO_ROOM, translated
 from ppcfetch.errors import PpcFetchError, StreamUnavailable
 from ppcfetch.evidence.kept import marked_for, read_kept_space
 from ppcfetch.operations.ledger import Kind, Ledger, read_books
 from ppcfetch.operations.monitoring.alarm_news import MAIL_DEADLINE, POST_DEADLINE, Post, news_of
+from ppcfetch.operations.plan import finding_of_plan
 from ppcfetch.operations.planned_waiting import waits_as_planned
 from ppcfetch.operations.servers import FULL, MAX_MEMORY_USED, REFUSALS, memory_used, require_writes
 from ppcfetch.operations.stream_inspector import RedisInspector
@@ -303,6 +305,8 @@ def causes(
     found["disk_full"] = partial(_full_disk, engine, folder)
     found["evidence_large"] = partial(_large_evidence, engine, pictures_mb)
     found["archive_away"] = partial(_silent_archive, engine, inspector, egresses)
+    found["plan_low"] = partial(_provider_problem, engine, _runs_out)
+    found["provider_refuses"] = partial(_provider_problem, engine, _has_no_account)
     found["archive_changed"] = partial(_changed_archive, engine)
     found["wrong_source"] = partial(_wrong_source, engine, lease)
     return found
@@ -472,6 +476,23 @@ def _wrong_source(engine: Engine, patience: timedelta) -> Problem | None:
     with translated(), engine.connect() as connection:
         warning = read_origin(connection).warning
     return Problem(warning, lasted=patience) if warning else None
+
+
+def _provider_problem(engine: Engine, applies: Callable[[Quota], bool]) -> Problem | None:
+    with translated(), engine.connect() as connection:
+        quota = read_quota(connection)
+    if quota is None or not applies(quota):
+        return None
+    finding = finding_of_plan(replace(quota, refused_until=None))
+    return Problem(f"{finding.found}; {finding.advice}")
+
+
+def _runs_out(quota: Quota) -> bool:
+    return quota.is_low and not _has_no_account(quota)
+
+
+def _has_no_account(quota: Quota) -> bool:
+    return quota.hold() in {Hold.KEY, Hold.UNREAD}
 
 
 def _changed_archive(engine: Engine) -> Problem | None:

@@ -14,10 +14,10 @@ RECENTLY = timedelta(seconds=30)
 
 
 def waits_as_planned(engine: Engine, inspector: RedisInspector, pool: Pool) -> bool:
-    """Return whether the rate limit, a rest or the daily budget holds a pool's workers back."""
+    """Return whether the rate limit, a rest or a budget holds a pool's workers back."""
     with translated(), engine.connect() as connection:
         if (plan := read_plan(connection)) is None:
             return False
-        if read_pace(connection, Lane.SEARCHES, pool).continues_at:
+        if read_pace(connection, Lane.SEARCHES, pool, is_automatic=pool is Pool.BULK).continues_at:
             return True
     return inspector.has_waited(pool, plan.egresses, within=RECENTLY)

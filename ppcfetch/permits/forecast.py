@@ -110,7 +110,7 @@ def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
     if not any(claim.job == job_id for claim in line.claims):
         return None
     job = line.jobs[job_id]
-    if rate * len(plan.egresses) > SLOW and not job.needs_permit:
+    if (plan.is_billed or rate * len(plan.egresses) > SLOW) and not job.needs_permit:
         return None
     work = _read_work(connection, line, plan, job)
     pace = read_pace(connection, pool=Pool(job.pool))

@@ -14,7 +14,7 @@ from ppcfetch.archive.rate_limit.polite import WITHOUT_DATABASE
 from ppcfetch.archive.rate_limit.shared import Free, RedisRateLimiter
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import DatabaseUnavailable, NoPermit
-from ppcfetch.permits.line import Line, anybody_waits, call, note_permit, read_line
+from ppcfetch.permits.line import Line, anybody_waits, call, note_permit, note_search, read_line
 from ppcfetch.permits.rule import OPERATOR, Claim, Urgency
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
@@ -48,12 +48,16 @@ class Gate:
         """
         try:
             with translated():
-                if anybody_waits(self._database) and (free := self.buckets.free()):
+                # Only the line knows whose share of a provider's plan a search belongs to.
+                is_judged = self._plan.is_billed or anybody_waits(self._database)
+                if is_judged and (free := self.buckets.free()):
                     if not free[Pool.INTERACTIVE].permits:
                         raise NoPermit
                     return self._in_turn(self._read([job.id]), job.id, free, acquire)
         except DatabaseUnavailable:
             return WITHOUT_DATABASE
+        if self._plan.is_billed:
+            return WITHOUT_DATABASE  # Without Redis, nothing would keep to the hourly limit.
         # Nobody waits, or nobody can be called because Redis is unavailable.
         permit = acquire(job.pool)
         if isinstance(permit, Permit) or self.buckets.free() is None:
@@ -110,6 +114,8 @@ class Gate:
         if isinstance(permit, Permit):
             with suppress(DatabaseUnavailable), translated():
                 note_permit(self._database, line, claim)
+                if self._plan.is_billed:
+                    note_search(self._database, line, claim)
         elif (again := self.buckets.free()) and not again[bucket].permits:
             raise NoPermit  # Otherwise Redis does not know why, and would call the job at once.
         return permit

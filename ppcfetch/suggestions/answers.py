@@ -183,7 +183,7 @@ def _why_waiting(connection: Connection, job: Row[Any]) -> str:
     pool, error = Pool(job.pool), job.error
     if read_any_pause(connection, pool):
         return _("An operator has paused this work. The search continues afterwards.")
-    pace = read_pace(connection, Lane.SEARCHES, pool)
+    pace = read_pace(connection, Lane.SEARCHES, pool, is_automatic=pool is Pool.BULK)
     forecast = read_forecast(connection, job.id) if job.needs_permit else None
     if forecast and forecast.ahead and not pace.continues_at:
         return _("The archive is asked in about {}.").format(roughly(forecast.next))

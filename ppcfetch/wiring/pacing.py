@@ -3,8 +3,12 @@
 from collections.abc import Mapping
 from dataclasses import replace
 from datetime import timedelta
+from functools import partial
 
 from ppcfetch.archive.pace import Lane, Plan, note_plan
+from ppcfetch.archive.postgres.blocks import forget_search_blocks
+from ppcfetch.archive.postgres.quota import choose_provider, read_quota
+from ppcfetch.archive.rate_limit.billed import BilledRateLimiter
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
 from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
 from ppcfetch.clock import Clock
@@ -39,7 +43,7 @@ def plan_of(settings: Settings) -> Plan:
     first_rest = None
     if settings.block_rest_minutes is not None:
         first_rest = timedelta(minutes=settings.block_rest_minutes)
-    elif settings.is_cautious or (settings.archive_url and not is_invented(settings)):
+    elif settings.is_cautious or (settings.source_address and not is_invented(settings)):
         first_rest = FIRST_REST
     pictures = settings.pictures_per_second
     rates = {
@@ -54,6 +58,7 @@ def plan_of(settings: Settings) -> Plan:
         first_rest,
         interactive_pages=settings.interactive_pages,
         bulk_pages=settings.budget_of(Pool.BULK).pages,
+        is_billed=settings.is_billed,
     )
     reserve = _rules(settings, plan, Lane.SEARCHES).reserve_at(settings.requests_per_second or 0)
     return replace(plan, reserve=reserve)
@@ -66,30 +71,43 @@ def open_limiters(
     plan = plan_of(settings)
     with translated(), database.begin() as connection:
         note_plan(connection, plan)
-    return {
-        lane: PoliteRateLimiter(
-            _buckets(settings, lane, redis, clock, consumer=consumer),
-            database,
-            lane,
-            plan,
-            clock=clock,
-        )
-        for lane in Lane
-    }
+        if is_changed := choose_provider(connection, settings.source if plan.is_billed else None):
+            forget_search_blocks(connection)
+    buckets = partial(_buckets, settings, database, redis, clock, consumer=consumer)
+    if is_changed:
+        buckets(lane=Lane.SEARCHES).forget()
+
+    def limiter(lane: Lane) -> PoliteRateLimiter:
+        if not plan.is_billed:
+            return PoliteRateLimiter(buckets(lane=lane), database, lane, plan, clock=clock)
+        if lane.is_preview:
+            free = replace(plan, per_day=None)
+            return PoliteRateLimiter(buckets(lane=lane), database, lane, free, clock=clock)
+        return BilledRateLimiter(buckets(lane=lane), database, lane, plan, clock=clock)
+
+    return {lane: limiter(lane) for lane in Lane}
 
 
 def open_gate(
     settings: Settings, database: Engine, redis: Connections, clock: Clock, *, consumer: str
 ) -> Gate:
     """Return what shares out the rate of searches."""
-    buckets = _buckets(settings, Lane.SEARCHES, redis, clock, consumer=consumer)
+    buckets = _buckets(settings, database, redis, clock, lane=Lane.SEARCHES, consumer=consumer)
     return Gate(database, buckets, plan_of(settings))
 
 
 def _buckets(
-    settings: Settings, lane: Lane, redis: Connections, clock: Clock, *, consumer: str
+    settings: Settings,
+    database: Engine,
+    redis: Connections,
+    clock: Clock,
+    *,
+    lane: Lane,
+    consumer: str,
 ) -> RedisRateLimiter:
     plan = plan_of(settings)
+    rules = _rules(settings, plan, lane)
+    is_billed = plan.is_billed and not lane.is_preview
     return RedisRateLimiter(
         redis.rest,
         _KEYS[lane],
@@ -97,8 +115,23 @@ def _buckets(
         rate_per_second=plan.rates[lane],
         clock=clock,
         asker=consumer,
-        rules=_rules(settings, plan, lane),
+        rules=rules,
+        read_limits=partial(_provider_limits, database, plan, rules) if is_billed else None,
     )
+
+
+def _provider_limits(
+    database: Engine, plan: Plan, rules: RateRules
+) -> tuple[float | None, RateRules]:
+    """Return the rate and the rules of searches, as the provider's account allows them now."""
+    with translated(), database.connect() as connection:
+        quota = read_quota(connection)
+    if quota is None:
+        return plan.rates[Lane.SEARCHES], rules
+    plan = plan.within(quota)
+    reserve = plan.reserve / (plan.burst or 1)
+    rules = replace(rules, burst=plan.burst, reserve=reserve, starts_full=True)
+    return plan.rates[Lane.SEARCHES], rules
 
 
 def _rules(settings: Settings, plan: Plan, lane: Lane) -> RateRules:

@@ -30,6 +30,7 @@ from ppcfetch.following.watches import PostgresWatches
 from ppcfetch.following.wording_queue import judge_wordings
 from ppcfetch.messages.delivery import Outlet, send_message
 from ppcfetch.messages.due import MESSAGE, queue_due
+from ppcfetch.operations.clock_change import correct_future_times
 from ppcfetch.operations.monitoring.shared_counts import sharing_counts
 from ppcfetch.operations.servers import Verdict, database_facts, examine_servers, redis_facts
 from ppcfetch.operations.shared_settings import note_settings
@@ -72,6 +73,7 @@ from ppcfetch.wiring.pacing import (
     open_gate,
     open_limiters,
 )
+from ppcfetch.wiring.quota import follow_account
 from ppcfetch.wiring.verification import Verifier
 
 BESIDE_SLOTS = 4
@@ -105,7 +107,13 @@ class Tools:
 def all_kinds(tools: Tools) -> Mapping[str, Handler]:
     """Return the handlers of the product's own kinds of jobs."""
     settings, patience = tools.settings, tools.settings.limits.lease
-    source, limiters = find_source(settings), _limiters(tools)
+    source = find_source(settings)
+    if source.is_billed and not settings.is_billed:
+        raise ConfigurationError(
+            f"`ppcfetch up` uses {source.title}; so that this worker keeps to its plan too, set"
+            f" PPCFETCH_SOURCE={source.name}"
+        )
+    limiters = _limiters(tools)
     rate_limiter = limiters[Lane.SEARCHES]
     gate = _gate(tools) if settings.requests_per_second else None
     archive = open_client(
@@ -280,9 +288,12 @@ def open_worker(
 
 
 def _watch(tools: Tools) -> Callable[[], None]:
-    """Return what follows a sweep: looking for alarms, and for changes of the archive."""
+    """Return what follows a sweep: looking for alarms, and for changes of archive or plan."""
     settings = tools.settings
     alarms = make_alarms(tools.database, tools.redis, settings)
+    if settings.is_billed:
+        client = open_client(tools.stack, settings, tools.addresses.archive, connect=tools.connect)
+        return follow_account(tools.database, client, then=alarms.watch)
     if not tools.addresses.archive or is_invented(settings):
         return alarms.watch
     verifier = Verifier(settings, tools.database, _limiters(tools), tools.clock, gate=_gate(tools))
@@ -342,4 +353,9 @@ def _schedule(settings: Settings, work: Engine, redis: Connections, pauses: Paus
         pages_per_day=settings.pages_per_day,
         is_paced=settings.schedule_hours is None,
     )
-    return lambda: catch_up(work, _lanes(settings)) + checks() + store_missing(work)
+
+    def run() -> int:
+        correct_future_times(work)
+        return catch_up(work, _lanes(settings)) + checks() + store_missing(work)
+
+    return run

@@ -63,6 +63,7 @@ _TIMES = {
     "page_log": ("written_at",),
     "pictures": ("stored_at",),
     "preview_backlog": ("due_at",),
+    "quota": ("began_at", "ends_at", "read_at", "asked_at", "searched_at", "refused_until"),
     "sessions": ("expires_at",),
     "turns": ("expires_at",),
     "watches": ("created_at",),

@@ -27,6 +27,8 @@ PAGES_OF_ALARMS = {
     "jobs_die": (_("Review dead jobs"), "ops.list_dead"),
 }
 """By the beginning of an alarm's name."""
+_EXPLAIN_WAITS = frozenset({"archive_away", "plan_low", "provider_refuses"})
+"""Alarms that already say why checks wait."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,7 +81,7 @@ def _concerns(overview: Overview) -> Iterator[Concern]:
             alarms.pop(f"stuck_{pool.state.pool}", None)
             yield concern
     yield from map(_of_alarm, alarms.values())
-    paces = (pool.pace for pool in overview.pools if "archive_away" not in alarms)
+    paces = (pool.pace for pool in overview.pools if not alarms.keys() & _EXPLAIN_WAITS)
     waits = (pace.sentence for pace in paces if pace.continues_at)
     for wait in dict.fromkeys(waits):
         yield Concern(wait, _("There is nothing to do: work continues by itself."))

@@ -45,6 +45,8 @@ UPDATE blocks SET lifted_at = now()
 WHERE egress = :egress AND of_previews = :of_previews AND tried_at IS NOT NULL AND lifted_at IS NULL
 """)
 
+_FORGET = text("DELETE FROM blocks WHERE NOT of_previews")
+
 
 @dataclass(frozen=True, slots=True)
 class Standing:
@@ -102,6 +104,11 @@ def claim_trial(
     """Return whether the caller may send the one request that follows a rest."""
     values = {"egress": egress, "of_previews": of_previews, "trial": trial}
     return bool(connection.execute(_TRY, values).rowcount)
+
+
+def forget_search_blocks(connection: Connection) -> None:
+    """Forget the blocks of searches, which now go to another source."""
+    connection.execute(_FORGET)
 
 
 def lift_block(connection: Connection, egress: str, *, of_previews: bool) -> None:

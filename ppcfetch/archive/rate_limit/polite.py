@@ -53,7 +53,7 @@ class PoliteRateLimiter:
 
     def acquire(self, pool: Pool) -> Permit | timedelta:
         """Count a call and return its permit, or return how long to wait."""
-        if self._plan.first_rest is None and self._plan.per_day is None:
+        if not (self._plan.first_rest or self._plan.per_day or self._plan.is_billed):
             return self._spacing.acquire(pool)
         if spent := self._spent.get(pool):
             age = self._clock.monotonic() - spent[0]

@@ -3,7 +3,8 @@
 While Redis is unavailable, each process limits itself to its share of the rate.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import timedelta
 from threading import Lock
@@ -19,6 +20,7 @@ from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveThrottled,
     ArchiveUnreadable,
+    DatabaseUnavailable,
     ProxyFailed,
     Retryable,
     StreamUnavailable,
@@ -93,7 +95,7 @@ def burst_of(rate_per_second: float) -> float:
 class RedisRateLimiter:
     """The protocol `RateLimiter` for the egresses of one process; threads can share it."""
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - all but two are named
         self,
         client: Redis,
         keys: Keys,
@@ -103,12 +105,14 @@ class RedisRateLimiter:
         clock: Clock,
         asker: str,
         rules: RateRules | None = None,
+        read_limits: Callable[[], tuple[float | None, RateRules]] | None = None,
     ) -> None:
         """Prepare the rate limit.
 
         Args:
             rate_per_second: of each egress; None means no limit except for the breakers.
             asker: a name that this process keeps after a restart.
+            read_limits: returns the current rate and rules, if they can change.
         """
         self._scripts = Scripts(client, RATE_LIMIT)
         self._keys = keys
@@ -122,6 +126,8 @@ class RedisRateLimiter:
         self._free_until = -1.0
         self._retry_at = -1.0
         self._is_clean = False
+        self._read_limits = read_limits
+        self._limits_until = -1.0
 
     @property
     def trial(self) -> timedelta:
@@ -211,6 +217,10 @@ class RedisRateLimiter:
             self._local.failed(egress, rest)
         self._run("impose", [self._keys.pace(egress)], [_ms(rest), factor, reason])
 
+    def forget(self) -> None:
+        """Forget all buckets and rests, which were those of another source."""
+        self._run("forget", [self._keys.paces, *map(self._keys.pace, self._egresses)], [])
+
     def charge(self, egress: str) -> None:
         """Count a call that was made without a permit."""
         if self._rate:
@@ -218,6 +228,10 @@ class RedisRateLimiter:
 
     def _bucket(self, pool: Pool) -> list[Argument]:
         """Return what the scripts need to know about a pool's use of a bucket."""
+        if self._read_limits and self._clock.monotonic() >= self._limits_until:
+            self._limits_until = self._clock.monotonic() + RETRY_SECONDS
+            with suppress(DatabaseUnavailable):
+                self._rate, self._rules = self._read_limits()
         rate, rules = self._rate or 0.0, self._rules
         reserve = rules.reserve_at(rate) if pool is Pool.BULK else 0.0
         burst = rules.burst or burst_of(rate)

@@ -125,6 +125,41 @@ def test_somebody_elses_backlog_does_not_come_first(postgres):
     ]
 
 
+def checked_for(postgres, who):
+    return len(postgres.run("SELECT FROM fetches WHERE asked_by = :who", who=who))
+
+
+def test_one_large_check_delays_only_the_watches_of_its_owner(postgres):
+    limit(postgres, None, 1250)
+    watch(postgres, 7, 1)
+    sweep(postgres)
+    finish(postgres, pages=301)
+    watch(postgres, 8, 1)
+    postgres.run(OUTDATED.replace("shop-", "more-"), who="7", count=5, age=90 * DAY)
+    postgres.watches.add(8, DomainName("more-7-1.example"))
+    postgres.run("UPDATE watches SET created_at = now() - :age", age=DAY)
+
+    sweep(postgres)
+
+    assert (checked_for(postgres, 7), checked_for(postgres, 8)) == (1, 2)
+
+
+def test_many_people_with_large_checks_stay_within_the_share_together(postgres):
+    """The share is 9 requests an hour; each check takes 12, and 25 people have some due."""
+    limit(postgres, 0.01)
+    for who in range(1, 26):
+        watch(postgres, who, 3)
+
+    for _ in range(12):
+        while sweep(postgres):
+            finish(postgres, pages=12)
+        postgres.passes(HOUR)
+
+    [(pages,)] = postgres.run("SELECT sum(pages) FROM fetches")
+    in_advance = 11 * 12
+    assert 11 * 9 <= pages <= 11 * 9 + in_advance
+
+
 def test_a_chosen_rhythm_is_neither_stretched_nor_held_back(postgres):
     limit(postgres, 0.01)
     watch(postgres, 7, 300)
