@@ -13,6 +13,7 @@ from ppcfetch.catalogue.ads import newest_ads
 from ppcfetch.catalogue.figures import (
     AsOf,
     end_of,
+    read_as_of,
     read_back_to,
     read_figures,
     read_months,
@@ -46,6 +47,8 @@ def read_details(
 ) -> DomainPage:
     """Return the page with its figures, its payers and up to `count` ads."""
     domain, as_of = page.domain, as_of_page(page, query.on)
+    if query.on is None:
+        as_of = replace(as_of, taken_down_on=read_as_of(connection, domain).taken_down_on)
     started = AdQuery(domain, sort=AdSort.FIRST_SHOWN)
     newest = newest_ads(connection, started, NEWEST, before=end_of(as_of.until))
     names = {stored.ad.advertiser_id for stored in newest}

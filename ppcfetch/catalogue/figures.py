@@ -2,7 +2,8 @@
 
 All of them are about one day, usually that of the last complete check. An ad is *active* if it was
 shown within the 30 days before, *new* if it was first shown within the last 7, and *gone quiet* if
-it stopped being active within the last 7. So these numbers always add up.
+it stopped being active within the last 7. So these numbers always add up. While a takedown lasts,
+only ads that were shown after it are active or new.
 """
 
 from collections.abc import Mapping, Sequence
@@ -45,9 +46,8 @@ GROUP BY format ORDER BY format
 """)  # noqa: S608 -- our own names
 
 _CHECKED = text("""
-SELECT coalesce(
-    (SELECT checked_at FROM domains WHERE domain = :domain), clock_timestamp()
-) AS at
+SELECT coalesce((SELECT checked_at FROM domains WHERE domain = :domain), clock_timestamp()) AS at,
+    (SELECT max(day) FROM takedowns WHERE domain = :domain) AS taken_down_on
 """)
 
 _MONTHS = text("""
@@ -131,6 +131,8 @@ class AsOf:
     day: date
     until: date = date.max
     """Later for the last check than `day`, since ads may be found while a new check runs."""
+    taken_down_on: date | None = None
+    """The day of a takedown that still lasts."""
 
     @classmethod
     def past(cls, day: date) -> "AsOf":
@@ -140,17 +142,20 @@ class AsOf:
     @cached_property
     def recent(self) -> date:
         """Ads that were first shown later are new."""
-        return self.day - RECENT
+        return max(self.day - RECENT, self.taken_down_on or date.min)
 
     @cached_property
     def quiet(self) -> date:
         """Ads that were last shown later are active."""
-        return self.day - ACTIVE
+        return max(self.day - ACTIVE, self.taken_down_on or date.min)
 
     @cached_property
     def quieter(self) -> date:
         """Ads that were last shown between this day and the one before have gone quiet."""
-        return self.quiet - RECENT
+        week_ago = self.day - RECENT
+        if self.taken_down_on and self.taken_down_on <= week_ago:
+            return max(week_ago - ACTIVE, self.taken_down_on)
+        return week_ago - ACTIVE
 
     def kinds(self, ad: Ad) -> Sequence[Shown]:
         """Return among which ads an ad is counted."""
@@ -197,8 +202,8 @@ _NEW = (Shown.NEW, *_ACTIVE)
 
 def read_as_of(connection: Connection, domain: DomainName) -> AsOf:
     """Return the day that a domain's numbers are about: that of its last complete check."""
-    checked: datetime = connection.execute(_CHECKED, {"domain": domain.name}).scalar_one()
-    return AsOf(archive_day(checked))
+    checked = connection.execute(_CHECKED, {"domain": domain.name}).one()
+    return AsOf(archive_day(checked.at), taken_down_on=checked.taken_down_on)
 
 
 def read_figures(

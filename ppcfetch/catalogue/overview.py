@@ -6,8 +6,8 @@ from datetime import date, datetime
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.figures import ACTIVE, Figures
-from ppcfetch.catalogue.several import CHECKED_ON, figures_of_all
+from ppcfetch.catalogue.figures import Figures
+from ppcfetch.catalogue.several import ACTIVE_AFTER, figures_of_all
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domain_name import DomainName
 from ppcfetch.targets import is_domain_sql
@@ -29,7 +29,7 @@ LEFT JOIN advertisers ON advertisers.advertiser_id = summary.advertiser_id
 LEFT JOIN LATERAL (
     SELECT min(first_shown) AS first_shown, max(last_shown) AS last_shown,
         count(*) FILTER (
-            WHERE {archive_day_sql("last_shown")} > {CHECKED_ON} - {ACTIVE.days}
+            WHERE {archive_day_sql("last_shown")} > {ACTIVE_AFTER}
         ) AS active
     FROM domain_advertisers WHERE domain = asked.domain
 ) range ON true

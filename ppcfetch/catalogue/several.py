@@ -27,6 +27,11 @@ NEWEST = 30
 
 # A comparison with `clock_timestamp()`, which is volatile, could not be an index condition.
 CHECKED_ON = archive_day_sql("coalesce(domains.checked_at, now())")
+_TAKEN_DOWN_ON = "(SELECT max(day) FROM takedowns WHERE takedowns.domain = domains.domain)"
+ACTIVE_AFTER = f"greatest({CHECKED_ON} - {ACTIVE.days}, {_TAKEN_DOWN_ON})"
+"""`AsOf.quiet` for a row of `domains`: ads that were last shown after this day are active."""
+NEW_AFTER = f"greatest({CHECKED_ON} - {RECENT.days}, {_TAKEN_DOWN_ON})"
+"""Likewise `AsOf.recent`."""
 IS_RECENT = f"""
 domains.checked_at > clock_timestamp() - interval '{RECENT.days} days' AS is_recent
 """
@@ -37,8 +42,14 @@ SELECT asked.domain, asked.advertiser_id, counted.*
 FROM unnest(CAST(:domains AS text[]), CAST(:advertisers AS text[])) AS asked (domain, advertiser_id)
 JOIN domains ON domains.domain = asked.domain
 CROSS JOIN LATERAL (
-    SELECT CAST('infinity' AS date) AS until, {CHECKED_ON} - {RECENT.days} AS recent,
-        {CHECKED_ON} - {ACTIVE.days} AS quiet, {CHECKED_ON} - {(ACTIVE + RECENT).days} AS quieter
+    SELECT CAST('infinity' AS date) AS until, greatest(week_ago, taken_down_on) AS recent,
+        greatest(week_ago + {RECENT.days} - {ACTIVE.days}, taken_down_on) AS quiet,
+        greatest(
+            week_ago - {ACTIVE.days}, CASE WHEN taken_down_on <= week_ago THEN taken_down_on END
+        ) AS quieter
+    FROM (
+        SELECT {CHECKED_ON} - {RECENT.days} AS week_ago, {_TAKEN_DOWN_ON} AS taken_down_on OFFSET 0
+    ) days
 ) bounds
 CROSS JOIN LATERAL (
     SELECT {SUMS.replace(":", "bounds.")} FROM ad_days

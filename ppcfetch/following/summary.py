@@ -11,22 +11,22 @@ from typing import Any
 
 from sqlalchemy import Connection, Engine, Row, text
 
-from ppcfetch.catalogue.figures import ACTIVE, ALL_ADVERTISERS, RECENT
-from ppcfetch.catalogue.several import CHECKED_ON
+from ppcfetch.catalogue.figures import ALL_ADVERTISERS
+from ppcfetch.catalogue.several import ACTIVE_AFTER, NEW_AFTER
 from ppcfetch.database.engine import translated
 from ppcfetch.days import archive_day_sql
 from ppcfetch.verdicts.accounts import read_records
 from ppcfetch.verdicts.store import Key
 
 IS_ACTIVE = f"""
-coalesce({archive_day_sql("held.last_shown")} > {CHECKED_ON} - {ACTIVE.days}, false)
+coalesce({archive_day_sql("held.last_shown")} > {ACTIVE_AFTER}, false)
 """
 """Whether a row of `domain_advertisers` has ads that were active at the domain's last check."""
 
 ACTIVE_ADS = f"""(
     SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
     WHERE ad_days.domain = held.domain AND ad_days.advertiser_id = held.advertiser_id
-        AND day > {CHECKED_ON} - {ACTIVE.days}
+        AND day > {ACTIVE_AFTER}
 )"""
 """How many it has."""
 NEWEST_FIRST = "held.first_shown DESC NULLS LAST, held.advertiser_id"
@@ -49,11 +49,11 @@ FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 JOIN domains ON domains.domain = asked.domain
 CROSS JOIN LATERAL (
     SELECT CAST(coalesce(sum(ended), 0) AS bigint) AS active, CAST(coalesce(
-        sum(started) FILTER (WHERE day > {CHECKED_ON} - {RECENT.days}), 0
+        sum(started) FILTER (WHERE day > {NEW_AFTER}), 0
     ) AS bigint) AS new
     FROM ad_days
     WHERE domain = asked.domain AND advertiser_id = '{ALL_ADVERTISERS}'
-        AND day > {CHECKED_ON} - {ACTIVE.days}
+        AND day > {ACTIVE_AFTER}
 ) counted
 CROSS JOIN LATERAL (
     SELECT array_agg(held.advertiser_id ORDER BY {NEWEST_FIRST})
@@ -70,7 +70,7 @@ LEFT JOIN LATERAL (
     CROSS JOIN LATERAL (
         SELECT coalesce(sum(ended), 0) AS active FROM ad_days
         WHERE domain = asked.domain AND advertiser_id = likely.advertiser_id
-            AND day > {CHECKED_ON} - {ACTIVE.days}
+            AND day > {ACTIVE_AFTER}
     ) shown
     ORDER BY shown.active DESC, likely.ads DESC, likely.advertiser_id LIMIT 1
 ) largest ON true

@@ -9,10 +9,10 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, newest_ads, stored_ad
-from ppcfetch.catalogue.figures import ACTIVE, Figures
+from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.payers import has_name_of
 from ppcfetch.catalogue.search.names import AdvertiserHit, find_advertisers
-from ppcfetch.catalogue.several import CHECKED_ON, figures_of_all
+from ppcfetch.catalogue.several import ACTIVE_AFTER, figures_of_all
 from ppcfetch.catalogue.views import AdQuery, AdSort, StoredAd
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domain_name import DomainName
@@ -32,7 +32,7 @@ _ADVERTISER = text(f"""
 SELECT of_all.advertiser_id, of_all.name, CAST(coalesce(sum(held.ads), 0) AS bigint) AS ads,
     count(held.domain) AS domains,
     count(held.domain) FILTER (
-        WHERE {archive_day_sql("held.last_shown")} > {CHECKED_ON} - {ACTIVE.days}
+        WHERE {archive_day_sql("held.last_shown")} > {ACTIVE_AFTER}
     ) AS active_domains,
     clock_timestamp() AS now
 FROM advertisers of_all
