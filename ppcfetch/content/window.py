@@ -15,6 +15,8 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.archive.ad import AdFormat, Preview
 from ppcfetch.archive.ad_codes import FORMATS, PREVIEWS
 from ppcfetch.catalogue.figures import ACTIVE, RECENT
+from ppcfetch.days import archive_day_sql
+from ppcfetch.events.kinds import Kind
 from ppcfetch.verdicts.accounts import read_records
 from ppcfetch.words import _
 
@@ -173,8 +175,11 @@ ORDER BY first_shown DESC, advertiser_id, creative_id LIMIT :window / 4
 )
 
 _ADVERTISERS = text(f"""
-SELECT held.advertiser_id, held.ads,
-    held.first_shown > now() - interval '{RECENT.days} days' AS is_new
+SELECT held.advertiser_id, held.ads, held.advertiser_id IN (
+    SELECT advertiser_id FROM events
+    WHERE domain = :domain AND kind = '{Kind.ADVERTISER_ACTIVE}'
+        AND day > {archive_day_sql("now()")} - {RECENT.days}
+) AS is_new
 FROM domain_advertisers held
 WHERE domain = :domain AND held.last_shown > {_ACTIVE_SINCE}
 ORDER BY held.first_shown DESC NULLS LAST, held.advertiser_id LIMIT {MAX_ADVERTISERS}
