@@ -66,6 +66,8 @@ class SiteConfig:
     source_problem: str = ""
     """Why nothing is checked: the source has the wrong kind of ads for the database."""
     source_advice: str = ""
+    previews: int = 2_000
+    """The most ads of a domain that are read unasked."""
 
     @property
     def prefix(self) -> str:
@@ -112,6 +114,7 @@ def config_of(settings: Settings, limiter_storage: str) -> SiteConfig:
         schedule_every=settings.schedule_every,
         source=source,
         is_public_as_demo=invented and settings.public is None,
+        previews=settings.previews,
     )
 
 

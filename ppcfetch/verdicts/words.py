@@ -24,18 +24,18 @@ def facts_of(record: Record) -> Iterator[str]:
     if record.likeness:
         yield _NAMES[record.likeness]
     if record.is_newcomer and record.follows_established:
-        yield _("came after an established payer")
+        yield _("new to this domain")
     elif record.is_newcomer:
         yield _("began after the first check")
     if not record.share:
         return
     share = _share(record.share)
     if not (record.first_shown and record.last_shown):
-        yield _("{} of the ads").format(share)
+        yield _("ran {} of the ads").format(share)
     elif record.paid_for < TOGETHER:
-        yield _("{} of the ads, for less than a week").format(share)
+        yield _("ran {} of the ads, in less than a week").format(share)
     else:
-        yield _("{} of the ads, for {}").format(share, duration(record.paid_for))
+        yield _("ran {} of the ads, over {}").format(share, duration(record.paid_for))
 
 
 def _share(share: float) -> str:

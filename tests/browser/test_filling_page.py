@@ -21,7 +21,7 @@ def test_a_card_stays_in_place_while_all_around_it_fills(window, site, address, 
     sign_in(page, address)
     watched = Watched(page)
     page.goto(f"{address}{ADDRESS}")
-    page.get_by_text("Change whose account it is").click()
+    page.get_by_text("See why, or change it").click()
     page.locator("select[name=verdict]").select_option("partner")
     page.locator("#ads").evaluate("heading => heading.scrollIntoView()")
     card = page.locator(CARDS).get_by_role("link", name="Tents")

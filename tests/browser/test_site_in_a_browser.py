@@ -166,15 +166,16 @@ def test_a_stale_page_requests_a_refresh_and_fills_during_the_fetch(
     page.get_by_role("button", name="Look up").first.click()
     page.wait_for_url(f"**{ADDRESS}")
     bar = page.get_by_role("region", name="Freshness")
-    expect(bar).to_contain_text(re.compile(r"page \d+ of 10 to 20"))
+    expect(bar).to_contain_text("First check of about 1,000–2,000 ads.")
     plant.behave(latency_ms=0)
     expect(page.get_by_role("heading", name="Who pays")).to_be_visible()
     expect(bar).to_contain_text("1,200 ads stored")
 
-    expect(page.get_by_role("table").last).to_contain_text("First check: 1,200 ads")
-    expect(page.locator(".browse .ads > li")).to_have_count(12)
+    expect(page.locator(".browse .ads > li")).to_have_count(6)
     assert plant.one("SELECT count(*) FROM fetches") == 1
     assert violations(page) == []
+    page.get_by_role("link", name="whole history").click()
+    expect(page.get_by_role("main")).to_contain_text("First check: 1,200 ads")
 
 
 @pytest.mark.parametrize("width", [1200, 390])

@@ -141,6 +141,7 @@ ROUTES: Mapping[str, Route] = {
     "cases.review": private(f"{CASE}/review", "brand_findings", review="unrelated"),
     "cases.show": Route(CASE, is_private=True),
     "domains.show": Route(ADDRESS),
+    "domains.show_history": Route(f"{ADDRESS}/history"),
     "domains.download": Route(f"{ADDRESS}/ads.csv"),
     "domains.list_ads": Route(f"{ADDRESS}/ads"),
     "domains.progress": Route(f"{ADDRESS}/progress"),

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ppcfetch.archive.placements import PLATFORM_NAMES
+from ppcfetch.archive.placements import COUNTRY_NAMES, PLATFORM_NAMES
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.titles import id_first
@@ -43,6 +43,8 @@ class Group:
     name: str
     options: Sequence[Option]
     note: str = ""
+    is_main: bool = False
+    """Whether a domain's page shows it before anybody asks for more filters."""
 
 
 def facets_of(page: DomainPage, selection: Selection) -> Sequence[Group]:
@@ -52,11 +54,12 @@ def facets_of(page: DomainPage, selection: Selection) -> Sequence[Group]:
         one.advertiser_id: id_first(one.name, one.advertiser_id) if one.twin_name else one.label
         for one in page.payers
     }
+    countries = _options(page, selection, Facet.COUNTRY, COUNTRY_NAMES)
     groups = (
-        Group(_("Shown"), _options(page, selection, Facet.SHOWN, SHOWN)),
-        Group(_("Format"), _options(page, selection, Facet.FORMAT, FORMATS)),
+        Group(_("Shown"), _options(page, selection, Facet.SHOWN, SHOWN), is_main=True),
+        Group(_("Format"), _options(page, selection, Facet.FORMAT, FORMATS), is_main=True),
         Group(_("Platform"), platforms, _known(page, Facet.PLATFORM)),
-        Group(_("Country"), _options(page, selection, Facet.COUNTRY), _known(page, Facet.COUNTRY)),
+        Group(_("Country"), countries, _known(page, Facet.COUNTRY)),
         Group(_("Advertiser"), _options(page, selection, Facet.ADVERTISER, names)),
         Group(_("Landing page"), _options(page, selection, Facet.PLACE), _known(page, Facet.PLACE)),
     )
@@ -64,7 +67,7 @@ def facets_of(page: DomainPage, selection: Selection) -> Sequence[Group]:
         group
         for group in groups
         if len(group.options) > 1
-        or (group.note and group.options)
+        or (group.options and (group.note or group.options is countries))
         or any(option.is_on for option in group.options)
     ]
 
@@ -92,13 +95,28 @@ def gaps_of(page: DomainPage, selection: Selection) -> Sequence[str]:
 
 def has_unknown_placement(page: DomainPage, selection: Selection) -> bool:
     """Return whether a platform or a country is chosen that is not known for all ads."""
-    facets = (Facet.PLATFORM, Facet.COUNTRY)
-    return any(getattr(selection.query, facet.value) and _known(page, facet) for facet in facets)
+    return any(is_unknown(page, selection, facet) for facet in (Facet.PLATFORM, Facet.COUNTRY))
+
+
+def is_unknown(page: DomainPage, selection: Selection, facet: str) -> bool:
+    """Return whether a platform, or a country, is chosen that is not known for all ads."""
+    return bool(getattr(selection.query, facet) and _known(page, Facet(facet)))
 
 
 def heading_of(page: DomainPage, selection: Selection) -> str:
     """Return how many ads are chosen, in words."""
-    words = _count(page, selection)
+    words, placements = _count(page, selection), _placements(selection)
+    for facet, name in placements.items():
+        known, ads = page.choice.known.get(facet, (0, 0))
+        if ads and not known:
+            return _("{}: not looked up yet").format(name)
+        if ads and len(placements) == 1 and not selection.query.place:
+            count, among = count_of(page, selection), _count(page, selection, ads)
+            if known == ads:
+                return _("{}: {} of {}").format(name, number(count) if count else _("none"), among)
+            if count:
+                return _("{}: at least {} of {}").format(name, number(count), among)
+            return _("{}: none found so far").format(name)
     if page.choice.is_undercounted and not selection.query.needs_content:
         return _("At least {}").format(words)
     return words if _is_known(page, selection.query.shown) else _("{} so far").format(words)
@@ -110,8 +128,15 @@ def count_of(page: DomainPage, selection: Selection) -> int:
     return sum(len(one.ids) for one in page.choice.outlines) if counted is None else counted
 
 
-def _count(page: DomainPage, selection: Selection) -> str:
-    count = count_of(page, selection)
+def _placements(selection: Selection) -> Mapping[Facet, str]:
+    """Return the names of the chosen country and platform."""
+    query, names = selection.query, {**COUNTRY_NAMES, **PLATFORM_NAMES}
+    chosen = {Facet.COUNTRY: query.country, Facet.PLATFORM: query.platform}
+    return {facet: names.get(one, one) for facet, one in chosen.items() if one}
+
+
+def _count(page: DomainPage, selection: Selection, count: int | None = None) -> str:
+    count = count_of(page, selection) if count is None else count
     match selection.query.shown:
         case Shown.ACTIVE:
             return plural(count, "{} active ad", "{} active ads")
@@ -146,7 +171,7 @@ def _options(
     elif facet is Facet.PLATFORM:
         values = list(PLATFORM_NAMES)
     elif counts is None:
-        values = list(names or ())[:MOST]
+        values = [] if facet is Facet.COUNTRY else list(names or ())[:MOST]
     else:
         found = [value for value, count in counts.items() if count or value == chosen]
         values = sorted(found, key=lambda value: (-counts[value], value))[:MOST]

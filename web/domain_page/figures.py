@@ -29,14 +29,19 @@ def figures_of(page: DomainPage, selection: Selection) -> tuple[Figure, ...]:
         return ()
     total = sum(page.figures.values(), Figures())
     month, week = _period(as_of, 30, page), _period(as_of, 7, page)
+    if as_of.quiet == as_of.taken_down_on:
+        month = _("since the takedown")
     in_all = _("of {} in all") if page.complete else _("of {} so far")
     notes = {
         Shown.ACTIVE: _("{} a week earlier").format(number(total.before))
         if is_known(page, as_of.quieter)
         else _("complete"),
         Shown.NEW: _newcomer(page, total.new) or _("shown for the first time"),
-        Shown.QUIET: _("30 days after last being shown"),
+        Shown.QUIET: _("not shown for 30 days"),
     }
+
+    if as_of.taken_down_on:
+        notes[Shown.QUIET] = _("taken down, or not shown for 30 days")
 
     def figure(name: str, shown: Shown, since: date) -> Figure:
         count = total.of(shown)

@@ -240,10 +240,9 @@ def _running(page: DomainPage, fetch: Fetch) -> Bar:
     least, most = pages_of(fetch)
     current, pace, forecast = fetch.pages + 1, page.waiting.pace, page.waiting.forecast
     left = _expected(forecast) if forecast else left_of(fetch, page.now, pace)
-    what = _("Checking again") if page.complete else _("First check")
     return Bar(
         state="running",
-        headline=f"{what}: {_page_of(current, least, most)}.",
+        headline=_size_of(page, fetch),
         detail=_joined(_so_far(page, fetch), left, pace.sentence),
         progress=(fetch.pages, max(least, current)) if most else None,
     )
@@ -275,17 +274,13 @@ def _so_far(page: DomainPage, fetch: Fetch) -> str:
     return _("{} so far, the most recently shown first.").format(count_ads(fetch.found))
 
 
-def _page_of(current: int, least: int, most: int) -> str:
-    """Return the current page and how many there may be. Most fetches end near the lower end."""
-    if not most:
-        return _("page {}").format(number(current))
-    if current > most:
-        return _("page {}, more than expected").format(number(current))
-    if current > least:
-        return _("page {} of up to {}").format(number(current), number(most))
-    if least == most:
-        return _("page {} of about {}").format(number(current), number(most))
-    return _("page {} of {} to {}").format(number(current), number(least), number(most))
+def _size_of(page: DomainPage, fetch: Fetch) -> str:
+    """Return what kind of check runs, with the archive's total unless it has found more."""
+    if page.complete:
+        return _("Checking again.")
+    if fetch.total is None or fetch.found > fetch.total.upper:
+        return _("First check.")
+    return _("First check of about {} ads.").format(describe_total(fetch.total, fetch))
 
 
 def _ended(page: DomainPage, latest: Fetch | None, window: timedelta) -> Bar:
@@ -393,7 +388,7 @@ def _with_button(bar: Bar, page: DomainPage, window: timedelta, user: User | Non
         if page.backlog:
             return bar  # it gives one time, that of the ads
         due = checked + window
-        upcoming = Markup(_("Next check possible in {}."))  # noqa: S704 - our catalogue
+        upcoming = Markup(_("You can request a check in {}."))  # noqa: S704 - our catalogue
         left = upcoming.format(time_tag(due, duration(due - page.now)))
         return replace(bar, detail=_joined(bar.detail, left))
     if user is None:

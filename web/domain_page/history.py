@@ -1,22 +1,24 @@
-"""What each check has changed: names and words, not only numbers."""
+"""The latest checks of a domain: how each ended, and what it found."""
 
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
-from itertools import pairwise
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+from sqlalchemy import Connection
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.catalogue.figures import ACTIVE, new_from
-from ppcfetch.catalogue.payers import twins_among
-from ppcfetch.catalogue.views import DomainPage, StoredAd
-from ppcfetch.catalogue.wordings import SameAds, fold_ads
+from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.catalogue.words import STATES, count_ads
-from ppcfetch.days import archive_day
+from ppcfetch.events import event
+from ppcfetch.events.kinds import Kind
+from ppcfetch.events.ranking import merge
+from ppcfetch.events.selection import Span, read_events, with_details
+from ppcfetch.events.words import describe, quote
 from ppcfetch.refresh.fetch import Fetch, FetchState
 from ppcfetch.words import _, plural
-from web.rendering.formatting import ad_text, plain
+from web.http.visitor import services
 
 MOST_NAMED = 2
-"""New ads and ads gone quiet that are named for a check."""
+"""Events that `history_of` names for a check."""
 KINDS = {
     AdFormat.TEXT: _("text ads"),
     AdFormat.IMAGE: _("image ads"),
@@ -27,7 +29,7 @@ KINDS = {
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """Ads that are new or have gone quiet."""
+    """An event of a check, as `history_of` returns it."""
 
     what: str
     advertiser: str
@@ -37,7 +39,7 @@ class Event:
 
 @dataclass(frozen=True, slots=True)
 class Check:
-    """A line of the history."""
+    """A row of the table of checks."""
 
     fetch: Fetch
     summary: str
@@ -45,79 +47,61 @@ class Check:
     is_own: bool = False
 
 
-def history_of(page: DomainPage, user_id: int | None) -> Sequence[Check]:
+def read_check_events(connection: Connection, page: DomainPage) -> Sequence[event.Event]:
+    """Return the news since the oldest of a page's checks was requested."""
+    since = min((fetch.asked_at for fetch in page.fetches), default=page.now)
+    return read_events(connection, [page.domain], Span(known_after=since))
+
+
+def checks_of(
+    page: DomainPage, user_id: int | None, events: Sequence[event.Event]
+) -> Sequence[Check]:
     """Return the finished checks of a domain, newest first. The bar shows the active one."""
-    ads = {
-        (one.ad.advertiser_id, one.ad.creative_id): one
-        for one in (*page.newest, *page.choice.ads, *page.choice.at_other_times)
-    }
-    complete = [fetch for fetch in page.fetches if fetch.state is FetchState.DONE]
-    before = dict(pairwise(complete))
+    ended = [fetch for fetch in page.fetches if fetch.state is not FetchState.ACTIVE]
+    oldest = min((fetch.id for fetch in ended if fetch.state is FetchState.DONE), default=None)
     return [
         Check(
-            fetch=fetch,
-            summary=_summary(fetch, before.get(fetch), ads.values()),
-            events=_events(fetch, before.get(fetch), ads.values(), twins_among(page.payers)),
+            fetch,
+            _summary(fetch, _found_by(fetch, events), is_oldest=fetch.id == oldest),
             is_own=fetch.is_requested_by(user_id),
         )
-        for fetch in page.fetches
-        if fetch.state is not FetchState.ACTIVE
+        for fetch in ended
     ]
 
 
-def _summary(fetch: Fetch, before: Fetch | None, ads: Iterable[StoredAd]) -> str:
+def history_of(page: DomainPage, user_id: int | None) -> Sequence[Check]:
+    """Return `checks_of` with the most important events of each, for programs that call this."""
+    read = services().catalogue.read
+    events = read(read_check_events, page)
+    return [
+        replace(check, events=list(map(_named, read(with_details, ranked[:MOST_NAMED]))))
+        for check in checks_of(page, user_id, events)
+        for ranked in [merge(_found_by(check.fetch, events))]
+    ]
+
+
+def _found_by(fetch: Fetch, events: Sequence[event.Event]) -> Sequence[event.Event]:
+    return [one for one in events if one.fetch_id == fetch.id]
+
+
+def _named(one: event.Event) -> Event:
+    return Event(describe(one).label, one.advertiser, quote(next(iter(one.shown), None)), one.ads)
+
+
+def _summary(fetch: Fetch, events: Sequence[event.Event], *, is_oldest: bool) -> str:
     """Return how a check ended, and how much it found."""
     if fetch.state is not FetchState.DONE:
         found = _("{} found before that").format(count_ads(fetch.found)) if fetch.found else ""
         return ", ".join(filter(None, (STATES[fetch.state], found)))
-    if before is None and fetch.new == fetch.found:
+    if is_oldest and fetch.new == fetch.found:
         return _("First check: {}").format(count_ads(fetch.found))
-    if before and 0 < fetch.new == sum(_is_new(one, fetch, before) for one in ads):
-        return plural(fetch.new, "{} new ad", "{} new ads")
-    # Old ads may be among them. The page of the check counts the new ones.
-    stored = plural(fetch.new, "{} more ad stored", "{} more ads stored")
-    return stored if fetch.new else _("nothing new")
-
-
-def _is_new(stored: StoredAd, fetch: Fetch, before: Fetch) -> bool:
-    started, then = stored.ad.first_shown, before.finished_at
-    return stored.first_fetch_id == fetch.id and bool(
-        started and then and started >= new_from(then)
-    )
-
-
-def _events(
-    fetch: Fetch, before: Fetch | None, ads: Iterable[StoredAd], twins: Mapping[str, str]
-) -> Sequence[Event]:
-    """Return what became new and quiet between two complete checks, as far as it can be named."""
-    if before is None or before.finished_at is None or fetch.finished_at is None:
-        return ()
-    first, last = (archive_day(one) - ACTIVE for one in (before.finished_at, fetch.finished_at))
-    new, quiet = [], []
-    for stored in ads:
-        if _is_new(stored, fetch, before):
-            new.append(stored)
-        elif stored.ad.last_shown and first < archive_day(stored.ad.last_shown) <= last:
-            quiet.append(stored)
-    return [*_named(_("New"), new, twins), *_named(_("Gone quiet"), quiet, twins)]
-
-
-def _named(what: str, ads: Iterable[StoredAd], twins: Mapping[str, str]) -> Sequence[Event]:
-    """Return the largest groups of equal ads."""
-    groups = sorted(fold_ads(ads), key=lambda same: len(same.ads), reverse=True)
-    return [
-        Event(
-            what,
-            twins.get(ad.advertiser_id) or plain(ad.advertiser_name) or ad.advertiser_id,
-            _words(same),
-            len(same.ads),
+    if turn := next((one for one in events if one.kind in {Kind.TAKEN_DOWN, Kind.ADS_BACK}), None):
+        return describe(turn).label
+    if new := sum(one.new_ads for one in events):
+        return plural(new, "{} new ad", "{} new ads")
+    if fetch.shrunk or not (fetch.found or fetch.is_refresh):
+        return (
+            _("only {} found").format(count_ads(fetch.found)) if fetch.found else _("no ads found")
         )
-        for same in groups[:MOST_NAMED]
-        for ad in [same.face.ad]
-    ]
-
-
-def _words(same: SameAds) -> str:
-    """Return what ads say, or what kind of ads they are."""
-    words = same.content.words
-    return ad_text(words.headline or words.description) or KINDS[same.face.ad.format]
+    older = plural(fetch.new, "{} more ad stored", "{} more ads stored")
+    return older if fetch.new else _("nothing new")

@@ -4,8 +4,9 @@ from dataclasses import dataclass
 from urllib.parse import parse_qsl
 
 from flask import g, request
+from markupsafe import Markup
 
-from ppcfetch.archive.placements import PLATFORM_NAMES, parse_countries
+from ppcfetch.archive.placements import COUNTRY_NAMES, PLATFORM_NAMES, parse_countries
 from ppcfetch.catalogue.figures import Figures, Shown
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.content.placements import MOST_ADS, most_pages
@@ -18,6 +19,10 @@ from web.http.visitor import require_user, services, site
 
 MOST_COUNTRIES = 5
 """Of one request."""
+COUNTRY_OPTIONS = Markup().join(
+    Markup('<option value="{}">{}').format(*one) for one in COUNTRY_NAMES.items()
+)
+"""For a ``<select>``. Written once, since every domain's page has it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +62,8 @@ def request_placements(domain: DomainName) -> str:
     """
     user, form = require_user(), request.form
     view = dict(parse_qsl(form.get("view", "")))
-    g.back = back = selection_from(domain, view, archive_today()).link()
+    selection = selection_from(domain, view, archive_today())
+    g.back = selection.link()
     stored = services().catalogue.state(domain).ads
     if not stored:
         raise NotFound(f"there are no ads of {domain} here")
@@ -67,11 +73,13 @@ def request_placements(domain: DomainName) -> str:
     content, budget = services().content, site().pages_per_day
     if not content.request_placements(domain, placements, ads, user.id, pages_per_day=budget):
         raise NotAllowedNow(_("That was looked up already. Nothing was requested."))
-    return back
+    return selection.link(country=placements[0]) if "countries" in form else selection.link()
 
 
 def _countries(typed: str) -> list[str]:
     codes = parse_countries(typed)
     if not 0 < len(codes) <= MOST_COUNTRIES:
-        raise InvalidFilter(_("Enter 1 to {} countries, such as US, DE.").format(MOST_COUNTRIES))
+        raise InvalidFilter(
+            _("Enter 1 to {} countries, such as Germany, US.").format(MOST_COUNTRIES)
+        )
     return list(codes)

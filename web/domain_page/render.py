@@ -2,6 +2,8 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
+from datetime import datetime
+from functools import partial
 
 from flask import (
     g,
@@ -12,6 +14,8 @@ from flask import (
 
 from ppcfetch.catalogue.payers import twins_among
 from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.days import archive_day
+from ppcfetch.events.history import describe_wording_limit
 from ppcfetch.refresh.fetch import FetchState
 from ppcfetch.words import _
 from web.domain_page.cache import data_version, page_cache
@@ -23,18 +27,19 @@ from web.domain_page.facets import (
     gaps_of,
     has_unknown_placement,
     heading_of,
+    is_unknown,
     period_filter,
 )
 from web.domain_page.figures import figures_of
 from web.domain_page.freshness import Action, Bar, bar_for
-from web.domain_page.history import history_of
 from web.domain_page.paid_domains import paid_domains
 from web.domain_page.payers import VERDICTS, payer_rows
-from web.domain_page.placements import offer_of
+from web.domain_page.placements import COUNTRY_OPTIONS, offer_of
 from web.domain_page.places import in_place
 from web.domain_page.reading import read_domain
 from web.domain_page.selection import ORDERS, Selection
 from web.domain_page.story import BESIDE, story_of
+from web.domain_page.timeline import Recent, read_recent
 from web.domain_page.unread import is_missing, reading_form
 from web.domain_page.watching import (
     content_of,
@@ -44,6 +49,7 @@ from web.domain_page.watching import (
 from web.domain_page.wordings import MOST, Cards, Wordings, cards_of, wordings_of
 from web.http import notes
 from web.http.visitor import cookie, current_user, services, site
+from web.rendering.template_globals import is_quiet
 
 WITHDRAWN = _(
     "Your request was withdrawn. There were other requests for this check, so it continued."
@@ -137,6 +143,8 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
     user = current_user()
     user_id = user.id if user else None
     facets = facets_of(page, selection)
+    recent = _recent(page, selection, user_id)
+    active = sum(figures.active for figures in page.figures.values())
     return render_template(
         "domain_page/advertiser.html" if page.domain.advertiser_id else "domain_page/domain.html",
         paid=paid and replace(paid, rows=domains),
@@ -148,7 +156,7 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         watched_list=user and services().watches.list_of(user.id, page.domain),
         selection=selection,
         orders=ORDERS,
-        story=story_of(replace(page, newest=newest), selection),
+        story=story_of(replace(page, newest=newest), selection, recent.headline),
         figures=figures_of(page, selection),
         payers=payer_rows(replace(page, payers=payers), selection, user_id),
         verdicts=VERDICTS,
@@ -167,11 +175,28 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         gaps=gaps_of(page, selection),
         has_unknown=has_unknown_placement(page, selection),
         offer=offer_of(page, selection),
-        history=history_of(page, user_id),
+        is_unknown=partial(is_unknown, page, selection),
+        country_options=COUNTRY_OPTIONS,
+        recent=recent,
+        wording_limit=describe_wording_limit(site().previews, active),
+        is_quiet=partial(_is_quiet, page),
         chart=chart_of(page.months),
         **_live(page, bar, selection, has_asked=form is not None),
         is_update=is_update,
     )
+
+
+def _is_quiet(page: DomainPage, last_shown: datetime | None) -> bool:
+    """Return whether an ad was not shown lately, or not since its domain's takedown."""
+    taken_down_on = page.as_of and page.as_of.taken_down_on
+    is_taken_down = taken_down_on and last_shown and archive_day(last_shown) <= taken_down_on
+    return bool(is_taken_down) or is_quiet(last_shown)
+
+
+def _recent(page: DomainPage, selection: Selection, viewer: int | None) -> Recent:
+    if not page.ads:
+        return Recent()
+    return services().catalogue.read(read_recent, page, selection.query.on, viewer)
 
 
 def _tables(page: DomainPage, selection: Selection) -> tuple[Wordings, Cards]:

@@ -10,11 +10,12 @@ from urllib.parse import parse_qsl, urlsplit
 from flask import url_for
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.archive.placements import parse_platform
+from ppcfetch.archive.placements import parse_countries, parse_platform
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainQuery
 from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import InvalidFilter
 from ppcfetch.words import _
 
 MAX_ID_LENGTH = 64
@@ -57,6 +58,8 @@ class Selection:
     order: Order = Order.LONGEST
     whole: Section | None = None
     """The part of which everything is shown."""
+    problem: str = ""
+    """Why the period or the platform in the address was not applied."""
 
     @property
     def is_plain(self) -> bool:
@@ -94,8 +97,11 @@ class Selection:
     @property
     def beside_period(self) -> Sequence[tuple[str, str]]:
         """The arguments that stay when a period is entered; it replaces any other time."""
-        time = {"from", "to", "shown", "on", "all"}
-        return [(name, value) for name, value in parse_qsl(self.query_string) if name not in time]
+        return self.without("from", "to", "shown", "on", "all")
+
+    def without(self, *names: str) -> Sequence[tuple[str, str]]:
+        """Return the other arguments of its address, for a form that sets these."""
+        return [(name, value) for name, value in parse_qsl(self.query_string) if name not in names]
 
     def link(self, anchor: str | None = "ads", **changes: object) -> str:
         """Return the address of this selection with changes. All parts are short again."""
@@ -119,6 +125,7 @@ class Selection:
 
 
 _QUERY = frozenset(field.name for field in fields(DomainQuery))
+_REFUSABLE = frozenset({"from", "to", "platform"})
 
 
 def selection_from(domain: DomainName, arguments: Mapping[str, str], today: date) -> Selection:
@@ -133,7 +140,7 @@ def selection_from(domain: DomainName, arguments: Mapping[str, str], today: date
         shown=one_of(Shown, arguments.get("shown")) or _usual(period),
         format=one_of(AdFormat, arguments.get("format")),
         advertiser_id=arguments.get("advertiser", "")[:MAX_ID_LENGTH] or None,
-        country=arguments.get("country", "")[:COUNTRY_LENGTH] or None,
+        country=_country(arguments.get("country", "")),
         place=arguments.get("place", "")[:MAX_PLACE_LENGTH] or None,
         on=_past_day(arguments.get("on", ""), today),
         period=period,
@@ -143,9 +150,27 @@ def selection_from(domain: DomainName, arguments: Mapping[str, str], today: date
     return Selection(query, order, one_of(Section, arguments.get("all")))
 
 
+def selection_or_problem(
+    domain: DomainName, arguments: Mapping[str, str], today: date
+) -> Selection:
+    """Read the query string for a page that can say why it leaves out period and platform."""
+    try:
+        return selection_from(domain, arguments, today)
+    except InvalidFilter as invalid:
+        rest = {name: one for name, one in arguments.items() if name not in _REFUSABLE}
+        return replace(selection_from(domain, rest, today), problem=str(invalid))
+
+
 def period_and_platform(query: DomainQuery) -> dict[str, Any]:
     """Return these two filters as arguments of an address."""
     return {"from": query.period.first, "to": query.period.last, "platform": query.platform}
+
+
+def _country(typed: str) -> str | None:
+    try:
+        return next(iter(parse_countries(typed)), None)
+    except InvalidFilter:
+        return typed[:COUNTRY_LENGTH]
 
 
 def _usual(period: Period) -> Shown:

@@ -2,25 +2,23 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import datetime, timedelta
-
-from babel.dates import format_date
 
 from ppcfetch.catalogue.figures import RECENT, Figures, Shown
-from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
-from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
-from ppcfetch.verdicts import Verdict
-from ppcfetch.words import LOCALE, _, day, number, plural, shown_day
+from ppcfetch.events import words as event_words
+from ppcfetch.events.event import Event
+from ppcfetch.events.history import HEADLINE_DAYS, first_day_of
+from ppcfetch.events.kinds import Kind
+from ppcfetch.events.words import Line, describe, name_day
+from ppcfetch.words import _, day, number, plural, shown_day
 from web.domain_page.figures import is_known
 from web.domain_page.selection import Selection
+from web.http.visitor import site
 
-NEWS = timedelta(days=14)
-"""How long a new advertiser is news."""
-WEEKDAY = timedelta(days=6)
-"""More recent days are called by their weekday."""
+NEWS = HEADLINE_DAYS
+WEEKDAY = event_words.WEEKDAY
 BESIDE = 2
 """Ads beside the sentence."""
 
@@ -34,15 +32,23 @@ class Story:
     address: str | None = None
     is_warning: bool = False
     ads: Sequence[SameAds] = ()
+    line: Line | None = None
+    """The whole sentence, if it is about an event."""
+    since: str = ""
 
 
-def story_of(page: DomainPage, selection: Selection) -> Story:
-    """Return what to say first. While a domain is first read, that is nothing."""
+def story_of(page: DomainPage, selection: Selection, headline: Event | None = None) -> Story:
+    """Return what to say first, given the event that is the domain's headline.
+
+    While a domain is first read, that is nothing.
+    """
     as_of = page.as_of
     if as_of is None or not is_known(page, as_of.quiet):
         return Story(ads=_beside(page))
     total = sum(page.figures.values(), Figures())
     is_past = selection.query.on is not None or archive_day(page.now) - as_of.day > RECENT
+    if headline and (headline.kind is Kind.TAKEN_DOWN or not is_past):
+        return _news(page, headline, selection)
     if page.domain.advertiser_id and (total.active or is_past):
         return _of_advertiser(page, total, day(as_of.day) if is_past else None)
     if is_past:
@@ -52,9 +58,6 @@ def story_of(page: DomainPage, selection: Selection) -> Story:
         return Story(words, ads=_beside(page))
     if not total.active:
         return _quiet(page, selection)
-    newcomer = _newcomer(page)
-    if newcomer is not None:
-        return _news(page, newcomer, selection)
     return _usual(page, total, selection)
 
 
@@ -79,36 +82,20 @@ def _quiet(page: DomainPage, selection: Selection) -> Story:
     )
 
 
-def _newcomer(page: DomainPage) -> Payer | None:
-    """Return the newest advertiser, strangers first. Only a person's verdict ends this news."""
-    as_of = page.as_of
-    if page.complete is None or as_of is None or page.advertiser_count == 1:
-        return None
-    began = min((one.first_shown for one in page.payers if one.first_shown), default=None)
-    came = [
-        ((payer.verdict is not Verdict.OWN, payer.first_shown), payer)
-        for payer in page.payers
-        if payer.first_shown
-        and not payer.may_be_earlier
-        and payer.figures.active
-        and (payer.set_by is None or payer.verdict is Verdict.OTHER)
-        and (payer.verdict is not Verdict.OWN or payer.first_shown != began)
-        and as_of.day - archive_day(payer.first_shown) < NEWS
-    ]
-    return max(came, key=lambda one: one[0], default=(None, None))[1]
-
-
-def _news(page: DomainPage, payer: Payer, selection: Selection) -> Story:
-    is_other = payer.verdict is Verdict.OTHER
-    words = _("Since {}, another advertiser has been paying for ads to this domain:")
-    if is_other:
-        words = _("Since {}, somebody else has been paying for ads to this domain:")
+def _news(page: DomainPage, event: Event, selection: Selection) -> Story:
+    line = describe(event, page.now)
+    address = site().prefix + line.path
+    if event.kind is Kind.TAKEN_DOWN:
+        address = selection.link(shown=Shown.EARLIER)
+    since = _("Since {}").format(name_day(first_day_of(event), archive_day(page.now)))
     return Story(
-        words.format(_since(payer.first_shown or page.now, page.now)),
-        f"{payer.label}, {count_ads(payer.figures.active)}",
-        selection.link(advertiser_id=payer.advertiser_id),
-        is_warning=is_other,
-        ads=_beside(page, payer.advertiser_id),
+        line.event,
+        line.subject,
+        address,
+        is_warning=line.is_warning,
+        ads=_beside(page, event.advertiser_id) or _beside(page),
+        line=line,
+        since="" if event.kind is Kind.ADVERTISER_ACTIVE and not event.away_since else since,
     )
 
 
@@ -130,12 +117,6 @@ def _usual(page: DomainPage, total: Figures, selection: Selection) -> Story:
             number(page.active_payers), active
         )
     return Story(words, first.label, link, ads=_beside(page))
-
-
-def _since(when: datetime, now: datetime) -> str:
-    """Return a day as one says it: Thursday, or 10 December."""
-    pattern = "EEEE" if archive_day(now) - archive_day(when) <= WEEKDAY else "d MMMM"
-    return format_date(archive_day(when), pattern, locale=LOCALE)
 
 
 def _beside(page: DomainPage, advertiser_id: str | None = None) -> Sequence[SameAds]:

@@ -25,12 +25,12 @@ from ppcfetch.errors import NotFound
 from ppcfetch.refresh.request import AlreadyFresh
 from ppcfetch.targets import parse_target
 from ppcfetch.verdicts import Verdict
-from web.domain_page import every_ad, render
+from web.domain_page import every_ad, render, timeline
 from web.domain_page.download import download_ads
 from web.domain_page.payers import VERDICTS, evidence_of
 from web.domain_page.placements import request_placements
 from web.domain_page.refreshing import request_check
-from web.domain_page.selection import MAX_ID_LENGTH, selection_from
+from web.domain_page.selection import MAX_ID_LENGTH, selection_from, selection_or_problem
 from web.domain_page.unread import request_reading
 from web.domain_page.watching import (
     SharedProgress,
@@ -58,9 +58,10 @@ def show(domain: str) -> Answer:
     if name.name != domain or name.advertiser_id:
         canonical = with_query(url_for("domains.show", domain=name.name))
         return redirect(canonical, HTTPStatus.MOVED_PERMANENTLY)
-    selection = selection_from(name, request.args, archive_today())
+    selection = selection_or_problem(name, request.args, archive_today())
     page = services().catalogue.state(name)
     status = HTTPStatus.OK if page.known else HTTPStatus.NOT_FOUND
+    status = HTTPStatus.BAD_REQUEST if selection.problem else status
     return make_response(render.render_page(page, selection), status)
 
 
@@ -85,6 +86,13 @@ def progress(domain: str) -> Answer:
     if sent.get("version") == version_of(page) and sent.get("every") == str(every):
         return make_response("", HTTPStatus.NO_CONTENT)
     return make_response(render.render_bar(page, selection, has_asked=has_asked))
+
+
+@blueprint.get("/domains/<domain>/history")
+@blueprint.get("/advertisers/<advertiser:domain>/history")
+def show_history(domain: str) -> Answer:
+    """List every event of a period, and the latest checks."""
+    return make_response(timeline.render_history(target_of(domain)))
 
 
 @blueprint.get("/domains/<domain>/ads")

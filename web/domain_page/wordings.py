@@ -28,8 +28,8 @@ from web.domain_page.places import in_place
 from web.domain_page.selection import Order, Section, Selection
 from web.rendering.formatting import ad_text
 
-SHORT = 10
-SHORT_CARDS = 12
+SHORT = 8
+SHORT_CARDS = 6
 MOST = 60
 """The most rows or cards, even if all are wanted."""
 LONG_AGO = datetime(1970, 1, 1, tzinfo=UTC)

@@ -62,6 +62,7 @@ PUBLIC = ALWAYS_OPEN | frozenset(
         "domains.list_ads",
         "domains.progress",
         "domains.show",
+        "domains.show_history",
         "pages.about",
         "pages.ad",
         "pages.advertiser",

@@ -149,6 +149,7 @@ ROUTES = (
     ("pages.search", "120 per minute", visitor_network),
     ("pages.suggestions", "600 per minute", visitor_network),
     ("domains.download", "30 per minute", visitor_network),
+    ("domains.show_history", "120 per minute", visitor_network),
     ("pages.domain_feed", "120 per minute", visitor_network),
     ("pages.watch_feed", "30 per minute", visitor_network),
     ("reports.compose", "30 per minute", user_or_network),

@@ -9,6 +9,7 @@ from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.export import FileFormat
 from ppcfetch.following.choice import RowChoice
 from ppcfetch.following.finishing import forecast_of_list
+from ppcfetch.following.headlines import read_headlines, read_taken_down
 from ppcfetch.following.lists import KeptList
 from ppcfetch.following.rows import backlog_of_list, read_list_rows
 from ppcfetch.following.strangers import has_flagged
@@ -104,6 +105,8 @@ def _render(kept: KeptList) -> str:
         columns=COLUMNS,
         verdicts=VERDICTS,
         has_flagged=not table.totals.unreviewed and read(has_flagged, kept.id, require_user().id),
+        headlines=read(read_headlines, table.rows, require_user().id),
+        taken_down=read(read_taken_down, kept.id),
         sentence=sentence_of(table.totals, counts),
         **_live(kept, bar, shown=bar.read),
     )

@@ -14,7 +14,7 @@ from ppcfetch.following.rows import (
     with_countries,
 )
 from ppcfetch.following.table import PAGE, Totals, totals_of
-from ppcfetch.words import _, number, plural
+from ppcfetch.words import _, plural
 from web.domain_page.selection import one_of
 from web.http.visitor import services
 
@@ -114,15 +114,14 @@ def sentence_of(found: ListRows | Totals, counts: Mapping[Tab, int]) -> str:
     oldest = (totals_of(found) if isinstance(found, ListRows) else found).oldest
     if found.now - (oldest or found.now) <= RECENT:
         words = plural(
-            counts[Tab.ACTIVE], "{} of the {{}} advertises now.", "{} of the {{}} advertise now."
+            counts[Tab.ACTIVE], "{} of {{}} has active ads.", "{} of {{}} have active ads."
         )
     else:
         words = plural(
             counts[Tab.ACTIVE],
-            "{} of the {{}} advertised when it was last checked.",
-            "{} of the {{}} advertised when they were last checked.",
+            "{} of {{}} had active ads when it was last checked.",
+            "{} of {{}} had active ads when they were last checked.",
         )
-    so_far = (
-        number(read) if read == counts[Tab.ALL] else _("{} checked so far").format(number(read))
-    )
-    return words.format(so_far)
+    if read < counts[Tab.ALL]:
+        return words.format(plural(read, "{} checked domain", "{} checked domains"))
+    return words.format(plural(read, "{} domain", "{} domains"))

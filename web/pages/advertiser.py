@@ -11,7 +11,7 @@ from ppcfetch.targets import parse_advertiser
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _
 from web.domain_page.render import render_page
-from web.domain_page.selection import one_of, selection_from
+from web.domain_page.selection import one_of, selection_or_problem
 from web.http.notes import Note, leave_note
 from web.http.return_path import with_query
 from web.http.visitor import require_user, services
@@ -26,7 +26,10 @@ def advertiser(advertiser_id: str) -> str:
         canonical = with_query(url_for("pages.advertiser", advertiser_id=target.name))
         abort(redirect(canonical, HTTPStatus.MOVED_PERMANENTLY))
     state = services().catalogue.state(target)
-    html = render_page(state, selection_from(target, request.args, archive_today()))
+    selection = selection_or_problem(target, request.args, archive_today())
+    html = render_page(state, selection)
+    if selection.problem:
+        abort(make_response(html, HTTPStatus.BAD_REQUEST))
     if state.is_unknown_advertiser or not (state.known or state.advertiser):
         abort(make_response(html, HTTPStatus.NOT_FOUND))
     return html.decode()

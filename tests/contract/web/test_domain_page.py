@@ -62,7 +62,7 @@ def test_the_page_shows_who_pays_what_ads_say_and_how_they_look(site: Site) -> N
         f'<img src="/pictures/{sha256(b"a picture").hexdigest()}.webp" width="300" height="250"',
         'alt="Image ad by Bluebird Outdoor GmbH"',
         'href="https://www.youtube.com/watch?v=dQw4w9WgXcQ" rel="noopener noreferrer nofollow"',
-        f"{ADDRESS}/fetches/40",
+        f"{ADDRESS}/history",
         "<dd>0 a week earlier</dd>",
     ):
         assert part in page.text
@@ -100,7 +100,7 @@ def test_a_card_shows_an_ad_or_says_why_not(
         ([ENDED], "One advertiser pays for the only active ad: Bluebird Outdoor GmbH"),
         (
             [an_ad(2, advertiser_id="AR9", first_shown=NOW - timedelta(days=90))],
-            "another advertiser has been paying for ads to this domain: Bluebird Outdoor GmbH",
+            "New advertiser: Bluebird Outdoor GmbH",
         ),
         (
             [
@@ -115,7 +115,7 @@ def test_a_card_shows_an_ad_or_says_why_not(
         ),
         (
             [ENDED, an_ad(2, advertiser_id="AR9")],
-            "another advertiser has been paying for ads to this domain: Summit & Sons, 1 ad",
+            "New advertiser: Summit & Sons, 1 ad",
         ),
     ],
 )
@@ -126,7 +126,7 @@ def test_the_first_sentence_says_who_pays(site: Site, others: list[Ad], sentence
     page = site.visitor().get(ADDRESS).text
 
     lead = page.partition('<p class="lead">')[2].partition("</p>")[0]
-    assert sentence in unescape(re.sub("<[^>]*>", "", lead))
+    assert sentence in " ".join(unescape(re.sub("<[^>]*>", "", lead)).split())
 
 
 def test_a_domain_without_active_ads_says_when_the_last_one_was_shown(site: Site) -> None:
@@ -151,28 +151,9 @@ def test_checking_only_recent_ads_again_changes_nothing_about_the_others(site: S
         ("New in the last 7 days", "1"),
         ("Gone quiet in the last 7 days", "1"),
     ]
-    assert "First check: 2 ads" in page
-    assert "nothing new" in page
-
-
-def test_the_history_names_what_changed(site: Site) -> None:
-    """Ads are not shown for 30 days before they have gone quiet."""
-    old, new = an_ad(33, format=AdFormat.TEXT), an_ad(1, format=AdFormat.TEXT)
-    earlier = a_fetch(id=43, finished_at=NOW - timedelta(days=6))
-    site.store(a_fetch(FetchState.PARTIAL, id=45, found=200), a_fetch(id=44), earlier, ads=[old])
-    site.run("UPDATE ads SET first_fetch_id = 43")
-    site.store(a_fetch(id=44, new=1), earlier, ads=[old], new=[new], count=2)
-    site.say(old, headline="Last year’s tents")
-    site.say(new, headline="Tents")
-
-    history = site.visitor().get(ADDRESS).text.partition('id="history"')[2]
-
-    for part in (
-        "1 new ad",
-        "New:</span> <bdi>Bluebird Outdoor GmbH</bdi>, <bdi>Tents</bdi>",
-        "Gone quiet:</span> <bdi>Bluebird Outdoor GmbH</bdi>, <bdi>Last year’s tents</bdi>",
-    ):
-        assert part in history
+    history = site.visitor().get(f"{ADDRESS}/history").text
+    assert "First check: 2 ads" in history
+    assert "nothing new" in history
 
 
 def test_half_a_domain_is_never_shown_as_a_whole_one(site: Site) -> None:
@@ -318,7 +299,7 @@ def test_lists_and_files_have_the_ads_that_were_chosen(site: Site) -> None:
     browser = site.visitor()
     page = browser.get(f"{ADDRESS}?shown=quiet").text
     [address] = re.findall(r'href="([^"]+)">List every', page)
-    [file] = re.findall(r'Download 30 ads: <a href="([^"]+)" download>CSV', page)
+    [file] = re.findall(r'href="([^"]+)" download>Download 30 as CSV', page)
 
     listed = browser.get(address.replace("&amp;", "&")).text
     rows = browser.get(file.replace("&amp;", "&")).text.splitlines()

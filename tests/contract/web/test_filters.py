@@ -104,7 +104,9 @@ def test_every_way_out_gives_the_same_ads(site, arguments, expected):
     assert numbers(json.loads(line)["ad_id"] for line in lines) == sorted(expected)
     assert listed(browser, query) == (sorted(expected), count)
     assert numbers(re.findall(r'data-key="(CR\d+)"', every)) == sorted(expected)
-    assert re.search(r"<h1>(\d+)", every)[1] == re.search(r'"ads">(\d+)', page)[1] == str(count)
+    assert re.search(r"<h1>(\d+)", every)[1] == str(count)
+    heading = re.search('"ads">(.*)</h2>', page)[1]
+    assert re.search(r"\d+", heading.replace("not looked up", "0"))[0] == str(count)
 
 
 @pytest.mark.parametrize("sort", ["last_shown", "first_shown"])
@@ -221,6 +223,14 @@ def test_a_person_sees_the_cost_and_asks_for_platforms(idle):
     waiting = browser.get(sent.location).text
     assert "are being looked up" in waiting
     assert f'hx-get="{ADDRESS}/progress?' in waiting
+
+
+def test_reversed_dates_are_explained_on_the_page_itself(stored):
+    page = stored.visitor().get(f"{ADDRESS}?from=2026-03-02&to=2026-03-01&format=text")
+
+    assert page.status_code == 400
+    assert 'role="alert">The period ends on' in page.text.partition('id="ads"')[2]
+    assert 'name="format" value="text"' in page.text
 
 
 def test_a_stranger_is_only_told_to_sign_in(idle):

@@ -120,7 +120,7 @@ def test_the_table_says_who_advertises_and_its_tabs_add_up(site: Site) -> None:
     page = ada.get("/lists/5")
 
     assert words(page, ".lead") == (
-        "2 of the 4 checked so far advertise now. For 1 of them, somebody else pays ."
+        "2 of 4 checked domains have active ads. Somebody else pays for ads to 1 of them."
     )
     assert words(page, ".tabs") == (
         "All 7 Active 2 Somebody else pays 1 Not reviewed 1 New ads 2"
@@ -137,7 +137,7 @@ def test_the_table_says_who_advertises_and_its_tabs_add_up(site: Site) -> None:
     }
     site.run("UPDATE domains SET checked_at = checked_at - interval '9 days'")
     outdated = words(ada.get("/lists/5"), ".lead")
-    assert "2 of the 4 checked so far advertised when they were last checked." in outdated
+    assert "2 of 4 checked domains had active ads when they were last checked." in outdated
 
 
 @pytest.mark.usefixtures("listed")

@@ -66,13 +66,13 @@ def test_nobody_gets_the_view_of_another(site):
     site.services.verdicts.set(DOMAIN, ADVERTISER, Verdict.PARTNER, ADA.id)
     dark = site.visitor()
     dark.set_cookie("theme", "dark")
-    marks = ("Set by you", "requested by you", OTHER.name, "csrf_token", "data-theme", "mine")
+    marks = ("Set by you", OTHER.name, "csrf_token", "data-theme", "mine")
     views = [
-        (site.signed_in(ADA), "", marks[:4]),
+        (site.signed_in(ADA), "", marks[:3]),
         (dark, "", ("data-theme",)),
         (site.visitor(), "?mine", ("mine",)),
         (site.visitor(), "", ()),
-        (site.signed_in(BOB), "", marks[2:4]),
+        (site.signed_in(BOB), "", marks[1:3]),
     ]
 
     for browser, query, own in views * 2:

@@ -60,9 +60,9 @@ def test_an_advertiser_who_vouches_for_itself_is_still_announced(site, ada):
     assert "Summit <Deals>" in words(ada.get("/lists/5"), "tbody")
     assert "1 advertiser to review" in words(ada.get("/lists/5/review"))
     for browser in (ada, site.visitor()):
-        assert "another advertiser has been paying" in words(browser.get(ADDRESS))
+        assert "New advertiser: Summit <Deals> , 1 ad" in words(browser.get(ADDRESS))
         assert "Partner" not in words(browser.get(ADDRESS), "tbody")
-    assert "another advertiser" not in words(site.signed_in(BOB).get(ADDRESS))
+    assert "Summit <Deals> (partner)" in words(site.signed_in(BOB).get(ADDRESS))
 
 
 def test_my_verdict_counts_before_the_latest_operators_and_nobody_deletes_it(site, ada):
@@ -150,7 +150,7 @@ def test_an_owner_with_an_unlike_name_is_one_click(site, path):
 
     ada.post(form["action"], data=fields)
 
-    assert "100% of the ads, for 2 years" in words(page)
+    assert "100% of the ads, over 2 years" in words(page)
     assert account_for(site, ADA) == "own"
 
 

@@ -84,9 +84,12 @@ def test_earlier_ads_have_wordings_and_say_when_they_ended(site):
 def test_a_country_finds_old_ads_and_says_how_few_have_one(site):
     browser = site.visitor()
 
-    assert "2 active ads</h2>" in browser.get(f"{ADDRESS}?country=US").text
+    assert (
+        "United States: at least 2 of 20 active ads</h2>"
+        in browser.get(f"{ADDRESS}?country=united+states").text
+    )
     assert browser.get(f"{ADDRESS}/ads.csv?country=US").text.count(",US,") == 2
-    assert "Country: known for 2 of 20 ads." in browser.get(f"{ADDRESS}?country=FR").text
+    assert "France: none found so far</h2>" in browser.get(f"{ADDRESS}?country=FR").text
 
 
 @pytest.mark.parametrize(

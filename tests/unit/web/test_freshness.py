@@ -50,7 +50,7 @@ def bar(
         (
             [done(2 * HOUR)],
             {"total": TotalRange(200, 300)},
-            ("Checked 2 hours ago. 231 ads stored. Next check possible in 22 hours."),
+            ("Checked 2 hours ago. 231 ads stored. You can request a check in 22 hours."),
         ),
         (
             [done(12 * DAY)],
@@ -64,7 +64,7 @@ def bar(
             (
                 "The archive lists no ads for this domain. Checked 60 minutes ago."
                 " Political ads are not included, nor ads that only signed-in Google users can see."
-                " Next check possible in 23 hours."
+                " You can request a check in 23 hours."
             ),
         ),
         (
@@ -73,7 +73,7 @@ def bar(
             (
                 "Checked 60 minutes ago. Almost none of the known ads were returned. This is more"
                 " likely an archive fault than a real change, so we kept what we had. The next"
-                " check reads everything again. Next check possible in 23 hours."
+                " check reads everything again. You can request a check in 23 hours."
             ),
         ),
     ],
@@ -267,20 +267,20 @@ def test_only_operators_read_who_has_paused_checks() -> None:
 @pytest.mark.parametrize(
     ("pages", "total", "words", "progress"),
     [
-        (13, TotalRange(20_000, 30_000), "page 14 of 200 to 300", (13, 200)),
-        (19, TOTAL, "page 20 of 20 to 30", (19, 20)),
-        (20, TOTAL, "page 21 of up to 30", (20, 21)),
-        (31, TOTAL, "page 32, more than expected", (31, 32)),
-        (1, TotalRange(142, 142), "page 2 of about 2", (1, 2)),
-        (1, None, "page 2", None),
+        (13, TotalRange(20_000, 30_000), " of about 20,000–30,000 ads", (13, 200)),
+        (19, TOTAL, " of about 2,000–3,000 ads", (19, 20)),
+        (20, TOTAL, " of about 2,000–3,000 ads", (20, 21)),
+        (31, TOTAL, " of about 2,000–3,000 ads", (31, 32)),
+        (1, TotalRange(142, 142), "", (1, 2)),
+        (1, None, "", None),
     ],
 )
-def test_the_number_of_pages_is_as_exact_as_the_archives_total(
+def test_a_first_check_names_the_archives_total_unless_it_has_found_more(
     pages: int, total: TotalRange | None, words: str, progress: tuple[int, int] | None
 ) -> None:
     shown = bar(a_fetch(ACTIVE, pages=pages, total=total))
 
-    assert (shown.headline, shown.progress) == (f"First check: {words}.", progress)
+    assert (shown.headline, shown.progress) == (f"First check{words}.", progress)
     assert shown.spoken.endswith("Almost done.") is (pages == 31)
 
 
@@ -305,7 +305,7 @@ def test_a_refresh_is_not_estimated_by_the_total() -> None:
 
     shown = bar(fetch, done(2 * DAY))
 
-    assert shown.spoken == "Checking again: page 3. 14 new ads so far."
+    assert shown.spoken == "Checking again. 14 new ads so far."
     assert shown.progress is None
 
 

@@ -1,0 +1,103 @@
+"""The events of some days: in which order they are listed, and why some may be missing."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from datetime import date, datetime, timedelta
+
+from babel.dates import format_interval
+from sqlalchemy import Connection, text
+
+from ppcfetch.days import ACTIVE
+from ppcfetch.domain_name import DomainName
+from ppcfetch.events.event import Event
+from ppcfetch.events.kinds import Kind
+from ppcfetch.events.ranking import Weight, is_warning, merge, weigh
+from ppcfetch.events.selection import with_details
+from ppcfetch.events.words import Line, describe
+from ppcfetch.words import LOCALE, _, day, number
+
+HEADLINE_DAYS = timedelta(days=14)
+"""How long an event can be a domain's headline. A takedown is that until the ads are back."""
+
+_IS_UNFINISHED = text("""
+SELECT EXISTS (
+    SELECT FROM event_queue WHERE domain = ANY(CAST(:domains AS text[])) AND task = 'past'
+) OR EXISTS (
+    SELECT FROM preview_backlog WHERE domain = ANY(CAST(:domains AS text[])) AND ads > 0
+)
+""")
+
+_NEIGHBOURS = text("""
+SELECT (SELECT max(day) FROM events WHERE domain = :domain AND day < :first) AS earlier,
+    (SELECT min(day) FROM events WHERE domain = :domain AND day > :last) AS later
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class Entry:
+    """A row of a history."""
+
+    days: str
+    line: Line
+
+
+def first_of_month_to(last: date) -> date:
+    """Return the first of the 30 days that end with this one."""
+    return max(last, date.min + ACTIVE) - ACTIVE + timedelta(days=1)
+
+
+def headline_among(events: Iterable[Event], takedowns: Sequence[Event], on: date) -> Event | None:
+    """Return what to say first about a domain on a day, given its events and lasting takedown."""
+    if takedowns:
+        return takedowns[0]
+    recent = (one for one in events if on - one.day < HEADLINE_DAYS)
+    certain = merge(one for one in recent if one.kind is not Kind.TAKEN_DOWN and not one.is_doubted)
+    return next((one for one in certain if weigh(one) <= Weight.CHANGED), None)
+
+
+def by_day(ranked: Iterable[Event]) -> list[Event]:
+    """Return ranked events with the warnings still first, and the others the latest first."""
+    return sorted(ranked, key=lambda one: 0 if is_warning(one) else 1 + (date.max - one.day).days)
+
+
+def first_day_of(event: Event) -> date:
+    """Return when an event began. Merged new ads may have started on many days."""
+    return min(one.day for one in event.parts or (event,))
+
+
+def read_entries(
+    connection: Connection, events: Sequence[Event], now: datetime | None = None
+) -> list[Entry]:
+    """Return events in words, each with its day or days."""
+    return [Entry(_days_of(one), describe(one, now)) for one in with_details(connection, events)]
+
+
+def read_neighbours(
+    connection: Connection, domain: DomainName, first: date, last: date
+) -> tuple[date | None, date | None]:
+    """Return the nearest days with events before and after a period."""
+    values = {"domain": domain.name, "first": first, "last": last}
+    earlier, later = connection.execute(_NEIGHBOURS, values).one()
+    return earlier, later
+
+
+def is_unfinished(connection: Connection, domains: Iterable[DomainName | str]) -> bool:
+    """Return whether the past of any of these domains is being filled in, or its ads read."""
+    return bool(connection.scalar(_IS_UNFINISHED, {"domains": list(map(str, domains))}))
+
+
+def describe_wording_limit(previews: int, active: int) -> str:
+    """Return that `PPCFETCH_PREVIEWS` hides wordings among so many ads; nothing if it does not."""
+    if active <= previews:
+        return ""
+    if not previews:
+        return _("Changes of wording are not tracked: this site reads only ads that are opened.")
+    limit = _("Changes of wording may be missing: this site reads at most {} ads of a domain.")
+    return limit.format(number(previews))
+
+
+def _days_of(event: Event) -> str:
+    first = first_day_of(event)
+    if event.kind is not Kind.NEW_ADS or first == event.day:
+        return day(event.day)
+    return str(format_interval(first, event.day, "yMMMd", locale=LOCALE))

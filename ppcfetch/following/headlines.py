@@ -1,0 +1,42 @@
+"""What a list says first about its domains: the same events as their own pages."""
+
+from collections.abc import Mapping, Sequence
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.catalogue.figures import RECENT
+from ppcfetch.days import archive_day, archive_today
+from ppcfetch.domain_name import DomainName
+from ppcfetch.events.history import HEADLINE_DAYS, Entry, headline_among, read_entries
+from ppcfetch.events.ranking import group
+from ppcfetch.events.selection import Span, read_events
+from ppcfetch.events.takedowns import read_takedowns
+from ppcfetch.following.rows import ListedDomain
+
+_TAKEN_DOWN = text("""
+SELECT domain FROM takedowns JOIN list_domains USING (domain)
+WHERE list_id = :list ORDER BY day DESC, domain
+""")
+
+
+def read_headlines(
+    connection: Connection, rows: Sequence[ListedDomain], viewer: int
+) -> Mapping[DomainName, Entry]:
+    """Return the headlines of those rows that have one. An old check has only its takedown."""
+    checked = {row.domain: archive_day(row.checked_at) for row in rows if row.checked_at}
+    fresh = {domain: day for domain, day in checked.items() if archive_today() - day <= RECENT}
+    span = Span(first_day=min(fresh.values(), default=archive_today()) - HEADLINE_DAYS)
+    events = group(read_events(connection, fresh, span, viewer), lambda one: one.domain)
+    takedowns = group(read_takedowns(connection, checked), lambda one: one.domain)
+    headlines = [
+        headline
+        for domain, day in checked.items()
+        if (headline := headline_among(events.get(domain, ()), takedowns.get(domain, ()), day))
+    ]
+    entries = read_entries(connection, headlines)
+    return {one.domain: entry for one, entry in zip(headlines, entries, strict=True)}
+
+
+def read_taken_down(connection: Connection, list_id: int) -> Sequence[DomainName]:
+    """Return all domains of a list whose ads were taken down and are not back, the latest first."""
+    return [DomainName(name) for name in connection.scalars(_TAKEN_DOWN, {"list": list_id})]

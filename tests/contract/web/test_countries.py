@@ -1,0 +1,31 @@
+"""A person asks whether a domain is active in a country, and gets an answer."""
+
+import re
+
+import pytest
+
+from tests.support.site import ADDRESS, a_fetch, an_ad, send
+
+
+@pytest.mark.parametrize(
+    ("there", "heading"), [(3, "Germany: 3 of 5 active ads"), (0, "Germany: none of 5 active ads")]
+)
+def test_a_country_offers_its_look_up_and_then_gives_the_answer(site, there, heading):
+    ads = [an_ad(number) for number in range(5)]
+    site.store(a_fetch(), ads=ads, count=5)
+    ada, address = site.signed_in(), f"{ADDRESS}?country=DE"
+    assert '<option value="DE">Germany<' in ada.get(ADDRESS).text
+    before = ada.get(address).text
+    assert "Germany: not looked up yet" in before
+    assert re.search(r"Look up Germany</button>\s+up to 2 searches", before)
+
+    sent = send(ada, f"{ADDRESS}/placements", ADDRESS, countries="Germany", count="5")
+    site.run("DELETE FROM jobs")
+    for number, ad in enumerate(ads):
+        site.say(ad, countries=["DE"] if number < there else [], looked_up=["DE"])
+
+    after = ada.get(sent.location).text
+    assert sent.location == f"{address}#ads"
+    assert f"{heading}</h2>" in after
+    assert "Look up Germany" not in after
+    assert ("<bdi>Germany</bdi></span> <span>3</span>" in ada.get(ADDRESS).text) is bool(there)
