@@ -51,6 +51,12 @@ COMMENT ON COLUMN domain_advertisers.state IS 'active, quiet or removed at the l
 COMMENT ON COLUMN domain_advertisers.seen_in IS 'the last fetch that found one of its ads; null: long ago';
 COMMENT ON COLUMN domain_advertisers.away_since IS 'when it was last shown before its last pause; null: it had none';
 
+ALTER TABLE wording_queue ADD COLUMN is_past boolean NOT NULL DEFAULT false;
+COMMENT ON COLUMN wording_queue.is_past IS 'an earlier release has decided whether it is news';
+
+CREATE INDEX ad_content_with_numbers ON ad_content (domain, advertiser_id, left(wording, 100))
+    WHERE headline ~ '[0-9]';
+
 ALTER TABLE brand_ads ADD COLUMN position bigint;
 ALTER TABLE brand_findings ADD COLUMN position bigint;
 ALTER TABLE visits ADD COLUMN seen_position bigint;
@@ -139,15 +145,44 @@ UNION ALL (
     ORDER BY back.id, takedowns.id
 );
 
--- The rows of one check and moment are one wording if their ads have the same headline.
-INSERT INTO events
-    (domain, kind, fetch_id, known_at, day, advertiser_id, ads, creative_ids, read_ads)
-SELECT domain, 'wording_new', fetch_id, known_at,
-    pg_temp.day_of(coalesce(min(first_shown), known_at)), advertiser_id, count(*),
-    (array_agg(creative_id ORDER BY first_shown DESC, creative_id))[:24], max(read_ads)
-FROM new_wordings JOIN ads USING (domain, advertiser_id, creative_id)
-LEFT JOIN ad_content USING (domain, advertiser_id, creative_id)
-GROUP BY domain, fetch_id, known_at, advertiser_id, coalesce(lower(headline), wording);
+-- The rows of one check and moment are one wording if their ads have the same headline. It is a
+-- change if the same advertiser's headline had other numbers shortly before.
+WITH worded AS (
+    SELECT DISTINCT ON (domain, fetch_id, known_at, said) domain, fetch_id, known_at, advertiser_id,
+        pg_temp.day_of(coalesce(min(first_shown), known_at)) AS day, min(headline) AS headline,
+        sum(count(*)) OVER (PARTITION BY domain, fetch_id, known_at, said) AS ads,
+        (array_agg(creative_id ORDER BY first_shown DESC, creative_id))[:24] AS creative_ids,
+        max(read_ads) AS read_ads,
+        bool_and(source = 'picture') AND count(DISTINCT picture) < 2 AS is_doubted
+    FROM new_wordings JOIN ads USING (domain, advertiser_id, creative_id)
+    JOIN ad_content USING (domain, advertiser_id, creative_id),
+        coalesce(lower(headline), wording) AS said
+    GROUP BY domain, fetch_id, known_at, said, advertiser_id
+    ORDER BY domain, fetch_id, known_at, said, min(first_shown)
+)
+INSERT INTO events (
+    domain, kind, fetch_id, known_at, day, advertiser_id, ads, creative_ids, read_ads,
+    old_creative_id, is_doubted
+)
+SELECT domain, CASE WHEN old.creative_id IS NULL THEN 'wording_new' ELSE 'wording_changed' END,
+    fetch_id, known_at, day, advertiser_id, ads, creative_ids, read_ads, old.creative_id,
+    (old.creative_id IS NOT NULL AND (worded.is_doubted OR old.is_doubted)) IS true
+FROM worded LEFT JOIN LATERAL (
+    SELECT creative_id,
+        bool_and(source = 'picture') OVER same
+            AND min(encode(picture, 'hex')) OVER same
+                IS NOT DISTINCT FROM max(encode(picture, 'hex')) OVER same AS is_doubted
+    FROM ad_content JOIN ads USING (domain, advertiser_id, creative_id)
+    WHERE worded.headline ~ '[0-9]' AND domain = worded.domain
+        AND advertiser_id = worded.advertiser_id AND headline ~ '[0-9]'
+        AND lower(headline) <> lower(worded.headline)
+        AND regexp_replace(lower(headline), '[0-9]+', '0', 'g')
+            = regexp_replace(lower(worded.headline), '[0-9]+', '0', 'g')
+        AND (pg_temp.day_of(first_shown) >= day) IS NOT true
+        AND pg_temp.day_of(last_shown) >= day - 14
+    WINDOW same AS (PARTITION BY headline)
+    ORDER BY least(pg_temp.day_of(last_shown), day - 1) DESC, first_shown DESC NULLS LAST LIMIT 1
+) old ON true;
 
 UPDATE domain_advertisers held SET state = CASE
     WHEN is_removed THEN 'removed'
@@ -192,10 +227,24 @@ WHERE seen.user_id = visits.user_id AND seen.until IS NOT NULL;
 CREATE SEQUENCE positions;
 SELECT setval('positions', max(position)) FROM moments HAVING count(*) > 0;
 
--- Sweeps fill in the rest.
-INSERT INTO event_queue (domain, task, first_day, last_day)
-SELECT domain, task, min(day) - 365, max(day)
-FROM checks, unnest(ARRAY['past', 'endings']) AS task GROUP BY domain, task;
+-- Sweeps fill in the rest, after whatever is news.
+INSERT INTO event_queue (domain, task, first_day, last_day, retry_at)
+SELECT domain, 'past', min(day) - 365, max(day), now() FROM checks GROUP BY domain;
+
+-- In a domain without a complete check, no wording can have been told.
+UPDATE wording_queue SET is_inherited = false
+WHERE is_inherited AND domain NOT IN (SELECT domain FROM checks);
+
+INSERT INTO wording_queue (domain, advertiser_id, creative_id, is_past, retry_at)
+SELECT domain, advertiser_id, creative_id, true, now()
+FROM ad_content said JOIN ads USING (domain, advertiser_id, creative_id)
+JOIN event_queue USING (domain)
+WHERE wording IS NOT NULL AND pg_temp.day_of(last_shown) >= first_day - 7 AND NOT EXISTS (
+    SELECT FROM wording_queue
+    WHERE domain = said.domain AND advertiser_id = said.advertiser_id
+        AND creative_id = said.creative_id
+)
+ORDER BY domain, first_shown;
 
 DROP TABLE checks, owners, moments;
 DROP FUNCTION pg_temp.day_of;
@@ -207,8 +256,6 @@ CREATE INDEX events_of_domains ON events (domain, kind, fetch_id) WHERE advertis
 CREATE INDEX events_in_order ON events (position) WHERE position IS NOT NULL;
 CREATE INDEX brand_ads_in_order ON brand_ads (position);
 CREATE INDEX brand_findings_in_order ON brand_findings (position);
-CREATE INDEX ad_content_with_numbers ON ad_content (domain, advertiser_id, left(wording, 100))
-    WHERE headline ~ '[0-9]';
 
 CREATE VIEW takedowns AS
 SELECT id, position, domain, fetch_id, day, known_at, ads FROM events down
@@ -270,4 +317,5 @@ FOR EACH ROW WHEN (NEW.position IS NULL) EXECUTE FUNCTION assign_position();
 CREATE CONSTRAINT TRIGGER renew_position AFTER UPDATE OF found_at ON brand_ads INITIALLY DEFERRED
 FOR EACH ROW WHEN (NEW.is_new AND NEW.found_at > OLD.found_at) EXECUTE FUNCTION assign_position();
 
-CREATE TRIGGER revise AFTER INSERT ON events FOR EACH ROW EXECUTE FUNCTION revise('domain');
+CREATE TRIGGER revise AFTER INSERT OR UPDATE OF ads, is_doubted ON events
+FOR EACH ROW EXECUTE FUNCTION revise('domain');

@@ -14,6 +14,7 @@ from typing import Any
 
 from ppcfetch.database.driver import Raw, ask
 from ppcfetch.days import ACTIVE, RECENT, archive_day, archive_day_sql, start_of
+from ppcfetch.events.day_queue import MERGE
 from ppcfetch.events.kinds import SHOWN, Kind
 
 PAST = timedelta(days=365)
@@ -120,18 +121,9 @@ FROM found GROUP BY advertiser_id, day ORDER BY day, advertiser_id
 RETURNING ads
 """.encode()
 
-QUEUE_DAYS = """
-ON CONFLICT (domain, task) DO UPDATE SET
-    first_day = least(event_queue.first_day, excluded.first_day),
-    last_day = greatest(event_queue.last_day, excluded.last_day),
-    news_from = least(event_queue.news_from, excluded.news_from),
-    retry_at = NULL
-"""
-"""How an `INSERT INTO event_queue` adds to the days that already wait."""
-
 _QUEUE_PAST = f"""
 INSERT INTO event_queue (domain, task, first_day, last_day)
-VALUES (%(domain)s, 'past', %(past_from)s, %(today)s) {QUEUE_DAYS}
+VALUES (%(domain)s, 'past', %(past_from)s, %(today)s) {MERGE}
 """.encode()
 
 _QUEUE_ENDINGS = f"""
@@ -141,7 +133,7 @@ WHERE EXISTS (
     SELECT FROM ad_days
     WHERE domain = %(domain)s AND advertiser_id = '' AND ended > 0
         AND day BETWEEN %(next_day)s - {UNSHOWN.days} AND %(today)s - {UNSHOWN.days}
-) {QUEUE_DAYS}
+) AND EXISTS (SELECT FROM ad_content WHERE domain = %(domain)s) {MERGE}
 """.encode()
 
 

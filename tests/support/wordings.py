@@ -1,12 +1,15 @@
-"""The sweep's step for wordings, in tests without a worker."""
+"""The sweep's steps for wordings and the past, in tests without a worker."""
 
 from datetime import timedelta
 
-from ppcfetch.following.wording_queue import judge_wordings
+from ppcfetch.events.past import fill_past
+from ppcfetch.events.wording_queue import judge_wordings
 
 
 def judge_now(engine):
     """Judge all queued ads without their backoff, since hardly any time passes in a test."""
     with engine.begin() as connection:
         connection.exec_driver_sql("UPDATE wording_queue SET retry_at = NULL")
+        connection.exec_driver_sql("UPDATE event_queue SET retry_at = NULL")
+    fill_past(engine, timedelta(days=1))
     judge_wordings(engine, timedelta(days=1))
