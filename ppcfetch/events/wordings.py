@@ -49,7 +49,6 @@ CROSS JOIN LATERAL (
 ) kept
 {WITH_CONTENT}
 WHERE events.domain = :domain AND kind = ANY(CAST(:kinds AS text[])) AND day >= :first_day
-    AND fetch_id >= :fetch
 """)
 
 _ADD_ADS = text(f"""
@@ -153,7 +152,7 @@ def write_news(connection: Connection, new: NewAds, columns: Mapping[str, Any]) 
     reported is added to that event. An earlier price that returns is a change too.
     """
     first_day = archive_day(new.start)
-    reported = _read_reported(connection, new.domain, _BEGINNINGS, first_day, columns["fetch"])
+    reported = _read_reported(connection, new.domain, _BEGINNINGS, first_day)
     every = wordings(new.ads)
     unreported = without(every, map(stored_ad, reported))
     fresh = without(unreported, read_older(connection, list(map(new.question, unreported))))
@@ -255,11 +254,11 @@ def _read_variants_before(
 
 
 def _read_reported(
-    connection: Connection, domain: str, kinds: Iterable[Kind], first_day: date, fetch_id: int = 0
+    connection: Connection, domain: str, kinds: Iterable[Kind], first_day: date
 ) -> Sequence[Row[Any]]:
-    """Return one ad of each event of some kinds, from a day and a check on."""
+    """Return one ad of each event of some kinds, from a day on."""
     values = {"domain": domain, "kinds": list(map(str, kinds)), "first_day": first_day}
-    return connection.execute(_REPORTED, {**values, "fetch": fetch_id}).all()
+    return connection.execute(_REPORTED, values).all()
 
 
 def _add_to_reported(

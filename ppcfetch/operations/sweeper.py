@@ -22,7 +22,7 @@ CHORES = {
     "orphans": "deleting messages that nobody receives",
     "forgotten": "removing unused consumer names",
     "alerts": "updating brand alerts",
-    "wordings": "finding new wordings",
+    "wordings": "finding new wordings and filling in the past",
     "scheduled": "requesting watched domains",
     "messages": "queueing messages",
     "pruned": "deleting old records",

@@ -24,10 +24,11 @@ from ppcfetch.content.summary import finish_walk
 from ppcfetch.database.engine import Engine
 from ppcfetch.embedded.running import Addresses
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable, StreamUnavailable, Unavailable
+from ppcfetch.events.past import fill_past
+from ppcfetch.events.wording_queue import judge_wordings
 from ppcfetch.following.schedule import schedule
 from ppcfetch.following.summary import store_missing
 from ppcfetch.following.watches import PostgresWatches
-from ppcfetch.following.wording_queue import judge_wordings
 from ppcfetch.messages.delivery import Outlet, send_message
 from ppcfetch.messages.due import MESSAGE, queue_due
 from ppcfetch.operations.clock_change import correct_future_times
@@ -278,13 +279,18 @@ def open_worker(
             update_alerts=partial(
                 update_alerts, work, settings.sweep_every / 4, settings.pages_per_day
             ),
-            judge_wordings=partial(judge_wordings, work, settings.sweep_every / 4),
+            judge_wordings=partial(_derive_events, work, settings.sweep_every / 4),
             watch=_watch(tools),
             # Also without a rate: jobs may still wait for one that was set before.
             call_next=partial(_gate(tools).call_next, RedisPublisher(redis.rest, keys)),
             hurry=tools.stopping.close,
             note_database=make_database_alarm(redis, settings).note,
         )
+
+
+def _derive_events(database: Engine, length: timedelta) -> int:
+    """Write the events of wordings for this long, and then fill in the past for as long."""
+    return judge_wordings(database, length) + fill_past(database, length)
 
 
 def _watch(tools: Tools) -> Callable[[], None]:

@@ -20,18 +20,17 @@ def tracked(shop, headline, **read):
 
 
 @pytest.mark.parametrize(
-    ("headline", "by", "last", "wanted"),
+    ("headline", "by", "wanted"),
     [
-        ("Tents from $79", "AR01", 0, [("wording_changed", -1, [2], 1)]),
-        ("Tents from $79", "AR01", -3, [("wording_changed", -1, [2], 1)]),
-        ("Tents from $79", "AR02", 0, [("wording_new", -1, [2], None)]),
-        ("Tents from $79 a Pair", "AR01", 0, [("wording_new", -1, [2], None)]),
-        ("TENTS FROM $99!", "AR02", 0, []),
+        ("Tents from $79", "AR01", [("wording_changed", -1, [2], 1)]),
+        ("Tents from $79", "AR02", [("wording_new", -1, [2], None)]),
+        ("Tents from $79 a Pair", "AR01", [("wording_new", -1, [2], None)]),
+        ("TENTS FROM $99!", "AR02", []),
     ],
 )
-def test_only_other_numbers_of_the_same_advertiser_are_a_change(shop, headline, by, last, wanted):
+def test_only_other_numbers_of_the_same_advertiser_are_a_change(shop, headline, by, wanted):
     tracked(shop, "Tents from $99")
-    shop.check(0, shop.ad(1, -90, last), shop.ad(2, -1, 0, by))
+    shop.check(0, shop.ad(1, -90, 0), shop.ad(2, -1, 0, by))
     shop.says(headline, 2)
     shop.sweep()
 
@@ -104,7 +103,7 @@ def test_a_picture_that_is_pruned_before_it_is_read_silences_no_wording(shop):
     shop.check(-1, shop.ad(1, -90, -1))
     shop.says("Tents", 1, in_picture="a")
     shop.run(
-        "UPDATE ad_content SET (source, headline, wording, to_transcribe) = (NULL, NULL, NULL, true)"
+        "UPDATE ad_content SET source = NULL, headline = NULL, wording = NULL, to_transcribe = true"
     )
     shop.check(0, shop.ad(1, -90, 0), shop.ad(2, 0, 0))
     shop.says("Boots", 2)
