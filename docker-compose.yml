@@ -3,9 +3,17 @@
 # For real ads, set PPCFETCH_SOURCE and a provider's PPCFETCH_SOURCE_KEY there too; for the
 # emulator, add `--profile emulator`.
 
+x-logging: &logging
+  driver: json-file
+  options:
+    max-size: 10m
+    max-file: "3"
+
 x-ppcfetch: &ppcfetch
-  build: .
+  # Only `migrate` builds it: several services that build one image fail when they run in parallel.
   image: ppcfetch
+  pull_policy: never
+  logging: *logging
   restart: unless-stopped
   env_file: .env # for all other settings
   environment:
@@ -28,6 +36,8 @@ x-ppcfetch: &ppcfetch
 services:
   postgres:
     image: postgres:18
+    shm_size: 256mb # parallel queries and index builds outgrow Docker's 64 MB
+    logging: *logging
     restart: unless-stopped
     environment:
       POSTGRES_USER: ppcfetch
@@ -44,6 +54,7 @@ services:
 
   redis:
     image: redis:7
+    logging: *logging
     restart: unless-stopped
     command:
       - sh
@@ -65,6 +76,8 @@ services:
 
   migrate:
     <<: *ppcfetch
+    build: .
+    pull_policy: build
     command: ["db", "upgrade"]
     restart: "no"
     depends_on:
@@ -122,6 +135,7 @@ services:
       context: .
       target: emulator
     image: ppcfetch-emulator
+    logging: *logging
     restart: unless-stopped
     profiles: ["emulator"]
     healthcheck:

@@ -39,10 +39,10 @@ def test_systemd_accepts_the_units(tmp_path: Path) -> None:
 def test_nginx_accepts_its_configuration(tmp_path: Path) -> None:
     require("Debian's nginx", found=shutil.which("nginx"))
     key, certificate = tmp_path / "privkey.pem", tmp_path / "fullchain.pem"
-    says("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=ads.example",
+    says("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=ppc.example",
          "-keyout", key, "-out", certificate)  # fmt: skip
     site = (DEPLOY / "nginx.conf").read_text("utf-8")
-    site = site.replace("/etc/letsencrypt/live/ads.example", str(tmp_path))
+    site = site.replace("/etc/letsencrypt/live/ppc.example", str(tmp_path))
     site = re.sub(r"listen (\d+)", r"listen 127.0.0.1:2\1", site)
     whole = tmp_path / "nginx.conf"
     whole.write_text(f"pid {tmp_path}/pid; events {{}} http {{ access_log off; {site} }}")

@@ -45,3 +45,10 @@ def test_no_secret_has_a_default() -> None:
         uses = re.findall(rf"\${{{name}(.*?)}}", COMPOSE)
         assert uses
         assert all(use.startswith(":?") for use in uses)
+
+
+def test_one_service_builds_each_image_and_none_fills_the_disk_with_logs() -> None:
+    built = [service["image"] for service in SERVICES.values() if "build" in service]
+
+    assert sorted(built) == ["ppcfetch", "ppcfetch-emulator"]
+    assert all(service["logging"]["options"]["max-size"] for service in SERVICES.values())
