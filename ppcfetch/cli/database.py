@@ -23,12 +23,15 @@ from ppcfetch.database.backup import Backup, back_up, verify
 from ppcfetch.database.backup import restore as restore_from
 from ppcfetch.database.engine import translated
 from ppcfetch.database.grants import Part, grant
+from ppcfetch.errors import PpcFetchError
+from ppcfetch.operations.upkeep import note_backup
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import open_engine
 from ppcfetch.wiring.local_stack import running_database
 
 REDIS_RIGHTS = "reset on >PASSWORD ~{ppcfetch}:* +@all -@admin -@dangerous +info"
+_NOTABLE_MIB = 50
 
 
 @click.group()
@@ -42,7 +45,10 @@ def upgrade(*, as_json: bool) -> None:
     """Update the schema to the newest revision. Safe to repeat, even from several machines."""
     url = find_addresses(load_settings()).database
     before = migrate.revision(url)
-    migrate.upgrade(url)
+    if before in migrate.revisions()[:-1]:
+        _upgrade_with_progress(url)
+    else:
+        migrate.upgrade(url)
     after = migrate.revision(url)
     if as_json:
         print_json({"before": before, "after": after})
@@ -87,6 +93,23 @@ def _kind(kind: str | None, reason: str | None, *, as_json: bool) -> None:
         click.echo(warning, err=True)
 
 
+def _upgrade_with_progress(url: str) -> None:
+    def say(line: str) -> None:
+        click.echo(line, err=True)
+
+    size, needed = (one / 2**20 for one in migrate.disk_space(url))
+    say(
+        f"The database takes {size:,.0f} MiB, and the upgrade may need up to {needed:,.0f} MiB more"
+        " on its disk. Ctrl-C undoes it."
+    )
+    migrate.upgrade(url, progress=lambda step, steps, what: say(f"  {step} of {steps}, {what}"))
+    if (grown := migrate.disk_space(url)[0] / 2**20) > size + _NOTABLE_MIB:
+        say(
+            f"It now takes {grown:,.0f} MiB. New rows reuse the space of old ones; to get it back"
+            " at once, run VACUUM FULL while ppcfetch is stopped."
+        )
+
+
 @db.command("grant")
 @click.argument("login")
 @click.option(
@@ -119,9 +142,14 @@ def backup(file: Path, *, as_json: bool) -> None:
     standard output, and the summary to standard error.
     """
     err = is_standard_output(file)
-    with running_database(load_settings()) as url, naming(file), new_file(file) as out:
-        counted = Counted(out)
-        made = back_up(url, cast("IO[bytes]", counted))
+    with running_database(load_settings()) as url:
+        with naming(file), new_file(file) as out:
+            counted = Counted(out)
+            made = back_up(url, cast("IO[bytes]", counted))
+        try:
+            note_backup(url)
+        except PpcFetchError as error:  # A standby takes no writes, and the backup is still good.
+            click.echo(f"`ppcfetch doctor` will not know of this backup: {error}", err=True)
     _name_left_out(made)
     if as_json:
         print_json({"file": str(file), "bytes": counted.size, **asdict(made)}, err=err)

@@ -1,7 +1,7 @@
 """Bring a database to the newest schema, and say which one it has."""
 
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -42,7 +42,17 @@ SELECT EXISTS (
 """)  # noqa: S608 -- our own name
 
 
-def upgrade(url: str, *, to: str = "head", tries: int = 20) -> None:
+_SIZES = text("""
+SELECT pg_database_size(current_database()), pg_size_bytes(current_setting('max_wal_size'))
+""")
+
+Progress = Callable[[int, int, str], None]
+"""Is told when a migration begins: which of how many it is, and what it does."""
+
+
+def upgrade(
+    url: str, *, to: str = "head", tries: int = 20, progress: Progress | None = None
+) -> None:
     """Bring the database to a revision, in one transaction; any number may do it at once.
 
     Also renew all grants, and create the readers' role if it is missing, as on a new server.
@@ -55,7 +65,7 @@ def upgrade(url: str, *, to: str = "head", tries: int = 20) -> None:
     for tries_left in reversed(range(tries)):
         try:
             with translated(), engine.begin() as connection:
-                upgrade_within(connection, to=to, patience=LOCK_SECONDS)
+                upgrade_within(connection, to=to, patience=LOCK_SECONDS, progress=progress)
         except DatabaseUnavailable as error:
             if not isinstance(getattr(error.__cause__, "orig", None), LockNotAvailable):
                 raise
@@ -69,7 +79,9 @@ def upgrade(url: str, *, to: str = "head", tries: int = 20) -> None:
             return
 
 
-def upgrade_within(connection: Connection, *, to: str = "head", patience: int = 0) -> None:
+def upgrade_within(
+    connection: Connection, *, to: str = "head", patience: int = 0, progress: Progress | None = None
+) -> None:
     """Do the same in a transaction that the caller has begun, with a limit in seconds for locks.
 
     Leave a schema of a newer release as it is: migrations only add, so that this one can use it.
@@ -88,9 +100,35 @@ def upgrade_within(connection: Connection, *, to: str = "head", patience: int = 
     connection.exec_driver_sql(f"SET LOCAL lock_timeout = '{patience}s'")
     config = _config()
     config.attributes["connection"] = connection
+    if progress is not None:
+        config.attributes["after_each"] = _announce_steps(revision_of(connection), to, progress)
     command.upgrade(config, to)
     if to in {"head", known[-1]}:
         renew_grants(connection)
+
+
+def disk_space(url: str) -> tuple[int, int]:
+    """Return the bytes that the database takes, and how many more an upgrade may need meanwhile.
+
+    A table keeps its old rows beside the rewritten ones, and an upgrade over several releases may
+    rewrite one twice. The write-ahead log gets all that too, up to its limit.
+    """
+    with translated(), maintenance_engine(url).connect() as connection:
+        size, log_limit = connection.execute(_SIZES).one()
+    return size, 2 * size + min(2 * size, log_limit)
+
+
+def _announce_steps(before: str | None, to: str, progress: Progress) -> Callable[..., None]:
+    """Announce the first migration, and return what announces the next whenever one has ended."""
+    newest_first = list(ScriptDirectory.from_config(_config()).iterate_revisions(to, before))
+    steps = enumerate(reversed(newest_first), 1)
+
+    def announce_next(**_ended: object) -> None:
+        if step := next(steps, None):
+            progress(step[0], len(newest_first), f"{step[1].revision}: {step[1].doc}")
+
+    announce_next()
+    return announce_next
 
 
 @contextmanager
