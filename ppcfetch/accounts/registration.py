@@ -1,9 +1,14 @@
 """Who may create an account without an operator."""
 
 import re
+import unicodedata
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
-from ppcfetch.accounts.users import EmailAddress
+from ppcfetch.mail import ascii_domain
+
+if TYPE_CHECKING:  # The settings need this module, and must not load the database's libraries.
+    from ppcfetch.accounts.users import EmailAddress
 
 _DOMAIN = re.compile(r"@[a-z0-9-]+(?:\.[a-z0-9-]+)+")
 
@@ -27,11 +32,12 @@ class Registration:
             raise ValueError("must be open, closed, or domains such as @agency.example")
         return cls(domains=domains)
 
-    def allows(self, email: EmailAddress) -> bool:
+    def allows(self, email: "EmailAddress") -> bool:
         """Return whether the owner of this address may register."""
         domain = "@" + email.canonical.rpartition("@")[2]
         return self.is_open and (not self.domains or domain in map(_canonical, self.domains))
 
 
 def _canonical(domain: str) -> str:
-    return EmailAddress(domain).canonical
+    before, at, name = unicodedata.normalize("NFC", domain).rpartition("@")
+    return before + at + ascii_domain(name)

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import date, datetime, timedelta
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 import structlog
@@ -16,11 +17,13 @@ from rich.progress import BarColumn, Progress, TextColumn, TimeElapsedColumn
 from rich.table import Table
 from rich.text import Text
 
-from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.errors import ConfigurationError, PpcFetchError, Unavailable
 from ppcfetch.pool import Pool
 from ppcfetch.settings import unknown_settings
 from ppcfetch.words import plain
+
+if TYPE_CHECKING:  # `up` needs this module, and must not load the database's libraries.
+    from ppcfetch.audit import Action, OperatorAction
 
 JOB = click.IntRange(1, 2**63 - 1)
 """The number of a job, as far as the database can count."""
@@ -32,8 +35,10 @@ json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON f
 reason_option = click.option("--reason", help="Why; stored in the audit log.")
 
 
-def by_this_user(action: Action, reason: str | None) -> OperatorAction:
+def by_this_user(action: "Action", reason: str | None) -> "OperatorAction":
     """Return an action of this process's user, which no environment variable can change."""
+    from ppcfetch.audit import OperatorAction
+
     try:
         who = pwd.getpwuid(os.getuid()).pw_name
     except KeyError:  # In containers a user may have only a number.

@@ -1,6 +1,6 @@
 """`ppcfetch up`: start everything with one command."""
 
-import secrets
+import json
 import signal
 import sys
 import time
@@ -8,20 +8,11 @@ from pathlib import Path
 
 import click
 
-from ppcfetch.accounts.passwords import Passwords
-from ppcfetch.accounts.users import AddressTaken, add_user
 from ppcfetch.cli.files import refuse_dash
 from ppcfetch.cli.processes import install_ocr_option
-from ppcfetch.domain_name import DomainName
-from ppcfetch.embedded import folder as files
 from ppcfetch.embedded.supervisor import Supervisor
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.request import Request, request_refresh
 from ppcfetch.settings import Settings, load_settings
-from ppcfetch.wiring.addresses import EXAMPLES, find_source
-from ppcfetch.wiring.commands import open_commands
 from ppcfetch.wiring.local_stack import LocalStack
-from ppcfetch.wiring.origin import start_with
 from workers.signals import on_signals
 
 DEMO_EMAIL = "demo@ppcfetch.example"
@@ -55,12 +46,8 @@ def up(
     stack = LocalStack(settings, supervisor, print_line=click.echo, ocr_lock=install_ocr)
     try:
         addresses = stack.start()
-        with open_commands(settings) as services:
-            warning = start_with(services.writing, find_source(settings)).warning
-        login = _demo_login(settings)
+        login, warning = _prepare(settings, stack)
         is_demo = addresses.emulated and not warning
-        if is_demo and login is not None:
-            _request_examples(settings)
         stack.wait_until_ready()
         if not supervisor.stopping.is_set():
             _welcome(settings, login, emulated=is_demo, began=began)
@@ -74,32 +61,15 @@ def up(
     sys.exit(0)
 
 
-def _demo_login(settings: Settings) -> str | None:
-    """Create the demo account in a new data folder and return its password, else None."""
+def _prepare(settings: Settings, stack: LocalStack) -> tuple[str | None, str | None]:
+    """Return the password of a demo account that is created now, and a warning about the source."""
     kept = settings.data_dir / DEMO_LOGIN
-    if settings.database_url is not None or kept.exists():
-        return None
-    password = secrets.token_urlsafe(12)
-    with open_commands(settings) as services:
-        try:
-            add_user(
-                DEMO_EMAIL, password, operator=True, users=services.users, passwords=Passwords()
-            )
-        except AddressTaken:  # The database was restored from a backup.
-            return None
-    files.write(kept, f"{DEMO_EMAIL}\n{password}\n")
-    return password
-
-
-def _request_examples(settings: Settings) -> None:
-    """Have the examples of the start page read, so that the first visitor finds them full."""
-    with open_commands(settings) as services:
-        for example in EXAMPLES:
-            request_refresh(
-                Request(DomainName(example), FetchReason.COMMAND),
-                fetches=services.fetches,
-                publisher=services.publisher,
-            )
+    existed = kept.exists()
+    said = stack.run_once("preparation", "ppcfetch.cli.preparation", is_shown=False)
+    is_new = kept.exists() and not existed
+    login = kept.read_text(encoding="utf-8").split()[1] if is_new else None
+    results = [json.loads(line) for line in said if line.startswith('{"warning"')]
+    return login, results[0]["warning"] if results else None
 
 
 def _welcome(settings: Settings, login: str | None, *, emulated: bool, began: float) -> None:

@@ -11,13 +11,15 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
+from typing import IO
 
 import structlog
 
 from ppcfetch.embedded.process import start_child
-from ppcfetch.errors import ConfigurationError
+from ppcfetch.errors import ConfigurationError, PpcFetchError
 
 POLL_SECONDS = 0.2
+_PROMPT_SECONDS = 0.05
 FIRST_PAUSE_SECONDS = 0.5
 MAX_PAUSE_SECONDS = 30.0
 CALM_SECONDS = 60.0
@@ -68,6 +70,29 @@ class Supervisor:
         child = Child(program)
         self._children.append(child)
         self._run(child)
+
+    def run_once(self, program: Program, *, is_shown: bool = True) -> list[str]:
+        """Run a program to its end and return its output; kill it when `stopping` is set.
+
+        With `is_shown`, each line is also printed as it is written.
+        Raises: ConfigurationError or PpcFetchError if it fails, as its exit code says.
+        """
+        lines: list[str] = []
+        with _open_log(program) as log, program.log.open(encoding="utf-8", errors="replace") as out:
+            out.seek(0, os.SEEK_END)
+            process, code = _start(program, log), None
+            while code is None:
+                if self.stopping.wait(_PROMPT_SECONDS):
+                    process.kill()
+                code = process.poll()
+                for line in out.read().splitlines():
+                    lines.append(line)
+                    if is_shown:
+                        self._print_line(line)
+        if code and not self.stopping.is_set():
+            error = ConfigurationError if code == EXIT_CONFIGURATION else PpcFetchError
+            raise error(": ".join([f"the {program.name} failed (see {program.log})", *lines[-1:]]))
+        return lines
 
     def watch(self, also: Callable[[], None]) -> None:
         """Restart programs that die, until `stopping` is set; call `also` in each round.
@@ -137,17 +162,23 @@ class Supervisor:
 
     def _run(self, child: Child) -> None:
         program = child.program
-        program.log.parent.mkdir(parents=True, exist_ok=True)
-        _shorten(program.log)
-        with open(program.log, "ab", opener=partial(os.open, mode=0o600)) as log:
-            child.process = start_child(
-                program.command,
-                log=log,
-                environment={**os.environ, **program.settings},
-                death_signal=signal.SIGTERM,
-            )
+        with _open_log(program) as log:
+            child.process = _start(program, log)
         child.started = time.monotonic()
         structlog.get_logger().info("program.started", name=program.name, pid=child.process.pid)
+
+
+def _open_log(program: Program) -> IO[bytes]:
+    program.log.parent.mkdir(parents=True, exist_ok=True)
+    _shorten(program.log)
+    return open(program.log, "ab", opener=partial(os.open, mode=0o600))
+
+
+def _start(program: Program, log: IO[bytes]) -> subprocess.Popen[bytes]:
+    environment = {**os.environ, **program.settings}
+    return start_child(
+        program.command, log=log, environment=environment, death_signal=signal.SIGTERM
+    )
 
 
 def _signal(child: Child, number: signal.Signals) -> None:

@@ -1,4 +1,7 @@
-"""Start all parts of `ppcfetch up`, in the order in which they need each other."""
+"""Start all parts of `ppcfetch up`, in the order in which they need each other.
+
+The launcher only watches its programs. Whatever needs the application's code runs as one of them.
+"""
 
 import socket
 import sys
@@ -12,7 +15,6 @@ import structlog
 
 from ppcfetch import logs
 from ppcfetch.content.model import missing_part
-from ppcfetch.database import migrate
 from ppcfetch.embedded import folder as files
 from ppcfetch.embedded import running
 from ppcfetch.embedded.installed import postgres_servers, stream_servers
@@ -70,11 +72,13 @@ class LocalStack:
         logs.configure(stream=log, process="up")
         _require_free_port(self._settings.host, self._settings.port)
         addresses = self._start_servers()
-        self._print_line("Updating the database schema …")
-        migrate.upgrade(addresses.database)
         ensure_secret_key(self._folder)
         running.announce(self._folder, addresses)
         self._stack.callback(running.withdraw, self._folder)
+        self._print_line("Updating the database schema …")
+        self.run_once("upgrade", "ppcfetch", "db", "upgrade")
+        if self._supervisor.stopping.is_set():
+            return addresses
         if addresses.emulated:
             port = addresses.archive.rpartition(":")[2]
             self._run("archive", "archive", "serve", "--port", port)
@@ -87,6 +91,10 @@ class LocalStack:
         """Stop everything in the reverse order."""
         self._supervisor.stop()
         self._stack.close()
+
+    def run_once(self, name: str, module: str, *arguments: str, is_shown: bool = True) -> list[str]:
+        """Run a module as a program; see `Supervisor.run_once`."""
+        return self._supervisor.run_once(self._program(name, module, *arguments), is_shown=is_shown)
 
     def look_after_servers(self) -> None:
         """Restart an embedded server that has died; it keeps its data and address."""
@@ -152,13 +160,16 @@ class LocalStack:
             self._print_line(f"{server.loss} Waiting jobs are published again from the database.")
 
     def _run(self, name: str, *arguments: str) -> None:
+        self._supervisor.start(self._program(name, "ppcfetch", *arguments))
+
+    def _program(self, name: str, module: str, *arguments: str) -> Program:
         settings = {
             "PPCFETCH_DATA_DIR": str(self._folder),
             "PPCFETCH_HOST": self._settings.host,
             "PPCFETCH_PORT": str(self._settings.port),
         }
-        command = [sys.executable, "-m", "ppcfetch", *arguments]
-        self._supervisor.start(Program(name, command, settings, self._logs / f"{name}.log"))
+        command = [sys.executable, "-m", module, *arguments]
+        return Program(name, command, settings, self._logs / f"{name}.log")
 
 
 @contextmanager

@@ -1,0 +1,65 @@
+"""What `ppcfetch up` does in the database at a start: note the source, and set up the demo.
+
+It runs this file as a program, so that it need not keep the application's code in memory. It
+prints a line of JSON, with a `warning` about the source if there is one.
+"""
+
+import json
+import secrets
+
+import click
+
+from ppcfetch import logs
+from ppcfetch.accounts.passwords import Passwords
+from ppcfetch.accounts.users import AddressTaken, add_user
+from ppcfetch.cli.up import DEMO_EMAIL, DEMO_LOGIN
+from ppcfetch.domain_name import DomainName
+from ppcfetch.embedded import folder as files
+from ppcfetch.errors import PpcFetchError
+from ppcfetch.refresh.fetch import FetchReason
+from ppcfetch.refresh.request import Request, request_refresh
+from ppcfetch.settings import Settings, load_settings
+from ppcfetch.wiring.addresses import EXAMPLES, find_addresses, find_source
+from ppcfetch.wiring.commands import CommandServices, open_commands
+from ppcfetch.wiring.origin import start_with
+
+
+def _prepare(settings: Settings) -> None:
+    with open_commands(settings) as services:
+        warning = start_with(services.writing, find_source(settings)).warning
+        is_new = _add_demo_account(settings, services)
+        if is_new and find_addresses(settings).emulated and not warning:
+            _request_examples(services)
+    click.echo(json.dumps({"warning": warning}))
+
+
+def _add_demo_account(settings: Settings, services: CommandServices) -> bool:
+    """Create the demo account in a new data folder; return whether it was created."""
+    kept = settings.data_dir / DEMO_LOGIN
+    if settings.database_url is not None or kept.exists():
+        return False
+    password = secrets.token_urlsafe(12)
+    try:
+        add_user(DEMO_EMAIL, password, operator=True, users=services.users, passwords=Passwords())
+    except AddressTaken:  # The database was restored from a backup.
+        return False
+    files.write(kept, f"{DEMO_EMAIL}\n{password}\n")
+    return True
+
+
+def _request_examples(services: CommandServices) -> None:
+    """Have the examples of the start page read, so that the first visitor finds them full."""
+    for example in EXAMPLES:
+        request_refresh(
+            Request(DomainName(example), FetchReason.COMMAND),
+            fetches=services.fetches,
+            publisher=services.publisher,
+        )
+
+
+if __name__ == "__main__":
+    logs.configure(level=logs.WARNING)
+    try:
+        _prepare(load_settings())
+    except PpcFetchError as error:
+        raise SystemExit(str(error)) from None
