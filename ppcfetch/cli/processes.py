@@ -3,7 +3,7 @@
 import os
 import signal
 import sys
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from dataclasses import asdict
 from functools import partial
 from pathlib import Path
@@ -12,15 +12,17 @@ from threading import Event
 import click
 
 from ppcfetch import logs
-from ppcfetch.archive.content import Words
 from ppcfetch.cli.terminal import json_option, log_unknown_settings, print_rows
-from ppcfetch.content.model import has_rapid_wheels, missing_part
+from ppcfetch.content.model import (
+    has_rapid_wheels,
+    installed_engines,
+    installed_models,
+    missing_part,
+)
 from ppcfetch.content.ocr.install import ensure_engine
-from ppcfetch.content.transcribe import announced, read_sample, transcribe_all
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_addresses, may_transcribe, secret_key
-from ppcfetch.wiring.connections import open_engine
 from ppcfetch.wiring.site_server import gunicorn_arguments
 
 NICENESS = 10
@@ -67,7 +69,10 @@ def transcribe(sample: int | None, *, as_json: bool, install_ocr: Path | None = 
     """
     if install_ocr is None and (missing := missing_part()):
         raise ConfigurationError(missing)
-    from ppcfetch.content.screenshots import PictureReader
+    from ppcfetch.archive.content import Words
+    from ppcfetch.content.reader_process import ReaderProcess
+    from ppcfetch.content.transcribe import announced, read_sample, transcribe_all
+    from ppcfetch.database.engine import make_engine
     from workers.signals import on_signals
 
     settings = load_settings()
@@ -79,15 +84,26 @@ def transcribe(sample: int | None, *, as_json: bool, install_ocr: Path | None = 
     os.environ.setdefault("OMP_THREAD_LIMIT", "1")
     with ExitStack() as stack:
         address = find_addresses(settings).database
-        engine = open_engine(stack, address, "ppcfetch transcribe", size=1)
+        engine = make_engine(address, application="ppcfetch transcribe", pool_size=1)
+        stack.callback(engine.dispose)
         if install_ocr is not None:
             ensure_engine(install_ocr, partial(announced, engine, "RapidOCR (being installed)"))
-        reader = stack.enter_context(PictureReader())
         if sample is not None:
-            rows = [asdict(words or Words()) for words in read_sample(engine, reader.read, sample)]
+            from ppcfetch.content.screenshots import PictureReader
+
+            read = stack.enter_context(PictureReader()).read
+            rows = [asdict(words or Words()) for words in read_sample(engine, read, sample)]
             empty = "There are no pictures of text ads yet."
             print_rows(rows, as_json=as_json, title="Words in pictures", empty=empty)
             return
+        reader = stack.enter_context(closing(ReaderProcess()))
         stopping = Event()
         on_signals((signal.SIGTERM, signal.SIGINT), stopping.set)
-        transcribe_all(engine, reader.transcribe, stopping, name=reader.name, models=reader.models)
+        transcribe_all(
+            engine,
+            reader.transcribe,
+            stopping,
+            name=" with ".join(installed_engines()),
+            models=installed_models,
+            when_idle=reader.close_if_idle,
+        )

@@ -118,11 +118,13 @@ def transcribe_all(
     *,
     name: str = "OCR",
     models: Callable[[], Sequence[str]] = tuple,
+    when_idle: Callable[[], None] = lambda: None,
 ) -> None:
     """Transcribe one picture after the other until `stopping` is set.
 
     Meanwhile `doctor` and the site can see that the OCR engine of this name runs, and how fast.
     `models` returns those that `read` can use now; without any, no picture is read again.
+    `when_idle` is called before each wait.
     """
     wait, report_at = 0.0, 0.0
     took = deque([1.0], maxlen=20)
@@ -141,6 +143,8 @@ def transcribe_all(
         except DatabaseUnavailable as silent:
             structlog.get_logger().warning("transcribe.waits", error=str(silent))
             wait = IDLE_SECONDS
+        if wait:
+            when_idle()
     with suppress(DatabaseUnavailable):
         _note(engine, _LEAVE, {})
 

@@ -1,0 +1,93 @@
+"""Read pictures in a second process, which exists only while there are pictures to read.
+
+Only the end of a process returns all the memory of an OCR engine. Run as a program, this file is
+that process: it answers each picture on its standard input with a transcript.
+"""
+
+import os
+import pickle
+import signal
+import subprocess
+import sys
+import time
+from contextlib import suppress
+from typing import IO, Any
+
+from ppcfetch.content.transcript import Transcript
+from ppcfetch.errors import PpcFetchError
+
+_IDLE_SECONDS = 20.0
+"""Starting takes a second or two, so the process waits for pictures that are still arriving."""
+
+
+class ReaderProcess:
+    """Transcribes like `PictureReader`. Only one thread may use it."""
+
+    def __init__(self, *, idle_seconds: float = _IDLE_SECONDS) -> None:
+        """Start the process, so that a broken engine fails before a picture is blamed for it.
+
+        Raises: PpcFetchError.
+        """
+        self._idle_seconds = idle_seconds
+        self._process: subprocess.Popen[bytes] | None = None
+        self._used_at = 0.0
+        self._exchange(b"")
+
+    def transcribe(self, body: bytes) -> Transcript:
+        """Return what a picture says. Raises: PpcFetchError if the process dies of it."""
+        transcript: Transcript = self._exchange(body)
+        return transcript
+
+    def close_if_idle(self) -> None:
+        """End the process if it has had no picture for a while."""
+        if time.monotonic() - self._used_at >= self._idle_seconds:
+            self.close()
+
+    def close(self) -> None:
+        """End the process. The next picture starts another."""
+        process, self._process = self._process, None
+        if process is not None:
+            process.kill()
+            with suppress(BrokenPipeError), process:  # closes the pipes, and waits for it
+                pass
+
+    def _exchange(self, body: bytes) -> Any:
+        if self._process is None or self._process.poll() is not None:
+            self.close()
+            command = [sys.executable, "-m", __name__]
+            self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        process = self._process
+        assert process.stdin and process.stdout  # noqa: S101, PT018 - both are pipes
+        try:
+            _send(process.stdin, body)
+            return pickle.load(process.stdout)  # noqa: S301 - from our own process
+        except (EOFError, BrokenPipeError, pickle.UnpicklingError):
+            code = process.wait()
+            self.close()
+            raise PpcFetchError(f"the OCR engine ended with code {code}") from None
+        finally:
+            self._used_at = time.monotonic()
+
+
+def _send(pipe: IO[bytes], value: object) -> None:
+    pickle.dump(value, pipe)
+    pipe.flush()
+
+
+def _serve() -> None:
+    # Ctrl-C and systemd signal both processes. This one goes on until its input ends.
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, signal.SIG_IGN)
+    answers = os.fdopen(os.dup(sys.stdout.fileno()), "wb")
+    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # for whatever an engine prints
+
+    from ppcfetch.content.screenshots import PictureReader  # noqa: PLC0415 - only in this process
+
+    with PictureReader() as reader, suppress(EOFError, BrokenPipeError):
+        while True:
+            body = pickle.load(sys.stdin.buffer)  # noqa: S301 - from our own process
+            _send(answers, reader.transcribe(body) if body else None)
+
+
+if __name__ == "__main__":
+    _serve()
