@@ -1,11 +1,13 @@
 """How gunicorn runs the site. Address, processes and threads are set on the command line."""
 
+import gc
+from importlib import import_module
 from typing import Any
 
 from ppcfetch import logs
 
 worker_class = "web.http.buffering_worker.BufferingWorker"
-preload_app = False
+preload_app = False  # it has connections and threads; `on_starting` loads only its code
 timeout = 30
 graceful_timeout = 20
 keepalive = 0  # as BufferingWorker needs it; proxies use a connection for each request anyway
@@ -20,7 +22,9 @@ forwarded_allow_ips = ""  # the site itself decides which proxies it trusts
 
 
 def on_starting(server: Any) -> None:
-    """Write gunicorn's messages to our log."""
+    """Write gunicorn's messages to our log, and load the code that its processes will share."""
     logs.configure(process="web")
     server.log.error_log.handlers.clear()
     server.log.error_log.propagate = True
+    import_module("web.wsgi")
+    gc.freeze()  # A collection writes to every object, which would copy it into each process.
