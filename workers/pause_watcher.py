@@ -1,9 +1,11 @@
 """Whether a worker's pool may work, as an operator last said.
 
 A thread of its own asks twice a second, since a blocking read may last longer than a pause may
-take to begin.
+take to begin. A worker without jobs has nothing to pause, so it asks rarely, and once more before
+it takes a job.
 """
 
+from collections.abc import Callable
 from datetime import timedelta
 from time import monotonic
 
@@ -27,6 +29,7 @@ class PauseWatcher:
         self._answered = False
         self._answered_at = monotonic()
         self._error = ""
+        self._skipped = 0
 
     def database_problem(self, patience: timedelta) -> str:
         """Return why no poll has succeeded for so long, or an empty text; any thread may ask."""
@@ -50,10 +53,27 @@ class PauseWatcher:
         elif not (self._answered and self.paused.is_set()):
             log.info("pool.paused", by=pause.by, reason=pause.reason)
             self.paused.set()
-        self._answered = True
+        self._answered, self._skipped = True, 0
 
-    def watch(self, stopping: Signal, every: timedelta) -> None:
-        """Poll until asked to stop; the body of a daemon thread."""
+    def is_paused(self) -> bool:
+        """Return whether the pool is paused, after asking again if polls have been skipped."""
+        if self._skipped:
+            self.poll()
+        return self.paused.is_set()
+
+    def watch(
+        self,
+        stopping: Signal,
+        every: timedelta,
+        *,
+        is_idle: Callable[[], bool] = lambda: False,
+        while_idle: timedelta = timedelta(0),
+    ) -> None:
+        """Poll until asked to stop, but only every `while_idle` without jobs; a thread's body."""
         self.poll()
         while not stopping.wait(every.total_seconds()):
-            self.poll()
+            may_skip = is_idle() and not (self.paused.is_set() or self._error)
+            if may_skip and (self._skipped + 1) * every < while_idle:
+                self._skipped += 1
+            else:
+                self.poll()

@@ -130,9 +130,14 @@ class WorkerPool:
         self._start("settler", self._settler.run)
         self._start("sweeper", partial(sweeper.run, self.stopping))
         self._start("heartbeat", beat)
-        self._start(
-            "pause-watcher", partial(self._pause_watcher.watch, self.stopping, self._work.poll)
+        watch = partial(
+            self._pause_watcher.watch,
+            self.stopping,
+            self._work.poll,
+            is_idle=lambda: not (self.leases.all() or self.leases.suspects),
+            while_idle=self._work.limits.renew,
         )
+        self._start("pause-watcher", watch)
         self._start("end", self._end_in_time)
         if file := self._work.alive_file:
             self._start("health", partial(report_problems, self.stopping, self._problem, file))
@@ -182,7 +187,7 @@ class WorkerPool:
         leased = self._leasing.lease_suspect()
         if not leased:
             deliveries = self._receiver.receive(free)
-            if deliveries and (self.stopping.is_set() or self._pause_watcher.paused.is_set()):
+            if deliveries and (self.stopping.is_set() or self._pause_watcher.is_paused()):
                 # Not leased yet, so there is no row to change: let others have them at once.
                 self._ports.acks.move(deliveries, self._work.pool)
                 return

@@ -2,6 +2,7 @@
 
 import threading
 from datetime import timedelta
+from types import SimpleNamespace
 
 import pytest
 from structlog.testing import capture_logs
@@ -118,3 +119,31 @@ def test_a_job_that_was_handed_back_continues_after_the_pause(stage: Stage) -> N
     assert outcomes == [Done()]
     assert stage.stored() == stage.archive.creatives()
     assert stage.archive.asked == [None, "1", "2", None]
+
+
+class Ticks:
+    """A signal to stop that is given after some waits, none of which takes time."""
+
+    def __init__(self, count: int) -> None:
+        self.left = count
+
+    def wait(self, _seconds: float) -> bool:
+        self.left -= 1
+        return self.left < 0
+
+
+@pytest.mark.parametrize(("is_idle", "polls"), [(True, 5), (False, 126)])
+def test_an_idle_worker_asks_rarely_but_before_it_takes_a_job(stage: Stage, is_idle, polls) -> None:
+    asked = []
+    pauses = SimpleNamespace(
+        pause_of=lambda pool: asked.append(pool) or stage.database.pause_of(pool)
+    )
+    watcher = PauseWatcher(pauses, pool=Pool.INTERACTIVE, paused=threading.Event())
+
+    watcher.watch(
+        Ticks(125), timedelta(seconds=0.5), is_idle=lambda: is_idle, while_idle=timedelta(0, 15)
+    )
+    assert len(asked) == polls
+
+    stage.database.pause(Pool.INTERACTIVE, PAUSE)
+    assert watcher.is_paused() is is_idle, "a busy worker's last answer is recent enough"
