@@ -5,6 +5,7 @@ Public pages look up the session only if there is a cookie, and never set one.
 
 from datetime import timedelta
 from http import HTTPStatus
+from urllib.parse import urlsplit
 
 import structlog
 from flask import Flask, Response, current_app, g, request
@@ -22,6 +23,7 @@ SESSION = "session"
 """The cookie with the session token."""
 API = "/api/v1/"
 """Below this path, only API keys say who somebody is, and errors are written for programs."""
+_USUAL_PORTS = {"", "80", "443", "8000"}
 
 
 def services() -> Services:
@@ -66,7 +68,8 @@ def set_cookie(response: Answer, name: str, value: str, length: timedelta | None
 
 def session_token() -> str:
     """Return the token in the browser's cookie; empty without one."""
-    return cookie(SESSION)
+    # Sessions of earlier releases have no port in their name. Another site's token is just unknown.
+    return cookie(SESSION) or request.cookies.get(_name_on_any_port(SESSION), "")
 
 
 def is_api() -> bool:
@@ -198,6 +201,13 @@ def _limit_api_caches(response: Response) -> None:
 
 
 def _full_name(name: str) -> str:
+    """Browsers send a cookie to all ports of a host, so on an unusual one it has another name."""
+    ports = (host.rpartition(":")[2] for host in (request.host, urlsplit(site().address).netloc))
+    port = next(filter(str.isdecimal, ports), "")
+    return _name_on_any_port(name if port in _USUAL_PORTS else f"{name}-{port}")
+
+
+def _name_on_any_port(name: str) -> str:
     return cookie_name(name, https=site().https, under_prefix=bool(site().prefix))
 
 
