@@ -88,7 +88,7 @@ def _site_url(url: str) -> str:
     if not re.fullmatch(r"https?://[^/?#\s]+(/[\w~-][\w.~-]*)*", url, re.ASCII):
         raise ValueError(
             "must be a host and perhaps a path of letters, digits and - _ . ~,"
-            " such as https://agency.example/ads"
+            " such as https://agency.example/ppc"
         )
     return url
 
@@ -193,7 +193,7 @@ RedisUrl = Annotated[
 ]
 SiteUrl = Annotated[
     str,
-    _url("https://", "http://", example="https://ads.example"),
+    _url("https://", "http://", example="https://ppc.example"),
     AfterValidator(_site_url),
 ]
 

@@ -36,6 +36,7 @@ from ppcfetch.operations.status import (
     status_rows,
 )
 from ppcfetch.operations.sweeper import failed_chores, sweeper_turn
+from ppcfetch.operations.upkeep import findings_of_upkeep, read_backup_age
 from ppcfetch.operations.verification import last_verification
 from ppcfetch.refresh.fetch import Fetch
 from ppcfetch.settings import Settings, load_settings, unknown_settings
@@ -211,5 +212,7 @@ def _examine(services: CommandServices, settings: Settings) -> list[Finding]:
     source = find_source(settings)
     if last or not (source.is_invented or source.is_billed):
         findings.append(finding_of_verification(last))
+    backup_age, is_demo = read(read_backup_age), source.is_invented
+    findings.extend(findings_of_upkeep(backup_age, settings.links_to, is_demo=is_demo))
     alarms, chores = services.alarms.current(), failed_chores(services.reading)
     return [*findings_of_alarms(alarms, chores), *findings]

@@ -175,7 +175,7 @@ def finding_of_proxies(
         return warn(
             "visitors",
             "a proxy serves the site under a path (X-Forwarded-Prefix) that its links do not have",
-            "set PPCFETCH_SITE_URL to the whole address, such as https://agency.example/ads",
+            "set PPCFETCH_SITE_URL to the whole address, such as https://agency.example/ppc",
         )
     if forwarded > requests / 2 and not hops:
         return warn(

@@ -1,0 +1,72 @@
+"""An installation can be kept: upgrades show progress, and `doctor` knows the last backup."""
+
+import re
+import shlex
+import subprocess
+import sys
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from ppcfetch.database import migrate
+from tests.support.source import ROOT
+
+
+def test_an_upgrade_names_the_space_that_it_needs_and_each_step(commands, empty_database_url):
+    *_, before, last_but_one, last = migrate.revisions()
+    migrate.upgrade(empty_database_url, to=before)
+    commands = replace(commands, database_url=empty_database_url)
+
+    space, *steps = commands.run("db", "upgrade", "--json").stderr.splitlines()
+
+    takes, needs = map(int, re.findall(r"(\d+) MiB", space))
+    assert 0 < takes < needs
+    named = [step.partition(":")[0].strip() for step in steps]
+    assert named == [f"1 of 2, {last_but_one}", f"2 of 2, {last}"]
+    assert commands.run("db", "upgrade").stderr == ""
+
+
+def test_doctor_gives_the_age_of_the_last_backup_that_was_completed(commands, tmp_path):
+    commands.settings |= {"PPCFETCH_SOURCE": "google", "PPCFETCH_SOURCE_URL": "http://127.0.0.1:1"}
+    assert commands.run("backup", str(tmp_path / "missing" / "file")).exit_code
+    assert commands.findings()["backup"]["found"] == "none has been made"
+
+    commands.run("backup", str(tmp_path / "file"))
+    assert commands.findings()["backup"]["verdict"] == "good"
+
+    commands.database.run(
+        "UPDATE facts SET value = now() - interval '3 days' WHERE name ~ 'backup'"
+    )
+    found = commands.findings()["backup"]
+    assert found["found"] == "the last one was made 3 days ago"
+    assert found["verdict"] != "good"
+
+
+@pytest.mark.proof
+def test_the_command_of_the_backup_service_writes_the_file_of_its_weekday(commands, tmp_path):
+    unit = (ROOT / "deploy/systemd/ppcfetch-backup.service").read_text("utf-8")
+    line = re.search("^ExecStart=(.*)", unit, re.MULTILINE)[1].replace("$$", "$").replace("%%", "%")
+    line = line.replace("/opt/ppcfetch/current/bin", str(Path(sys.executable).parent))
+    environment = {"PPCFETCH_DATABASE_URL": commands.database_url, "PATH": "/usr/bin:/bin"}
+
+    command = shlex.split(line.replace("/var/backups", str(tmp_path)))
+    subprocess.run(command, env=environment, cwd=tmp_path, check=True, capture_output=True)
+
+    [file] = tmp_path.glob("ppcfetch-[1-7]")
+    assert commands.run("restore", "--check", str(file)).exit_code == 0
+
+
+@pytest.mark.parametrize(
+    ("setting", "value", "is_blocked"),
+    [
+        ("SITE_URL", "https://ads.agency.example", True),
+        ("SITE_URL", "https://agency.example/ads", True),
+        ("TRUSTED_HOSTS", "ads.agency.example", True),
+        ("SITE_URL", "https://leads.agency.example/ppc", False),
+    ],
+)
+def test_doctor_warns_of_an_address_that_ad_blockers_block(commands, setting, value, is_blocked):
+    commands.settings[f"PPCFETCH_{setting}"] = value
+
+    assert ("address" in commands.findings()) is is_blocked
