@@ -134,11 +134,16 @@ def describe_no_ads(*, is_unknown: bool, is_political: bool = False) -> str:
 def count_targets(targets: Collection[DomainName]) -> str:
     """Return how many domains and advertisers these are, such as 2 domains and 1 advertiser."""
     count = sum(1 for target in targets if target.advertiser_id)
-    domains = plural(len(targets) - count, "{} domain", "{} domains")
-    advertisers = plural(count, "{} advertiser", "{} advertisers")
-    if 0 < count < len(targets):
-        return _("{} and {}").format(domains, advertisers)
-    return advertisers if count else domains
+    return count_followed(len(targets) - count, count)
+
+
+def count_followed(domains: int, advertisers: int) -> str:
+    """Return numbers of domains and advertisers in words, without a number that is zero."""
+    first = plural(domains, "{} domain", "{} domains")
+    second = plural(advertisers, "{} advertiser", "{} advertisers")
+    if domains and advertisers:
+        return _("{} and {}").format(first, second)
+    return second if advertisers else first
 
 
 def describe_loss(ads: int) -> str:
