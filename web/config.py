@@ -61,6 +61,8 @@ class SiteConfig:
     previous_secret_key: str | None = field(default=None, repr=False)
     source: Source = GOOGLE
     """Where the ads come from, and what can be asked there."""
+    ask_above_pages: int | None = None
+    """The pages after which a first check waits for consent, if it does."""
     is_public_as_demo: bool = False
     """Whether `public` was not chosen, but follows from the emulator."""
     source_problem: str = ""
@@ -113,6 +115,7 @@ def config_of(settings: Settings, limiter_storage: str) -> SiteConfig:
         metrics_token=token.get_secret_value() if token else None,
         schedule_every=settings.schedule_every,
         source=source,
+        ask_above_pages=settings.ask_above_pages,
         is_public_as_demo=invented and settings.public is None,
         previews=settings.previews,
     )

@@ -14,9 +14,10 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.following.cancelling import cancel_orphans
 from ppcfetch.following.news import read_now
+from ppcfetch.following.share import read_billed_stretch
 from ppcfetch.pool import Pool
 from ppcfetch.refresh.postgres.budget import checks_left
-from ppcfetch.suggestions.answers import Answer, read_answers, search_text
+from ppcfetch.suggestions.answers import FRESH_SECONDS, Answer, read_answers, search_text
 from ppcfetch.suggestions.request import count_waiting, request_suggestions
 from ppcfetch.targets import is_domain_sql
 
@@ -135,9 +136,12 @@ def update_suspects(
     plan_checks(connection, alert.id)
     connection.execute(_PLANNED, values)
     room = MAX_WAITING - count_waiting(connection, alert.user_id, Pool.BULK)
+    max_age = FRESH_SECONDS * read_billed_stretch(connection, alert.user_id)
     for search in sorted(alert.searches) if searches_names else ():
         if room > 0 and checks_left(connection, alert.user_id, pages_per_day) != 0:
-            room -= request_suggestions(connection, search, user_id=alert.user_id, pool=Pool.BULK)
+            room -= request_suggestions(
+                connection, search, user_id=alert.user_id, pool=Pool.BULK, max_age_s=max_age
+            )
     return 1
 
 

@@ -26,6 +26,7 @@ from ppcfetch.permits.forecast import Forecast
 from ppcfetch.queue.pause import Pause
 from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState
 from ppcfetch.words import _, ago, duration, moment, number, plural, roughly
+from web.rendering.costs import count_searches, describe_left
 from web.rendering.formatting import plain, time_tag
 
 NOTHING = Markup()
@@ -97,7 +98,7 @@ def bar_for(
     if page.waiting.needs_consent(page.now):
         button = Action.SIGN_IN if user is None else Action.CHECK
         bar = replace(
-            _with_previews(_asking(page, latest), page), action=button, fetch_id=latest.id
+            _with_previews(_asking(page, latest, user), page), action=button, fetch_id=latest.id
         )
         return replace(bar, label=_("Sign in to read all") if user is None else _("Read all"))
     bar = _waiting(page, latest, user) or _running(page, latest)
@@ -211,10 +212,19 @@ def _waiting(page: DomainPage, fetch: Fetch, user: User | None) -> Bar | None:
     return None
 
 
-def _asking(page: DomainPage, fetch: Fetch) -> Bar:
+def _asking(page: DomainPage, fetch: Fetch, user: User | None) -> Bar:
     """Return the bar of a check whose rest is long, so that somebody has to want it."""
     headline = _("The newest {} have been found.").format(count_ads(fetch.found))
-    pages = max(0, pages_of(fetch)[0] - fetch.pages)
+    least, most = pages_of(fetch)
+    if quota := page.waiting.pace.quota:
+        searches = max(1, (least + most + 1) // 2 - fetch.pages)
+        cost = _("The rest costs about {}.").format(count_searches(searches))
+        if not most:
+            cost = _("The rest costs one search for every 100 ads; their number is unknown.")
+        return Bar(
+            "asking", headline, _joined(cost, describe_left(quota, searches) if user else "")
+        )
+    pages = max(1, least - fetch.pages)
     detail = _("The rest takes about {}.").format(count_pages(pages))
     if fetch.started_at and page.waiting.stored_at:
         seconds = (page.waiting.stored_at - fetch.started_at).total_seconds() / fetch.pages * pages

@@ -6,9 +6,9 @@ from ppcfetch.refresh.fetch import Fetch
 from web.http.requests import requests
 
 
-def request_check(domain: DomainName, user: User) -> Fetch:
+def request_check(domain: DomainName, user: User, *, gives_consent: bool = True) -> Fetch:
     """Return the check that somebody gets: a new one, or the one that is running.
 
     Raises: AlreadyFresh, TooManyActive.
     """
-    return requests().check(domain, user.id, force=user.operator)
+    return requests().check(domain, user.id, force=user.operator, gives_consent=gives_consent)

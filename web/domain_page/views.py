@@ -116,7 +116,8 @@ def refresh(domain: str) -> Answer:
     name = target_of(domain)
     g.back = url_for("domains.show", domain=name.name)
     with suppress(AlreadyFresh):  # it was checked while the page was open: show the result
-        request_check(name, require_user())
+        # On an outdated page, another button must not pass for "Read all".
+        request_check(name, require_user(), gives_consent=request.form.get("read_all") != "no")
     return redirect(g.back, HTTPStatus.SEE_OTHER)
 
 
