@@ -1,4 +1,4 @@
-"""The audit log: what operators did and who changed verdicts, written with the change."""
+"""The audit log: what operators did, and who changed verdicts and the team's lists."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -25,12 +25,15 @@ class Action(StrEnum):
     SET_PASSWORD = "set password"  # noqa: S105 - the name of an action
     MAKE_OPERATOR = "make operator"
     REMOVE_OPERATOR = "remove operator"
+    MAKE_COLLEAGUE = "make colleague"
+    REMOVE_COLLEAGUE = "remove colleague"
     DISABLE_USER = "disable user"
     ENABLE_USER = "enable user"
     DELETE_USER = "delete user"
     SET_VERDICT = "set verdict"
     REMOVE_VERDICT = "remove verdict"
     SET_KIND = "set kind of ads"
+    EDIT_LIST = "edit list"
     OTHER = "other"
 
     @classmethod

@@ -80,7 +80,7 @@ WHERE error IS NOT NULL AND created_at < now() - CAST(:age AS interval) ORDER BY
 _FORGET = text(f"""
 DELETE FROM users
 WHERE password_hash = '{UNCONFIRMED}' AND created_at < now() - CAST(:age AS interval)
-    AND NOT operator AND disabled_at IS NULL
+    AND NOT operator AND NOT colleague AND disabled_at IS NULL
     AND NOT EXISTS (SELECT FROM password_links WHERE user_id = users.id AND expires_at > now())
     AND NOT EXISTS (SELECT FROM account_mail WHERE email = users.email)
     AND NOT EXISTS (SELECT FROM api_keys WHERE user_id = users.id)

@@ -13,6 +13,8 @@ from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.following.cancelling import cancel_orphans
 from ppcfetch.following.people import hand_on_lists, lock_alerts
+from ppcfetch.following.team import end_access_of, hand_over_team_lists, is_member
+from ppcfetch.verdicts.store import count_for_team
 from ppcfetch.words import _
 
 _LIST = text("""
@@ -22,7 +24,7 @@ SELECT id, email, operator, disabled_at, created_at,
         (SELECT max(created_at) FROM sessions WHERE user_id = users.id),
         (SELECT last_at FROM visits WHERE user_id = users.id),
         (SELECT max(used_at) FROM api_keys WHERE user_id = users.id)
-    ) AS last_seen
+    ) AS last_seen, colleague
 FROM users
 WHERE id = coalesce(CAST(:id AS bigint), id) AND email > :after AND strpos(email, :containing) > 0
 ORDER BY email LIMIT :count
@@ -31,6 +33,8 @@ ORDER BY email LIMIT :count
 _CHANGES = {
     Action.MAKE_OPERATOR: text("UPDATE users SET operator = true WHERE id = :id"),
     Action.REMOVE_OPERATOR: text("UPDATE users SET operator = false WHERE id = :id"),
+    Action.MAKE_COLLEAGUE: text("UPDATE users SET colleague = true WHERE id = :id"),
+    Action.REMOVE_COLLEAGUE: text("UPDATE users SET colleague = false WHERE id = :id"),
     Action.DISABLE_USER: text("""
         UPDATE users SET disabled_at = coalesce(disabled_at, clock_timestamp()) WHERE id = :id
     """),
@@ -55,6 +59,7 @@ class Person:
     """API keys."""
     last_seen: datetime | None
     """When they last signed in, or a key was last used; None if that is no longer known."""
+    colleague: bool = False
 
 
 def list_people(
@@ -90,9 +95,10 @@ def create_account(
 
 
 def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> None:
-    """Make somebody an operator or not, or disable or enable the account. Raises: NotFound.
+    """Change somebody's role, or disable or enable the account. Raises: NotFound.
 
     Disabled people are signed out, their keys stop working, and their lists are not checked.
+    The team keeps its lists when their owner is disabled or leaves it.
     Raises: NotAllowedNow if signed-in operators would lock themselves out.
     """
     if action.who == email.text and action.action in {Action.DISABLE_USER, Action.REMOVE_OPERATOR}:
@@ -101,9 +107,16 @@ def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> 
         )
     with translated(), engine.begin() as connection:
         user_id = _find(connection, email)
+        was_member = is_member(connection, user_id)
         connection.execute(_CHANGES[action.action], {"id": user_id})
+        if is_member(connection, user_id):
+            count_for_team(connection, user_id)
+        elif was_member:
+            hand_over_team_lists(connection, user_id)
+            end_access_of(connection, user_id)
         if action.action is Action.DISABLE_USER:
             connection.execute(SIGN_OUT, {"id": user_id})
+            hand_over_team_lists(connection, user_id)
         note(connection, action, user_target(user_id))
     if action.action is Action.DISABLE_USER:
         cancel_orphans(engine, user_id)
@@ -112,12 +125,13 @@ def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> 
 def delete_user(engine: Engine, email: EmailAddress, action: OperatorAction | None = None) -> None:
     """Delete an account with everything that only its owner uses. Raises: NotFound.
 
-    Checks stay, and shared lists that others use belong to one of them. An operator's action is
-    recorded.
+    Checks stay, the team keeps its lists, and shared lists that others use belong to one of them.
+    An operator's action is recorded.
     """
     with translated(), engine.begin() as connection:
         lock_alerts(connection, email.text)
         user_id = _find(connection, email)
+        hand_over_team_lists(connection, user_id)
         hand_on_lists(connection, user_id)
         connection.execute(_DELETE, {"id": user_id})
         if action is not None:

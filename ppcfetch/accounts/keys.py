@@ -34,6 +34,7 @@ WHERE user_id = :user ORDER BY id DESC
 
 _OWNER = text("""
 SELECT api_keys.id, api_keys.may_request, users.id AS user_id, users.email, users.operator,
+    users.colleague,
     used_at IS NULL OR used_at < clock_timestamp() - interval '1 minute' AS is_outdated
 FROM api_keys JOIN users ON users.id = api_keys.user_id
 WHERE key_hash = :key_hash AND disabled_at IS NULL
@@ -109,7 +110,8 @@ class ApiKeys:
             return None
         if row.is_outdated:
             self._note_use(row.id)
-        return KeyOwner(row.id, User(row.user_id, row.email, row.operator), row.may_request)
+        user = User(row.user_id, row.email, row.operator, row.colleague)
+        return KeyOwner(row.id, user, row.may_request)
 
     def remove(self, key_id: int, user_id: int) -> None:
         """Delete a person's key, if it exists."""

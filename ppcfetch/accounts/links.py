@@ -23,7 +23,7 @@ VALUES (:token_hash, :user, clock_timestamp() + CAST(:life AS interval))
 """)
 
 _OWNER = text("""
-SELECT users.id, users.email, users.operator
+SELECT users.id, users.email, users.operator, users.colleague
 FROM password_links JOIN users ON users.id = password_links.user_id
 WHERE token_hash = :token_hash AND expires_at > clock_timestamp() AND disabled_at IS NULL
 """)
@@ -59,7 +59,7 @@ class PasswordLinks:
             row = connection.execute(_OWNER, {"token_hash": token_hash(token)}).one_or_none()
         if row is None:
             raise LinkExpired(_("This link has expired or was used already."))
-        return User(row.id, row.email, row.operator)
+        return User(row.id, row.email, row.operator, row.colleague)
 
     def set_password(self, token: str, password_hash: str) -> None:
         """Use up a link, store a new hash and end all sessions. Raises: LinkExpired."""

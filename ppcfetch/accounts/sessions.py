@@ -14,7 +14,7 @@ VALUES (:token_hash, :user, clock_timestamp() + CAST(:length AS interval))
 """)
 
 _USER_OF = text("""
-SELECT users.id, users.email, users.operator
+SELECT users.id, users.email, users.operator, users.colleague
 FROM sessions JOIN users ON users.id = sessions.user_id
 WHERE sessions.token_hash = :token_hash AND sessions.expires_at > clock_timestamp()
     AND users.disabled_at IS NULL
@@ -47,7 +47,7 @@ class Sessions:
         """Return the user of a session, or None if it has expired or never existed."""
         with translated(), self._reader.connect() as connection:
             row = connection.execute(_USER_OF, {"token_hash": token_hash(token)}).one_or_none()
-        return None if row is None else User(row.id, row.email, row.operator)
+        return None if row is None else User(row.id, row.email, row.operator, row.colleague)
 
     def end(self, token: str) -> None:
         """End a session, if it exists."""

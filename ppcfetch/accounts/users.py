@@ -23,11 +23,11 @@ INSERT INTO users (email, password_hash, operator)
 SELECT :email, :password_hash, :operator
 WHERE NOT EXISTS (SELECT FROM users WHERE email = ANY(CAST(:spellings AS text[])))
 ON CONFLICT (email) DO NOTHING
-RETURNING id, email, operator
+RETURNING id, email, operator, colleague
 """)
 
 _BY_EMAIL = text("""
-SELECT id, email, operator, password_hash, disabled_at FROM users
+SELECT id, email, operator, colleague, password_hash, disabled_at FROM users
 WHERE email = ANY(CAST(:spellings AS text[])) ORDER BY email = :email DESC, id LIMIT 1
 """)
 
@@ -85,6 +85,8 @@ class User:
     id: int
     email: str
     operator: bool = False
+    colleague: bool = False
+    """Like operators, colleagues edit the lists that are open to the team."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,7 +111,7 @@ class Users:
             row = connection.execute(_ADD, {**values, "spellings": email.spellings}).one_or_none()
         if row is None:
             raise AddressTaken(_("{} already has an account.").format(email.text))
-        return User(row.id, row.email, row.operator)
+        return User(row.id, row.email, row.operator, row.colleague)
 
     def by_email(self, email: EmailAddress) -> Account | None:
         """Return the account of an address, or None."""
@@ -120,7 +122,9 @@ class Users:
         if row is None:
             return None
         return Account(
-            User(row.id, row.email, row.operator), row.password_hash, row.disabled_at is not None
+            User(row.id, row.email, row.operator, row.colleague),
+            row.password_hash,
+            row.disabled_at is not None,
         )
 
     def set_password(self, user_id: int, password_hash: str) -> None:

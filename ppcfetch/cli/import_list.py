@@ -17,6 +17,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, PpcFetchError, Unavailable
 from ppcfetch.following.cancelling import requester_of
 from ppcfetch.following.lists import MAX_DOMAINS
+from ppcfetch.following.roles import Role
 from ppcfetch.refresh.domain_list import DomainList, Entry, UnknownColumn
 from ppcfetch.refresh.fetch import FetchReason
 from ppcfetch.refresh.import_domains import Report, import_domains
@@ -40,6 +41,11 @@ STOPPED_BY_HAND = "interrupted"
 )
 @click.option("--list", "name", help="Keep the domains in this list of a person as well.")
 @click.option("--user", "email", help="Whose list it is: the e-mail address of an account.")
+@click.option(
+    "--role",
+    type=click.Choice([role.value for role in Role]),
+    help="What the domains are in that list. Default: new ones are clients, others unchanged.",
+)
 @click.option("--dry-run", is_flag=True, help="Only show what would be requested.")
 @json_option
 def import_list(
@@ -50,6 +56,7 @@ def import_list(
     email: str | None,
     dry_run: bool,
     as_json: bool,
+    role: str | None = None,
 ) -> None:
     """Request a bulk refresh of every outdated domain in FILE.
 
@@ -60,12 +67,14 @@ def import_list(
     """
     if (name is None) is not (email is None):
         raise click.UsageError("--list and --user belong together")
+    if role and name is None:
+        raise click.UsageError("--role needs --list and --user")
     settings = load_settings()
     with reading(file, column) as entries, open_commands(settings) as services:
         entries.stored = services.imports.stored
         whole = () if name is None else _whole(entries)
         domains = [*dict.fromkeys(entry.domain for entry in whole if entry.domain)]
-        target = _target(services, name, email, domains, dry_run=dry_run)
+        target = _target(services, name, email, domains, role=role, dry_run=dry_run)
         wish = BulkRequest(
             FetchReason.IMPORT, settings.stale_after, target.requester, settings.reach
         )
@@ -123,6 +132,7 @@ def _target(
     email: str | None,
     domains: Sequence[DomainName],
     *,
+    role: str | None,
     dry_run: bool,
 ) -> Target:
     """Return a person's list, which is created if there is none. Raises: PpcFetchError."""
@@ -138,8 +148,14 @@ def _target(
     services.lists.require_room(list_id, owner, domains)
     if dry_run or not domains:
         return Target(requester_of(owner))
-    list_id = list_id or services.lists.create(owner, name)
-    return Target(requester_of(owner), partial(services.lists.add, list_id, owner))
+    kept = list_id or services.lists.create(owner, name)
+
+    def keep(batch: Sequence[DomainName]) -> None:
+        services.lists.add(kept, owner, batch)
+        if role:
+            services.lists.set_role(kept, owner, batch, Role(role))
+
+    return Target(requester_of(owner), keep)
 
 
 def _whole(entries: DomainList) -> Sequence[Entry]:

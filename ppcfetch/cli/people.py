@@ -56,6 +56,7 @@ def list_users(*, as_json: bool) -> None:
             "created_at": one.created_at,
             "last_seen": one.last_seen,
             "keys": one.keys,
+            "colleague": one.colleague,
         }
         for one in people
     ]
@@ -153,6 +154,17 @@ def operator(email: str, reason: str | None, *, undo: bool, as_json: bool) -> No
 
 @user.command()
 @click.argument("email")
+@click.option("--undo", is_flag=True, help="End its access to the team's lists.")
+@reason_option
+@json_option
+def colleague(email: str, reason: str | None, *, undo: bool, as_json: bool) -> None:
+    """Make EMAIL a colleague, who can edit the team's lists but has no rights in the console."""
+    action = Action.REMOVE_COLLEAGUE if undo else Action.MAKE_COLLEAGUE
+    _change(email, action, reason, as_json=as_json)
+
+
+@user.command()
+@click.argument("email")
 @reason_option
 @json_option
 def disable(email: str, reason: str | None, *, as_json: bool) -> None:
@@ -187,6 +199,8 @@ def delete(email: str, reason: str | None, *, yes: bool, as_json: bool) -> None:
 DONE = {
     Action.MAKE_OPERATOR: ("is an operator", {"operator": True}),
     Action.REMOVE_OPERATOR: ("is not an operator", {"operator": False}),
+    Action.MAKE_COLLEAGUE: ("is a colleague", {"colleague": True}),
+    Action.REMOVE_COLLEAGUE: ("is not a colleague", {"colleague": False}),
     Action.DISABLE_USER: ("is disabled and was signed out", {"disabled": True}),
     Action.ENABLE_USER: ("can sign in", {"disabled": False}),
 }

@@ -31,7 +31,7 @@ CHANGE = "SELECT, UPDATE"
 PRUNE = "SELECT, DELETE"
 WRITE = "SELECT, INSERT, UPDATE, DELETE"
 _FAILURES = "SELECT (created_at, error)"
-_NO_PASSWORD = "SELECT (id, email, operator, created_at, disabled_at, time_zone)"  # noqa: S105 -- columns
+_NO_PASSWORD = "SELECT (id, email, operator, colleague, created_at, disabled_at, time_zone)"  # noqa: S105 -- columns
 
 RIGHTS = {
     # What the archive said
@@ -45,7 +45,7 @@ RIGHTS = {
     "domain_summaries": Rights(READ, READ, WRITE),
     "domains": Rights(READ, WRITE, WRITE),
     "earlier_pictures": Rights(READ, PRUNE, WRITE),
-    "events": Rights(READ, READ, f"{ADD}, UPDATE (position)"),
+    "events": Rights(READ, READ, f"{ADD}, UPDATE (position, ads, creative_ids, is_doubted)"),
     "hidden_names": Rights(NONE, WRITE, WRITE),
     "new_wordings": Rights(READ, READ, ADD),
     "picture_addresses": Rights(READ, READ, WRITE),
@@ -89,6 +89,7 @@ RIGHTS = {
     "brand_alerts": Rights(READ, WRITE, CHANGE),
     "brand_findings": Rights(READ, WRITE, WRITE),
     "brand_queue": Rights(READ, ADD, WRITE),
+    "list_alerts": Rights(READ, WRITE, READ),
     "list_domains": Rights(READ, WRITE, READ),
     "list_watches": Rights(READ, WRITE, READ),
     "lists": Rights(READ, WRITE, READ),

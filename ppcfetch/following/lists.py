@@ -12,7 +12,10 @@ from ppcfetch.database.places import count_alone
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.following.cancelling import cancel_list, cancel_orphans
-from ppcfetch.following.scope import visible_to
+from ppcfetch.following.editing import log_edit, require_editor, require_owner
+from ppcfetch.following.roles import Role
+from ppcfetch.following.scope import editable_by, visible_to
+from ppcfetch.following.team import end_access_to, is_member
 from ppcfetch.words import _, number
 
 MAX_DOMAINS = 10_000
@@ -22,29 +25,32 @@ MAX_LISTS = 200
 MAX_SHOWN = 500
 """Own and shared lists that a person sees at once."""
 MAX_NAME_LENGTH = 100
+_LOGGED = 10
+"""Domains that an entry of the audit log names."""
 
 _VISIBLE = f"({visible_to(':user')}) lists"
+_EDITABLE = f"SELECT id FROM ({editable_by(':user')}) edited"
 
 _LISTS = f"""
 SELECT lists.id, lists.name, lists.user_id, lists.shared, lists.refresh_every,
-    lists.created_at, counted.domains, counted.running,
+    lists.created_at, counted.domains, counted.running, counted.rivals, lists.for_team,
+    lists.id IN ({_EDITABLE}) AS can_edit,
     EXISTS (SELECT FROM list_watches WHERE list_id = lists.id AND user_id = :user) AS watched
 FROM {_VISIBLE}
 CROSS JOIN LATERAL (
-    SELECT count(*) AS domains, count(fetches.id) AS running
+    SELECT count(*) AS domains, count(fetches.id) AS running,
+        count(*) FILTER (WHERE is_rival) AS rivals
     FROM list_domains
     LEFT JOIN fetches ON fetches.domain = list_domains.domain AND fetches.state = 'active'
     WHERE list_id = lists.id
 ) counted
 """
 _ALL = text(f"""
-{_LISTS} ORDER BY lists.user_id = :user DESC, lists.created_at DESC, lists.id DESC LIMIT :count
+{_LISTS}
+ORDER BY lists.user_id = :user DESC, can_edit DESC, lists.created_at DESC, lists.id DESC
+LIMIT :count
 """)
 _ONE = text(f"{_LISTS} WHERE lists.id = :list")
-
-_OWNER = text(f"""
-SELECT user_id FROM {_VISIBLE} WHERE id = :list FOR UPDATE
-""")
 
 _CREATE = text("""
 INSERT INTO lists (user_id, name)
@@ -58,7 +64,11 @@ _CHANGE = text("""
 UPDATE lists SET name = :name, shared = :shared, refresh_every = :refresh_every WHERE id = :list
 """)
 # For good: sharing the list again must not revive the links.
-_END_REPORTS = text("DELETE FROM reports WHERE list_id = :list AND user_id <> :user")
+_END_REPORTS = text(f"""
+DELETE FROM reports
+WHERE list_id = :list AND list_id NOT IN (SELECT id FROM ({editable_by("reports.user_id")}) edited)
+""")
+_OPEN = text("UPDATE lists SET for_team = :for_team WHERE id = :list")
 _NAMES = text("SELECT domain FROM list_domains WHERE list_id = :list")
 _DELETE = text("DELETE FROM lists WHERE id = :list")
 _OWNED = text("SELECT count(*) FROM lists WHERE user_id = :user")
@@ -67,6 +77,28 @@ _ADD = text("""
 INSERT INTO list_domains (list_id, domain)
 SELECT :list, domain FROM unnest(CAST(:domains AS text[])) AS added (domain) ORDER BY domain
 ON CONFLICT DO NOTHING
+""")
+_SET_ROLE = text("""
+UPDATE list_domains SET is_rival = :is_rival
+WHERE list_id = :list AND domain = ANY(CAST(:domains AS text[]))
+""")
+_SET_WATCH_ROLE = text("""
+UPDATE watches SET is_rival = :is_rival WHERE user_id = :user AND domain = :domain
+""")
+_EDITABLE_WITH = text(f"""
+SELECT list_id FROM list_domains
+WHERE domain = :domain AND is_rival <> :is_rival AND list_id IN ({_EDITABLE}) ORDER BY list_id
+""")
+_ATTACH = text("""
+INSERT INTO list_alerts (list_id, alert_id)
+SELECT list_id, id FROM brand_alerts JOIN list_domains USING (domain)
+WHERE list_id = :list AND user_id = :user AND domain = ANY(CAST(:domains AS text[]))
+ON CONFLICT DO NOTHING
+""")
+_DETACH = text("""
+DELETE FROM list_alerts USING brand_alerts
+WHERE list_id = :list AND id = alert_id AND domain = ANY(CAST(:domains AS text[]))
+    AND user_id = coalesce(CAST(:user AS bigint), user_id)
 """)
 _REMOVE = text("""
 DELETE FROM list_domains WHERE list_id = :list AND domain = ANY(CAST(:domains AS text[]))
@@ -97,13 +129,19 @@ class KeptList:
     """Domains that are being checked."""
     watched: bool
     """Whether the person watches every domain of it."""
+    rivals: int = 0
+    """How many of its domains are rivals. The others are clients."""
+    for_team: bool = False
+    """Whether it is open to the colleagues and operators."""
+    can_edit: bool = False
+    """Whether the person may change it, and sees its notes and attached alerts."""
 
 
 class PostgresLists:
     """Lists of domains. Reads go to an engine that may be unable to write.
 
     Raises: NotFound from every method that names a list which the person may not see;
-    NotAllowedNow from those that change one of somebody else.
+    NotAllowedNow from those that change one which they may not edit.
     """
 
     def __init__(self, reading: Engine, writing: Engine) -> None:
@@ -111,7 +149,7 @@ class PostgresLists:
         self._writing = writing
 
     def visible_to(self, user_id: int) -> Sequence[KeptList]:
-        """Return a person's own lists and then the shared ones, newest first."""
+        """Return a person's own lists, the team's and then the shared ones, newest first."""
         values = {"user": user_id, "count": MAX_SHOWN}
         with translated(), self._reading.begin() as connection:
             return [_kept(row) for row in connection.execute(_ALL, values)]
@@ -130,7 +168,13 @@ class PostgresLists:
             found: int | None = connection.scalar(_NAMED, {"user": user_id, "name": _name(name)})
         return found
 
-    def create(self, user_id: int, name: str, domains: Sequence[DomainName] = ()) -> int:
+    def create(
+        self,
+        user_id: int,
+        name: str,
+        domains: Sequence[DomainName] = (),
+        rivals: Sequence[DomainName] = (),
+    ) -> int:
         """Create a list and return its ID. Raises: NotAllowedNow, which says why it is refused."""
         values = {"user": user_id, "name": _name(name), "most": MAX_LISTS}
         with translated(), self._writing.begin() as connection:
@@ -140,7 +184,7 @@ class PostgresLists:
                 if connection.scalar(_NAMED, values) is not None:
                     raise _taken(name)
                 raise _too_many()
-            _add(connection, created, domains)
+            _add(connection, created, domains, rivals)
         return created
 
     def change(
@@ -152,7 +196,10 @@ class PostgresLists:
         shared: bool,
         refresh_every: timedelta | None,
     ) -> None:
-        """Rename a list, share it or not, and set how often it is refreshed."""
+        """Rename a list, share it or not, and set how often it is refreshed.
+
+        Only its owner can change whether it is shared.
+        """
         values = {
             "list": list_id,
             "name": _name(name),
@@ -161,17 +208,41 @@ class PostgresLists:
         }
         try:
             with translated(), self._writing.begin() as connection:
-                _require_owner(connection, list_id, user_id)
+                before = require_editor(connection, list_id, user_id)
+                if shared != before.shared:
+                    require_owner(connection, list_id, user_id)
                 connection.execute(_CHANGE, values)
                 if not shared:
-                    connection.execute(_END_REPORTS, {"list": list_id, "user": user_id})
+                    connection.execute(_END_REPORTS, values)
+                for key in ("name", "shared", "refresh_every"):
+                    if values[key] != getattr(before, key):
+                        log_edit(connection, list_id, user_id, f"set {key} to {values[key]}")
         except exc.IntegrityError:
             raise _taken(name) from None
+
+    def set_for_team(self, list_id: int, user_id: int, *, for_team: bool) -> None:
+        """Open an own list to the colleagues and operators, or close it to them."""
+        with translated(), self._writing.begin() as connection:
+            may_open = is_member(connection, user_id, lock=True)
+            if require_owner(connection, list_id, user_id).for_team == for_team:
+                return
+            if for_team and not may_open:
+                raise NotAllowedNow(_("Only colleagues and operators can open a list to the team."))
+            log_edit(connection, list_id, user_id, "closed it to the team")
+            connection.execute(_OPEN, {"list": list_id, "for_team": for_team})
+            log_edit(connection, list_id, user_id, "opened it to the team")
+            if not for_team:
+                end_access_to(connection, list_id)
+
+    def require_editor(self, list_id: int, user_id: int) -> None:
+        """Return if a person may edit a list."""
+        with translated(), self._writing.begin() as connection:
+            require_editor(connection, list_id, user_id)
 
     def require_owner(self, list_id: int, user_id: int) -> None:
         """Return if a list is the person's own."""
         with translated(), self._writing.begin() as connection:
-            _require_owner(connection, list_id, user_id)
+            require_owner(connection, list_id, user_id)
 
     def require_room(
         self, list_id: int | None, user_id: int, domains: Sequence[DomainName]
@@ -180,7 +251,7 @@ class PostgresLists:
         names = {domain.name for domain in domains}
         with translated(), self._writing.begin() as connection:
             if list_id is not None:
-                _require_owner(connection, list_id, user_id)
+                require_editor(connection, list_id, user_id)
                 names.update(connection.scalars(_NAMES, {"list": list_id}))
             elif connection.scalar(_OWNED, {"user": user_id}) >= MAX_LISTS:
                 raise _too_many()
@@ -190,23 +261,65 @@ class PostgresLists:
     def delete(self, list_id: int, user_id: int) -> None:
         """Delete a list, and cancel the checks that only it needed. What was read stays."""
         with translated(), self._writing.begin() as connection:
-            _require_owner(connection, list_id, user_id)
+            require_owner(connection, list_id, user_id)
             names = connection.scalars(_NAMES, {"list": list_id}).all()
+            log_edit(connection, list_id, user_id, "deleted it")
             connection.execute(_DELETE, {"list": list_id})
         cancel_orphans(self._writing, user_id, names)
 
-    def add(self, list_id: int, user_id: int, domains: Sequence[DomainName]) -> int:
-        """Add domains to a list; return how many are new there."""
+    def add(
+        self,
+        list_id: int,
+        user_id: int,
+        domains: Sequence[DomainName],
+        rivals: Sequence[DomainName] = (),
+    ) -> int:
+        """Add domains and rivals to a list; return how many are new there.
+
+        Of `domains`, new ones are clients and the others keep their role.
+        """
         with translated(), self._writing.begin() as connection:
-            _require_owner(connection, list_id, user_id)
-            return _add(connection, list_id, domains)
+            require_editor(connection, list_id, user_id)
+            given = list(dict.fromkeys([*domains, *rivals]))
+            log_edit(connection, list_id, user_id, f"added {_listed(given)}")
+            return _add(connection, list_id, domains, rivals)
+
+    def set_role(
+        self, list_id: int, user_id: int, domains: Sequence[DomainName], role: Role
+    ) -> int:
+        """Make domains clients or rivals; return how many of them are in the list."""
+        with translated(), self._writing.begin() as connection:
+            return _set_role(connection, list_id, user_id, domains, role=role)
+
+    def set_role_everywhere(self, user_id: int, domain: DomainName, role: Role) -> None:
+        """Make a domain a client or a rival in a person's watch and in all lists that they edit."""
+        values = {"user": user_id, "domain": domain.name, "is_rival": role is Role.RIVAL}
+        with translated(), self._writing.begin() as connection:
+            for list_id in connection.scalars(_EDITABLE_WITH, values).all():
+                _set_role(connection, list_id, user_id, [domain], role=role)
+            connection.execute(_SET_WATCH_ROLE, values)
+
+    def set_attached(
+        self, list_id: int, user_id: int, domain: DomainName, *, is_attached: bool
+    ) -> None:
+        """Show a person's brand alert for one of a list's domains to its editors, or no longer."""
+        values = {"list": list_id, "user": user_id, "domains": [domain.name]}
+        with translated(), self._writing.begin() as connection:
+            require_editor(connection, list_id, user_id)
+            if connection.execute(_ATTACH if is_attached else _DETACH, values).rowcount:
+                verb = "attached" if is_attached else "detached"
+                log_edit(connection, list_id, user_id, f"{verb} the alert for {domain.name}")
 
     def remove(self, list_id: int, user_id: int, domains: Sequence[DomainName]) -> int:
         """Remove domains from a list; return how many were there."""
         names = [domain.name for domain in domains]
         with translated(), self._writing.begin() as connection:
-            _require_owner(connection, list_id, user_id)
-            removed = connection.execute(_REMOVE, {"list": list_id, "domains": names}).rowcount
+            require_editor(connection, list_id, user_id)
+            values = {"list": list_id, "domains": names, "user": None}
+            connection.execute(_DETACH, values)
+            removed = connection.execute(_REMOVE, values).rowcount
+            if removed:
+                log_edit(connection, list_id, user_id, f"removed {_listed(domains)}")
         cancel_orphans(self._writing, user_id, names)
         return removed
 
@@ -223,11 +336,11 @@ class PostgresLists:
             connection.execute(_UNWATCH, {"list": list_id, "user": user_id})
 
     def cancel(self, list_id: int, user_id: int) -> int:
-        """Cancel the checks that the owner requested for a list; return how many.
+        """Cancel the checks that an editor requested for a list; return how many.
 
         Those that somebody else wants as well continue, and what was read is kept.
         """
-        self.require_owner(list_id, user_id)
+        self.require_editor(list_id, user_id)
         return cancel_list(self._writing, list_id, user_id)
 
 
@@ -242,6 +355,9 @@ def _kept(row: Row[Any]) -> KeptList:
         domains=row.domains,
         running=row.running,
         watched=row.watched,
+        rivals=row.rivals,
+        for_team=row.for_team,
+        can_edit=row.can_edit,
     )
 
 
@@ -272,18 +388,34 @@ def _unknown(list_id: int) -> NotFound:
     return NotFound(f"there is no list {list_id}")
 
 
-def _require_owner(connection: Connection, list_id: int, user_id: int) -> None:
-    """Lock a list for a change. Raises: NotFound, NotAllowedNow."""
-    owner = connection.scalar(_OWNER, {"list": list_id, "user": user_id})
-    if owner is None:
-        raise _unknown(list_id)
-    if owner != user_id:
-        raise NotAllowedNow(_("Only the person who made this list can change it."))
+def _listed(domains: Sequence[DomainName]) -> str:
+    named = ", ".join(domain.name for domain in domains[:_LOGGED])
+    return f"{named} and {len(domains) - _LOGGED} more" if domains[_LOGGED:] else named
 
 
-def _add(connection: Connection, list_id: int, domains: Sequence[DomainName]) -> int:
-    values = {"list": list_id, "domains": [domain.name for domain in domains]}
+def _set_role(
+    connection: Connection, list_id: int, user_id: int, domains: Sequence[DomainName], *, role: Role
+) -> int:
+    require_editor(connection, list_id, user_id)
+    names = [domain.name for domain in domains]
+    values = {"list": list_id, "domains": names, "is_rival": role is Role.RIVAL}
+    found = connection.execute(_SET_ROLE, values).rowcount
+    if found:
+        log_edit(connection, list_id, user_id, f"set the role of {_listed(domains)} to {role}")
+    return found
+
+
+def _add(
+    connection: Connection,
+    list_id: int,
+    domains: Sequence[DomainName],
+    rivals: Sequence[DomainName],
+) -> int:
+    values = {"list": list_id, "domains": [domain.name for domain in (*domains, *rivals)]}
     added = connection.execute(_ADD, values).rowcount
+    if rivals:
+        names = [rival.name for rival in rivals]
+        connection.execute(_SET_ROLE, {"list": list_id, "domains": names, "is_rival": True})
     if connection.scalar(_COUNT, values) > MAX_DOMAINS:
         raise _too_long()
     return added

@@ -9,7 +9,9 @@ OWN_DATA = {
     "lists": """
         SELECT lists.*, ARRAY(
             SELECT domain FROM list_domains WHERE list_id = lists.id ORDER BY domain
-        ) AS domains
+        ) AS domains, ARRAY(
+            SELECT domain FROM list_domains WHERE list_id = lists.id AND is_rival ORDER BY domain
+        ) AS rivals
         FROM lists WHERE user_id = :user ORDER BY id
     """,
     "list_watches": "SELECT * FROM list_watches WHERE user_id = :user ORDER BY list_id",

@@ -65,20 +65,30 @@ class Requests:
         return self.check_in_bulk(domains, user_id)
 
     def create_list(
-        self, name: str, domains: Sequence[DomainName], user_id: int
+        self,
+        name: str,
+        domains: Sequence[DomainName],
+        user_id: int,
+        rivals: Sequence[DomainName] = (),
     ) -> tuple[int, str]:
         """Create a list and check its outdated domains; return its ID and the refusal, if any."""
-        return self.lists.create(user_id, name, domains), self.check_in_bulk(domains, user_id)
+        created = self.lists.create(user_id, name, domains, rivals)
+        return created, self.check_in_bulk(dict.fromkeys([*domains, *rivals]), user_id)
 
     def add_to_list(
-        self, list_id: int, domains: Sequence[DomainName], user_id: int
+        self,
+        list_id: int,
+        domains: Sequence[DomainName],
+        user_id: int,
+        rivals: Sequence[DomainName] = (),
     ) -> tuple[int, str]:
         """Add domains and check the outdated ones; return how many are new, and the refusal."""
-        return self.lists.add(list_id, user_id, domains), self.check_in_bulk(domains, user_id)
+        added = self.lists.add(list_id, user_id, domains, rivals)
+        return added, self.check_in_bulk(dict.fromkeys([*domains, *rivals]), user_id)
 
     def check_list(self, list_id: int, user_id: int, *, failed: bool = False) -> None:
         """Check a list's outdated domains, or those whose check has failed. Raises: BudgetUsed."""
-        self.lists.require_owner(list_id, user_id)
+        self.lists.require_editor(list_id, user_id)
         rows = self.catalogue.read(read_list_rows, list_id).rows
         chosen = (row.domain for row in rows if (row.standing is Standing.FAILED) is failed)
         self._request(chosen, self.wish(user_id, timedelta(0) if failed else None))

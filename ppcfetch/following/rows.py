@@ -15,6 +15,7 @@ from ppcfetch.catalogue.backlog import Backlog, read_backlog
 from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
+from ppcfetch.following.roles import Role
 from ppcfetch.following.summary import ACTIVE_ADS, IS_MISSING, WITH_SUMMARY, Summary, summarise
 from ppcfetch.verdicts.rule import Verdict, whose
 from ppcfetch.verdicts.store import seen_verdicts
@@ -34,7 +35,8 @@ LEFT JOIN (
 """
 # A failed check matters only until a later one is complete, or while none is running.
 STATE = f"""
-listed.domain, domains.checked_at, domains.attempted_at, domains.ads, {IS_MISSING} AS is_missing,
+listed.domain, listed.is_rival,
+domains.checked_at, domains.attempted_at, domains.ads, {IS_MISSING} AS is_missing,
 running.is_asking IS false AS is_running, running.is_asking IS true AS is_asking,
 domains.attempted_at IS DISTINCT FROM domains.checked_at AND (
     SELECT state IN ('failed', 'partial') FROM fetches WHERE domain = listed.domain
@@ -146,6 +148,17 @@ class ListedDomain:
     unreviewed_ids: Sequence[str] = ()
     twins: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
     """What to call advertisers whose name another one has too."""
+    is_rival: bool = False
+
+    @property
+    def role(self) -> Role:
+        """What the domain is in this list."""
+        return Role.RIVAL if self.is_rival else Role.CLIENT
+
+    @property
+    def to_decide(self) -> int | None:
+        """The advertisers that are not reviewed, unless they are a rival's."""
+        return 0 if self.is_rival else self.unreviewed
 
     @property
     def payer_label(self) -> str | None:
@@ -252,6 +265,7 @@ def _unread(row: Row[Any]) -> ListedDomain:
         attempted_at=row.attempted_at,
         is_running=row.is_running,
         is_asking=row.is_asking,
+        is_rival=row.is_rival,
     )
 
 
@@ -276,6 +290,7 @@ def _row(
         attempted_at=row.attempted_at,
         is_running=row.is_running,
         is_asking=row.is_asking,
+        is_rival=row.is_rival,
         active=summary.active,
         ads=row.ads,
         advertiser_id=payer.advertiser_id,

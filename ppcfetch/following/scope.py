@@ -3,16 +3,34 @@
 Arguments are SQL as well: a column or a parameter, never a value.
 """
 
+from ppcfetch.verdicts.team import is_in_team
+
 
 def visible_to(person: str) -> str:
     """Return a query of the lists that a person sees. Any other is like one that does not exist."""
-    return f"SELECT * FROM lists WHERE lists.user_id = {person} OR lists.shared"
+    return f"{editable_by(person)} OR lists.shared"
+
+
+def editable_by(person: str) -> str:
+    """Return a query of the lists that a person may edit. Only editors see notes and alerts."""
+    return f"""
+    SELECT * FROM lists WHERE lists.user_id = {person} OR lists.for_team AND {is_in_team(person)}
+    """
+
+
+def alerts_of(person: str) -> str:
+    """Return a query of the IDs of a person's brand alerts and of those attached to their lists."""
+    return f"""
+    SELECT id FROM brand_alerts WHERE user_id = {person}
+    UNION
+    SELECT alert_id FROM ({editable_by(person)}) edited JOIN list_alerts ON list_id = edited.id
+    """
 
 
 WATCHED = f"""
-SELECT user_id, domain, created_at AS since, CAST(NULL AS bigint) AS list_id FROM watches
+SELECT user_id, domain, created_at AS since, CAST(NULL AS bigint) AS list_id, is_rival FROM watches
 UNION ALL
-SELECT list_watches.user_id, domain, greatest(list_watches.created_at, added_at), list_id
+SELECT list_watches.user_id, domain, greatest(list_watches.created_at, added_at), list_id, is_rival
 FROM list_watches
 JOIN LATERAL ({visible_to("list_watches.user_id")}) seen ON seen.id = list_watches.list_id
 JOIN list_domains USING (list_id)
@@ -56,20 +74,23 @@ def followed_by(person: str, list_id: str = "NULL") -> str:
 def in_inbox_of(person: str) -> str:
     """Return a query of the domains that a person's inbox is about, each once.
 
-    In an own list that is not watched, subscribed to or refreshed, `is_followed` is false: such a
-    domain has advertisers to review, but no news.
+    In a list that they edit and that is not watched, subscribed to or refreshed, `is_followed` is
+    false: such a domain has no news. `is_client` is false if it is a rival wherever it appears:
+    then its advertisers are not to decide.
     """
     return f"""
-    SELECT domain, bool_or(is_followed) AS is_followed FROM (
-        SELECT domain, true AS is_followed FROM ({WATCHED}) watched WHERE user_id = {person}
+    SELECT domain, bool_or(is_followed) AS is_followed, NOT bool_and(is_rival) AS is_client FROM (
+        SELECT domain, true AS is_followed, is_rival
+        FROM ({WATCHED}) watched WHERE user_id = {person}
         UNION ALL
-        SELECT domain, true FROM brand_alerts WHERE user_id = {person}
+        SELECT domain, true, false FROM brand_alerts WHERE user_id = {person}
         UNION ALL
-        SELECT domain, true FROM ({listed_for(person)}) listed JOIN subscriptions USING (list_id)
+        SELECT domain, true, is_rival
+        FROM ({listed_for(person)}) listed JOIN subscriptions USING (list_id)
         WHERE user_id = {person}
         UNION ALL
-        SELECT domain, refresh_every IS NOT NULL
-        FROM lists JOIN list_domains ON list_id = lists.id WHERE user_id = {person}
+        SELECT domain, refresh_every IS NOT NULL, is_rival
+        FROM ({editable_by(person)}) edited JOIN list_domains ON list_id = edited.id
     ) every GROUP BY domain
     """
 
@@ -77,7 +98,8 @@ def in_inbox_of(person: str) -> str:
 def listed_for(person: str) -> str:
     """Return a query of the domains in each list that a person sees. Its rows can be locked."""
     return f"""
-    SELECT list_id, domain FROM ({visible_to(person)}) seen JOIN list_domains ON list_id = seen.id
+    SELECT list_id, domain, is_rival
+    FROM ({visible_to(person)}) seen JOIN list_domains ON list_id = seen.id
     """
 
 

@@ -8,7 +8,7 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.payers import Payer, identify, other_domains_sql
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.rows import domains_of_list
+from ppcfetch.following.roles import read_roles
 from ppcfetch.following.summary import ACTIVE_ADS, IS_ACTIVE, NEWEST_FIRST
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import MARKED_OTHER, Key, seen_verdicts
@@ -26,7 +26,7 @@ _KEYS = "SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]))"
 _ACTIVE = text(_PAYERS.format(chosen="domain = ANY(CAST(:domains AS text[]))"))
 _CHOSEN = text(_PAYERS.format(chosen=f"(domain, advertiser_id) IN ({_KEYS})"))
 
-_LISTED = "domain IN (SELECT domain FROM list_domains WHERE list_id = :list)"
+_LISTED = "domain IN (SELECT domain FROM list_domains WHERE list_id = :list AND NOT is_rival)"
 _HAS_FLAGGED = text(f"""
 SELECT EXISTS (
     SELECT domain, marked.advertiser_id
@@ -48,13 +48,14 @@ def read_strangers(
 def read_unreviewed(
     connection: Connection, list_id: int, viewer: int, part: str = "", *, count_ads: bool = True
 ) -> Sequence[tuple[DomainName, Payer]]:
-    """Return a list's advertisers for review: first own accounts that another user doubts.
+    """Return the advertisers of a list's clients for review: first own accounts that others doubt.
 
-    `part` is one of its domains, or part of the name of a domain or an advertiser. Without
+    `part` is any of its domains, or part of the name of a client or an advertiser. Without
     `count_ads`, active ads are given as 0; `read_chosen_payers` counts them for the rows to show.
     """
-    domains, wanted = domains_of_list(connection, list_id), part.casefold()
-    named = [domain for domain in domains if domain.name == wanted]
+    roles, wanted = read_roles(connection, list_id), part.casefold()
+    domains = roles.clients
+    named = [domain for domain in (*domains, *roles.rivals) if domain.name == wanted]
     found = [
         (domain, payer)
         for domain, payer in _read_active(connection, named or domains, viewer, count_ads=count_ads)

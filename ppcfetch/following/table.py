@@ -59,7 +59,8 @@ WITH said AS (
 ), every AS MATERIALIZED (
     SELECT {STATE}, active, new, first_shown, last_shown,
         others && strangers OR others && namesakes AS is_warning,
-        CASE WHEN judged && strangers
+        CASE WHEN listed.is_rival AND strangers IS NOT NULL THEN 0
+            WHEN judged && strangers
             THEN (SELECT count(*) FROM unnest(strangers) AS one WHERE one <> ALL(judged))
             ELSE cardinality(strangers)
         END AS unreviewed

@@ -26,7 +26,7 @@ _STRANGERS = text(f"""
 WITH summed AS MATERIALIZED (
     SELECT domains.domain, domains.ads, strangers, {IS_MISSING} AS is_missing
     FROM ({in_inbox_of(":viewer")}) own JOIN domains USING (domain) {WITH_SUMMARY}
-    WHERE {is_domain_sql("domains.domain")} AND (strangers <> '{{}}' OR {IS_MISSING})
+    WHERE is_client AND {is_domain_sql("domains.domain")} AND (strangers <> '{{}}' OR {IS_MISSING})
 ), unreviewed AS (
     SELECT domain, ads, unnest(strangers) AS advertiser_id FROM summed WHERE NOT is_missing
     UNION ALL

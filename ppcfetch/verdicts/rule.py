@@ -1,4 +1,4 @@
-"""The rule: the viewer's verdict, else an operator's, else what the evidence shows, else unknown.
+"""The rule: the viewer's or their team's verdict, else an operator's, else what the evidence shows.
 
 Anybody can choose a name and anybody may have a login, also the advertiser. So a name counts only
 together with the history of paying, and another user's verdict is no more than a hint in review.
@@ -53,6 +53,8 @@ class Said:
     verdict: Verdict
     set_by: int
     set_at: datetime
+    by_operator: bool = True
+    """Else it is the viewer's own, or a colleague's."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,7 +123,7 @@ class Account:
 
     record: Record = Record()
     said: Said | None = None
-    """The viewer's verdict, or else an operator's."""
+    """The viewer's or their team's verdict, or else an operator's."""
     is_flagged: bool = False
     """Whether another user says that it is somebody else. Only for review."""
 

@@ -1,4 +1,4 @@
-"""What people say about advertisers. Each person has their own verdict, and changes no other."""
+"""What people say about advertisers. Each person has their own verdict, and overwrites no other."""
 
 from collections.abc import Collection, Mapping
 from dataclasses import replace
@@ -11,6 +11,7 @@ from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.verdicts.rule import Said, Verdict
+from ppcfetch.verdicts.team import is_in_team, is_team_domain
 
 Key = tuple[str, str]
 """A domain and the ID of an advertiser."""
@@ -33,32 +34,49 @@ DELETE FROM verdicts WHERE {_ABOUT} AND verdict IS DISTINCT FROM :verdict
     AND set_by = coalesce(CAST(:user AS bigint), set_by)
 RETURNING set_by, verdict
 """)
-# Of several operators the latest counts, so saying the same again matters for them.
-_SET = text("""
-INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_operator)
-VALUES (:domain, :advertiser, :verdict, :user, clock_timestamp(), :operator)
+# In the team the latest counts, so saying the same again matters there.
+_SET = text(f"""
+INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_operator, by_team)
+VALUES (:domain, :advertiser, :verdict, :user, clock_timestamp(), :operator, {is_in_team(":user")})
 ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
-    verdict = excluded.verdict, set_at = excluded.set_at, by_operator = excluded.by_operator
+    verdict = excluded.verdict, set_at = excluded.set_at, by_operator = excluded.by_operator,
+    by_team = excluded.by_team
 WHERE (verdicts.verdict, verdicts.by_operator) <> (excluded.verdict, excluded.by_operator)
-    OR excluded.by_operator
+    OR excluded.by_team
 """)
 _UNMARK = text("""
 DELETE FROM verdicts WHERE advertiser_id = :advertiser AND verdict = 'other'
 RETURNING domain, set_by
 """)
-_OWN = text("SELECT * FROM verdicts WHERE domain = :domain AND set_by = :user")
+_JOIN_TEAM = text("UPDATE verdicts SET by_team = true WHERE set_by = :user AND NOT by_team")
+
+
+def _speaks_for(person: str) -> str:
+    """Return the condition that a verdict is a person's own, or their team's on a team's domain."""
+    return f"""(
+        set_by = {person}
+        OR by_team AND {is_in_team(person)} AND {is_team_domain("verdicts.domain")}
+    )"""
+
+
+_OWN = text(f"""
+SELECT DISTINCT ON (advertiser_id) * FROM verdicts
+WHERE domain = :domain AND {_speaks_for(":user")} ORDER BY advertiser_id, set_at DESC
+""")
 
 
 def seen_verdicts(condition: str) -> str:
-    """Return a query of the verdicts that count for `:viewer`: their own, else an operator's.
+    """Return a query of the verdicts that count for `:viewer`.
 
-    A null viewer is a visitor. `is_trusted` is always true.
+    That is the latest of their own and their team's, else an operator's. A null viewer is a
+    visitor. `is_trusted` is always true.
     """
+    is_theirs = _speaks_for("CAST(:viewer AS bigint)")
     return f"""
     SELECT DISTINCT ON (domain, advertiser_id) domain, advertiser_id, verdict, set_by, set_at,
-        true AS is_trusted
-    FROM verdicts WHERE ({condition}) AND (by_operator OR set_by = CAST(:viewer AS bigint))
-    ORDER BY domain, advertiser_id, set_by = CAST(:viewer AS bigint) DESC, set_at DESC
+        by_operator, true AS is_trusted
+    FROM verdicts WHERE ({condition}) AND (by_operator OR {is_theirs})
+    ORDER BY domain, advertiser_id, {is_theirs} DESC, set_at DESC
     """
 
 
@@ -74,7 +92,9 @@ def read_said(
 ) -> Mapping[Key, Said]:
     """Return the verdicts that count for a person on the advertisers of some domains."""
     return {
-        (row.domain, row.advertiser_id): Said(Verdict(row.verdict), row.set_by, row.set_at)
+        (row.domain, row.advertiser_id): Said(
+            Verdict(row.verdict), row.set_by, row.set_at, row.by_operator
+        )
         for row in connection.execute(_SAID, {"domains": list(domains), "viewer": viewer})
     }
 
@@ -88,16 +108,18 @@ def read_flagged(connection: Connection, domains: Collection[str], viewer: int) 
 def own_verdicts(
     connection: Connection, domain: DomainName, user_id: int
 ) -> Mapping[str, tuple[Verdict, datetime]]:
-    """Return what a person has said about the advertisers of a domain, and when."""
+    """Return what a person or their team has said about the advertisers of a domain, and when."""
     rows = connection.execute(_OWN, {"domain": domain.name, "user": user_id})
     return {row.advertiser_id: (Verdict(row.verdict), row.set_at) for row in rows}
 
 
 def own_verdict_sql(domain: str, advertiser: str, person: str) -> str:
-    """Return SQL for what a person has said about one advertiser, or null."""
+    """Return SQL for what a person or their team has last said about one advertiser, or null."""
     return f"""(
         SELECT verdict FROM verdicts
-        WHERE (verdicts.domain, verdicts.advertiser_id, set_by) = ({domain}, {advertiser}, {person})
+        WHERE (verdicts.domain, verdicts.advertiser_id) = ({domain}, {advertiser})
+            AND {_speaks_for(person)}
+        ORDER BY set_at DESC LIMIT 1
     )"""
 
 
@@ -106,7 +128,7 @@ def has_verdict_sql(domain: str, advertiser: str, person: str) -> str:
     return f"""EXISTS (
         SELECT FROM verdicts
         WHERE (verdicts.domain, verdicts.advertiser_id) = ({domain}, {advertiser})
-            AND (by_operator OR set_by = {person})
+            AND (by_operator OR {_speaks_for(person)})
     )"""
 
 
@@ -148,6 +170,11 @@ def note_removed_mark(
     what = f"{marked}: other, set by user {set_by}"
     done = replace(action, reason="; ".join(filter(None, (what, action.reason))))
     note(connection, done, verdicts_target(DomainName(domain)))
+
+
+def count_for_team(connection: Connection, user_id: int) -> None:
+    """Let the verdicts that a person has given so far count for the team, which they are in."""
+    connection.execute(_JOIN_TEAM, {"user": user_id})
 
 
 def verdicts_target(domain: DomainName) -> str:

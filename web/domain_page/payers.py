@@ -67,6 +67,8 @@ def _reasons(payer: Payer, user_id: int | None) -> Iterator[str]:
     if payer.evidence is Evidence.PERSON:
         by_you = payer.set_by == user_id
         sentence = _("Set by you on {}") if by_you else _("Set by an operator on {}")
+        if not by_you and payer.account.said and not payer.account.said.by_operator:
+            sentence = _("Set by a colleague on {}")
         yield sentence.format(day(payer.set_at))
         return
     if payer.named:

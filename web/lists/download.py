@@ -20,7 +20,7 @@ BATCH = 500
 COLUMNS = (
     *("domain", "state", "payer", "whose_account", "active_advertisers", "active", "ads"),
     *("active_of_other", "countries", "first_shown", "last_shown", "checked_at"),
-    *("new", "unreviewed", "unreviewed_advertisers", "payer_id", "unreviewed_ids"),
+    *("new", "unreviewed", "unreviewed_advertisers", "payer_id", "unreviewed_ids", "role"),
 )
 
 
@@ -67,6 +67,7 @@ def _line(row: ListedDomain) -> Mapping[str, str | int | None]:
         "; ".join(row.unreviewed_names) or None,
         row.advertiser_id,
         "; ".join(row.unreviewed_ids) or None,
+        row.role.value,
     )
     return dict(zip(COLUMNS, cells, strict=True))
 

@@ -3,7 +3,7 @@
 import zlib
 from base64 import b64decode, b64encode
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from io import BytesIO
 from itertools import islice
 
@@ -43,6 +43,8 @@ class Draft:
     """Why it cannot become a list."""
     columns: Sequence[Column] = ()
     notes: Sequence[str] = ()
+    rivals: Sequence[DomainName] = ()
+    """Those of the domains that were given as rivals, and not also as clients."""
 
 
 def read_draft(content: bytes, columns: Sequence[str] = ()) -> Draft:
@@ -95,12 +97,20 @@ def joined(parts: Sequence[Draft]) -> Draft:
     )
 
 
+def with_rivals(parts: Mapping[str, Draft]) -> Draft:
+    """Return the domains of a form's fields together, and which came only in the field `rivals`."""
+    clients = {one for field, part in parts.items() if field != "rivals" for one in part.domains}
+    draft = joined([*parts.values()])
+    return replace(draft, rivals=[one for one in draft.domains if one not in clients])
+
+
 def sent_contents() -> Mapping[str, bytes]:
-    """Return the pasted text and the file by their fields, whether new or carried along."""
+    """Return the pasted texts and the file by their fields, whether new or carried along."""
     file = request.files.get("file")
     sent = {
         "domains": request.form.get("domains", "").encode() or _unpacked("domains"),
         "file": (file.stream.read() if file else b"") or _unpacked("file"),
+        "rivals": request.form.get("rivals", "").encode() or _unpacked("rivals"),
     }
     return {field: content for field, content in sent.items() if content.strip()}
 
@@ -121,7 +131,8 @@ def carried(contents: Mapping[str, bytes]) -> Mapping[str, str]:
 
 def sent_domains() -> Draft:
     """Return the domains in the form. Raises: NotAllowedNow if there are none."""
-    draft = read_draft(request.form.get("domains", "").encode())
+    texts = {field: request.form.get(field, "").encode() for field in ("domains", "rivals")}
+    draft = with_rivals({field: read_draft(text) for field, text in texts.items() if text.strip()})
     if draft.problem:
         raise NotAllowedNow(draft.problem)
     return draft

@@ -20,10 +20,10 @@ from web.lists.draft import (
     MAX_REFUSED,
     Draft,
     carried,
-    joined,
     read_draft,
     sent_contents,
     sent_domains,
+    with_rivals,
 )
 
 
@@ -42,7 +42,7 @@ def preview() -> Answer:
         field: read_draft(content, request.form.getlist(f"columns-{field}"))
         for field, content in contents.items()
     }
-    draft = joined([*parts.values()])
+    draft = with_rivals(parts)
     if draft.problem:
         return make_response(_form(kept, draft.problem), HTTPStatus.UNPROCESSABLE_ENTITY)
     name = request.form.get("name", "").strip()
@@ -57,7 +57,7 @@ def create() -> Answer:
     user, draft = require_user(), sent_domains()
     try:
         list_id, refusal = requests().create_list(
-            request.form.get("name", ""), draft.domains, user.id
+            request.form.get("name", ""), draft.domains, user.id, draft.rivals
         )
     except NotAllowedNow as refused:
         return _preview(draft, None, request.form.get("name", ""), str(refused))
@@ -71,7 +71,7 @@ def create() -> Answer:
 def add(list_id: int) -> Answer:
     """Add domains to a list, and request those that are outdated."""
     user, draft = require_user(), sent_domains()
-    added, refusal = requests().add_to_list(list_id, draft.domains, user.id)
+    added, refusal = requests().add_to_list(list_id, draft.domains, user.id, draft.rivals)
     response = redirect(url_for("lists.show", list_id=list_id), HTTPStatus.SEE_OTHER)
     words = plural(added, "{} domain was added.", "{} domains were added.")
     leave_note(response, Note(f"{words} {_left_out(draft)}{refusal}".strip()))
@@ -99,6 +99,7 @@ def _form(kept: KeptList | None, problem: str | None = None) -> str:
         problem=problem,
         name=request.form.get("name", ""),
         typed=request.form.get("domains", ""),
+        rivals=request.form.get("rivals", ""),
         most=MAX_DOMAINS,
         mebibytes=MAX_BYTES >> 20,
         longest_name=MAX_NAME_LENGTH,
@@ -114,6 +115,7 @@ def _preview(
     parts: Mapping[str, Draft] | None = None,
     contents: Mapping[str, bytes] | None = None,
 ) -> Answer:
+    rivals = set(draft.rivals)
     parts = parts or {"domains": draft}
     has_choice = bool(contents) and any(len(part.columns) > 1 for part in parts.values())
     states = services().imports.look(draft.domains, wish(require_user().id))
@@ -121,6 +123,7 @@ def _preview(
         "lists/preview.html",
         kept=kept,
         draft=draft,
+        clients=[domain for domain in draft.domains if domain not in rivals],
         parts=parts,
         has_choice=has_choice,
         carried=carried(contents) if contents and has_choice else {},

@@ -28,10 +28,12 @@ from web.ops.responses import PAGE_SIZE, done, page
 CHANGES = {
     Action.MAKE_OPERATOR: _("{} is now an operator."),
     Action.REMOVE_OPERATOR: _("{} is no longer an operator."),
+    Action.MAKE_COLLEAGUE: _("{} is now a colleague."),
+    Action.REMOVE_COLLEAGUE: _("{} is no longer a colleague."),
     Action.DISABLE_USER: _("{} is disabled and was signed out."),
     Action.ENABLE_USER: _("{} can sign in again."),
 }
-NEED_PASSWORD = frozenset({Action.MAKE_OPERATOR, Action.SET_PASSWORD})
+NEED_PASSWORD = frozenset({Action.MAKE_OPERATOR, Action.MAKE_COLLEAGUE, Action.SET_PASSWORD})
 """With these, a stolen session could become a lasting way in."""
 
 

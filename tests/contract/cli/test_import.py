@@ -198,3 +198,16 @@ def test_only_a_stored_domain_may_have_an_unknown_ending(commands):
     report = commands.json("import", "-", content=b"old.corp\nnew.corp")
 
     assert (report["active"], report["asked"], report["refusals"]) == (1, 0, 1)
+
+
+def test_an_import_sets_the_role_only_when_asked(commands, listed):
+    ann = commands.database.person(7)
+    to_list = ("--list", "Shop", "--user", "7@mail.example")
+    rivals = []
+
+    for role in (("--role", "rival"), (), ("--role", "client")):
+        commands.run("import", listed, *to_list, *role)
+        rivals += [one.rivals for one in commands.database.lists.visible_to(ann)]
+
+    assert rivals == [3, 3, 0]
+    assert commands.run("import", listed, "--role", "rival").exit_code == 2

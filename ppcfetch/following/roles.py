@@ -1,0 +1,51 @@
+"""Whether a followed domain is a client or a rival. Only a client's advertisers are to decide."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.domain_name import DomainName
+from ppcfetch.following.scope import in_inbox_of
+
+_ROLES = text("""
+SELECT domain, is_rival FROM list_domains WHERE list_id = :list ORDER BY is_rival, domain
+""")
+
+_RIVALS = text(f"""
+SELECT domain FROM ({in_inbox_of(":user")}) own
+WHERE NOT is_client AND domain = ANY(CAST(:domains AS text[]))
+""")
+
+
+class Role(StrEnum):
+    """What a domain is to those who follow it."""
+
+    CLIENT = "client"
+    RIVAL = "rival"
+
+
+@dataclass(frozen=True, slots=True)
+class Roles:
+    """The domains of a list, each group in alphabetical order."""
+
+    clients: Sequence[DomainName]
+    rivals: Sequence[DomainName]
+
+
+def read_roles(connection: Connection, list_id: int) -> Roles:
+    """Return the clients and the rivals of a list."""
+    rows = connection.execute(_ROLES, {"list": list_id}).all()
+    return Roles(
+        clients=[DomainName(row.domain) for row in rows if not row.is_rival],
+        rivals=[DomainName(row.domain) for row in rows if row.is_rival],
+    )
+
+
+def read_rivals(
+    connection: Connection, user_id: int, domains: Sequence[DomainName]
+) -> frozenset[DomainName]:
+    """Return those of some domains that a person follows only as rivals."""
+    values = {"user": user_id, "domains": [domain.name for domain in domains]}
+    return frozenset(map(DomainName, connection.scalars(_RIVALS, values)))

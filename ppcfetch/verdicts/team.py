@@ -1,0 +1,17 @@
+"""The team of a site: its operators and colleagues. Arguments are SQL, never a value."""
+
+
+def is_in_team(person: str) -> str:
+    """Return the condition that a person is an operator or a colleague."""
+    return f"""EXISTS (
+        SELECT FROM users member
+        WHERE member.id = {person} AND (member.operator OR member.colleague)
+    )"""
+
+
+def is_team_domain(domain: str) -> str:
+    """Return the condition that a domain is in a list that is open to the team."""
+    return f"""EXISTS (
+        SELECT FROM list_domains team_row JOIN lists team_list ON team_list.id = team_row.list_id
+        WHERE team_row.domain = {domain} AND team_list.for_team
+    )"""
