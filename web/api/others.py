@@ -4,10 +4,10 @@ from dataclasses import replace
 
 from ppcfetch.archive.ad import Advertiser as Profile
 from ppcfetch.catalogue.figures import Figures
-from ppcfetch.catalogue.search.results import look_up
 from ppcfetch.catalogue.views import DomainPage, DomainQuery
 from ppcfetch.catalogue.words import describe_no_ads
 from ppcfetch.errors import NotFound
+from ppcfetch.following.search import search_for
 from ppcfetch.targets import parse_advertiser
 from web.api.answers import (
     Ad,
@@ -24,7 +24,7 @@ from web.api.answers import (
 )
 from web.api.questions import MAX_TYPED, Search
 from web.domain_page.reading import read_domain
-from web.http.visitor import services
+from web.http.visitor import current_user, services
 from web.rendering.formatting import plain
 
 
@@ -82,7 +82,8 @@ def get_ad(advertiser: str, ad: str) -> Ad:
 
 def search(question: Search) -> Found:
     """Search for domains, advertisers and words in ads."""
-    found = services().catalogue.read(look_up, plain(question.q, MAX_TYPED), question.limit)
+    user, typed = current_user(), plain(question.q, MAX_TYPED)
+    found = services().catalogue.read(search_for, user.id if user else None, typed, question.limit)
     return Found(
         domains=[
             FoundDomain(domain=hit.domain.name, ads=hit.ads, checked_at=hit.checked_at)

@@ -14,21 +14,22 @@ from ppcfetch.catalogue.search.names import AdvertiserHit, DomainHit, find_parts
 from ppcfetch.catalogue.search.query import IN_TEXT, ArchiveReference, SearchWords
 from ppcfetch.catalogue.search.results import (
     Results,
-    look_up,
     meant_instead,
     resolve,
     suggest,
 )
+from ppcfetch.catalogue.search.signs import signs_in
 from ppcfetch.catalogue.titles import id_first, read_twins, short_id
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
+from ppcfetch.following.search import search_for
 from ppcfetch.targets import parse_target
 from ppcfetch.words import _, plural
 from web.domain_page.facets import Group, Option
-from web.http.visitor import may_browse, services, site
+from web.http.visitor import current_user, may_browse, services, site
 from web.pages import blueprint
 from web.rendering.formatting import (
     ad_text,
@@ -56,7 +57,8 @@ def search() -> str | Answer:
         return _open_domain((reference and reference.domain) or typed)
     catalogue = services().catalogue
     words = SearchWords.parse(plain(typed, MAX_TYPED))
-    if words.filters or words.excluded or (words.notes and "/" not in typed):
+    is_offer = signs_in(typed[:MAX_TYPED]) and "/" not in typed
+    if is_offer or words.filters or words.excluded or (words.notes and "/" not in typed):
         return _page(_look_up(typed), check=None, why="")
     if reference is not None:
         return _of_archive(reference, plain(typed, MAX_TYPED))
@@ -64,7 +66,7 @@ def search() -> str | Answer:
     try:
         domain = parse_target(typed)
     except InvalidDomain as invalid:
-        why = _why_no_domain(typed, invalid)
+        why = _why_no_domain(typed, invalid) if "." in typed else ""
     if domain and catalogue.read(meant_instead, domain) is None:
         return redirect(url_for("domains.show", domain=domain.name), HTTPStatus.SEE_OTHER)
     results = _look_up(typed)
@@ -77,7 +79,9 @@ def _why_no_domain(typed: str, invalid: InvalidDomain) -> str:
 
 
 def _look_up(typed: str) -> Results:
-    results = services().catalogue.read(look_up, plain(typed, MAX_TYPED), WINDOW)
+    user = current_user()
+    viewer = user.id if user else None
+    results = services().catalogue.read(search_for, viewer, plain(typed, MAX_TYPED), WINDOW)
     if len(typed.strip()) <= MAX_TYPED:
         return results
     note = _("Only the first {} characters were used.").format(MAX_TYPED)

@@ -11,6 +11,7 @@ from ppcfetch.archive.placements import ALL_COUNTRIES
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
 from ppcfetch.catalogue.search import filters
 from ppcfetch.catalogue.search.query import IN_TEXT, SearchWords
+from ppcfetch.catalogue.search.signs import signs_in
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.database.planner import without_table_scans
 from ppcfetch.targets import ads_once_sql, is_domain_sql
@@ -175,7 +176,11 @@ def read_gaps(
 ) -> Iterator[str]:
     """Yield a sentence for each reason why a search may have missed ads that were read."""
     values = _values(search, resolved)
-    if search.excluded or any(len(phrase) > 1 for phrase in search.phrases):
+    if (
+        search.excluded
+        or signs_in(search.typed)
+        or any(len(phrase) > 1 for phrase in search.phrases)
+    ):
         nearly = _count(connection, values, values)
         if nearly.ads >= MAX_LOOKED_AT:
             note = _("Only {} ads with these words were looked at. Add a word or a filter.")

@@ -54,6 +54,11 @@ def resolve_filters(connection: Connection, search: SearchWords) -> Resolved:
             notes.append(_NOTHING[one.name].format(one))
         elif len(found) > MAX_NAMED:
             notes.append(_("“{}” matches many names; only {} were used.").format(one, MAX_NAMED))
+    if search.listed is not None:
+        named = set(values.get("domain", search.listed))
+        values["domain"] = [domain for domain in search.listed if domain in named]
+    if search.unlisted:
+        values.setdefault("not_domain", []).extend(search.unlisted)
     return Resolved(values, notes)
 
 

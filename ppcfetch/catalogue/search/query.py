@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import NamedTuple
 
+from ppcfetch.catalogue.search.signs import is_signed_in, join_signs, signs_in
 from ppcfetch.comparing.index import certain, possible, words_of_term
 from ppcfetch.comparing.terms import Term, is_spaced
 from ppcfetch.words import _
@@ -16,9 +17,12 @@ MIN_BEGINNING = 2
 """The last word is taken as the beginning of longer ones if it has at least this many letters."""
 
 FILTERS = ("domain", "advertiser", "country")
+LIST = "list"
+"""A filter whose domains depend on who searches: see `SearchWords.listed`."""
+_NOTHING = "'a' & !'a'"
 
 _PART = re.compile(
-    r'(-?)(?:(domain|advertiser|country|(?<!-)in(?=:text(?!\S))):)?(?:"([^"]*)"?|([^\s"]+))',
+    r'(-?)(?:(domain|advertiser|country|list|(?<!-)in(?=:text(?!\S))):)?(?:"([^"]*)"?|([^\s"]+))',
     re.IGNORECASE,
 )
 _OPERATOR = re.compile(
@@ -72,6 +76,12 @@ class SearchWords:
     excluded_terms: Sequence[Term] = ()
     whole: Term | None = None
     """Several words without quotes, as one name: Copper Kettle also finds CopperKettle."""
+    signs: frozenset[str] = frozenset()
+    """Percent and currency signs that were typed without a word. They may be anywhere in an ad."""
+    listed: Sequence[str] | None = None
+    """The domains of the lists that the search is limited to; None without that filter."""
+    unlisted: Sequence[str] = ()
+    """The domains of the lists that it leaves out."""
 
     def __post_init__(self) -> None:
         """Take the phrases as they are if nothing says how they were typed."""
@@ -89,11 +99,12 @@ class SearchWords:
         is_open = False
         words: list[str] = []
         notes: list[str] = []
-        for part in _PART.finditer(typed.translate(_QUOTES)):
+        signs: set[str] = set()
+        for part in _PART.finditer(join_signs(typed.translate(_QUOTES))):
             sign, key, quoted, bare = (group or "" for group in part.groups())
             if key and (value := quoted.strip() or bare):
                 name = key.lower()
-                filters.append(Filter(name, value, bool(sign)) if name in FILTERS else IN_TEXT)
+                filters.append(IN_TEXT if name == IN_TEXT.name else Filter(name, value, bool(sign)))
                 continue
             words.append(part[0])
             phrase = tuple(words_of_term(quoted or bare)) if Term(quoted or bare).spellings else ()
@@ -102,6 +113,8 @@ class SearchWords:
             if phrase:
                 (excluded if sign else phrases).append(quoted or bare)
                 is_open = not sign and not quoted and _may_go_on(Term(bare))
+            elif not sign:
+                signs |= signs_in(quoted or bare)
         if max(len(phrases), len(excluded)) > MAX_PHRASES:
             notes.append(_("Only the first {} words were used.").format(MAX_PHRASES))
         is_open = is_open and len(phrases) <= MAX_PHRASES
@@ -115,6 +128,7 @@ class SearchWords:
             terms=_terms(phrases[:MAX_PHRASES], is_open=is_open),
             excluded_terms=_terms(excluded[:MAX_PHRASES]),
             whole=Term(wanted, is_open) if len(phrases) > 1 and '"' not in wanted else None,
+            signs=frozenset(signs),
         ).filtered(filters)
 
     @property
@@ -151,19 +165,22 @@ class SearchWords:
         """Return whether the texts of an ad have all that is wanted, and nothing that is not."""
 
         def has(term: Term | None) -> bool:
-            return term is not None and any(map(term.is_in, texts))
+            return term is not None and any(is_signed_in(term, text) for text in texts)
 
         is_wanted = all(map(has, self.terms)) or has(self.whole)
-        return is_wanted and not any(map(has, self.excluded_terms))
+        has_signs = not self.signs or self.signs <= signs_in(" ".join(texts))
+        return is_wanted and has_signs and not any(map(has, self.excluded_terms))
 
     @property
     def is_specific(self) -> bool:
         """Whether it names something to look for, and not only what to leave out."""
-        return bool(self.phrases or self.advertiser or self.domain)
+        return bool(self.phrases or self.advertiser or self.domain) or self.listed is not None
 
     @property
     def expression(self) -> str:
         """A `tsquery` for the ads that match for certain."""
+        if self.signs or any(signs_in(term.typed) for term in self.terms):
+            return _NOTHING
         unwanted = (f"!({possible(term)})" for term in self.excluded_terms)
         return " & ".join([*map(certain, self.terms), *unwanted])
 
@@ -176,7 +193,9 @@ class SearchWords:
     @property
     def unwanted_words(self) -> str:
         """A `tsquery` for the ads that are left out for certain."""
-        return " | ".join(f"({certain(term)})" for term in self.excluded_terms)
+        return " | ".join(
+            f"({certain(term)})" for term in self.excluded_terms if not signs_in(term.typed)
+        )
 
     @property
     def name(self) -> str:
@@ -229,4 +248,5 @@ def _terms(typed: Iterable[str], *, is_open: bool = False) -> Sequence[Term]:
 
 def _may_go_on(term: Term) -> bool:
     last = term.spellings[0].parts[-1]
-    return is_spaced(last) and len(last) >= MIN_BEGINNING
+    is_amount = last.isdigit() and signs_in(term.typed)
+    return is_spaced(last) and len(last) >= MIN_BEGINNING and not is_amount

@@ -15,6 +15,7 @@ from ppcfetch.catalogue.search.names import (
     similar_domains,
 )
 from ppcfetch.catalogue.search.query import ArchiveReference, SearchWords
+from ppcfetch.catalogue.search.signs import signs_in
 from ppcfetch.catalogue.search.spelling import corrected
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import wordings
@@ -71,21 +72,25 @@ class Suggestions:
 
 def look_up(connection: Connection, typed: str, count: int) -> Results:
     """Return what has these words: domains, advertisers and at most `count` ads."""
-    search = SearchWords.parse(typed)
+    return look_up_words(connection, SearchWords.parse(typed), count)
+
+
+def look_up_words(connection: Connection, search: SearchWords, count: int) -> Results:
+    """Return the same for a search that has been parsed."""
     name = search.name
     domains, advertisers = _named(connection, name, NAMES, NAMES)
     ads = find_ads(connection, search, count)
     meant = () if domains or " " in name else similar_domains(connection, name, 1)
     rephrased = None
-    if not (domains or advertisers or ads.count or meant):
+    if not (domains or advertisers or ads.count or meant or signs_in(search.typed)):
         rephrased = _rephrased(connection, search)
     resolved = resolve_filters(connection, search)
     notes = [*search.notes, *resolved.notes]
     if search.is_specific:
         notes += read_gaps(connection, search, resolved)
-    elif search.filters or search.excluded:
+    elif search.filters or search.excluded or search.signs:
         notes.append(
-            _("Nothing was searched: add a word, a domain: or an advertiser: to look for.")
+            _("Nothing was searched: add a word, a number, a domain:, an advertiser: or a list:.")
         )
     return Results(
         search,
