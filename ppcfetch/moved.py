@@ -23,7 +23,9 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.catalogue.lists.rows": "ppcfetch.following.rows",
     "ppcfetch.catalogue.lists.summary": "ppcfetch.following.summary",
     "ppcfetch.catalogue.news": {
-        **_now_in("ppcfetch.following.news", "GONE", "SAMPLE", "DomainNews", "Window", "Wording"),
+        **_now_in("ppcfetch.following.news", "DomainNews", "Window", "Wording"),
+        "GONE": 20,
+        "SAMPLE": 1_000,
         "read_news": "ppcfetch.following.retired",
     },
     "ppcfetch.catalogue.news_words": "ppcfetch.following.news_words",
@@ -37,11 +39,19 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "ppcfetch.content.transcript", "MAX_MISREAD", "corrected"
     ),
     "ppcfetch.following.lists": _now_in("ppcfetch.following.cancelling", "BATCH", "requester_of"),
-    "ppcfetch.following.news_sql": _now_in(
-        "ppcfetch.following.retired", "NOT_ALL_READ", "OLD_WORDINGS"
-    ),
+    "ppcfetch.following.news": {"CAME": 200, "FIRST_ADS": 8, "GONE": 20, "SAMPLE": 1_000},
+    "ppcfetch.following.news_sql": {
+        **_now_in("ppcfetch.following.news", "CHECKS", "FIGURES"),
+        **_now_in("ppcfetch.following.retired", "NOT_ALL_READ", "OLD_WORDINGS"),
+        **_now_in("ppcfetch.following.retired", "GONE", "NEW_ADS", "NEWCOMERS", "WORDINGS"),
+    },
     "ppcfetch.following.verdicts": "ppcfetch.verdicts.store",
+    "ppcfetch.following.visits": {"PAUSE": "ppcfetch.following.retired"},
     "ppcfetch.following.watch_list": {"MOST": 1_000},
+    "ppcfetch.inbox.feed": {"read_own_feed": "ppcfetch.inbox.retired"},
+    "ppcfetch.inbox.followed": _now_in(
+        "ppcfetch.inbox.retired", "PAGE", "Followed", "read_followed"
+    ),
     "ppcfetch.refresh.postgres.lists": "ppcfetch.following.lists",
     "ppcfetch.refresh.postgres.watches": "ppcfetch.following.watches",
     "ppcfetch.refresh.schedule": "ppcfetch.following.schedule",
@@ -50,7 +60,10 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     ),
     "web.account": "web.accounts.views",
     "web.accounts.password_links": _now_in("ppcfetch.accounts.account_mail", "SUBJECT", "TEXT"),
-    "web.api.following": {"WEEK": "ppcfetch.catalogue.figures:RECENT"},
+    "web.api.following": {
+        **_now_in("web.api.news", "News", "Since", "WatchedNews", "get_news"),
+        "WEEK": "ppcfetch.catalogue.figures:RECENT",
+    },
     "web.brands": {
         **_now_in("web.brands.alerts", "blueprint", "index", "show"),
         **_now_in("web.brands.alerts", "edit", "save", "review", "delete"),
@@ -59,6 +72,10 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "web.buffering_worker": "web.http.buffering_worker",
     "web.cases": "web.brands.cases",
     "web.evidence": "web.brands.evidence",
+    "web.inbox.page": {"CARDS": 4, "MORE_CARDS": 60},
+    "web.inbox.summary": _now_in(
+        "web.inbox.retired", "cards_of", "groups_of", "outdated", "sum_up"
+    ),
     "web.inbox.watch_list": {
         **_now_in("web.inbox.page", "AT_ONCE", "CARDS", "MORE_CARDS"),
         "WEEK": "ppcfetch.catalogue.figures:RECENT",

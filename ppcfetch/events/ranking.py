@@ -30,6 +30,7 @@ class Weight(IntEnum):
     ROUTINE = auto()
 
 
+_PAYING = frozenset({Kind.ADVERTISER_ACTIVE, Kind.NEW_ADS, Kind.BRAND})
 _WEIGHTS = {
     Kind.BRAND: Weight.BRAND,
     Kind.TAKEN_DOWN: Weight.TAKEDOWN,
@@ -44,7 +45,7 @@ _WEIGHTS = {
 
 def weigh(event: Event) -> Weight:
     """Return how much an event matters to the viewer whose verdict it has."""
-    if event.verdict is Verdict.OTHER and event.kind in {Kind.ADVERTISER_ACTIVE, Kind.NEW_ADS}:
+    if event.verdict is Verdict.OTHER and event.kind in _PAYING:
         return Weight.SOMEBODY_ELSE
     if event.verdict is None and event.kind is Kind.ADVERTISER_ACTIVE:
         return Weight.UNREVIEWED_ADVERTISER

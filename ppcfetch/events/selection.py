@@ -9,9 +9,8 @@ from dataclasses import dataclass, replace
 from datetime import date, datetime
 from functools import cache
 from itertools import islice
-from typing import Any
 
-from sqlalchemy import Connection, Row, TextClause, text
+from sqlalchemy import Connection, TextClause, text
 
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
 from ppcfetch.catalogue.titles import read_twins
@@ -19,7 +18,6 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
-from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts
 from ppcfetch.words import plain
 
@@ -100,9 +98,9 @@ def read_events(
     accounts = read_accounts(connection, payers, viewer)
     verdicts = {key: account.verdict for key, account in accounts.items()}
     names = {domain: DomainName(domain) for domain, _payer in keys}
+    # The columns of `_EVENTS` are the first fields of an event, and its verdict is the next.
     return [
-        _event(row, names[row.domain], verdicts.get((row.domain, row.advertiser_id)))
-        for row in rows
+        Event(Kind(row[0]), names[row[1]], *row[2:], verdicts.get((row[1], row[7]))) for row in rows
     ]
 
 
@@ -153,12 +151,6 @@ def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) 
 @cache
 def _statement(*limits: str) -> TextClause:
     return text(_EVENTS.format(limits=" AND ".join(_LIMITS[name] for name in limits) or "true"))
-
-
-def _event(row: Row[Any], domain: DomainName, verdict: Verdict | None) -> Event:
-    """Return the event in a row of `_EVENTS`, whose columns are in the order of its fields."""
-    kind, _domain, day, known_at, *stored = row
-    return Event(Kind(kind), domain, day, known_at, *stored, verdict=verdict)  # type: ignore[misc]
 
 
 def _old_key(event: Event) -> _AdKey | None:

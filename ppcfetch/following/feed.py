@@ -1,33 +1,17 @@
-"""What is new on domains as entries of a feed: one for each check that found something new.
+"""The entries of `ppcfetch.events.feed` as `DomainNews`, and which IDs earlier releases sent."""
 
-Wordings become known later, and readers show an entry only once. So they have entries of their own.
-"""
-
-from bisect import bisect_left
-from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.news import DomainNews, read_news, read_now
+from ppcfetch.events.feed import MOST as MOST  # noqa: PLC0414 - released here
+from ppcfetch.events.feed import into_entries
+from ppcfetch.events.selection import Span, read_events
+from ppcfetch.following.news import DomainNews, gather_news, read_now, read_statuses
 
-MOST = 50
-"""Entries of a feed."""
-
-_CHECKS = text("""
-SELECT domain, id, finished_at, new FROM fetches
-WHERE domain = ANY(CAST(:domains AS text[])) AND state = 'done' AND NOT shrunk
-    AND finished_at > :since
-ORDER BY id
-""")
-_WORDED = text("""
-SELECT DISTINCT domain FROM new_wordings
-WHERE domain = ANY(CAST(:domains AS text[])) AND known_at > :since
-""")
 _ADDRESSES_UNTIL = text("""
 SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'feed addresses until'
 """)
@@ -44,13 +28,6 @@ class Entry:
     """Only what is new since the check before."""
 
 
-@dataclass(frozen=True, slots=True)
-class _Check:
-    id: int
-    finished_at: datetime
-    new: int
-
-
 def read_feed(
     connection: Connection,
     domains: Sequence[DomainName],
@@ -58,18 +35,14 @@ def read_feed(
     viewer: int | None = None,
 ) -> Sequence[Entry]:
     """Return the newest entries, the latest first."""
-    checks: dict[str, list[_Check]] = defaultdict(list)
-    values = {"domains": [domain.name for domain in domains], "since": since}
-    for row in connection.execute(_CHECKS, values):
-        checks[row.domain].append(_Check(row.id, row.finished_at, row.new))
-    changed = {*checks, *connection.scalars(_WORDED, values)}
-    checked = [domain for domain in domains if domain.name in changed]
-    entries = [
-        entry
-        for news in read_news(connection, checked, since, viewer=viewer)
-        for entry in _entries(news, checks[news.domain.name])
-    ]
-    return sorted(entries, key=lambda entry: entry.checked_at, reverse=True)[:MOST]
+    events = read_events(connection, domains, Span(known_after=since), viewer)
+    entries = []
+    for own in into_entries(events)[:MOST]:
+        first = own[0]
+        [status] = read_statuses(connection, [first.domain], since)
+        [news] = gather_news(connection, [replace(status, failing_since=None)], own, viewer)
+        entries.append(Entry(first.fetch_id, first.known_at, news))
+    return sorted(entries, key=lambda entry: entry.checked_at, reverse=True)
 
 
 def read_recent(
@@ -83,47 +56,3 @@ def read_addresses_until(connection: Connection) -> datetime | None:
     """Return the time of the last entry that a release up to 0.3 sent with its address as ID."""
     until: datetime | None = connection.scalar(_ADDRESSES_UNTIL)
     return until
-
-
-def _entries(news: DomainNews, checks: Sequence[_Check]) -> Iterator[Entry]:
-    """Yield an entry for each complete check with news, and for wordings that were known later.
-
-    What a check has found that failed belongs to the next complete one.
-    """
-    ids = [check.id for check in checks[:-1]]
-    worded = defaultdict(list)
-    for wording in news.wordings:
-        worded[wording.fetch_id, wording.known_at].append(wording)
-    payers = {
-        one.advertiser_id: bisect_left(ids, news.found_in[one.advertiser_id])
-        for one in news.newcomers
-    }
-    lost = None if news.lost_in is None else bisect_left(ids, news.lost_in)
-    groups: dict[int, list[StoredAd]] = {
-        place: [] for place in (*payers.values(), lost) if place is not None
-    }
-    for stored in news.ads:
-        groups.setdefault(bisect_left(ids, stored.first_fetch_id), []).append(stored)
-    for place, ads in groups.items():
-        check = checks[place]
-        unseen, busy = news.new - len(news.ads), {one.ad.advertiser_id for one in ads}
-        yield Entry(
-            check.id,
-            check.finished_at,
-            replace(
-                news,
-                checked_at=check.finished_at,
-                new=min(len(ads) + unseen, max(len(ads), check.new)),
-                newcomers=[one for one in news.newcomers if payers[one.advertiser_id] == place],
-                wordings=worded.pop((check.id, check.finished_at), ()),
-                strangers=[one for one in news.strangers if one.advertiser_id in busy],
-                lost=news.lost if place == lost else 0,
-                gone=(),
-                failing_since=None,
-                ads=ads,
-            ),
-        )
-    rest = replace(news, new=0, newcomers=(), strangers=(), lost=0, gone=(), failing_since=None)
-    for (fetch_id, known_at), said in worded.items():
-        ads = [stored for one in said for stored in one.same.ads]
-        yield Entry(fetch_id, known_at, replace(rest, wordings=said, ads=ads))

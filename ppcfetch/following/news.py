@@ -1,60 +1,93 @@
-"""What is new on domains since a moment.
+"""How the checks of domains stand, and their events gathered into one `DomainNews` for each.
 
-Only complete checks make news. An ad is new in the check that first finds it, unless it was first
-shown more than 7 days before the previous one: then a more thorough check has found an old ad. In
-the first check those ads are new that the domain's page calls new. So people who come back hear of
-each ad once, and a check that failed, or is still running, adds none.
-
-An advertiser is news in the check in which it becomes active: new, back after a pause, or listed
-late. Saving a page notes that check, since only then is it known what the advertiser was before.
-
-A wording is news from the moment at which `wording_queue` has found it to be new.
+`ppcfetch.events` decides what is news. This is the form in which files, JSON and programs get it.
 """
 
-from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from typing import Any
 
-from sqlalchemy import Connection, Row, TextClause, text
+from sqlalchemy import Connection, text
 
-from ppcfetch.archive.ad_codes import FORMATS
-from ppcfetch.catalogue.ads import stored_ad
-from ppcfetch.catalogue.figures import AsOf, new_from
+from ppcfetch.catalogue.figures import ACTIVE, RECENT, AsOf
 from ppcfetch.catalogue.payers import Payer, read_payers
 from ppcfetch.catalogue.titles import read_names, read_twins
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.catalogue.wordings import SameAds, wordings
-from ppcfetch.days import archive_day
+from ppcfetch.catalogue.wordings import SameAds
+from ppcfetch.days import archive_day, start_of
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following import news_sql
+from ppcfetch.events.event import Event
+from ppcfetch.events.kinds import SHOWN, Kind
+from ppcfetch.events.ranking import group, is_warning, merge, rank
+from ppcfetch.events.selection import Span, read_events, with_details
 from ppcfetch.following.replaced import Wording as Wording  # noqa: PLC0414 - also from here
 from ppcfetch.following.replaced import read_replaced
-from ppcfetch.verdicts import Verdict
-from ppcfetch.verdicts.accounts import read_accounts
 from ppcfetch.words import plain
 
-SAMPLE = 1_000
-"""Without effect, for programs that import it."""
 BATCH = 500
-"""Domains whose news are read together."""
-FIRST_ADS = 8
-"""New ads of each format that are shown of a first check."""
-CAME = 200
-"""The most advertisers of a domain that are said to be new."""
-GONE = 20
-"""The most advertisers of a domain that are said to have gone quiet."""
+"""Domains whose checks are read together."""
+
+_COMPLETE = "domain = asked.domain AND state = 'done' AND NOT shrunk"
+
+# Without an earlier check nothing was known, and days are counted from the first one.
+CHECKS = text(f"""
+SELECT asked.domain, latest.id AS latest, latest.finished_at AS checked_at, base.known AS base,
+    base.finished_at AS compared, base.id = latest.id AND base.choice = 2 AS is_only,
+    base.id AS compared_id, failing.since AS failing_since
+FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+LEFT JOIN LATERAL (
+    SELECT id, finished_at FROM fetches WHERE {_COMPLETE} ORDER BY id DESC LIMIT 1
+) latest ON true
+LEFT JOIN LATERAL (
+    SELECT id, finished_at, choice, CASE WHEN choice = 2 AND :with_first THEN 0 ELSE id END AS known
+    FROM (
+        (
+            SELECT id, finished_at, 1 AS choice FROM fetches
+            WHERE {_COMPLETE} AND finished_at <= :since ORDER BY id DESC LIMIT 1
+        ) UNION ALL (
+            SELECT id, finished_at, 2 FROM fetches WHERE {_COMPLETE} ORDER BY id LIMIT 1
+        )
+    ) either ORDER BY choice LIMIT 1
+) base ON true
+CROSS JOIN LATERAL (
+    SELECT min(finished_at) AS since FROM fetches
+    WHERE domain = asked.domain AND id > coalesce(latest.id, 0)
+        AND (state IN ('partial', 'failed') OR shrunk)
+) failing
+""")
+
+# Of a first check, as on its page, the ads count that went quiet in the days before it.
+# As in `AsOf`, ads from before a takedown that still lasts are not active.
+FIGURES = text(f"""
+SELECT asked.domain, counted.*
+FROM unnest(CAST(:domains AS text[]), CAST(:then AS date[]), CAST(:now AS date[]),
+    CAST(:bases AS bigint[])) AS asked (domain, "then", now, base)
+CROSS JOIN LATERAL (
+    SELECT greatest(now - {ACTIVE.days}, max(day)) AS quiet_until,
+        coalesce(max(day) FILTER (WHERE day <= "then" AND base > 0), '-infinity') AS counted_after
+    FROM takedowns WHERE domain = asked.domain
+) active
+CROSS JOIN LATERAL (
+    SELECT
+        CAST(coalesce(sum(ended) FILTER (WHERE day > quiet_until), 0) AS bigint) AS active,
+        CAST(coalesce(sum(ended) FILTER (WHERE day <= quiet_until), 0) AS bigint) AS quiet,
+        CAST(coalesce(sum(started) FILTER (WHERE day > "then" - {RECENT.days}), 0) AS bigint)
+            AS started
+    FROM ad_days
+    WHERE domain = asked.domain AND advertiser_id = ''
+        AND day > "then" - {ACTIVE.days} - CASE base WHEN 0 THEN {RECENT.days} ELSE 0 END
+        AND day > counted_after
+) counted
+""")
 
 
 @dataclass(frozen=True, slots=True)
 class Window:
-    """How many ads of a domain are looked at, of each format."""
+    """How many new ads of a domain are read. All of them are counted."""
 
     recent: int = 2_000
-    """The newest ones, among which new ones are looked for and counted."""
+    """Without effect."""
     new: int = 300
-    """New ones that are read with their words."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,6 +134,8 @@ class DomainNews:
     """The check that confirmed it."""
     read_ads: int | None = None
     """How many active ads are read, if there are more. New wordings rest on those."""
+    events: Sequence[Event] = ()
+    """What the other fields come from, ranked and with details."""
 
     @property
     def title(self) -> str:
@@ -115,7 +150,7 @@ class DomainNews:
     def is_news(self) -> bool:
         """Whether there is anything to say. Ads go quiet all the time."""
         told = (self.new, self.newcomers, self.wordings, self.lost, self.gone, self.failing_since)
-        return any(told)
+        return bool(self.events) or any(told)
 
 
 def read_news(
@@ -127,27 +162,69 @@ def read_news(
     viewer: int | None = None,
     with_first: bool = True,
 ) -> Sequence[DomainNews]:
-    """Return what is new on each domain since a moment, those with the weightiest news first.
+    """Return what became known of each domain since a moment, as `gather_news` does.
 
-    That is a stranger who pays, then other new advertisers, then new wordings. Domains without
-    news come last. Verdicts are those that count for the viewer. Unless `with_first`, nothing is
-    new in a first check.
+    Verdicts are those that count for the viewer. Unless `with_first`, nothing is new in a first
+    check.
     """
-    found: list[DomainNews] = []
-    for start in range(0, len(domains), BATCH):
-        names = [domain.name for domain in domains[start : start + BATCH]]
-        checks = connection.execute(
-            news_sql.CHECKS, {"domains": names, "since": since, "with_first": with_first}
-        ).all()
-        checked = [row for row in checks if row.latest is not None]
-        found += map(_Reader(connection, checked, window, viewer, since=since).news, checks)
-    named = read_names(connection, domains)
-    ids = {stored.ad.advertiser_id for news in found for stored in news.ads}
-    ids.update(*(one.same.advertisers for news in found for one in news.wordings))
-    twins = read_twins(connection, ids.union(named))
-    if named or twins:
-        found = [replace(news, name=named.get(news.domain.name), twins=twins) for news in found]
-    return sorted(found, key=lambda news: (_weight(news), -news.new, news.title))
+    span = Span(known_after=since)
+    events = read_events(connection, domains, span, viewer)
+    if not with_first:
+        began = read_events(connection, domains, span, kinds=[Kind.TRACKING_BEGAN])
+        first_checks = {one.fetch_id for one in began}
+        events = [one for one in events if one.fetch_id not in first_checks]
+    statuses = read_statuses(connection, domains, since, with_first=with_first)
+    return gather_news(connection, statuses, events, viewer, ads=window.new)
+
+
+def read_statuses(
+    connection: Connection,
+    domains: Sequence[DomainName],
+    since: datetime,
+    *,
+    with_first: bool = True,
+) -> Sequence[DomainNews]:
+    """Return each domain without events: its checks since a moment, its active and quiet ads."""
+    names = read_names(connection, domains)
+    twins = read_twins(connection, names)
+    return [
+        replace(status, name=names.get(status.domain.name), twins=twins) if names else status
+        for start in range(0, len(domains), BATCH)
+        for status in _statuses(connection, domains[start : start + BATCH], since, with_first)
+    ]
+
+
+def gather_news(
+    connection: Connection,
+    statuses: Sequence[DomainNews],
+    events: Iterable[Event],
+    viewer: int | None,
+    *,
+    ads: int = Window().new,
+) -> Sequence[DomainNews]:
+    """Return the statuses with their events, the worst first, then those without any.
+
+    At most `ads` new ads of a domain are read, those of somebody else first.
+    """
+    by_domain = group(events, lambda one: one.domain)
+    chosen = (one for own in by_domain.values() for one in _with_few_ads(own, ads))
+    detailed = with_details(connection, rank(chosen), SHOWN)
+    twins = read_twins(connection, {key for one in detailed for key, _creative in one.ad_keys})
+    twins = {**twins, **(statuses[0].twins if statuses else {})}
+    by_domain, wordings = group(detailed, lambda one: one.domain), _wordings(connection, detailed)
+    places = {one: at for at, one in enumerate(group(merge(detailed), lambda one: one.domain))}
+    found = [
+        replace(
+            _with_events(connection, status, by_domain.get(status.domain, ()), viewer),
+            wordings=wordings.get(status.domain.name, ()),
+            twins=twins,
+        )
+        for status in statuses
+    ]
+    return sorted(
+        found,
+        key=lambda one: (places.get(one.domain, len(places)), not one.failing_since, one.title),
+    )
 
 
 def read_now(connection: Connection) -> datetime:
@@ -156,163 +233,88 @@ def read_now(connection: Connection) -> datetime:
     return now
 
 
-_WEIGHTS = {Verdict.OTHER: 0, None: 1, Verdict.PARTNER: 2, Verdict.OWN: 2}
-
-
-def _weight(news: DomainNews) -> int:
-    if news.strangers:
-        return _WEIGHTS[Verdict.OTHER]
-    if news.newcomers:
-        return _WEIGHTS[news.newcomers[0].verdict]
-    kinds = (news.lost, news.wordings, news.new, news.gone, news.failing_since, True)
-    return next(weight for weight, found in enumerate(kinds, 3) if found)
-
-
-class _Reader:
-    """Reads the news of many domains with a few statements."""
-
-    def __init__(
-        self,
-        connection: Connection,
-        checks: Sequence[Row[Any]],
-        window: Window,
-        viewer: int | None,
-        *,
-        since: datetime,
-    ) -> None:
-        self._viewer = viewer
-        self._connection = connection
-        self._window = window
-        days = {
-            "domains": [row.domain for row in checks],
-            "bases": [row.base for row in checks],
-            "then": [archive_day(row.compared) for row in checks],
-            "now": [archive_day(row.checked_at) for row in checks],
-        }
-        self._figures = {row.domain: row for row in connection.execute(news_sql.FIGURES, days)}
-        self._gone = _by_domain(connection.execute(news_sql.GONE, {**days, "count": GONE}))
-        again = [row for row in checks if row.latest > row.base]
-        self._newcomers = _by_domain(
-            self._read(
-                news_sql.NEWCOMERS, again, firsts=[row.compared_id for row in again], count=CAME
-            )
-        )
-        self._read_ads([row for row in again if self._figures[row.domain].started])
-        self._read_wordings(checks, since)
-
-    def _read_ads(self, checks: Sequence[Row[Any]]) -> None:
-        """Read the ads of those domains where the checks since then may have found new ones."""
-        first = [row for row in checks if row.is_only]
-        later = [row for row in checks if not row.is_only]
-        new = self._read(news_sql.NEW_ADS, later, count=self._window.new)
-        self._new = _by_domain([*new, *self._read(news_sql.NEW_ADS, first, count=FIRST_ADS)])
-        self._ads = {name: list(map(stored_ad, rows)) for name, rows in self._new.items()}
-        keys = {(row.domain, row.advertiser_id) for row in new if row.domain != row.advertiser_id}
-        accounts = read_accounts(self._connection, list(keys), self._viewer) if keys else {}
-        self._others = {key for key, one in accounts.items() if one.verdict is Verdict.OTHER}
-
-    def _read_wordings(self, checks: Sequence[Row[Any]], since: datetime) -> None:
-        """Read the wordings that have become news, whenever their checks were."""
-        rows = self._read(news_sql.WORDINGS, checks, since=since, count=self._window.recent)
-        told = {name: _told(own, self._ads.get(name, ())) for name, own in _by_domain(rows).items()}
-        new = {name: [same for same, _ in own] for name, own in told.items()}
-        self._wordings = {
-            name: [
-                Wording(same, before, row.fetch_id, row.known_at)
-                for (same, row), before in zip(told[name], replaced, strict=True)
-            ]
-            for name, replaced in read_replaced(self._connection, new).items()
-        }
-        self._read_of = {row.domain: row.read_ads for row in rows if row.read_ads is not None}
-
-    def _read(
-        self, statement: TextClause, checks: Sequence[Row[Any]], **more: object
-    ) -> Sequence[Row[Any]]:
-        values = {
-            "domains": [row.domain for row in checks],
-            "bases": [row.base for row in checks],
-            "latest": [row.latest for row in checks],
-            "starts": [new_from(row.compared) for row in checks],
-            "formats": sorted(FORMATS),
-            "recent": self._window.recent,
-        }
-        return self._connection.execute(statement, values | more).all() if checks else ()
-
-    def news(self, check: Row[Any]) -> DomainNews:
-        """Return what is new on one domain."""
-        domain = DomainName(check.domain)
-        if check.latest is None:
-            return DomainNews(domain, None, None, failing_since=check.failing_since)
-        figures, new = self._figures[check.domain], self._new[check.domain]
-        came = self._newcomers[check.domain]
-        newcomers, strangers, gone = self._payers(check)
-        return DomainNews(
-            domain=domain,
+def _statuses(
+    connection: Connection,
+    domains: Sequence[DomainName],
+    since: datetime,
+    with_first: bool,  # noqa: FBT001
+) -> Iterator[DomainNews]:
+    values = {"domains": list(map(str, domains)), "since": since, "with_first": with_first}
+    checks = connection.execute(CHECKS, values).all()
+    checked = [row for row in checks if row.latest is not None]
+    days = {
+        "domains": [row.domain for row in checked],
+        "bases": [row.base for row in checked],
+        "then": [archive_day(row.compared) for row in checked],
+        "now": [archive_day(row.checked_at) for row in checked],
+    }
+    figures = {row.domain: row for row in connection.execute(FIGURES, days)}
+    for check in checks:
+        counted = figures.get(check.domain)
+        yield DomainNews(
+            domain=DomainName(check.domain),
             checked_at=check.checked_at,
             compared=None if check.is_only else check.compared,
-            active=figures.active,
-            new=self._count(new, check.new, figures.started),
-            quiet=figures.quiet,
-            newcomers=newcomers,
-            wordings=self._wordings.get(check.domain, ()),
-            gone=gone,
+            active=counted.active if counted else 0,
+            quiet=counted.quiet if counted else 0,
             failing_since=check.failing_since,
-            ads=self._ads.get(check.domain, ()),
-            found_in={row.advertiser_id: row.found_in for row in came},
-            has_first_check=not check.base,
-            away_since={row.advertiser_id: row.away_since for row in came if row.away_since},
-            strangers=strangers,
-            lost=check.lost,
-            lost_in=check.lost_in,
-            read_ads=self._read_of.get(check.domain),
-        )
-
-    def _count(self, new: Collection[Row[Any]], stored: int, started: int) -> int:
-        """Return how many ads are new.
-
-        If more ads have started than are looked at, the checks' own counters say it: nearly all
-        that they stored were new then.
-        """
-        counted: int = sum({row.format: row.counted for row in new}.values())
-        return counted if started <= self._window.recent else max(counted, min(stored, started))
-
-    def _payers(self, check: Row[Any]) -> tuple[Sequence[Payer], Sequence[Payer], Sequence[Payer]]:
-        """Return who became active, somebody else with new ads, and who has gone quiet."""
-        new = {row.advertiser_id: row.is_first for row in self._newcomers[check.domain]}
-        gone = {row.advertiser_id for row in self._gone[check.domain]}
-        busy = {row.advertiser_id for row in self._new[check.domain]}
-        others = {one for one in busy if (check.domain, one) in self._others}
-        if not (asked := gone.union(new, others)):
-            return (), (), ()
-        domain, as_of = DomainName(check.domain), AsOf(archive_day(check.checked_at))
-        payers = read_payers(
-            self._connection, domain, as_of, count=0, also=asked, viewer=self._viewer
-        )
-        came = [one for one in payers if one.advertiser_id in new and one.figures.active]
-        came = [one for one in came if not (one.may_be_earlier and new[one.advertiser_id])]
-        came.sort(key=lambda one: _WEIGHTS[one.verdict])
-        return (
-            came,
-            [one for one in payers if one.advertiser_id in others and one not in came],
-            [one for one in payers if one.advertiser_id in gone],
+            has_first_check=check.base == 0,
         )
 
 
-def _told(rows: Sequence[Row[Any]], new: Sequence[StoredAd]) -> Sequence[tuple[SameAds, Row[Any]]]:
-    """Return each stored wording with its first row. New ads that say the same are counted too."""
-    stored = {(row.advertiser_id, row.creative_id): row for row in rows}
-    ads = {(one.ad.advertiser_id, one.ad.creative_id): one for one in new}
-    ads |= {key: stored_ad(row) for key, row in stored.items() if key not in ads}
-    found = []
-    for same in wordings(ads.values()):
-        keys = ((one.ad.advertiser_id, one.ad.creative_id) for one in same.ads)
-        if own := [stored[key] for key in keys if key in stored]:
-            found.append((same, min(own, key=lambda row: row.known_at)))
-    return sorted(found, key=lambda one: len(one[0].ads), reverse=True)
+def _with_few_ads(events: Sequence[Event], most: int) -> Iterator[Event]:
+    """Yield the events of a domain, naming at most so many new ads together."""
+    for event in sorted(events, key=lambda one: (is_warning(one), one.day), reverse=True):
+        if event.kind is Kind.NEW_ADS:
+            yield replace(event, creative_ids=event.creative_ids[:most])
+            most = max(0, most - len(event.creative_ids))
+        else:
+            yield event
 
 
-def _by_domain(rows: Iterable[Row[Any]]) -> Mapping[str, Sequence[Row[Any]]]:
-    found: dict[str, list[Row[Any]]] = defaultdict(list)
-    for row in rows:
-        found[row.domain].append(row)
-    return found
+def _wordings(connection: Connection, events: Sequence[Event]) -> Mapping[str, Sequence[Wording]]:
+    """Return the new and changed wordings of each domain, with what they have replaced."""
+    kinds = {Kind.WORDING_NEW, Kind.WORDING_CHANGED}
+    worded = [one for one in events if one.kind in kinds and one.shown]
+    by_domain = group(worded, lambda one: one.domain.name)
+    new = {name: [SameAds(tuple(one.shown)) for one in own] for name, own in by_domain.items()}
+    return {
+        name: [
+            Wording(same, SameAds((one.old,)) if one.old else similar, one.fetch_id, one.known_at)
+            for one, same, similar in zip(by_domain[name], new[name], replaced, strict=True)
+        ]
+        for name, replaced in read_replaced(connection, new).items()
+    }
+
+
+def _with_events(
+    connection: Connection, status: DomainNews, events: Sequence[Event], viewer: int | None
+) -> DomainNews:
+    """Return a status with what its events say about ads and advertisers."""
+    if not events:
+        return status
+    by_kind = group(events, lambda one: one.kind)
+    new, takedowns = by_kind.get(Kind.NEW_ADS, ()), by_kind.get(Kind.TAKEN_DOWN, ())
+    came = {one.advertiser_id or "": one for one in by_kind.get(Kind.ADVERTISER_ACTIVE, ())}
+    gone = dict.fromkeys(one.advertiser_id or "" for one in by_kind.get(Kind.ADVERTISER_QUIET, ()))
+    others = dict.fromkeys(one.advertiser_id or "" for one in new if is_warning(one))
+    payers = {}
+    if status.checked_at and (asked := {*came, *gone, *others}):
+        as_of = AsOf(archive_day(status.checked_at))
+        found = read_payers(connection, status.domain, as_of, count=0, also=asked, viewer=viewer)
+        payers = {one.advertiser_id: one for one in found}
+    latest_first = sorted(new, key=lambda one: one.day, reverse=True)
+    return replace(
+        status,
+        events=events,
+        new=sum(one.ads for one in new),
+        ads=[ad for one in latest_first for ad in one.shown],
+        newcomers=[payers[key] for key in came if key in payers],
+        found_in={key: one.fetch_id for key, one in came.items()},
+        away_since={key: start_of(one.away_since) for key, one in came.items() if one.away_since},
+        strangers=[payers[key] for key in others if key in payers and key not in came],
+        gone=[payers[key] for key in gone if key in payers],
+        lost=max((one.ads for one in takedowns), default=0),
+        lost_in=max((one.fetch_id for one in takedowns), default=None),
+        read_ads=next((one.read_ads for one in events if one.read_ads is not None), None),
+    )

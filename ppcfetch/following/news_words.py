@@ -1,40 +1,31 @@
-"""Sentences about what is new on a domain, for pages, feeds and messages."""
+"""The sentences of `ppcfetch.events.words` for a `DomainNews`."""
 
-from collections.abc import Sequence
-from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta, tzinfo
-
-from babel.dates import format_date
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from datetime import UTC, datetime, tzinfo
+from functools import partial
 
 from ppcfetch.catalogue.payers import Payer
-from ppcfetch.catalogue.wordings import SameAds, wordings
+from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.catalogue.words import count_ads
-from ppcfetch.days import PACIFIC
-from ppcfetch.following.news import DomainNews, Wording
+from ppcfetch.days import archive_day
+from ppcfetch.events.event import Event
+from ppcfetch.events.kinds import Kind
+from ppcfetch.events.ranking import merge
+from ppcfetch.events.words import WEEKDAY as WEEKDAY  # noqa: PLC0414 - released here
+from ppcfetch.events.words import Line as Line  # noqa: PLC0414 - released here
+from ppcfetch.events.words import describe, name_day, quote
+from ppcfetch.following.news import DomainNews
 from ppcfetch.verdicts import Verdict
-from ppcfetch.verdicts.words import VERDICTS
-from ppcfetch.words import LOCALE, _, number, plain, plural
+from ppcfetch.words import _, number
 
-WEEKDAY = timedelta(days=6)
-"""More recent days are called by their weekday."""
-
-
-@dataclass(frozen=True, slots=True)
-class Line:
-    """One piece of news: what happened, to whom or what, and the rest."""
-
-    event: str
-    subject: str = ""
-    rest: str = ""
-    was: str = ""
-    """What the subject has replaced."""
-    advertiser_id: str | None = None
-    """The advertiser that it is about."""
-    is_warning: bool = False
-
-    def __str__(self) -> str:
-        was = _(" (was: {})").format(self.was) if self.was else ""
-        return f"{self.event} {self.subject}{was}{self.rest}".strip()
+_WORDINGS = frozenset({Kind.WORDING_NEW, Kind.WORDING_CHANGED})
+_IN_FIELDS = _WORDINGS | {
+    Kind.ADVERTISER_ACTIVE,
+    Kind.ADVERTISER_QUIET,
+    Kind.NEW_ADS,
+    Kind.TAKEN_DOWN,
+}
 
 
 def headline(news: DomainNews, now: datetime) -> str:
@@ -50,39 +41,18 @@ def is_warning(news: DomainNews) -> bool:
 
 def lines(news: DomainNews, now: datetime) -> Sequence[Line]:
     """Return everything that is new, the weightiest first."""
-    found = [_newcomer(news, payer, now) for payer in news.newcomers]
-    has_ads = any(news.ads_of(payer) for payer in news.newcomers)
-    found += [_stranger(news, payer) for payer in news.strangers]
-    found.sort(key=lambda line: not line.is_warning)
-    if news.lost:
-        found.append(Line(lost(news)))
-    worded = [_wording(news, wording) for wording in news.wordings if said(wording.same)]
-    found += worded
-    if news.new and not (has_ads or news.strangers or worded):
-        found.append(_more(news))
-    found += [
-        Line(_("Gone quiet:"), payer.label, advertiser_id=payer.advertiser_id)
-        for payer in news.gone
-    ]
-    if news.failing_since:
-        found.append(Line(_failing(news.failing_since, now)))
-    return found
+    found = [describe(event, now) for event in merge(events_in(news, now))]
+    return [*found, Line(failing(news.failing_since, now))] if news.failing_since else found
 
 
 def since(when: datetime, now: datetime, zone: tzinfo = UTC) -> str:
     """Return a day as one says it: Thursday, or 10 December."""
-    when, now = when.astimezone(zone), now.astimezone(zone)
-    age = now.date() - when.date()
-    if not age:
-        return _("today")
-    pattern = "EEEE" if age <= WEEKDAY else "d MMMM" if when.year == now.year else "d MMMM y"
-    return format_date(when, pattern, locale=LOCALE)
+    return name_day(when.astimezone(zone).date(), now.astimezone(zone).date())
 
 
 def said(same: SameAds) -> str:
     """Return what ads say in a few words."""
-    words = same.content.words
-    return plain(" ".join((words.headline or words.description or "").split()))
+    return quote(same.face)
 
 
 def lost(news: DomainNews) -> str:
@@ -98,48 +68,47 @@ def basis(news: DomainNews) -> str:
     return words.format(number(news.read_ads), number(news.active))
 
 
-def _newcomer(news: DomainNews, payer: Payer, now: datetime) -> Line:
-    ads, away = count_ads(payer.figures.active), news.away_since.get(payer.advertiser_id)
-    is_other = payer.verdict is Verdict.OTHER
-    if away:
-        event = _("Somebody else pays again:") if is_other else _("Advertiser is back:")
-        rest = _(", {} after a pause since {}").format(ads, since(away, now, PACIFIC))
-    else:
-        event = _("Somebody else pays:") if is_other else _("New advertiser:")
-        rest = f", {ads}"
-        if payer.first_shown and not payer.may_be_earlier:
-            rest = _(", {} since {}").format(ads, since(payer.first_shown, now, PACIFIC))
-    if payer.verdict and not is_other and not news.domain.advertiser_id:
-        rest = f" ({VERDICTS[payer.verdict].lower()}){rest}"
-    return Line(event, payer.label, rest, advertiser_id=payer.advertiser_id, is_warning=is_other)
-
-
-def _stranger(news: DomainNews, payer: Payer) -> Line:
-    return Line(
-        _("Somebody else has new ads:"),
-        payer.label,
-        f", {count_ads(len(news.ads_of(payer)))}",
-        advertiser_id=payer.advertiser_id,
-        is_warning=True,
-    )
-
-
-def _wording(news: DomainNews, wording: Wording) -> Line:
-    rest = f", {count_ads(len(wording.same.ads))}{basis(news)}"
-    if wording.replaced is None:
-        return Line(_("New wording:"), said(wording.same), rest)
-    return Line(_("Reworded:"), said(wording.same), rest, was=said(wording.replaced))
-
-
-def _more(news: DomainNews) -> Line:
-    """Return what most of the new ads say, which older ones may have said as well."""
-    largest = max(wordings(news.ads), key=lambda same: len(same.ads), default=None)
-    if news.compared is None or largest is None or not said(largest):
-        return Line(plural(news.new, "{} new ad", "{} new ads"))
-    return Line(_("New ads saying:"), said(largest), f", {count_ads(len(largest.ads))}")
-
-
-def _failing(when: datetime, now: datetime) -> str:
+def failing(when: datetime, now: datetime) -> str:
+    """Return that a domain could not be checked since some time."""
     if when.astimezone(UTC).date() == now.astimezone(UTC).date():
         return _("Could not be checked completely today")
     return _("Could not be checked completely since {}").format(since(when, now))
+
+
+def events_in(news: DomainNews, now: datetime) -> Iterator[Event]:
+    """Yield the events that the fields stand for, since a program may have set or changed those."""
+    event = partial(Event, domain=news.domain, day=archive_day(now), known_at=now)
+
+    def about(kind: Kind, payer: Payer, ads: int = 0) -> Event:
+        verdict = None if news.domain.advertiser_id else payer.verdict
+        key = payer.advertiser_id
+        return event(kind, advertiser_id=key, advertiser=payer.label, verdict=verdict, ads=ads)
+
+    for payer in news.newcomers:
+        away = news.away_since.get(payer.advertiser_id)
+        yield replace(
+            about(Kind.ADVERTISER_ACTIVE, payer, payer.figures.active),
+            day=archive_day(payer.first_shown or now),
+            away_since=away and archive_day(away),
+        )
+    routine = news.new - sum(_new_ads(news, payer) for payer in news.newcomers)
+    for payer in news.strangers:
+        routine -= _new_ads(news, payer)
+        yield about(Kind.NEW_ADS, payer, _new_ads(news, payer))
+    if routine > 0:
+        yield event(Kind.NEW_ADS, ads=routine)
+    stored = {one.shown[0].ids: one for one in news.events if one.kind in _WORDINGS and one.shown}
+    for wording in news.wordings:
+        ads = wording.same.ads
+        found = event(Kind.WORDING_NEW, ads=len(ads), shown=ads, read_ads=news.read_ads)
+        old = wording.replaced.face if wording.replaced else None
+        yield replace(stored.get(ads[0].ids, found), old=old)
+    if news.lost:
+        yield event(Kind.TAKEN_DOWN, ads=news.lost)
+    yield from (about(Kind.ADVERTISER_QUIET, payer) for payer in news.gone)
+    yield from (one for one in news.events if one.kind not in _IN_FIELDS)
+
+
+def _new_ads(news: DomainNews, payer: Payer) -> int:
+    own = [one for one in news.events if one.advertiser_id == payer.advertiser_id]
+    return sum(one.new_ads for one in own) or len(news.ads_of(payer))

@@ -1,5 +1,6 @@
 """What releases offered and the product no longer uses. `ppcfetch.moved` leads programs here."""
 
+from datetime import timedelta
 from functools import partial
 
 from sqlalchemy import text
@@ -7,10 +8,15 @@ from sqlalchemy import text
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT
+from ppcfetch.days import ACTIVE, archive_day_sql
 from ppcfetch.following import news
+from ppcfetch.targets import is_domain_sql
 
 read_news = partial(news.read_news, with_first=False)
 """As `ppcfetch.catalogue.news` had it: nothing is new in a first check."""
+
+PAUSE = timedelta(minutes=30)
+"""Without effect: news stays in the inbox until it is marked as read."""
 
 _TEXT = FORMAT_CODES[AdFormat.TEXT]
 _ASKED = """
@@ -66,4 +72,69 @@ CROSS JOIN LATERAL (
     ) oldest
     LIMIT 1
 ) unread
+""")
+
+NEW_ADS = text(f"""
+SELECT kept.*, advertisers.name, {CONTENT}
+{_ASKED}
+CROSS JOIN unnest(CAST(:formats AS smallint[])) AS wanted (format)
+CROSS JOIN LATERAL (
+    SELECT recent.*, count(*) OVER () AS counted FROM (
+        SELECT * FROM ads
+        WHERE format = wanted.format AND domain = asked.domain AND first_shown >= asked.start
+        ORDER BY first_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT :recent
+    ) recent
+    WHERE first_fetch_id > asked.base AND first_fetch_id <= asked.latest
+    ORDER BY first_shown DESC, advertiser_id, creative_id LIMIT :count
+) kept
+LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+{WITH_CONTENT}
+ORDER BY kept.first_shown DESC, kept.advertiser_id, kept.creative_id
+""")
+
+WORDINGS = text(f"""
+SELECT fetch_id, known_at, read_ads, kept.*, advertisers.name, {CONTENT}
+FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+CROSS JOIN LATERAL (
+    SELECT * FROM new_wordings WHERE domain = asked.domain AND known_at > :since
+    ORDER BY known_at DESC LIMIT :count
+) told
+CROSS JOIN LATERAL (
+    SELECT * FROM ads
+    WHERE domain = asked.domain AND advertiser_id = told.advertiser_id
+        AND creative_id = told.creative_id
+    OFFSET 0
+) kept
+LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+{WITH_CONTENT}
+ORDER BY kept.first_shown DESC, kept.advertiser_id, kept.creative_id
+""")
+
+# Who was there at the first check is new only if all their ads were.
+NEWCOMERS = text(f"""
+SELECT asked.domain, came.*
+{_ASKED}
+JOIN unnest(CAST(:domains AS text[]), CAST(:firsts AS bigint[])) AS compared (domain, id)
+    USING (domain)
+CROSS JOIN LATERAL (
+    SELECT advertiser_id, arrived_in AS found_in, away_since, arrived_in <= compared.id AS is_first
+    FROM domain_advertisers held
+    WHERE held.domain = asked.domain AND arrived_in > asked.base AND arrived_in <= asked.latest
+        AND (arrived_in > compared.id OR first_shown >= asked.start)
+        AND ({is_domain_sql("asked.domain")} OR away_since IS NOT NULL)
+    ORDER BY last_shown DESC NULLS LAST, ads DESC, advertiser_id LIMIT :count
+) came
+""")
+
+GONE = text(f"""
+SELECT asked.domain, gone.advertiser_id
+FROM unnest(CAST(:domains AS text[]), CAST(:then AS date[]), CAST(:now AS date[]))
+    AS asked (domain, "then", now)
+CROSS JOIN LATERAL (
+    SELECT advertiser_id FROM domain_advertisers
+    WHERE domain = asked.domain
+        AND {archive_day_sql("last_shown")} > "then" - {ACTIVE.days}
+        AND {archive_day_sql("last_shown")} <= now - {ACTIVE.days}
+    ORDER BY ads DESC, advertiser_id LIMIT :count
+) gone
 """)

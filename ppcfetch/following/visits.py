@@ -1,32 +1,33 @@
-"""When each person last looked at what is new, so that they see what is new since then."""
+"""How far each person has read the news. Looking changes nothing; only marking as read does."""
 
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import datetime
 from uuid import UUID
 
 from sqlalchemy import Engine, text
 
+from ppcfetch.catalogue.figures import RECENT
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import Unavailable
 
-PAUSE = timedelta(minutes=30)
-"""A visit is over after this long without a request. Until then, reloading changes nothing."""
-
-_IS_OVER = "visits.last_at < clock_timestamp() - CAST(:pause AS interval)"
-
-_NOTE = text(f"""
-INSERT INTO visits (user_id, began_at, last_at)
-VALUES (:user, clock_timestamp(), clock_timestamp())
+# The first visit shows a week, whose beginning then stays where it is.
+_NOTE = text("""
+INSERT INTO visits (user_id, began_at, last_at, before)
+VALUES (:user, clock_timestamp(), clock_timestamp(), clock_timestamp() - CAST(:week AS interval))
 ON CONFLICT (user_id) DO UPDATE SET
-    before = CASE WHEN {_IS_OVER} THEN visits.last_at ELSE visits.before END,
-    began_at = CASE WHEN {_IS_OVER} THEN excluded.began_at ELSE visits.began_at END,
+    before = coalesce(visits.before, visits.began_at - CAST(:week AS interval)),
     last_at = excluded.last_at
-RETURNING before, feed
+RETURNING before, feed, seen_position
 """)
 
-_READ = text(f"""
-SELECT CASE WHEN {_IS_OVER} THEN last_at ELSE before END AS before, feed
-FROM visits WHERE user_id = :user
+_READ = text("SELECT before, feed, seen_position FROM visits WHERE user_id = :user")
+
+# A form from an old tab marks nothing as unread, and none marks what has yet to happen.
+_MARK = text("""
+INSERT INTO visits (user_id, before, seen_position)
+VALUES (:user, clock_timestamp(), least(:position, last_position()))
+ON CONFLICT (user_id) DO UPDATE SET before = excluded.before, seen_position = excluded.seen_position
+WHERE excluded.seen_position > coalesce(visits.seen_position, -1)
 """)
 
 _RENEW = text("UPDATE visits SET feed = gen_random_uuid() WHERE user_id = :user")
@@ -39,12 +40,14 @@ WHERE visits.feed = :feed AND users.disabled_at IS NULL
 
 @dataclass(frozen=True, slots=True)
 class Visit:
-    """A person's present visit."""
+    """What a person has read."""
 
     before: datetime | None = None
-    """End of the visit before this one; None if this is the first."""
+    """When they last marked the news as read, else a week before their first visit."""
     feed: UUID | None = None
     """The secret in the address of their feed; None before the first visit."""
+    seen_position: int | None = None
+    """The position up to which they have marked the news as read; None if they never have."""
 
 
 class Visits:
@@ -58,16 +61,21 @@ class Visits:
         """Note that a person looks at what is new. Without room to write, only read."""
         try:
             with translated(), self._writing.begin() as connection:
-                row = connection.execute(_NOTE, {"user": user_id, "pause": PAUSE}).one()
+                row = connection.execute(_NOTE, {"user": user_id, "week": RECENT}).one()
         except Unavailable:
             return self.read(user_id)
-        return Visit(row.before, row.feed)
+        return Visit(*row)
 
     def read(self, user_id: int) -> Visit:
         """Return the same as `note`, and change nothing."""
         with translated(), self._reading.begin() as connection:
-            row = connection.execute(_READ, {"user": user_id, "pause": PAUSE}).one_or_none()
-        return Visit(row.before, row.feed) if row else Visit()
+            row = connection.execute(_READ, {"user": user_id}).one_or_none()
+        return Visit(*row) if row else Visit()
+
+    def mark_read(self, user_id: int, position: int) -> None:
+        """Note that a person has read the news up to a position."""
+        with translated(), self._writing.begin() as connection:
+            connection.execute(_MARK, {"user": user_id, "position": position})
 
     def renew_feed(self, user_id: int) -> None:
         """Change the address of a person's feed. The old one finds nothing from now on."""

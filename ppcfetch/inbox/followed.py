@@ -1,44 +1,23 @@
-"""What is new on the domains that a person follows, and which of them could not be checked.
+"""Which domains a person follows, in which lists, and which of them could not be checked."""
 
-One statement ranks them all. Only those on the page are read in full.
-"""
-
-from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass
 from datetime import datetime
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.figures import ACTIVE
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.news import DomainNews, read_news, read_now
-from ppcfetch.following.scope import in_inbox_of
+from ppcfetch.following.scope import followed_by, in_inbox_of, visible_to
 
-PAGE = 30
-"""Domains whose news are read."""
 FAILURES = 10
 """Domains that are named as not working."""
+UNCHECKED = 20
+"""Domains that are named as not checked."""
 
-# Signs of news, the weightiest first: a newcomer, a wording, ads, an advertiser that has gone.
-_RANKED = text(f"""
+_SCOPE = text(f"""
 WITH followed AS MATERIALIZED (
-    SELECT domain, checked_at, attempted_at, checked_at > :since AS is_checked
+    SELECT domain, checked_at, attempted_at
     FROM ({in_inbox_of(":viewer")}) own LEFT JOIN domains USING (domain) WHERE is_followed
-), checks AS MATERIALIZED (
-    SELECT id, domain, new + lost AS ads FROM followed JOIN fetches USING (domain)
-    WHERE is_checked AND state <> 'active' AND finished_at > :since
-), signs AS (
-    SELECT domain, min(weight) AS weight, sum(ads) AS ads FROM (
-        SELECT domain, CASE WHEN arrived_in IN (SELECT id FROM checks) THEN 0 ELSE 3 END, 0
-        FROM followed JOIN domain_advertisers USING (domain)
-        WHERE is_checked AND (
-            arrived_in IN (SELECT id FROM checks)
-            OR last_shown + interval '{ACTIVE.days} days' BETWEEN :since AND checked_at
-        )
-        UNION ALL
-        SELECT domain, 1, 0 FROM followed JOIN new_wordings USING (domain) WHERE known_at > :since
-        UNION ALL SELECT domain, 2, ads FROM checks WHERE ads > 0
-    ) every (domain, weight, ads) GROUP BY domain
 ), failed AS MATERIALIZED (
     SELECT followed.domain, id, finished_at, error FROM followed CROSS JOIN LATERAL (
         SELECT * FROM fetches
@@ -46,19 +25,35 @@ WITH followed AS MATERIALIZED (
         ORDER BY id DESC LIMIT 1
     ) latest
     WHERE attempted_at IS DISTINCT FROM checked_at AND (state <> 'done' OR shrunk)
+), unchecked AS (
+    SELECT domain FROM followed WHERE checked_at IS NULL OR checked_at <= :outdated
 )
-SELECT count(*) AS followed, count(*) FILTER (WHERE is_checked) AS checked,
-    ARRAY(
-        SELECT domain FROM followed LEFT JOIN signs USING (domain)
-        ORDER BY weight NULLS LAST, ads DESC, domain
-        LIMIT {PAGE} OFFSET :skipped
-    ) AS domains,
+SELECT coalesce(string_agg(domain, ' '), '') AS domains,
+    count(*) FILTER (WHERE checked_at > :since) AS checked,
+    (SELECT count(*) FROM unchecked) AS unchecked,
+    ARRAY(SELECT domain FROM unchecked ORDER BY domain LIMIT {UNCHECKED}) AS unchecked_names,
     (SELECT count(*) FROM failed) AS failed,
     ARRAY(
         SELECT jsonb_build_array(domain, id, finished_at, error) FROM failed
         ORDER BY finished_at DESC, domain LIMIT {FAILURES}
     ) AS failures
 FROM followed
+""")
+
+_DOMAINS = text(f"""
+SELECT coalesce(string_agg(domain, ' '), '')
+FROM ({followed_by(":viewer", "CAST(:list AS bigint)")}) followed
+""")
+
+_LISTS = text(f"""
+SELECT DISTINCT ON (domain) domain, seen.id, seen.name
+FROM ({visible_to(":viewer")}) seen JOIN list_domains ON list_id = seen.id
+WHERE domain = ANY(CAST(:domains AS text[])) AND (
+    seen.user_id = :viewer
+    OR seen.id IN (SELECT list_id FROM list_watches WHERE user_id = :viewer)
+    OR seen.id IN (SELECT list_id FROM subscriptions WHERE user_id = :viewer)
+)
+ORDER BY domain, seen.user_id <> :viewer, seen.id
 """)
 
 
@@ -73,37 +68,52 @@ class Failure:
 
 
 @dataclass(frozen=True, slots=True)
-class Followed:
-    """One page of the domains that a person follows, those likeliest to have news first."""
+class Scope:
+    """The domains whose news is in a person's inbox."""
 
-    now: datetime
-    count: int
+    domains: Sequence[str]
     checked: int
-    """Those that were checked since the moment."""
-    news: Sequence[DomainNews]
-    """The weightiest first, then domains without news."""
+    """How many were checked since the moment."""
+    unchecked: int
+    """How many were not, and are outdated."""
+    unchecked_names: Sequence[DomainName]
     failed: int
     failures: Sequence[Failure]
 
     @property
-    def rows(self) -> Sequence[DomainNews]:
-        """The domains with news. That one cannot be checked is no news, but a failure."""
-        working = (replace(news, failing_since=None) for news in self.news)
-        return [news for news in working if news.is_news]
+    def count(self) -> int:
+        """How many domains the person follows."""
+        return len(self.domains)
 
 
-def read_followed(connection: Connection, user_id: int, since: datetime, page: int = 1) -> Followed:
-    """Return what is new for a person since a moment."""
-    values = {"viewer": user_id, "since": since, "skipped": (page - 1) * PAGE}
-    found = connection.execute(_RANKED, values).one()
-    return Followed(
-        now=read_now(connection),
-        count=found.followed,
+def read_scope(
+    connection: Connection, user_id: int, since: datetime, outdated: datetime | None = None
+) -> Scope:
+    """Return what a person follows. Checks until `outdated` may be repeated."""
+    values = {"viewer": user_id, "since": since, "outdated": min(since, outdated or since)}
+    found = connection.execute(_SCOPE, values).one()
+    return Scope(
+        domains=found.domains.split(),
         checked=found.checked,
-        news=read_news(connection, list(map(DomainName, found.domains)), since, viewer=user_id),
+        unchecked=found.unchecked,
+        unchecked_names=list(map(DomainName, found.unchecked_names)),
         failed=found.failed,
         failures=[
             Failure(DomainName(domain), fetch_id, datetime.fromisoformat(at), error)
             for domain, fetch_id, at, error in found.failures
         ],
     )
+
+
+def read_domains(connection: Connection, user_id: int, list_id: int | None = None) -> Sequence[str]:
+    """Return the domains of a list that a person sees, or without one all that they watch."""
+    names: str = connection.execute(_DOMAINS, {"viewer": user_id, "list": list_id}).scalar_one()
+    return names.split()
+
+
+def read_lists_of(
+    connection: Connection, user_id: int, domains: Collection[str]
+) -> Mapping[str, tuple[int, str]]:
+    """Return the ID and name of the person's first list with each domain, if there is one."""
+    rows = connection.execute(_LISTS, {"viewer": user_id, "domains": list(domains)})
+    return {row.domain: (row.id, row.name) for row in rows}

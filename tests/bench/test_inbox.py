@@ -1,39 +1,65 @@
-"""Inbox, feed and menu for 2,000 followed domains against 200, through the site."""
+"""Inbox, feeds and menu with more domains and with a longer past, through the site."""
 
+from contextlib import ExitStack
 from statistics import median
 from time import perf_counter
 
 from tests.support.followed import store_followed
-from tests.support.site import ADA, BOB, open_test_site
+from tests.support.site import ADA, open_test_site
 
-PEOPLE = {200: ADA, 2_000: BOB}
-WARM_UP, ROUNDS = 6, 9
+# The first three have the same 150 events of news.
+CASES = {
+    "200 domains, a week": {"size": 200, "with_news": 180},
+    "a year": {"size": 200, "with_news": 180, "days": 365},
+    "2,000 domains": {"size": 2_000, "with_news": 180},
+    "2,000 domains, 11 times the news": {"size": 2_000},
+}
+WARM_UP, ROUNDS = 8, 41
+LIMIT = 1.2
 
 
-def test_inbox_feed_and_menu_for_2000_followed_domains_against_200(database_url, redis_url):
-    with open_test_site(database_url, redis_url) as site:
-        site.clear()
-        for size, user in PEOPLE.items():
-            store_followed(site, size, user)
-        with site.engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
-            connection.exec_driver_sql("VACUUM ANALYZE")
-        for limiter in site.app.extensions["limiter"]:
-            limiter.enabled = False
-        people = {size: site.signed_in(user) for size, user in PEOPLE.items()}
-        feeds = {size: site.services.visits.note(user.id).feed for size, user in PEOPLE.items()}
-        for what, path, part in (
-            ("inbox", "/", "New advertiser:"),
-            ("feed", "/watch/{}.json", "New advertiser:"),
-            ("another page", "/privacy", "to decide"),
-            ("another page, counting for the menu", "/terms", "to decide"),
-        ):
-            spans = {size: [] for size in PEOPLE}
-            for size in [*PEOPLE] * (WARM_UP + ROUNDS):
+def pages_of(site, size, **more):
+    """Store a person's domains; return their browser, and the address of each page."""
+    site.clear()
+    store_followed(site, size, ADA, **more)
+    site.services.visits.mark_read(ADA.id, 0)
+    site.run("UPDATE visits SET before = now() - interval '7 days'")
+    with site.engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
+        connection.exec_driver_sql("VACUUM ANALYZE")
+    for limiter in site.app.extensions["limiter"]:
+        limiter.enabled = False
+    return site.signed_in(), {
+        "inbox": ("/", "New advertiser"),
+        "own feed": (f"/watch/{site.services.visits.read(ADA.id).feed}.json", "New advertiser"),
+        "public feed": (f"/domains/shop{size}x6.example/new.json", "New advertiser"),
+        "another page": ("/privacy", "to decide"),
+        "another page, counting for the menu": ("/terms", "to decide"),
+    }
+
+
+def test_the_same_news_costs_the_same_with_more_domains_and_after_a_year(databases, redis_url):
+    ratios = []
+    with ExitStack() as stack:
+        people = {}
+        for name, case in CASES.items():
+            url = databases.migrated()
+            stack.callback(databases.drop, url)
+            people[name] = pages_of(stack.enter_context(open_test_site(url, redis_url)), **case)
+        for what in next(iter(people.values()))[1]:
+            spans = {name: [] for name in CASES}
+            for name in [*CASES] * (WARM_UP + ROUNDS):
+                browser, pages = people[name]
+                path, part = pages[what]
                 if "counting" in what:
-                    people[size].delete_cookie("waiting")
+                    browser.delete_cookie("waiting")
                 begun = perf_counter()
-                page = people[size].get(path.format(feeds[size]))
-                spans[size].append((perf_counter() - begun) * 1000)
+                page = browser.get(path)
+                spans[name].append((perf_counter() - begun) * 1000)
                 assert part in page.text
-            few, many = (median(spans[size][WARM_UP:]) for size in PEOPLE)
-            print(f"\n{what}, 2,000 domains: {many:.0f} ms, {many / few:.2f} of 200")
+            first, *others = (median(spans[name][WARM_UP:]) for name in CASES)
+            print(f"\n{what}: {first:.0f} ms for {next(iter(CASES))}")
+            for name, time in zip([*CASES][1:], others, strict=True):
+                print(f"  {name}: {time / first:.2f} times")
+            if "another" not in what:
+                ratios += [time / first for time in others[:2]]
+    assert max(ratios) < LIMIT

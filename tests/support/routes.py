@@ -272,6 +272,7 @@ ROUTES: Mapping[str, Route] = {
         "/watch/checks", "domains", "fetches", "followers", "jobs", domains="new.example"
     ),
     "watch_list.download": Route("/watch.csv", is_private=True),
+    "watch_list.mark_read": private("/watch/read", "visits", position="0"),
     "watch_list.renew_feed": private("/watch/feed", "visits"),
     "watch_list.show": Route("/watch", is_private=True, notes=frozenset({"visits"})),
     "pictures.show": Route(f"/pictures/{sha256(PICTURE).hexdigest()}.webp"),

@@ -8,7 +8,7 @@ from http import HTTPStatus
 
 from flask import Blueprint, Response
 
-from web.api import advertisers, brands, domains, following, others, suggestions
+from web.api import advertisers, brands, domains, following, news, others, suggestions
 from web.api.answers import (
     Ad,
     Ads,
@@ -19,7 +19,8 @@ from web.api.answers import (
     Found,
     LookedUpDomains,
 )
-from web.api.following import ListRows, Lists, NewList, Since, WatchedNews
+from web.api.following import ListRows, Lists, NewList
+from web.api.news import Since, WatchedNews
 from web.api.openapi import document_of
 from web.api.operations import Operation
 from web.api.questions import AdFilter, ManyDomains, Search
@@ -68,7 +69,7 @@ OPERATIONS = (
     ),
     Operation(advertisers.get_advertiser_check, "/advertisers/{advertiser}/checks/{check}", Check),
     Operation(others.get_ad, "/ads/{advertiser}/{ad}", Ad),
-    Operation(following.get_news, "/news", WatchedNews, question=Since, needs_key=True),
+    Operation(news.get_news, "/news", WatchedNews, question=Since, needs_key=True),
     Operation(
         brands.list_findings,
         "/brands/{domain}/findings",

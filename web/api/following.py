@@ -1,19 +1,16 @@
-"""A person's lists in the API, and what is new on the domains that they watch."""
+"""A person's lists in the API."""
 
-import re
 from collections.abc import Sequence
 from datetime import date, datetime
 from http import HTTPStatus
 
 from flask import url_for
-from pydantic import Field, field_validator
+from pydantic import Field
 
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotFound
 from ppcfetch.following.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
-from ppcfetch.following.news_words import lines
 from ppcfetch.following.rows import Standing, read_list_rows
-from ppcfetch.following.watch_list import read_since, read_watch_list
 from ppcfetch.verdicts import Verdict
 from web.api.answers import Answer, day_of
 from web.api.operations import Reply
@@ -84,40 +81,6 @@ class NewList(Question):
     )
 
 
-class Since(Question):
-    """Since when."""
-
-    since: date | None = Field(default=None, description="a day in UTC; by default a week ago")
-
-    @field_validator("since", mode="before")
-    @classmethod
-    def _is_no_number(cls, value: object) -> object:
-        """Refuse a number such as 0, which would be read as a day in 1970."""
-        if isinstance(value, str) and not re.match(r"\d{4}-\d\d-\d\d|\d{10}", value):
-            raise ValueError("must be a day such as 2026-01-31")
-        return value
-
-
-class News(Answer):
-    """What is new on a domain, or of an advertiser."""
-
-    domain: str = Field(description="or the advertiser's ID")
-    advertiser_id: str | None = Field(default=None, description="null for a domain")
-    new: int
-    gone_quiet: int
-    active: int
-    checked_at: datetime | None
-    sentences: list[str] = Field(description="the most important first")
-
-
-class WatchedNews(Answer):
-    """What is new on your watched domains; those without news are left out."""
-
-    since: datetime
-    watched: int
-    domains: list[News]
-
-
 def list_lists() -> Lists:
     """List your lists, and those that others share."""
     user_id = require_user().id
@@ -140,29 +103,6 @@ def create_list(question: NewList) -> Reply:
     created, refusal = requests().create_list(question.name, domains, user.id)
     place = url_for("api.get_list", list_id=created)
     return Reply(_with_rows(created, refusal), HTTPStatus.CREATED, {"Location": place})
-
-
-def get_news(question: Since) -> WatchedNews:
-    """Return what is new on the domains that you watch, the most important first."""
-    since = services().catalogue.read(read_since, question.since)
-    found = services().catalogue.read(read_watch_list, require_user().id, since)
-    return WatchedNews(
-        since=since,
-        watched=found.count,
-        domains=[
-            News(
-                domain=news.domain.name,
-                advertiser_id=news.domain.advertiser_id,
-                new=news.new,
-                gone_quiet=news.quiet,
-                active=news.active,
-                checked_at=news.checked_at,
-                sentences=list(map(str, lines(news, found.now))),
-            )
-            for news in found.news
-            if news.is_news
-        ],
-    )
 
 
 def _domains(given: Sequence[str]) -> Sequence[DomainName]:

@@ -161,6 +161,7 @@ SIGNED_IN = frozenset(
         "watch_list.add",
         "watch_list.check",
         "watch_list.download",
+        "watch_list.mark_read",
         "watch_list.renew_feed",
         "watch_list.show",
     }

@@ -161,6 +161,7 @@ ROUTES = (
     ("watch_list.download", "30 per minute", user_or_network),
     ("watch_list.add", "60 per minute", user_or_network),
     ("watch_list.renew_feed", "60 per minute", user_or_network),
+    ("watch_list.mark_read", "60 per minute", user_or_network),
     ("watch_list.check", "60 per minute", user_or_network),
 )
 """Route, limit, and what it applies to.

@@ -10,15 +10,22 @@ from xml.etree import ElementTree as ET
 
 from flask import Response, render_template, request, url_for
 
-from ppcfetch.brands.news import BrandNews, read_brand_feed
+from ppcfetch.brands.news import BrandNews
 from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.errors import NotFound
-from ppcfetch.following.feed import Entry, read_addresses_until, read_recent
-from ppcfetch.following.news_words import headline, lines
-from ppcfetch.inbox.feed import read_own_feed
+from ppcfetch.events.event import Event
+from ppcfetch.events.feed import FeedEntry, read_feed_page
+from ppcfetch.events.kinds import SHOWN, Kind
+from ppcfetch.events.selection import Span, read_events
+from ppcfetch.events.words import describe
+from ppcfetch.following.feed import read_addresses_until
+from ppcfetch.following.news import read_now
+from ppcfetch.inbox.watched import read_feed_events
 from ppcfetch.words import _
 from web.http.targets import target_of
 from web.http.visitor import keep_private, services
+from web.inbox.selection import whole_number
+from web.inbox.summary import count_more, count_warnings, history_address
 from web.pages import blueprint
 
 DOMAIN_DAYS, LIST_DAYS = timedelta(days=30), timedelta(days=7)
@@ -44,6 +51,8 @@ class Feed:
     page: str
     """The address of the page that shows the same."""
     items: Sequence["Item"]
+    next: str | None = None
+    """The address of the feed's next page."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +64,8 @@ class Item:
     title: str
     updated: datetime
     html: str
+    name: str | None = None
+    """Its ID, unless that comes from its address and time."""
 
 
 @blueprint.get("/domains/<domain>/new.<any(atom, json):kind>")
@@ -63,11 +74,11 @@ def domain_feed(domain: str, kind: str) -> Response:
     """Return what the last checks of a domain have found."""
     name = target_of(domain)
     title = services().catalogue.progress(name).title  # raises if nobody has looked it up
-    entries = services().catalogue.read(read_recent, [name], DOMAIN_DAYS)
+    read = services().catalogue.read
+    events = read(read_events, [name], Span(known_after=read(read_now) - DOMAIN_DAYS))
     page = url_for("domains.show", domain=name.name, _external=True)
-    items = [_item(entry, with_domain=False) for entry in entries]
     heading = _("New ads by {}") if name.advertiser_id else _("New ads for {}")
-    return FORMATS[kind](Feed(heading.format(title), page, items))
+    return FORMATS[kind](_feed(heading.format(title), page, events, with_domain=False))
 
 
 @blueprint.get("/watch/<uuid:feed>.<any(atom, json):kind>")
@@ -77,46 +88,75 @@ def watch_feed(feed: UUID, kind: str) -> Response:
     owner = services().visits.owner_of(feed)
     if owner is None:
         raise NotFound("there is no such feed")
-    entries = services().catalogue.read(read_own_feed, owner, LIST_DAYS)
+    events = services().catalogue.read(read_feed_events, owner, LIST_DAYS)
     page = url_for("pages.home", _external=True)
-    items = [_item(entry, with_domain=True) for entry in entries]
-    items += map(_brand_item, services().catalogue.read(read_brand_feed, owner, LIST_DAYS))
-    items.sort(key=lambda item: item.updated, reverse=True)
-    return FORMATS[kind](Feed(_("What is new on your domains"), page, items))
+    return FORMATS[kind](_feed(_("What is new on your domains"), page, events, with_domain=True))
 
 
-def _item(entry: Entry, *, with_domain: bool) -> Item:
-    news = entry.news
-    title = headline(news, entry.checked_at)
-    address = url_for(
-        "pages.fetch", domain=news.domain.name, fetch_id=entry.fetch_id, _external=True
-    )
+def _feed(title: str, page: str, events: Sequence[Event], *, with_domain: bool) -> Feed:
+    """Return the page of a feed that the address asks for. Its last entry counts the rest."""
+    number = whole_number(request.args.get("page")) or 1
+    found = services().catalogue.read(read_feed_page, events, number, ads=SHOWN)
+    items = [
+        _brand_item(entry)
+        if entry.events[0].kind is Kind.BRAND
+        else _item(entry, with_domain=with_domain)
+        for entry in found.entries
+    ]
+    if not found.rest:
+        return Feed(title, page, items)
+    following = f"{request.base_url}?page={number + 1}"
+    return Feed(title, page, [*items, _rest_item(found.rest, with_domain=with_domain)], following)
+
+
+def _item(entry: FeedEntry, *, with_domain: bool) -> Item:
+    first = entry.events[0]
+    lines = [describe(event, first.known_at) for event in entry.events]
+    ads = {ad.ids: (ad, event) for event in entry.events for ad in event.shown}.values()
     html = render_template(
         "inbox/feed_entry.html",
-        lines=lines(news, entry.checked_at),
-        ads=fold_ads(news.ads)[:ADS],
-        twins=news.twins,
+        lines=lines,
+        more=count_more(entry.more) if entry.more else "",
+        more_address=history_address(first.domain),
+        ads=fold_ads(ad for ad, _event in ads)[:ADS],
+        names={event.advertiser_id: event.advertiser for _ad, event in ads},
     )
     return Item(
-        address=address,
-        title=f"{news.title}: {title}" if with_domain else title,
-        updated=entry.checked_at,
+        address=url_for(
+            "pages.fetch", domain=first.domain.name, fetch_id=first.fetch_id, _external=True
+        ),
+        title=f"{first.title}: {lines[0]}" if with_domain else str(lines[0]),
+        updated=first.known_at,
         html=html,
     )
 
 
-def _brand_item(found: Sequence[BrandNews]) -> Item:
-    first = found[0]
+def _brand_item(entry: FeedEntry) -> Item:
+    found = [one.finding for one in entry.events if isinstance(one.finding, BrandNews)]
+    first, count = found[0], len(found) + entry.more
+    said = f"{first.label} {first.claim}" if count == 1 else _("{} findings").format(count)
     moment = _moment(first.found_at)
-    said = (
-        f"{first.label} {first.claim}" if len(found) == 1 else _("{} findings").format(len(found))
-    )
     return Item(
         address=url_for("brands.show", domain=first.domain.name, found=moment, _external=True),
         title=_("Brand alert for {}: {}").format(first.domain.unicode, said),
         updated=first.found_at,
-        html=render_template("inbox/brand_entry.html", found=found[:ADS]),
+        html=render_template("inbox/brand_entry.html", found=found),
     )
+
+
+def _rest_item(events: Sequence[Event], *, with_domain: bool) -> Item:
+    """Return the entry that counts what a page leaves out. Readers show one such entry a day."""
+    latest = max(one.known_at for one in events).astimezone(UTC)
+    address = history_address(events[0].domain)
+    if with_domain:
+        first_day = min(one.day for one in events)
+        address = url_for("pages.home", since=first_day, _external=True)
+    title = ", ".join(filter(None, (count_more(len(events)), count_warnings(events))))
+    html = render_template(
+        "inbox/feed_entry.html", lines=(), more=title, more_address=address, ads=()
+    )
+    day = latest.replace(hour=0, minute=0, second=0, microsecond=0)
+    return Item(address, title, day, html, name=f"{IDS}{request.path}#more-{day:%Y%m%d}")
 
 
 def _with_ids(feed: Feed) -> Iterator[tuple[str, Item]]:
@@ -126,7 +166,9 @@ def _with_ids(feed: Feed) -> Iterator[tuple[str, Item]]:
     """
     until = services().catalogue.read(read_addresses_until)
     for item in feed.items:
-        if until is not None and item.updated <= until:
+        if item.name:
+            yield item.name, item
+        elif until is not None and item.updated <= until:
             yield item.address, item
         else:
             path = item.address.removeprefix(request.root_url)
@@ -141,6 +183,8 @@ def _atom(feed: Feed) -> Response:
     _add(_add(root, "author"), "name", "ppcfetch")
     _add(root, "link", rel="self", href=request.base_url, type="application/atom+xml")
     _add(root, "link", rel="alternate", href=feed.page, type="text/html")
+    if feed.next:
+        _add(root, "link", rel="next", href=feed.next, type="application/atom+xml")
     for name, item in _with_ids(feed):
         entry = _add(root, "entry")
         _add(entry, "id", name)
@@ -158,6 +202,7 @@ def _json(feed: Feed) -> Response:
         "title": feed.title,
         "home_page_url": feed.page,
         "feed_url": request.base_url,
+        **({"next_url": feed.next} if feed.next else {}),
         "items": [
             {
                 "id": name,

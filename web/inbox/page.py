@@ -1,60 +1,72 @@
-"""The inbox. Opening it notes the visit, so that the next one shows what is new since then."""
+"""The inbox: the unread news by list, what is to decide, and what is not working."""
 
-from contextlib import suppress
-from datetime import date, datetime
+from datetime import datetime
+from functools import partial
 
-from flask import render_template, request
+from babel.dates import format_date
+from flask import render_template, request, url_for
 
 from ppcfetch.brands.alerts import read_full_alerts
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.wordings import changes
 from ppcfetch.catalogue.words import count_targets
+from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.news_words import lines
+from ppcfetch.events.ranking import group, is_routine
+from ppcfetch.events.words import describe, name_day, since_tracking_began
+from ppcfetch.following.news import read_now
 from ppcfetch.following.visits import Visit
 from ppcfetch.following.watch_list import read_look_ups, read_since
 from ppcfetch.following.watches import MAX_WATCHES
 from ppcfetch.inbox import decisions
-from ppcfetch.inbox.followed import PAGE, Followed, read_followed
+from ppcfetch.inbox.followed import Scope, read_scope
+from ppcfetch.inbox.news import InboxNews, Selection, read_inbox_news
 from ppcfetch.messages.subscriptions import describe_rhythm
 from ppcfetch.refresh.postgres.budget import pages_read
-from ppcfetch.words import _, number
+from ppcfetch.words import LOCALE, _
 from web.deciding import rows
 from web.http.visitor import require_user, services, site
 from web.inbox.menu import count_waiting
 from web.inbox.messages import problem_of
-from web.inbox.summary import cards_of, choices, groups_of, outdated, sum_up, title_of
+from web.inbox.selection import chosen_day, selection_of
+from web.inbox.summary import choices, count_new_ads, count_warnings, title_of
 
 DECISIONS = 5
-"""Rows before the news."""
-CARDS, MORE_CARDS = 4, 60
+"""Rows beside the news."""
 WATCHED, MORE_WATCHED = 10, 500
 """Watched domains with a button of their own."""
 AT_ONCE = 20
 """Domains that a form may name."""
+_FIRST_CHECKS = 5
+"""Domains that are named with the day when their tracking began."""
 
 
 def show() -> str:
-    """Show what to decide, what is new since the last visit, and what is not working."""
+    """Show the news, what to decide, and what is not working. Looking marks nothing as read."""
     whole = request.args.get("all")
     waiting = count_waiting(decisions.PAGE if whole == "decisions" else DECISIONS)
     if rows.is_in_place():
         return render_template("inbox/update.html", waiting=waiting, whole=whole, is_update=True)
     user, read = require_user().id, services().catalogue.read
     visit = _visit(user)
-    since = since_of(visit)
-    page = min(max(1, request.args.get("page", 1, type=int)), MAX_WATCHES)
-    found = read(read_followed, user, since, page)
+    selection, since, now = selection_of(visit), since_of(visit), read(read_now)
+    chosen_list = services().lists.get(selection.list_id, user) if selection.list_id else None
+    found = read(read_scope, user, since, now - site().stale_window)
+    news = read(read_inbox_news, user, found.domains, selection)
     listed = MORE_WATCHED if whole == "watched" else WATCHED
     watched = services().watches.of(user, listed + 1)
     look_ups = read(read_look_ups, user)
-    named = [one.domain for some in (found.news, found.failures, watched, look_ups) for one in some]
+    began = news.began[:_FIRST_CHECKS]
+    named = [one.domain for some in (began, found.failures, watched, look_ups) for one in some]
     return render_template(
         "inbox/page.html",
         waiting=waiting,
         whole=whole,
         found=found,
-        titles=read(read_titles, named),
+        news=news,
+        now=now,
+        chosen_list=chosen_list,
+        titles=read(read_titles, [*named, *found.unchecked_names]),
         watched=watched[:listed],
         has_more_watched=len(watched) > listed,
         look_ups=look_ups,
@@ -68,39 +80,50 @@ def show() -> str:
         pages_read=read(pages_read, user) if site().pages_per_day else 0,
         schedule=site().schedule_every,
         examples=[DomainName(example) for example in site().examples],
-        **_news(found, visit, since, page),
+        title=_title(selection, since, now),
+        choices=choices(since, visit.before, now),
+        **_news(news, found, selection, now),
     )
 
 
 def since_of(visit: Visit) -> datetime:
-    """Return the day in the address, otherwise the last visit. Invalid days are ignored."""
-    day = None
-    with suppress(ValueError):
-        day = date.fromisoformat(request.args.get("since", ""))
-    return services().catalogue.read(read_since, day, visit.before)
+    """Return the day in the address, otherwise when the news was last marked as read."""
+    return services().catalogue.read(read_since, chosen_day(), visit.before)
 
 
-def _news(found: Followed, visit: Visit, since: datetime, page: int) -> dict[str, object]:
-    cards, is_all = cards_of(found.rows), len(found.news) == found.count
-    due = outdated(found.news, since, found.now - site().stale_window)
+def _title(selection: Selection, since: datetime, now: datetime) -> str:
+    if selection.span.first_day:
+        return _("New since {}").format(name_day(selection.span.first_day, archive_day(now)))
+    return _("What was new") if "after" in request.args else title_of(since, now)
+
+
+def _news(news: InboxNews, found: Scope, selection: Selection, now: datetime) -> dict[str, object]:
+    """Return what the template needs to show the news."""
+    due, is_whole = found.unchecked_names, selection.list_id is None
     requested = services().requesters.active_of(require_user().id, MAX_WATCHES) if due else ()
-    some = _("{} of your {} domains were checked")
+    first_day = selection.span.first_day
+    is_unread = not first_day and "after" not in request.args
+    # Further pages end where this one does, so that nothing is marked that was on none of them.
+    kept = {
+        "since": first_day,
+        "after": None if is_unread else selection.span.after,
+        "until": None if first_day else news.position,
+        "list": selection.list_id,
+    }
+    began = group(news.began[:_FIRST_CHECKS], lambda one: one.day)
     return {
-        "title": title_of(since, found.now),
-        "since": since,
-        "is_last_visit": since == visit.before,
-        "choices": choices(since, visit.before, found.now),
-        "sentence": sum_up(found.news, since, found.count)
-        if is_all
-        else some.format(number(found.checked), number(found.count)),
-        "rows": [(news, lines(news, found.now)) for news in found.rows],
-        "groups": groups_of(found.news, since),
+        "here_with": lambda **changed: url_for("pages.home", **kept | changed),
+        "file": url_for("watch_list.download", since=first_day),
+        "selection": selection,
+        "can_mark": is_unread and is_whole and bool(news.events or news.began),
+        "new_ads": count_new_ads(news.events, found.count if is_whole else None),
+        "began": {since_tracking_began(day, archive_day(now)): own for day, own in began.items()},
+        "more_began": len(news.began[_FIRST_CHECKS:]),
         "outdated": [domain for domain in due if domain not in requested][:AT_ONCE],
-        "page": page,
-        "pages": -(-found.count // PAGE),
-        "cards": cards[: MORE_CARDS if request.args.get("all") == "ads" else CARDS],
-        "card_count": len(cards),
-        "twins": found.news[0].twins if found.news else {},
+        "describe": describe,
+        "short_day": partial(format_date, format="d MMM", locale=LOCALE),
+        "routine_of": lambda events: list(filter(is_routine, events)),
+        "count_warnings": count_warnings,
         "changes": changes,
         "count_targets": count_targets,
     }

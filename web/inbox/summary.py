@@ -1,13 +1,19 @@
-"""How the watchlist is summed up: its title, other days, and the domains without news."""
+"""How the inbox is summed up: its title, other days to look back to, and its first sentence."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from datetime import UTC, date, datetime, timedelta
 
-from ppcfetch.catalogue.wordings import SameAds, fold_ads
+from flask import url_for
+
 from ppcfetch.catalogue.words import count_targets
+from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.news import DomainNews
+from ppcfetch.events.event import Event
+from ppcfetch.events.ranking import is_warning
+from ppcfetch.events.words import describe, name_day
+from ppcfetch.following.news_words import failing
 from ppcfetch.following.news_words import since as since_day
+from ppcfetch.inbox.watched import Watched
 from ppcfetch.words import _, number, plural
 
 DAY = timedelta(days=1)
@@ -21,109 +27,59 @@ def title_of(since: datetime, now: datetime) -> str:
 
 
 def choices(since: datetime, before: datetime | None, now: datetime) -> Mapping[str, date | None]:
-    """Return other moments to look back to, by their words. None stands for the last visit."""
-    today = now.astimezone(UTC).date()
+    """Return other days to look back to, by their words. None stands for what is unread."""
+    today = archive_day(now)
     monday = today - (today.weekday() or 7) * DAY
     month = today.replace(day=1) if today.day > 1 else (today - DAY).replace(day=1)
-    days = sorted({monday, month, today - 30 * DAY} - {since.date()}, reverse=True)
-    found: dict[str, date | None] = {since_day(_midnight(day), now): day for day in days}
+    chosen = set() if since == before else {since.date()}
+    days = sorted({monday, month, today - 30 * DAY} - chosen, reverse=True)
+    found: dict[str, date | None] = {name_day(day, today): day for day in days}
     if before is not None and since != before:
-        return {_("your last visit"): None, **found}
+        return {_("you last read it"): None, **found}
     return found
 
 
-def sum_up(found: Iterable[DomainNews], since: datetime, count: int) -> str:
-    """Return how many ads are new on how many domains, without a full stop.
-
-    Nothing is said of domains that were not checked since then, or cannot be read.
-    """
-    found = list(found)
-    checked = [news for news in found if news.checked_at and news.checked_at > since]
-    compared = [news for news in checked if news.compared and not news.failing_since]
-    new = sum(news.new for news in checked)
-    if any(news.domain.advertiser_id for news in found):
-        return _with_advertisers(checked, count_targets([news.domain for news in found]))
-    if not checked:
-        return plural(
-            count, "The domain you follow was not checked", "None of your {} domains was checked"
-        )
-    if not (compared or new) and (failing := sum(1 for one in checked if one.failing_since)):
-        return plural(failing, "{} domain could not be checked", "{} domains could not be checked")
-    if not (compared or new):
-        return plural(
-            len(checked),
-            "{} domain was checked for the first time",
-            "{} domains were checked for the first time",
-        )
-    if new:
-        ads, some = plural(new, "{} new ad", "{} new ads"), sum(1 for one in checked if one.new)
-        if count == 1:
-            return _("{} on the domain you follow").format(ads)
-        return _("{} on {} of your {} domains").format(ads, number(some), number(count))
-    if len(compared) < count:
-        sentence = _("No new ads on {} of your {} domains")
-        return sentence.format(number(len(compared)), number(count))
-    return plural(count, "No new ads on the domain you follow", "No new ads on your {} domains")
+def count_warnings(events: Sequence[Event]) -> str:
+    """Return how many of some merged events are warnings; nothing if none is."""
+    count = sum(map(is_warning, events))
+    return plural(count, "{} warning", "{} warnings") if count else ""
 
 
-def _with_advertisers(checked: Sequence[DomainNews], watched: str) -> str:
-    """Sum up without a number of ads: one may be new for both its domain and its advertiser."""
-    if new := [news.domain for news in checked if news.new]:
-        return _("You watch {}. There are new ads for {}").format(watched, count_targets(new))
-    if read := [news.domain for news in checked if not news.failing_since]:
-        return _("You watch {}. There are no new ads for {}").format(watched, count_targets(read))
-    return _("You watch {}. Nothing was checked").format(watched)
+def count_new_ads(events: Sequence[Event], followed: int | None) -> str:
+    """Return how many ads are new, and on how many of the followed domains; nothing if none is."""
+    targets = {one.domain for one in events if one.new_ads}
+    if not targets:
+        return ""
+    if any(target.advertiser_id for target in targets):
+        # No number: an ad may be new for both its domain and its advertiser.
+        return _("There are new ads for {}").format(count_targets(list(targets)))
+    ads = plural(sum(one.new_ads for one in events), "{} new ad", "{} new ads")
+    if followed is None:
+        return _("{} on {}").format(ads, count_targets(list(targets)))
+    if followed == 1:
+        return _("{} on the domain you follow").format(ads)
+    return _("{} on {} of your {} domains").format(ads, number(len(targets)), number(followed))
 
 
-def groups_of(
-    found: Iterable[DomainNews], since: datetime
-) -> Sequence[tuple[str, Sequence[DomainName]]]:
-    """Return the domains without news, each group with the reason."""
-    never, first, not_since, same = [], [], [], []
-    for news in found:
-        if news.is_news:
-            continue
-        if news.checked_at is None:
-            never.append(news.domain)
-        elif news.checked_at <= since:
-            not_since.append(news.domain)
-        elif news.compared is None:
-            first.append(news.domain)
-        else:
-            same.append(news.domain)
-    groups = (
-        (_("Nothing new on {}:"), same),
-        (_("Checked for the first time, so there is nothing to compare with:"), first),
-        (_("Not checked since then:"), not_since),
-        (_("Not checked yet:"), never),
-    )
-    return [(words.format(number(len(names))), names) for words, names in groups if names]
+def sentences_of(watched: Watched, now: datetime) -> Sequence[str]:
+    """Return the news of a domain, the worst first, and where the rest of it is."""
+    status = watched.status
+    sentences = [str(describe(event, now)) for event in watched.events]
+    if watched.more:
+        sentences.append(f"{count_more(watched.more)}: {history_address(status.domain)}")
+    if status.failing_since:
+        sentences.append(failing(status.failing_since, now))
+    return sentences
 
 
-def outdated(found: Iterable[DomainNews], since: datetime, limit: datetime) -> Sequence[DomainName]:
-    """Return the domains that were not checked since a moment and may be checked again."""
-    return [
-        news.domain
-        for news in found
-        if news.checked_at is None or news.checked_at <= min(since, limit)
-    ]
+def count_more(events: int) -> str:
+    """Return how many events are not named."""
+    return plural(events, "{} more event", "{} more events")
 
 
-def cards_of(found: Iterable[DomainNews]) -> Sequence[SameAds]:
-    """Return the new ads that can be seen, equal ones as one card, the newest first."""
-    found = list(found)
-    listed = {one.ids for news in found if not news.domain.advertiser_id for one in news.ads}
-    cards = [
-        same
-        for news in found
-        for same in fold_ads(
-            one for one in news.ads if not (one.domain.advertiser_id and one.ids in listed)
-        )
-        if same.content.picture or same.content.wording
-    ]
-    started = [(same.first_shown, same) for same in cards]
-    dated = [(when, same) for when, same in started if when is not None]
-    return [same for _when, same in sorted(dated, key=lambda one: one[0], reverse=True)]
+def history_address(domain: DomainName) -> str:
+    """Return the whole address of the page that lists all events of a domain."""
+    return url_for("domains.show_history", domain=domain.name, _external=True)
 
 
 def _midnight(day: date) -> datetime:

@@ -3,17 +3,18 @@
 import csv
 import re
 from collections.abc import Sequence
+from datetime import datetime
 from http import HTTPStatus
 from io import StringIO
 
-from flask import Blueprint, Response, redirect, request, url_for
+from flask import Blueprint, Response, abort, redirect, request, url_for
 from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.catalogue.export import harmless
+from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotAllowedNow
-from ppcfetch.following.news_words import headline
-from ppcfetch.following.watch_list import read_watch_list
+from ppcfetch.inbox.watched import Watched, read_news_page
 from ppcfetch.targets import parse_target
 from ppcfetch.words import _, number
 from web.domain_page.download import BYTE_ORDER_MARK
@@ -21,10 +22,12 @@ from web.http.notes import Note, leave_note
 from web.http.requests import requests
 from web.http.visitor import require_user, services
 from web.inbox import page as inbox
+from web.inbox.selection import selection_of, whole_number
+from web.inbox.summary import sentences_of
 
 COLUMNS = (
     *("domain", "what_is_new", "new", "gone_quiet", "active"),
-    *("checked_at", "not_read_completely_since"),
+    *("checked_at", "not_read_completely_since", "also_new", "tracked_since"),
 )
 _BETWEEN = re.compile(r"[\s,;]+")
 
@@ -42,25 +45,13 @@ def show() -> str:
 def download() -> Response:
     """Return the table as a file, with all watched domains."""
     user = require_user()
-    since = inbox.since_of(services().visits.read(user.id))
-    found = services().catalogue.read(read_watch_list, user.id, since)
+    visit = services().visits.read(user.id)
+    since = inbox.since_of(visit)
+    found = services().catalogue.read(read_news_page, user.id, selection_of(visit), since)
     file = StringIO()
     writer = csv.writer(file, lineterminator="\n")
     writer.writerow(COLUMNS)
-    for news in found.news:
-        is_known = news.checked_at and (news.new or not news.failing_since)
-        row = (
-            news.domain.name,
-            headline(news, found.now) if news.is_news else "",
-            news.new if is_known else "",
-            news.quiet if is_known else "",
-            news.active if news.checked_at else "",
-            *(
-                when and f"{when:%Y-%m-%dT%H:%M:%SZ}"
-                for when in (news.checked_at, news.failing_since)
-            ),
-        )
-        writer.writerow(map(harmless, row))
+    writer.writerows(map(harmless, _row(one, found.now)) for one in found.domains)
     response = Response(BYTE_ORDER_MARK + file.getvalue().encode(), mimetype="text/csv")
     name = f"watchlist-since-{since:%Y-%m-%d}.csv"
     response.headers["Content-Disposition"] = f"attachment; filename={name}"
@@ -78,6 +69,22 @@ def add() -> Answer:
     return response
 
 
+@blueprint.post("/watch/read")
+def mark_read() -> Answer:
+    """Mark the news as read that the inbox had when it was shown, and none that came since."""
+    user_id, position = require_user().id, whole_number(request.form.get("position"))
+    if position is None:
+        abort(HTTPStatus.BAD_REQUEST)
+    visit = services().visits.read(user_id)
+    services().visits.mark_read(user_id, position)
+    response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
+    again = url_for("pages.home", since=archive_day(inbox.since_of(visit)))
+    if visit.seen_position is not None:
+        again = url_for("pages.home", after=visit.seen_position, until=position)
+    leave_note(response, Note(_("Marked as read."), again))
+    return response
+
+
 @blueprint.post("/watch/checks")
 def check() -> Answer:
     """Have the outdated ones among some domains checked."""
@@ -92,6 +99,23 @@ def renew_feed() -> Answer:
     """Change the address of the person's feed, because others may know the old one."""
     services().visits.renew_feed(require_user().id)
     return redirect(url_for("pages.home", _anchor="feed"), HTTPStatus.SEE_OTHER)
+
+
+def _row(watched: Watched, now: datetime) -> Sequence[object]:
+    status = watched.status
+    first, *others = sentences_of(watched, now) or [""]
+    is_known = status.checked_at and (status.new or not status.failing_since)
+    times = (status.checked_at, status.failing_since)
+    return (
+        status.domain.name,
+        first,
+        status.new if is_known else "",
+        status.quiet if is_known else "",
+        status.active if status.checked_at else "",
+        *(when and f"{when:%Y-%m-%dT%H:%M:%SZ}" for when in times),
+        " | ".join(others),
+        watched.began and watched.began.isoformat(),
+    )
 
 
 def _domains_in_form() -> Sequence[DomainName]:

@@ -191,7 +191,7 @@ def test_a_wording_is_new_if_only_new_ads_have_it(engine: Engine, catalogue: Cat
     assert found == [("Desk Lamps From $24", "Desk Lamps From $29"), ("Gift Cards", None)]
     assert [len(one.same.ads) for one in news.wordings] == [2, 1]
     assert (
-        headline(news, today()) == "Reworded: Desk Lamps From $24 (was: Desk Lamps From $29), 2 ads"
+        headline(news, today()) == "Changed: Desk Lamps From $24 (was: Desk Lamps From $29), 2 ads"
     )
 
 
@@ -200,7 +200,7 @@ def test_a_wording_is_no_news_while_an_older_active_ad_is_unread(engine, catalog
     checked(engine, 1, started(3, 3), started(3, 4), started(3, 5))
     says(engine, "Winter Coats", 3, 4)
     says(engine, "Gift Cards", 5)
-    assert headline(since(catalogue, 5), today()) == "New ads saying: Winter Coats, 2 ads"
+    assert headline(since(catalogue, 5), today()) == "3 new ads"
 
     run(
         engine,
@@ -253,7 +253,7 @@ def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) ->
         f"New advertiser: Summit Resale, 1 ad since {weekday}",
         f"New advertiser: Owner Ltd (own account), 1 ad since {weekday}",
         "New wording: Gift Cards, 1 ad",
-        "New ads saying: Free Returns, 1 ad",
+        "2 new ads",
         "Nothing new",
     ]
 
@@ -301,7 +301,7 @@ def test_new_ads_of_somebody_else_are_a_warning_with_the_name(engine, catalogue)
     mark(engine)
     checked(engine, 2, started(3, 3, **STRANGER))
 
-    assert told(catalogue, 8) == ["Somebody else has new ads: Summit Resale"]
+    assert told(catalogue, 8) == ["Somebody else: Summit Resale"]
     assert is_warning(since(catalogue, 8))
 
 
@@ -312,7 +312,7 @@ def test_a_takedown_is_believed_at_the_second_check_and_news_goes_on(engine, cat
     assert not since(catalogue, 18).lost
 
     checked(engine, 12)
-    assert told(catalogue, 14) == [f"No longer in the archive, in two checks: {count} ads"]
+    assert told(catalogue, 14) == [f"Takedown: {count} ads"]
     checked(engine, 8)
     assert not since(catalogue, 10).is_news
 
@@ -338,7 +338,7 @@ def test_a_large_domain_reports_new_wordings_and_what_they_rest_on(engine, catal
     says(engine, "Free Returns", *range(9))
 
     assert headline(since(catalogue, 5), today()) == (
-        "New wording: Gift Cards, 1 ad (new among the ads read: about 10 of 14 active ones)"
+        "New wording: Gift Cards, 1 ad (only about 10 of the active ads are read)"
     )
 
 
@@ -353,10 +353,10 @@ def test_an_old_wording_is_known_in_another_spelling_and_not_by_its_beginning(en
     assert told(catalogue, 5) == ["Advertiser is back: Shoes Ltd", "New wording: Winter"]
 
 
-def test_a_wording_that_still_runs_in_another_ad_was_not_replaced(engine, catalogue):
+def test_a_price_has_changed_even_while_the_old_one_runs(engine, catalogue):
     checked(engine, 10, started(60, 1, last_shown=ago(4)), started(60, 2))
     checked(engine, 1, started(3, 3))
     says(engine, "Desk Lamps From $29", 1, 2)
     says(engine, "Desk Lamps From $24", 3)
 
-    assert told(catalogue, 5) == ["New wording: Desk Lamps From $24"]
+    assert told(catalogue, 5) == ["Changed: Desk Lamps From $24", "1 new ad"]

@@ -19,7 +19,7 @@ DAY = timedelta(days=1)
 def _stored(site: Site) -> None:
     """Store a domain with a first check, and two later ones that each found a new ad."""
     fetches = [a_fetch(id=40 + n, new=1, finished_at=NOW - (6 - 2 * n) * DAY) for n in (2, 1, 0)]
-    site.store(*fetches, ads=[an_ad(60)], new=[an_ad(3), an_ad(5)], count=3)
+    site.store(*fetches, ads=[an_ad(20)], new=[an_ad(3), an_ad(5)], count=3)
     site.run("UPDATE ads SET first_fetch_id = 41 WHERE creative_id = :id", id=an_ad(5).creative_id)
     site.say(an_ad(5), headline="Tents <b>that</b> stand\uffff\x02")
     site.say(an_ad(3), headline="Boots & more")
@@ -63,8 +63,8 @@ def test_a_domain_has_a_feed_with_an_entry_for_each_check_with_news_and_for_its_
     assert found == [
         (f"{ADDRESS}/fetches/42", "New wording: Boots & more, 1 ad"),
         (f"{ADDRESS}/fetches/41", "New wording: Tents <b>that</b> stand, 1 ad"),
-        (f"{ADDRESS}/fetches/42", "New ads saying: Boots & more, 1 ad"),
-        (f"{ADDRESS}/fetches/41", "New ads saying: Tents <b>that</b> stand, 1 ad"),
+        (f"{ADDRESS}/fetches/42", "1 new ad"),
+        (f"{ADDRESS}/fetches/41", "1 new ad"),
     ]
     assert [urlsplit(item["id"]).path for item in feed["items"]] == [path for path, _title in found]
     assert "Tents &lt;b&gt;that&lt;/b&gt; stand" in feed["items"][1]["content_html"]

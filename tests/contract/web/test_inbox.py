@@ -6,10 +6,9 @@ import pytest
 from bs4 import BeautifulSoup
 
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.feed import read_recent
+from ppcfetch.following.news import read_now
 from ppcfetch.following.summary import store_missing
-from ppcfetch.following.watch_list import watched_by
-from ppcfetch.inbox.feed import read_own_feed
+from ppcfetch.inbox.retired import read_followed, read_own_feed
 from ppcfetch.inbox.waiting import read_waiting
 from ppcfetch.refresh.fetch import FetchState
 from tests.support.followed import store_followed
@@ -240,26 +239,22 @@ def test_a_refreshed_list_has_news_and_another_only_reviews(site):
     site.store(a_fetch(new=1), a_fetch(id=40, finished_at=NOW - 9 * DAY), new=[an_ad(1)], count=1)
     store_list(site, DOMAIN.name)
     ada = site.signed_in()
-    assert page_of(ada).select("tbody tr") == []
+    assert page_of(ada).select(".inbox-events li") == []
 
     site.run("UPDATE lists SET refresh_every = interval '1 day'")
 
-    [row] = page_of(ada).select("tbody tr")
+    [row] = page_of(ada).select(".inbox-events li")
     assert DOMAIN.name in row.text
-    assert "1 new ad" not in row.text
 
 
-@pytest.mark.proof
-def test_among_many_domains_the_page_begins_with_a_newcomer_and_the_feed_with_the_latest(site):
-    store_followed(site, 180, ADA)
-    site.run("UPDATE fetches SET new = 9 WHERE id % 10 = 8 AND new = 0")  # only old ads were found
-    ada, read = site.signed_in(), site.services.catalogue.read
+def test_the_functions_that_releases_offered_read_the_same_events(site):
+    store_followed(site, 120, ADA)
+    read = site.services.catalogue.read
+    since = read(read_now) - 7 * DAY
 
-    pages = [page_of(ada, f"/?page={number}").select("tbody tr") for number in range(1, 7)]
+    pages = [read(read_followed, ADA.id, since, page).rows for page in (1, 2, 3)]
+    entries = read(read_own_feed, ADA.id, 7 * DAY)
 
-    assert ["New advertiser" in row.text for row in pages[0]] == [True] * 30
-    assert len({row.th.text for rows in pages for row in rows}) == sum(map(len, pages)) == 60
-    every = read(read_recent, read(watched_by, ADA.id), 7 * DAY, ADA.id)
-    times = [one.checked_at for one in read(read_own_feed, ADA.id, 7 * DAY)]
-    assert times == [one.checked_at for one in every]
-    assert len(times) == 50
+    assert [bool(news.newcomers) for news in pages[0]] == [True] * 20 + [False] * 10
+    assert len({news.domain for rows in pages for news in rows}) == len(entries) == 40
+    assert {(one.news.new, len(one.news.wordings)) for one in entries} == {(1, 1)}

@@ -263,7 +263,7 @@ def test_a_watchlist_of_any_length_is_covered_by_every_door(site, ada):
     site.run("UPDATE domain_advertisers SET arrived_in = (SELECT min(id) FROM fetches)")
     send(ada, "/lists/5/watch", "/lists/5")
 
-    assert "of your 1,201 domains were checked" in words(ada.get("/watch"))
+    assert "on 1 of your 1,201 domains" in words(ada.get("/watch"))
     assert len(lines(ada, "/watch.csv")) == 1201
     [entry] = ada.get(f"/watch/{site.services.visits.read(ADA.id).feed}.json").json["items"]
     assert "Summit" in entry["title"]

@@ -1,0 +1,59 @@
+"""Events as entries of a feed. Readers show an entry only once, so no event joins one later."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+
+from sqlalchemy import Connection
+
+from ppcfetch.events.event import Event
+from ppcfetch.events.ranking import Weight, group, is_warning, merge, rank, weigh
+from ppcfetch.events.selection import with_details
+
+MOST = 50
+"""Entries on a page of a feed."""
+LINES = 20
+"""Events that an entry names."""
+
+
+@dataclass(frozen=True, slots=True)
+class FeedEntry:
+    """What became known of one domain at one moment."""
+
+    events: Sequence[Event]
+    """Merged, and with their details."""
+    more: int
+    """How many events it does not name."""
+
+
+@dataclass(frozen=True, slots=True)
+class FeedPage:
+    """Some entries of a feed."""
+
+    entries: Sequence[FeedEntry]
+    rest: Sequence[Event]
+    """The events of later pages."""
+
+
+def into_entries(events: Iterable[Event]) -> list[list[Event]]:
+    """Return the ranked events of each entry: entries with a warning first, then the latest."""
+    entries = group(rank(events), lambda one: (one.domain.name, one.fetch_id, one.known_at))
+    latest_first = sorted(entries.values(), key=lambda own: own[0].known_at, reverse=True)
+    return sorted(
+        latest_first, key=lambda own: weigh(own[0]) if is_warning(own[0]) else Weight.ROUTINE
+    )
+
+
+def read_feed_page(
+    connection: Connection, events: Iterable[Event], page: int = 1, *, ads: int = 1
+) -> FeedPage:
+    """Return a page of the feed of some events, each with at most this many of its ads."""
+    every = into_entries(events)
+    merged = [merge(own) for own in every[(page - 1) * MOST : page * MOST]]
+    detailed = iter(with_details(connection, [one for own in merged for one in own[:LINES]], ads))
+    return FeedPage(
+        entries=[
+            FeedEntry([next(detailed) for _ in own[:LINES]], sum(one.count for one in own[LINES:]))
+            for own in merged
+        ],
+        rest=[event for own in every[page * MOST :] for event in own],
+    )

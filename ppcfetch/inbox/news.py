@@ -1,0 +1,121 @@
+"""The news in a person's inbox, by list. All of it is ranked before a page is cut."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+from sqlalchemy import Connection
+
+from ppcfetch.brands.news import read_brand_events
+from ppcfetch.events.event import Event
+from ppcfetch.events.kinds import Kind
+from ppcfetch.events.ranking import group, is_routine, is_warning, merge
+from ppcfetch.events.selection import (
+    REPORTED,
+    Span,
+    read_events,
+    read_last_position,
+    with_details,
+)
+from ppcfetch.inbox.followed import read_domains, read_lists_of
+
+UNLISTED = 0
+"""Stands in place of a list's ID for the domains and brands that are in no list."""
+PAGE = 50
+"""Events on a page about one list."""
+LISTS = 10
+"""Lists on a page about several."""
+ROWS, WARNINGS, ROUTINE = 6, 20, 8
+"""What each of those shows: rows, or more if all are warnings, and domains with new ads."""
+
+
+@dataclass(frozen=True, slots=True)
+class ListNews:
+    """The news of one list, merged and ranked."""
+
+    list_id: int
+    name: str
+    events: Sequence[Event]
+    """Those that are shown, with their details."""
+    more: Sequence[Event] = ()
+    """Those that only the list's own page of news shows."""
+
+
+@dataclass(frozen=True, slots=True)
+class InboxNews:
+    """A page of news."""
+
+    position: int
+    """What to mark as read: no news up to here was left out."""
+    events: Sequence[Event]
+    """Of all pages, merged and ranked."""
+    lists: Sequence[ListNews]
+    """The list with the worst event first."""
+    pages: int
+    later: Sequence[Event]
+    """Those on later pages."""
+    began: Sequence[Event]
+    """The first checks within the span, before which less is known."""
+
+
+@dataclass(frozen=True, slots=True)
+class Selection:
+    """Which news a person asks for."""
+
+    span: Span
+    list_id: int | None = None
+    page: int = 1
+
+
+def read_inbox_news(
+    connection: Connection, user_id: int, followed: Sequence[str], selection: Selection
+) -> InboxNews:
+    """Return a page of the news of some followed domains and of the person's brand alerts."""
+    span, list_id = selection.span, selection.list_id
+    domains = read_domains(connection, user_id, list_id) if list_id else followed
+    found = read_events(connection, domains, span, user_id, kinds={*REPORTED, Kind.TRACKING_BEGAN})
+    found += read_brand_events(connection, user_id, span)
+    if list_id:
+        places = dict.fromkeys(domains, (list_id, ""))
+    else:
+        places = dict(read_lists_of(connection, user_id, {one.domain.name for one in found}))
+
+    def place_of(event: Event) -> tuple[int, str]:
+        return places.get(event.domain.name, (UNLISTED, ""))
+
+    found = [one for one in found if list_id in {None, place_of(one)[0]}]
+    events = merge(one for one in found if one.kind is not Kind.TRACKING_BEGAN)
+    lists = [ListNews(*place, own) for place, own in group(events, place_of).items()]
+    shown, later, pages = _page(lists, selection.page)
+    detailed = iter(with_details(connection, [event for one in shown for event in one.events]))
+    last = read_last_position(connection)
+    return InboxNews(
+        position=last if span.until is None else min(last, span.until),
+        events=events,
+        lists=[replace(one, events=[next(detailed) for _ in one.events]) for one in shown],
+        pages=pages,
+        later=later,
+        began=sorted(
+            (one for one in found if one.kind is Kind.TRACKING_BEGAN),
+            key=lambda one: (-one.day.toordinal(), one.domain.name),
+        ),
+    )
+
+
+def _page(lists: Sequence[ListNews], page: int) -> tuple[list[ListNews], Sequence[Event], int]:
+    """Return what a page shows, what later ones do, and how many there are."""
+    if len(lists) == 1:
+        events, end = lists[0].events, page * PAGE
+        shown = [replace(lists[0], events=events[end - PAGE : end])]
+        return shown, events[end:], -(-len(events) // PAGE)
+    end = page * LISTS
+    later = [event for one in lists[end:] for event in one.events]
+    return list(map(_shortened, lists[end - LISTS : end])), later, -(-len(lists) // LISTS)
+
+
+def _shortened(news: ListNews) -> ListNews:
+    routine = [one for one in news.events if is_routine(one)]
+    rows = [one for one in news.events if not is_routine(one)]
+    most = max(ROWS, min(WARNINGS, sum(map(is_warning, rows))))
+    return replace(
+        news, events=[*rows[:most], *routine[:ROUTINE]], more=[*rows[most:], *routine[ROUTINE:]]
+    )

@@ -1,0 +1,157 @@
+"""What is new on the domains that a person watches, in the API."""
+
+import re
+from datetime import date, datetime
+from typing import Any
+
+from flask import request, url_for
+from pydantic import Field, field_validator
+
+from ppcfetch.events.event import Event
+from ppcfetch.events.kinds import Kind
+from ppcfetch.events.selection import Span
+from ppcfetch.events.words import describe
+from ppcfetch.following.watch_list import read_since
+from ppcfetch.inbox.news import Selection
+from ppcfetch.inbox.watched import NewsPage, read_news_page
+from ppcfetch.verdicts import Verdict
+from web.api.answers import Answer
+from web.api.questions import Question
+from web.http.visitor import require_user, services
+from web.inbox.summary import sentences_of
+
+_LARGEST = 10**18
+
+
+class Since(Question):
+    """Which news is wanted."""
+
+    since: date | None = Field(
+        default=None,
+        description="what happened or was found on or after this day; by default a week ago",
+    )
+    after: int | None = Field(
+        default=None,
+        ge=0,
+        lt=_LARGEST,
+        description="`position` of an earlier response: only what is new since then",
+    )
+    until: int | None = Field(default=None, ge=0, lt=_LARGEST, description="the last position")
+    list: int | None = Field(
+        default=None, ge=1, lt=_LARGEST, description="ID of a list, in place of all that you watch"
+    )
+    page: int = Field(default=1, ge=1, lt=_LARGEST, description="of `events`")
+
+    @field_validator("since", mode="before")
+    @classmethod
+    def _is_no_number(cls, value: object) -> object:
+        """Refuse a number such as 0, which would be read as a day in 1970."""
+        if isinstance(value, str) and not re.match(r"\d{4}-\d\d-\d\d|\d{10}", value):
+            raise ValueError("must be a day such as 2026-01-31")
+        return value
+
+
+class News(Answer):
+    """What is new on a domain, or of an advertiser."""
+
+    domain: str = Field(description="or the advertiser's ID")
+    advertiser_id: str | None = Field(default=None, description="null for a domain")
+    new: int
+    gone_quiet: int
+    active: int
+    checked_at: datetime | None
+    sentences: list[str] = Field(description="the most important first")
+    tracked_since: date | None = Field(default=None, description="the day of its first check")
+
+
+class NewsEvent(Answer):
+    """Something that happened to a domain, or a finding of a brand alert."""
+
+    id: int | None = Field(description="null for a finding")
+    kind: Kind = Field(description="later releases may add kinds")
+    domain: str = Field(description="or the advertiser's ID; for a finding, the brand's domain")
+    day: date = Field(description="the Pacific day on which it happened")
+    known_at: datetime
+    advertiser_id: str | None
+    account: Verdict | None = Field(description="whose account it is for you; null: not reviewed")
+    ads: int
+    creative_ids: list[str] = Field(description="of the newest of these ads")
+    is_warning: bool
+    is_doubted: bool = Field(description="a changed number was read from just one picture")
+    sentence: str
+
+
+class WatchedNews(Answer):
+    """What is new on your watched domains; those without news are left out."""
+
+    since: datetime
+    watched: int
+    domains: list[News]
+    position: int = Field(default=0, description="pass it as `after` to miss and repeat nothing")
+    events: list[NewsEvent] = Field(default=[], description="up to 500, the most important first")
+    event_count: int = Field(default=0, description="on all pages")
+    next: str | None = Field(default=None, description="the address of the next page of `events`")
+
+
+def get_news(question: Since) -> WatchedNews:
+    """Return what is new on the domains that you watch, the most important first."""
+    user_id, read = require_user().id, services().catalogue.read
+    if question.list:
+        services().lists.get(question.list, user_id)  # raises if the person does not see it
+    since = read(read_since, question.since)
+    selection = Selection(_span(question, since), question.list, question.page)
+    found = read(read_news_page, user_id, selection, since, also_since=question.since)
+    return WatchedNews(
+        since=found.since,
+        watched=found.watched,
+        domains=[
+            News(
+                domain=one.status.domain.name,
+                advertiser_id=one.status.domain.advertiser_id,
+                new=one.status.new,
+                gone_quiet=one.status.quiet,
+                active=one.status.active,
+                checked_at=one.status.checked_at,
+                sentences=list(sentences_of(one, found.now)),
+                tracked_since=one.began,
+            )
+            for one in found.domains
+            if one.events or one.status.failing_since
+        ],
+        position=found.position,
+        events=list(map(_event, found.events)),
+        event_count=found.count,
+        next=_next(question, found),
+    )
+
+
+def _span(question: Since, since: datetime) -> Span:
+    if question.after is not None and question.since is None:
+        return Span(after=question.after, until=question.until)
+    return Span(after=question.after, until=question.until, known_after=since)
+
+
+def _next(question: Since, found: NewsPage) -> str | None:
+    """Return the address of the next page, which ends at the same position."""
+    if not found.has_more:
+        return None
+    asked: dict[str, Any] = {**request.args, "until": found.position, "page": question.page + 1}
+    return url_for("api.get_news", **asked)
+
+
+def _event(event: Event) -> NewsEvent:
+    line = describe(event)
+    return NewsEvent(
+        id=event.id or None,
+        kind=event.kind,
+        domain=event.domain.name,
+        day=event.day,
+        known_at=event.known_at,
+        advertiser_id=event.advertiser_id,
+        account=event.verdict,
+        ads=event.ads,
+        creative_ids=list(event.creative_ids),
+        is_warning=line.is_warning,
+        is_doubted=event.is_doubted,
+        sentence=str(line),
+    )
