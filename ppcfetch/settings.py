@@ -158,7 +158,7 @@ def _source_key(value: SecretStr) -> SecretStr:
 
 
 def _source_url(url: str) -> str:
-    if not re.fullmatch(r"https?://[^/?#@\s]+(/[^?#\s]*)?", url):
+    if not re.fullmatch(r"https?://([\w.-]+|\[[0-9a-fA-F:]+\])(:[0-9]{1,5})?(/[^?#\s]*)?", url):
         raise ValueError("must be an address without password or query, such as https://host:8100")
     return url.rstrip("/")
 
