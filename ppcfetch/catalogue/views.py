@@ -376,6 +376,12 @@ class DomainPage:
         return bool(self.domain.advertiser_id and self.complete and not self.advertiser)
 
     @property
+    def is_confirmed_advertiser(self) -> bool:
+        """Whether the source has said more about the advertiser than the ID that it was given."""
+        known = self.advertiser
+        return known is not None and (known.name is not None or known.has_profile)
+
+    @property
     def is_political(self) -> bool:
         """Whether it is about a political advertiser, whose political ads no check finds."""
         return self.advertiser is not None and self.advertiser.is_political

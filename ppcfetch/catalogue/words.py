@@ -122,12 +122,16 @@ def count_pages(count: int) -> str:
     return plural(count, "{} page", "{} pages")
 
 
-def describe_no_ads(*, is_unknown: bool, is_political: bool = False) -> str:
-    """Return why a check of an advertiser has found nothing."""
+def describe_no_ads(
+    *, is_unknown: bool, is_political: bool = False, is_confirmed: bool = True
+) -> str:
+    """Return why a check of an advertiser found nothing; not every source can confirm its ID."""
     if is_unknown:
         return _("The archive knows no advertiser with this ID.")
     if is_political:
         return POLITICAL
+    if not is_confirmed:
+        return _("The archive lists no ads for this ID.")
     return _("The archive knows this advertiser, but lists no ads for it.")
 
 

@@ -123,7 +123,7 @@ def _print_ended(ended: Fetch, summary: DomainSummary, state: DomainPage, *, as_
     if ended.domain.advertiser_id:
         title = "Ads of the advertiser"
         if ended.state is FetchState.DONE:
-            empty = describe_no_ads(**why_none)
+            empty = describe_no_ads(**why_none, is_confirmed=state.is_confirmed_advertiser)
     print_rows(rows, as_json=False, title=title, empty=empty)
     click.echo(describe_fetch(ended))
     if ended.shrunk:

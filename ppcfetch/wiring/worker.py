@@ -10,6 +10,7 @@ from ppcfetch.archive.ad import PreviewKind
 from ppcfetch.archive.egress import Proxy
 from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.preview.client import PreviewClient
+from ppcfetch.archive.sources.source import Feature
 from ppcfetch.archive.transport import Transport
 from ppcfetch.brands.chore import update_alerts
 from ppcfetch.clock import Clock, SystemClock
@@ -45,7 +46,7 @@ from ppcfetch.queue.redis.consumers import ConsumerName, take_name, this_process
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.stream import RedisAcknowledger, RedisDeliveries, RedisPublisher
 from ppcfetch.queue.sweep import TURN_IN_ROUNDS, Schedule
-from ppcfetch.queue.worker_ports import Handler, WorkerPorts
+from ppcfetch.queue.worker_ports import Handler, Run, WorkerPorts
 from ppcfetch.redis.connections import Connections
 from ppcfetch.redis.keys import Keys
 from ppcfetch.refresh.fetch import WALK
@@ -161,7 +162,7 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
         window=settings.previews,
     )
     details = partial(read_details, ad_pages=archive, access=access, steps=tools.steps)
-    of_ads = partial(
+    of_ads: Handler = partial(
         read_many_details,
         ad_pages=archive,
         access=access,
@@ -170,21 +171,35 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
     )
     outlet = Outlet(settings.links_to, settings.mail_server, settings.private_networks)
     message = partial(send_message, database=tools.database, steps=tools.steps, outlet=outlet)
+
+    def needing(feature: Feature, handler: Handler) -> Handler:
+        return handler if source.offers(feature) else partial(_skip, steps=tools.steps)
+
+    of_ads = needing(Feature.DETAILS, of_ads)
     return {
         WALK: walk,
         PREVIEWS: previews,
         COUNTRIES: lambda run: (of_ads if "creatives" in run.lease.job.task else countries)(run),
-        DETAILS: details,
-        PROFILE: partial(read_profile, access=access, steps=tools.steps),
+        DETAILS: needing(Feature.DETAILS, details),
+        PROFILE: needing(Feature.PROFILES, partial(read_profile, access=access, steps=tools.steps)),
         MESSAGE: message,
-        SUGGESTIONS: partial(
-            fetch_suggestions,
-            names=archive,
-            access=access,
-            database=tools.database,
-            steps=tools.steps,
+        SUGGESTIONS: needing(
+            Feature.NAME_SEARCH,
+            partial(
+                fetch_suggestions,
+                names=archive,
+                access=access,
+                database=tools.database,
+                steps=tools.steps,
+            ),
         ),
     }
+
+
+def _skip(run: Run, *, steps: Steps) -> Iterator[None]:
+    """End a job that the source has no feature for, without taking a permit or storing anything."""
+    steps.save(run, {}, ended=True)
+    yield
 
 
 def _limiters(tools: Tools) -> Limiters:
@@ -277,7 +292,11 @@ def open_worker(
             schedule=_schedule(settings, work, redis, pauses),
             queue_messages=partial(queue_due, work),
             update_alerts=partial(
-                update_alerts, work, settings.sweep_every / 4, settings.pages_per_day
+                update_alerts,
+                work,
+                settings.sweep_every / 4,
+                settings.pages_per_day,
+                searches_names=find_source(settings).offers(Feature.NAME_SEARCH),
             ),
             judge_wordings=partial(_derive_events, work, settings.sweep_every / 4),
             watch=_watch(tools),

@@ -352,7 +352,9 @@ def _by_age(page: DomainPage, complete: Fetch, window: timedelta) -> Bar:
         if page.is_political:
             return Bar("political", POLITICAL, _joined(headline))
         if page.domain.advertiser_id:
-            none = describe_no_ads(is_unknown=page.is_unknown_advertiser)
+            none = describe_no_ads(
+                is_unknown=page.is_unknown_advertiser, is_confirmed=page.is_confirmed_advertiser
+            )
         if page.is_unknown_advertiser:
             hint = _("Compare it with the address of the advertiser’s page in the archive.")
             return Bar("no-advertiser", none, _joined(headline, hint), needs_care=True)
