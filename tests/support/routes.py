@@ -192,6 +192,11 @@ ROUTES: Mapping[str, Route] = {
         "/lists/5/add", "domains", "fetches", "jobs", "list_domains", domains="new.example"
     ),
     "lists.remove": private("/lists/5/remove", "list_domains", domains=BUSY),
+    "lists.edit": Route("/lists/5/edit", is_private=True),
+    "lists.set_role": private("/lists/5/roles", "list_domains", domains=BUSY, role="rival"),
+    "lists.set_role_everywhere": private("/roles", "list_domains", domain=BUSY, role="rival"),
+    "lists.set_for_team": private("/lists/5/team", team="no"),
+    "lists.attach_alert": private("/lists/5/alerts", domain=BUSY, detach=""),
     "lists.change": private("/lists/5/change", "lists", refresh="weekly"),
     "lists.delete": private("/lists/5/delete", "list_domains", "lists", "reports"),
     "lists.check": private("/lists/5/check", "domains", "fetches", "jobs"),

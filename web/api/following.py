@@ -10,6 +10,7 @@ from pydantic import Field
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotFound
 from ppcfetch.following.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
+from ppcfetch.following.roles import Role
 from ppcfetch.following.rows import Standing, read_list_rows
 from ppcfetch.verdicts import Verdict
 from web.api.answers import Answer, day_of
@@ -32,6 +33,7 @@ class KeptDomains(Answer):
     is_own: bool
     is_shared: bool
     is_watched: bool
+    is_for_team: bool = Field(default=False, description="colleagues and operators may edit it")
 
 
 class Lists(Answer):
@@ -61,6 +63,7 @@ class ListRow(Answer):
     )
     unreviewed_advertisers: list[str] = Field(default=[], description="the 20 newest, by name")
     unreviewed_ids: list[str] = Field(default=[], description="their IDs")
+    role: Role = Role.CLIENT
 
 
 class ListRows(KeptDomains):
@@ -78,6 +81,9 @@ class NewList(Question):
     name: str = Field(min_length=1, max_length=MAX_NAME_LENGTH)
     domains: list[str] = Field(
         min_length=1, max_length=MAX_DOMAINS, description="names or links of up to 1,024 characters"
+    )
+    rivals: list[str] = Field(
+        default=[], max_length=MAX_DOMAINS, description="further domains, which are no clients"
     )
 
 
@@ -100,12 +106,14 @@ def create_list(question: NewList) -> Reply:
     If one of them is not a domain, nothing is created. Needs an API key that may request checks.
     """
     user, domains = require_requests(), _domains(question.domains)
-    created, refusal = requests().create_list(question.name, domains, user.id)
+    clients = set(domains)
+    rivals = [one for one in _domains(question.rivals, "rivals") if one not in clients]
+    created, refusal = requests().create_list(question.name, domains, user.id, rivals)
     place = url_for("api.get_list", list_id=created)
     return Reply(_with_rows(created, refusal), HTTPStatus.CREATED, {"Location": place})
 
 
-def _domains(given: Sequence[str]) -> Sequence[DomainName]:
+def _domains(given: Sequence[str], field: str = "domains") -> Sequence[DomainName]:
     """Return each domain once. Raises: InvalidQuestion, which names what is none."""
     found: dict[DomainName, None] = {}
     problems: list[WrongValue] = []
@@ -113,7 +121,7 @@ def _domains(given: Sequence[str]) -> Sequence[DomainName]:
         try:
             found[DomainName.parse(text)] = None
         except InvalidDomain as invalid:
-            problems.append(WrongValue(name=f"domains.{place}", problem=str(invalid)))
+            problems.append(WrongValue(name=f"{field}.{place}", problem=str(invalid)))
     if problems:
         raise InvalidQuestion(*problems)
     return list(found)
@@ -140,6 +148,7 @@ def _with_rows(list_id: int, refusal: str = "") -> ListRows:
                 unreviewed_ids=list(row.unreviewed_ids),
                 verdict=row.advertiser_id and (row.verdict or "unknown"),
                 new=row.new,
+                role=row.role,
                 unreviewed=row.unreviewed,
                 unreviewed_advertisers=list(row.unreviewed_names),
             )
@@ -157,4 +166,5 @@ def _kept(kept: KeptList, user_id: int) -> KeptDomains:
         is_own=kept.user_id == user_id,
         is_shared=kept.shared,
         is_watched=kept.watched,
+        is_for_team=kept.for_team,
     )

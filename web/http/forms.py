@@ -21,7 +21,8 @@ COOKIE = "form"
 TOKEN_FIELD = "csrf_token"  # noqa: S105 - the name of a field
 MASK_BYTES = 32
 LARGE_FORMS = dict.fromkeys(
-    ("lists.add", "lists.create", "lists.preview", "lists.remove"), 2 * 1024 * 1024
+    ("lists.add", "lists.create", "lists.preview", "lists.remove", "lists.set_role"),
+    2 * 1024 * 1024,
 )
 """The most bytes of the forms that may be larger than others, by route."""
 SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS"})

@@ -19,7 +19,7 @@ from web.lists.draft import sent_domains
 REFRESHES = {"": None, "daily": timedelta(days=1), "weekly": timedelta(days=7)}
 """How often a list can be refreshed, by what the form says."""
 
-SHARED = _("Everybody who signs in here can see this list now. Only you can change it.")
+SHARED = _("Everybody who signs in here can see this list now, but cannot change it.")
 
 
 def wish(user_id: int, window: timedelta | None = None) -> BulkRequest:
@@ -81,7 +81,8 @@ def change(list_id: int) -> Answer:
 def remove(list_id: int) -> Answer:
     """Remove the domains that the form names."""
     removed = services().lists.remove(list_id, require_user().id, sent_domains().domains)
-    return _back(list_id, plural(removed, "{} domain was removed.", "{} domains were removed."))
+    note = plural(removed, "{} domain was removed.", "{} domains were removed.")
+    return _back(list_id, note, "lists.edit" if "edit" in request.form else "lists.show")
 
 
 @blueprint.post("/lists/<int:list_id>/delete")
@@ -91,8 +92,8 @@ def delete(list_id: int) -> Answer:
     return redirect(url_for("lists.index"), HTTPStatus.SEE_OTHER)
 
 
-def _back(list_id: int, note: str | None = None) -> Answer:
-    response = redirect(url_for("lists.show", list_id=list_id), HTTPStatus.SEE_OTHER)
+def _back(list_id: int, note: str | None = None, page: str = "lists.show") -> Answer:
+    response = redirect(url_for(page, list_id=list_id), HTTPStatus.SEE_OTHER)
     if note:
         leave_note(response, Note(note))
     return response

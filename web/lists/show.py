@@ -118,7 +118,6 @@ def _live(kept: KeptList, bar: ListBar, *, shown: int) -> dict[str, object]:
     return {
         "kept": kept,
         "bar": bar,
-        "is_own": kept.user_id == require_user().id,
         "update": address if bar.is_live or bar.unread_ads else None,
         "every": EVERY_SECONDS * (1 if bar.is_live and bar.total < SLOW_FROM else SLOW_FROM // 200),
         "more": max(0, bar.read - shown),

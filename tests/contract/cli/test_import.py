@@ -209,5 +209,5 @@ def test_an_import_sets_the_role_only_when_asked(commands, listed):
         commands.run("import", listed, *to_list, *role)
         rivals += [one.rivals for one in commands.database.lists.visible_to(ann)]
 
-    assert rivals == [3, 3, 0]
+    assert rivals == [2, 2, 0]
     assert commands.run("import", listed, "--role", "rival").exit_code == 2

@@ -1,0 +1,114 @@
+"""A list's rows are clients or rivals, and only a client's advertisers are to decide."""
+
+import pytest
+from bs4 import BeautifulSoup
+
+from ppcfetch.domain_name import DomainName
+from ppcfetch.following.roles import read_roles
+from tests.support.routes import store_list
+from tests.support.site import ADA, BOB, a_fetch, an_ad, send
+
+CLIENT, RIVAL = "shop.example", "tern.example"
+
+
+@pytest.fixture
+def ada(site):
+    """Ada on a site where one stranger pays for the client and another for the rival."""
+    for number, name in enumerate((CLIENT, RIVAL)):
+        ad = an_ad(number, advertiser_id=f"AR{number:020}", advertiser_name=f"Payer of {name}")
+        site.store(a_fetch(id=50 + number, domain=DomainName(name)), ads=[ad], count=1)
+    return site.signed_in(ADA)
+
+
+def page_of(browser, path):
+    return BeautifulSoup(browser.get(path).text, "lxml")
+
+
+def to_decide(browser, path="/"):
+    return sorted(one.text.split()[-1] for one in page_of(browser, path).select("#decisions h3"))
+
+
+def roles_of(site, list_id):
+    roles = site.services.catalogue.read(read_roles, list_id)
+    return [one.name for one in roles.clients], [one.name for one in roles.rivals]
+
+
+def test_the_form_takes_clients_and_rivals_and_asks_only_about_clients(site, ada):
+    pasted = {"name": "Shop", "domains": f"https://www.{CLIENT}/a", "rivals": f"{RIVAL}, {CLIENT}"}
+    preview = BeautifulSoup(send(ada, "/lists/preview", "/lists/new", **pasted).text, "lxml")
+    fields = {one["name"]: one.text for one in preview.select("textarea")}
+
+    address = send(ada, "/lists", "/lists/new", name="Shop", **fields).location
+
+    assert fields == {"domains": CLIENT, "rivals": RIVAL}
+    assert to_decide(ada) == to_decide(ada, f"{address}/review") == [CLIENT]
+    assert to_decide(ada, f"{address}/review?q={RIVAL}") == [RIVAL], "unless she asks for it"
+    table = page_of(ada, address).select("table.sorted a[href*='review?q=']")
+    assert [one["href"].rpartition("=")[2] for one in table] == [CLIENT]
+
+
+def test_adding_a_rival_again_keeps_its_role_until_it_is_changed(site, ada):
+    store_list(site, CLIENT)
+
+    send(ada, "/lists/5/add", "/lists/5/edit", rivals=RIVAL)
+    send(ada, "/lists/5/add", "/lists/5/edit", domains=RIVAL)
+    kept = roles_of(site, 5)
+    send(ada, "/lists/5/roles", "/lists/5/edit", domains=f"{RIVAL} no.example", role="client")
+
+    assert (kept, roles_of(site, 5)) == (([CLIENT], [RIVAL]), ([CLIENT, RIVAL], []))
+    assert "1 is not in this list" in ada.get("/lists/5/edit").text
+    assert send(ada, "/lists/5/roles", "/lists/5/edit", domains=RIVAL, role="x").status_code == 400
+
+
+def test_one_click_calls_a_watched_or_listed_domain_a_rival(site, ada):
+    store_list(site, CLIENT, RIVAL)
+    bob = site.signed_in(BOB)
+    for browser in (ada, bob):
+        send(browser, "/watch", "/account", domains=RIVAL)
+    page = page_of(ada, "/")
+    button = page.select_one(f"#decisions button[form=rival][value='{RIVAL}']")
+    form = page.find(id="rival")
+    fields = {one["name"]: one["value"] for one in (*form.select("input"), button)}
+
+    ada.post(form["action"], data=fields)
+
+    assert "is a rival now" in ada.get("/").text
+    assert (to_decide(ada), to_decide(bob)) == ([CLIENT], [RIVAL])
+    send(ada, "/roles", "/account", domain=RIVAL, role="client")
+    assert to_decide(ada) == [CLIENT, RIVAL]
+
+
+def test_a_domain_with_a_brand_alert_stays_a_client_and_the_page_says_so(site, ada):
+    site.run(
+        "INSERT INTO brand_alerts (user_id, domain, words, searches)"
+        " VALUES (:user, :domain, '{Tern}', '{}')",
+        user=ADA.id,
+        domain=RIVAL,
+    )
+
+    send(ada, "/roles", "/account", domain=RIVAL, role="rival")
+
+    assert "stays a client" in ada.get("/").text
+    assert to_decide(ada) == [RIVAL]
+
+
+def test_a_long_list_counts_the_rows_without_buttons(site, ada):
+    store_list(site, *(f"shop-{number}.example" for number in range(31)))
+
+    page = page_of(ada, "/lists/5/edit")
+
+    assert len(page.select("button[name=role][value=rival].plain")) == 30
+    assert "And 1 more" in page.text
+
+
+def test_a_program_creates_a_list_with_rivals(site, ada):
+    key = site.services.keys.create(ADA.id, "test", may_request=True)
+    signed = {"headers": {"Authorization": f"Bearer {key}"}}
+    asked = {"name": "Shop", "domains": [CLIENT], "rivals": [RIVAL, CLIENT]}
+
+    made = site.visitor().post("/api/v1/lists", json=asked, **signed)
+    wrong = site.visitor().post("/api/v1/lists", json=asked | {"rivals": ["a b"]}, **signed)
+
+    roles = {row["domain"]: row["role"] for row in made.json["rows"]}
+    assert roles == {CLIENT: "client", RIVAL: "rival"}
+    assert (wrong.status_code, "rivals.0" in wrong.text) == (422, True)

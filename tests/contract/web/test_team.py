@@ -1,0 +1,190 @@
+"""Colleagues edit the team's lists and share verdicts. Other accounts change nothing for them."""
+
+import pytest
+from bs4 import BeautifulSoup
+
+from ppcfetch.accounts.administration import change_user, delete_user
+from ppcfetch.accounts.users import EmailAddress
+from ppcfetch.audit import Action, OperatorAction
+from ppcfetch.domain_name import DomainName
+from ppcfetch.verdicts import Verdict
+from ppcfetch.verdicts.accounts import read_accounts
+from tests.support.routes import store_list
+from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, OPERATOR, PASSWORD, a_fetch, an_ad, send
+
+AGENCY = f"AR{5:020}"
+ELSEWHERE = DomainName("tern.example")
+PERIOD = {"client": DOMAIN.name, "from": "2026-11-01", "to": "2026-11-30"}
+
+
+def change(site, user, action):
+    change_user(site.engine, EmailAddress(user.email), OperatorAction("root", action))
+
+
+def post(site, user, path, **fields):
+    return send(site.signed_in(user), path, "/account", **fields)
+
+
+def say(site, user, verdict, domain=DOMAIN):
+    post(site, user, "/decisions", only=f"{verdict} payer/{domain}/{AGENCY}")
+
+
+def verdict_for(site, user, domain=DOMAIN):
+    with site.engine.connect() as connection:
+        [account] = read_accounts(connection, [(domain.name, AGENCY)], user and user.id).values()
+    return account.verdict
+
+
+@pytest.fixture
+def shop(site):
+    """Ada's closed list with one domain that an agency pays for."""
+    for number, domain in enumerate((DOMAIN, ELSEWHERE)):
+        ads = [an_ad(2, advertiser_id=AGENCY, advertiser_name="Nine Rivers")]
+        site.store(a_fetch(id=50 + number, domain=domain), ads=ads, count=1)
+    store_list(site, DOMAIN.name)
+    return site
+
+
+@pytest.fixture
+def team(shop):
+    """Ada and Bob are colleagues, and her list is open to the team."""
+    for user in (ADA, BOB):
+        change(shop, user, Action.MAKE_COLLEAGUE)
+    assert post(shop, ADA, "/lists/5/team", team="yes").status_code == 303
+    return shop
+
+
+def test_an_operator_makes_a_colleague_who_gets_no_console_and_no_closed_list(shop):
+    operator, person = shop.signed_in(OPERATOR), f"/ops/people/{BOB.id}"
+
+    refused = send(operator, person, change="make colleague", current="wrong")
+    send(operator, person, change="make colleague", current=PASSWORD)
+
+    assert "password is incorrect" in refused.text
+    assert shop.run("SELECT id FROM users WHERE colleague") == [(BOB.id,)]
+    assert shop.signed_in(BOB).get("/ops/people").status_code in {403, 404}
+    assert shop.signed_in(BOB).get("/lists/5").status_code == 404
+    assert operator.get("/lists/5").status_code == 404
+
+
+def test_an_ordinary_account_cannot_open_its_list_to_the_team(shop):
+    refused = post(shop, ADA, "/lists/5/team", team="yes")
+
+    assert "Only colleagues and operators" in refused.text
+    assert shop.signed_in(OPERATOR).get("/lists/5").status_code == 404
+
+
+def test_a_colleague_edits_but_only_the_owner_shares_or_deletes(team):
+    post(team, BOB, "/lists/5/add", rivals=ELSEWHERE.name)
+    post(team, BOB, "/lists/5/change", name="Tents", refresh="weekly")
+    refused = [
+        post(team, BOB, "/lists/5/change", shared="yes"),
+        post(team, BOB, "/lists/5/team", team="no"),
+        post(team, BOB, "/lists/5/delete"),
+    ]
+
+    kept = team.services.lists.get(5, ADA.id)
+    assert (kept.name, kept.rivals, kept.shared, kept.for_team) == ("Tents", 1, False, True)
+    assert all("Only the owner" in one.text for one in refused)
+    assert "Your team’s lists" in team.signed_in(BOB).get("/lists").text
+    log = BeautifulSoup(team.signed_in(OPERATOR).get("/ops/audit").text, "lxml")
+    [added] = [row.text for row in log.select("tr") if "added tern.example" in row.text]
+    assert BOB.email in added
+
+
+def test_the_latest_verdict_counts_for_the_team_on_its_domains_only(team):
+    for domain in (DOMAIN, ELSEWHERE):
+        say(team, ADA, "partner", domain)
+        say(team, BOB, "other", domain)
+
+    people = (ADA, BOB, OPERATOR, None)
+    assert [verdict_for(team, one) for one in people] == [*[Verdict.OTHER] * 3, None]
+    assert [verdict_for(team, one, ELSEWHERE) for one in people[:3]] == ["partner", "other", None]
+    assert "Set by a colleague" in team.signed_in(ADA).get(ADDRESS).text
+    assert "Nine Rivers" not in team.signed_in(OPERATOR).get("/lists/5/review").text
+
+    say(team, ADA, "partner")
+    assert verdict_for(team, BOB) is Verdict.PARTNER, "saying the same again is the latest"
+
+
+def test_verdicts_count_from_before_joining_but_not_from_after_leaving(shop):
+    say(shop, BOB, "partner")
+    change(shop, ADA, Action.MAKE_COLLEAGUE)
+    post(shop, ADA, "/lists/5/team", team="yes")
+    seen = [verdict_for(shop, ADA)]
+    for action in (Action.MAKE_COLLEAGUE, Action.REMOVE_COLLEAGUE):
+        change(shop, BOB, action)
+        seen.append(verdict_for(shop, ADA))
+    say(shop, ADA, "other")
+    outside = verdict_for(shop, BOB)
+    say(shop, BOB, "own")
+
+    assert seen == [None, Verdict.PARTNER, Verdict.PARTNER]
+    assert (outside, verdict_for(shop, ADA)) == (Verdict.PARTNER, Verdict.OTHER)
+
+
+@pytest.mark.parametrize("how", ["removed", "closed"])
+def test_losing_access_ends_links_subscriptions_and_alerts_for_good(team, how):
+    site = team
+    for user in (ADA, BOB):
+        post(site, user, "/lists/5/report/links", **PERIOD)
+        post(site, user, "/lists/5/watch")
+        post(
+            site, user, "/messages", list="5", channel="webhook", webhook="https://hooks.example/1"
+        )
+        site.run(
+            "INSERT INTO brand_alerts (user_id, domain, words, searches)"
+            " VALUES (:user, :domain, '{Bluebird}', '{}')",
+            user=user.id,
+            domain=DOMAIN.name,
+        )
+        post(site, user, "/lists/5/alerts", domain=DOMAIN.name, attach="")
+    [(secret,)] = site.run("SELECT secret FROM reports WHERE user_id = :user", user=BOB.id)
+    assert site.visitor().get(f"/reports/{secret}").status_code == 200
+    assert f"Attached by {BOB.email}" in site.signed_in(ADA).get("/lists/5/edit").text
+    assert len(site.run("SELECT FROM subscriptions WHERE list_id = 5")) == 2
+
+    if how == "removed":
+        change(site, BOB, Action.REMOVE_COLLEAGUE)
+    else:
+        post(site, ADA, "/lists/5/team", team="no")
+    assert site.signed_in(BOB).get("/lists/5").status_code == 404
+    change(site, BOB, Action.MAKE_COLLEAGUE)
+    post(site, ADA, "/lists/5/team", team="yes")
+
+    assert site.visitor().get(f"/reports/{secret}").status_code == 404
+    attached = "list_alerts JOIN brand_alerts ON id = alert_id"
+    for rows in ("reports", "subscriptions", "list_watches", attached):
+        assert site.run(f"SELECT user_id FROM {rows}") == [(ADA.id,)], rows  # noqa: S608
+
+
+def test_ending_public_sharing_keeps_the_links_of_colleagues(team):
+    post(team, BOB, "/lists/5/report/links", **PERIOD)
+    for shared in ("yes", "no"):
+        post(team, ADA, "/lists/5/change", shared=shared)
+
+    assert team.run("SELECT user_id FROM reports") == [(BOB.id,)]
+
+
+@pytest.mark.parametrize("action", [Action.REMOVE_COLLEAGUE, Action.DISABLE_USER, None])
+def test_the_team_keeps_the_list_of_an_owner_who_leaves(team, action):
+    team.services.lists.create(BOB.id, "Shops")
+
+    if action:
+        change(team, ADA, action)
+    else:
+        delete_user(team.engine, EmailAddress(ADA.email))
+
+    kept = team.services.lists.get(5, OPERATOR.id)
+    assert (kept.user_id, kept.for_team, kept.name[:7]) == (BOB.id, True, "Shops (")
+    if action is Action.REMOVE_COLLEAGUE:
+        assert team.signed_in(ADA).get("/lists/5").status_code == 404
+
+
+def test_a_list_is_closed_when_the_last_member_leaves(team):
+    change(team, OPERATOR, Action.REMOVE_OPERATOR)
+    for user in (BOB, ADA):
+        change(team, user, Action.REMOVE_COLLEAGUE)
+
+    kept = team.services.lists.get(5, ADA.id)
+    assert (kept.user_id, kept.for_team) == (ADA.id, False)
