@@ -69,24 +69,29 @@ GROUP BY day, advertiser_id HAVING max(ads) > 0 ORDER BY day, advertiser_id
 
 # An ad is active from its first day until 30 days after its last. An advertiser comes and goes when
 # the number of its active ads leaves or reaches zero. From its first event on, checks tell that.
-# The number is ever negative only if last days are unknown.
+# Ads without a last day were never active, so they are taken out again.
 _ADVERTISERS = text(f"""
-WITH counted AS (
-    SELECT advertiser_id, turn.day, sum(change) AS change,
-        sum(sum(change)) OVER (PARTITION BY advertiser_id ORDER BY turn.day) AS active
+WITH changes AS (
+    SELECT advertiser_id, turn.*
     FROM ad_days,
         LATERAL (VALUES (day, started), (day + {ACTIVE.days}, -ended)) AS turn (day, change)
     WHERE domain = :domain AND advertiser_id <> '' AND change <> 0
-    GROUP BY advertiser_id, turn.day
+    UNION ALL
+    SELECT advertiser_id, coalesce(turn.day, '-infinity'), change
+    FROM ads,
+        LATERAL (VALUES ({archive_day_sql("first_shown")}, -1), (NULL, 1)) AS turn (day, change)
+    WHERE format = ANY(CAST(:formats AS smallint[])) AND domain = :domain AND last_shown IS NULL
+), counted AS (
+    SELECT advertiser_id, day, sum(change) AS change,
+        sum(sum(change)) OVER (PARTITION BY advertiser_id ORDER BY day) AS active
+    FROM changes GROUP BY advertiser_id, day
 ), turns AS (
     SELECT advertiser_id, day, active,
         CASE active WHEN 0 THEN '{Kind.ADVERTISER_QUIET}' ELSE '{Kind.ADVERTISER_ACTIVE}' END
             AS kind,
         CASE active WHEN 0 THEN day ELSE lag(day) OVER (PARTITION BY advertiser_id ORDER BY day) END
             - {ACTIVE.days} AS away_since
-    FROM counted
-    WHERE change <> 0 AND active IN (0, change)
-        AND advertiser_id NOT IN (SELECT advertiser_id FROM counted WHERE active < 0)
+    FROM counted WHERE change <> 0 AND active IN (0, change)
 ), reported AS (
     SELECT advertiser_id, min(day) AS day, array_agg(concat(kind, away_since)) AS turns FROM events
     WHERE domain = :domain AND kind IN ('{Kind.ADVERTISER_ACTIVE}', '{Kind.ADVERTISER_QUIET}')
@@ -117,8 +122,9 @@ def fill_past(engine: Engine, length: timedelta) -> int:
 def _fill_last_days(connection: Connection, queued: QueuedDays) -> date:
     days = {"domain": queued.domain, "first_day": queued.first_day, "last_day": queued.last_day}
     first: date = connection.scalar(_FIRST_OF_STEP, {**days, "step": _STEP}) or queued.first_day
-    values = {**days, "first_day": first, "fetch": connection.scalar(_FIRST_CHECK, days)}
-    connection.execute(_ADS, {**values, "formats": sorted(FORMATS)})
+    fetch_id = connection.scalar(_FIRST_CHECK, days)
+    values = {**days, "first_day": first, "fetch": fetch_id, "formats": sorted(FORMATS)}
+    connection.execute(_ADS, values)
     if first == queued.first_day:
         connection.execute(_ADVERTISERS, values)
     return first

@@ -20,6 +20,7 @@ from tests.e2e.crash_points import Point
 from tests.e2e.crashing_worker import REACHED, VARIABLE
 from tests.e2e.nursery import Nursery
 from tests.e2e.plant import Plant, Process, assert_truth
+from tests.e2e.true_events import wrong_events
 from tests.support.waiting import PATIENCE, wait_until
 
 LEASE_SECONDS = 1.0
@@ -209,6 +210,8 @@ class Case:
             assert bool(plant.stored(self.domain)) == (self.point.setting != "no ads")
             assert max(row["starts"] for row in states) == 0, states
         self._check_pages()
+        complete = [self.due_without_message, *([] if exhausted else [self.domain])]
+        assert wrong_events(plant, complete) == []
         if self.action == "term" and self.point.setting != "asked":
             assert crashing.wait() == 0
 

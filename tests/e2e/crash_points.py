@@ -73,7 +73,7 @@ STEPS: dict[str, tuple[Point, ...]] = {
         Point("after/archive.advertiser", "no ads", short=True),
     ),
     "end of a job": (
-        Point("commit/pages.write_page", count=7),
+        Point("commit/pages.write_page", count=7, short=True),
         Point("before/acks.settle"),
     ),
     "settle": (

@@ -15,6 +15,7 @@ from sqlalchemy import create_engine
 from ppcfetch.settings import Settings
 from tests.contract.recount import drift
 from tests.e2e.chaos.stage import LEASE_SECONDS, Stage
+from tests.e2e.true_events import wrong_events
 from tests.support.servers.embedded import libpq
 from tests.support.waiting import wait_until
 
@@ -140,6 +141,7 @@ def check(stage: Stage, figures: Figures, domains: list[str]) -> None:
     figures.lost += len(set(domains) - held - stage.forgotten)
     for domain in sorted(held):
         wrong += _compare(plant.truth(domain), plant.stored(domain), figures)
+    wrong += wrong_events(plant, sorted({r["domain"] for r in fetches if r["state"] == "done"}))
     wrong += _check_audit(stage, figures)
     wrong += [f"a fetch did not end as done: {row}" for row in fetches if row["state"] != "done"]
     wrong += [f"a job of an unknown kind was touched: {row}" for row in plant.query(TOUCHED)]

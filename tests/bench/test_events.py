@@ -1,0 +1,147 @@
+"""What events cost: the time of a check, the rows that its end reads, and disk space."""
+
+import os
+import subprocess
+import tarfile
+from datetime import UTC, datetime, timedelta
+from io import BytesIO
+from statistics import median
+from time import perf_counter
+
+import pytest
+from sqlalchemy import text
+
+from ppcfetch.database.engine import make_engine
+from ppcfetch.events.past import fill_past
+from ppcfetch.folding import wording_key
+from tests.bench.huge import HUGE
+from tests.contract.events.events_rig import Shop
+from tests.contract.pages_rig import ad, fetched, row
+from tests.e2e.plant import Plant
+from tests.support.servers.embedded import flush
+from tests.support.source import ROOT
+from tests.support.waiting import wait_until
+
+BEFORE_EVENTS = os.environ.get("BASELINE", "de73b86c")
+LIMIT, ROUNDS, LATENCY_MS = 1.05, 7, 100
+LOADS = {"a domain of 30 pages": (1, 3_000), "30 domains of one page": (30, 99)}
+TOOK = """
+SELECT extract(epoch FROM max(finished_at) - min(started_at))::float8 FROM fetches
+WHERE id > %s HAVING bool_and(state = 'done')
+"""
+ADS_READ = """
+SELECT seq_tup_read + idx_tup_fetch AS ads FROM pg_stat_user_tables WHERE relname = 'ads'
+"""
+OUTDATE = """
+UPDATE domains SET checked_at = now() - interval '2d', attempted_at = now() - interval '2d'
+RETURNING 1
+"""
+SAY = """
+INSERT INTO ad_content (domain, advertiser_id, creative_id, state, source, headline, wording)
+SELECT domain, advertiser_id, creative_id, 'read', 'script', :headline, :key FROM ads
+WHERE first_shown = :day
+"""
+SIZE = "SELECT count(*) AS rows, pg_total_relation_size('events') AS bytes FROM events"
+
+
+@pytest.fixture
+def plants(databases, redis_url, tmp_path):
+    """Return an installation of the release before events, and one of this checkout."""
+    tree = subprocess.check_output(["git", "archive", BEFORE_EVENTS], cwd=ROOT)
+    with tarfile.open(fileobj=BytesIO(tree)) as files:
+        files.extractall(tmp_path / "before", filter="data")
+    made = []
+    for number, source in enumerate((tmp_path / "before", ROOT), 1):
+        (folder := tmp_path / str(number)).mkdir()
+        url, redis = databases.empty(), redis_url.replace("db=0", f"db={number}")
+        settings = {"PYTHONPATH": str(source), "PPCFETCH_DATABASE_URL": url}
+        made.append(Plant(folder, url, redis, settings | {"PPCFETCH_SWEEP_SECONDS": "15"}))
+    try:
+        made[1].start_archive()
+        for plant in made:
+            plant.archive = made[1].archive
+            assert plant.run("db", "upgrade")[0] == 0
+            plant.start_worker("bulk", threads=1)
+        yield made
+    finally:
+        for plant in made:
+            plant.stop()
+        flush(redis_url)
+
+
+def check(plant, domains):
+    """Import domains; return the seconds from the first request to the end of the last check."""
+    before = plant.one("SELECT coalesce(max(id), 0) FROM fetches")
+    (listed := plant.folder / "domains.txt").write_text("\n".join(domains))
+    assert plant.run("import", str(listed))[0] == 0
+    wait_until(lambda: plant.query(TOOK, before), describe="all are checked", timeout=300)
+    return plant.one(TOOK, before)
+
+
+@pytest.mark.parametrize("latency", [LATENCY_MS, 0])
+@pytest.mark.parametrize("load", LOADS)
+def test_a_check_against_the_release_before_events(plants, load, latency):
+    (count, size), ratios = LOADS[load], []
+    plants[1].behave(latency_ms=latency)
+    for number in range(ROUNDS):
+        domains = [f"ads-{size - number * count - one}.example" for one in range(count)]
+        if count > 1:
+            domains = [f"ads-{size - one}.example" for one in range(count)]
+            for plant in plants:
+                plant.query(OUTDATE)
+        took = {id(one): check(one, domains) for one in plants[:: (-1) ** number]}
+        ratios.append(took[id(plants[1])] / took[id(plants[0])])
+
+    print(f"\ncheck, {load} at {latency} ms: {median(ratios):.3f} times {BEFORE_EVENTS}")
+    assert not latency or median(ratios) < LIMIT
+
+
+def test_ending_a_check_of_two_million_ads_reads_none_of_them(address):
+    engine = make_engine(address, application="bench", pool_size=1, lease=timedelta(seconds=60))
+    now = datetime.now(UTC)
+
+    def ads_read():
+        with engine.begin() as connection:
+            connection.execute(text("SELECT pg_stat_force_next_flush()"))
+        return row(engine, ADS_READ)["ads"]
+
+    with engine.begin() as connection:
+        connection.execute(text("UPDATE domains SET walked_ads = 0"))  # A few ads are no loss.
+    for number, name in enumerate(("first", "second")):
+        before, begun = ads_read(), perf_counter()
+        fetched(engine, ad(number, first_shown=now, last_shown=now), domain=HUGE)
+        print(f"\nending the {name} check of two million ads: {perf_counter() - begun:.2f} s")
+        assert ads_read() == before
+
+    steps, begun = [], perf_counter()
+    while fill_past(engine, timedelta(0)):
+        steps.append(perf_counter() - begun - sum(steps))
+    size = row(engine, SIZE)
+    print(f"its past: {len(steps)} steps, {sum(steps):.0f} s, the longest {max(steps):.1f} s,")
+    print(f"{size['rows']:,} events, {size['bytes'] / 2**20:,.0f} MiB")
+    engine.dispose()
+
+
+@pytest.mark.parametrize("every", [7, 1], ids=["weekly", "daily"])
+def test_bytes_per_domain_and_year(engine, every):
+    """Each time, three ads start with a new headline and run for 20 days."""
+    shop = Shop(engine)
+    empty = row(engine, SIZE)["bytes"]
+    for today in range(-365, 1):
+        days = [day for day in range(today - 21, today + 1) if day >= -365 and day % every == 0]
+        ads = [
+            shop.ad(
+                0, day, min(day + 20, today), f"AR{day % 3:020}", creative_id=f"CR{-day:019}{n}"
+            )
+            for day in days
+            for n in range(3)
+        ]
+        shop.check(today, *ads)
+        headline = f"Save {today + 400}%"
+        shop.run(SAY, headline=headline, key=wording_key(headline, None), day=shop.at(today))
+        shop.sweep()
+    size = row(engine, SIZE)
+
+    print(f"\na year with new ads every {every} days: {size['rows']:,} events,")
+    print(f"{(size['bytes'] - empty) / 1024:,.0f} KiB with indexes")
+    assert size["rows"] > 2 * 365 / every
