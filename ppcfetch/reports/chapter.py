@@ -1,6 +1,6 @@
 """One domain in a report: who paid, and with which ads. Nothing is read of any other domain."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
@@ -15,6 +15,8 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.days import end_of, start_of
 from ppcfetch.domain_name import DomainName
+from ppcfetch.events.kinds import Kind
+from ppcfetch.events.selection import Span, read_events
 from ppcfetch.reports.period import Period
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts
@@ -128,11 +130,10 @@ def read_chapter(
     connection: Connection, domain: DomainName, period: Period, author: int
 ) -> Chapter:
     """Return a domain's advertisers as the author sees them, and examples of its ads."""
-    start = start_of(period.first)
     values = {
         "domain": domain.name,
         "formats": sorted(FORMATS),
-        "start": start,
+        "start": start_of(period.first),
         "end": end_of(period.last),
         **period.values,
     }
@@ -142,7 +143,10 @@ def read_chapter(
     twins = read_twins(
         connection, {row.advertiser_id for row in (*paying.values(), *rows)} - {None}
     )
-    payers = [_payer(row, accounts[key].verdict, twins, start) for key, row in paying.items()]
+    span = Span(first_day=period.first, last_day=period.last)
+    came = read_events(connection, [domain], span, author, kinds={Kind.ADVERTISER_ACTIVE})
+    newcomers = {one.advertiser_id for one in came if one.away_since is None}
+    payers = [_payer(row, accounts[key].verdict, twins, newcomers) for key, row in paying.items()]
     new, continuing = (
         [same.face for same in fold_ads(stored_ad(row) for row in rows if row.is_new is is_new)]
         for is_new in (True, False)
@@ -152,7 +156,10 @@ def read_chapter(
 
 
 def _payer(
-    row: Row[Any], verdict: Verdict | None, twins: Mapping[str, str], start: datetime
+    row: Row[Any],
+    verdict: Verdict | None,
+    twins: Mapping[str, str],
+    newcomers: Collection[str | None],
 ) -> PeriodPayer:
     return PeriodPayer(
         name=twins.get(row.advertiser_id) or row.name or row.advertiser_id,
@@ -161,5 +168,5 @@ def _payer(
         new=row.new,
         first_shown=row.first_shown,
         may_be_earlier=row.undated,
-        is_new=not row.undated and row.first_shown is not None and row.first_shown >= start,
+        is_new=row.advertiser_id in newcomers,
     )

@@ -28,8 +28,9 @@ WHERE list_id = :list AND domain = :client FOR SHARE
 """)
 
 _CREATE = text(f"""
-INSERT INTO reports (user_id, list_id, client, first_day, last_day, rivals, sender, comment)
-SELECT :user, :list, :client, :first, :last, CAST(:rivals AS text[]), :sender, :comment
+INSERT INTO reports
+    (user_id, list_id, client, first_day, last_day, rivals, sender, comment, with_changes)
+SELECT :user, :list, :client, :first, :last, CAST(:rivals AS text[]), :sender, :comment, :changes
 WHERE (SELECT count(*) FROM reports WHERE user_id = :user AND list_id = :list) < {MAX_LINKS}
 """)
 
@@ -65,6 +66,7 @@ class ReportLinks:
             **brief.values,
             "sender": brief.sender,
             "comment": brief.comment,
+            "changes": brief.with_changes,
             "first": brief.period.first,
             "last": brief.period.last,
         }
@@ -106,4 +108,5 @@ def _brief(row: Row[Any]) -> Brief:
         rivals=None if row.rivals is None else tuple(map(DomainName, row.rivals)),
         sender=row.sender,
         comment=row.comment,
+        with_changes=row.with_changes,
     )

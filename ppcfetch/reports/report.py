@@ -2,7 +2,7 @@
 
 import sys
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
@@ -11,7 +11,9 @@ from ppcfetch.catalogue.figures import SUMS
 from ppcfetch.days import start_of
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.events.history import is_unfinished
 from ppcfetch.following.scope import followed_by, listed_for
+from ppcfetch.reports.changes import Changes, read_changes
 from ppcfetch.reports.chapter import Chapter, read_chapter
 from ppcfetch.reports.period import Period
 from ppcfetch.words import _, number, plain
@@ -86,6 +88,8 @@ class Brief:
     """None stands for all other domains of the list, as in links of earlier releases."""
     sender: str = ""
     comment: str = ""
+    with_changes: bool = True
+    """Whether it lists events. Links of earlier releases keep the sections that they had."""
 
     @property
     def values(self) -> dict[str, object]:
@@ -123,6 +127,9 @@ class Report:
     unchecked: int
     """Domains without a complete check since the period began. They have no standing."""
     unchecked_names: Sequence[DomainName]
+    changes: Sequence[Changes] = ()
+    is_unfinished: bool = False
+    """Whether ads of its domains are still being read, or their past filled in."""
 
     @property
     def client(self) -> Standing | None:
@@ -158,7 +165,15 @@ def read_report(connection: Connection, brief: Brief) -> Report:
             Standing(domain, row.checked_at, row.active, row.new, chapter, before.get(row.domain))
         )
     names = [DomainName(name) for name in basis.names or ()]
-    return Report(brief, basis.made_at, standings, basis.listed, basis.unchecked, names)
+    report = Report(brief, basis.made_at, standings, basis.listed, basis.unchecked, names)
+    return _with_changes(connection, report) if brief.with_changes else report
+
+
+def _with_changes(connection: Connection, report: Report) -> Report:
+    brief, domains = report.brief, [one.domain for one in report.standings]
+    chapters = {one.domain for one in report.standings if one.chapter}
+    changes = read_changes(connection, domains, brief.period, brief.user_id, in_detail=chapters)
+    return replace(report, changes=changes, is_unfinished=is_unfinished(connection, domains))
 
 
 def read_choices(connection: Connection, list_id: int, user_id: int) -> list[DomainName]:

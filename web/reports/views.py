@@ -10,12 +10,14 @@ from werkzeug.wrappers import Response as Answer
 from ppcfetch.days import archive_today
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotAllowedNow, NotFound
+from ppcfetch.events.history import describe_wording_limit
 from ppcfetch.reports.links import ReportLinks
 from ppcfetch.reports.period import Period
 from ppcfetch.reports.report import (
     MAX_COMMENT,
     MAX_SENDER,
     Brief,
+    Report,
     parse_comment,
     parse_sender,
     read_choices,
@@ -24,7 +26,7 @@ from ppcfetch.reports.report import (
 from ppcfetch.verdicts.words import VERDICTS
 from ppcfetch.words import _
 from web.http.notes import Note, leave_note
-from web.http.visitor import keep_private, require_user, services
+from web.http.visitor import keep_private, require_user, services, site
 
 blueprint = Blueprint("reports", __name__)
 
@@ -64,7 +66,7 @@ def show(secret: str) -> tuple[str, int]:
     keep_private()
     brief = _links().find(secret)
     report = brief and services().catalogue.read(read_report, brief)
-    page = render_template("reports/shared.html", report=report, verdicts=VERDICTS)
+    page = render_template("reports/shared.html", **_about(report))
     return page, HTTPStatus.OK if report else HTTPStatus.NOT_FOUND
 
 
@@ -92,13 +94,19 @@ def _page(list_id: int, sent: MultiDict[str, str]) -> tuple[str, int]:
         today=usual.last,
         choices=read(read_choices, list_id, user.id),
         links=links,
-        report=report,
         problem=problem,
         max_sender=MAX_SENDER,
         max_comment=MAX_COMMENT,
-        verdicts=VERDICTS,
+        **_about(report),
     )
     return page, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK
+
+
+def _about(report: Report | None) -> dict[str, object]:
+    """Return what the template of a report needs."""
+    most = max((one.ads for one in report.standings), default=0) if report else 0
+    limit = describe_wording_limit(site().previews, most)
+    return {"report": report, "verdicts": VERDICTS, "wording_limit": limit}
 
 
 def _brief(list_id: int, form: MultiDict[str, str]) -> Brief:
