@@ -45,7 +45,7 @@ _VERDICTS = (Verdict.OTHER, None, Verdict.PARTNER, Verdict.OWN)
 """What needs attention comes first."""
 _KEYS: Mapping[Sort, Callable[[ListedDomain], Any]] = {
     Sort.DOMAIN: lambda row: row.domain.name,
-    Sort.PAYER: lambda row: (row.advertiser or row.advertiser_id or "").casefold() or None,
+    Sort.PAYER: lambda row: (row.largest_label or "").casefold() or None,
     Sort.VERDICT: lambda row: _VERDICTS.index(row.verdict) if row.ads else None,
     Sort.ACTIVE: lambda row: row.active,
     Sort.UNREVIEWED: lambda row: row.checked_at and (row.unreviewed, row.new, row.active),
@@ -126,6 +126,11 @@ def _matching(
         if row.domain.name in shown_there
         or any(
             wanted in name.casefold()
-            for name in (row.domain.unicode, row.advertiser or "", *row.unreviewed_names)
+            for name in (
+                row.domain.unicode,
+                row.advertiser or "",
+                row.largest_label or "",
+                *row.unreviewed_names,
+            )
         )
     ]

@@ -115,6 +115,15 @@ class Standing(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
+class LargestPayer:
+    """The advertiser with the most active ads."""
+
+    advertiser_id: str
+    name: str | None
+    verdict: Verdict | None
+
+
+@dataclass(frozen=True, slots=True)
 class ListedDomain:
     """A row. Numbers are None until the domain was read to its end."""
 
@@ -159,6 +168,17 @@ class ListedDomain:
     def to_decide(self) -> int | None:
         """The advertisers that are not reviewed, unless they are a rival's."""
         return 0 if self.is_rival else self.unreviewed
+
+    largest: LargestPayer | None = None
+    """Only if `advertiser_id` names somebody else in its place."""
+
+    @property
+    def largest_label(self) -> str | None:
+        """What people read as the name of the one with the most active ads."""
+        if self.largest is None:
+            return self.payer_label
+        key = self.largest.advertiser_id
+        return self.twins.get(key) or plain(self.largest.name) or key
 
     @property
     def payer_label(self) -> str | None:
@@ -254,6 +274,7 @@ def with_countries(connection: Connection, rows: Sequence[ListedDomain]) -> Sequ
 def with_twins(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
     """Return the rows with equal names told apart."""
     ids = {one for row in rows for one in (row.advertiser_id, *row.unreviewed_ids[:1]) if one}
+    ids |= {row.largest.advertiser_id for row in rows if row.largest}
     twins = read_twins(connection, ids)
     return [replace(row, twins=twins) for row in rows]
 
@@ -281,8 +302,16 @@ def _row(
 ) -> ListedDomain:
     other = next((one for one in said.values() if one.active), None)
     payer = other or summary
-    verdict = said.get(payer.advertiser_id or "")
     unreviewed = _unreviewed(summary, said)
+
+    def verdict_of(advertiser_id: str | None) -> Verdict | None:
+        given = said.get(advertiser_id or "")
+        return whose(Verdict(given.verdict) if given else None, is_proven=summary.own)
+
+    largest = None
+    if summary.advertiser_id and summary.advertiser_id != payer.advertiser_id:
+        key = summary.advertiser_id
+        largest = LargestPayer(key, summary.name, verdict_of(key))
     return ListedDomain(
         DomainName(row.domain),
         _standing(row, summary.active),
@@ -296,7 +325,8 @@ def _row(
         advertiser_id=payer.advertiser_id,
         advertiser=payer.name,
         payers=summary.payers,
-        verdict=whose(Verdict(verdict.verdict) if verdict else None, is_proven=summary.own),
+        verdict=verdict_of(payer.advertiser_id),
+        largest=largest,
         active_of_other=other.active if other else None,
         first_shown=summary.first_shown,
         last_shown=summary.last_shown,

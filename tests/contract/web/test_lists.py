@@ -234,3 +234,18 @@ def test_an_open_page_learns_what_has_been_read(site: Site) -> None:
     assert "Show 1 more" in words(ended, "#progress")
     assert "hx-get" not in ended.text
     assert (empty.headers["HX-Retarget"], NAME in words(empty)) == ("#main", True)
+
+
+def test_who_pays_is_the_largest_advertiser_and_somebody_else_is_named_beside_it(site):
+    reseller = an_ad(20, advertiser_id="AR9", advertiser_name="Summit")
+    site.store(a_fetch(), ads=[an_ad(21), an_ad(22), an_ad(90), reseller], count=4)
+    store_list(site, str(DOMAIN))
+    ada = site.signed_in()
+    send(ada, f"/domains/{DOMAIN}/verdicts", "/account", advertiser="AR9", verdict="other")
+
+    page = ada.get("/lists/5")
+
+    assert words(page, ".payer") == f"{NAME} +\N{NO-BREAK SPACE}1"
+    assert (
+        " ".join(words(page, ".payer + td").split()) == "Own account Somebody else: Summit , 1 ad"
+    )
