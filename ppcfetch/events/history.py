@@ -43,7 +43,7 @@ class Entry:
 
 def first_of_month_to(last: date) -> date:
     """Return the first of the 30 days that end with this one."""
-    return max(last, date.min + ACTIVE) - ACTIVE + timedelta(days=1)
+    return last - min(ACTIVE - timedelta(days=1), last - date.min)
 
 
 def headline_among(events: Iterable[Event], takedowns: Sequence[Event], on: date) -> Event | None:

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from ppcfetch.catalogue.figures import RECENT, Figures, Shown
-from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.catalogue.views import DomainPage, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.days import archive_day
 from ppcfetch.events import words as event_words
@@ -93,7 +93,7 @@ def _news(page: DomainPage, event: Event, selection: Selection) -> Story:
         line.subject,
         address,
         is_warning=line.is_warning,
-        ads=_beside(page, event.advertiser_id) or _beside(page),
+        ads=_named_by(event) or _beside(page, event.advertiser_id) or _beside(page),
         line=line,
         since="" if event.kind is Kind.ADVERTISER_ACTIVE and not event.away_since else since,
     )
@@ -119,6 +119,17 @@ def _usual(page: DomainPage, total: Figures, selection: Selection) -> Story:
     return Story(words, first.label, link, ads=_beside(page))
 
 
+def _named_by(event: Event) -> Sequence[SameAds]:
+    """Return those ads of an event that can be seen; of a change, one from after and before."""
+    if event.old:
+        return [SameAds((stored,)) for stored in (*event.shown[:1], event.old)]
+    return fold_ads(filter(_is_visible, event.shown))[:BESIDE]
+
+
+def _is_visible(stored: StoredAd) -> bool:
+    return bool(stored.content.picture or stored.content.wording)
+
+
 def _beside(page: DomainPage, advertiser_id: str | None = None) -> Sequence[SameAds]:
     """Return the newest ads that can be seen, of an advertiser if there is one.
 
@@ -127,8 +138,7 @@ def _beside(page: DomainPage, advertiser_id: str | None = None) -> Sequence[Same
     visible = [
         stored
         for stored in page.newest
-        if (stored.content.picture or stored.content.wording)
-        and advertiser_id in {None, stored.ad.advertiser_id}
+        if _is_visible(stored) and advertiser_id in {None, stored.ad.advertiser_id}
     ]
     visible.sort(key=lambda stored: stored.ad.creative_id in page.repeats)
     return fold_ads(visible)[:BESIDE]

@@ -3,8 +3,9 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import date, timedelta
+from http import HTTPStatus
 
-from flask import render_template, request, url_for
+from flask import Response, make_response, render_template, request, url_for
 from sqlalchemy import Connection
 
 from ppcfetch.catalogue.domain_page import as_of_page
@@ -12,7 +13,7 @@ from ppcfetch.catalogue.figures import ACTIVE, Figures, read_as_of, read_figures
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domain_name import DomainName
-from ppcfetch.errors import NotFound
+from ppcfetch.errors import InvalidFilter, NotFound
 from ppcfetch.events.event import Event
 from ppcfetch.events.history import (
     Entry,
@@ -24,6 +25,7 @@ from ppcfetch.events.history import (
     read_entries,
     read_neighbours,
 )
+from ppcfetch.events.kinds import SHOWN
 from ppcfetch.events.ranking import merge
 from ppcfetch.events.selection import Span, read_events, read_tracking_began, with_details
 from ppcfetch.events.takedowns import read_takedowns
@@ -31,7 +33,7 @@ from ppcfetch.words import _
 from web.domain_page.history import checks_of, read_check_events
 from web.http.visitor import current_user, services, site
 
-_SHORT = 4
+_SHORT = 3
 """Rows of *History* on the domain's page."""
 _PAGE = 100
 
@@ -69,21 +71,21 @@ def read_recent(
     headline = None if on else headline_among(events, takedowns, last)
     ranked = merge({one.id: one for one in (*events, *takedowns)}.values())
     return Recent(
-        headline=headline and with_details(connection, [headline])[0],
+        headline=headline and with_details(connection, [headline], ads=SHOWN)[0],
         entries=read_entries(connection, by_day(ranked[:_SHORT])),
         more=len(ranked[_SHORT:]),
     )
 
 
-def render_history(domain: DomainName) -> str:
-    """Return the page of all events of a period, and of the latest checks.
-
-    Raises: InvalidFilter, NotFound.
-    """
+def render_history(domain: DomainName) -> Response:
+    """Return the page of all events of a period, and of the latest checks. Raises: NotFound."""
     state, read = services().catalogue.state(domain), services().catalogue.read
     if not state.known:
         raise NotFound(f"nobody has looked up {domain} yet")
-    asked = Period.parse(request.args.get("from"), request.args.get("to"))
+    try:
+        asked, problem = Period.parse(request.args.get("from"), request.args.get("to")), None
+    except InvalidFilter as invalid:
+        asked, problem = Period(), str(invalid)
     first = asked.first or first_of_month_to(asked.last or as_of_page(state).day)
     period, user = Period(first, asked.last), current_user()
     viewer = user.id if user else None
@@ -94,18 +96,20 @@ def render_history(domain: DomainName) -> str:
         days = {"from": first, "to": last}
         return url_for("domains.show_history", domain=domain.name, page=page, **days)  # type: ignore[arg-type]
 
-    return render_template(
+    html = render_template(
         "domain_page/timeline.html",
         state=state,
         domain=domain.name,
         searched=domain.unicode,
         period=period,
+        problem=problem,
         found=found,
         page_link=lambda page: address(period.first, period.last, page),
         earlier=found.earlier and address(None, found.earlier),
         later=found.later and address(found.later, found.later + ACTIVE - timedelta(days=1)),
         checks=checks_of(state, viewer, read(read_check_events, state)),
     )
+    return make_response(html, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK)
 
 
 def _read_timeline(

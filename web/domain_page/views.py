@@ -92,7 +92,7 @@ def progress(domain: str) -> Answer:
 @blueprint.get("/advertisers/<advertiser:domain>/history")
 def show_history(domain: str) -> Answer:
     """List every event of a period, and the latest checks."""
-    return make_response(timeline.render_history(target_of(domain)))
+    return timeline.render_history(target_of(domain))
 
 
 @blueprint.get("/domains/<domain>/ads")

@@ -1,0 +1,214 @@
+"""A domain's headline and History, its row in a list and a report all say what its events say."""
+
+import re
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from bs4 import BeautifulSoup
+
+from fixtures.emulator.added import NewAd
+from ppcfetch.days import archive_today
+from ppcfetch.events.kinds import Kind
+from tests.contract.archive.paced_rig import PacedWorker
+from tests.contract.database_rig import RealRig
+from tests.support.routes import store_list
+from tests.support.site import ADDRESS, ADVERTISER, DOMAIN, OPERATOR, a_fetch, an_ad, send
+from tests.support.stored_events import store_event
+from tests.support.wordings import judge_now
+
+CLIENT, RIVAL, GONE, UNCHOSEN = (f"{name}.example" for name in ("fir", "oak", "elm", "yew"))
+REPORT = "/lists/5/report"
+
+
+@pytest.fixture
+def worker(site, valkey_server):
+    postgres = RealRig(site.engine.url.render_as_string(hide_password=False))
+    made = PacedWorker(postgres, valkey_server.url)
+    with made.stack:
+        made.stack.callback(postgres.engine.dispose)
+        yield made.start(archive_requests_per_second=10_000, previews_per_second=10_000)
+
+
+def advertise(worker, domain, headline, days_ago):
+    shown = datetime.now(UTC) - timedelta(days=days_ago)
+    name = f"{domain.partition('.')[0].title()} Ltd"
+    ad = NewAd(domain=domain, advertiser=name, headline=headline, shown_at=shown)
+    worker.emulator.calls.archive.add(ad)
+
+
+def check(site, worker, *domains):
+    for domain in domains:
+        send(site.signed_in(OPERATOR), f"/domains/{domain}/refresh", "/account")
+    worker.finish()
+    judge_now(site.engine)
+
+
+def lines(browser, address, selector="main"):
+    page = BeautifulSoup(browser.get(address).text, "lxml")
+    return [" ".join(one.text.split()) for one in page.select(selector)]
+
+
+def report_link(site, *rivals):
+    ada, today = site.signed_in(), archive_today()
+    period = {"from": str(today - timedelta(days=29)), "to": str(today)}
+    send(ada, f"{REPORT}/links", REPORT, client=CLIENT, rival=list(rivals), **period)
+    return re.search(r"/reports/\w+", ada.get(REPORT).text)[0]
+
+
+def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
+    advertise(worker, CLIENT, "Hats", 50)
+    for number in range(21):
+        advertise(worker, GONE, "Tents", 3 + number % 2)
+    store_list(site, CLIENT, GONE)
+    check(site, worker, CLIENT, GONE)
+    ada, page = site.signed_in(), f"/domains/{GONE}"
+    assert lines(ada, page, "#figures .big")[0] == "21"
+
+    worker.emulator.calls.archive.remove(GONE)
+    for _ in range(4):
+        check(site, worker, GONE)
+
+    takedown = "Takedown: 21 ads no longer in the archive"
+    for browser in (ada, site.visitor()):
+        assert lines(browser, page, ".lead")[0].startswith(takedown)
+        assert lines(browser, page, "#figures .big") == ["0", "0", "0", "21"]
+        assert lines(browser, page, "#ads") == ["0 active ads"]
+        assert takedown in lines(browser, f"{page}/history", ".events li")[0]
+    assert "nothing new" not in lines(ada, f"{page}/history")[0]
+    assert lines(ada, "/lists/5", ".lead") == [
+        f"0 of 2 domains have active ads. Ads taken down: {GONE}."
+    ]
+    assert lines(ada, "/lists/5", ".news")[0].startswith(takedown)
+    assert ada.get(f"/api/v1{page}").json["active"] == 0
+    assert len(ada.get(f"{page}/ads.csv?shown=active").text.splitlines()) == 1
+    assert takedown in lines(ada, report_link(site, GONE), "#changes")[0]
+
+    site.run("UPDATE events SET day = day - 100")
+    assert lines(ada, page, ".lead")[0].startswith(takedown)
+    assert takedown in lines(ada, page, ".events li")[0]
+    assert takedown in lines(ada, report_link(site, GONE), "#changes")[0]
+
+    advertise(worker, GONE, "Tents again", 0)
+    check(site, worker, GONE)
+    assert "Takedown" not in lines(ada, page, ".lead")[0] + lines(ada, "/lists/5")[0]
+    assert "Ads are back" in lines(ada, f"{page}/history")[0]
+
+
+def test_a_report_on_the_first_day_knows_a_price_cut_and_a_sale(site, worker):
+    advertise(worker, CLIENT, "Hats", 5)
+    advertise(worker, UNCHOSEN, "Secret Sale", 2)
+    for headline, days_ago in (
+        ("Wool Socks, Two Pairs for £27", 25),
+        ("Wool Socks, Two Pairs for £21", 12),
+        ("January Sale: 40% Off", 10),
+    ):
+        advertise(worker, RIVAL, headline, days_ago)
+    store_list(site, CLIENT, RIVAL, UNCHOSEN)
+    check(site, worker, CLIENT, RIVAL, UNCHOSEN)
+
+    link, client = report_link(site, RIVAL), site.visitor()
+
+    [changes] = lines(client, link, "#changes")
+    assert "Wool Socks, Two Pairs for £21 (was: Wool Socks, Two Pairs for £27)" in changes
+    assert "New wording: January Sale: 40% Off" in changes
+    assert not re.search("yew|Secret", client.get(link).text, re.IGNORECASE)
+    assert not lines(client, link, "#changes a")
+    assert lines(client, f"/domains/{RIVAL}", ".lead")[0].startswith("Changed: Wool Socks")
+
+    sections = lines(client, link, "h2")
+    site.run("UPDATE reports SET with_changes = DEFAULT")
+    assert ["What changed", *lines(client, link, "h2")] == sections
+
+
+def test_a_report_counts_what_it_does_not_list_and_no_kind_hides_another(site):
+    site.store(a_fetch(), ads=[an_ad(60)], count=1)
+    site.run("UPDATE domains SET checked_at = now()")
+    store_list(site, str(DOMAIN))
+    for number in range(13):
+        store_event(site.engine, DOMAIN, Kind.ADVERTISER_ACTIVE, advertiser_id=f"AR{number}")
+    store_event(site.engine, DOMAIN, Kind.WORDING_CHANGED, advertiser_id=ADVERTISER)
+
+    [changes] = lines(site.signed_in(), f"{REPORT}?client={DOMAIN}", "#changes")
+
+    assert (changes.count("New advertiser"), changes.count("Changed:")) == (12, 1)
+    assert "And 1 further change." in changes
+
+
+def test_history_names_every_event_once_or_links_the_rest_and_a_warning_comes_first(site):
+    site.store(a_fetch(), ads=[an_ad(400), an_ad(401, advertiser_id="AR9")], count=2)
+    ada = site.signed_in()
+    send(ada, f"{ADDRESS}/verdicts", "/account", advertiser="AR9", verdict="other")
+    store_event(site.engine, DOMAIN, Kind.NEW_ADS, days_ago=20, advertiser_id="AR9")
+    ids = [f"AR{number:020}" for number in range(104)]
+    for number, key in enumerate(ids):
+        days_ago = 2 if number < 101 else number * 70 - 7_000
+        store_event(
+            site.engine, DOMAIN, Kind.ADVERTISER_QUIET, days_ago=days_ago, advertiser_id=key
+        )
+
+    short = lines(ada, ADDRESS, "[aria-labelledby=history] :is(li, p)")
+    assert "Somebody else" in short[0]
+    assert short[3:] == ["99 more, and the whole history"]
+
+    rows, address = [], f"{ADDRESS}/history"
+    while address:
+        rows += lines(ada, address, "main > .events li")
+        page = BeautifulSoup(ada.get(address).text, "lxml")
+        link = page.find("a", string="Next") or page.find("a", string="Earlier")
+        address = link and link["href"]
+    assert "Somebody else" in rows[0]
+    assert sorted(re.findall(r"AR\d{20}", " ".join(rows))) == ids
+
+
+def test_new_ads_since_a_day_are_as_many_in_history_as_in_the_figures_and_a_report(site, worker):
+    for days_ago in (1, 5, 12, 20, 28, 40, 200):
+        advertise(worker, CLIENT, "Hats", days_ago)
+    advertise(worker, CLIENT, "Hats", 400)
+    store_list(site, CLIENT)
+    check(site, worker, CLIENT)
+    site.run("DELETE FROM events WHERE kind = 'advertiser_active'")  # it would absorb the new ads
+    ada, page = site.signed_in(), f"/domains/{CLIENT}"
+    week = archive_today() - timedelta(days=6)
+
+    assert lines(ada, page, "#figures .big")[2] == "2"
+    assert "2 new ads" in lines(ada, f"{page}/history?from={week}")[0]
+    assert "5 new ads" in lines(ada, f"{page}/history")[0]
+    assert "5 of them new in this period" in lines(ada, report_link(site))[0]
+
+
+@pytest.mark.parametrize(
+    ("previews", "words"),
+    [(3, None), (2, "reads at most 2 ads of a domain"), (0, "reads only ads that are opened")],
+)
+def test_pages_say_when_not_all_wordings_are_compared(site, previews, words):
+    site.store(a_fetch(), ads=[an_ad(1), an_ad(2), an_ad(3)], count=3)
+    store_list(site, str(DOMAIN))
+    ada = site.variant(previews=previews).signed_in()
+
+    for address in (ADDRESS, f"{ADDRESS}/history", f"{REPORT}?client={DOMAIN}"):
+        [text] = lines(ada, address)
+        assert words in text if words else "Changes of wording" not in text
+
+
+def test_the_page_that_strangers_share_notices_a_new_event(site):
+    site.store(a_fetch(), ads=[an_ad(3, first_shown=an_ad(90).first_shown)], count=1)
+    assert "New advertiser" not in site.visitor().get(ADDRESS).text
+
+    store_event(site.engine, DOMAIN, Kind.ADVERTISER_ACTIVE, days_ago=1, advertiser_id="AR9")
+
+    assert lines(site.visitor(), ADDRESS, ".lead")[0].startswith("New advertiser: AR9")
+
+
+@pytest.mark.parametrize(
+    ("query", "status"),
+    [
+        ("from=2026-03-02&to=2026-03-01", 400),
+        ("to=0001-01-01&page=-1", 200),
+        ("from=9999-12-31&page=99999999999999999999", 200),
+    ],
+)
+def test_history_takes_any_period(site, query, status):
+    site.store(a_fetch(), ads=[an_ad(1)], count=1)
+
+    assert site.visitor().get(f"{ADDRESS}/history?{query}").status_code == status
+    assert site.visitor().get("/domains/unread.example/history").status_code == 404
