@@ -7,6 +7,8 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager
 from pathlib import Path
 
+from ppcfetch.memory import RELEASE_EVERY, limit_free_memory, release_memory
+from ppcfetch.operations.monitoring.background import repeating
 from ppcfetch.pool import Pool
 from ppcfetch.queue.worker_ports import WorkerPorts
 from ppcfetch.settings import Settings
@@ -40,7 +42,11 @@ def run_worker(
         budget=settings.budget_of(pool),
         alive_file=alive_file,
     )
-    with opening(settings, pool=pool, threads=threads) as ports:
+    limit_free_memory()
+    with (
+        opening(settings, pool=pool, threads=threads) as ports,
+        repeating("memory", release_memory, RELEASE_EVERY),
+    ):
         worker = WorkerPool(ports, work, SystemThreads())
 
         def stop() -> None:

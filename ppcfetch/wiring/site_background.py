@@ -6,6 +6,7 @@ from functools import partial
 
 from ppcfetch.accounts.account_mail import AccountMail
 from ppcfetch.mail import send
+from ppcfetch.memory import RELEASE_EVERY, limit_free_memory, release_memory
 from ppcfetch.operations.monitoring.background import repeating, watch_without_workers
 from ppcfetch.operations.monitoring.shared_counts import sharing_counts
 from ppcfetch.operations.shared_settings import note_settings
@@ -21,7 +22,7 @@ from ppcfetch.wiring.site import PATIENCE
 
 @contextmanager
 def site_background(settings: Settings) -> Iterator[None]:
-    """Share counts, retry account mail, and look for alarms while no worker does."""
+    """Share counts, retry account mail, free memory, and look for alarms while no worker does."""
     addresses, every = find_addresses(settings), settings.sweep_every
     with ExitStack() as stack:
         engine = open_engine(stack, addresses.database, "ppcfetch alarms", size=1)
@@ -40,5 +41,7 @@ def site_background(settings: Settings) -> Iterator[None]:
         sender = None if server is None else partial(send, server)
         mail = partial(AccountMail(engine).work, sender, settings.links_to)
         stack.enter_context(repeating("account mail", mail, every))
+        limit_free_memory()
+        stack.enter_context(repeating("memory", release_memory, RELEASE_EVERY))
         stack.enter_context(sharing_counts(redis.rest, Keys()))
         yield
