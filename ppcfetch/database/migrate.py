@@ -4,13 +4,10 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import psycopg
 import structlog
-from alembic import command
-from alembic.config import Config
-from alembic.runtime.migration import MigrationContext
-from alembic.script import ScriptDirectory
 from psycopg.errors import LockNotAvailable
 from sqlalchemy import Connection, text
 
@@ -18,6 +15,9 @@ import ppcfetch
 from ppcfetch.database.engine import READER_ROLE, maintenance_engine, translated
 from ppcfetch.database.grants import renew_grants
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable
+
+if TYPE_CHECKING:  # Every process asks for the revision, and Alembic would add 9 MiB to each.
+    from alembic.config import Config
 
 _LOCK = 7_740_018_846_503_121_920
 """Any number, as long as nothing else in the database locks the same one."""
@@ -98,6 +98,8 @@ def upgrade_within(
     if revision_of(connection) not in {None, *known}:
         return
     connection.exec_driver_sql(f"SET LOCAL lock_timeout = '{patience}s'")
+    from alembic import command  # noqa: PLC0415 - see above
+
     config = _config()
     config.attributes["connection"] = connection
     if progress is not None:
@@ -120,6 +122,8 @@ def disk_space(url: str) -> tuple[int, int]:
 
 def _announce_steps(before: str | None, to: str, progress: Progress) -> Callable[..., None]:
     """Announce the first migration, and return what announces the next whenever one has ended."""
+    from alembic.script import ScriptDirectory  # noqa: PLC0415 - see above
+
     newest_first = list(ScriptDirectory.from_config(_config()).iterate_revisions(to, before))
     steps = enumerate(reversed(newest_first), 1)
 
@@ -157,24 +161,27 @@ def revision(url: str) -> str | None:
 
 def revision_of(connection: Connection) -> str | None:
     """Return the same on a connection that the caller has opened."""
-    return MigrationContext.configure(connection).get_current_revision()
+    if connection.scalar(text("SELECT to_regclass('alembic_version')")) is None:
+        return None
+    found: str | None = connection.scalar(text("SELECT version_num FROM alembic_version"))
+    return found
 
 
 def head() -> str:
     """Return the newest revision that this code knows."""
-    newest = ScriptDirectory.from_config(_config()).get_current_head()
-    if newest is None:
+    if not (known := revisions()):
         raise LookupError(f"no migrations in {_folder()}")
-    return newest
+    return known[-1]
 
 
 def revisions() -> list[str]:
     """Return all revisions that this code knows, oldest first."""
-    newest_first = ScriptDirectory.from_config(_config()).walk_revisions()
-    return [script.revision for script in newest_first][::-1]
+    return sorted(file.name[:4] for file in _folder().glob("versions/[0-9]*.py"))
 
 
-def _config() -> Config:
+def _config() -> "Config":
+    from alembic.config import Config  # noqa: PLC0415 - see above
+
     config = Config()
     # Config interpolates percent signs, which a path may hold.
     config.set_main_option("script_location", str(_folder()).replace("%", "%%"))

@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import psycopg
 import pytest
+from alembic.script import ScriptDirectory
 from click.testing import CliRunner
 from sqlalchemy import exc, make_url, text
 
@@ -161,3 +162,9 @@ def test_without_the_right_to_create_roles_readers_still_cannot_write(
         with pytest.raises(exc.InternalError, match="read-only"):
             connection.execute(text("INSERT INTO domains (domain) VALUES ('shop.example')"))
     reader.dispose()
+
+
+def test_the_files_are_numbered_as_alembic_orders_them() -> None:
+    newest_first = ScriptDirectory(FILE.parent).walk_revisions()
+
+    assert [script.revision for script in newest_first] == migrate.revisions()[::-1]
