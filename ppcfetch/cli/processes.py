@@ -84,7 +84,7 @@ def transcribe(sample: int | None, *, as_json: bool, install_ocr: Path | None = 
     os.environ.setdefault("OMP_THREAD_LIMIT", "1")
     with ExitStack() as stack:
         address = find_addresses(settings).database
-        engine = make_engine(address, application="ppcfetch transcribe", pool_size=1)
+        engine = make_engine(address, application="ppcfetch transcribe", pool_size=1, ping=False)
         stack.callback(engine.dispose)
         if install_ocr is not None:
             ensure_engine(install_ocr, partial(announced, engine, "RapidOCR (being installed)"))

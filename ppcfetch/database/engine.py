@@ -81,7 +81,7 @@ _AWAY_STATES = frozenset({_READ_ONLY, "25P03", "25P04", "40001", "40P01", "55P03
 timeout, serialisation, deadlock, lock timeout."""
 
 
-def make_engine(
+def make_engine(  # noqa: PLR0913 - keywords with defaults
     url: str,
     *,
     application: str,
@@ -90,6 +90,7 @@ def make_engine(
     read_only: bool = False,
     one_plan: bool = False,
     idle_seconds: float = IDLE_SECONDS,
+    ping: bool = True,
 ) -> Engine:
     """Return a pool of connections that never wait for long; nothing is connected yet.
 
@@ -98,7 +99,8 @@ def make_engine(
     cannot write even where the reader's role could not be created. With one_plan, prepared
     statements are planned once instead of at each run; use it for statements that only find rows
     by ID, for which planning takes as long as running. All connections but one are closed after
-    idle_seconds without use.
+    idle_seconds without use. Without ping, a connection that broke silently fails one statement;
+    that suits a poll, which is repeated anyway.
     Raises: ConfigurationError if the address is not one of PostgreSQL.
     """
     address = address_of(url)
@@ -121,7 +123,8 @@ def make_engine(
     )
     silence = timedelta(milliseconds=int(options["statement_timeout"]), seconds=PROMPT_SECONDS)
     _guard(engine, options, silence, role=READER_ROLE if read_only else None)
-    event.listen(engine, "checkin", _note_use)
+    if ping:
+        event.listen(engine, "checkin", _note_use)
     event.listen(engine, "checkout", _ping_after_a_rest)
     return engine
 

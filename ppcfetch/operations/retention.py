@@ -216,7 +216,9 @@ class Pruner:
     a million that stay cost no more than a thousand.
     """
 
-    def __init__(self, engine: Engine, keeping: RetentionPolicy) -> None:
+    def __init__(self, engine: Engine, keeping: RetentionPolicy, *, skip: int = 0) -> None:
+        """After a call that finds nothing to delete, the next `skip` calls do nothing."""
+        self._skip, self._skips_left = skip, 0
         self._engine = engine
         self._keeping = keeping
         self._after_fetch = _BEGINNING
@@ -227,6 +229,9 @@ class Pruner:
 
         Rows that go with another one, such as the jobs of a fetch, are not counted.
         """
+        if self._skips_left:
+            self._skips_left -= 1
+            return 0
         end = time.monotonic() + length.total_seconds()
         keeping = self._keeping
         kinds: list[Callable[[], int]] = [
@@ -248,6 +253,7 @@ class Pruner:
             total += sum(count for _, count in counts)
             # A batch without anything to delete is enough for this time.
             kinds = [kind for kind, count in counts if count and time.monotonic() < end]
+        self._skips_left = 0 if total else self._skip
         return total
 
     def _delete(self, statement: TextClause, **values: object) -> int:

@@ -149,7 +149,7 @@ def poster(settings: Settings) -> Post | None:
     return by_all(ways, f"{settings.links_to}/ops") if ways else None
 
 
-def pruner(engine: Engine, settings: Settings) -> Pruner:
+def pruner(engine: Engine, settings: Settings, *, skip: int = 0) -> Pruner:
     """Return what deletes records after their retention times."""
     policy = RetentionPolicy(
         fetches=timedelta(days=settings.keep_fetches_days),
@@ -157,4 +157,4 @@ def pruner(engine: Engine, settings: Settings) -> Pruner:
         page_log=PAGE_LOG_KEPT,
         picture_bytes=settings.pictures_mb * 2**20,
     )
-    return Pruner(engine, policy)
+    return Pruner(engine, policy, skip=skip)

@@ -82,6 +82,8 @@ BESIDE_SLOTS = 4
 """Connections beside one for each slot: for admission, sweeps, alarms and pauses."""
 LEASING = 2
 """Connections of the main loop, which takes leases, and of the thread that settles."""
+_UNPRUNED = 19
+"""Sweeps that do not prune, after one that found nothing to delete: five minutes in all."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -283,7 +285,9 @@ def open_worker(
             ),
             acks=RedisAcknowledger(redis.rest, keys, pool),
             renewing_acks=RedisAcknowledger(redis.renewing, keys, pool),
-            due=PostgresDue(work, limits, pruner(work, settings).prune, settings.window),
+            due=PostgresDue(
+                work, limits, pruner(work, settings, skip=_UNPRUNED).prune, settings.window
+            ),
             publisher=RedisPublisher(redis.rest, keys),
             maintenance=RedisStreamMaintenance(redis.rest, keys),
             pauses=pauses,

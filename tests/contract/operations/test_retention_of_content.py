@@ -88,3 +88,11 @@ def test_the_details_of_an_ad_are_kept_for_good(postgres):
     postgres.due.prune()
 
     assert len(postgres.run("SELECT FROM ad_details")) == 1
+
+
+def test_pruning_rests_only_after_it_has_found_nothing(postgres: RealRig) -> None:
+    pruner = Pruner(postgres.engine, replace(KEEPING, picture_bytes=0, batch=1), skip=2)
+    assert pruner.prune(NOTHING) == 0
+    shown(postgres, "shop.example", 1, 2)
+
+    assert [pruner.prune(NOTHING) for _ in range(4)] == [0, 0, 1, 1]
