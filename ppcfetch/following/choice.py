@@ -48,7 +48,7 @@ _KEYS: Mapping[Sort, Callable[[ListedDomain], Any]] = {
     Sort.PAYER: lambda row: (row.largest_label or "").casefold() or None,
     Sort.VERDICT: lambda row: _VERDICTS.index(row.verdict) if row.ads else None,
     Sort.ACTIVE: lambda row: row.active,
-    Sort.UNREVIEWED: lambda row: row.checked_at and (row.unreviewed, row.new, row.active),
+    Sort.UNREVIEWED: lambda row: row.checked_at and (row.to_decide, row.new, row.active),
     Sort.NEW: lambda row: row.new,
     Sort.ADS: lambda row: row.ads,
     Sort.SINCE: lambda row: row.first_shown,
@@ -105,7 +105,7 @@ def is_in(row: ListedDomain, tab: Tab) -> bool:
         case Tab.OTHERS:
             return row.is_warning
         case Tab.UNREVIEWED:
-            return bool(row.unreviewed)
+            return bool(row.to_decide)
         case Tab.NEW:
             return bool(row.new)
     return tab is Tab.ALL or row.standing == tab.value

@@ -201,7 +201,7 @@ def test_nobody_finds_out_whether_somebody_else_has_a_list(site: Site) -> None:
     assert private == none == [404] * len(about_one)
     assert "Shops" in words(bob.get("/lists"))
     assert "Watch all" in words(shared)
-    assert "Change this list" not in words(shared)
+    assert "Edit list" not in words(shared)
     assert len(site.run("SELECT FROM list_domains")) == 7
 
 
