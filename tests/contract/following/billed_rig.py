@@ -1,0 +1,149 @@
+"""A site and a worker with an emulated provider, on a clock that tests move."""
+
+import time
+from datetime import UTC, datetime, timedelta
+from functools import partial
+
+from fixtures.emulator.archive import Archive
+from ppcfetch.archive.postgres.quota import read_quota
+from ppcfetch.archive.rate_limit.billed import update_quota
+from ppcfetch.days import archive_day
+from ppcfetch.domain_name import DomainName
+from ppcfetch.following.due import read_next_check
+from ppcfetch.following.schedule import schedule
+from ppcfetch.operations.alarms import causes
+from ppcfetch.operations.plan import finding_of_plan
+from ppcfetch.wiring.addresses import find_source
+from ppcfetch.wiring.connections import open_client
+from tests.contract.archive.paced_rig import PacedWorker
+from tests.contract.database_rig import RealRig
+from tests.contract.following.year.installation import Person
+from tests.support.archives.emulated import SEED, InProcess
+from tests.support.archives.sources import set_plan, settings_for
+
+HOUR, DAY = timedelta(hours=1), timedelta(days=1)
+START = datetime(2026, 11, 1, 21, tzinfo=UTC)
+RENEWAL = (START + 30 * DAY).date()
+
+
+class ClockedRig(RealRig):
+    """A database whose own clock is moved, so that dates change too."""
+
+    ahead = timedelta(0)
+
+    def passes(self, length, *, but=()):
+        self.ahead += length
+        self.run("UPDATE simulated.clock SET ahead = :ahead", ahead=self.ahead)
+
+    def time(self):
+        return time.time() + self.ahead.total_seconds()
+
+
+class BilledSite:
+    """The product with a provider, and Ada who uses it."""
+
+    def __init__(self, product, source="serpapi", settings=(), **plan):
+        product.begin()
+        self.postgres = ClockedRig(product.postgres.url)
+        self.postgres.passes(START - datetime.now(UTC))
+        self.emulator = InProcess(START.date())
+        self.billing = self.emulator.providers.billing
+        self.billing.clock = self.postgres.time
+        set_plan(self.emulator, **plan)
+        self.worker = PacedWorker(self.postgres, product.redis_url, self.emulator)
+        self.worker.stack.callback(self.postgres.close)
+        self._source = source
+        self.start(**{"previews": 0, **dict(settings)})
+        chosen = self.worker.settings
+        self.site = product.site.variant(
+            source=find_source(chosen),
+            ask_above_pages=chosen.ask_above_pages,
+            pages_per_day=None,
+            reach=chosen.reach,
+        )
+        for limiter in self.site.app.extensions["limiter"]:
+            limiter.enabled = False  # they count real minutes
+        self.ada = Person(self.site, "ada", operator=False)
+
+    def start(self, **settings):
+        """Start the worker, which reads the account at once."""
+        url = "http://127.0.0.1:1"
+        chosen = self.worker.start(**settings_for(self._source, url) | settings).settings
+        client = open_client(self.worker.stack, chosen, url, connect=self.emulator.connect)
+        self.read_account = partial(update_quota, self.worker.engine, client.account)
+        self.read_account(force=True)
+
+    @property
+    def now(self):
+        return datetime.fromtimestamp(self.postgres.time(), UTC)
+
+    @property
+    def billed(self):
+        return self.billing.state()["billed"]
+
+    @property
+    def quota(self):
+        return self.site.services.catalogue.read(read_quota)
+
+    def look_up(self, domain):
+        """Press the button on a domain's page, and let the worker do what it can at once."""
+        assert self.ada.post(f"/domains/{domain}/refresh").status_code == 303
+        self.worker.work()
+
+    def page(self, domain):
+        return self.ada.get(f"/domains/{domain}").text
+
+    def watch(self, domains):
+        for domain in domains:
+            self.site.services.watches.add(self.ada.id, DomainName(domain))
+
+    def next_check(self):
+        return self.site.services.catalogue.read(read_next_check, self.ada.id, DAY)
+
+    def states(self):
+        rows = self.postgres.run("SELECT domain, state FROM fetches ORDER BY id")
+        return {row.domain: row.state for row in rows}
+
+    def alarms(self):
+        settings = self.worker.settings
+        found = causes(
+            self.worker.engine,
+            self.worker.redis.rest,
+            lease=settings.limits.lease,
+            egresses=settings.egresses,
+        )
+        names = ("plan_low", "provider_refuses", "archive_away")
+        return {name: problem.message for name in names if (problem := found[name]())}
+
+    def doctor(self):
+        return finding_of_plan(self.quota).found
+
+    def passes(self, length, *, step=HOUR):
+        """Sweep and work after every step."""
+        end = self.now + length
+        while self.now < end - timedelta(seconds=1):
+            then = min(self.now + step, end)
+            while (wait := self.worker.work()) is not None and self.now + wait < then:
+                if self.quota.hold(is_automatic=True):
+                    break
+                self.worker.passes(max(wait, timedelta(seconds=5)))
+            self.worker.passes(max(then - self.now, timedelta(0)))
+            self.emulator.calls.archive = Archive(SEED, archive_day(self.now))
+            self.read_account()
+            self.schedule()
+        self.worker.work()
+
+    def schedule(self):
+        settings = self.worker.settings
+        sweep = partial(
+            schedule,
+            settings.schedule_every,
+            watched=self.postgres.watches,
+            imports=self.postgres.imports,
+            publisher=self.worker,
+            pauses=self.postgres.pauses,
+            reach=settings.reach,
+            is_paced=settings.schedule_hours is None,
+        )
+        while sweep():
+            pass

@@ -1,0 +1,231 @@
+"""With a provider: what is spent, what waits, and what people and operators are told."""
+
+from contextlib import ExitStack
+from datetime import timedelta
+
+import pytest
+
+from ppcfetch.archive.pace import Lane
+from ppcfetch.archive.postgres.blocks import note_block
+from ppcfetch.domain_name import DomainName
+from ppcfetch.pool import Pool
+from ppcfetch.settings import Settings
+from tests.contract.following.billed_rig import DAY, HOUR, RENEWAL, BilledSite
+from tests.support.archives.sources import (
+    KEY,
+    PROVIDERS,
+    behave_as_provider,
+    set_plan,
+    settings_for,
+)
+from tests.support.tiers import first_only
+
+MINUTE = timedelta(minutes=1)
+LARGE = "ads-450.example"
+
+
+@pytest.fixture
+def start(product):
+    with ExitStack() as stack:
+
+        def started(*arguments, **plan):
+            site = BilledSite(product, *arguments, **plan)
+            stack.enter_context(site.worker.stack)
+            return site
+
+        yield started
+
+
+def test_a_provider_closes_registration_and_asks_before_long_checks(monkeypatch):
+    monkeypatch.setenv("PPCFETCH_SOURCE", "SerpApi")
+    unset = Settings()
+    monkeypatch.setenv("PPCFETCH_REGISTRATION", "open")
+    monkeypatch.setenv("PPCFETCH_ASK_ABOVE_PAGES", "3")
+
+    assert (unset.registration, unset.ask_above_pages) == ("closed", 20)
+    assert (Settings().registration, Settings().ask_above_pages) == ("open", 3)
+
+
+@pytest.mark.parametrize("source", first_only(PROVIDERS))
+def test_a_used_up_plan_holds_checks_in_their_order_until_it_renews(start, source):
+    site = start(source, per_month=250, left=2, renews_on=RENEWAL)
+    assert "about to run out" in site.alarms()["plan_low"]
+    domains = [f"ads-{n}.example" for n in (1, 2, 5, 4, 3)]
+
+    for domain in domains:
+        site.look_up(domain)
+    site.passes(2 * DAY, step=DAY)
+
+    assert list(site.states().values()) == ["done"] * 2 + ["active"] * 3
+    assert (site.billed, site.billing.state()["refused"]) == (2, 0)
+    assert "plan are used up" in site.page(domains[-1])
+    assert "when the plan renews on 1 Dec 2026" in site.page(domains[-1])
+    assert list(site.alarms()) == ["plan_low"]
+    assert "is used up" in site.doctor()
+
+    site.passes(29 * DAY, step=29 * DAY)
+
+    ended = site.postgres.run(
+        "SELECT domain FROM fetches WHERE state = 'done' ORDER BY finished_at"
+    )
+    assert ([row.domain for row in ended], site.alarms()) == (domains, {})
+
+
+@pytest.mark.parametrize("source", first_only(PROVIDERS))
+@pytest.mark.parametrize(
+    ("fault", "on_page", "in_doctor"),
+    [
+        ("plan_used_up", "plan are used up", "is used up"),
+        ("hourly_limit", "searches for this hour", "hourly limit"),
+        ("bad_key", "does not accept our key", "does not accept the key"),
+    ],
+)
+def test_each_refusal_has_its_own_words_and_is_no_block(
+    start, source, fault, *, on_page, in_doctor
+):
+    site = start(source)
+    behave_as_provider(site.emulator, fault=fault)
+    before = len(site.emulator.requests)
+
+    site.look_up("ads-7.example")
+    site.look_up("ads-8.example")
+
+    assert len(site.emulator.requests) == before + 1
+    assert on_page in site.page("ads-8.example")
+    assert in_doctor in site.doctor()
+    assert "archive_away" not in site.alarms()
+    assert site.postgres.run("SELECT * FROM blocks") == []
+    assert site.postgres.run("SELECT attempts, needs_permit FROM jobs") == [(0, True)] * 2
+
+    behave_as_provider(site.emulator)
+    site.passes(15 * MINUTE)
+
+    assert (set(site.states().values()), site.billed) == ({"done"}, 2)
+
+
+def test_a_wrong_key_is_an_alarm_until_the_workers_start_with_the_right_one(start):
+    site = start(key="another")
+    site.look_up("ads-7.example")
+    assert "PPCFETCH_SOURCE_KEY" in site.alarms()["provider_refuses"]
+
+    site.start(source_key="another")
+    site.worker.work()
+
+    assert (site.states(), site.alarms()) == ({"ads-7.example": "done"}, {})
+
+
+def test_the_hourly_limit_is_kept_without_being_refused(start):
+    site = start(per_month=250, per_hour=10)
+    for number in range(1, 15):
+        site.look_up(f"ads-{number}.example")
+    assert site.billed == 5
+
+    site.passes(3 * HOUR)
+
+    assert (site.billed, site.billing.state()["refused"]) == (14, 0)
+
+
+def test_previews_count_against_nothing_and_go_on_when_the_plan_is_used_up(start):
+    settings = {"previews": 20, "previews_per_second": 1000, "requests_per_day": 10}
+    site = start("serpapi", settings, left=1)
+
+    site.look_up("ads-12.example")
+    site.passes(MINUTE)
+
+    [(unread, read)] = site.postgres.run(
+        "SELECT count(*) FILTER (WHERE state = 'waiting'), count(*) FROM ad_content"
+    )
+    assert (unread, read, site.quota.searches_left) == (0, 12, 0)
+    assert site.postgres.run("SELECT requests FROM request_count") == [(1,)]
+    assert site.worker.pace(Lane.PICTURES).continues_at is None
+
+
+def test_a_first_check_stops_and_says_what_the_rest_costs(start):
+    site = start("serpapi", {"ask_above_pages": 2}, per_month=250)
+    site.watch([LARGE])
+    site.look_up(LARGE)
+
+    site.ada.post("/watch/checks", domains=LARGE)
+    site.ada.post(f"/domains/{LARGE}/refresh", read_all="no")
+    site.passes(60 * DAY, step=30 * DAY)
+
+    page = site.page(LARGE)
+    assert site.billed == 2
+    assert "The rest costs about 3 searches. The plan has 250 searches left." in page
+    assert "Not checked again until somebody chooses “Read all”" in page
+    assert "under way" not in page
+
+    site.look_up(LARGE)
+
+    assert site.states() == {LARGE: "done"}
+
+
+def test_a_first_check_that_was_stopped_asks_again(start):
+    site = start("serpapi", {"ask_above_pages": 2})
+    site.look_up(LARGE)
+    site.postgres.fetches.cancel(site.postgres.run("SELECT id FROM fetches")[0].id)
+
+    site.watch([LARGE])
+    site.passes(2 * DAY, step=DAY)
+
+    assert site.postgres.run("SELECT pages, needs_consent FROM jobs ORDER BY id")[1:] == [(2, True)]
+
+
+def test_lists_and_alerts_say_their_cost_before_anything_is_spent(start):
+    site = start("searchapi", per_month=300, left=2, renews=False)
+
+    preview = site.ada.post("/lists/preview", domains="a.example b.example c.example").text
+    form = site.ada.get("/brands/a.example").text
+
+    assert "This costs at least 3 searches." in preview
+    assert "up to about 60. The plan has 2 searches left. That is not enough" in preview
+    assert "Each day this costs 1 search for your domain" in form
+    assert site.billed == 0
+
+
+def test_automatic_checks_stop_at_four_fifths_and_a_confirmed_one_takes_the_rest(start):
+    site = start("serpapi", {"ask_above_pages": 50}, per_month=10, per_hour=500)
+    site.watch(["ads-950.example"])
+
+    site.passes(DAY, step=8 * HOUR)
+
+    assert site.billed == 8
+    assert "Automatic checks have used their share" in site.page("ads-950.example")
+    site.look_up("ads-950.example")
+    assert (site.states(), site.billed) == ({"ads-950.example": "done"}, 10)
+
+
+def test_the_rhythm_of_a_list_is_stretched_to_the_plan_too(start):
+    site = start("serpapi", {"schedule_hours": 24}, per_month=250, renews_on=RENEWAL)
+    lists, domains = site.site.services.lists, [DomainName(f"none-{n}.example") for n in range(22)]
+    one = lists.create(site.ada.id, "Shops", domains)
+    lists.change(one, site.ada.id, name="Shops", shared=False, refresh_every=DAY)
+
+    site.schedule()
+
+    assert "Checked only about every 3 days" in site.ada.get(f"/lists/{one}").text
+
+
+def test_a_larger_plan_counts_within_minutes(start):
+    site = start(per_month=250, renews=False)
+    assert site.quota.automatic_per_day == pytest.approx(200 / 30, rel=0.01)
+
+    set_plan(site.emulator, per_month=15_000, renews=False)
+    site.passes(6 * MINUTE)
+
+    assert site.quota.automatic_per_day == pytest.approx(400, rel=0.01)
+    assert site.worker.pace().per_second == pytest.approx(2900 / 3600)
+
+
+def test_a_block_of_google_does_not_hold_up_a_provider(start):
+    site = start()
+    site.worker.start(**settings_for("google", "http://127.0.0.1:1", KEY))
+    with site.worker.engine.begin() as connection:
+        rest = {"first": 12 * HOUR, "asked": HOUR, "reason": "captcha"}
+        note_block(connection, "direct", of_previews=False, **rest)
+    assert site.worker.limiters[Lane.SEARCHES].acquire(Pool.INTERACTIVE) > HOUR
+
+    site.start()
+    site.look_up("ads-7.example")
+
+    assert site.states() == {"ads-7.example": "done"}
