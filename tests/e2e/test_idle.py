@@ -3,7 +3,9 @@
 import pytest
 from redis import Redis
 
+from tests.e2e.loopback import ask
 from tests.e2e.plant import Plant
+from tests.support.archives.sources import environment_for
 from tests.support.waiting import wait_until
 
 DOMAIN = "ads-150.example"
@@ -38,6 +40,30 @@ def test_an_idle_worker_keeps_its_connections_and_logs_no_trouble(plant: Plant) 
         "ads-250.example",
         DOMAIN,
     }
+
+
+@pytest.mark.proof
+def test_an_idle_site_spends_nothing_of_a_plan_and_warns_before_it_runs_out(plant: Plant) -> None:
+    plan = f"{plant.archive}/_emulator/plan"
+    ask(plan, method="PUT", json={"per_month": 250, "left": 26}).raise_for_status()
+    plant.settings |= environment_for("serpapi", plant.archive)
+    plant.settings["PPCFETCH_LEASE_SECONDS"] = str(LEASE_SECONDS)
+    plant.start_site()
+    worker = plant.start_worker()
+    turn = wait_until(lambda: sweepers_turn(plant), describe="the worker has swept")
+    wait_until(lambda: plant.one("SELECT read_at FROM quota"), describe="the account was read")
+    wait_until(lambda: sweepers_turn(plant) - turn >= 3, describe="it has swept some more")
+
+    assert ask(plan).json()["billed"] == 0
+    assert "plan: searches left at SerpApi: 26" in plant.run("doctor")[1]
+    assert "password" not in ask(f"{plant.site}/register").text
+
+    plant.ask(DOMAIN)
+    plant.wait_for_end(DOMAIN)
+
+    [alarm] = wait_until(lambda: worker.events("alarm.began"), describe="an alarm has begun")
+    assert (alarm["alarm"], ask(plan).json()["billed"]) == ("plan_low", 2)
+    assert "about to run out, searches left at SerpApi: 24" in plant.run("doctor")[1]
 
 
 def connections(plant: Plant) -> dict[str, set[int]]:
