@@ -109,6 +109,8 @@ class Pace:
     """The plan, if these requests are billed by a provider."""
     hold: Hold | None = None
     """Why the plan allows none now."""
+    provider_would_help: bool = False
+    """Whether these requests go to Google although a provider could send them."""
 
     def time_for(self, requests: int) -> timedelta:
         """Return how long this many requests take from now, if no other work competes."""
@@ -133,8 +135,10 @@ class Pace:
         words = _("Today’s budget of requests for this work is used up. It continues on {}.")
         if self.block:
             words = _(
-                "The archive has refused our requests. We leave it alone and try again on {}."
+                "The archive has blocked our requests. We leave it alone and try again on {}."
             )
+            if self.provider_would_help:
+                words += " " + _("The operator can wait for that, or switch to a provider.")
         return words.format(moment(self.continues_at))
 
 
@@ -195,4 +199,5 @@ def read_pace(
         until_midnight=until_midnight,
         quota=quota,
         hold=hold,
+        provider_would_help=not (lane.is_preview or plan.is_billed),
     )

@@ -455,9 +455,11 @@ def _silent_archive(
         for lane, what in ((Lane.SEARCHES, "the archive"), (Lane.PICTURES, "previews")):
             pace = read_pace(connection, lane, Pool.INTERACTIVE)
             if pace.block and pace.continues_at:
+                ways = "; wait, or use a provider: see PPCFETCH_SOURCE in docs/archive.md"
                 return Problem(
-                    f"{what} cannot be read: {pace.block}; nothing is lost, and the next try is"
-                    f" at {pace.continues_at:%Y-%m-%d %H:%M} UTC"
+                    f"{what} cannot be read, because we are blocked: {pace.block}; nothing is lost,"
+                    f" and the next try is at {pace.continues_at:%Y-%m-%d %H:%M} UTC"
+                    f"{ways if pace.provider_would_help else ''}"
                 )
     found = inspector.egresses(egresses)
     if any(one.state not in {"resting", "on trial"} for one in found):

@@ -181,3 +181,4 @@ def test_workers_verify_only_the_real_archive(
 
     assert "does not answer as expected" not in commands.run("status").output
     assert "the next try is at" in commands.run("status").output
+    assert "wait, or use a provider" in commands.run("doctor").output
