@@ -2,44 +2,46 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from datetime import datetime
 
-from ppcfetch.archive.ad import Query
+from ppcfetch.archive.ad import ArchivePage, Query
+from ppcfetch.archive.order import reached
 from ppcfetch.queue.job import Job
 from ppcfetch.refresh.fetch import WalkTask
-from ppcfetch.walk.checkpoint import NOTHING_LEFT, SHORTEST_LAP, Checkpoint
-
-_LONG_LAP = 20
-"""From so many pages on, reading the top again adds at most 5 % to the bill."""
+from ppcfetch.walk.checkpoint import NOTHING_LEFT, Checkpoint
 
 
 @dataclass(frozen=True, slots=True)
 class History:
     """What earlier checks of a domain have found."""
 
-    was_checked: bool
+    was_checked: bool = False
     """Whether one of them was complete."""
-    had_ads: bool
-
-    @property
-    def shortest_lap(self) -> int:
-        """The pages from which a lap is followed by another, for ads that have moved to the top.
-
-        A short first check leaves those to the next check, which reads the top anyway. Later
-        checks always look, so that no ad is missed twice.
-        """
-        return SHORTEST_LAP if self.was_checked else _LONG_LAP
+    had_ads: bool = False
+    mark: datetime | None = None
+    """The newest last shown time when the last one began. What it missed was shown later."""
 
     def query_for(self, query: Query, job: Job, before: Checkpoint) -> Query:
-        """Return the query of the next page, past the cache if the point is to ask again.
-
-        That includes a full walk of known ads: it may be the check that confirms their loss.
-        """
+        """Return the query of the next page, past the cache if the point is to ask again."""
         repeats = before.lap > 0 or before.restarted or job.error == NOTHING_LEFT
         return replace(
             query,
             expects_ads=query.expects_ads or self.had_ads,
-            bypasses_cache=repeats or (self.had_ads and before.until is None),
+            bypasses_cache=repeats or self.was_checked,
         )
+
+    def decide_on_top(self, before: Checkpoint, page: ArchivePage) -> Checkpoint:
+        """Decide at a walk's first page whether it saves the second look at the top.
+
+        It does if no ad can be missed twice that way: in a first check, and in a refresh whose
+        first page has all that the last check can have missed. A later full walk always looks,
+        because it counts the ads that it has not seen.
+        """
+        if before.lap or before.lap_pages:
+            return before
+        oldest = reached(page.ads)
+        has_all_missed = bool(before.until and self.mark and oldest and oldest < self.mark)
+        return replace(before, leaves_top=not self.was_checked or has_all_missed)
 
 
 @dataclass(frozen=True, slots=True)

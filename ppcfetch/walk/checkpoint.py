@@ -22,8 +22,8 @@ LOOKS_AT_NOTHING = 3
 """How often the archive must say so, each time later than before, to be believed."""
 MAX_RESTARTS = 5
 """After rejected cursors, in one walk. Each repeats the requests of its lap."""
-SHORTEST_LAP = 2
-"""The pages of the shortest lap during which an ad can move past the walk."""
+_LONG_LAP = 20
+"""From so many pages on, one more at the top adds at most 5 % to a provider's bill."""
 
 _TIMES = frozenset({"oldest", "newest", "until"})
 
@@ -59,6 +59,8 @@ class Checkpoint:
     """Whether an advertiser has no ads, so that the last step asks whether it exists."""
     provider: str | None = None
     """The provider that issued the cursor; None if the archive itself did."""
+    leaves_top: bool = False
+    """Whether ads that move to the top during a short lap are left to the next fetch."""
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> "Checkpoint":
@@ -107,15 +109,12 @@ class Checkpoint:
         return next_cursor is not None and next_cursor in {self.cursor, self.mark}
 
 
-def checkpoint_after(
-    before: Checkpoint, page: ArchivePage, *, shortest_lap: int = SHORTEST_LAP
-) -> Checkpoint:
+def checkpoint_after(before: Checkpoint, page: ArchivePage) -> Checkpoint:
     """Return the checkpoint after a page that is about to be stored.
 
     A page that breaks the order takes `until` away: the lap then reads to the archive's end. So
     does an end of lap 0 that comes before any ad older than `until`: it has read everything there
-    is. Ads without a date and single rows out of order are ignored. A lap of fewer pages than
-    `shortest_lap` is the last one.
+    is. Ads without a date and single rows out of order are ignored.
     """
     times = times_of(page.ads)
     shown = without_strays(times) or times
@@ -145,8 +144,8 @@ def checkpoint_after(
             restarts=before.restarts,
             rejected_after=before.rejected_after,
             ended=at_end or arrived,
-        ),
-        shortest_lap,
+            leaves_top=before.leaves_top,
+        )
     )
 
 
@@ -169,9 +168,10 @@ def keeps_order(before: Checkpoint, page: ArchivePage) -> bool:
     return without_strays(times_of(page.ads), ceiling) is not None
 
 
-def _next_lap(walked: Checkpoint, shortest: int) -> Checkpoint:
+def _next_lap(walked: Checkpoint) -> Checkpoint:
     """Return the start of the next lap if one is needed, else the checkpoint as it is."""
-    if not walked.ended or walked.lap_pages < shortest or walked.dirty or walked.lap == MAX_LAPS:
+    is_short = walked.lap_pages < (_LONG_LAP if walked.leaves_top else 2)
+    if not walked.ended or is_short or walked.dirty or walked.lap == MAX_LAPS:
         return walked
     # Many ads may share the newest time and fill several pages. If no newer one has come since the
     # lap before, that lap already saw them all.

@@ -27,7 +27,6 @@ from ppcfetch.refresh.fetch import UNTIL_WANTED, WalkTask
 from ppcfetch.walk.billing import Provider
 from ppcfetch.walk.checkpoint import (
     NOTHING_LEFT,
-    SHORTEST_LAP,
     Checkpoint,
     checkpoint_after,
     is_suspicious_end,
@@ -101,7 +100,6 @@ def run_job(  # noqa: PLR0913 - all but one are named
     base = Query(task.domain, expects_ads=before.until is not None)
     issuer = provider.name if provider else None
     history = provider and until_answered(run, clock, partial(provider.read_history, task))
-    shortest_lap = history.shortest_lap if history else SHORTEST_LAP
     while True:
         job = run.lease.job
         query = history.query_for(base, job, before) if history else base
@@ -110,7 +108,7 @@ def run_job(  # noqa: PLR0913 - all but one are named
             before = page
             continue
         page = _checked(job, before, page)
-        after = checkpoint_after(before, page, shortest_lap=shortest_lap)
+        after = checkpoint_after(history.decide_on_top(before, page) if history else before, page)
         after = replace(after, provider=issuer) if after.cursor else after
         if query.domain.advertiser_id and after.ended and not (job.pages or page.ads):
             # A step of its own: at a slow rate, no run may ever get two requests in a row.

@@ -9,7 +9,8 @@ from ppcfetch.walk.billing import History
 _HISTORY = text("""
 SELECT domains.checked_at IS NOT NULL AS was_checked,
     coalesce(domains.walked_ads, domains.ads - fetches.new) > 0 OR domains.mark IS NOT NULL
-        AS had_ads
+        AS had_ads,
+    domains.mark
 FROM fetches JOIN domains USING (domain)
 WHERE fetches.id = :fetch
 """)
@@ -19,4 +20,4 @@ def read_history(engine: Engine, task: WalkTask) -> History:
     """Return the history of a domain before this fetch. Raises: DatabaseUnavailable."""
     with translated(), engine.connect() as connection:
         row = connection.execute(_HISTORY, {"fetch": task.fetch_id}).one_or_none()
-    return History(*row) if row else History(was_checked=False, had_ads=False)
+    return History(*row) if row else History()

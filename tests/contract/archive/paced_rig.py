@@ -5,6 +5,7 @@ from datetime import timedelta
 from uuid import uuid4
 
 from ppcfetch.archive.pace import Lane, read_pace
+from ppcfetch.archive.rate_limit.billed import update_quota
 from ppcfetch.content.request import catch_up
 from ppcfetch.database.engine import make_engine
 from ppcfetch.embedded.running import Addresses
@@ -16,6 +17,7 @@ from ppcfetch.queue.postgres.jobs import PostgresJobs
 from ppcfetch.redis.connections import connect
 from ppcfetch.redis.keys import PICTURES, SCRIPTS, Keys
 from ppcfetch.settings import Settings
+from ppcfetch.wiring.connections import open_client
 from ppcfetch.wiring.kinds import KINDS
 from ppcfetch.wiring.pacing import open_gate, open_limiters
 from ppcfetch.wiring.worker import Tools, all_kinds
@@ -75,6 +77,14 @@ class PacedWorker(StageClock):
         self.limiters = open_limiters(self.settings, *parts, consumer="bulk.1")
         self.gate = open_gate(self.settings, *parts, consumer="bulk.1")
         self.jobs = PostgresJobs(self.engine, self.settings.limits, KINDS, runs=set(self.handlers))
+        return self
+
+    def read_account(self):
+        """Learn the plan if the source is a provider, as a worker does in the background."""
+        if self.settings.is_billed:
+            address, connect = self.settings.source_address, self.emulator.connect
+            client = open_client(self.stack, self.settings, address, connect=connect)
+            update_quota(self.engine, client.account, force=True)
         return self
 
     def sleep(self, seconds):

@@ -45,9 +45,9 @@ def worker(postgres, redis_url):
 
 
 def start(worker, source):
-    worker.start(
-        **settings_for(source, "http://127.0.0.1:1"), archive_requests_per_second=10_000, previews=0
-    )
+    unlimited = {"archive_requests_per_second": 10_000, "ask_above_pages": 100}
+    worker.start(**settings_for(source, "http://127.0.0.1:1"), **unlimited, previews=0)
+    worker.read_account()
 
 
 def request(worker, domain=DOMAIN, *, full=False):
@@ -91,6 +91,24 @@ def test_what_a_short_first_check_misses_is_found_by_the_next(worker, source):
     assert first == PAGES
     assert missed > 0
     assert worker.postgres.run("SELECT count(*) FROM ads") == [(ADS,)]
+
+
+@pytest.mark.parametrize(("moving", "second_looks"), [(3, 0), (60, 1)])
+def test_a_refresh_looks_again_only_if_an_ad_could_be_missed_twice(worker, moving, second_looks):
+    domain = "ads-1450.example"
+    start(worker, "serpapi")
+    worker.emulator.calls.behave("searches", Behaviour(churn_per_page=moving, churn_pages=3))
+    check(worker, domain)
+    worker.emulator.calls.behave_well()
+
+    # At once, while the provider still has the first check's pages.
+    worker.postgres.fetches.request(Request(DomainName(domain), FetchReason.IMPORT, force=True))
+    worker.finish()
+
+    [(last,)] = worker.postgres.run("SELECT checkpoint FROM jobs ORDER BY id DESC LIMIT 1")
+    assert last_fetch(worker).pages > 1
+    assert last.get("lap", 0) == second_looks
+    assert worker.postgres.run("SELECT count(*) FROM ads") == [(1450,)]
 
 
 def test_a_long_first_check_and_later_checks_look_at_the_top_again_past_the_cache(worker):

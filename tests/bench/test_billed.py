@@ -1,0 +1,72 @@
+"""What a provider bills for a first check and a daily refresh of 200 domains."""
+
+from datetime import timedelta
+from random import Random
+from time import time
+
+import pytest
+
+from fixtures.emulator.behaviour import Behaviour
+from fixtures.emulator.providers.billing import Plan
+from ppcfetch.days import archive_today
+from ppcfetch.domain_name import DomainName
+from ppcfetch.refresh.fetch import FetchReason
+from ppcfetch.refresh.request import Request
+from tests.bench.test_requests import DOMAINS, fewest_pages
+from tests.contract.archive.paced_rig import PacedWorker
+from tests.contract.database_rig import RealRig
+from tests.support.archives.emulated import InProcess
+from tests.support.archives.sources import settings_for
+
+DAY = timedelta(days=1)
+CHECKS = (("first check", DAY, 1.05), ("daily refresh", timedelta(0), 1.10))
+"""How long ago each is, and the most that it may be billed, as a ratio to the fewest searches."""
+SMALLEST_HOURLY_LIMIT = 50
+
+
+@pytest.mark.parametrize(
+    ("source", "per_hour", "moving"),
+    [("serpapi", 3000, 0), ("serpapi", 3000, 2), ("searchapi", SMALLEST_HOURLY_LIMIT, 0)],
+)
+def test_searches_billed_for_200_domains(database_url, redis_url, source, *, per_hour, moving):
+    """After each page, `moving` ads that are still to come move to the top.
+
+    The emulator of another day would not know that they have moved, so then the refresh reads the
+    same one.
+    """
+    postgres, marks = RealRig(database_url), {}
+    worker = PacedWorker(postgres, redis_url)
+    worker.stack.callback(postgres.close)
+    began = time()
+    print(f"\n{source}, {per_hour:,} searches an hour, {moving} ads moving after each page")
+    with worker.stack:
+        for name, ago, most in CHECKS:
+            if ago or not moving:
+                emulator = worker.emulator = InProcess(archive_today() - ago)
+            billing = emulator.providers.billing
+            billing.clock = lambda: began + worker.now
+            billing.put(Plan(per_hour=per_hour))
+            emulator.calls.behave("searches", Behaviour(churn_per_page=moving))
+            settings = settings_for(source, "http://127.0.0.1:1")
+            reach = worker.start(**settings, previews=0).read_account().settings.reach
+            fewest = sum(fewest_pages(emulator, one, marks, reach.overlap) for one in DOMAINS)
+            listed = ads_in(emulator)
+
+            for domain in Random(1).sample(DOMAINS, len(DOMAINS)):
+                asked = Request(DomainName(domain), FetchReason.IMPORT, force=True, reach=reach)
+                postgres.fetches.request(asked)
+            worker.finish()
+
+            billed = billing.state()["billed"]
+            missing = listed - set(map(tuple, postgres.run("SELECT domain, creative_id FROM ads")))
+            ratio = f"{billed} searches against {fewest}, {billed / fewest:.3f} of the fewest"
+            print(f"  {name}: {ratio}; {len(missing)} of {len(listed):,} ads missing", flush=True)
+            assert postgres.run("SELECT DISTINCT state FROM jobs") == [("done",)]
+            assert billed <= fewest * most
+            worker.passes(DAY)
+        assert missing == set()
+
+
+def ads_in(emulator):
+    archive = emulator.calls.archive
+    return {(domain, ad.creative) for domain in DOMAINS for ad in archive.all_ads(domain)}
