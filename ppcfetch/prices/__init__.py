@@ -1,0 +1,1 @@
+"""Prices and discounts in the text of ads, as they are written around the world."""

@@ -1,0 +1,121 @@
+"""Find the prices and percentages in a text."""
+
+import re
+import unicodedata
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from decimal import Decimal
+from functools import cache
+from pathlib import Path
+
+from babel.numbers import NumberFormatError, parse_decimal
+
+SYMBOLS_FILE = Path(__file__).with_name("currency_symbols.txt")
+"""Codes and local symbols from Babel. `python -m tests.support.currencies` writes it."""
+PERCENT = "%"
+
+# What shops write, and the CLDR does not call a symbol.
+_NAMES = ("euro", "euros", "dollar", "dollars", "dólares", "reais", "pesos", "rupees", "kroner")
+_ALSO = (
+    *_NAMES,
+    *("kronor", "lei", "TL", "Fr.", "Dhs", "руб", "грн", "лв", "円", "元", "원", "บาท", "đ"),
+    *("ريال", "درهم", "جنيه", "دينار", "تومان", "ש״ח", 'ש"ח', "रुपये"),
+)
+_UNMISTAKABLE = frozenset({"kr", "RM", "Rp", "Rs", "TL"})
+_ALSO_WORDS = frozenset(
+    {"ALL", "AMD", "BAM", "BOB", "CAD", "COP", "CUP", "GEL", "MAD", "MOP", "PEN", "PHP", "SOS"}
+    | {"TOP", "TRY"}
+)
+"""Codes that ads more often use for something else: TOP 10."""
+_THOUSANDTHS = frozenset({"BHD", "JOD", "KWD", "OMR", "TND", "DT", "د.ب.", "د.ك.", "د.ت.", "ر.ع."})
+"""Currencies with three decimal places."""
+_FORMATS = ("en", "de", "en_IN")
+"""Locales whose number formats cover all others, once spaces and apostrophes are gone."""
+
+_SPACE = "[ \u00a0\u202f]"
+_NUMBER = rf"(?<![\d.,])(?:\d{{1,3}}(?:(?:{_SPACE}|['’])\d{{3}})+(?!\d)|\d+)(?:[.,٫٬]\d+)*"
+_NO_CENTS = r"(?:[.,:][-–]{1,2}(?!\d))?"
+_PERCENT = "[%٪％]"
+_USUAL = str.maketrans("٫٬", ".,", " \u00a0\u202f'’")
+_HAS_CENTS_OR_THOUSANDS = re.compile(r"\d[.,]\d\d|\d[ \u00a0\u202f'’]\d{3}")
+
+
+@dataclass(frozen=True, slots=True)
+class Amount:
+    """A price or a percentage."""
+
+    written: str
+    """As the text has it, such as `1.299,00 €`."""
+    value: Decimal
+    unit: str
+    """`PERCENT`, or the currency as it is written: a `$` does not say whose dollar it is."""
+    start: int
+    end: int
+
+
+def find_amounts(text: str) -> Iterator[Amount]:
+    """Yield the prices and percentages of a text in their order."""
+    position = 0
+    while found := _pattern().search(text, position):
+        number = found["after_unit"] or found["before_unit"]
+        unit = re.sub(_PERCENT, PERCENT, found["leading"] or found["trailing"])
+        value = _value_of(number, unit)
+        if value is None or not _is_plausible(number, unit, is_leading=bool(found["leading"])):
+            position = found.end("leading" if found["leading"] else "before_unit")
+            continue
+        yield Amount(found[0], value, unit, found.start(), found.end())
+        position = found.end()
+
+
+@cache
+def _pattern() -> re.Pattern[str]:
+    symbols = {*SYMBOLS_FILE.read_text(encoding="utf-8").split("\n")[:-1], *_ALSO}
+    symbols |= {symbol.removesuffix(".") for symbol in symbols}
+    symbols |= {word.capitalize() for word in _ALSO if word.islower()}
+    signs = [sign for sign in map(chr, range(0x10000)) if unicodedata.category(sign) == "Sc"]
+    symbols |= {f"{country}$" for country in ("A", "AU", "CA", "MX", "NT", "NZ", "S")} | {*signs}
+    named = "|".join(map(_as_word, sorted(symbols, key=lambda one: (-len(one), one))))
+    # In "3 for 2 $5" and "Save 20 %15", a sign that touches the next number belongs to that one.
+    return re.compile(
+        rf"(?P<leading>{named}|{_PERCENT}(?=\d)){_SPACE}?(?P<after_unit>{_NUMBER}){_NO_CENTS}"
+        rf"|(?P<before_unit>{_NUMBER}){_NO_CENTS}{_SPACE}?(?P<trailing>{named}|{_PERCENT})(?!\d)"
+    )
+
+
+def _as_word(symbol: str) -> str:
+    """Return a pattern that finds a symbol, but no part of a word. Some scripts have no spaces."""
+    if unicodedata.east_asian_width(symbol[0]) == "W" or symbol == "บาท":
+        return symbol
+    letter = r"[^\W\d_]"
+    before = f"(?<!{letter})" if symbol[0].isalpha() else ""
+    after = f"(?!{letter})" if symbol[-1].isalpha() else ""
+    return f"{before}{re.escape(symbol)}{after}"
+
+
+def _is_plausible(number: str, unit: str, *, is_leading: bool) -> bool:
+    """Return whether it is a price: `4K`, `10 Ft`, `TOP 10` and `Euro 2028` are none."""
+    letters = unit.removesuffix(".")
+    if is_leading and letters.lower() in _NAMES:
+        return False
+    is_short = letters.isascii() and letters.isalpha() and len(letters) < len("USD")
+    if unit not in _ALSO_WORDS and (not is_short or letters in _UNMISTAKABLE or unit == "Fr."):
+        return True
+    if unit == "CAD" or (unit == "R" and is_leading):
+        return len(number) > len("15") or (unit == "CAD" and not is_leading)
+    is_size = not is_leading and (len(letters) == 1 or letters == "KM")
+    return not is_size and bool(_HAS_CENTS_OR_THOUSANDS.search(number))
+
+
+def _value_of(number: str, unit: str) -> Decimal | None:
+    """Return what a number means. Three digits after a single separator are thousands."""
+    plain = "".join(str(int(one)) if one.isdigit() else one for one in number.translate(_USUAL))
+    has_thousandths = unit in _THOUSANDTHS or unit == PERCENT or plain.startswith("0")
+    if re.fullmatch(r"\d{1,3}[.,]\d{3}", plain) and not has_thousandths:
+        return Decimal(re.sub("[.,]", "", plain))
+    if re.fullmatch(r"\d+([.,]\d+)?", plain):
+        return Decimal(plain.replace(",", "."))
+    for locale in _FORMATS:
+        with suppress(NumberFormatError):
+            return parse_decimal(plain, locale, strict=True)
+    return None

@@ -1,0 +1,52 @@
+"""Whether a headline is an offer: it has a price or a discount. "100% wool" has neither."""
+
+import re
+from collections.abc import Sequence
+from functools import lru_cache
+
+from ppcfetch.prices.amounts import PERCENT, Amount, find_amounts
+
+# Whole words, then beginnings of words, then those of scripts without spaces or with prefixes.
+_DISCOUNT = re.compile(
+    r"\b(?:off|sale|less|dto|spar|spare|spara|sparen|rea|ale|soldes|saldi)\b"
+    r"|\b(?:save|saving|discount|cheaper|reduc|reduz|réduc|rab+at|remise|économis|günstiger"
+    r"|nachlass|descuent|descont|descompt|ahorr|economiz|rebaja|scont|risparmi|korting|bespaar"
+    r"|taniej|zniżk|obniżk|slev|zľav|popust|kedvezmény|indirim|alennu|afsláttur|cashback|diskon"
+    r"|diskaun|hemat|giảm|скидк|знижк|отстъпк|έκπτωσ|cash back|promo)"
+    r"|割引|引き|オフ|還元|折扣|优惠|優惠|할인|세일|ลด|خصم|تخفيض|تخفیف|وفر|הנחה|छूट",
+    re.IGNORECASE,
+)
+_WITHOUT_AMOUNT = re.compile(
+    r"\bhalf[ -]price\b|\bbuy (?:one|two|\d),? get (?:one|\d)\b|\bBOGOF?\b|\b[2-9] for [1-8]\b"
+    r"(?![.,]\d)|\b(?:2x1|3x2)\b(?![.,]\d| ?m\b)|\b[2-9] für [1-8]\b|halbe[nr] Preis|moitié prix"
+    r"|mitad de precio|半額|半价|半價|[买買]一送一|\d折|\d割引|\b1\+1\b",
+    re.IGNORECASE,
+)
+_MINUS = re.compile(r"(?:^|[\s(:])[-−–]$")
+_BEFORE = re.compile(r"(?:[^\s|]+\s+){0,4}[^\s|]*$")
+_AFTER = re.compile(r"\s*(?:[^\s|,.:!–-]+\s*){0,2}")
+_REACH = 40
+"""Characters before a percentage in which a word can make it a discount."""
+_HIGHEST = 90
+"""A higher percentage is a discount only if the next word says so: "Sale: 95% Cotton" is none."""
+
+
+@lru_cache(maxsize=4096)
+def amounts_of_offer(headline: str) -> Sequence[Amount]:
+    """Return the prices and the percentages of discounts in a headline."""
+    return tuple(
+        one for one in find_amounts(headline) if one.unit != PERCENT or _is_discount(headline, one)
+    )
+
+
+def is_offer(headline: str | None) -> bool:
+    """Return whether a headline has a price or a discount, which may be one like "3 for 2"."""
+    return bool(headline and (amounts_of_offer(headline) or _WITHOUT_AMOUNT.search(headline)))
+
+
+def _is_discount(headline: str, percentage: Amount) -> bool:
+    before, after = headline[: percentage.start][-_REACH:], headline[percentage.end :]
+    if percentage.value > _HIGHEST:
+        return bool(_DISCOUNT.match(after.lstrip()))
+    near = (_BEFORE.search(before), _AFTER.match(after))
+    return bool(_MINUS.search(before) or any(one and _DISCOUNT.search(one[0]) for one in near))
