@@ -65,8 +65,8 @@ class Reply:
 class Transport:
     """Sends requests over one egress; threads can share it.
 
-    It sends no cookies, follows no redirects and takes neither proxies nor certificates from the
-    environment. Connections are kept and reused.
+    It sends no cookies, follows no redirects and takes no proxies from the environment.
+    Connections are kept and reused.
     """
 
     def __init__(self, proxy: Proxy | None = None, *, certificates: str = certifi.where()) -> None:

@@ -191,6 +191,6 @@ def finding_of_egresses(egresses: Sequence[EgressFacts]) -> Finding:
     """Judge the egresses: at most a warning, because their pauses end automatically."""
     slow = [f"{one.name} is {one.state}: {one.why}" for one in egresses if one.state != "well"]
     if slow:
-        advice = "nothing, if this passes; else correct PPCFETCH_PROXIES"
+        advice = "nothing, if this passes; else use a provider, or correct PPCFETCH_PROXIES"
         return warn("archive", "; ".join(slow), advice)
     return good("archive", f"egresses: {len(egresses)}, none is paused")

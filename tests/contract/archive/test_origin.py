@@ -1,5 +1,6 @@
 """Which kind of ads a database takes at its first start, and keeps."""
 
+from contextlib import closing
 from datetime import timedelta
 
 import pytest
@@ -7,10 +8,13 @@ import pytest
 from ppcfetch.archive.postgres.origin import AdKind, read_origin
 from ppcfetch.archive.sources import EMULATOR, GOOGLE, SERPAPI
 from ppcfetch.archive.verify import Check
+from ppcfetch.database.backup import restore
 from ppcfetch.operations.verification import last_verification, store_verification
 from ppcfetch.pool import Pool
 from ppcfetch.refresh.postgres.hold import GuardedPauses
 from ppcfetch.wiring.origin import start_with
+from tests.contract.database_rig import RealRig
+from tests.support.source import ROOT
 
 ADVERTISER = "AR" + "1" * 20
 
@@ -36,6 +40,18 @@ def test_earlier_data_is_judged_by_its_domains_or_else_by_the_start(postgres, ad
     assert first.kind is (kind or AdKind.of(source))
     assert [one.kind for one in later] == [first.kind] * 2
     assert [bool(one.problem) for one in later] == [first.kind is one for one in AdKind]
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize("release", ["0.2.0", "0.3.0", "0.4.0"])
+def test_the_demo_of_an_earlier_release_is_not_checked_at_google(databases, release):
+    url = databases.empty()
+    with (ROOT / f"tests/contract/releases/{release}.backup").open("rb") as backup:
+        restore(url, backup)
+
+    with closing(RealRig(url)) as restored:
+        assert "holds invented ads" in start_with(restored.engine, GOOGLE).problem
+    databases.drop(url)
 
 
 def test_the_warning_of_a_stopped_worker_ends_while_others_work(postgres):

@@ -1,17 +1,24 @@
 """Checks through providers: what they are billed, and a change of the source in the middle."""
 
-from datetime import timedelta
+from dataclasses import replace
+from datetime import date, timedelta
 from itertools import permutations
 
 import pytest
 
 from fixtures.emulator.behaviour import Behaviour
+from ppcfetch.archive.ad import Advertiser
+from ppcfetch.archive.details import AdDetails, Criterion, Exposure, Impressions, Selection
+from ppcfetch.content.details import store_details
 from ppcfetch.domain_name import DomainName
 from ppcfetch.refresh.fetch import FetchReason, WalkScope
 from ppcfetch.refresh.request import Request
+from ppcfetch.walk.checkpoint import Checkpoint, keeps_order
+from ppcfetch.walk.postgres.profile_write import store_profile
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.support.archives.emulated import InProcess
 from tests.support.archives.sources import PROVIDERS, REAL_SOURCES, settings_for
+from tests.support.builders import NOON, a_page, an_ad
 
 DOMAIN, ADS, PAGES = "ads-450.example", 450, 5
 STORED = """
@@ -151,6 +158,32 @@ def test_a_change_of_source_within_a_check_changes_no_ad_and_makes_no_news(worke
     assert len(worker.postgres.run("TABLE events")) == len(events)
     if "searchapi" not in {first, second}:  # The others share their cursors.
         assert fetch.pages == PAGES + 1
+
+
+def test_a_source_that_says_less_erases_neither_details_nor_a_profile(postgres):
+    ad = {"advertiser": "AR" + "1" * 20, "creative": "CR" + "1" * 20}
+    counted = Exposure(date(2026, 1, 1), date(2026, 2, 1), Impressions(1000, 2000))
+    audience = {Criterion.PLACES: Selection(included=True)}
+    google = AdDetails(countries={"DE": counted, "AT": counted}, audience=audience, topic="Shoes")
+    later = date(2026, 3, 1)
+    profile = Advertiser(ad["advertiser"], "Shoes Ltd")
+
+    with postgres.engine.begin() as connection:
+        store_profile(connection, replace(profile, is_verified=True, is_political=True))
+        store_details(connection, ad, google)
+        store_profile(connection, profile)
+        store_details(connection, ad, AdDetails(countries={"DE": Exposure(last_day=later)}))
+
+    [(stored,)] = postgres.run("SELECT details FROM ad_details")
+    countries = {"DE": replace(counted, last_day=later), "AT": counted}
+    assert AdDetails.from_json(stored) == replace(google, countries=countries)
+    assert postgres.run("SELECT verified, political FROM advertisers") == [(True, True)]
+
+
+def test_many_ads_within_one_second_keep_their_order_after_a_provider():
+    ads = [an_ad(n, last_shown=NOON + timedelta(microseconds=900 - n)) for n in range(50)]
+
+    assert keeps_order(Checkpoint(cursor="next", oldest=NOON), a_page(*ads))
 
 
 @pytest.mark.parametrize(
