@@ -1876,13 +1876,15 @@ CREATE INDEX ad_content_by_picture ON ad_content USING btree (picture) WHERE (pi
 
 CREATE INDEX ad_content_by_script ON ad_content USING hash (read_from) WHERE (source = 'script'::text);
 
-CREATE INDEX ad_content_by_word ON ad_content USING gin (search, countries);
+CREATE INDEX ad_content_by_word ON ad_content USING gin (search, countries) WITH (gin_pending_list_limit='256');
 
 CREATE INDEX ad_content_by_wording ON ad_content USING btree (domain, "left"(regexp_replace(COALESCE(headline, ''::text), '[^0-9]+'::text, ''::text, 'g'::text), 40), "left"(wording, 100)) WHERE (wording IS NOT NULL);
 
 CREATE INDEX ad_content_to_transcribe ON ad_content USING btree (priority, read_at) WHERE (to_transcribe AND (picture IS NOT NULL));
 
 CREATE INDEX ad_content_to_transcribe_by_domain ON ad_content USING btree (domain, picture) WHERE (to_transcribe AND (picture IS NOT NULL));
+
+CREATE INDEX ad_content_with_countries ON ad_content USING btree (domain) INCLUDE (countries) WHERE (countries IS NOT NULL);
 
 CREATE INDEX ad_content_with_numbers ON ad_content USING btree (domain, advertiser_id, "left"(wording, 100)) WHERE (headline ~ '[0-9]'::text);
 

@@ -1,7 +1,7 @@
 """Which letters count as the same, and where words begin and end.
 
-A *reading* of a text has no accents, styled letters or stretching, and keeps its case. A text with
-umlauts has a second one, in which they are written out.
+A *reading* of a text has no accents, styled letters, regional forms or stretching, and keeps its
+case. A text with umlauts has a second one, in which they are written out.
 """
 
 import re
@@ -35,6 +35,22 @@ PART = re.compile(f"{LETTER}+|(?:{UNSPACED}{MARK}*)+")
 """Letters of one kind of script that stand together."""
 SYLLABLE = re.compile(f"{UNSPACED}{MARK}*")
 
+_REGIONAL = {
+    "\N{ARABIC LETTER YEH}": "\u06cc\u0649\u06d2\u06d0",  # Persian, Egyptian, Urdu, Pashto
+    "\N{ARABIC LETTER KAF}": "\u06a9\u06aa",  # Persian, Sindhi
+    "\N{ARABIC LETTER HEH}": "\u06c1\u06be\u06d5\u0629\u06c3",  # Urdu, Kurdish, teh marbuta
+    "\N{ARABIC LETTER ALEF}": "\u0671",
+    "d": "\N{LATIN SMALL LETTER ETH}",  # typed for đ
+    "D": "\N{LATIN CAPITAL LETTER ETH}",
+    "\N{LATIN SMALL LETTER SCHWA}": "\N{LATIN SMALL LETTER TURNED E}",
+}
+"""For a letter, the forms that keyboards of other regions have in its place."""
+_DIGITS = {
+    digit: str(unicodedata.decimal(digit))
+    for digit in filter(str.isdecimal, map(chr, range(0x600, 0x2000)))
+}
+"""Arabic, Persian, Indic, Thai and other digits."""
+
 _REPLACED = str.maketrans(
     dict(zip("łŁđĐı", "lLdDi", strict=True))
     | {"æ": "ae", "Æ": "AE", "œ": "oe", "Œ": "OE", "ß": "ss", "ẞ": "SS"}
@@ -43,6 +59,8 @@ _REPLACED = str.maketrans(
     | dict.fromkeys("\u2010\u2011", "-")
     | dict.fromkeys("™℠¹²³", " ")  # They would become part of the word before them.
     | {"\N{ARABIC TATWEEL}": ""}
+    | {form: letter for letter, forms in _REGIONAL.items() for form in forms}
+    | _DIGITS
 )
 _IS_PLAIN = re.compile(r"[a-zA-Z0-9 .,!?%$&|:/]*")
 _WRITTEN_OUT = re.compile("(?<=[aouAOU])\u0308|(?<=[aA])\u030a|(?<=[øØ])")

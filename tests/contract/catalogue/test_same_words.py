@@ -34,6 +34,12 @@ SAME = {
     "दिल": "मेरा दिल है",
     "متجر": "أفضل متـــجر هنا/مَتْجَر",
     "متـجر": "متجر",
+    "\u06a9\u06ccا": "فروش \u0643\u064aا",  # typed in Persian, written in Arabic
+    "\u0643\u064aا": "فروش \u06a9\u06ccا",
+    "شرك\u0629": "شرك\u0647/شر\u06a9\u06c3",
+    "Shop 24": "Shop \u0662\u0664/Shop \u06f2\u06f4/Shop \u0968\u096a/Shop \u0e52\u0e54",
+    "\u06f2\u06f4": "24 hours/\u0662\u0664",
+    "Đông": "Ðông",
 }
 OTHER = {
     "Pike & Perch": "Pike or Perch",

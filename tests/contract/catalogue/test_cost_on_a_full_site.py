@@ -1,0 +1,111 @@
+"""Searches and lists read what they show, on tables so large that the planner would scan them."""
+
+from datetime import timedelta
+
+import pytest
+from sqlalchemy import create_engine, event
+
+from ppcfetch.catalogue.reader import Catalogue
+from ppcfetch.catalogue.search.results import look_up, suggest
+from ppcfetch.database.engine import make_engine
+from ppcfetch.following.choice import RowChoice
+from ppcfetch.following.summary import store_missing
+from ppcfetch.following.table import read_table
+from ppcfetch.inbox.decisions import PAGE
+from ppcfetch.inbox.reviews import read_list_review
+from tests.contract.catalogue.test_cost import Watched, nodes
+
+pytestmark = pytest.mark.proof
+
+DOMAINS, ADVERTISERS, DAYS, READ = 100, 300, 200, 20_000
+"""Each advertiser pays for one domain, and had an ad end on each of these days."""
+
+# Half the ads say "summer", and the others "winter". Every domain has one ad with countries.
+FILL = f"""
+SET session_replication_role = replica;
+INSERT INTO users (id, email, password_hash) VALUES (1, 'ann@mail.example', '');
+INSERT INTO domains (domain, checked_at, attempted_at, complete_fetch_id, ads)
+SELECT 'shop' || n || '.example', now(), now(), 1, 200 FROM generate_series(0, {DOMAINS - 1}) n;
+INSERT INTO lists (id, user_id, name) VALUES (1, 1, 'Shops');
+INSERT INTO list_domains (list_id, domain) SELECT 1, domain FROM domains;
+INSERT INTO advertisers SELECT 'AR' || lpad(n::text, 20, '0'), 'Agency ' || n
+FROM generate_series(0, {ADVERTISERS - 1}) n;
+INSERT INTO ads (domain, advertiser_id, creative_id, format, first_shown, last_shown, preview_kind,
+    first_fetch_id, last_fetch_id)
+SELECT 'shop' || mod(n, {DOMAINS}) || '.example',
+    'AR' || lpad(mod(n, {ADVERTISERS})::text, 20, '0'), 'CR' || n, 1, now() - interval '1 year',
+    now(), 0, 1, 1
+FROM generate_series(1, {READ}) n;
+INSERT INTO domain_advertisers (domain, advertiser_id, ads, first_shown, last_shown)
+SELECT domain, advertiser_id, count(*), min(first_shown), now() FROM ads GROUP BY 1, 2;
+INSERT INTO ad_days (domain, advertiser_id, format, day, started, ended)
+SELECT domain, advertiser_id, 1, current_date - n, 1, 1
+FROM generate_series(1, {DAYS}) n, domain_advertisers;
+INSERT INTO ad_content (domain, advertiser_id, creative_id, state, headline, search, countries)
+SELECT domain, advertiser_id, creative_id, 'read', words, to_tsvector('simple', words),
+    CASE WHEN n <= {DOMAINS} THEN ARRAY['DE'] END
+FROM ads, CAST(substr(creative_id, 3) AS int) n, concat_ws(
+    ' ', (ARRAY['summer', 'winter'])[1 + mod(n, 2)], 'boots', 'w' || mod(n, 5000), 'x' || n
+) words;
+"""  # noqa: S608 -- our own numbers
+
+
+@pytest.fixture(scope="module")
+def watched(databases):
+    url = databases.migrated()
+    engine = create_engine(url)
+    with engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
+        connection.exec_driver_sql(FILL)
+        connection.exec_driver_sql("VACUUM ANALYZE")
+    store_missing(engine)
+    reader = make_engine(url, application="test", pool_size=1, read_only=True)
+    found = Watched(Catalogue(reader), engine)
+    event.listen(reader, "before_cursor_execute", lambda *sent: found.sent.append(sent[2:4]))
+    yield found
+    reader.dispose()
+    engine.dispose()
+    databases.drop(url)
+
+
+def rows_read(plans, table):
+    """Return how many rows of a table the plans looked at, and how many of those in vain."""
+    scans = [node for plan in plans for node in nodes(plan) if node.get("Relation Name") == table]
+    kept = sum(node["Actual Rows"] * node["Actual Loops"] for node in scans)
+    in_vain = sum(node.get("Rows Removed by Filter", 0) * node["Actual Loops"] for node in scans)
+    return kept + in_vain, in_vain
+
+
+@pytest.mark.parametrize(
+    "typed", ["zebrafish", "three unknown terms", "summer winter", '"summer winter"', "bootz"]
+)
+def test_a_search_without_a_match_reads_no_ads_in_vain(watched, typed):
+    def search(catalogue):
+        found = catalogue.read(look_up, typed, 20)
+        assert (found.ads.count, found.rephrased) == (0, "boots" if typed == "bootz" else None)
+        assert not catalogue.read(suggest, typed).ads
+
+    _read, in_vain = rows_read(watched.plans(search), "ad_content")
+
+    assert in_vain < READ / 100
+
+
+def test_a_review_counts_only_the_active_ads_of_the_rows_on_its_page(watched):
+    def review(catalogue):
+        page = catalogue.read(read_list_review, 1, 1, "", page=2)
+        assert page.pages == ADVERTISERS / PAGE
+        assert {one.payer.figures.active for row in page.rows for one in row.questions} <= {29, 30}
+
+    read, _in_vain = rows_read(watched.plans(review), "ad_days")
+
+    assert read <= PAGE * 30
+
+
+@pytest.mark.parametrize("country", ["", "DE", "FR"])
+def test_a_list_reads_only_the_ads_that_have_countries(watched, country):
+    def table(catalogue):
+        rows = catalogue.read(read_table, RowChoice(1, text=country), 1, timedelta(1)).rows
+        assert [row.countries for row in rows] == ([] if country == "FR" else [["DE"]] * DOMAINS)
+
+    read, _in_vain = rows_read(watched.plans(table), "ad_content")
+
+    assert read <= 2 * DOMAINS
