@@ -49,6 +49,8 @@ SELECT 'small.example', 'AR1', 'CR' || n, 1, 0, 1, 1 FROM generate_series(1, 10)
 INSERT INTO fetches (domain, state, reason, finished_at, new) VALUES
     ('huge.example', 'done', 'person', '2025-12-30', 35000),
     ('huge.example', 'done', 'person', '2026-01-02', 5000);
+INSERT INTO events (domain, kind, fetch_id, known_at, day, advertiser_id, ads, creative_ids)
+VALUES ('huge.example', 'new_ads', 2, '2026-01-02', '2025-12-31', 'AR1', 5000, '{{CR1,CR2}}');
 INSERT INTO domain_advertisers (domain, advertiser_id, ads)
 SELECT domain, advertiser_id, count(*) FROM ads GROUP BY 1, 2;
 INSERT INTO ad_days (domain, advertiser_id, format, day, started, ended)

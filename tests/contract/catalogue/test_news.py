@@ -49,25 +49,9 @@ def run(engine: Engine, statement: str, **values: object) -> None:
         connection.execute(text(statement), values)
 
 
-def ended(engine: Engine, fetch_id: int, days: float) -> None:
-    """Move the end of a check into the past."""
-    run(
-        engine,
-        "UPDATE fetches SET finished_at = :then WHERE id = :id",
-        then=ago(days),
-        id=fetch_id,
-    )
-    run(
-        engine,
-        "UPDATE domains SET checked_at = :then WHERE complete_fetch_id = :id",
-        then=ago(days),
-        id=fetch_id,
-    )
-
-
 def checked(engine: Engine, days: float, *ads: Ad, domain: DomainName = SHOES) -> None:
     """Check a domain to its end, that many days ago."""
-    ended(engine, fetched(engine, *ads, domain=domain.name), days)
+    fetched(engine, *ads, domain=domain.name, at=ago(days))
 
 
 def half_checked(engine: Engine, days: float, *ads: Ad) -> None:
@@ -141,9 +125,8 @@ def test_every_new_ad_is_news_once_and_no_other(engine: Engine, catalogue: Catal
 
 
 def test_an_almost_empty_answer_is_no_news(engine: Engine, catalogue: Catalogue) -> None:
-    checked(engine, 9, started(60, 1))
-    checked(engine, 3, started(4, 2))
-    run(engine, "UPDATE fetches SET shrunk = true WHERE finished_at > :then", then=ago(4))
+    checked(engine, 9, *(started(60, number) for number in range(40)))
+    checked(engine, 3, started(4, 99))
 
     news = since(catalogue, 8)
 
@@ -202,10 +185,11 @@ def test_a_wording_is_no_news_while_an_older_active_ad_is_unread(engine, catalog
     says(engine, "Gift Cards", 5)
     assert headline(since(catalogue, 5), today()) == "3 new ads"
 
+    run(engine, "INSERT INTO pictures (hash, body, width, height) VALUES (sha256(''), '', 1, 1)")
     run(
         engine,
-        "INSERT INTO ad_content (domain, advertiser_id, creative_id, state, to_transcribe)"
-        " SELECT domain, advertiser_id, creative_id, 'read', true FROM ads"
+        "INSERT INTO ad_content (domain, advertiser_id, creative_id, state, to_transcribe, picture)"
+        " SELECT domain, advertiser_id, creative_id, 'read', true, sha256('') FROM ads"
         " WHERE creative_id = 'CR0001'",
     )
     judge_now(engine)
@@ -317,7 +301,7 @@ def test_a_takedown_is_believed_at_the_second_check_and_news_goes_on(engine, cat
     assert not since(catalogue, 10).is_news
 
     checked(engine, 4, started(5, 99, **STRANGER))
-    assert told(catalogue, 6) == ["Advertiser is back: Summit Resale"]
+    assert told(catalogue, 6) == ["Advertiser is back: Summit Resale", "Ads are back: 1 ad"]
 
 
 def test_one_empty_answer_between_good_ones_is_no_takedown(engine, catalogue):

@@ -21,6 +21,12 @@ def _stored(site: Site) -> None:
     fetches = [a_fetch(id=40 + n, new=1, finished_at=NOW - (6 - 2 * n) * DAY) for n in (2, 1, 0)]
     site.store(*fetches, ads=[an_ad(20)], new=[an_ad(3), an_ad(5)], count=3)
     site.run("UPDATE ads SET first_fetch_id = 41 WHERE creative_id = :id", id=an_ad(5).creative_id)
+    site.run(
+        "UPDATE events SET fetch_id = 41, known_at = finished_at FROM fetches"
+        " WHERE fetches.id = 41 AND events.kind = 'new_ads' AND :id = ANY(creative_ids)",
+        id=an_ad(5).creative_id,
+    )
+    site.say(an_ad(20), headline="Since long ago")
     site.say(an_ad(5), headline="Tents <b>that</b> stand\uffff\x02")
     site.say(an_ad(3), headline="Boots & more")
     judge_now(site.engine)
@@ -78,6 +84,9 @@ def test_an_entry_keeps_its_id_wherever_the_site_moves(site: Site) -> None:
     after = moved.visitor().get(f"https://agency.example/ads{ADDRESS}/new.json").json["items"]
 
     assert [item["id"] for item in after] == [item["id"] for item in before]
+    [check] = site.run("SELECT finished_at AT TIME ZONE 'UTC' AS at FROM fetches WHERE id = 42")
+    released = f"http://ppcfetch.invalid{ADDRESS}/fetches/42#{check.at:%Y%m%d%H%M%S%f}"
+    assert released in [item["id"] for item in after]
     assert after[0]["url"] == f"https://agency.example/ads{ADDRESS}/fetches/42"
 
 
