@@ -24,11 +24,22 @@ from ppcfetch.words import plain
 REPORTED = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
 """The stored kinds that are worth telling."""
 
+# The names come as one text and through a subquery: thousands of them would take longer to send
+# and to plan with than to look up.
 _EVENTS = """
 SELECT kind, domain, day, known_at, id, position, fetch_id, advertiser_id, ads, creative_ids,
     old_creative_id, away_since, read_ads, is_doubted
 FROM events
-WHERE domain = ANY(CAST(:domains AS text[])) AND kind = ANY(CAST(:kinds AS text[])) AND {limits}
+WHERE domain = ANY(CAST((SELECT string_to_array(:domains, ' ')) AS text[]))
+    AND kind = ANY(CAST(:kinds AS text[])) AND {limits}
+"""
+_SUMMED = f"""
+WITH chosen AS ({_EVENTS})
+SELECT * FROM chosen WHERE kind <> '{Kind.NEW_ADS}'
+UNION ALL
+SELECT kind, domain, max(day), max(known_at), max(id), max(position), min(fetch_id), advertiser_id,
+    CAST(sum(ads) AS bigint), CAST(ARRAY[] AS text[]), NULL, NULL, NULL, false
+FROM chosen WHERE kind = '{Kind.NEW_ADS}' GROUP BY kind, domain, advertiser_id
 """
 _LIMITS = {
     "after": "position > :after",
@@ -88,11 +99,17 @@ def read_events(
     viewer: int | None = None,
     *,
     kinds: Collection[Kind] = REPORTED,
+    summed: bool = False,
 ) -> list[Event]:
-    """Return all events of some domains in a span, in no order. A viewer of None is a visitor."""
+    """Return all events of some domains in a span, in no order. A viewer of None is a visitor.
+
+    If `summed`, all new ads of an advertiser come as one event that names none of them. That keeps
+    a long span cheap.
+    """
     limits = {name: value for name in _LIMITS if (value := getattr(span, name)) is not None}
-    values = {"domains": list(map(str, domains)), "kinds": list(map(str, kinds)), **limits}
-    rows = connection.execute(_statement(*limits), values).all() if values["domains"] else ()
+    values = {"domains": " ".join(map(str, domains)), "kinds": list(map(str, kinds)), **limits}
+    statement = _statement(_SUMMED if summed else _EVENTS, *limits)
+    rows = connection.execute(statement, values).all() if values["domains"] else ()
     keys = {(row.domain, row.advertiser_id) for row in rows}
     payers = [(domain, payer) for domain, payer in keys if payer not in {None, domain}]
     accounts = read_accounts(connection, payers, viewer)
@@ -149,8 +166,8 @@ def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) 
 
 
 @cache
-def _statement(*limits: str) -> TextClause:
-    return text(_EVENTS.format(limits=" AND ".join(_LIMITS[name] for name in limits) or "true"))
+def _statement(template: str, *limits: str) -> TextClause:
+    return text(template.format(limits=" AND ".join(_LIMITS[name] for name in limits) or "true"))
 
 
 def _old_key(event: Event) -> _AdKey | None:

@@ -29,9 +29,9 @@ def store(site, kind, ad=NEW, **columns):
     store_event(site.engine, DOMAIN, kind, **named, **columns)
 
 
-def sentences(site, span=None, viewer=None):
+def sentences(site, span=None, viewer=None, **options):
     with site.engine.connect() as connection:
-        events = merge(read_events(connection, [DOMAIN], span or Span(), viewer))
+        events = merge(read_events(connection, [DOMAIN], span or Span(), viewer, **options))
         return [str(describe(event)) for event in with_details(connection, events)]
 
 
@@ -96,3 +96,13 @@ def test_positions_select_news_and_days_also_the_past(site):
     assert sentences(site, Span(after=seen)) == ["10 new ads"]
     assert sentences(site, Span(until=seen)) == ["1 new ad"]
     assert sentences(site, Span(first_day=archive_today() - timedelta(days=5))) == ["101 new ads"]
+
+
+def test_summing_in_the_database_changes_no_sentence(site):
+    store(site, Kind.ADVERTISER_ACTIVE, THEIRS, days_ago=3)
+    for days in range(4):
+        store(site, Kind.NEW_ADS, days_ago=days, fetch_id=4 - days)
+        store(site, Kind.NEW_ADS, THEIRS, days_ago=days, fetch_id=4 - days)
+
+    assert sentences(site) == ["New advertiser: Summit Resale, 4 ads", "4 new ads"]
+    assert sentences(site, summed=True) == sentences(site)
