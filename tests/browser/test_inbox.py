@@ -120,8 +120,9 @@ def test_three_watches_and_one_step_bring_the_news_of_a_week(window, plant, chat
 
     page.goto("/")
     [(_name, notification)] = chat.received
-    for news in (f"New advertiser: {NEWCOMER}", WORDING):
-        expect(page.get_by_role("region", name="New since")).to_contain_text(news)
+    rows = page.get_by_role("region", name="Your domains").get_by_role("listitem")
+    expect(rows.filter(has_text=NEWCOMER)).to_contain_text("New advertiser")
+    expect(rows.filter(has_text=WORDING)).to_contain_text("New wording")
     expect(page.get_by_role("region", name="To decide")).to_contain_text(NEWCOMER)
     assert NEWCOMER in notification["text"]
     assert WORDING in notification["text"]
@@ -131,7 +132,7 @@ def test_two_clicks_lead_from_the_inbox_to_a_zip_of_the_matching_ads(ada, site, 
     page = ada(java_script_enabled=False)
     page.goto("/")
 
-    page.get_by_role("link", name="Summit Resale").click()
+    page.get_by_role("link", name="Summit Resale").first.click()
     with page.expect_download() as download:
         page.get_by_role("link", name="Download evidence").click()
 

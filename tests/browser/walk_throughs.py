@@ -111,6 +111,7 @@ def watch_rivals(reader, rivals):
         reader.see("Unwatch", "button")
     reader.press("Inbox")
     reader.picture("inbox", reader.see("New since"), 275)
+    reader.see("Mark as read", "button")
 
 
 def subscribe(reader, webhook):
