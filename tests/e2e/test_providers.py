@@ -44,7 +44,7 @@ def test_the_key_is_in_no_log_page_error_row_backup_or_metric(plant, provider):
         "PPCFETCH_USER_PASSWORD": PASSWORD,
     }
     plant.start_site()
-    plant.start_worker()
+    worker = plant.start_worker()
     plant.ask("ads-7.example")
     plant.wait_for_end("ads-7.example")
     fail_with(plant, "quoted_request", "ads-8.example", "rejects the request: Cannot serve")
@@ -53,7 +53,9 @@ def test_the_key_is_in_no_log_page_error_row_backup_or_metric(plant, provider):
     assert "***" in probe.log.read_text()
     assert plant.run("archive", "verify", "--save", "answers")[0] == 0
     fail_with(plant, "reset", "ads-9.example", "connection")
-    fail_with(plant, "bad_key", "ads-10.example", "key")
+    misbehave(plant, fault="bad_key")
+    plant.ask("ads-10.example")
+    wait_until(lambda: worker.events("provider.refused"), describe="the key is refused")
 
     assert plant.run("user", "add", OPERATOR, "--operator")[0] == 0
     operator = Visitor(plant.site)
