@@ -77,7 +77,6 @@ services:
   migrate:
     <<: *ppcfetch
     build: .
-    pull_policy: build
     command: ["db", "upgrade"]
     restart: "no"
     depends_on:
