@@ -996,7 +996,8 @@ CREATE TABLE events (
     kind text NOT NULL COLLATE "C",
     advertiser_id text COLLATE "C",
     creative_ids text[] DEFAULT '{}'::text[] NOT NULL COLLATE "C",
-    old_creative_id text COLLATE "C"
+    old_creative_id text COLLATE "C",
+    is_offer boolean DEFAULT false NOT NULL
 );
 
 COMMENT ON TABLE events IS 'what checks and readings have found; see ppcfetch/events/kinds.py';
@@ -1010,6 +1011,8 @@ COMMENT ON COLUMN events.known_at IS 'when we learnt it';
 COMMENT ON COLUMN events.day IS 'when it happened';
 
 COMMENT ON COLUMN events.is_news IS 'false if it was filled in afterwards';
+
+COMMENT ON COLUMN events.is_offer IS 'the headline of a wording has a price or a discount';
 
 ALTER TABLE events ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY;
 
@@ -1254,6 +1257,14 @@ COMMENT ON COLUMN new_wordings.fetch_id IS 'the complete fetch in which the ad w
 COMMENT ON COLUMN new_wordings.known_at IS 'when the wording became news';
 
 COMMENT ON COLUMN new_wordings.read_ads IS 'how many active ads were read, if the domain had more';
+
+CREATE TABLE offer_links (
+    list_id bigint NOT NULL,
+    user_id bigint NOT NULL,
+    secret text DEFAULT replace((gen_random_uuid())::text, '-'::text, ''::text) NOT NULL
+);
+
+COMMENT ON TABLE offer_links IS 'secret addresses of the offers of a list, as CSV';
 
 CREATE TABLE page_log (
     job_id bigint NOT NULL,
@@ -1783,6 +1794,9 @@ ALTER TABLE ONLY lists
 ALTER TABLE ONLY new_wordings
     ADD CONSTRAINT new_wordings_pkey PRIMARY KEY (fetch_id, advertiser_id, creative_id);
 
+ALTER TABLE ONLY offer_links
+    ADD CONSTRAINT offer_links_pkey PRIMARY KEY (list_id, user_id);
+
 ALTER TABLE ONLY page_log
     ADD CONSTRAINT page_log_pkey PRIMARY KEY (job_id, page);
 
@@ -1984,6 +1998,10 @@ CREATE INDEX list_watches_by_list ON list_watches USING btree (list_id);
 
 CREATE INDEX new_wordings_by_time ON new_wordings USING btree (domain, known_at);
 
+CREATE UNIQUE INDEX offer_links_by_secret ON offer_links USING btree (sha256(decode(secret, 'escape'::text)));
+
+CREATE INDEX offer_links_by_user ON offer_links USING btree (user_id);
+
 CREATE INDEX page_log_by_time ON page_log USING btree (written_at);
 
 CREATE INDEX password_links_by_user ON password_links USING btree (user_id);
@@ -2137,6 +2155,12 @@ ALTER TABLE ONLY lists
 
 ALTER TABLE ONLY new_wordings
     ADD CONSTRAINT new_wordings_fetch_id_fkey FOREIGN KEY (fetch_id) REFERENCES fetches(id) ON DELETE CASCADE;
+
+ALTER TABLE ONLY offer_links
+    ADD CONSTRAINT offer_links_list_id_fkey FOREIGN KEY (list_id) REFERENCES lists(id) ON DELETE CASCADE;
+
+ALTER TABLE ONLY offer_links
+    ADD CONSTRAINT offer_links_user_id_fkey FOREIGN KEY (user_id) REFERENCES users(id) ON DELETE CASCADE;
 
 ALTER TABLE ONLY password_links
     ADD CONSTRAINT password_links_user_id_fkey FOREIGN KEY (user_id) REFERENCES users(id) ON DELETE CASCADE;

@@ -36,3 +36,16 @@ CREATE TABLE list_alerts (
 );
 CREATE INDEX list_alerts_by_alert ON list_alerts (alert_id);
 COMMENT ON TABLE list_alerts IS 'brand alerts that their authors show to the editors of a list';
+
+CREATE TABLE offer_links (
+    list_id bigint NOT NULL REFERENCES lists ON DELETE CASCADE,
+    user_id bigint NOT NULL REFERENCES users ON DELETE CASCADE,
+    secret text NOT NULL DEFAULT replace(CAST(gen_random_uuid() AS text), '-', ''),
+    PRIMARY KEY (list_id, user_id)
+);
+CREATE UNIQUE INDEX offer_links_by_secret ON offer_links (sha256(decode(secret, 'escape')));
+CREATE INDEX offer_links_by_user ON offer_links (user_id);
+COMMENT ON TABLE offer_links IS 'secret addresses of the offers of a list, as CSV';
+
+ALTER TABLE events ADD COLUMN is_offer boolean NOT NULL DEFAULT false;
+COMMENT ON COLUMN events.is_offer IS 'the headline of a wording has a price or a discount';

@@ -17,6 +17,7 @@ TABLES = {
     "api_keys": "SELECT * FROM api_keys WHERE user_id = :user ORDER BY id",
     "password_links": "SELECT * FROM password_links WHERE user_id = :user",
     **OWN_DATA,
+    "offer_links": "SELECT * FROM offer_links WHERE user_id = :user ORDER BY list_id",
     "reports": "SELECT * FROM reports WHERE user_id = :user ORDER BY id",
     "subscriptions": "SELECT * FROM subscriptions WHERE user_id = :user ORDER BY id",
     "name_searches": "SELECT * FROM suggestion_requests WHERE user_id = :user ORDER BY id",

@@ -133,9 +133,14 @@ def by_wording(ads: Iterable[Outline]) -> Sequence[Alike]:
     groups: dict[Hashable, list[Outline]] = defaultdict(list)
     for one in ads:
         if one.wording is not None:
-            headline = wording_key(one.headline, None)
-            groups[headline or one.wording, _numbers(one.headline)].append(one)
+            words, numbers = headline_key(one.headline)
+            groups[words or one.wording, numbers].append(one)
     return list(groups.values())
+
+
+def headline_key(headline: str | None) -> tuple[str | None, tuple[str, ...]]:
+    """Return what is equal for the headlines of one wording: their words and their numbers."""
+    return wording_key(headline, None), _numbers(headline)
 
 
 def may_precede(shown: Iterable[Alike], others: Iterable[Alike]) -> Sequence[Alike]:

@@ -93,6 +93,7 @@ RIGHTS = {
     "list_domains": Rights(READ, WRITE, READ),
     "list_watches": Rights(READ, WRITE, READ),
     "lists": Rights(READ, WRITE, READ),
+    "offer_links": Rights(NONE, WRITE, NONE),
     "reports": Rights(NONE, WRITE, NONE),
     "subscriptions": Rights("SELECT (user_id, list_id)", WRITE, CHANGE),
     "verdicts": Rights(READ, WRITE, READ),

@@ -46,6 +46,7 @@ class Event:
     away_since: date | None = None
     read_ads: int | None = None
     is_doubted: bool = False
+    is_offer: bool = False
     verdict: Verdict | None = None
     """Whose account the advertiser is for the viewer. None if an advertiser is itself followed."""
     finding: BrandFinding | None = None

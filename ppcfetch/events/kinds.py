@@ -24,7 +24,8 @@ class Kind(StrEnum):
     WORDING_NEW = "wording_new"
     """`ads` ads have a headline that no earlier ad of the domain had.
 
-    For all kinds of wordings, `read_ads` is set if only so many of the active ads were read.
+    For all kinds of wordings, `read_ads` is set if only so many of the active ads were read,
+    and `is_offer` if the headline has a price or a discount.
     """
     WORDING_CHANGED = "wording_changed"
     """The headline of `ads` ads differs only in numbers from that of `old_creative_id`.

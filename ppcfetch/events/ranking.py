@@ -23,6 +23,7 @@ class Weight(IntEnum):
     KNOWN_ADVERTISER = auto()
     ADS_BACK = auto()
     CHANGED = auto()
+    NEW_OFFER = auto()
     NEW_WORDING = auto()
     OTHER = auto()
     """Any kind without a weight of its own."""
@@ -49,6 +50,8 @@ def weigh(event: Event) -> Weight:
         return Weight.SOMEBODY_ELSE
     if event.verdict is None and event.kind is Kind.ADVERTISER_ACTIVE:
         return Weight.UNREVIEWED_ADVERTISER
+    if event.is_offer and event.kind is Kind.WORDING_NEW:
+        return Weight.NEW_OFFER
     return _WEIGHTS.get(event.kind, Weight.OTHER)
 
 

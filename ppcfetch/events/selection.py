@@ -28,7 +28,7 @@ REPORTED = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
 # and to plan with than to look up.
 _EVENTS = """
 SELECT kind, domain, day, known_at, id, position, fetch_id, advertiser_id, ads, creative_ids,
-    old_creative_id, away_since, read_ads, is_doubted
+    old_creative_id, away_since, read_ads, is_doubted, is_offer
 FROM events
 WHERE domain = ANY(CAST((SELECT string_to_array(:domains, ' ')) AS text[]))
     AND kind = ANY(CAST(:kinds AS text[])) AND {limits}
@@ -38,7 +38,7 @@ WITH chosen AS ({_EVENTS})
 SELECT * FROM chosen WHERE kind <> '{Kind.NEW_ADS}'
 UNION ALL
 SELECT kind, domain, max(day), max(known_at), max(id), max(position), min(fetch_id), advertiser_id,
-    CAST(sum(ads) AS bigint), CAST(ARRAY[] AS text[]), NULL, NULL, NULL, false
+    CAST(sum(ads) AS bigint), CAST(ARRAY[] AS text[]), NULL, NULL, NULL, false, false
 FROM chosen WHERE kind = '{Kind.NEW_ADS}' GROUP BY kind, domain, advertiser_id
 """
 _LIMITS = {

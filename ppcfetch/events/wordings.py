@@ -21,6 +21,7 @@ from ppcfetch.events.day_queue import QueuedDays
 from ppcfetch.events.kinds import SHOWN, Kind
 from ppcfetch.events.older_ads import EVER, NewAds, read_all_older, read_ready, without
 from ppcfetch.folding import wording_key
+from ppcfetch.prices.offers import is_offer
 
 _BEGINNINGS = (Kind.WORDING_NEW, Kind.WORDING_CHANGED)
 _VARIANTS = 50
@@ -31,10 +32,10 @@ _FEW_ADS = 5_000
 _STORE = text("""
 INSERT INTO events (
     domain, kind, fetch_id, known_at, position, is_news, day, away_since, advertiser_id, ads,
-    creative_ids, old_creative_id, read_ads
+    creative_ids, old_creative_id, read_ads, is_offer
 ) VALUES (
     :domain, :kind, :fetch, :known_at, :position, :is_news, :day, :away_since, :advertiser, :ads,
-    :creatives, :old, :read_ads
+    :creatives, :old, :read_ads, :is_offer
 )
 """)
 
@@ -284,6 +285,7 @@ def _event(kind: Kind, same: SameAds, advertiser_id: str) -> dict[str, Any]:
         "advertiser": advertiser_id,
         "ads": len(same.ads),
         "creatives": [ad.creative_id for ad in own[:SHOWN]],
+        "is_offer": is_offer(same.ads[0].content.words.headline),
     }
 
 

@@ -134,7 +134,9 @@ def _wording(event: Event, words: str, rest: str) -> Line:
 
 
 def _new_wording(event: Event, _today: date | None) -> Line:
-    words = _("Reworded:") if event.old else _("New wording:")
+    words = _("New offer:") if event.is_offer else _("New wording:")
+    if event.old:
+        words = _("Reworded:")
     return replace(_wording(event, words, f", {count_ads(event.ads)}"), was=quote(event.old))
 
 
@@ -149,7 +151,7 @@ def _changed_wording(event: Event, _today: date | None) -> Line:
 def _ended_wording(event: Event, today: date | None) -> Line:
     last = event.away_since
     rest = _(", last shown {}").format(name_day(last, today)) if last else ""
-    return _wording(event, _("Wording ended:"), rest)
+    return _wording(event, _("Offer ended:") if event.is_offer else _("Wording ended:"), rest)
 
 
 def _taken_down(event: Event, _today: date | None) -> Line:

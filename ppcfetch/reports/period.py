@@ -1,15 +1,16 @@
 """The days that a report is about."""
 
 from dataclasses import dataclass
-from datetime import date, timedelta
+from datetime import date, datetime, timedelta
 
 from ppcfetch.catalogue.figures import ACTIVE
-from ppcfetch.days import RECORDS_BEGIN, archive_day
+from ppcfetch.days import RECORDS_BEGIN, archive_day, start_of
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import _, day
 
 MAX_DAYS = 366
 DAY = timedelta(days=1)
+_CHARTED = timedelta(weeks=13)
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,6 +24,16 @@ class Period:
     def until(cls, last: date) -> "Period":
         """Return the days on which the ads were shown that are active on this one."""
         return cls(last - ACTIVE + DAY, last)
+
+    @classmethod
+    def month_until(cls, last: date) -> "Period":
+        """Return the days of a month up to this one."""
+        return cls(last.replace(day=1), last)
+
+    @classmethod
+    def month_before(cls, today: date) -> "Period":
+        """Return the last whole month before a day."""
+        return cls.month_until(today.replace(day=1) - DAY)
 
     @classmethod
     def parse(cls, first: str, last: str, today: date) -> "Period":
@@ -48,6 +59,21 @@ class Period:
     def days(self) -> int:
         """How long it is."""
         return (self.last - self.first).days + 1
+
+    @property
+    def start(self) -> datetime:
+        """Its first moment."""
+        return start_of(self.first)
+
+    @property
+    def after(self) -> date:
+        """The day that follows it."""
+        return self.last + DAY
+
+    @property
+    def charted(self) -> "Period":
+        """The days that its charts show: at least the 13 weeks up to its end."""
+        return Period(min(self.first, self.last - _CHARTED), self.last)
 
     @property
     def before(self) -> "Period":

@@ -32,6 +32,7 @@ from ppcfetch.refresh.postgres.bulk_request import PostgresImports
 from ppcfetch.refresh.postgres.fetches import PostgresFetches
 from ppcfetch.refresh.postgres.requesters import PostgresRequesters
 from ppcfetch.reports.links import ReportLinks
+from ppcfetch.reports.offer_links import OfferLinks
 from ppcfetch.settings import Settings
 from ppcfetch.suggestions.request import SuggestionRequests
 from ppcfetch.verdicts.store import PostgresVerdicts
@@ -84,6 +85,7 @@ class Services:
     reports: ReportLinks | None = None
     suggestions: SuggestionRequests | None = None
     alerts: Alerts | None = None
+    offer_links: OfferLinks | None = None
 
 
 @contextmanager
@@ -138,5 +140,6 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             console=make_console(settings, reading, writing, clients),
             write_evidence=partial(write_evidence, reading),
             reports=ReportLinks(writing),
+            offer_links=OfferLinks(writing),
             limiter_storage=addresses.redis,
         )

@@ -117,6 +117,7 @@ ROUTES: Mapping[str, Route] = {
     ),
     "api.get_list": Route("/api/v1/lists/5", is_private=True, notes=KEY_USED),
     "api.get_news": Route("/api/v1/news", is_private=True, notes=KEY_USED),
+    "api.list_offers": Route("/api/v1/lists/5/offers", is_private=True, notes=KEY_USED),
     "api.list_lists": Route("/api/v1/lists", is_private=True, notes=KEY_USED),
     "api.openapi": Route("/api/v1/openapi.json"),
     "api.get_suggestions": Route("/api/v1/suggestions?q=blue", is_private=True, notes=KEY_USED),
@@ -192,6 +193,9 @@ ROUTES: Mapping[str, Route] = {
         "/lists/5/add", "domains", "fetches", "jobs", "list_domains", domains="new.example"
     ),
     "lists.remove": private("/lists/5/remove", "list_domains", domains=BUSY),
+    "lists.download_offers": Route("/lists/5/offers.csv", is_private=True),
+    "lists.load_offers": Route("/reports/secret/offers.csv"),
+    "lists.replace_address": private("/lists/5/offers/address", "offer_links"),
     "lists.edit": Route("/lists/5/edit", is_private=True),
     "lists.set_role": private("/lists/5/roles", "list_domains", domains=BUSY, role="rival"),
     "lists.set_role_everywhere": private("/roles", "list_domains", domain=BUSY, role="rival"),
@@ -351,6 +355,8 @@ def store_examples(site: Site) -> None:
     for path in (f"{ADDRESS}/watch", f"/domains/{BUSY}/refresh"):
         assert ada.post(path, data=form).status_code == 303
     store_list(site, str(DOMAIN), BUSY, "unread.example")
+    site.run("UPDATE list_domains SET is_rival = true WHERE domain = :domain", domain=DOMAIN.name)
+    site.run("INSERT INTO offer_links VALUES (5, :user, 'secret')", user=ADA.id)
     site.run(
         "INSERT INTO reports"
         " VALUES (3, :ada, 5, :client, current_date - 9, current_date, 'secret')",

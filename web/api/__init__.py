@@ -8,7 +8,7 @@ from http import HTTPStatus
 
 from flask import Blueprint, Response
 
-from web.api import advertisers, brands, domains, following, news, others, suggestions
+from web.api import advertisers, brands, domains, following, news, offers, others, suggestions
 from web.api.answers import (
     Ad,
     Ads,
@@ -88,6 +88,13 @@ OPERATIONS = (
         needs_key=True,
     ),
     Operation(following.get_list, "/lists/{list_id}", ListRows, needs_key=True),
+    Operation(
+        offers.list_offers,
+        "/lists/{list_id}/offers",
+        offers.Offers,
+        question=offers.OfferPeriod,
+        needs_key=True,
+    ),
 )
 
 blueprint = Blueprint("api", __name__, url_prefix=API.rstrip("/"))

@@ -95,9 +95,14 @@ def list_lists() -> Lists:
 
 def get_list(list_id: str) -> ListRows:
     """Return a list with who pays for ads to each of its domains."""
+    return _with_rows(parse_list_id(list_id))
+
+
+def parse_list_id(list_id: str) -> int:
+    """Return the ID in an address. Raises: NotFound."""
     if not (list_id.isascii() and list_id.isdigit() and len(list_id) <= MAX_DIGITS):
         raise NotFound(f"there is no list {list_id}")
-    return _with_rows(int(list_id))
+    return int(list_id)
 
 
 def create_list(question: NewList) -> Reply:

@@ -38,6 +38,7 @@ ALWAYS_OPEN = frozenset(
         "passwords.show_forgotten",
         "passwords.show_new",
         "pictures.show",
+        "lists.load_offers",
         "reports.show",
     }
 )
@@ -95,6 +96,7 @@ SIGNED_IN = frozenset(
         "api.get_suggestions",
         "api.list_findings",
         "api.list_lists",
+        "api.list_offers",
         "api.request_advertiser_check",
         "api.request_check",
         "api.request_suggestions",
@@ -129,6 +131,7 @@ SIGNED_IN = frozenset(
         "lists.create",
         "lists.delete",
         "lists.download",
+        "lists.download_offers",
         "lists.edit",
         "lists.index",
         "lists.judge",
@@ -136,6 +139,7 @@ SIGNED_IN = frozenset(
         "lists.preview",
         "lists.progress",
         "lists.remove",
+        "lists.replace_address",
         "lists.review",
         "lists.set_for_team",
         "lists.set_role",

@@ -83,6 +83,7 @@ def key_or_network() -> str:
 ROUTES = (
     *((f"api.{name}", "300 per minute", key_or_network) for name in API_READS),
     ("api.look_up", "30 per minute", key_or_network),
+    ("api.list_offers", "30 per minute", user_or_network),
     ("api.get_list", "60 per minute", user_or_network),
     ("api.list_findings", "60 per minute", user_or_network),
     ("api.get_news", "30 per minute", user_or_network),
@@ -132,6 +133,9 @@ ROUTES = (
     ("lists.check", "10 per minute", user_or_network),
     ("lists.cancel", "10 per minute", user_or_network),
     ("lists.change", "60 per minute", user_or_network),
+    ("lists.download_offers", "30 per minute", user_or_network),
+    ("lists.load_offers", "30 per minute", visitor_network),
+    ("lists.replace_address", "30 per minute", user_or_network),
     ("lists.edit", "120 per minute", user_or_network),
     ("lists.set_role", "60 per minute", user_or_network),
     ("lists.set_role_everywhere", "60 per minute", user_or_network),

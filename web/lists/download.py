@@ -2,7 +2,7 @@
 
 import csv
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from io import StringIO
 
@@ -32,13 +32,23 @@ def file_of(rows: Sequence[ListedDomain], name: str, file_format: FileFormat) ->
         for row in services().catalogue.read(with_countries, rows[start : start + BATCH])
     ]
     if file_format is FileFormat.CSV:
-        written = StringIO()
-        writer = csv.writer(written, lineterminator="\n")
-        writer.writerow(COLUMNS)
-        writer.writerows(map(harmless, line.values()) for line in lines)
-        body = BYTE_ORDER_MARK + written.getvalue().encode()
-    else:
-        body = "".join(f"{json.dumps(line, ensure_ascii=False)}\n" for line in lines).encode()
+        return csv_file(COLUMNS, (line.values() for line in lines), name)
+    body = "".join(f"{json.dumps(line, ensure_ascii=False)}\n" for line in lines).encode()
+    return _attachment(body, name, file_format)
+
+
+def csv_file(
+    columns: Sequence[str], rows: Iterable[Iterable[str | int | None]], name: str
+) -> Response:
+    """Return a CSV file in which no cell is a formula."""
+    written = StringIO()
+    writer = csv.writer(written, lineterminator="\n")
+    writer.writerow(columns)
+    writer.writerows(map(harmless, row) for row in rows)
+    return _attachment(BYTE_ORDER_MARK + written.getvalue().encode(), name, FileFormat.CSV)
+
+
+def _attachment(body: bytes, name: str, file_format: FileFormat) -> Response:
     response = Response(body, mimetype=TYPES[file_format])
     plain = "".join(char if char.isascii() and char.isalnum() else "-" for char in name).strip("-")
     file_name = f"{plain or 'list'}.{file_format}"

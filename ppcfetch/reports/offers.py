@@ -1,0 +1,207 @@
+"""The offers of some domains in a period: headlines with a price or a discount.
+
+The ads say which offers ran. The events say which of them are new, changed or ended, so this table
+agrees with the inbox.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import date
+from enum import StrEnum
+from typing import Any
+
+from sqlalchemy import Connection, Row, text
+
+from ppcfetch.catalogue.wordings import headline_key
+from ppcfetch.days import archive_day_sql, start_of
+from ppcfetch.domain_name import DomainName
+from ppcfetch.events.checks import UNSHOWN
+from ppcfetch.events.event import Event
+from ppcfetch.events.kinds import Kind
+from ppcfetch.events.selection import Span, read_events, with_details
+from ppcfetch.events.takedowns import read_takedowns
+from ppcfetch.events.words import quote
+from ppcfetch.prices.amounts import Amount
+from ppcfetch.prices.offers import amounts_of_offer, is_offer
+from ppcfetch.reports.period import Period
+from ppcfetch.verdicts import Verdict
+from ppcfetch.verdicts.accounts import read_accounts
+from ppcfetch.words import plain
+
+_KINDS = frozenset({Kind.WORDING_NEW, Kind.WORDING_CHANGED, Kind.WORDING_ENDED})
+
+_HEADLINES = text("""
+SELECT asked.domain, read.headline
+FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+CROSS JOIN LATERAL (
+    SELECT DISTINCT headline COLLATE "C" AS headline FROM ad_content
+    WHERE domain = asked.domain AND wording IS NOT NULL AND headline IS NOT NULL
+) read
+""")
+
+# Ads from before the period count only for the day on which the headline began.
+_SHOWN = text(f"""
+SELECT said.headline, said.advertiser_id, count(*) FILTER (WHERE last_shown >= :start) AS ads,
+    {archive_day_sql("min(first_shown)")} AS first_day,
+    {archive_day_sql("max(last_shown)")} AS last_day,
+    (array_agg(said.creative_id ORDER BY last_shown DESC, said.creative_id))[1] AS creative_id
+FROM (
+    SELECT advertiser_id, creative_id, headline FROM ad_content
+    WHERE domain = :domain AND wording IS NOT NULL AND headline = ANY(CAST(:headlines AS text[]))
+    OFFSET 0
+) said
+CROSS JOIN LATERAL (
+    SELECT first_shown, last_shown FROM ads
+    WHERE domain = :domain AND advertiser_id = said.advertiser_id AND creative_id = said.creative_id
+    OFFSET 0
+) ad
+WHERE last_shown IS NOT NULL AND (first_shown >= :after) IS NOT true
+GROUP BY said.headline, said.advertiser_id
+HAVING max(last_shown) >= :start
+ORDER BY ads DESC, said.headline, said.advertiser_id
+""")
+
+
+class OfferState(StrEnum):
+    """What became of an offer in the period. One that began and ended in it is new or changed."""
+
+    NEW = "new"
+    CHANGED = "changed"
+    RUNNING = "running"
+    ENDED = "ended"
+
+
+@dataclass(frozen=True, slots=True)
+class Offer:
+    """A headline with a price or a discount, and all ads of a domain that have it."""
+
+    domain: DomainName
+    state: OfferState
+    headline: str
+    ads: int
+    """Those that ran in the period."""
+    first_day: date | None
+    """When it was first shown. For a change, when the new value was."""
+    last_day: date
+    """When it was last shown, which may be after the period."""
+    has_ended: bool
+    """Whether that was in the period, and it has not been shown since."""
+    advertiser_id: str
+    """With `creative_id`, an ad that has it."""
+    creative_id: str
+    is_by_other: bool = False
+    """Whether that advertiser is somebody else than the domain's owner, for the viewer."""
+    was: str = ""
+    """The headline before the change."""
+    was_since: date | None = None
+    is_doubted: bool = False
+    """Whether a number of the change was read from just one picture."""
+
+    @property
+    def values(self) -> tuple[Amount | None, Amount | None]:
+        """The amount before a change, if any, and the present one."""
+        before, now = amounts_of_offer(self.was), amounts_of_offer(self.headline)
+        changed = (
+            pair for pair in zip(before, now, strict=False) if pair[0].value != pair[1].value
+        )
+        return next(changed, (next(iter(before), None), next(iter(now), None)))
+
+
+def read_offers(
+    connection: Connection, domains: Sequence[DomainName], period: Period, viewer: int | None
+) -> list[Offer]:
+    """Return the offers that ran in a period: by state, then the latest to begin or end first."""
+    headlines = defaultdict(list)
+    for row in connection.execute(_HEADLINES, {"domains": [one.name for one in domains]}):
+        if is_offer(row.headline):
+            headlines[row.domain].append(row.headline)
+    events = _read_events(connection, headlines, period)
+    taken_down = {one.domain.name: one.day for one in read_takedowns(connection, headlines)}
+    limits = {"start": period.start, "after": start_of(period.after)}
+    shown = {
+        domain: connection.execute(_SHOWN, {"domain": domain, "headlines": own, **limits}).all()
+        for domain, own in headlines.items()
+    }
+    payers = {(domain, row.advertiser_id) for domain, rows in shown.items() for row in rows}
+    accounts = read_accounts(connection, [key for key in payers if key[0] != key[1]], viewer)
+    others = {key for key, account in accounts.items() if account.verdict is Verdict.OTHER}
+    offers = [
+        offer
+        for domain, rows in shown.items()
+        for offer in _offers(
+            DomainName(domain),
+            rows,
+            events[domain],
+            others=others,
+            period=period,
+            taken_down=taken_down.get(domain),
+        )
+    ]
+    return sorted(offers, key=_order)
+
+
+def _read_events(
+    connection: Connection, domains: Collection[str], period: Period
+) -> Mapping[str, Sequence[Event]]:
+    """Return the events of wordings, the oldest first. An end is only known some days later."""
+    span = Span(first_day=period.first, last_day=period.last + UNSHOWN)
+    found = read_events(connection, domains, span, kinds=_KINDS)
+    within = [one for one in found if period.first <= (one.away_since or one.day) <= period.last]
+    events = defaultdict(list)
+    for event in with_details(connection, sorted(within, key=lambda one: (one.day, one.id))):
+        if event.shown:
+            events[event.domain.name].append(event)
+    return events
+
+
+def _offers(
+    domain: DomainName,
+    rows: Sequence[Row[Any]],
+    events: Sequence[Event],
+    *,
+    others: Collection[tuple[str, str]],
+    period: Period,
+    taken_down: date | None,
+) -> Iterator[Offer]:
+    """Yield a domain's offers. One that a change has replaced, and that has ended, is left out."""
+    by_headline = defaultdict(list)
+    for row in rows:
+        by_headline[headline_key(row.headline)].append(row)
+    keyed = [(headline_key(one.shown[0].content.words.headline), one) for one in events]
+    began = {key: one for key, one in keyed if one.kind is not Kind.WORDING_ENDED}
+    ended = {key: one.away_since for key, one in keyed if one.kind is Kind.WORDING_ENDED}
+    replaced = {headline_key(one.old.content.words.headline) for one in began.values() if one.old}
+    for key, same in by_headline.items():
+        event, last_day = began.get(key), max(row.last_day for row in same)
+        is_gone = taken_down is not None and last_day <= taken_down <= period.last
+        has_ended = is_gone or ended.get(key) == last_day
+        if has_ended and key in replaced and event is None:
+            continue
+        old = event.old if event and event.kind is Kind.WORDING_CHANGED else None
+        before = by_headline.get(headline_key(old.content.words.headline), ()) if old else ()
+        state = OfferState.ENDED if has_ended else OfferState.RUNNING
+        yield Offer(
+            domain=domain,
+            state=state if event is None else OfferState.CHANGED if old else OfferState.NEW,
+            headline=plain(" ".join(same[0].headline.split())),
+            ads=sum(row.ads for row in same),
+            first_day=event.day if event else _first_day(same),
+            last_day=last_day,
+            has_ended=has_ended,
+            advertiser_id=same[0].advertiser_id,
+            creative_id=same[0].creative_id,
+            is_by_other=(domain.name, same[0].advertiser_id) in others,
+            was=quote(old),
+            was_since=_first_day(before),
+            is_doubted=bool(event and event.is_doubted),
+        )
+
+
+def _first_day(rows: Sequence[Row[Any]]) -> date | None:
+    return min((row.first_day for row in rows if row.first_day), default=None)
+
+
+def _order(offer: Offer) -> tuple[int, int, str, str]:
+    day = offer.last_day if offer.state is OfferState.ENDED else offer.first_day or date.min
+    return list(OfferState).index(offer.state), -day.toordinal(), offer.domain.name, offer.headline

@@ -1,0 +1,197 @@
+"""A list with rivals shows what changed and their offers: on its page, as a file and in the API."""
+
+import csv
+from datetime import UTC, datetime, timedelta
+from io import StringIO
+
+import pytest
+from bs4 import BeautifulSoup
+
+from ppcfetch.accounts.administration import change_user
+from ppcfetch.accounts.users import EmailAddress
+from ppcfetch.audit import Action, OperatorAction
+from ppcfetch.days import archive_day, archive_today
+from ppcfetch.events.kinds import Kind
+from ppcfetch.reports.report import COMPARED
+from tests.contract.pages_rig import ad, fetched
+from tests.support.routes import store_list
+from tests.support.site import ADA, BOB, send
+from tests.support.stored_events import store_event
+from tests.support.wordings import judge_now
+
+CLIENT, RIVAL, GONE = "fir.example", "oak.example", "elm.example"
+FORMULA = '=HYPERLINK("x") <b>$5</b>'
+# The headline, and how many days ago it was first and last shown.
+SHOWN = {
+    CLIENT: [("Resole Any Pair for £65", 200, 0), (FORMULA, 200, 0), ("100% Wool", 200, 0)],
+    RIVAL: [
+        ("Wool Socks: 3 for £27", 90, 11),
+        ("Wool Socks: 3 for £21", 10, 0),
+        ("Boots From £119", 90, 0),
+        ("Boots From £89", 5, 0),
+        ("January Sale: 40% Off", 3, 0),
+        ("January Sale: 40% Off", 2, 0),
+        ("Cyber Week: 25% Off", 50, 20),
+        ("Summer Sale: 10% Off", 150, 100),
+        ("Wide Feet Welcome", 4, 0),
+    ],
+    GONE: [("Family Wellies From £35", 100, 2)],
+}
+
+
+def ago(days):
+    return datetime.now(UTC) - timedelta(days=days)
+
+
+def store_agency(site):
+    """Store Ada's list 5, whose domains were checked and read, and of which one was taken down."""
+    for place, (domain, shown) in enumerate(SHOWN.items()):
+        payer = {"advertiser_id": f"AR{place:020}", "advertiser_name": f"{domain[:3]} Ltd"}
+        ads = [
+            ad(place * 100 + number, first_shown=ago(first), last_shown=ago(last), **payer)
+            for number, (_headline, first, last) in enumerate(shown)
+        ]
+        fetched(site.engine, *ads, domain=domain)
+        for one, (headline, _first, _last) in zip(ads, shown, strict=True):
+            site.say(one, domain=domain, headline=headline)
+    judge_now(site.engine)
+    for _ in range(2):
+        fetched(site.engine, domain=GONE)
+    store_list(site, *SHOWN)
+    site.run("UPDATE list_domains SET is_rival = domain <> :client", client=CLIENT)
+
+
+@pytest.fixture
+def ada(site):
+    store_agency(site)
+    return site.signed_in()
+
+
+def texts(browser, address, selector):
+    page = BeautifulSoup(browser.get(address).text, "lxml")
+    return [" ".join(one.text.split()) for one in page.select(selector)]
+
+
+def rows_in(response):
+    return list(csv.DictReader(StringIO(response.data.decode("utf-8-sig"))))
+
+
+def test_the_file_has_each_offer_once_with_its_state_and_values(ada):
+    rows = rows_in(ada.get("/lists/5/offers.csv"))
+
+    assert [(one["state"], one["headline"], one["old_value"], one["value"]) for one in rows] == [
+        ("new", "January Sale: 40% Off", "", "40"),
+        ("changed", "Boots From £89", "119", "89"),
+        ("changed", "Wool Socks: 3 for £21", "27", "21"),
+        ("running", "Boots From £119", "", "119"),
+        ("running", f"'{FORMULA}", "", "5"),
+        ("running", "Resole Any Pair for £65", "", "65"),
+        ("ended", "Family Wellies From £35", "", "35"),
+        ("ended", "Cyber Week: 25% Off", "", "25"),
+    ]
+    sale = rows[0]
+    assert (sale["role"], sale["unit"], sale["ads"]) == ("rival", "%", "2")
+    assert sale["first_shown"] == str(archive_day(ago(3)))
+
+
+def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
+    page = "/lists/5"
+
+    assert texts(ada, page, ".side li") == [
+        f"Client {CLIENT} 3 active 0 new",
+        f"Rival {GONE} 0 active Takedown",
+        f"Rival {RIVAL} 8 active 5 new",
+    ]
+    assert "Rivals launched 1 offer, changed 2 offers" in texts(ada, page, "#summary")[0]
+    assert texts(ada, page, ".inbox-events b")[0] == "Takedown"
+    assert "Wide Feet Welcome" in texts(ada, page, ".inbox-events a")
+    assert "January Sale" not in texts(ada, page, ".inbox-events")[0], "it is in the table"
+    assert texts(ada, page, ".offers del") == ["£119", "£27"]
+    assert FORMULA in texts(ada, page, ".offers a")
+
+
+def test_an_earlier_period_knows_nothing_of_what_came_later(site, ada):
+    key = site.services.keys.create(ADA.id, "test", may_request=False)
+    period = {"from": archive_day(ago(120)), "to": archive_day(ago(60))}
+    signed = {"Authorization": f"Bearer {key}"}
+
+    found = site.visitor().get("/api/v1/lists/5/offers", query_string=period, headers=signed).json
+
+    assert {one["headline"]: one["state"] for one in found["offers"] if one["role"] == "rival"} == {
+        "Wool Socks: 3 for £27": "new",
+        "Boots From £119": "new",
+        "Family Wellies From £35": "new",
+        "Summer Sale: 10% Off": "ended",
+    }
+    assert (found["first_day"], found["warning"]) == (str(period["from"]), None)
+
+
+def test_a_wrong_period_is_explained(site, ada):
+    today = archive_today()
+    reversed_days = f"from={today}&to={today - timedelta(days=1)}"
+
+    assert texts(ada, f"/lists/5?{reversed_days}", ".note") == ["The period ends before it begins."]
+    for query in (reversed_days, "from=x", f"from={today - timedelta(days=366)}", "to=0001-01-01"):
+        assert ada.get(f"/lists/5/offers.csv?{query}").status_code == 400, query
+    assert site.signed_in(BOB).get("/lists/5/offers.csv").status_code == 404
+
+
+def test_a_secret_address_works_until_it_is_replaced_or_its_owner_leaves(site, ada):
+    def change(user, action):
+        change_user(site.engine, EmailAddress(user.email), OperatorAction("root", action))
+
+    def address(browser):
+        page = send(browser, "/lists/5/offers/address", "/lists/5").location
+        field = BeautifulSoup(browser.get(page).text, "lxml").select_one(
+            "#address[open] [readonly]"
+        )
+        return field["value"][field["value"].index("/reports/") :]
+
+    bob, load = site.signed_in(BOB), site.variant(signed_in_only=True).visitor().get
+    send(ada, "/lists/5/change", "/account", shared="yes")
+    assert "spreadsheet" not in bob.get("/lists/5").text
+    assert send(bob, "/lists/5/offers/address", "/account").status_code == 409
+    for user in (ADA, BOB):
+        change(user, Action.MAKE_COLLEAGUE)
+    send(ada, "/lists/5/team", "/account", team="yes")
+    old, new, bobs = address(ada), address(ada), address(bob)
+
+    assert [load(one).status_code for one in (old, new, bobs)] == [404, 200, 200]
+    assert rows_in(load(new)) == rows_in(ada.get("/lists/5/offers.csv"))
+    change(BOB, Action.REMOVE_COLLEAGUE)
+    change(BOB, Action.MAKE_COLLEAGUE)
+    change(ADA, Action.DISABLE_USER)
+    assert [load(one).status_code for one in (new, bobs)] == [404, 404]
+
+
+def test_what_is_beyond_a_limit_is_counted_or_on_the_next_page(site, ada):
+    payer = {"advertiser_id": f"AR{9:020}", "first_shown": ago(300), "last_shown": ago(0)}
+    ads = [ad(900 + number, **payer) for number in range(16)]
+    fetched(site.engine, *ads, domain="a.example")
+    for number, one in enumerate(ads):
+        site.say(one, domain="a.example", headline=f"Tent {'x' * number} for £9")
+    names = [f"z{number:03}.example" for number in range(COMPARED - 3)]
+    site.run(
+        "INSERT INTO list_domains (list_id, domain, is_rival)"
+        " SELECT 5, unnest(CAST(:names AS text[])), true",
+        names=["a.example", *names],
+    )
+    before = len(texts(ada, "/lists/5", ".inbox-events li"))
+    for _ in range(21 - before):
+        store_event(site.engine, RIVAL, Kind.ADS_BACK, ads=1)
+
+    page = ada.get("/lists/5").text
+
+    for said in ("186 more domains are below", "4 more are in the CSV", "1 domain is left out"):
+        assert said in page
+    assert len(texts(ada, "/lists/5?changes=2", ".inbox-events li")) == 1
+    assert "1 domain is left out" in rows_in(ada.get("/lists/5/offers.csv"))[-1]["headline"]
+
+
+def test_a_new_offer_is_called_so_and_ranks_above_a_new_wording(ada):
+    labels = texts(ada, f"/domains/{RIVAL}/history", ".events li")
+    send(ada, "/lists/5/watch", "/lists/5")
+    inbox = texts(ada, f"/watch?since={archive_day(ago(4))}", ".inbox-events b")
+
+    assert any("New offer: January Sale" in one for one in labels)
+    assert inbox.index("New offer") < inbox.index("New wording")

@@ -1,0 +1,68 @@
+"""The offers of a list in the API."""
+
+from datetime import date
+
+from pydantic import Field
+
+from ppcfetch.following.roles import Role
+from ppcfetch.reports.offers import OfferState
+from ppcfetch.reports.overview import read_list_offers
+from web.api.answers import Answer
+from web.api.following import parse_list_id
+from web.api.questions import Day, Question
+from web.http.visitor import require_user, services
+from web.lists.offers import describe_left_out, rows_of
+from web.lists.periods import period_of
+
+
+class OfferPeriod(Question):
+    """The days in which the offers ran."""
+
+    first_day: Day = Field(
+        default=None, alias="from", description="a Pacific day; by default the period has 30"
+    )
+    last_day: Day = Field(default=None, alias="to", description="a Pacific day; by default today")
+
+
+class ListOffer(Answer):
+    """A headline with a price or a discount."""
+
+    domain: str
+    role: Role
+    state: OfferState
+    headline: str
+    value: float | None = Field(description="its amount; null for an offer such as 3 for 2")
+    unit: str | None = Field(description="`%`, or the currency as the ad writes it")
+    old_headline: str | None = Field(description="before the change")
+    old_value: float | None
+    is_doubted: bool = Field(description="a number of the change was read from just one picture")
+    ads: int = Field(description="ads with this headline that ran in the period")
+    first_shown: date | None
+    last_shown: date
+    has_ended: bool = Field(description="also true for a new offer that ended in the period")
+    by_somebody_else: bool
+    advertiser_id: str
+    creative_id: str
+    url: str = Field(description="the page of that ad")
+
+
+class Offers(Answer):
+    """The offers of a list's domains: new ones, then changed, running and ended ones."""
+
+    first_day: date
+    last_day: date
+    offers: list[ListOffer]
+    warning: str | None = Field(description="why the offers of some domains are missing")
+
+
+def list_offers(list_id: str, question: OfferPeriod) -> Offers:
+    """Return the offers that the domains of a list ran in a period."""
+    user, period = require_user(), period_of(question.first_day, question.last_day)
+    kept = services().lists.get(parse_list_id(list_id), user.id)
+    listed = services().catalogue.read(read_list_offers, kept.id, period, user.id)
+    return Offers(
+        first_day=period.first,
+        last_day=period.last,
+        offers=list(map(ListOffer.model_validate, rows_of(listed))),
+        warning=describe_left_out(listed) or None,
+    )

@@ -1,0 +1,97 @@
+"""The offers of a list as a file, also at a secret address that a spreadsheet can load."""
+
+from collections.abc import Mapping, Sequence
+from datetime import date
+from decimal import Decimal
+from http import HTTPStatus
+
+from flask import Response, redirect, request, url_for
+from werkzeug.wrappers import Response as Answer
+
+from ppcfetch.errors import NotFound
+from ppcfetch.following.roles import Role
+from ppcfetch.reports.offer_links import OfferLinks
+from ppcfetch.reports.overview import ListOffers, read_list_offers
+from ppcfetch.words import _, plural
+from web.http.visitor import require_user, services, site
+from web.lists import blueprint
+from web.lists.download import csv_file
+from web.lists.periods import period_of
+
+_COLUMNS = (
+    *("domain", "role", "state", "headline", "value", "unit", "old_headline", "old_value"),
+    *("is_doubted", "ads", "first_shown", "last_shown", "has_ended", "by_somebody_else"),
+    *("advertiser_id", "creative_id", "url"),
+)
+
+_Cell = str | int | bool | Decimal | date | None
+
+
+@blueprint.get("/lists/<int:list_id>/offers.csv")
+def download_offers(list_id: int) -> Response:
+    """Return the offers of a period."""
+    user = require_user()
+    return _file(list_id, user.id, f"{services().lists.get(list_id, user.id).name} offers")
+
+
+@blueprint.get("/reports/<secret>/offers.csv")
+def load_offers(secret: str) -> Response:
+    """Return the same to anybody with the secret, without the list's name."""
+    found = offer_links().find(secret)
+    if found is None:
+        raise NotFound("there is no such address")
+    return _file(*found, "offers")
+
+
+@blueprint.post("/lists/<int:list_id>/offers/address")
+def replace_address(list_id: int) -> Answer:
+    """Give the person a new secret address for a list's offers, or only end the old one."""
+    offer_links().replace(list_id, require_user().id, is_wanted="revoke" not in request.form)
+    back = url_for("lists.show", list_id=list_id, address="open", _anchor="address")
+    return redirect(back, HTTPStatus.SEE_OTHER)
+
+
+def offer_links() -> OfferLinks:
+    """Return the site's secret addresses. Raises: NotFound if it has none."""
+    links = services().offer_links
+    if links is None:
+        raise NotFound("this site has no secret addresses")
+    return links
+
+
+def rows_of(listed: ListOffers) -> Sequence[Mapping[str, _Cell]]:
+    """Return the cells of each offer by their columns, for files and the API."""
+    rivals, rows = set(listed.roles.rivals), []
+    for offer in listed.offers:
+        old, new = offer.values
+        cells = (
+            *(offer.domain.name, Role.RIVAL if offer.domain in rivals else Role.CLIENT),
+            *(offer.state, offer.headline, new.value if new else None, new.unit if new else None),
+            *(offer.was or None, old.value if old else None, offer.is_doubted, offer.ads),
+            *(offer.first_day, offer.last_day, offer.has_ended, offer.is_by_other),
+            *(offer.advertiser_id, offer.creative_id),
+            f"{site().address}/ads/{offer.advertiser_id}/{offer.creative_id}",
+        )
+        rows.append(dict(zip(_COLUMNS, cells, strict=True)))
+    return rows
+
+
+def describe_left_out(listed: ListOffers) -> str:
+    """Return that a long list has domains whose offers were not read; nothing for other lists."""
+    if not listed.left_out:
+        return ""
+    count = plural(listed.left_out, "{} domain is left out.", "{} domains are left out.")
+    return f"{count} {_('Split the list to see their offers.')}"
+
+
+def _file(list_id: int, user_id: int, name: str) -> Response:
+    period = period_of(request.args.get("from"), request.args.get("to"))
+    listed = services().catalogue.read(read_list_offers, list_id, period, user_id)
+    rows = [list(map(_as_text, row.values())) for row in rows_of(listed)]
+    if note := describe_left_out(listed):
+        rows.append([note if column == "headline" else None for column in _COLUMNS])
+    return csv_file(_COLUMNS, rows, name)
+
+
+def _as_text(cell: _Cell) -> str | None:
+    return None if cell is None else str(cell).lower() if isinstance(cell, bool) else str(cell)

@@ -1,0 +1,96 @@
+"""What the page of a list with rivals needs above its table: sentences, charts and links."""
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from functools import partial
+
+from babel.dates import format_date, format_interval
+from babel.lists import format_list
+from flask import request, url_for
+
+from ppcfetch.catalogue.wordings import changes
+from ppcfetch.errors import InvalidFilter
+from ppcfetch.events.history import describe_wording_limit
+from ppcfetch.events.words import describe
+from ppcfetch.following.lists import KeptList
+from ppcfetch.reports.offers import Offer, OfferState
+from ppcfetch.reports.overview import Overview, read_overview
+from ppcfetch.reports.period import Period
+from ppcfetch.words import LOCALE, _, plural
+from web.http.visitor import require_user, services, site
+from web.lists.offers import describe_left_out, offer_links
+from web.lists.periods import named_periods, period_of
+from web.rendering.charts import offer_bars, sparkline
+
+STATES = {
+    OfferState.NEW: _("New"),
+    OfferState.CHANGED: _("Changed"),
+    OfferState.RUNNING: _("Running"),
+    OfferState.ENDED: _("Ended"),
+}
+_OFFERS = 15
+"""Of each state. The file has all."""
+
+
+def overview_of(kept: KeptList) -> Mapping[str, object]:
+    """Return the values of `lists/overview.html`. A wrong period is explained, and not used."""
+    user, args, problem = require_user(), request.args, None
+    try:
+        period = period_of(args.get("from"), args.get("to"))
+    except InvalidFilter as invalid:
+        period, problem = period_of(None, None), str(invalid)
+    page = args.get("changes", 1, type=int)
+    found = services().catalogue.read(read_overview, kept.id, period, user.id, page=page)
+    secret = offer_links().secret_of(kept.id, user.id) if kept.can_edit else None
+    most = max((trend.active for trend in found.trends.values() if trend), default=0)
+    return {
+        "overview": found,
+        "periods": named_periods(),
+        "period_problem": problem,
+        "period_name": name_period(period),
+        "charted_name": name_period(period.charted),
+        "within": partial(_within, kept.id),
+        "summary": _summary(found),
+        "offers": {state: _of_state(found.listed.offers, state) for state in OfferState},
+        "states": STATES,
+        "most_offers": _OFFERS,
+        "offers_left_out": describe_left_out(found.listed),
+        "offers_address": secret and f"{site().address}/reports/{secret}/offers.csv",
+        "wording_limit": describe_wording_limit(site().previews, most),
+        "sparkline": partial(sparkline, period=period),
+        "offer_bars": partial(offer_bars, period=period),
+        "describe": describe,
+        "changes": changes,
+        "short_day": partial(format_date, format="d MMM", locale=LOCALE),
+    }
+
+
+def name_period(period: Period) -> str:
+    """Return a period as people say it: December 2026, or 3 – 17 Dec 2026."""
+    if period == Period.month_before(period.after):
+        return str(format_date(period.first, "MMMM y", locale=LOCALE))
+    return str(format_interval(period.first, period.last, "yMMMd", locale=LOCALE))
+
+
+def _within(list_id: int, period: Period, endpoint: str = "lists.show", **more: str | int) -> str:
+    query = {"list_id": list_id, "from": period.first, "to": period.last, **more}
+    return url_for(endpoint, **query)  # type: ignore[arg-type]
+
+
+def _of_state(offers: Sequence[Offer], state: OfferState) -> Sequence[Offer]:
+    return [offer for offer in offers if offer.state is state]
+
+
+def _summary(found: Overview) -> str:
+    rivals = set(found.listed.roles.rivals)
+    counts = Counter(offer.state for offer in found.listed.offers if offer.domain in rivals)
+    words = {
+        OfferState.NEW: plural(counts[OfferState.NEW], "launched {} offer", "launched {} offers"),
+        OfferState.CHANGED: plural(
+            counts[OfferState.CHANGED], "changed {} offer", "changed {} offers"
+        ),
+        OfferState.ENDED: plural(counts[OfferState.ENDED], "ended {} offer", "ended {} offers"),
+    }
+    if did := [said for state, said in words.items() if counts[state]]:
+        return _("Rivals {}.").format(format_list(did, locale=LOCALE))
+    return _("No offer of a rival is known to have changed.")

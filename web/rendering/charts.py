@@ -1,0 +1,69 @@
+"""The shapes of small charts, in a box that is 100 wide. Time runs over `Period.charted`."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import date
+
+from ppcfetch.reports.offers import Offer, OfferState
+from ppcfetch.reports.period import Period
+from ppcfetch.reports.trends import Trend
+
+_WIDTH, _HEIGHT = 100, 40
+_THINNEST = 1.5
+
+
+@dataclass(frozen=True, slots=True)
+class Sparkline:
+    """SVG paths of a trend. The scale starts at zero."""
+
+    area: str
+    whole: str
+    within: str
+    """The part in the period."""
+    end: str
+
+
+@dataclass(frozen=True, slots=True)
+class Bar:
+    """A stretch of time in which an offer ran."""
+
+    x: float
+    width: float
+    style: str = ""
+    """`fresh` for a new offer or value, and `stop` for its end."""
+
+
+def sparkline(trend: Trend, period: Period) -> Sparkline:
+    """Return the paths of a domain's active ads."""
+    most = max(1, *(active for _day, active in trend.weeks))
+    points = [(_x(day, period), _HEIGHT * (1 - active / most)) for day, active in trend.weeks]
+    earlier = sum(day < period.first for day, _active in trend.weeks)
+    return Sparkline(
+        area=f"{_path(points)}V{_HEIGHT}H{points[0][0]}Z",
+        whole=_path(points),
+        within=_path(points[max(0, earlier - 1) :]),
+        end=f"{_path(points[-1:])}h0",
+    )
+
+
+def offer_bars(offer: Offer, period: Period) -> Iterator[Bar]:
+    """Yield the bars of an offer: its old value, itself and its end."""
+    start, end = _x(offer.first_day or date.min, period), _x(offer.last_day, period)
+    if offer.was_since:
+        before = _x(offer.was_since, period)
+        yield Bar(before, round(max(0, start - before - 1), 1))
+    is_fresh = offer.state in {OfferState.NEW, OfferState.CHANGED}
+    width = round(max(_THINNEST, end - start), 1)
+    yield Bar(min(start, _WIDTH - width), width, "fresh" if is_fresh else "")
+    if offer.has_ended:
+        yield Bar(min(end, _WIDTH - 1), 1, "stop")
+
+
+def _x(day: date, period: Period) -> float:
+    charted = period.charted
+    share = (day - charted.first).days / max(1, charted.days - 1)
+    return round(_WIDTH * min(1, max(0, share)), 1)
+
+
+def _path(points: Sequence[tuple[float, float]]) -> str:
+    return "M" + " ".join(f"{x},{y:.1f}" for x, y in points)
