@@ -72,8 +72,8 @@ def plants(databases, redis_url, tmp_path):
 def check(plant, domains):
     """Import domains; return the seconds from the first request to the end of the last check."""
     before = plant.one("SELECT coalesce(max(id), 0) FROM fetches")
-    (listed := plant.folder / "domains.txt").write_text("\n".join(domains))
-    assert plant.run("import", str(listed))[0] == 0
+    (plant.folder / "domains.txt").write_text("\n".join(domains))
+    assert plant.run("import", "domains.txt")[0] == 0
     wait_until(lambda: plant.query(TOOK, before), describe="all are checked", timeout=300)
     return plant.one(TOOK, before)
 
