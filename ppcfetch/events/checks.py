@@ -52,26 +52,25 @@ WHERE domain = %(domain)s AND seen_in IS DISTINCT FROM %(fetch)s
 
 # An advertiser has come if it was not active at the last check, and now would have been. It must
 # have been shown since: otherwise only the clock was set back.
-_ADVERTISERS = b"""
-WITH judged AS (
-    SELECT advertiser_id, state, first_shown, last_shown, away_since, has_come,
-        (has_come OR state = 'active') IS true AS was_active,
+_CHANGED_ADVERTISERS = b"""
+SELECT advertiser_id, state, first_shown, last_shown, away_since, has_come, was_active, is_active
+FROM domain_advertisers, LATERAL (
+    SELECT state IS DISTINCT FROM 'active' AND last_shown >= %(was_active_from)s
+        AND (state = 'quiet' AND last_shown <= away_since) IS NOT true AS has_come
+) arrival, LATERAL (
+    SELECT (has_come OR state = 'active') IS true AS was_active,
         ((has_come OR state = 'active') AND last_shown >= %(active_from)s) IS true AS is_active
-    FROM domain_advertisers, LATERAL (
-        SELECT state IS DISTINCT FROM 'active' AND last_shown >= %(was_active_from)s
-            AND (state = 'quiet' AND last_shown <= away_since) IS NOT true AS has_come
-    ) arrival
-    WHERE domain = %(domain)s AND NOT is_removed
+) judged
+WHERE domain = %(domain)s AND NOT is_removed AND (
+    state IS DISTINCT FROM CASE WHEN is_active THEN 'active' ELSE 'quiet' END
+    OR NOT is_active AND away_since IS DISTINCT FROM last_shown
 )
-UPDATE domain_advertisers held SET
-    state = CASE WHEN is_active THEN 'active' ELSE 'quiet' END,
-    away_since = CASE WHEN is_active THEN judged.away_since ELSE judged.last_shown END
-FROM judged
-WHERE domain = %(domain)s AND held.advertiser_id = judged.advertiser_id AND (
-    judged.state IS DISTINCT FROM CASE WHEN is_active THEN 'active' ELSE 'quiet' END
-    OR NOT is_active AND judged.away_since IS DISTINCT FROM judged.last_shown
-)
-RETURNING judged.*
+"""
+
+_NOTE_STATE = b"""
+UPDATE domain_advertisers SET state = %(state)s,
+    away_since = CASE %(state)s WHEN 'active' THEN away_since ELSE last_shown END
+WHERE domain = %(domain)s AND advertiser_id = ANY(CAST(%(advertisers)s AS text[]))
 """
 
 # Of those who pay at a first check, only those are new whose ads all are. An advertiser is not new
@@ -197,7 +196,10 @@ def _write_for_domain(raw: Raw, check: CompleteCheck, before: Any, values: dict[
 
 
 def _write_for_advertisers(raw: Raw, values: dict[str, Any]) -> None:
-    changed = ask(raw, _ADVERTISERS, values).fetchall()
+    changed = ask(raw, _CHANGED_ADVERTISERS, values).fetchall()
+    for state, is_active in (("active", True), ("quiet", False)):
+        if advertisers := [row.advertiser_id for row in changed if row.is_active == is_active]:
+            ask(raw, _NOTE_STATE, {**values, "state": state, "advertisers": advertisers})
     if came := [row for row in changed if row.has_come and _is_arrival(row, values)]:
         rows = {
             "advertisers": [row.advertiser_id for row in came],

@@ -8,9 +8,8 @@ from sqlalchemy import text
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT
-from ppcfetch.days import ACTIVE, archive_day_sql
+from ppcfetch.days import ACTIVE, archive_day_sql, start_of_sql
 from ppcfetch.following import news
-from ppcfetch.targets import is_domain_sql
 
 read_news = partial(news.read_news, with_first=False)
 """As `ppcfetch.catalogue.news` had it: nothing is new in a first check."""
@@ -96,7 +95,9 @@ WORDINGS = text(f"""
 SELECT fetch_id, known_at, read_ads, kept.*, advertisers.name, {CONTENT}
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 CROSS JOIN LATERAL (
-    SELECT * FROM new_wordings WHERE domain = asked.domain AND known_at > :since
+    SELECT * FROM events, unnest(creative_ids) AS creative_id
+    WHERE domain = asked.domain AND is_news AND known_at > :since
+        AND kind IN ('wording_new', 'wording_changed')
     ORDER BY known_at DESC LIMIT :count
 ) told
 CROSS JOIN LATERAL (
@@ -110,19 +111,18 @@ LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
 ORDER BY kept.first_shown DESC, kept.advertiser_id, kept.creative_id
 """)
 
-# Who was there at the first check is new only if all their ads were.
 NEWCOMERS = text(f"""
 SELECT asked.domain, came.*
 {_ASKED}
 JOIN unnest(CAST(:domains AS text[]), CAST(:firsts AS bigint[])) AS compared (domain, id)
     USING (domain)
 CROSS JOIN LATERAL (
-    SELECT advertiser_id, arrived_in AS found_in, away_since, arrived_in <= compared.id AS is_first
-    FROM domain_advertisers held
-    WHERE held.domain = asked.domain AND arrived_in > asked.base AND arrived_in <= asked.latest
-        AND (arrived_in > compared.id OR first_shown >= asked.start)
-        AND ({is_domain_sql("asked.domain")} OR away_since IS NOT NULL)
-    ORDER BY last_shown DESC NULLS LAST, ads DESC, advertiser_id LIMIT :count
+    SELECT DISTINCT ON (advertiser_id) advertiser_id, fetch_id AS found_in,
+        {start_of_sql("away_since")} AS away_since, fetch_id <= compared.id AS is_first
+    FROM events
+    WHERE domain = asked.domain AND is_news AND kind = 'advertiser_active'
+        AND fetch_id > asked.base AND fetch_id <= asked.latest
+    ORDER BY advertiser_id, fetch_id DESC LIMIT :count
 ) came
 """)
 

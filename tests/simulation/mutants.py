@@ -376,17 +376,20 @@ ppcfetch/reports/report.py
 * a report names only the chosen rivals (contract/following/test_year.py)
 - AND (domain = :client OR coalesce(
 + AND (true OR coalesce(
-ppcfetch/following/news_sql.py
-* an unfinished check announces no advertiser (contract/following/test_year.py)
-- arrived_in > asked.base AND arrived_in <= asked.latest
-+ arrived_in > asked.base
+ppcfetch/events/checks.py
 * an advertiser that is listed late is news (contract/following/test_year.py)
-- (arrived_in > compared.id OR first_shown
-+ (away_since IS NOT NULL OR first_shown
-ppcfetch/walk/postgres/page_write.py
-* an advertiser that is back is news (contract/following/test_year.py)
-- CASE WHEN is_back THEN excluded.arrived_in
-+ CASE WHEN false THEN excluded.arrived_in
+- bool(is_recent or not values["is_first"])
++ bool(is_recent)
+* an advertiser is not back because the clock is (contract/events)
+- AND (state = 'quiet' AND last_shown <= away_since) IS NOT true
++ AND true
+* a takedown lasts until ads return (contract/events)
+- (before.new or check.found > check.listed_before)
++ True
+ppcfetch/events/past.py
+* the past repeats no ad (contract/events)
+- UNION ALL SELECT advertiser_id, day, -ads FROM reported
++ UNION ALL SELECT advertiser_id, day, 0 FROM reported
 ppcfetch/refresh/postgres/ends.py
 * a loss of ads is believed the second time (contract/following/test_year.py)
 - was_doubted=row.was_doubted
@@ -395,23 +398,23 @@ ppcfetch/following/due.py
 * a Stop postpones nobody else's check (contract/following/test_year.py)
 - coalesce(domains.checked_at + rhythm.every
 + coalesce(domains.attempted_at + rhythm.every
-ppcfetch/following/new_wordings.py
+ppcfetch/events/older_ads.py
 * a large domain has new wordings (contract/following/test_year.py)
 - WHERE CASE WHEN asked.active > unasked.most
 + WHERE CASE WHEN false
-ppcfetch/following/wording_queue.py
-* a wording that is read late is news then (contract/following/test_year.py)
-- check.found_at if check.is_inherited else read_now(connection)
-+ check.found_at
+* no wording waits for a deleted picture (contract/events)
+- OR picture IS NULL OR old.format
++ OR old.format
+ppcfetch/events/wording_queue.py
 * a wording waits for the older ads (contract/following/test_late_wordings.py)
-- waiting.update(row.id for row in found)
+- waiting += found
 + pass
-* a wording is told once (contract/following/test_late_wordings.py)
-- read_unsaid(connection, new, told)
-+ read_unsaid(connection, new)
-* a message waits for wordings that are being stored (contract/following/test_late_wordings.py)
-- :domain FOR NO KEY UPDATE SKIP LOCKED
-+ :domain
+ppcfetch/events/wordings.py
+* a wording is told once (contract/events)
+- without(every, map(stored_ad, reported))
+-     fresh = without(unreported, read_older(connection, list
++ every
++     fresh = without(unreported, read_older(connection, list
 ppcfetch/brands/ads.py
 * an ad that is resumed is new again (contract/following/test_brand_alerts.py)
 - WHERE excluded.is_new AND

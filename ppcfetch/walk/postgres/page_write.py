@@ -120,32 +120,21 @@ ON CONFLICT (advertiser_id) DO UPDATE SET name = coalesce(excluded.name, adverti
 
 _ACTIVE_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {ACTIVE.days - 1}")
 
-# An advertiser is back if it was not active at the last check, and now would have been.
-_COUNT_ADVERTISERS = f"""
+_COUNT_ADVERTISERS = b"""
 INSERT INTO domain_advertisers AS stored
-    (domain, advertiser_id, ads, first_shown, last_shown, seen_in, arrived_in)
-SELECT %(domain)s, advertiser_id, ads, first_shown, last_shown, %(fetch)s, %(fetch)s
+    (domain, advertiser_id, ads, first_shown, last_shown, seen_in)
+SELECT %(domain)s, advertiser_id, ads, first_shown, last_shown, %(fetch)s
 FROM json_populate_recordset(NULL::domain_advertisers, %(rows)s)
 ON CONFLICT (domain, advertiser_id) DO UPDATE SET
     ads = stored.ads + excluded.ads,
     first_shown = least(stored.first_shown, excluded.first_shown),
     last_shown = greatest(stored.last_shown, excluded.last_shown),
     is_removed = false,
-    seen_in = excluded.seen_in,
-    (arrived_in, away_since) = (
-        SELECT CASE WHEN is_back THEN excluded.arrived_in ELSE stored.arrived_in END,
-            CASE WHEN is_back THEN stored.last_shown ELSE stored.away_since END
-        FROM (
-            SELECT {_ACTIVE_FROM} AS active_from
-            FROM domains WHERE domain = %(domain)s
-        ) checked, LATERAL (
-            SELECT stored.is_removed OR excluded.last_shown >= active_from
-                AND (stored.last_shown >= active_from) IS NOT true AS is_back
-        ) judged
-    )
-""".encode()  # noqa: S608 -- our own text
+    seen_in = excluded.seen_in
+"""
 
-# So is an ad. Another target that lists it may have noticed the end of the same pause.
+# An ad is back if it was not active at the last check, and now would have been. Another target that
+# lists it may have noticed the end of the same pause.
 _NOTE_RESUMED = f"""
 INSERT INTO resumed_ads (domain, advertiser_id, creative_id, shown_at, found_at)
 SELECT domain, advertiser_id, creative_id, shown_at, clock_timestamp()

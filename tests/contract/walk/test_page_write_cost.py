@@ -23,8 +23,9 @@ INSERT INTO ads (domain, advertiser_id, creative_id, format, preview_kind, first
 SELECT 'huge.example', 'AR' || mod(n, 500), 'CR' || n, 1, 0,
     now() - n * interval '2 minutes', now() - n * interval '1 minute', 1, 1
 FROM generate_series(1, {ADS}) n;
-INSERT INTO domain_advertisers (domain, advertiser_id, ads)
-SELECT domain, advertiser_id, count(*) FROM ads WHERE domain = 'huge.example' GROUP BY 1, 2;
+INSERT INTO domain_advertisers (domain, advertiser_id, ads, state)
+SELECT domain, advertiser_id, count(*), 'quiet' FROM ads
+WHERE domain = 'huge.example' GROUP BY 1, 2;
 INSERT INTO advertisers (advertiser_id) SELECT 'AR' || n FROM generate_series(0, {ADS}) n
 """  # noqa: S608 -- our own numbers
 

@@ -260,7 +260,6 @@ def test_a_list_is_not_called_read_while_ads_wait(site, ada):
 
 def test_a_watchlist_of_any_length_is_covered_by_every_door(site, ada):
     site.run("INSERT INTO list_domains SELECT 5, 'a' || generate_series(1, 1200) || '.example'")
-    site.run("UPDATE domain_advertisers SET arrived_in = (SELECT min(id) FROM fetches)")
     send(ada, "/lists/5/watch", "/lists/5")
 
     assert "on 1 of your 1,201 domains" in words(ada.get("/watch"))

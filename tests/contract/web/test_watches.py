@@ -25,7 +25,7 @@ def _stored(site: Site) -> None:
     site.store(a_fetch(new=2), before, ads=[an_ad(60)], new=new, count=3)
     site.say(an_ad(1), headline="Tents <b>that</b> stand")
     judge_now(site.engine)
-    site.run("UPDATE new_wordings SET known_at = finished_at FROM fetches WHERE id = fetch_id")
+    site.run("UPDATE events SET known_at = finished_at FROM fetches WHERE fetches.id = fetch_id")
 
 
 def watched(site: Site, *domains: str) -> None:
