@@ -87,6 +87,9 @@ class Domain(Answer):
     advertisers: list[DomainAdvertiser] = Field(description="those with the most or newest ads")
     wordings: list[Wording] = Field(description="the 100 most frequent among active ads")
     words_known: int = Field(default=0, description="active ads that `wordings` are counted over")
+    taken_down_on: date | None = Field(
+        default=None, description="day of a takedown that lasts; only ads shown later are active"
+    )
 
 
 class Ad(Answer):

@@ -79,7 +79,8 @@ def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
         f"0 of 2 domains have active ads. Ads taken down: {GONE}."
     ]
     assert lines(ada, "/lists/5", ".news")[0].startswith(takedown)
-    assert ada.get(f"/api/v1{page}").json["active"] == 0
+    answer = ada.get(f"/api/v1{page}").json
+    assert (answer["active"], bool(answer["taken_down_on"])) == (0, True)
     assert len(ada.get(f"{page}/ads.csv?shown=active").text.splitlines()) == 1
     assert takedown in lines(ada, report_link(site, GONE), "#changes")[0]
 
