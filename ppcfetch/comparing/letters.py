@@ -38,7 +38,7 @@ SYLLABLE = re.compile(f"{UNSPACED}{MARK}*")
 _REGIONAL = {
     "\N{ARABIC LETTER YEH}": "\u06cc\u0649\u06d2\u06d0",  # Persian, Egyptian, Urdu, Pashto
     "\N{ARABIC LETTER KAF}": "\u06a9\u06aa",  # Persian, Sindhi
-    "\N{ARABIC LETTER HEH}": "\u06c1\u06be\u06d5\u0629\u06c3",  # Urdu, Kurdish, teh marbuta
+    "\N{ARABIC LETTER HEH}": "\u06c1\u06be\u06d5\u0629\u06c3",  # Urdu, Kurdish, and with dots
     "\N{ARABIC LETTER ALEF}": "\u0671",
     "d": "\N{LATIN SMALL LETTER ETH}",  # typed for đ
     "D": "\N{LATIN CAPITAL LETTER ETH}",

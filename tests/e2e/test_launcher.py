@@ -15,12 +15,19 @@ from tests.support.servers.embedded import libpq, short_folder
 from tests.support.waiting import wait_until
 
 
-def test_the_launcher_loads_neither_the_site_nor_the_libraries_of_its_servers() -> None:
-    program = "import sys, ppcfetch.cli.up; print(*sys.modules)"
+@pytest.mark.parametrize(
+    ("modules", "unwanted"),
+    [
+        ("ppcfetch.cli.up", {"sqlalchemy", "psycopg", "redis", "httpx", "flask", "PIL"}),
+        ("workers.main, web.wsgi", {"alembic"}),
+    ],
+)
+def test_processes_that_keep_running_load_no_libraries_of_others(modules, unwanted) -> None:
+    program = f"import sys, {modules}; print(*sys.modules)"
 
     loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()
 
-    assert not {"sqlalchemy", "psycopg", "redis", "httpx", "flask", "PIL"} & {*loaded}
+    assert not unwanted & {*loaded}
 
 
 @pytest.mark.proof

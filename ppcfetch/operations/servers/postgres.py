@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 
-from alembic.migration import MigrationContext
 from sqlalchemy import Engine, text
 
 from ppcfetch.database import migrate
@@ -162,7 +161,7 @@ def database_facts(engine: Engine, *others: Engine) -> DatabaseFacts:
         before = datetime.now(UTC)
         row = connection.execute(_DATABASE).one()
         reader_role = migrate.has_reader(connection)
-        revision = MigrationContext.configure(connection).get_current_revision()
+        revision = migrate.revision_of(connection)
         ahead = revision is not None and revision not in migrate.revisions()
     return DatabaseFacts(
         version=row.version,
