@@ -52,6 +52,11 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.inbox.followed": _now_in(
         "ppcfetch.inbox.retired", "PAGE", "Followed", "read_followed"
     ),
+    "ppcfetch.messages.brand_notice": {
+        "MAX_FINDINGS": "ppcfetch.messages.notice",
+        "brand_notice": "ppcfetch.messages.retired",
+    },
+    "ppcfetch.messages.notice": _now_in("ppcfetch.messages.retired", "compose", "is_worth_telling"),
     "ppcfetch.refresh.postgres.lists": "ppcfetch.following.lists",
     "ppcfetch.refresh.postgres.watches": "ppcfetch.following.watches",
     "ppcfetch.refresh.schedule": "ppcfetch.following.schedule",

@@ -19,6 +19,7 @@ from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
 from ppcfetch.events.selection import Span
 from ppcfetch.following.feed import MOST
+from ppcfetch.following.scope import alerts_of
 from ppcfetch.words import _, plural
 
 
@@ -105,7 +106,7 @@ WHERE review IN {SUSPECT} AND (ads > 0 OR named IS NOT NULL AND is_found)
 ORDER BY new_ads DESC, ads DESC, brand.domain, finding.target
 """)
 
-_ALERTS = text("SELECT id FROM brand_alerts WHERE user_id = :user")
+_ALERTS = text(alerts_of(":user"))
 
 _RECENT = text(f"""
 SELECT * FROM (
@@ -125,13 +126,15 @@ SELECT * FROM (
 
 
 def read_brand_events(connection: Connection, user_id: int, span: Span) -> list[Event]:
-    """Return what all alerts of a person have found in a span: one event for each suspect."""
+    """Return what the alerts that a person sees have found in a span, one event a suspect."""
     alerts = connection.scalars(_ALERTS, {"user": user_id})
     return read_alert_events(connection, dict.fromkeys(alerts, span))
 
 
 def read_alert_events(connection: Connection, spans: Mapping[int, Span]) -> list[Event]:
     """Return what some alerts have found, given a span for the ID of each."""
+    # Colleagues may each have an alert for the same brand.
+    once = {(found[1].domain, found[1].target): found for found in _read(connection, spans)[::-1]}
     return [
         Event(
             Kind.BRAND,
@@ -144,7 +147,7 @@ def read_alert_events(connection: Connection, spans: Mapping[int, Span]) -> list
             verdict=news.review.verdict,
             finding=news,
         )
-        for row, news in _read(connection, spans)
+        for row, news in once.values()
     ]
 
 

@@ -1,13 +1,13 @@
 """Which domains a person follows, in which lists, and which of them could not be checked."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
 from sqlalchemy import Connection, text
 
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.scope import followed_by, in_inbox_of, visible_to
+from ppcfetch.following.scope import followed_by, in_inbox_of
 
 FAILURES = 10
 """Domains that are named as not working."""
@@ -43,17 +43,6 @@ FROM followed
 _DOMAINS = text(f"""
 SELECT coalesce(string_agg(domain, ' '), '')
 FROM ({followed_by(":viewer", "CAST(:list AS bigint)")}) followed
-""")
-
-_LISTS = text(f"""
-SELECT DISTINCT ON (domain) domain, seen.id, seen.name
-FROM ({visible_to(":viewer")}) seen JOIN list_domains ON list_id = seen.id
-WHERE domain = ANY(CAST(:domains AS text[])) AND (
-    seen.user_id = :viewer
-    OR seen.id IN (SELECT list_id FROM list_watches WHERE user_id = :viewer)
-    OR seen.id IN (SELECT list_id FROM subscriptions WHERE user_id = :viewer)
-)
-ORDER BY domain, seen.user_id <> :viewer, seen.id
 """)
 
 
@@ -109,11 +98,3 @@ def read_domains(connection: Connection, user_id: int, list_id: int | None = Non
     """Return the domains of a list that a person sees, or without one all that they watch."""
     names: str = connection.execute(_DOMAINS, {"viewer": user_id, "list": list_id}).scalar_one()
     return names.split()
-
-
-def read_lists_of(
-    connection: Connection, user_id: int, domains: Collection[str]
-) -> Mapping[str, tuple[int, str]]:
-    """Return the ID and name of the person's first list with each domain, if there is one."""
-    rows = connection.execute(_LISTS, {"viewer": user_id, "domains": list(domains)})
-    return {row.domain: (row.id, row.name) for row in rows}

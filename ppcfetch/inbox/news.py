@@ -16,7 +16,8 @@ from ppcfetch.events.selection import (
     read_last_position,
     with_details,
 )
-from ppcfetch.inbox.followed import read_domains, read_lists_of
+from ppcfetch.following.grouping import read_lists_of
+from ppcfetch.inbox.followed import read_domains
 
 UNLISTED = 0
 """Stands in place of a list's ID for the domains and brands that are in no list."""

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
 from html import escape
+from itertools import groupby
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -37,6 +38,7 @@ SUPPRESS_EMBEDS = 1 << 2
 _GAP = "\u200b"
 _ACTIVE = re.compile(r"(?<=@)(?=\w)|(?<=\])(?=[(:\[])|(?<=:)(?=//)|(?<=www)(?=\.)", re.IGNORECASE)
 """Places in mentions and links where a gap without width ends their effect."""
+_CONTROLS = re.compile(r"[^\w \u2068\u2069]")
 _MARKDOWN = re.compile(r"[\\*_~`|\[\]#&$]|\A[-+]|(?<=\d)[.)](?= )")
 _LOOKALIKES = str.maketrans("*_~`", "\u2217\uff3f\u223c\u02cb")
 """Google Chat has no way to escape these."""
@@ -68,6 +70,16 @@ _ADDRESSES = {
 
 
 @dataclass(frozen=True, slots=True)
+class RankedLine:
+    """A line under a heading. If a message is too long, the highest `rank` is left out first."""
+
+    text: str
+    rank: int
+    heading: str = ""
+    is_warning: bool = False
+
+
+@dataclass(frozen=True, slots=True)
 class ChatMessage:
     """Plain text, of which strangers may have written any part, and links of our own."""
 
@@ -79,11 +91,17 @@ class ChatMessage:
     """Words and address."""
     rest: str = ""
     """The address of a page with what is left out."""
+    ranked: Sequence[RankedLine] = ()
+    """They follow `lines`. Warnings among them are kept even longer than the notes."""
 
     @property
     def paragraphs(self) -> Sequence[str]:
         """All text in its order."""
-        return [self.lead, *self.lines, *self.notes]
+        grouped = []
+        for heading, own in groupby(self.ranked, lambda line: line.heading):
+            grouped += [f"{heading}:"] if heading else []
+            grouped += [line.text for line in own]
+        return [self.lead, *self.lines, *grouped, *self.notes]
 
 
 def service_of(url: str) -> Service:
@@ -119,22 +137,32 @@ def inert(text: str) -> str:
 def _shortened(message: ChatMessage) -> Iterator[ChatMessage]:
     """Yield the message, then ever shorter ones that say how much they leave out."""
     lead = _line(message.lead, MAX_LEAD_LENGTH)
-    lines, notes = ([_line(one) for one in part] for part in (message.lines, message.notes))
-    whole = replace(message, lead=lead, lines=lines, notes=notes)
-    yield whole
-    for missing in range(1, len(lines) + len(notes) + 1):
+    ranked = [
+        *(RankedLine(_line(text), rank=0) for text in message.lines),
+        *(replace(line, text=_line(line.text)) for line in message.ranked),
+    ]
+    notes = [_line(note) for note in message.notes]
+    shorter = replace(message, lead=lead, lines=(), ranked=ranked, notes=notes)
+    yield shorter
+    for missing in range(1, len(ranked) + len(notes) + 1):
         more = plural(missing, "{} more line did not fit", "{} more lines did not fit")
-        yield replace(
-            whole,
-            lines=lines[:-missing],
-            notes=notes[: len(lines) + len(notes) - missing],
-            links=[*message.links, (more, message.rest)],
-        )
+        shorter = replace(_without_last(shorter), links=[*message.links, (more, message.rest)])
+        yield shorter
     yield ChatMessage(lead)
 
 
+def _without_last(message: ChatMessage) -> ChatMessage:
+    """Return a message without its least important line."""
+    last = max(reversed(message.ranked), key=lambda line: line.rank, default=None)
+    if last is None or (last.is_warning and message.notes):
+        return replace(message, notes=message.notes[:-1])
+    return replace(message, ranked=[line for line in message.ranked if line is not last])
+
+
 def _line(text: str, longest: int = MAX_LINE_LENGTH) -> str:
-    return plain(" ".join(text.split()), longest) or "…"
+    """Return one line without control characters, except those that isolate a name."""
+    visible = _CONTROLS.sub(lambda found: plain(found[0]), " ".join(text.split()))
+    return (visible if len(visible) <= longest else f"{visible[: longest - 1]}…") or "…"
 
 
 def _slack(message: ChatMessage) -> tuple[_Json, bool]:

@@ -38,9 +38,22 @@ TESTED = finding.TESTED
 AT_ONCE = BATCH
 
 _TOLD = text("""
-UPDATE subscriptions SET told_until = greatest(told_until, :until), problem = NULL,
+UPDATE subscriptions SET told_until = :until, told_position = greatest(told_position, :position)
+WHERE id = :id
+""")
+_SENT = text("""
+UPDATE subscriptions SET problem = NULL,
     sent_at = CASE WHEN :sent THEN clock_timestamp() ELSE sent_at END
 WHERE id = :id
+""")
+# A notice of an earlier release covers what was known at a time.
+_POSITION_AT = text("""
+SELECT coalesce(min(position) - 1, last_position()) FROM (
+    SELECT position, known_at FROM events
+    UNION ALL SELECT position, found_at FROM brand_ads
+    UNION ALL SELECT position, found_at FROM brand_findings
+) every
+WHERE known_at > :until AND position > (SELECT told_position FROM subscriptions WHERE id = :id)
 """)
 _PROBLEM = text("UPDATE subscriptions SET problem = :problem WHERE id = :id")
 _PAUSE = text("UPDATE subscriptions SET problem = :problem, next_at = NULL WHERE id = :id")
@@ -108,9 +121,9 @@ def send_message(run: Run, *, database: Engine, steps: Steps, outlet: Outlet) ->
         steps.save(run, {}, ended=True)
         return
     if "notice" not in run.lease.job.checkpoint:
-        notice, until = finding.find_news(database, subscription, is_test=task["test"])
+        notice, until, position = finding.prepare(database, subscription, is_test=task["test"])
         if notice is None:
-            note = partial(_note_told, subscription.id, until, sent=False)
+            note = partial(_note_told, subscription.id, until, position, sent=False)
             steps.save(run, {}, write=note, ended=True)
             return
         written = {"notice": notice.to_json(), "until": until.isoformat()}
@@ -122,9 +135,10 @@ def send_message(run: Run, *, database: Engine, steps: Steps, outlet: Outlet) ->
 def _send(run: Run, subscription: Subscription, *, steps: Steps, outlet: Outlet) -> None:
     job = run.lease.job
     stored, is_test = job.checkpoint, job.task["test"]
-    until = subscription.told_until if is_test else datetime.fromisoformat(stored["until"])
+    until = None if is_test else datetime.fromisoformat(stored["until"])
+    notice = Notice.from_json(stored["notice"])
     try:
-        outlet.deliver(subscription, Notice.from_json(stored["notice"]), stored["id"])
+        outlet.deliver(subscription, notice, stored["id"])
     except (MessageNotSent, MessageRefused) as error:
         # Only the owner can repair a receiver, so no job dies and no operator is alarmed. The news
         # stays untold. Whoever waits for a test can try again.
@@ -139,7 +153,8 @@ def _send(run: Run, subscription: Subscription, *, steps: Steps, outlet: Outlet)
         delay = min(FIRST_DELAY * (1 << min(job.attempts, 10)), MAX_DELAY)
         asked = error.retry_after if isinstance(error, MessageNotSent) else None
         raise MessageNotSent(str(error), retry_after=max(delay, asked or delay)) from error
-    steps.save(run, {}, write=partial(_note_told, subscription.id, until, sent=True), ended=True)
+    told = partial(_note_told, subscription.id, until, notice.position, sent=True)
+    steps.save(run, {}, write=told, ended=True)
 
 
 def _is_hopeless(error: MessageNotSent, subscription: Subscription, attempts: int) -> bool:
@@ -149,9 +164,20 @@ def _is_hopeless(error: MessageNotSent, subscription: Subscription, attempts: in
 
 
 def _note_told(
-    subscription_id: int, until: datetime, connection: Connection, *, sent: bool
+    subscription_id: int,
+    until: datetime | None,
+    position: int | None,
+    connection: Connection,
+    *,
+    sent: bool,
 ) -> None:
-    connection.execute(_TOLD, {"id": subscription_id, "until": until, "sent": sent})
+    """Store how far a subscription has been told. A test, without `until`, tells nothing."""
+    values = {"id": subscription_id, "until": until, "sent": sent}
+    connection.execute(_SENT, values)
+    if until is not None:
+        if position is None:
+            position = connection.scalar(_POSITION_AT, values)
+        connection.execute(_TOLD, values | {"position": position})
 
 
 class MessageJobs:

@@ -1,105 +1,272 @@
-"""Find out what a subscription has not been told yet."""
+"""Select the events that a subscription has not been told, and make a notice of them."""
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
+from functools import cached_property
+from typing import NamedTuple
+from urllib.parse import urlencode
 from zoneinfo import ZoneInfo
 
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.brands.alerts import IS_FULL
-from ppcfetch.brands.news import read_brand_news
-from ppcfetch.catalogue.words import count_targets
-from ppcfetch.database.engine import translated
+from ppcfetch.brands.news import BrandNews, read_alert_events
+from ppcfetch.catalogue.payers import Payer
+from ppcfetch.catalogue.titles import read_titles
+from ppcfetch.catalogue.words import count_followed
 from ppcfetch.database.snapshot import snapshot
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.news import DomainNews, read_news, read_now
+from ppcfetch.events.kinds import Kind
+from ppcfetch.events.ranking import is_routine, merge, rank
+from ppcfetch.events.selection import Span, read_events, read_last_position, with_details
+from ppcfetch.following.grouping import read_lists_of
+from ppcfetch.following.news import gather_news, read_now, read_statuses
+from ppcfetch.following.roles import read_rivals
 from ppcfetch.following.strangers import read_strangers
-from ppcfetch.messages.brand_notice import brand_notice
-from ppcfetch.messages.due import ALERTS, DOMAINS, IS_UNTOLD
-from ppcfetch.messages.notice import Notice, compose, is_worth_telling
-from ppcfetch.messages.rhythm import is_time_zone
+from ppcfetch.messages.coverage import Coverage
+from ppcfetch.messages.due import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD, MAY_BE_FAILING
+from ppcfetch.messages.layout import Item, choose, lay_out, standing_event, worded
+from ppcfetch.messages.notice import MAX_DOMAINS, MAX_FINDINGS, Notice, isolate
+from ppcfetch.messages.rhythm import Rhythm, is_time_zone
 from ppcfetch.messages.subscriptions import Subscription, describe_rhythm
-from ppcfetch.words import _
+from ppcfetch.messages.webhook_data import domain_data, finding_data
+from ppcfetch.targets import is_domain_sql
+from ppcfetch.words import _, plain
 
 TESTED = timedelta(days=7)
 """A test message tells the news of this time."""
 
+# Domains that were checked and have no news are only counted, so that they cost next to nothing.
 _DOMAINS = text(f"""
-SELECT wanted.domain, {IS_UNTOLD} AS is_untold
-FROM subscriptions CROSS JOIN LATERAL ({DOMAINS}) AS wanted
-WHERE subscriptions.id = :id ORDER BY domain
+WITH followed AS MATERIALIZED (
+    SELECT wanted.domain, checked_at, {IS_UNTOLD} AS is_added,
+        {MAY_BE_FAILING} AS is_doubtful
+    FROM subscriptions CROSS JOIN LATERAL ({DOMAINS}) AS wanted
+    LEFT JOIN domains ON domains.domain = wanted.domain
+    WHERE subscriptions.id = :id
+)
+SELECT count(*) AS count, count(*) FILTER (WHERE NOT {is_domain_sql("domain")}) AS advertisers,
+    coalesce(array_agg(domain) FILTER (WHERE is_added OR :is_test), '{{}}') AS added,
+    coalesce(array_agg(domain) FILTER (WHERE is_doubtful), '{{}}') AS doubtful,
+    coalesce(array_agg(domain) FILTER (WHERE (checked_at > :since) IS NOT true), '{{}}')
+        AS unchecked,
+    ARRAY(SELECT domain FROM followed domains WHERE {HAS_EVENTS.format(after=":after")}) AS eventful
+FROM followed
 """)  # noqa: S608 -- our own text
 
-# A check ends while it has locked its domain. So with all of them locked, every check that has
-# ended can be seen, and every other one will end later. Wordings become news under that lock too.
-_LOCK = text("""
-SELECT FROM domains WHERE domain = ANY(CAST(:domains AS text[])) ORDER BY domain FOR SHARE
-""")
-
-# The same holds for findings and their alert.
-_LOCK_ALERTS = text(f"""
-SELECT own.*, domain, {IS_FULL} AS is_full
+_ALERTS = text(f"""
+SELECT own.id, own.told_position, domain, {IS_FULL} AS is_full
 FROM subscriptions CROSS JOIN LATERAL ({ALERTS}) own JOIN brand_alerts ON brand_alerts.id = own.id
-WHERE subscriptions.id = :id ORDER BY own.id FOR SHARE OF brand_alerts
+WHERE subscriptions.id = :id ORDER BY own.id
 """)  # noqa: S608 -- our own text
+
+
+class Prepared(NamedTuple):
+    """What a subscription is to be sent, None for nothing, and how far it is told by that."""
+
+    notice: Notice | None
+    now: datetime
+    position: int
+
+
+def prepare(database: Engine, subscription: Subscription, *, is_test: bool) -> Prepared:
+    """Return the next notification of a subscription."""
+    with snapshot(database) as connection:
+        draft = _Draft(connection, subscription, is_test=is_test)
+        return Prepared(draft.notice(), draft.now, draft.position)
 
 
 def find_news(
     database: Engine, subscription: Subscription, *, is_test: bool
 ) -> tuple[Notice | None, datetime]:
     """Return what to say, None for nothing, and the moment until which everything is said."""
-    with snapshot(database) as reading:
-        with translated(), database.begin() as locking:
-            rows = locking.execute(_DOMAINS, {"id": subscription.id}).all()
-            locking.execute(_LOCK, {"domains": [row.domain for row in rows]})
-            alerts = locking.execute(_LOCK_ALERTS, {"id": subscription.id}).all()
-            now = read_now(reading)
-        since = now - TESTED if is_test else subscription.told_until
-        domains = {DomainName(row.domain): row.is_untold or is_test for row in rows}
-        every = read_news(reading, list(domains), since, viewer=subscription.user_id)
-        untold = [news.domain for news in every if domains[news.domain] or news.has_first_check]
-        if untold:
-            every = _with_standing(reading, every, untold, subscription.user_id)
-        found = read_brand_news(reading, {one.id: None if is_test else one.told for one in alerts})
-    is_wanted = is_test or found or (subscription.choice.even_if_nothing and (rows or alerts))
-    if not is_wanted and not any(is_worth_telling(news, since) for news in every):
-        return None, now
-    reason = _reason(subscription, list(domains), is_test)
-    zone = ZoneInfo(subscription.time_zone if is_time_zone(subscription.time_zone) else "UTC")
-    full = [one.domain for one in alerts if one.is_full]
-    opening = brand_notice(found, full) if found or (alerts and not rows) else None
-    return compose(every, since, now, reason=reason, zone=zone, opening=opening), now
+    return prepare(database, subscription, is_test=is_test)[:2]
 
 
-def _with_standing(
-    reading: Connection, every: Sequence[DomainNews], untold: Sequence[DomainName], viewer: int
-) -> Sequence[DomainNews]:
-    """Add the strangers of some domains. They come after new advertisers, the newest first."""
-    standing = defaultdict(list)
-    for domain, payer in read_strangers(reading, untold, viewer):
-        standing[domain].append(payer)
-    places = {domain: place for place, domain in enumerate(standing)}
-    found = [replace(news, standing=standing[news.domain]) for news in every]
-    return sorted(
-        found,
-        key=lambda news: (
-            -1 if news.newcomers or news.strangers else places.get(news.domain, len(places))
-        ),
-    )
+class _Draft:
+    """Reads all that one notification needs from one snapshot."""
 
+    def __init__(
+        self, connection: Connection, subscription: Subscription, *, is_test: bool
+    ) -> None:
+        self._connection, self._subscription, self._is_test = connection, subscription, is_test
+        self._viewer = subscription.user_id
+        self.now, self.position = read_now(connection), read_last_position(connection)
+        self._since = self.now - TESTED if is_test else subscription.told_until
+        after = 0 if is_test else subscription.told_position
+        self._span = Span(known_after=self._since) if is_test else Span(after=after)
+        values = {"id": subscription.id, "since": self._since, "after": after, "is_test": is_test}
+        self._domains = connection.execute(_DOMAINS, values).one()
+        self._alerts = connection.execute(_ALERTS, values).all()
+        self._events = read_events(connection, self._domains.eventful, self._span, self._viewer)
 
-def _reason(subscription: Subscription, domains: Sequence[DomainName], is_test: bool) -> str:  # noqa: FBT001
-    """Return why a person gets a message."""
-    if is_test:
-        return _("You asked for this test notification. It covers the last seven days.")
-    watched = _("you watch {}").format(count_targets(domains))
-    if not domains:
-        watched = _("you have brand alerts")
-    if subscription.list_name:
-        watched = _("you chose the list “{}”").format(subscription.list_name)
-    why = _("You get this {} because {}.").format(describe_rhythm(subscription.choice), watched)
-    if subscription.choice.even_if_nothing:
-        return why
-    return f"{why} {_('When nothing is new, nothing is sent.')}"
+    def notice(self) -> Notice | None:
+        """Return the notification, or None if none is wanted."""
+        items, chosen = self._items, self._subscription.choice
+        coverage = self._coverage()
+        is_wanted = chosen.even_if_nothing and (coverage.followed or self._alerts)
+        if not (items or coverage.newly_failing or is_wanted or self._is_test):
+            return None
+        if items:
+            notice = replace(self._laid_out(), notes=coverage.notes())
+        elif self._alerts and not coverage.followed:
+            nothing = _("Your brand alerts have found nothing new")
+            notice = Notice(nothing, f"{nothing}.")
+        else:
+            notice = coverage.notice()
+        full = _("The alert for {} is full. Choose less common words.")
+        notes = (full.format(one.domain) for one in self._alerts if one.is_full)
+        notice = replace(
+            self._with_data(notice, coverage),
+            notes=(*notice.notes, *notes),
+            reason=self._reason(),
+            path=f"/watch?{self._query}",
+            position=self.position,
+        )
+        return notice if items else self._with_list_name(notice)
+
+    @cached_property
+    def _items(self) -> Sequence[Item]:
+        """All that there is to tell, ranked. Advertisers that are only introduced are no news."""
+        spans = {
+            one.id: Span(after=None if self._is_test else one.told_position) for one in self._alerts
+        }
+        news = merge([*self._events, *read_alert_events(self._connection, spans)])
+        named = {(one.domain, one.advertiser_id) for one in news if not is_routine(one)}
+        standing = rank(
+            standing_event(domain, payer, self.now)
+            for domain, payers in self._standing.items()
+            for payer in payers
+            if (domain, payer.advertiser_id) not in named
+        )
+        lists = self._list_names({one.domain.name for one in (*news, *standing)})
+        items = [
+            Item(event, lists.get(event.domain.name, ""), is_standing=events is standing)
+            for events in (news, standing)
+            for event in events
+        ]
+        return sorted(items, key=lambda item: bool(item.shared_label))
+
+    @cached_property
+    def _standing(self) -> Mapping[DomainName, Sequence[Payer]]:
+        """The strangers of each domain that the subscription hears of for the first time."""
+        connection, domains = self._connection, self._domains
+        began = read_events(connection, domains.eventful, self._span, kinds=[Kind.TRACKING_BEGAN])
+        untold = {*map(DomainName, domains.added), *(event.domain for event in began)}
+        if not untold:
+            return {}
+        rivals, standing = read_rivals(connection, self._viewer, [*untold]), defaultdict(list)
+        for domain, payer in read_strangers(connection, [*untold], self._viewer):
+            if payer.verdict or domain not in rivals:  # Nobody reviews a rival's advertisers.
+                standing[domain].append(payer)
+        return dict(standing)
+
+    @cached_property
+    def _failing(self) -> Mapping[DomainName, datetime]:
+        doubtful = list(map(DomainName, self._domains.doubtful))
+        statuses = read_statuses(self._connection, doubtful, self._since)
+        return {one.domain: one.failing_since for one in statuses if one.failing_since}
+
+    @property
+    def _query(self) -> str:
+        """What selects the same events in the inbox and the API."""
+        span = {"after": self._span.after, "until": self.position}
+        values: dict[str, object] = {"since": self._since.date()} if self._is_test else {**span}
+        if list_id := self._subscription.choice.list_id:
+            values["list"] = list_id
+        return urlencode(values)
+
+    def _list_names(self, domains: set[str]) -> Mapping[str, str]:
+        if self._subscription.list_name or not domains:
+            return dict.fromkeys(domains, plain(self._subscription.list_name))
+        lists = read_lists_of(self._connection, self._viewer, domains)
+        return {domain: plain(name) for domain, (_id, name) in lists.items()}
+
+    def _laid_out(self) -> Notice:
+        chosen = choose(self._items)
+        events = with_details(self._connection, [item.event for item in chosen])
+        shown = [
+            worded(replace(item, event=event), self.now)
+            for item, event in zip(chosen, events, strict=True)
+        ]
+        return lay_out(shown, len(self._items) - len(shown))
+
+    def _coverage(self) -> Coverage:
+        domains, zone = self._domains, self._subscription.time_zone
+        named = {*self._told_domains, *self._failing}
+        unchecked = set(map(DomainName, domains.unchecked)) - named
+        titles = read_titles(self._connection, unchecked.union(self._failing))
+        others = named | unchecked
+        advertisers = domains.advertisers - sum(1 for one in others if one.advertiser_id)
+        coverage = Coverage(
+            self._since,
+            self.now,
+            ZoneInfo(zone if is_time_zone(zone) else "UTC"),
+            domains.count,
+            has_advertisers=domains.advertisers > 0,
+            failing={titles[domain]: began for domain, began in self._failing.items()},
+        )
+        if self._subscription.choice.rhythm is Rhythm.AT_ONCE and self._items:
+            return coverage  # It is about the latest checks, not about a period.
+        return replace(
+            coverage,
+            quiet_domains=domains.count - len(others) - advertisers,
+            quiet_advertisers=advertisers,
+            unchecked=sorted(titles[domain] for domain in unchecked),
+        )
+
+    @cached_property
+    def _told_domains(self) -> Sequence[DomainName]:
+        """The domains with something to tell besides brand findings, the worst first."""
+        ranked = (item.event.domain for item in self._items if item.event.kind is not Kind.BRAND)
+        return list(dict.fromkeys([*ranked, *self._standing]))
+
+    def _with_data(self, notice: Notice, coverage: Coverage) -> Notice:
+        """Add what programs get. What does not fit is counted."""
+        failed = (one for one, began in self._failing.items() if coverage.is_recent(began))
+        domains = list(dict.fromkeys([*self._told_domains, *failed]))
+        findings = [
+            found for item in self._items if isinstance(found := item.event.finding, BrandNews)
+        ]
+        order = {domain: place for place, domain in enumerate(domains[:MAX_DOMAINS])}
+        statuses = read_statuses(self._connection, list(order), self._since)
+        events = [event for event in self._events if event.domain in order]
+        gathered = gather_news(self._connection, statuses, events, self._viewer, ads=0)
+        data = tuple(
+            domain_data(replace(news, standing=self._standing.get(news.domain, ())))
+            for news in sorted(gathered, key=lambda news: order[news.domain])
+        )
+        more = {"domains": len(domains[MAX_DOMAINS:]), "findings": len(findings[MAX_FINDINGS:])}
+        list_id, name = self._subscription.choice.list_id, self._subscription.list_name
+        return replace(
+            notice,
+            data=data,
+            findings=tuple(map(finding_data, findings[:MAX_FINDINGS])),
+            more_data={**more, "api_url": f"/api/v1/news?{self._query}"}
+            if any(more.values())
+            else {},
+            subscribed_list={"id": list_id, "name": name} if name else {},
+        )
+
+    def _with_list_name(self, notice: Notice) -> Notice:
+        if not (name := isolate(plain(self._subscription.list_name))):
+            return notice
+        return replace(notice, subject=f"[{name}] {notice.subject}", list_name=name)
+
+    def _reason(self) -> str:
+        """Return why a person gets the notification."""
+        if self._is_test:
+            return _("You asked for this test notification. It covers the last seven days.")
+        count, advertisers = self._domains.count, self._domains.advertisers
+        watched = _("you watch {}").format(count_followed(count - advertisers, advertisers))
+        if not count:
+            watched = _("you have brand alerts")
+        if name := self._subscription.list_name:
+            watched = _("you chose the list “{}”").format(isolate(plain(name)))
+        choice = self._subscription.choice
+        why = _("You get this {} because {}.").format(describe_rhythm(choice), watched)
+        return (
+            why if choice.even_if_nothing else f"{why} {_('When nothing is new, nothing is sent.')}"
+        )

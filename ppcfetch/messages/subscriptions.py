@@ -69,7 +69,7 @@ class Subscription:
     secret: str | None = field(repr=False)
     stop_token: str = field(repr=False)
     told_until: datetime
-    """What was found before has been sent."""
+    """When it last looked for news. What it has been told is `told_position`."""
     next_at: datetime | None
     """None: paused."""
     sent_at: datetime | None
@@ -79,13 +79,15 @@ class Subscription:
     is_active: bool = False
     """Whether a message is being sent."""
     is_pending: bool = False
-    """Whether a check has ended that a message at once has still to look at."""
+    """Whether something has happened that a message at once has still to look at."""
     time_zone: str = "UTC"
+    told_position: int = 0
+    """The events up to this position have been sent."""
 
 
 _READ = f"""
 SELECT subscriptions.id, subscriptions.user_id, subscriptions.list_id, channel, secret, rhythm,
-    weekday, hour, even_if_nothing, stop_token, told_until, sent_at, time_zone,
+    weekday, hour, even_if_nothing, stop_token, told_until, told_position, sent_at, time_zone,
     CASE WHEN disabled_at IS NULL THEN next_at END AS next_at,
     CASE channel WHEN 'mail' THEN users.email ELSE address END AS address,
     coalesce(trying.error, problem) AS problem, chosen.name AS list_name,
@@ -360,4 +362,5 @@ def _subscription(row: Row[Any]) -> Subscription:
         is_active=row.is_active,
         is_pending=row.is_pending,
         time_zone=row.time_zone,
+        told_position=row.told_position,
     )

@@ -3,18 +3,21 @@
 All three say the same. The HTML loads nothing and needs no styles of a mail program.
 """
 
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from itertools import groupby
 from textwrap import fill, indent
+from typing import Any
 
 from ppcfetch.mail import render
 from ppcfetch.messages import chat
-from ppcfetch.messages.notice import News, Notice, Row
+from ppcfetch.messages.notice import Link, Notice, Row, Section, SharedRow
 from ppcfetch.words import _
 
 WIDTH = 72
 MENTIONS = chat.MENTIONS
 TEAMS = chat.TEAMS
+_WHOLE_WORDS: dict[str, Any] = {"break_long_words": False, "break_on_hyphens": False}
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,10 +43,11 @@ def write_text(notice: Notice, places: Places) -> str:
     if notice.ad:
         said = filter(None, (notice.ad.headline, notice.ad.description))
         parts.append("\n".join(indent(_fill(words, WIDTH - 4), "    ") for words in said))
-    parts.append("\n".join(f"{link.words}:\n{places.site}{link.path}" for link in notice.links))
-    if notice.rows:
-        rows = "\n".join(map(_row_as_text, notice.rows))
-        parts.append(f"\n{notice.heading.upper()}\n\n{rows}")
+    parts.append(_links_as_text(notice.links, places))
+    for title, own in groupby(_lines(notice), lambda line: line.heading):
+        lines = (fill(line.text, WIDTH, subsequent_indent="    ", **_WHOLE_WORDS) for line in own)
+        parts += [f"\n{title}\n{'=' * min(len(title), WIDTH)}" if title else "", "\n".join(lines)]
+    parts.append(_links_as_text(_closing_links(notice), places))
     parts += map(_fill, notice.notes)
     change, stop = _("Change this"), _("Stop these notifications")
     parts.append(f"-- \n{_fill(notice.reason)}\n{change}: {places.change}\n{stop}: {places.stop}")
@@ -52,7 +56,15 @@ def write_text(notice: Notice, places: Places) -> str:
 
 def write_html(notice: Notice, places: Places) -> str:
     """Return a message as HTML."""
-    return render("notice.html", subject=notice.subject, notice=notice, places=places, _=_)
+    return render(
+        "notice.html",
+        subject=notice.subject,
+        notice=notice,
+        sections=_sections(notice) if _lines(notice) else (),
+        closing_links=_closing_links(notice),
+        places=places,
+        _=_,
+    )
 
 
 def write_json(
@@ -62,40 +74,72 @@ def write_json(
 
     Without a service, the host decides.
     """
-    links = [(link.words, f"{places.site}{link.path}") for link in notice.links]
-    message = chat.ChatMessage(
-        _sentence(notice), [*_lines(notice)], notice.notes, links, places.site + places.overview
-    )
+    every = (*notice.links, *_closing_links(notice))
+    links = [(link.words, f"{places.site}{link.path}") for link in every]
+    rest = places.site + (notice.path or places.overview)
+    message = chat.ChatMessage(_sentence(notice), (), notice.notes, links, rest, _lines(notice))
     text = [*map(chat.inert, message.paragraphs), *(f"{words}: {url}" for words, url in links)]
-    data = {
+    data: dict[str, object] = {
         "text": "\n".join(text),
         "links": [{"text": words, "url": url} for words, url in links],
         "domains": notice.data,
         **({"findings": notice.findings} if notice.findings else {}),
+        **({"list": notice.subscribed_list} if notice.subscribed_list else {}),
     }
+    if notice.more_data:
+        api = places.site + notice.more_data["api_url"]
+        data["more"] = {**notice.more_data, "url": rest, "api_url": api}
     return chat.write_body(service or chat.service_of(f"//{host}"), message, data)
 
 
 def _sentence(notice: Notice) -> str:
-    return f"{notice.lead} {notice.name}." if notice.name else notice.lead
+    sentence = f"{notice.lead} {notice.name}." if notice.name else notice.lead
+    return f"[{notice.list_name}] {sentence}" if notice.list_name else sentence
 
 
 def _fill(words: str, width: int = WIDTH) -> str:
-    return fill(words, width, break_long_words=False, break_on_hyphens=False)
+    return fill(words, width, **_WHOLE_WORDS)
 
 
-def _news_as_text(news: News) -> str:
-    now = "".join(piece.text for piece in news.pieces if piece.now)
-    was = "".join(piece.text for piece in news.pieces if piece.was)
-    changed = _(" (was: {})").format(was.strip()) if was != now else ""
-    return f"{news.event} {now.strip()}{changed}{news.rest}".strip()
+def _closing_links(notice: Notice) -> Sequence[Link]:
+    """Return the link to all news, which says how much the notification leaves out."""
+    return [Link(notice.more or _("Open your inbox"), notice.path)] if notice.path else []
+
+
+def _links_as_text(links: Sequence[Link], places: Places) -> str:
+    return "\n".join(f"{link.words}:\n{places.site}{link.path}" for link in links)
+
+
+def _sections(notice: Notice) -> Sequence[Section]:
+    """Return the sections of a notice, also of one that has rows instead."""
+    if not notice.rows:
+        return notice.sections
+    news = (
+        replace(one, place=row.domain.words, path=row.domain.path)
+        for row in notice.rows
+        for one in row.news
+    )
+    return [Section(notice.heading, tuple(news)), *notice.sections]
+
+
+def _lines(notice: Notice) -> Sequence[chat.RankedLine]:
+    """Return what the first sentences do not say."""
+    lines = [chat.RankedLine(_row_as_text(row), 0, notice.heading) for row in notice.rows]
+    for section in notice.sections:
+        lines += [
+            chat.RankedLine(f"{one.place}: {one}", one.rank, section.title, one.is_warning)
+            for one in section.news
+            if not one.is_lead
+        ]
+        lines += [
+            chat.RankedLine(_shared_as_text(row), row.rank, section.title) for row in section.shared
+        ]
+    return lines
 
 
 def _row_as_text(row: Row) -> str:
-    news = (indent(_fill(_news_as_text(one), WIDTH - 4), "    ") for one in row.news)
-    return "\n".join([row.domain.words, *news])
+    return f"{row.domain.words}: {'; '.join(map(str, row.news))}"
 
 
-def _lines(notice: Notice) -> Iterator[str]:
-    for row in notice.rows:
-        yield f"{row.domain.words}: {'; '.join(map(_news_as_text, row.news))}"
+def _shared_as_text(row: SharedRow) -> str:
+    return f"{row.label}: {'; '.join(link.words for link in row.links)}"

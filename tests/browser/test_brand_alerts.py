@@ -9,7 +9,7 @@ from tests.e2e.loopback import ask
 from tests.e2e.plant import Plant
 from tests.support.evidence import unpack
 from tests.support.servers.mail import mailbox
-from tests.support.site import DOMAIN, PASSWORD
+from tests.support.site import PASSWORD
 from tests.support.waiting import wait_until
 
 ITS_DOMAIN = "bluebird-bakery.example"
@@ -63,7 +63,10 @@ def next_mails(plant, box):
     """Skip the pause between two messages; return what is sent then."""
     before = len(box.mails)
     plant.query("UPDATE subscriptions SET next_at = now() RETURNING 1")
-    told = "SELECT told_until > news_at FROM subscriptions, brand_alerts"
+    told = (
+        "SELECT told_position >= ALL (SELECT position FROM brand_ads"
+        " UNION SELECT position FROM brand_findings) FROM subscriptions"
+    )
     wait_until(lambda: plant.one(told), describe="all findings are told")
     return box.mails[before:]
 
@@ -101,7 +104,7 @@ def test_a_brands_domain_leads_to_suspects_a_message_and_evidence(window, plant,
         ask(f"{plant.archive}/_emulator/ads", method="POST", json=new).raise_for_status()
     two_days_pass(plant)
     [mail] = next_mails(plant, box)
-    assert mail["Subject"] == f"Brand alert for {DOMAIN}: {ITS_PAYER} uses “Bluebird” in 1 new ad"
+    assert mail["Subject"].startswith(f"Brand used: {ITS_PAYER} uses “Bluebird” in 1 new ad")
     assert HEADLINE in text_of(mail)
     assert NAMESAKE not in text_of(mail)
 

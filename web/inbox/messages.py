@@ -73,7 +73,10 @@ def add() -> Answer:
         secret = _subscriptions().add(require_user().id, _choice(), None if by_mail else webhook)
     except NotAllowedNow as refused:
         return _page(problem=str(refused))
-    return _done(_("Saved.")) if secret is None else _page(secret=secret)
+    # A chat checks no signatures. A workflow of Teams may be a program that does.
+    if secret is None or service_of(webhook) not in {Service.OTHER, Service.TEAMS}:
+        return _done(_("Saved."))
+    return _page(secret=secret)
 
 
 @blueprint.post("/<int:number>/change")

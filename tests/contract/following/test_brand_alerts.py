@@ -1,6 +1,5 @@
 """Brand alerts through the site, the sweep and a webhook, under the limited logins."""
 
-from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 from itertools import count
 
@@ -22,7 +21,6 @@ from ppcfetch.walk.postgres.profile_write import store_profile
 from tests.contract import pages_rig
 from tests.contract.following.year.installation import PAGES_PER_DAY, Person
 from tests.contract.following.year.model import Ad, id_of
-from tests.support.waiting import wait_until
 
 BRAND = "bluebird.example"
 PAGE = f"/brands/{BRAND}"
@@ -156,22 +154,17 @@ def test_words_that_are_committed_after_later_ones_are_not_missed(product, ada):
     assert ada.told() == [("Summit", 1, 1)]
 
 
-def test_a_message_waits_for_a_finding_that_is_being_committed(product, ada):
+def test_a_finding_that_is_being_committed_comes_in_the_next_notification(product, ada):
     ada.save()
     ada.ad("Summit", "Bluebird")
     product.update_alerts()
     ada.ad("Harbor", "Bluebird")
     product.wait(0.01)
-    waiting = (
-        "SELECT FROM pg_stat_activity"
-        " WHERE datname = current_database() AND wait_event = 'transactionid'"
-    )
-    with ThreadPoolExecutor() as pool, product.engine.begin() as slow:
+    with product.engine.begin() as slow:
         match_queued(slow)
-        sent = pool.submit(product.send_messages)
-        wait_until(lambda: sent.done() or product.run(waiting), describe="the message waits")
-    [(_, message)] = sent.result()
-    assert {one["name"] for one in message["findings"]} == {"Harbor", "Summit"}
+        [(_, message)] = product.send_messages()
+    assert [one["name"] for one in message["findings"]] == ["Summit"]
+    assert ada.told() == [("Harbor", 1, 1)]
     assert ada.messages() == []
 
 
@@ -222,7 +215,7 @@ def test_a_marked_domain_leads_to_its_advertiser_whose_pictures_are_kept(product
     ada.mark(outlet, "other")
 
     page = html.fromstring(ada.get(f"{PAGE}?review=other").text)
-    assert page.xpath(f"//a[@href='{payer}']/bdi/text()") == ["Harbor"]
+    assert page.xpath(f"//a[contains(@href, '{id_of('Harbor')}')]/bdi/text()") == ["Harbor"]
     assert "unless you mark it" not in ada.get(f"{payer}/evidence").text
     ada.mark(outlet, "unknown")
     assert "unless you mark it" in ada.get(f"{payer}/evidence").text
@@ -382,7 +375,8 @@ def test_a_common_word_stays_within_limits_and_says_so(product, ada):
     assert f"Searched so far: {SCAN_BATCH:,} ads" in ada.get(PAGE).text
 
     [message] = ada.messages()
-    assert "There are 980 more findings." in message["text"]
+    assert "See 950 more updates" in message["text"]
+    assert (len(message["findings"]), message["more"]["findings"]) == (20, 980)
     assert "is full" in message["text"]
     last = ada.get(f"{PAGE}?page=99").text
     assert "Page 40 of 40" in last

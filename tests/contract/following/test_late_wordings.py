@@ -1,7 +1,5 @@
 """A wording is news when it becomes known, however long after its check, and only once."""
 
-from concurrent.futures import ThreadPoolExecutor
-
 import pytest
 from lxml import html
 
@@ -16,10 +14,10 @@ from ppcfetch.following.wording_queue import judge_domain, take_next
 from ppcfetch.messages.rhythm import Rhythm
 from ppcfetch.messages.subscriptions import Choice
 from tests.contract import pages_rig
+from tests.contract.following.year.doors import mark_as_read
 from tests.contract.following.year.installation import DEFAULTS, Person
 from tests.contract.following.year.model import Ad, id_of
 from tests.support.tiers import first_only
-from tests.support.waiting import wait_until
 
 SHOP = "shop.example"
 OLD = Ad(1, "Summit", -90, 0)
@@ -67,17 +65,12 @@ class Follower(Person):
         items = self.get(page.xpath("//a[text()='JSON']/@href")[0]).json["items"]
         fresh = [one["title"] for one in items if one["id"] not in self.entries]
         self.entries.update(one["id"] for one in items)
-        lines = [one.text_content() for one in page.xpath("//td[@class='said']/span")]
+        named = page.xpath("//ul[@class='inbox-events']/li[b='New wording']/p/a/bdi/text()")
+        mark_as_read(self)
         return (
             [said["text"] for one in sent for said in one["new_wordings"]],
-            *(
-                [
-                    one.partition("New wording: ")[2].split(",")[0]
-                    for one in told
-                    if "wording" in one
-                ]
-                for told in (lines, fresh)
-            ),
+            named,
+            [one.partition("New wording: ")[2].split(",")[0] for one in fresh if "wording" in one],
         )
 
 
@@ -113,22 +106,18 @@ def test_an_ad_that_is_opened_a_month_after_its_check_is_no_news(product, ada):
     assert not product.run("SELECT FROM wording_queue")
 
 
-def test_a_notification_waits_for_a_wording_that_is_being_committed(product, ada):
+def test_a_wording_that_is_being_committed_comes_in_the_next_notification(product, ada):
     ada.read(OLD, "Tents")
     ada.check(OLD, NEW)
     ada.read(NEW, "Boots")
     product.wait(1)
-    waiting = (
-        "SELECT FROM pg_stat_activity"
-        " WHERE datname = current_database() AND wait_event = 'transactionid'"
-    )
     with product.engine.begin() as connection:
         taken = take_next(connection)
-    with ThreadPoolExecutor() as pool, product.engine.begin() as slow:
+    with product.engine.begin() as slow:
         judge_domain(slow, *taken)
-        sent = pool.submit(product.deliver)
-        wait_until(lambda: sent.done() or product.run(waiting), describe="the message waits")
-    [(_, message)] = sent.result()
+        product.deliver()
+    product.wait(1)
+    [(_, message)] = product.deliver()
     assert [one["text"] for one in message["domains"][0]["new_wordings"]] == ["Boots"]
 
 
@@ -188,7 +177,7 @@ def test_a_list_that_is_only_subscribed_to_is_in_the_inbox_while_it_is_shared(pr
     ada.post(f"/lists/{rivals}/change", shared="yes", refresh="")
     product.site.services.subscriptions.add(bob.id, Choice(rivals), product.webhook("bob"))
     ada.check(OLD, Ad(2, "Harbor", 0, 0))
-    assert "New advertiser:" in bob.get("/").text
+    assert "New advertiser" in bob.get("/").text
 
     ada.post(f"/lists/{rivals}/change", shared="no", refresh="")
     assert "Harbor" not in bob.get("/").text

@@ -48,7 +48,9 @@ class Reader:
         """Subscribe the person by mail or webhook, as if that had been some days ago."""
         self.subscriptions.add(self.person, choice or Choice(), webhook)
         self.postgres.run(
-            "UPDATE subscriptions SET told_until = told_until - :age, chosen_at = NULL",
+            "UPDATE subscriptions SET told_until = told_until - :age, chosen_at = NULL,"
+            " told_position = (SELECT coalesce(max(position), 0) FROM events"
+            " WHERE known_at <= told_until - :age) WHERE id = (SELECT max(id) FROM subscriptions)",
             age=days_ago * DAY,
         )
         return self.subscription
@@ -60,14 +62,8 @@ class Reader:
 
     def checked(self, domain: str, days_ago: float, *ads: Ad, watched: bool = True) -> None:
         """Check a domain to its end, as if that had been some days ago."""
-        fetch = fetched(self.postgres.engine, *ads, domain=domain)
-        then = datetime.now(UTC) - days_ago * DAY
-        values = {"then": then, "id": fetch, "domain": domain}
-        self.postgres.run("UPDATE fetches SET finished_at = :then WHERE id = :id", **values)
-        self.postgres.run(
-            "UPDATE domains SET checked_at = :then, attempted_at = :then WHERE domain = :domain",
-            **values,
-        )
+        then = datetime.now(UTC) - days_ago * DAY if days_ago else None
+        fetched(self.postgres.engine, *ads, domain=domain, at=then)
         if watched:
             self.postgres.run(
                 "INSERT INTO watches (user_id, domain, created_at)"

@@ -2,13 +2,13 @@
 
 import json
 import re
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from datetime import timedelta
 from email.message import EmailMessage
 from ipaddress import ip_network
 
 import pytest
+from sqlalchemy import text as sql
 
 from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.messages.rhythm import Rhythm
@@ -21,7 +21,6 @@ from tests.contract.database_rig import RealRig
 from tests.contract.messages.messages_rig import DAY, SITE, Dying, Reader, new_ad, says
 from tests.support.servers.mail import Mailbox
 from tests.support.servers.raw_server import Connection, serving
-from tests.support.waiting import wait_until
 
 SHOP = "shop.example"
 WAITING = "SELECT due_at - now() AS wait FROM jobs WHERE state = 'queued'"
@@ -51,11 +50,14 @@ def test_the_weekly_message_has_the_right_three_names(reader: Reader, box: Mailb
 
     (mail,) = box.mails
     text, html = body(mail), body(mail, "html")
-    names = ["Summit <b>Resale, 14 ads.", "Meridian Reisen AG, 1 ad", "Gone quiet: Gearfinder & Co"]
-    assert mail["Subject"] == "Another advertiser is paying for ads to bluebird.example"
+    names = ["Summit <b>Resale, 14 ads", "Meridian Reisen AG, 1 ad", "Gone quiet: Gearfinder & Co"]
+    assert (
+        mail["Subject"]
+        == "New advertiser: Summit <b>Resale (bluebird.example), plus 2 more updates"
+    )
     assert [text.count(name) for name in names] == [1, 1, 1]
     assert sorted(names, key=text.index) == names
-    assert text.startswith("Since ")
+    assert text.startswith("New advertiser: ")
     assert "    Jackets Up to 60% Off\n    Only while stocks last!" in text
     assert not any(known in text + html for known in ("Bluebird Outdoor", "Harbour", "Quill"))
     assert "Nothing new on your other domain." in text
@@ -123,7 +125,7 @@ def test_a_webhook_gets_text_for_chats_and_data_for_programs(reader: Reader) -> 
     [request] = received
     message = json.loads(request.partition(b"\r\n\r\n")[2])
     [news] = message["domains"]
-    assert "‹!channel› Deals, 1 ad." in message["text"]
+    assert "‹!channel› Deals, 1 ad since " in message["text"]
     assert message["links"][0]["url"].startswith(f"{SITE}/domains/{SHOP}?advertiser=AR")
     assert (news["domain"], news["new_ads"]) == (SHOP, 1)
     assert news["new_advertisers"][0]["name"] == "<!channel> Deals"
@@ -159,8 +161,8 @@ def test_a_webhook_gets_its_message_after_an_outage_of_a_day(reader: Reader) -> 
 def test_a_message_is_doubled_under_the_same_id_if_the_process_dies_after_sending(
     reader: Reader, box: Mailbox
 ) -> None:
-    reader.subscribed(Choice(even_if_nothing=True))
     reader.checked(SHOP, 9, new_ad(1, "Company"))
+    reader.subscribed(Choice(even_if_nothing=True))
     reader.comes_due()
 
     assert reader.works(Dying.of(reader)) == ["the process has died"]
@@ -173,35 +175,25 @@ def test_a_message_is_doubled_under_the_same_id_if_the_process_dies_after_sendin
     assert body(first).startswith("The domain you follow was not checked.")
 
 
-def test_a_check_that_ends_while_a_message_is_written_is_told_once(
-    reader: Reader, box: Mailbox, threads: ThreadPoolExecutor
-) -> None:
-    """Its end has an earlier time than the message, but was committed later."""
-    reader.checked(SHOP, 9, new_ad(1, "Company 1"))
+def test_an_event_that_is_committed_after_a_later_one_is_told_once(reader, box) -> None:
+    slow, fast = new_ad(1, "Slow", 100), new_ad(2, "Fast", 100)
+    reader.checked(SHOP, 9, slow, fast)
     reader.subscribed()
-    reader.checked(SHOP, 0, new_ad(1, "Company 1"), new_ad(2, "Company 2"))
-    hide = "UPDATE fetches SET state = 'active', finished_at = NULL WHERE id = 2"
-    reader.postgres.run(hide)
-    reader.comes_due()
+    insert = (
+        "INSERT INTO events (domain, kind, fetch_id, day, advertiser_id)"
+        " VALUES (:domain, 'advertiser_quiet', 1, current_date, :advertiser)"
+    )
     with reader.postgres.engine.begin() as ending:
-        ending.exec_driver_sql("SELECT FROM domains FOR NO KEY UPDATE")
-        ending.exec_driver_sql(
-            "UPDATE fetches SET state = 'done', finished_at = clock_timestamp() WHERE id = 2"
-        )
-        writing = threads.submit(reader.works)
-        wait_until(
-            lambda: reader.postgres.run(
-                "SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
-                " AND datname = current_database()"
-            ),
-            describe="the message waits for the end of the check",
-        )
-    assert writing.result() == []
-    reader.comes_due()
-    assert reader.works() == []
+        ending.execute(sql(insert), {"domain": SHOP, "advertiser": slow.advertiser_id})
+        reader.postgres.run(insert, domain=SHOP, advertiser=fast.advertiser_id)
+        reader.comes_due()
+        assert reader.works() == []
+    for _ in range(2):
+        reader.comes_due()
+        assert reader.works() == []
 
-    (mail,) = box.mails
-    assert "Company 2" in body(mail)
+    told = [re.findall("Slow|Fast", body(mail)) for mail in box.mails]
+    assert told == [["Fast"], ["Slow"]]
 
 
 def test_at_once_means_after_a_check_whose_ads_have_been_read(

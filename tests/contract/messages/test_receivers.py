@@ -36,8 +36,7 @@ def queue(reader, *addresses):
     reader.checked("shop.example", 9, new_ad(1, "Shop"))
     reader.checked("shop.example", 1, new_ad(1, "Shop"), new_ad(2, "Deals"))
     for address in addresses:
-        reader.subscribed(Choice(), address, days_ago=0)
-    reader.postgres.run("UPDATE subscriptions SET told_until = now() - interval '7 days'")
+        reader.subscribed(Choice(), address)
     reader.comes_due()
 
 

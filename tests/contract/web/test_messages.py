@@ -160,3 +160,11 @@ def test_the_page_says_that_a_message_is_pending(site):
 
 def test_a_mangled_link_is_not_found(site):
     assert site.visitor().get(f"{PAGE}/stop/a%00").status_code == 404
+
+
+def test_a_chat_gets_no_secret_to_copy(site: Site) -> None:
+    slack = "https://hooks.slack.com/services/T1/B2/x"
+
+    answer = send(site.signed_in(), PAGE, channel="webhook", webhook=slack, time="daily")
+
+    assert (answer.status_code, len(site.run("SELECT FROM subscriptions"))) == (303, 1)

@@ -10,7 +10,8 @@ from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.news import DomainNews
-from ppcfetch.messages.notice import Notice, compose, is_worth_telling
+from ppcfetch.messages.notice import Notice
+from ppcfetch.messages.retired import compose, is_worth_telling
 from ppcfetch.messages.writing import Places, write_json, write_text
 from ppcfetch.verdicts import Verdict
 
@@ -37,14 +38,14 @@ def said(*every: DomainNews) -> Notice:
     [
         (
             news(newcomers=[payer("Eve", Verdict.OTHER)]),
-            "Since Wednesday, somebody else has been paying for ads to shop.example: Eve, 2 ads.",
+            "Somebody else pays: Eve, 2 ads since Wednesday (shop.example).",
         ),
         (
             news(newcomers=[payer("Shop Ltd", Verdict.OWN)]),
-            "Since Wednesday, a new account, counted as its own, has been paying",
+            "New advertiser: Shop Ltd (own account), 2 ads since Wednesday",
         ),
         (news(new=3), "3 new ads for shop.example."),
-        (news(gone=[payer("Eve")]), "Eve has gone quiet on shop.example."),
+        (news(gone=[payer("Eve")]), "Gone quiet: Eve (shop.example)."),
         (news(failing_since=NOW), "shop.example cannot be checked."),
         (news(), "Nothing is new on the domain you follow."),
     ],
@@ -102,12 +103,12 @@ def test_that_a_domain_cannot_be_read_is_news_once() -> None:
 
 
 def test_a_long_message_says_how_much_it_leaves_out() -> None:
-    many = [news(f"shop-{number}.example", new=1) for number in range(60)]
+    many = [news(f"shop-{number}.example", lost=1) for number in range(60)]
 
     text = write_text(said(*many), PLACES)
 
-    assert text.count(".example\n    ") == 50
-    assert "There is news about 9 more domains." in text
+    assert text.count("Takedown") == 50
+    assert "There are 10 more updates." in text
 
 
 def test_only_workflows_of_teams_get_a_card() -> None:

@@ -126,7 +126,7 @@ class Checks(Stage):
         self.product.wait(21 / 24)
         self.model.today += 1
         self._send_messages()
-        self._visit(who, hour=15)
+        self._visit(who)
         self.product.wait(3 / 24)
         self.reading_goes_on(step)
         self.watchlist_is_read(who)

@@ -29,7 +29,7 @@ from ppcfetch.following.schedule import schedule
 from ppcfetch.following.summary import store_missing
 from ppcfetch.following.wording_queue import judge_wordings
 from ppcfetch.messages.delivery import Outlet, send_message
-from ppcfetch.messages.due import MESSAGE, queue_due
+from ppcfetch.messages.due import MAX_WAIT, MESSAGE, queue_due
 from ppcfetch.operations.shared_settings import note_settings
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
@@ -86,6 +86,11 @@ WITH done AS (
 )
 UPDATE suggestions SET read_at = now(), advertisers = :advertisers, domains = :domains
 FROM done WHERE job_id = done.id
+"""
+
+_STOP_WAITING = """
+UPDATE subscriptions SET waiting_since = now() - :wait, next_at = least(next_at, now() - :wait)
+WHERE waiting_since >= next_at RETURNING id
 """
 
 
@@ -168,6 +173,9 @@ class Installation:
     def wait(self, days):
         self.run("UPDATE simulated.clock SET ahead = ahead + :length", length=days * DAY)
 
+    def position(self):
+        return self.run("SELECT last_position()")[0][0]
+
     def running(self):
         """Return the active checks by domain."""
         rows = self.run("SELECT * FROM fetches WHERE state = 'active' ORDER BY domain")
@@ -246,9 +254,12 @@ class Installation:
         judge_wordings(self.engine, DAY)
         return self.deliver()
 
-    def deliver(self):
+    def deliver(self, *, waits_for_checks=False):
+        """Send what is due. Unless it `waits_for_checks`, the time for that has run out."""
         self.receiver.received = []
         queue_due(self.engine)
+        if not waits_for_checks and self.run(_STOP_WAITING, wait=MAX_WAIT):
+            queue_due(self.engine)
         outlet = Outlet("http://localhost", networks=[ip_network("127.0.0.1/32")])
         steps = Steps(self.engine, SystemClock(), KINDS)
         for job in self.run("SELECT id FROM jobs WHERE kind = 'message' AND state = 'queued'"):

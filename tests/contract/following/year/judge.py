@@ -6,8 +6,10 @@ from io import StringIO
 
 from lxml import html
 
+from tests.contract.following.year import doors
+from tests.contract.following.year.doors import expect
 from tests.contract.following.year.installation import BEGINNING, DAY
-from tests.contract.following.year.model import BRAND, DOMAINS, RECENT, target_of
+from tests.contract.following.year.model import ADVERTISERS, BRAND, DOMAINS, RECENT
 
 KEPT_DAYS = 60
 """How long checks and jobs are kept."""
@@ -17,10 +19,6 @@ WORDS = {
     "other": "Somebody else",
     "unknown": "Not reviewed",
 }
-
-
-def expect(promise, found, wanted):
-    assert found == wanted, f"{promise}: {found!r} instead of {wanted!r}"
 
 
 def _table(response):
@@ -85,88 +83,73 @@ def judge_list(model, who, person, list_id, *, running):
 
 
 def judge_watchlist(model, who, person):
-    """The inbox, its file, its feed and the API, for the last week."""
+    """The feed, the API and History, for the last week."""
     first = model.today - RECENT + 1
-    since, moment = f"?since={BEGINNING + first * DAY:%F}", model.moment_before(first)
-    news = {name: model.domains[name].news(moment) for name in model.watched_by(who)}
-    wanted = {name: new for name, (new, *_) in news.items() if new}
-    page = html.fromstring(person.get(f"/watch{since}").text)
-    lines = _table(person.get(f"/watch.csv{since}"))
-    answer = person.get(f"/api/v1/news{since}").json["domains"]
-    expect("the watchlist has every domain", set(lines), set(news))
-    rows = _rows(page)
-    for found in (
-        {name: row[2].text_content().strip() for name, row in rows.items() if name in news},
-        {name: line["new"] for name, line in lines.items()},
-        {one["domain"]: str(one["new"]) for one in answer},
-    ):
-        counts = {name: int(new) for name, new in found.items() if new.isdigit() and int(new)}
-        expect("the watchlist counts new ads", counts, wanted)
-    [address] = page.xpath("//a[text()='JSON']/@href")
-    entries = [one for one in person.get(address).json["items"] if "/brands/" not in one["id"]]
-    sentences = {one["domain"]: "\n".join(one["sentences"]) for one in answer}
-    for name, (_, came, _, lost) in news.items():
-        domain = model.domains[name]
-        own = [entry["content_html"] for entry in entries if name in entry["id"]]
-        latest_loss = [check for _, check in domain.since(moment) if check.lost][-1:]
-        checks = [
-            check
-            for before, check in domain.since(moment)
-            if check.new_since(before) or check in latest_loss or domain.came_in(before, check)
-        ]
-        worded = {(known, check.moment) for known, check, _ in domain.wordings if known > moment}
-        expect("the feed has an entry for each time with news", len(own), len(checks) + len(worded))
-        wanted = sorted(came), sorted(domain.new_wordings(moment)), bool(lost)
-        expect("the feed tells each piece of news once", _told("\n".join(own)), wanted)
-        expect("the API tells each piece of news once", _told(sentences.get(name, "")), wanted)
-        _judge_row(rows.get(name), sentences.get(name, "").splitlines(), wanted)
+    since, moment = f"{BEGINNING + first * DAY:%F}", model.moment_before(first)
+    watched = model.watched_by(who)
+    lines = _table(person.get(f"/watch.csv?since={since}"))
+    expect("the file has every domain", set(lines), set(watched))
+    entries = doors.read_feed(person)
+    events, _ = doors.read_api(person, f"/api/v1/news?since={since}")
+    known = [one for one in events if one["known_at"] >= since]
+    for name in watched:
+        wanted = _wanted(model.domains[name], moment)
+        own = [line for key, said in entries.items() if f"/{name}/fetches/" in key for line in said]
+        expect("the feed tells each piece of news once", _told(own), wanted)
+        told = _told([one["sentence"] for one in known if one["domain"] == name])
+        for found, due in zip(told, wanted, strict=True):
+            expect("the API misses no news", set(due) - set(found), set())
+    for name in watched.keys() & {BRAND}:
+        _judge_period(
+            model.domains[name], first, lines[name], doors.read_history(person, name, since)
+        )
 
 
-def judge_visit(model, who, person, before):
-    """The inbox names the wordings that became known since the visit before, and no others."""
-    rows = _rows(html.fromstring(person.get("/").text))
-    followed = model.in_inbox_of(who)
-    expect("the inbox is about what a person follows", rows.keys() - followed, set())
-    for name in followed if before else ():
-        (lines, more), wanted = _lines(rows.get(name)), model.domains[name].new_wordings(before)
-        _, named, _ = _told("\n".join(lines))
-        wanted = wanted.intersection(named) if more else wanted
-        expect("each wording is new at one visit", named, sorted(wanted))
+def _judge_period(domain, first, line, history):
+    """Since a day, the file and History count the ads that began since, as the page does."""
+    if domain.checks:
+        new = sum(ad.first >= first for ad in domain.checks[-1].ads.values())
+        expect("the file counts the new ads of a period", int(line["new"] or 0), new)
+        expect("History has something to say of them", bool(history) or not new, wanted=True)
+    _judge_order("History", history)
 
 
-def _rows(page):
-    return {
-        target_of(row[0].text_content().strip()): row
-        for row in page.xpath("//section[@aria-labelledby='new']//tbody/tr")
-    }
+def judge_unread(model, who, person):
+    """The inbox has what became known since it was marked as read, and nothing else."""
+    rows = doors.read_inbox(person)
+    _judge_order("the inbox", rows[:1] + sorted(rows[1:], key=_is_warning, reverse=True))
+    rows = [row for row in rows if not row.startswith("Brand used")]
+    news = [_wanted(model.domains[name], model.seen[who]) for name in model.in_inbox_of(who)]
+    wanted = tuple(sorted(one for own in news for one in own[kind]) for kind in range(4))
+    expect("the inbox has each piece of news once", _told(rows), wanted)
 
 
-def _lines(row):
-    """Return the news that a row names, and its link to the others."""
-    if row is None:
-        return [], []
-    for replaced in row.xpath(".//del"):
-        replaced.drop_tree()
-    lines = [" ".join(one.text_content().split()) for one in row[1].xpath("span")]
-    return lines, row[1].xpath("a/text()")
+def _is_warning(sentence):
+    return bool(re.search("Somebody else|Takedown|Brand used", sentence))
 
 
-def _judge_row(row, sentences, wanted):
-    """The inbox names the three weightiest pieces of a domain's news, and counts the others."""
-    lines, more = _lines(row)
-    folded = [one for one in sentences if not re.match(r"\d+ new ads?$|Could not", one)][3:]
-    expect("the inbox counts the rest", more, [f"{len(folded)} more"] if folded else [])
-    expect("the inbox tells each piece of news once", _told("\n".join(lines + folded)), wanted)
+def _judge_order(door, sentences):
+    warnings = list(map(_is_warning, sentences))
+    expect(f"{door} has a warning first", warnings, sorted(warnings, reverse=True))
 
 
-def _told(text):
-    """Return who became active, the numbers of the new wordings, and whether ads are lost."""
-    events = "New advertiser|Advertiser is back|Somebody else pays(?: again)?"
-    return (
-        sorted(re.findall(rf"(?:{events}): ([^,(]*[^,( ])", text)),
-        sorted(map(int, re.findall(r"(?:New wording|Reworded): \S+ offer number (\d+)", text))),
-        "No longer in the archive" in text,
+def _wanted(domain, moment):
+    _, came, gone, _ = domain.news(moment)
+    losses = [check.lost for _, check in domain.since(moment) if check.lost]
+    return came, gone, sorted(domain.new_wordings(moment)), sorted(losses)
+
+
+def _told(sentences):
+    """Return who became active, who went quiet, the numbers of new wordings, and lost ads."""
+    names = "|".join(ADVERTISERS.values())
+    patterns = (
+        rf"^(?:New advertiser|Advertiser is back|Somebody else(?!.* has \d)).*\b({names})",
+        rf"^Gone quiet.*\b({names})",
+        r"^(?:New wording|Changed|Perhaps changed).*? offer number (\d+)",
+        r"^Takedown.*?(\d+) ads? no longer",
     )
+    came, gone, *numbers = (re.findall(one, "\n".join(sentences), re.MULTILINE) for one in patterns)
+    return sorted(came), sorted(gone), *(sorted(map(int, found)) for found in numbers)
 
 
 def judge_alert(model, who, person):
@@ -229,7 +212,8 @@ def judge_message(model, subscription, received):
         if subscription.is_first or max(since, first_check) > told:
             standing = model.paying_as("unknown", subscription.who, name)
             standing |= model.paying_as("other", subscription.who, name)
-        news = (*domain.news(told), standing, domain.new_wordings(told))
+        new, came, gone, lost = domain.news(told)
+        news = (new, set(came), set(gone), lost, standing, domain.new_wordings(told))
         if any(news) or (domain.failing or 0) > told:
             wanted[name] = news
     findings = model.findings_for(subscription)
@@ -237,8 +221,6 @@ def judge_message(model, subscription, received):
         (one["name"], one["ads"]) for message in received for one in message.get("findings", ())
     ]
     expect("each finding is told once", sorted(heard), sorted(findings.items()))
-    if model.today - model.days[subscription.told] >= KEPT_DAYS:
-        return  # the checks to compare with are gone
     has_alert = subscription.list_id is None and subscription.who in model.alerts
     is_sent = wanted or findings or (subscription.even_if_nothing and (followed or has_alert))
     expect("a message is sent when there is news", len(received), int(bool(is_sent)))

@@ -100,7 +100,11 @@ class Check:
     day: int
     ads: dict[int, Ad]
     lost: int
+    """The ads of a takedown, unless an earlier one still lasts."""
     fetch_id: int
+    paying: set[str]
+    came: set[str]
+    gone: set[str]
 
     def new_since(self, before):
         known, then = (before.ads, before.day) if before else ({}, self.day)
@@ -123,8 +127,8 @@ class Domain:
     size: int | None = None
     """How many ads the archive is believed to list."""
     is_doubted: bool = False
-    arrivals: dict[str, tuple[int, bool]] = field(default_factory=dict)
-    """The moment at which each advertiser last became active, and whether it was back."""
+    taken_down: int | None = None
+    """The day of a takedown that lasts. Only what is shown later is active or new."""
     removed: set[str] = field(default_factory=set)
     judged: set[int] = field(default_factory=set)
     """The ads of which it is known whether their wording is new."""
@@ -141,14 +145,9 @@ class Domain:
             if last <= min(quiet, ad.last - ACTIVE) and ad.last > quiet
         ]
 
-    def see(self, ads, moment):
-        known = {ad.advertiser for ad in self.ads.values()}
-        active = self.paying()
+    def see(self, ads):
         self.ads |= {ad.number: ad for ad in ads}
-        seen = {ad.advertiser for ad in ads}
-        for who in (seen - known) | (seen & self.removed) | (self.paying() - active):
-            self.arrivals[who] = (moment, who in known)
-        self.removed -= seen
+        self.removed -= {ad.advertiser for ad in ads}
 
     def complete(self, moment, today, fetch_id, walk):
         """End a check, given the ads it has found and how many were stored before it began."""
@@ -157,7 +156,9 @@ class Domain:
         has_shrunk = before >= 20 and len(found) * 20 < before
         is_loss = has_shrunk or (before and not found)
         lost = before - len(found) if is_loss and self.is_doubted else 0
+        day_before = self.day
         self.day, self.is_doubted = today, (has_shrunk and not lost) or not found
+        has_grown = len(found) > before
         if lost or not is_loss:
             self.size = len(found)
         if lost:
@@ -166,30 +167,44 @@ class Domain:
         if has_shrunk and not lost:
             self.failing = self.failing or moment
             return
-        self.checks.append(Check(moment, today, dict(self.ads), lost, fetch_id))
+        is_new_loss = lost and self.taken_down is None
+        has_new = self.checks and len(self.ads) > len(self.checks[-1].ads)
+        if is_new_loss:
+            self.taken_down = day_before
+        elif not lost and (has_new or has_grown):
+            self.taken_down = None
+        changes = self._changes_of_advertisers()
+        self.checks.append(
+            Check(moment, today, dict(self.ads), is_new_loss and lost, fetch_id, *changes)
+        )
         self.failing = None
 
-    def forget_until(self, day):
-        """Without its old checks, the oldest one that is left counts as the first."""
-        last = [check for check in self.checks[-1:] if not self._ended_unbelieved()]
-        self.checks = [check for check in self.checks if check.day > day] or last
+    def _changes_of_advertisers(self):
+        """Return who pays now, and who has come and gone since the check before."""
+        shown = (ad for ad in self.ads.values() if ad.last > self.day - ACTIVE)
+        paying = {ad.advertiser for ad in shown} - self.removed
+        if not self.checks:
+            old = {ad.advertiser for ad in self.ads.values() if ad.first <= self.day - RECENT}
+            return paying, set() if self.is_advertiser else paying - old, set()
+        before = self.checks[-1]
+        came = set() if self.is_advertiser and not before.ads else paying - before.paying
+        return paying, came, before.paying - paying - self.removed
 
-    def _ended_unbelieved(self):
-        return self.is_doubted and self.failing and (self.size or 20) >= 20
-
-    def paying(self, check=None):
-        """Return the advertisers with active ads at a check, by default the last one."""
-        day = check.day if check else self.day
-        return set() if day is None else {ad.advertiser for ad in self.active(day)}
+    def paying(self):
+        """Return the advertisers with active ads at the last check."""
+        return set() if self.day is None else {ad.advertiser for ad in self.active(self.day)}
 
     def active(self, day):
-        return [ad for ad in self.ads.values() if ad.last > day - ACTIVE]
+        return [ad for ad in self.ads.values() if ad.last > self._after(day - ACTIVE)]
+
+    def _after(self, day):
+        return day if self.taken_down is None else max(day, self.taken_down)
 
     def figures(self):
         """Return how many ads are active, new and stored."""
         if self.day is None:
             return None, None, None
-        new = sum(ad.first > self.day - RECENT for ad in self.ads.values())
+        new = sum(ad.first > self._after(self.day - RECENT) for ad in self.ads.values())
         return len(self.active(self.day)), new, len(self.ads)
 
     def since(self, moment):
@@ -197,27 +212,14 @@ class Domain:
         pairs = zip((None, *self.checks), self.checks, strict=False)
         return [(before, check) for before, check in pairs if check.moment > moment]
 
-    def came_in(self, before, check):
-        """Return who became active in a check, and still is."""
-        came = {
-            who
-            for who, (at, is_back) in self.arrivals.items()
-            if (before.moment if before else -1) < at <= check.moment
-            and (is_back or not self.is_advertiser)
-        }
-        old = {ad.advertiser for ad in self.ads.values() if ad.first <= check.day - RECENT}
-        return (came if before else came - old) & self.paying(self.checks[-1])
-
     def news(self, moment):
         """Return the number of new ads since a moment, who has come and gone, and what is lost."""
-        if not (later := self.since(moment)):
-            return 0, set(), set(), 0
-        base, latest = later[0][0] or later[0][1], later[-1][1]
+        later = self.since(moment)
         return (
             sum(len(check.new_since(before)) for before, check in later),
-            set().union(*(self.came_in(*pair) for pair in later)),
-            self.paying(base) - self.paying(latest),
-            max(check.lost for _, check in later),
+            sorted(who for _, check in later for who in check.came),
+            sorted(who for _, check in later for who in check.gone),
+            max((check.lost for _, check in later), default=0),
         )
 
     def judge_wordings(self, moment, today, read, most_read):
@@ -290,8 +292,8 @@ class Model:
         """Ads with words by number, and the numbers that a sweep has seen."""
         self.resumed = {}
         """By number: the moment at which an ad was found to be resumed, and its last day then."""
-        self.visits = {}
-        """By person: day and hour of the last visit, its end, and the end of the one before."""
+        self.seen = {}
+        """By person: the moment at which they last marked the inbox as read."""
         self.found = {}
         """By number: the first check that found an ad, its target, and the moment it began."""
         self.lists: dict[int, List] = {}
@@ -314,19 +316,12 @@ class Model:
             if self.resumed.get(ad.number, (0, paused))[1] <= paused:
                 self.resumed[ad.number] = moment, ad.last
                 self.swept.discard(ad.number)
-        self.domains[name].see(ads, moment)
+        self.domains[name].see(ads)
 
     def judge_wordings(self):
         moment = self.moment()
         for domain in self.domains.values():
             domain.judge_wordings(moment, self.today, set(self.read), self.most_read)
-
-    def visit(self, who, hour):
-        """Open the inbox; return the last moment of the visit before, None if there was none."""
-        when, last, before = self.visits.get(who, (None, None, None))
-        before = before if when == (self.today, hour) else last
-        self.visits[who] = (self.today, hour), self.moment(), before
-        return before
 
     def in_inbox_of(self, who):
         own = (one for one in self.subscriptions.values() if one.who == who)
@@ -466,7 +461,7 @@ class Model:
             name: one for name, one in self.subscriptions.items() if one.who != who
         }
         self.watches[who] = {}
-        self.visits.pop(who, None)
+        self.seen.pop(who, None)
         self.alerts.pop(who, None)
         self.links = {path: one for path, one in self.links.items() if one.who != who}
         self.disabled.discard(who)

@@ -81,11 +81,6 @@ class Operators(Stage):
             *map(self.model.alerted, PEOPLE),
             *(one.domains for one in self.model.lists.values()),
         )
-        left = {row.id for row in run("SELECT id FROM fetches")}
-        for domain in self.model.domains.values():
-            domain.wordings = [one for one in domain.wordings if one[1].fetch_id in left]
-        for name in set(TARGETS) - kept:
-            self.model.domains[name].forget_until(self.model.today - KEPT_DAYS)
         for name in set(TARGETS) - kept - {row.domain for row in run("SELECT domain FROM domains")}:
             expect("only a domain without ads is forgotten", self.model.domains[name].ads, {})
             self.model.domains[name] = Domain(is_advertiser=name in ADVERTISERS)

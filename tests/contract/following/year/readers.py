@@ -3,7 +3,6 @@
 from hypothesis.stateful import rule
 
 from tests.contract.following.year import judge
-from tests.contract.following.year.installation import BEGINNING
 from tests.contract.following.year.stage import Stage, domains, people, picks, with_lists
 
 
@@ -24,10 +23,16 @@ class Readers(Stage):
 
     @rule(who=people)
     def watchlist_is_read(self, who):
-        self._visit(who, hour=BEGINNING.hour)
+        self._visit(who)
         if who not in self.model.disabled and self.model.watched_by(who):
             judge.judge_watchlist(self.model, who, self.people[who])
 
-    def _visit(self, who, hour):
-        if who not in self.model.disabled:
-            judge.judge_visit(self.model, who, self.people[who], self.model.visit(who, hour))
+    def _visit(self, who):
+        """Look at the inbox, and mostly mark it as read."""
+        if who in self.model.disabled:
+            return
+        if who in self.model.seen:
+            judge.judge_unread(self.model, who, self.people[who])
+        if self.chance.random() < 0.7:
+            self._post(who, "/watch/read", position=self.product.position())
+            self.model.seen[who] = self.model.moment()

@@ -1,0 +1,256 @@
+"""Lay out ranked events as a notification: what is shown, the first sentence, and the lists."""
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+
+from ppcfetch.brands.findings import Review
+from ppcfetch.brands.news import BrandNews
+from ppcfetch.catalogue.payers import Payer
+from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.catalogue.wordings import Change, changes, landing_page
+from ppcfetch.catalogue.words import count_ads
+from ppcfetch.days import archive_day
+from ppcfetch.domain_name import DomainName
+from ppcfetch.events.event import Event
+from ppcfetch.events.kinds import Kind
+from ppcfetch.events.ranking import is_routine, is_warning
+from ppcfetch.events.words import Line, describe, path_of
+from ppcfetch.messages.notice import (
+    MAX_DOMAINS,
+    MAX_LINES,
+    MAX_NAMES,
+    MAX_WORDS,
+    AdText,
+    Link,
+    News,
+    Notice,
+    Section,
+    SharedRow,
+    isolate,
+)
+from ppcfetch.verdicts import Verdict
+from ppcfetch.words import _, number, plain, plural, with_one_full_stop
+
+_SUSPECTED = {Verdict.OTHER, None}
+
+
+@dataclass(frozen=True, slots=True)
+class Item:
+    """An event in a notification."""
+
+    event: Event
+    list_name: str = ""
+    """Empty for a domain in none of the person's watched lists."""
+    is_standing: bool = False
+    """Whether it only introduces an advertiser to a subscription that is new to the domain."""
+    line: Line = Line("")  # noqa: RUF009 - it is frozen
+    """Its words. Only the items that are shown need them."""
+
+    @property
+    def shared_label(self) -> str:
+        """The row that it shares with others of its list; empty if it has a row of its own."""
+        if self.is_standing and not is_warning(self.event):
+            return _("Not reviewed")
+        return _("New ads") if is_routine(self.event) else ""
+
+
+def standing_event(domain: DomainName, payer: Payer, now: datetime) -> Event:
+    """Return an advertiser that is active already as if it had just become so."""
+    return Event(
+        Kind.ADVERTISER_ACTIVE,
+        domain,
+        archive_day(payer.first_shown or now),
+        now,
+        advertiser_id=payer.advertiser_id,
+        ads=payer.figures.active,
+        verdict=payer.verdict,
+        advertiser=payer.label,
+    )
+
+
+def worded(item: Item, now: datetime) -> Item:
+    """Return an item with its words. Its event must have its details."""
+    line = describe(item.event, None if item.is_standing else now)
+    if item.is_standing and (label := item.shared_label):
+        line = replace(line, event=f"{label}:", label=label)
+    return replace(item, line=line)
+
+
+def choose(ranked: Iterable[Item]) -> list[Item]:
+    """Return the items that a notification has room for. No domain crowds out the others."""
+    used = Counter[tuple[str, ...]]()
+    chosen = []
+    for item in ranked:
+        limits: dict[tuple[str, ...], int] = {(item.shared_label,): MAX_DOMAINS}
+        if item.shared_label:
+            limits["shared", item.shared_label, item.list_name] = MAX_NAMES
+        elif not is_warning(item.event):
+            limits["domain", item.event.domain.name] = MAX_LINES
+        if all(used[key] < most for key, most in limits.items()):
+            used.update(limits.keys())
+            chosen.append(item)
+    return chosen
+
+
+def lay_out(items: Sequence[Item], left_out: int = 0) -> Notice:
+    """Return a notice about at least one item. They are ranked, and have their words.
+
+    It begins with the worst. If that is about somebody who was reported before, a stranger who
+    is new follows at once and takes the subject.
+    """
+    first = items[0]
+    newest = next(filter(_is_first_report, items), first) if _is_repeated(first) else first
+    leads = [first] if newest is first else [first, newest]
+    others = len(items) - 1 + left_out
+    subject = _subject(newest)
+    if others:
+        more = plural(others, "plus {} more update", "plus {} more updates")
+        subject = f"{subject}, {more}"
+    named = (one for item in items for one in (item.event.advertiser_id, item.event.domain.name))
+    return Notice(
+        subject,
+        " ".join(_sentence(item, is_elsewhere=item.list_name != first.list_name) for item in leads),
+        is_warning=is_warning(first.event),
+        ad=_quoted_ad(first.event),
+        links=_links(first, items),
+        list_name=isolate(first.list_name),
+        sections=_sections(items, leads),
+        more=plural(left_out, "See {} more update", "See {} more updates") if left_out else "",
+        advertisers=tuple(sorted({one for one in named if one and one.startswith("AR")})),
+    )
+
+
+def _is_repeated(item: Item) -> bool:
+    return is_warning(item.event) and not _is_first_report(item)
+
+
+def _is_first_report(item: Item) -> bool:
+    """Return whether an item is about a stranger or a loss that the person has not heard of."""
+    event = item.event
+    if isinstance(event.finding, BrandNews):
+        return event.finding.is_first
+    is_stranger = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict in _SUSPECTED
+    return (is_stranger or event.kind is Kind.TAKEN_DOWN) and not item.is_standing
+
+
+def _subject(item: Item) -> str:
+    news = _news(item)
+    is_short = item.event.kind not in {Kind.NEW_ADS, Kind.BRAND}
+    words = _about(item, replace(news, rest="") if is_short else replace(news, rest=item.line.rest))
+    return f"[{isolate(item.list_name)}] {words}" if item.list_name else words
+
+
+def _sentence(item: Item, *, is_elsewhere: bool) -> str:
+    words = with_one_full_stop(f"{_about(item, replace(_news(item), rest=item.line.rest))}.")
+    return f"[{isolate(item.list_name)}] {words}" if is_elsewhere and item.list_name else words
+
+
+def _about(item: Item, news: News) -> str:
+    """Return a piece of news with its domain."""
+    if is_routine(item.event):
+        by = _("{} by {}") if item.event.domain.advertiser_id else _("{} for {}")
+        return by.format(news, news.place)
+    return str(news) if item.line.subject == item.event.title else f"{news} ({news.place})"
+
+
+def _links(first: Item, items: Sequence[Item]) -> tuple[Link, ...]:
+    event = first.event
+    if isinstance(event.finding, BrandNews):
+        same = [one.event.finding for one in items if one.event.domain == event.domain]
+        unreviewed = (
+            one for one in same if isinstance(one, BrandNews) and one.review is Review.UNKNOWN
+        )
+        return (Link(_("Review the findings"), _findings_path(next(unreviewed, event.finding))),)
+    news = _news(first)
+    if first.line.advertiser_id and event.ads:
+        words = _("See the {}").format(count_ads(event.ads))
+    elif event.shown and not is_routine(event):
+        words = _("See the ad")
+    else:
+        words = _("See the advertiser") if event.domain.advertiser_id else _("See the domain")
+    return (Link(words, news.path), *filter(None, [news.action]))
+
+
+def _sections(items: Sequence[Item], leads: Sequence[Item]) -> tuple[Section, ...]:
+    """Return the items by list, the list with the worst first."""
+    lists: dict[str, list[tuple[int, Item]]] = {}
+    for rank, item in enumerate(items):
+        lists.setdefault(item.list_name, []).append((rank, item))
+    unlisted = _("Not in a list") if len(lists) > 1 else _("What is new")
+    sections = []
+    for name, own in lists.items():
+        news, shared = [], dict[str, SharedRow]()
+        for rank, item in own:
+            is_lead = any(item is one for one in leads)
+            if (label := item.shared_label) and not is_lead:
+                row = shared.get(label, SharedRow(label, (), rank))
+                shared[label] = replace(row, links=(*row.links, _shared_link(item)))
+            else:
+                news.append(replace(_news(item), rank=rank, is_lead=is_lead))
+        sections.append(Section(isolate(name) or unlisted, tuple(news), tuple(shared.values())))
+    return tuple(sections)
+
+
+def _shared_link(item: Item) -> Link:
+    event, place = item.event, isolate(item.event.title)
+    if item.is_standing:
+        return Link(f"{isolate(event.advertiser)} ({place})", item.line.path)
+    return Link(f"{place} +{number(event.ads)}", item.line.path)
+
+
+def _news(item: Item) -> News:
+    event, line = item.event, item.line
+    subject, rest, path, action = line.subject, line.rest, line.path or path_of(event), None
+    if isinstance(found := event.finding, BrandNews):
+        subject, path = _unlinked(subject), _findings_path(found)
+        rest += f": “{isolate(_unlinked(found.quote.text))}”" if found.quote else ""
+    elif event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is None:
+        verdicts = f"{path_of(event)}/verdicts/{event.advertiser_id}"
+        action = None if event.domain.advertiser_id else Link(_("Whose account is it?"), verdicts)
+    whole = [Change(subject, was=True, now=True)] if subject else []
+    return News(
+        line.event,
+        tuple(changes(line.was, subject) if line.was else whole),
+        rest,
+        label=line.label,
+        path=path,
+        place=isolate(event.title),
+        action=action,
+        is_warning=line.is_warning,
+    )
+
+
+def _findings_path(news: BrandNews) -> str:
+    return f"/brands/{news.domain.name}?review={news.review}"
+
+
+def _unlinked(text: str) -> str:
+    """Return text with name[.]example, since mail programs and chats link or fetch domains."""
+    return re.sub(r"(?<=\w)\.(?=[^\W\d]{2})", "[.]", text)
+
+
+def _quoted_ad(event: Event) -> AdText | None:
+    """Return an ad of the event that a notification begins with."""
+    if isinstance(found := event.finding, BrandNews):
+        return found.quote and AdText(
+            place=_("Read from a picture") if found.quote.from_picture else _unlinked(found.label),
+            headline=_unlinked(found.quote.text),
+            description="",
+            path=f"/ads/{found.target.name}/{found.quote.creative_id}",
+        )
+    worded = (one for one in event.shown if one.content.words.headline and not is_routine(event))
+    return next(map(_ad_text, worded), None)
+
+
+def _ad_text(stored: StoredAd) -> AdText:
+    words, place = stored.content.words, landing_page(stored) or ""
+    domain = stored.leads_to.unicode if stored.leads_to else ""
+    return AdText(
+        place=f"{domain}{place}" if place.startswith("/") else place or domain,
+        headline=plain(words.headline, MAX_WORDS),
+        description=plain(words.description, MAX_WORDS),
+        path=f"/ads/{stored.ad.advertiser_id}/{stored.ad.creative_id}",
+    )

@@ -1,0 +1,97 @@
+"""What releases offered and the product no longer uses. `ppcfetch.moved` leads programs here."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import UTC, datetime, tzinfo
+
+from ppcfetch.brands.news import BrandNews
+from ppcfetch.days import archive_day
+from ppcfetch.events.event import Event
+from ppcfetch.events.kinds import Kind
+from ppcfetch.events.ranking import merge
+from ppcfetch.following.news import DomainNews
+from ppcfetch.following.news_words import events_in
+from ppcfetch.messages.coverage import Coverage
+from ppcfetch.messages.layout import Item, choose, lay_out, standing_event, worded
+from ppcfetch.messages.notice import MAX_DOMAINS, MAX_FINDINGS, Notice
+from ppcfetch.messages.webhook_data import domain_data, finding_data
+from ppcfetch.words import _, plural
+
+
+def is_worth_telling(news: DomainNews, told_until: datetime) -> bool:
+    """Return whether a domain has news. That it cannot be read is told once."""
+    failing = news.failing_since is not None and news.failing_since > told_until
+    return bool(replace(news, failing_since=None).is_news or news.standing or failing)
+
+
+def compose(
+    every: Sequence[DomainNews],
+    told_until: datetime,
+    now: datetime,
+    *,
+    reason: str,
+    zone: tzinfo = UTC,
+    opening: Notice | None = None,
+) -> Notice:
+    """Return the notification about some domains, which follow an `opening` if there is one."""
+    items = [
+        Item(replace(event, title=news.title), is_standing=is_standing)
+        for is_standing in (False, True)
+        for news in every
+        for event in (
+            [standing_event(news.domain, payer, now) for payer in news.standing]
+            if is_standing
+            else merge(events_in(news, now))
+        )
+    ]
+    told = [news for news in every if is_worth_telling(news, told_until)]
+    rest = [news for news in every if not (is_worth_telling(news, now) or news.failing_since)]
+    quiet = [news.domain for news in rest if (news.checked_at or told_until) > told_until]
+    advertisers = sum(1 for one in quiet if one.advertiser_id)
+    coverage = Coverage(
+        told_until,
+        now,
+        zone,
+        followed=len(every),
+        quiet_domains=len(quiet) - advertisers,
+        quiet_advertisers=advertisers,
+        has_advertisers=any(news.domain.advertiser_id for news in every),
+        unchecked=[news.title for news in rest if news.domain not in quiet],
+        failing={news.title: news.failing_since for news in every if news.failing_since},
+    )
+    notice = _laid_out(items, now, coverage.notes(), opening) if items else coverage.notice()
+    if opening and not items:
+        notice = replace(opening, notes=(*opening.notes, *notice.notes))
+    return replace(notice, reason=reason, data=tuple(map(domain_data, told[:MAX_DOMAINS])))
+
+
+def brand_notice(found: Sequence[BrandNews], full: Sequence[str] = ()) -> Notice:
+    """Return a notification about findings. `full` are domains whose alerts are at a limit."""
+    notes = [_("The alert for {} is full. Choose less common words.").format(one) for one in full]
+    if not found:
+        nothing = _("Your brand alerts have found nothing new")
+        return Notice(nothing, f"{nothing}.", notes=tuple(notes))
+    events = (
+        Event(Kind.BRAND, one.domain, archive_day(one.found_at), one.found_at, finding=one)
+        for one in found
+    )
+    items = [Item(replace(event, title=event.domain.unicode)) for event in events]
+    findings = tuple(map(finding_data, found[:MAX_FINDINGS]))
+    return replace(_laid_out(items, found[0].found_at, notes), findings=findings)
+
+
+def _laid_out(
+    items: Sequence[Item], now: datetime, notes: Sequence[str], opening: Notice | None = None
+) -> Notice:
+    shown = [worded(item, now) for item in choose(items)]
+    left_out = len(items) - len(shown)
+    if left_out:
+        notes = [plural(left_out, "There is {} more update.", "There are {} more updates."), *notes]
+    notice = replace(lay_out(shown, left_out), notes=tuple(notes))
+    if opening is None:
+        return notice
+    sections = (
+        replace(section, news=tuple(replace(one, is_lead=False) for one in section.news))
+        for section in notice.sections
+    )
+    return replace(opening, sections=(*opening.sections, *sections), notes=(*opening.notes, *notes))
