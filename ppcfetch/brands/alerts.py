@@ -16,6 +16,7 @@ from ppcfetch.database.places import count_alone
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.following.cancelling import cancel_orphans
+from ppcfetch.following.scope import alerts_of
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import change_own_verdicts
 from ppcfetch.words import _
@@ -38,6 +39,8 @@ class Alert:
     is_full: bool
     """Whether the ads of further advertisers are ignored."""
     counts: Mapping[Review, int]
+    is_own: bool = True
+    """If not, a colleague has attached it to a list that the person edits."""
 
 
 IS_FULL = f"""(
@@ -47,7 +50,11 @@ IS_FULL = f"""(
 _OWN = "user_id = :user AND domain = :domain"
 _READ = text(f"""
 SELECT *, {IS_FULL} AS is_full FROM brand_alerts
-WHERE user_id = :user AND domain = coalesce(:domain, domain) ORDER BY domain
+WHERE id IN ({alerts_of(":user")}) AND domain = coalesce(:domain, domain) ORDER BY domain
+""")
+_LOCK_FOR_REVIEW = text(f"""
+SELECT id FROM brand_alerts WHERE id IN ({alerts_of(":user")}) AND domain = :domain
+FOR NO KEY UPDATE
 """)
 _FULL = text(f"SELECT domain FROM brand_alerts WHERE user_id = :user AND {IS_FULL} ORDER BY domain")
 _LOCK = text(f"SELECT id, words FROM brand_alerts WHERE {_OWN} FOR NO KEY UPDATE")
@@ -91,7 +98,7 @@ UPDATE brand_findings SET review = :review WHERE alert_id = :alert AND target = 
 def read_alerts(
     connection: Connection, user_id: int, domain: DomainName | None = None
 ) -> Sequence[Alert]:
-    """Return a person's alerts, or the one for a domain."""
+    """Return a person's own and attached alerts, or the one for a domain."""
     rows = connection.execute(_READ, {"user": user_id, "domain": domain and domain.name}).all()
     return [
         Alert(
@@ -102,6 +109,7 @@ def read_alerts(
             scanned=row.scanned if row.scan_after else None,
             is_full=row.is_full,
             counts=count_findings(connection, row.id),
+            is_own=row.user_id == user_id,
         )
         for row in rows
     ]
@@ -149,7 +157,7 @@ class Alerts:
         """Store one review of some findings, all or none. Raises: NotFound."""
         verdict = review.verdict
         with self._changing(user_id, domain) as connection:
-            alert = connection.scalar(_LOCK, {"user": user_id, "domain": domain.name})
+            alert = connection.scalar(_LOCK_FOR_REVIEW, {"user": user_id, "domain": domain.name})
             for target in targets:
                 is_kept = review is not Review.UNKNOWN and not (target.advertiser_id and verdict)
                 kept = review.value if is_kept else None

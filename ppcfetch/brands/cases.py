@@ -12,6 +12,7 @@ from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
+from ppcfetch.following.scope import alerts_of
 from ppcfetch.targets import is_domain_sql
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import own_verdict_sql
@@ -22,7 +23,9 @@ MAX_ADS = 10_000
 MAX_PAYERS = 50
 """Of a look-alike domain, the largest."""
 
-_ALERT = text("SELECT id, words FROM brand_alerts WHERE user_id = :user AND domain = :brand")
+_ALERT = text(f"""
+SELECT id, words FROM brand_alerts WHERE id IN ({alerts_of(":user")}) AND domain = :brand
+""")
 
 _ITS_OWN = f"""(target = :target OR target IN (
     SELECT paying.domain FROM domain_advertisers paying
@@ -86,7 +89,7 @@ FROM brand_alerts alert CROSS JOIN LATERAL (
     FROM brand_findings
     WHERE alert_id = alert.id AND (said_at IS NOT NULL OR named IS NOT NULL) AND {_ITS_OWN}
 ) found
-WHERE user_id = :user ORDER BY domain
+WHERE alert.id IN ({alerts_of(":user")}) ORDER BY domain
 """)
 
 _SUSPECT = {Review.UNKNOWN, Review.OTHER}

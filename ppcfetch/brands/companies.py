@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from sqlalchemy import Connection, text
 
 from ppcfetch.brands.findings import FINDINGS, ITS_ADS, Review
+from ppcfetch.following.scope import alerts_of
 from ppcfetch.targets import is_domain_sql
 from ppcfetch.verdicts.rule import YEAR
 
@@ -15,7 +16,8 @@ _SUSPECTS = text(f"""
 WITH finding AS MATERIALIZED (
     SELECT every.*, brand.domain AS brand
     FROM brand_alerts brand JOIN ({FINDINGS}) every ON alert_id = brand.id
-    WHERE brand.user_id = :user AND brand.id = coalesce(:alert, brand.id) AND review = :review
+    WHERE brand.id = ANY(ARRAY({alerts_of(":user")})) AND brand.id = coalesce(:alert, brand.id)
+        AND review = :review
 ), paid AS MATERIALIZED (
     SELECT DISTINCT ON (alert_id, target) alert_id, target, advertiser_id
     FROM finding JOIN domain_advertisers ON domain = target

@@ -19,11 +19,18 @@ def editable_by(person: str) -> str:
 
 
 def alerts_of(person: str) -> str:
-    """Return a query of the IDs of a person's brand alerts and of those attached to their lists."""
+    """Return a query of the IDs of a person's brand alerts and of those attached to their lists.
+
+    There is one for each brand: their own, or else the oldest.
+    """
     return f"""
-    SELECT id FROM brand_alerts WHERE user_id = {person}
-    UNION
-    SELECT alert_id FROM ({editable_by(person)}) edited JOIN list_alerts ON list_id = edited.id
+    SELECT DISTINCT ON (domain) id FROM (
+        SELECT own.id, own.domain, true AS is_own FROM brand_alerts own WHERE own.user_id = {person}
+        UNION ALL
+        SELECT attached.id, attached.domain, false
+        FROM ({editable_by(person)}) edited JOIN list_alerts ON list_alerts.list_id = edited.id
+        JOIN brand_alerts attached ON attached.id = list_alerts.alert_id
+    ) every ORDER BY domain, is_own DESC, id
     """
 
 

@@ -122,6 +122,7 @@ def delete(domain: str) -> Response:
 
 def _form(domain: DomainName, problem: str | None = None) -> Response:
     alert = _alert(domain)
+    alert = alert if alert and alert.is_own else None
     accounts = services().catalogue.read(read_accounts, domain, require_user().id)
     words = ", ".join(alert.words) if alert else _first_guess(domain)
     allowed = [

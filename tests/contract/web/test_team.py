@@ -11,6 +11,7 @@ from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts
 from tests.support.routes import store_list
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, OPERATOR, PASSWORD, a_fetch, an_ad, send
+from tests.support.suspects import RESELLER, store_suspects
 
 AGENCY = f"AR{5:020}"
 ELSEWHERE = DomainName("tern.example")
@@ -156,6 +157,25 @@ def test_losing_access_ends_links_subscriptions_and_alerts_for_good(team, how):
     attached = "list_alerts JOIN brand_alerts ON id = alert_id"
     for rows in ("reports", "subscriptions", "list_watches", attached):
         assert site.run(f"SELECT user_id FROM {rows}") == [(ADA.id,)], rows  # noqa: S608
+
+
+def test_only_the_team_sees_and_reviews_an_attached_alert(team):
+    store_suspects(team)
+    change(team, OPERATOR, Action.REMOVE_OPERATOR)
+    post(team, ADA, "/lists/5/change", shared="yes")
+    bob, outsider = team.signed_in(BOB), team.signed_in(OPERATOR)
+    case = f"/brands/{DOMAIN}/suspects/{RESELLER}"
+    assert bob.get(case).status_code == 404
+
+    post(team, ADA, "/lists/5/alerts", domain=DOMAIN.name, attach="")
+
+    assert (bob.get(case).status_code, outsider.get(case).status_code) == (200, 404)
+    assert f"row-{RESELLER}" in bob.get("/").text
+    assert "A colleague’s alert" in bob.get(f"/brands/{DOMAIN}").text
+    post(team, BOB, f"{case}/review", review="other")
+    post(team, BOB, f"/brands/{DOMAIN}/delete")
+    page = BeautifulSoup(team.signed_in(ADA).get(case).text, "lxml")
+    assert page.find(id="review").text == "Somebody else"
 
 
 def test_ending_public_sharing_keeps_the_links_of_colleagues(team):

@@ -179,7 +179,7 @@ def test_an_impostor_is_neither_own_nor_ticked_and_equal_names_are_told_apart(si
 
 
 def test_sharing_says_who_will_see_the_list_before_it_acts(site, ada):
-    page = BeautifulSoup(ada.get("/lists/5").text, "lxml")
+    page = BeautifulSoup(ada.get("/lists/5/edit").text, "lxml")
 
     section = page.select_one("[name=shared]").find_parent("section").text
 
