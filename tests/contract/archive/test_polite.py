@@ -315,7 +315,7 @@ def test_verification_respects_a_block_and_ends_it(worker, commands):
         worker.passes(16 * MINUTE)
         verifier.run()
 
-    assert commands.findings()["archive's answers"]["found"].startswith("24 of 24")
+    assert commands.findings()["archive's answers"]["found"].startswith("15 of 15")
     assert problems(commands) == {}
 
 
