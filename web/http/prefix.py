@@ -1,4 +1,4 @@
-"""Serve the site under the path of PPCFETCH_SITE_URL, as in https://agency.example/ads.
+"""Serve the site under the path of PPCFETCH_SITE_URL, as in https://agency.example/ppc.
 
 The setting alone decides. X-Forwarded-Prefix would not: a proxy that does not set it passes on
 whatever a visitor sends, and mail is written without a request.
