@@ -15,6 +15,8 @@ from ppcfetch.events.kinds import SHOWN, Kind
 
 _STEP = 20_000
 """About as many ads as one transaction reads, unless more have started on a single day."""
+_PAYERS = 250
+"""Advertisers whose days one statement reads."""
 
 _FIRST_OF_STEP = text("""
 SELECT max(day) FROM (
@@ -27,6 +29,13 @@ SELECT max(day) FROM (
 _FIRST_CHECK = text(f"""
 SELECT min(fetch_id) FROM events
 WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS NULL
+""")
+
+_RECENT_ADVERTISERS = text(f"""
+SELECT advertiser_id FROM domain_advertisers
+WHERE domain = :domain AND state IS NOT NULL
+    AND last_shown >= {start_of_sql(f"CAST(:first_day AS date) - {ACTIVE.days}")}
+ORDER BY advertiser_id
 """)
 
 _ADS = text(f"""
@@ -75,12 +84,13 @@ WITH changes AS (
     SELECT advertiser_id, turn.*
     FROM ad_days,
         LATERAL (VALUES (day, started), (day + {ACTIVE.days}, -ended)) AS turn (day, change)
-    WHERE domain = :domain AND advertiser_id <> '' AND change <> 0
+    WHERE domain = :domain AND advertiser_id = ANY(:advertisers) AND change <> 0
     UNION ALL
     SELECT advertiser_id, coalesce(turn.day, '-infinity'), change
     FROM ads,
         LATERAL (VALUES ({archive_day_sql("first_shown")}, -1), (NULL, 1)) AS turn (day, change)
     WHERE format = ANY(CAST(:formats AS smallint[])) AND domain = :domain AND last_shown IS NULL
+        AND advertiser_id = ANY(:advertisers)
 ), counted AS (
     SELECT advertiser_id, day, sum(change) AS change,
         sum(sum(change)) OVER (PARTITION BY advertiser_id ORDER BY day) AS active
@@ -95,6 +105,7 @@ WITH changes AS (
 ), reported AS (
     SELECT advertiser_id, min(day) AS day, array_agg(concat(kind, away_since)) AS turns FROM events
     WHERE domain = :domain AND kind IN ('{Kind.ADVERTISER_ACTIVE}', '{Kind.ADVERTISER_QUIET}')
+        AND advertiser_id = ANY(:advertisers)
     GROUP BY advertiser_id
 )
 INSERT INTO events (domain, kind, fetch_id, is_news, advertiser_id, day, away_since, ads)
@@ -104,9 +115,6 @@ WHERE turns.day BETWEEN :first_day
         AND (SELECT {archive_day_sql("checked_at")} FROM domains WHERE domain = :domain)
     AND (turns.day >= reported.day OR concat(kind, away_since) = ANY(reported.turns)) IS NOT true
     AND (advertiser_id <> :domain OR away_since IS NOT NULL)
-    AND advertiser_id NOT IN (
-        SELECT advertiser_id FROM domain_advertisers WHERE domain = :domain AND state IS NULL
-    )
 ORDER BY turns.day, advertiser_id
 """)
 
@@ -126,5 +134,8 @@ def _fill_last_days(connection: Connection, queued: QueuedDays) -> date:
     values = {**days, "first_day": first, "fetch": fetch_id, "formats": sorted(FORMATS)}
     connection.execute(_ADS, values)
     if first == queued.first_day:
-        connection.execute(_ADVERTISERS, values)
+        every = connection.scalars(_RECENT_ADVERTISERS, values).all()
+        for start in range(0, len(every), _PAYERS):
+            some = list(every[start : start + _PAYERS])
+            connection.execute(_ADVERTISERS, {**values, "advertisers": some})
     return first

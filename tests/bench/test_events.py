@@ -9,7 +9,7 @@ from statistics import median
 from time import perf_counter
 
 import pytest
-from sqlalchemy import text
+from sqlalchemy import create_engine, text
 
 from ppcfetch.database.engine import make_engine
 from ppcfetch.events.past import fill_past
@@ -123,8 +123,9 @@ def test_ending_a_check_of_two_million_ads_reads_none_of_them(address):
 
 
 @pytest.mark.parametrize("every", [7, 1], ids=["weekly", "daily"])
-def test_bytes_per_domain_and_year(engine, every):
+def test_bytes_per_domain_and_year(database_url, every):
     """Each time, three ads start with a new headline and run for 20 days."""
+    engine = create_engine(database_url, pool_size=2)
     shop = Shop(engine)
     empty = row(engine, SIZE)["bytes"]
     for today in range(-365, 1):
@@ -140,7 +141,11 @@ def test_bytes_per_domain_and_year(engine, every):
         headline = f"Save {today + 400}%"
         shop.run(SAY, headline=headline, key=wording_key(headline, None), day=shop.at(today))
         shop.sweep()
+    shop.run("UPDATE events SET is_news = true, position = id")  # as they were at the time
+    with engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
+        connection.execute(text("VACUUM FULL events"))
     size = row(engine, SIZE)
+    engine.dispose()
 
     print(f"\na year with new ads every {every} days: {size['rows']:,} events,")
     print(f"{(size['bytes'] - empty) / 1024:,.0f} KiB with indexes")

@@ -147,3 +147,13 @@ def test_positions_are_in_the_order_of_commits(shop):
 
     after = "SELECT kind FROM events WHERE position > :seen"
     assert rows(shop.engine, after, seen=seen) == [{"kind": "slow"}]
+
+
+def test_every_advertiser_of_a_crowded_domain_gets_its_past(shop):
+    shop.check(0, *(shop.ad(number, -50, -40, f"AR{number:03}") for number in range(251)))
+    shop.sweep()
+
+    assert shop.events("advertiser%") == [
+        *[("advertiser_active", -50)] * 251,
+        *[("advertiser_quiet", -10)] * 251,
+    ]
