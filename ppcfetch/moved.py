@@ -57,6 +57,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "brand_notice": "ppcfetch.messages.retired",
     },
     "ppcfetch.messages.notice": _now_in("ppcfetch.messages.retired", "compose", "is_worth_telling"),
+    "ppcfetch.following.wording_queue": "ppcfetch.events.wording_queue",
     "ppcfetch.refresh.postgres.lists": "ppcfetch.following.lists",
     "ppcfetch.refresh.postgres.watches": "ppcfetch.following.watches",
     "ppcfetch.refresh.schedule": "ppcfetch.following.schedule",

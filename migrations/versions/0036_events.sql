@@ -246,7 +246,8 @@ WHERE wording IS NOT NULL AND pg_temp.day_of(last_shown) >= first_day - 7 AND NO
 )
 ORDER BY domain, first_shown;
 
-DROP TABLE checks, owners, moments;
+ALTER TABLE domain_advertisers DROP COLUMN arrived_in;
+DROP TABLE new_wordings, checks, owners, moments;
 DROP FUNCTION pg_temp.day_of;
 
 CREATE INDEX events_by_position ON events (domain, position) WHERE position IS NOT NULL;

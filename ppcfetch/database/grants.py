@@ -47,7 +47,6 @@ RIGHTS = {
     "earlier_pictures": Rights(READ, PRUNE, WRITE),
     "events": Rights(READ, READ, f"{ADD}, UPDATE (position, ads, creative_ids, is_doubted)"),
     "hidden_names": Rights(NONE, WRITE, WRITE),
-    "new_wordings": Rights(READ, READ, ADD),
     "picture_addresses": Rights(READ, READ, WRITE),
     "pictures": Rights(READ, READ, WRITE),
     "preview_backlog": Rights(READ, WRITE, WRITE),

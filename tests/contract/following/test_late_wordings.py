@@ -10,7 +10,7 @@ from ppcfetch.content.store import Reading, store_readings
 from ppcfetch.content.transcribe import Rereading, transcribe_next
 from ppcfetch.content.transcript import Transcript
 from ppcfetch.content.window import DueAd
-from ppcfetch.following.wording_queue import judge_domain, take_next
+from ppcfetch.events.wording_queue import judge_domain, take_next
 from ppcfetch.messages.rhythm import Rhythm
 from ppcfetch.messages.subscriptions import Choice
 from tests.contract import pages_rig

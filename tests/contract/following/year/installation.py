@@ -25,9 +25,9 @@ from ppcfetch.content.summary import finish_walk
 from ppcfetch.content.window import DueAd
 from ppcfetch.database.backup import back_up, restore
 from ppcfetch.errors import ArchiveRejected
+from ppcfetch.events.wording_queue import judge_wordings
 from ppcfetch.following.schedule import schedule
 from ppcfetch.following.summary import store_missing
-from ppcfetch.following.wording_queue import judge_wordings
 from ppcfetch.messages.delivery import Outlet, send_message
 from ppcfetch.messages.due import MAX_WAIT, MESSAGE, queue_due
 from ppcfetch.operations.shared_settings import note_settings
