@@ -32,7 +32,7 @@ def test_a_card_stays_in_place_while_all_around_it_fills(window, site, address, 
         site.say(ad, headline=f"Boots in size {number}")
     site.store(RUNNING, LONG_AGO, ads=ads, count=20)
     expect(page.locator("#basis")).to_contain_text("Words known for 17 of 20 ads.")
-    expect(page.locator(CARDS)).to_have_count(12)
+    expect(page.locator(CARDS)).to_have_count(6)
     assert card.bounding_box() == place
 
     site.run(

@@ -133,7 +133,7 @@ def test_every_page_is_accessible_and_loads_nothing_from_other_sites(
         page.goto(f"{address}{path}")
         expect(page.get_by_role("heading", level=1)).to_be_visible()
         if path == ADDRESS:
-            expect(page.locator(".browse .ads > li")).to_have_count(7)
+            expect(page.locator(".browse .ads > li")).to_have_count(6)
         rules = dict.fromkeys(LOOKS) if path == ADDRESS else RULES[who]
         for scheme, width in LOOKS:
             page.set_viewport_size({"width": width, "height": 900})

@@ -3,15 +3,14 @@
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from sqlalchemy import Connection
-
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.catalogue.words import STATES, count_ads
 from ppcfetch.events import event
 from ppcfetch.events.kinds import Kind
 from ppcfetch.events.ranking import merge
-from ppcfetch.events.selection import Span, read_events, with_details
+from ppcfetch.events.selection import with_details
+from ppcfetch.events.timeline import read_check_events
 from ppcfetch.events.words import describe, quote
 from ppcfetch.refresh.fetch import Fetch, FetchState
 from ppcfetch.words import _, plural
@@ -45,12 +44,6 @@ class Check:
     summary: str
     events: Sequence[Event] = ()
     is_own: bool = False
-
-
-def read_check_events(connection: Connection, page: DomainPage) -> Sequence[event.Event]:
-    """Return the news since the oldest of a page's checks was requested."""
-    since = min((fetch.asked_at for fetch in page.fetches), default=page.now)
-    return read_events(connection, [page.domain], Span(known_after=since))
 
 
 def checks_of(

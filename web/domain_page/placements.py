@@ -4,7 +4,6 @@ from dataclasses import dataclass
 from urllib.parse import parse_qsl
 
 from flask import g, request
-from markupsafe import Markup
 
 from ppcfetch.archive.placements import COUNTRY_NAMES, PLATFORM_NAMES, parse_countries
 from ppcfetch.catalogue.figures import Figures, Shown
@@ -16,12 +15,11 @@ from ppcfetch.errors import InvalidFilter, NotAllowedNow, NotFound
 from ppcfetch.words import _
 from web.domain_page.selection import Selection, selection_from
 from web.http.visitor import require_user, services, site
+from web.rendering.formatting import options_of
 
 MOST_COUNTRIES = 5
 """Of one request."""
-COUNTRY_OPTIONS = Markup().join(
-    Markup('<option value="{}">{}').format(*one) for one in COUNTRY_NAMES.items()
-)
+COUNTRY_OPTIONS = options_of(COUNTRY_NAMES)
 """For a ``<select>``. Written once, since every domain's page has it."""
 
 

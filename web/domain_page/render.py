@@ -16,6 +16,7 @@ from ppcfetch.catalogue.payers import twins_among
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
 from ppcfetch.events.history import describe_wording_limit
+from ppcfetch.events.timeline import Recent, read_recent
 from ppcfetch.refresh.fetch import FetchState
 from ppcfetch.words import _
 from web.domain_page.cache import data_version, page_cache
@@ -39,7 +40,6 @@ from web.domain_page.places import in_place
 from web.domain_page.reading import read_domain
 from web.domain_page.selection import ORDERS, Selection
 from web.domain_page.story import BESIDE, story_of
-from web.domain_page.timeline import Recent, read_recent
 from web.domain_page.unread import is_missing, reading_form
 from web.domain_page.watching import (
     content_of,

@@ -1,7 +1,7 @@
 """Names from the archive, points in time and links, as pages show them."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime
 from typing import Protocol
 from urllib.parse import quote
@@ -36,6 +36,11 @@ def marked(parts: Iterable[tuple[str, bool]]) -> Markup:
     return Markup().join(
         Markup("<mark>{}</mark>").format(part) if is_found else part for part, is_found in parts
     )
+
+
+def options_of(names: Mapping[str, str]) -> Markup:
+    """Return the options of a ``<select>``, from their names by value."""
+    return Markup().join(Markup('<option value="{}">{}').format(*one) for one in names.items())
 
 
 def with_code(text: str) -> Markup:

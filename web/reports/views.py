@@ -65,7 +65,7 @@ def show(secret: str) -> tuple[str, int]:
     """Show a report to whoever has its link, without anything else of the site."""
     keep_private()
     brief = _links().find(secret)
-    report = brief and services().catalogue.read(read_report, brief)
+    report = services().catalogue.read(read_report, brief) if brief else None
     page = render_template("reports/shared.html", **_about(report))
     return page, HTTPStatus.OK if report else HTTPStatus.NOT_FOUND
 

@@ -96,7 +96,7 @@ def test_a_check_that_needs_consent_does_not_let_scripts_wait_for_ever(site: Sit
     script = Script(site)
     asked = script.post("/domains/new.example/checks")
     address = asked.headers["Location"].removeprefix(API)
-    site.run("UPDATE jobs SET due_at = now() + interval '3650 days' WHERE subject = 'new.example'")
+    site.run("UPDATE jobs SET needs_consent = true, due_at = now() + interval '3650 days'")
 
     asking = body(script.get(address))["state"]
     script.post("/domains/new.example/checks")

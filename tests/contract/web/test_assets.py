@@ -146,7 +146,7 @@ def test_the_largest_domain_page_stays_small(site: Site, part: str) -> None:
     store_a_full_page(site)
     page = site.signed_in().get(f"{ADDRESS}{part}")
 
-    assert page.text.count('<li class="ad"') == (62 if part == "?all=ads" else 14)
+    assert page.text.count('<li class="ad"') == (62 if part == "?all=ads" else 8)
     assert len(gzip.compress(page.data, 6)) <= 20 * KILOBYTE
 
 

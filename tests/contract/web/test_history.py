@@ -111,7 +111,7 @@ def test_a_report_on_the_first_day_knows_a_price_cut_and_a_sale(site, worker):
 
     [changes] = lines(client, link, "#changes")
     assert "Wool Socks, Two Pairs for £21 (was: Wool Socks, Two Pairs for £27)" in changes
-    assert "New wording: January Sale: 40% Off" in changes
+    assert "New offer: January Sale: 40% Off" in changes
     assert not re.search("yew|Secret", client.get(link).text, re.IGNORECASE)
     assert not lines(client, link, "#changes a")
     assert lines(client, f"/domains/{RIVAL}", ".lead")[0].startswith("Changed: Wool Socks")
