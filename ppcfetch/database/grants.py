@@ -31,6 +31,7 @@ CHANGE = "SELECT, UPDATE"
 PRUNE = "SELECT, DELETE"
 WRITE = "SELECT, INSERT, UPDATE, DELETE"
 _FAILURES = "SELECT (created_at, error)"
+_NO_NOTE = "SELECT (list_id, domain, advertiser_id, creative_id, user_id, saved_at)"
 _NO_PASSWORD = "SELECT (id, email, operator, colleague, created_at, disabled_at, time_zone)"  # noqa: S105 -- columns
 
 RIGHTS = {
@@ -93,7 +94,9 @@ RIGHTS = {
     "list_watches": Rights(READ, WRITE, READ),
     "lists": Rights(READ, WRITE, READ),
     "offer_links": Rights(NONE, WRITE, NONE),
+    "report_choices": Rights(NONE, WRITE, NONE),
     "reports": Rights(NONE, WRITE, NONE),
+    "saved_ads": Rights(_NO_NOTE, WRITE, _NO_NOTE),
     "subscriptions": Rights("SELECT (user_id, list_id)", WRITE, CHANGE),
     "verdicts": Rights(READ, WRITE, READ),
     "visits": Rights(READ, WRITE, READ),

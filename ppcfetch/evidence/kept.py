@@ -1,8 +1,9 @@
-"""The pictures that are never pruned: those of advertisers marked "somebody else".
+"""The pictures that are never pruned: of advertisers marked "somebody else", and of saved ads.
 
 A verdict keeps them for as long as it stands, also after its author's account is disabled or
 deleted. Anybody may have an account, so only an operator's verdicts keep any number.
 The mark on a look-alike domain keeps those of its advertisers, for as long as its alert exists.
+A saved ad keeps its pictures while it is in its list, within what its author's verdicts leave over.
 """
 
 from dataclasses import dataclass
@@ -14,12 +15,19 @@ from ppcfetch.brands.findings import MARKED_PAYERS
 from ppcfetch.verdicts.store import MARKED_OTHER
 
 MAX_KEPT = 10_000
-"""Pictures that one account's verdicts keep: the oldest, of the advertisers it marked first."""
+"""For one account: the oldest pictures of the advertisers it marked first, then its saved ads."""
 _MARKED = f"{MARKED_OTHER} UNION ALL {MARKED_PAYERS}"
+
+# The ads that a deleted account has saved count for the owner of their list.
+_SAVED = """
+SELECT coalesce(saved_ads.user_id, lists.user_id) AS set_by, saved_at, domain, advertiser_id,
+    creative_id
+FROM saved_ads JOIN lists ON lists.id = list_id
+"""
 
 
 def _pinned(marks: str) -> str:
-    """Return a query of the pictures under some verdicts, and whether each is within the limit."""
+    """Return a query of some people's pictures, and whether each is within the limit."""
     return f"""
     WITH marks AS (
         SELECT set_by, advertiser_id, min(set_at) AS set_at, bool_or(by_operator) AS by_operator
@@ -35,11 +43,25 @@ def _pinned(marks: str) -> str:
         WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
         UNION SELECT advertiser_id, picture FROM earlier_pictures
         WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
+    ), claimed AS (
+        SELECT set_by, by_operator, set_at, advertiser_id, NULL AS saved_id, picture
+        FROM marks JOIN shown USING (advertiser_id)
+        UNION ALL
+        SELECT set_by, false, saved_at, advertiser_id, creative_id, picture FROM ({_SAVED}) saved
+        CROSS JOIN LATERAL (
+            SELECT picture FROM ad_content
+            WHERE domain = saved.domain AND advertiser_id = saved.advertiser_id
+                AND creative_id = saved.creative_id
+            UNION SELECT picture FROM earlier_pictures
+            WHERE advertiser_id = saved.advertiser_id AND creative_id = saved.creative_id
+        ) own
+        WHERE {marks}
     )
-    SELECT set_by, by_operator, advertiser_id, picture, by_operator OR row_number() OVER (
-        PARTITION BY set_by ORDER BY set_at, advertiser_id, stored_at, picture
+    SELECT set_by, by_operator, advertiser_id, saved_id, picture, by_operator OR row_number() OVER (
+        PARTITION BY set_by, by_operator
+        ORDER BY saved_id IS NOT NULL, set_at, advertiser_id, stored_at, picture
     ) <= {MAX_KEPT} AS is_kept
-    FROM marks JOIN shown USING (advertiser_id) JOIN pictures ON hash = picture
+    FROM claimed JOIN pictures ON hash = picture
     """
 
 
@@ -49,10 +71,15 @@ KEPT_PICTURES = f"SELECT DISTINCT advertiser_id, picture FROM ({_pinned('true')}
 _KEEPS = text(f"""
 SELECT NOT bool_or(by_operator) AND EXISTS (
     SELECT FROM ({_pinned("set_by = :user")}) pinned
-    WHERE advertiser_id = :advertiser AND NOT is_kept
+    WHERE advertiser_id = :advertiser AND saved_id IS NULL AND NOT is_kept
 ) AS is_over_limit
 FROM ({_MARKED}) marked WHERE advertiser_id = :advertiser AND (set_by = :user OR by_operator)
 HAVING count(*) > 0
+""")
+
+_IS_OVER_LIMIT = text(f"""
+SELECT bool_or(NOT is_kept) FROM ({_pinned("set_by = :user")}) pinned
+WHERE advertiser_id = :advertiser AND saved_id = :creative
 """)
 
 _USE = text(f"""
@@ -97,6 +124,14 @@ def read_keeping(connection: Connection, advertiser_id: str, user_id: int) -> Ke
     if row is None:
         return Keeping.UNMARKED
     return Keeping.OVER_LIMIT if row.is_over_limit else Keeping.KEPT
+
+
+def is_over_limit(
+    connection: Connection, advertiser_id: str, creative_id: str, user_id: int
+) -> bool:
+    """Return whether an ad that a person has saved has a picture beyond their `MAX_KEPT`."""
+    values = {"advertiser": advertiser_id, "creative": creative_id, "user": user_id}
+    return bool(connection.scalar(_IS_OVER_LIMIT, values))
 
 
 def marked_for(connection: Connection, advertiser_id: str) -> str | None:

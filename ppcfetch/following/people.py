@@ -45,6 +45,11 @@ FROM (
 WHERE lists.id = heir.list_id AND lists.user_id = :user AND lists.shared
 """)
 
+# Whoever inherits a shared list could never read its notes.
+_FORGET_SAVED = text("""
+DELETE FROM saved_ads USING lists WHERE lists.id = list_id AND lists.user_id = :user
+""")
+
 _LOCK_OWNER = text("SELECT id FROM users WHERE email = :email FOR NO KEY UPDATE")
 _LOCK_ALERTS = text("SELECT FROM brand_alerts WHERE user_id = :user ORDER BY id FOR UPDATE")
 
@@ -59,4 +64,5 @@ def lock_alerts(connection: Connection, email: str) -> None:
 
 def hand_on_lists(connection: Connection, user_id: int) -> None:
     """Give each shared list of a person to the oldest account that watches or subscribes to it."""
+    connection.execute(_FORGET_SAVED, {"user": user_id})
     connection.execute(_HAND_ON, {"user": user_id})

@@ -441,6 +441,12 @@ def _large_evidence(engine: Engine, pictures_mb: int) -> Problem | None:
         if kept is None or kept.bytes <= pictures_mb * 2**20:
             return None
         domain = marked_for(connection, kept.largest)
+    if domain is None:
+        return Problem(
+            f"pictures of saved ads and evidence take {kept.bytes / 2**20:,.0f} MiB, the most for"
+            f" saved ads of {kept.largest}; raise PPCFETCH_PICTURES_MB if the disk has room, or"
+            " have people remove saved ads from their lists"
+        )
     return Problem(
         f"pictures that are kept as evidence take {kept.bytes / 2**20:,.0f} MiB, the most for"
         f" {kept.largest}, marked as somebody else for {domain}; raise PPCFETCH_PICTURES_MB if the"

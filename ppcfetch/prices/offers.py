@@ -16,6 +16,13 @@ _DISCOUNT = re.compile(
     r"|割引|引き|オフ|還元|折扣|优惠|優惠|할인|세일|ลด|خصم|تخفيض|تخفیف|وفر|הנחה|छूट",
     re.IGNORECASE,
 )
+# Unlike "sale", these say that a sum of money beside them is no price.
+_TAKEN_OFF = re.compile(
+    r"\b(?:off|spar|spare|spara|sparen|dto)\b|\b(?:sav(?:e|ing)|discount|cheaper|cash ?back|rab+at"
+    r"|remise|économis|günstiger|nachlass|descuent|descont|ahorr|scont|risparmi|korting|bespaar"
+    r"|taniej|скидк)|割引|引き|オフ|할인",
+    re.IGNORECASE,
+)
 _WITHOUT_AMOUNT = re.compile(
     r"\bhalf[ -]price\b|\bbuy (?:one|two|\d),? get (?:one|\d)\b|\bBOGOF?\b|\b[2-9] for [1-8]\b"
     r"(?![.,]\d)|\b(?:2x1|3x2)\b(?![.,]\d| ?m\b)|\b[2-9] für [1-8]\b|halbe[nr] Preis|moitié prix"
@@ -42,6 +49,14 @@ def amounts_of_offer(headline: str) -> Sequence[Amount]:
 def is_offer(headline: str | None) -> bool:
     """Return whether a headline has a price or a discount, which may be one like "3 for 2"."""
     return bool(headline and (amounts_of_offer(headline) or _WITHOUT_AMOUNT.search(headline)))
+
+
+def is_discount(headline: str, amount: Amount) -> bool:
+    """Return whether an amount of an offer is taken off a price, as in "£10 off" or "Save £10"."""
+    before, after = headline[: amount.start], headline[amount.end :]
+    beside = " ".join([*before.split()[-3:], *after.split()[:1]])
+    is_reduction = _MINUS.search(before) or _TAKEN_OFF.search(beside)
+    return amount.unit == PERCENT or bool(is_reduction)
 
 
 def _is_discount(headline: str, percentage: Amount) -> bool:

@@ -31,8 +31,10 @@ from ppcfetch.redis.keys import Keys
 from ppcfetch.refresh.postgres.bulk_request import PostgresImports
 from ppcfetch.refresh.postgres.fetches import PostgresFetches
 from ppcfetch.refresh.postgres.requesters import PostgresRequesters
+from ppcfetch.reports.choices import ReportChoices
 from ppcfetch.reports.links import ReportLinks
 from ppcfetch.reports.offer_links import OfferLinks
+from ppcfetch.reports.saved_ads import SavedAds
 from ppcfetch.settings import Settings
 from ppcfetch.suggestions.request import SuggestionRequests
 from ppcfetch.verdicts.store import PostgresVerdicts
@@ -86,6 +88,8 @@ class Services:
     suggestions: SuggestionRequests | None = None
     alerts: Alerts | None = None
     offer_links: OfferLinks | None = None
+    saved_ads: SavedAds | None = None
+    report_choices: ReportChoices | None = None
 
 
 @contextmanager
@@ -141,5 +145,7 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             write_evidence=partial(write_evidence, reading),
             reports=ReportLinks(writing),
             offer_links=OfferLinks(writing),
+            saved_ads=SavedAds(writing),
+            report_choices=ReportChoices(writing),
             limiter_storage=addresses.redis,
         )

@@ -196,6 +196,8 @@ ROUTES: Mapping[str, Route] = {
     "lists.download_offers": Route("/lists/5/offers.csv", is_private=True),
     "lists.load_offers": Route("/reports/secret/offers.csv"),
     "lists.replace_address": private("/lists/5/offers/address", "offer_links"),
+    "lists.offer_saving": Route(f"{AD}/save", is_private=True),
+    "lists.save_ad": private(f"{AD}/save", "saved_ads", list="5", note="Bold"),
     "lists.edit": Route("/lists/5/edit", is_private=True),
     "lists.set_role": private("/lists/5/roles", "list_domains", domains=BUSY, role="rival"),
     "lists.set_role_everywhere": private("/roles", "list_domains", domain=BUSY, role="rival"),
@@ -265,12 +267,14 @@ ROUTES: Mapping[str, Route] = {
     "pages.watch_feed": Route(f"/watch/{FEED}.json"),
     "reports.compose": Route(f"/lists/5/report?client={DOMAIN}", is_private=True),
     "reports.preview": private(
-        "/lists/5/report", **{"client": BUSY, "from": "2024-01-01", "to": "2024-01-31"}
+        "/lists/5/report",
+        "report_choices",
+        **{"client": BUSY, "from": "2024-01-01", "to": "2024-01-31"},
     ),
     "reports.revoke": private("/lists/5/report/links/3/revoke", "reports"),
     "reports.share": private(
         "/lists/5/report/links",
-        "reports",
+        *("reports", "report_choices"),
         **{"client": BUSY, "from": "2024-01-01", "to": "2024-01-31"},
     ),
     "reports.show": Route("/reports/secret"),

@@ -136,6 +136,8 @@ ROUTES = (
     ("lists.download_offers", "30 per minute", user_or_network),
     ("lists.load_offers", "30 per minute", visitor_network),
     ("lists.replace_address", "30 per minute", user_or_network),
+    ("lists.offer_saving", "120 per minute", user_or_network),
+    ("lists.save_ad", "60 per minute", user_or_network),
     ("lists.edit", "120 per minute", user_or_network),
     ("lists.set_role", "60 per minute", user_or_network),
     ("lists.set_role_everywhere", "60 per minute", user_or_network),

@@ -21,6 +21,7 @@ from web.lists import blueprint
 from web.lists.bar import ListBar, bar_of
 from web.lists.download import file_of
 from web.lists.overview import overview_of
+from web.lists.saved_ads import saved_ads_of
 from web.lists.table import (
     COLUMNS,
     TABS,
@@ -110,6 +111,7 @@ def _render(kept: KeptList) -> str:
         taken_down=read(read_taken_down, kept.id),
         sentence=sentence_of(table.totals, counts),
         **_live(kept, bar, shown=bar.read),
+        **saved_ads_of(kept),
         **(overview_of(kept) if kept.rivals and bar.read else {"overview": None}),
     )
 

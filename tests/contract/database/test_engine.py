@@ -265,7 +265,7 @@ def test_a_reader_reads_every_table_but_no_password_hashes_or_webhooks(
         for row in postgres.run("SELECT tablename FROM pg_tables WHERE schemaname = 'public'")
     }
 
-    tables -= {"subscriptions", "reports", "offer_links", "hidden_names"}
+    tables -= {"subscriptions", "reports", "report_choices", "offer_links", "hidden_names"}
     run(reader, *(f"SELECT count(*) FROM {table}" for table in tables))  # noqa: S608 -- names of ours
 
     assert len(tables) > 10
