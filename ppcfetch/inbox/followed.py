@@ -13,6 +13,7 @@ FAILURES = 10
 """Domains that are named as not working."""
 UNCHECKED = 20
 """Domains that are named as not checked."""
+_OLDEST = 100
 
 _SCOPE = text(f"""
 WITH followed AS MATERIALIZED (
@@ -30,6 +31,10 @@ WITH followed AS MATERIALIZED (
 )
 SELECT coalesce(string_agg(domain, ' '), '') AS domains,
     count(*) FILTER (WHERE checked_at > :since) AS checked,
+    ARRAY(
+        (SELECT domain FROM followed ORDER BY checked_at NULLS FIRST LIMIT {_OLDEST})
+        UNION SELECT domain FROM followed JOIN fetches USING (domain) WHERE state = 'active'
+    ) AS soonest,
     (SELECT count(*) FROM unchecked) AS unchecked,
     ARRAY(SELECT domain FROM unchecked ORDER BY domain LIMIT {UNCHECKED}) AS unchecked_names,
     (SELECT count(*) FROM failed) AS failed,
@@ -66,6 +71,8 @@ class Scope:
     unchecked: int
     """How many were not, and are outdated."""
     unchecked_names: Sequence[DomainName]
+    soonest: Sequence[str]
+    """Those that are being checked or were checked longest ago, which tell when the next one is."""
     failed: int
     failures: Sequence[Failure]
 
@@ -86,6 +93,7 @@ def read_scope(
         checked=found.checked,
         unchecked=found.unchecked,
         unchecked_names=list(map(DomainName, found.unchecked_names)),
+        soonest=found.soonest,
         failed=found.failed,
         failures=[
             Failure(DomainName(domain), fetch_id, datetime.fromisoformat(at), error)

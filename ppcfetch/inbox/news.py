@@ -73,7 +73,8 @@ def read_inbox_news(
     """Return a page of the news of some followed domains and of the person's brand alerts."""
     span, list_id = selection.span, selection.list_id
     domains = read_domains(connection, user_id, list_id) if list_id else followed
-    found = read_events(connection, domains, span, user_id, kinds={*REPORTED, Kind.TRACKING_BEGAN})
+    kinds = {*REPORTED, Kind.TRACKING_BEGAN}
+    found = read_events(connection, domains, span, user_id, kinds=kinds, summed=True)
     found += read_brand_events(connection, user_id, span)
     if list_id:
         places = dict.fromkeys(domains, (list_id, ""))

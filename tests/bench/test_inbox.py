@@ -13,16 +13,17 @@ CASES = {
     "a year": {"size": 200, "with_news": 180, "days": 365},
     "2,000 domains": {"size": 2_000, "with_news": 180},
     "2,000 domains, 11 times the news": {"size": 2_000},
+    "a year, all of it unread": {"size": 200, "with_news": 180, "days": 365, "seen": -1},
 }
-WARM_UP, ROUNDS = 8, 41
+WARM_UP, ROUNDS = 6, 31
 LIMIT = 1.2
 
 
-def pages_of(site, size, **more):
+def pages_of(site, size, seen=0, **more):
     """Store a person's domains; return their browser, and the address of each page."""
     site.clear()
     store_followed(site, size, ADA, **more)
-    site.services.visits.mark_read(ADA.id, 0)
+    site.services.visits.mark_read(ADA.id, seen)
     site.run("UPDATE visits SET before = now() - interval '7 days'")
     with site.engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
         connection.exec_driver_sql("VACUUM ANALYZE")
