@@ -9,8 +9,9 @@ from dataclasses import dataclass, replace
 from datetime import date, datetime
 from functools import cache
 from itertools import islice
+from typing import Any
 
-from sqlalchemy import Connection, TextClause, text
+from sqlalchemy import Connection, Row, TextClause, text
 
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
 from ppcfetch.catalogue.titles import read_twins
@@ -18,6 +19,7 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
+from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts
 from ppcfetch.words import plain
 
@@ -115,19 +117,10 @@ def read_events(
     accounts = read_accounts(connection, payers, viewer)
     verdicts = {key: account.verdict for key, account in accounts.items()}
     names = {domain: DomainName(domain) for domain, _payer in keys}
-    # The columns of `_EVENTS` are the first fields of an event, and its verdict is the next.
     return [
-        Event(Kind(row[0]), names[row[1]], *row[2:], verdicts.get((row[1], row[7]))) for row in rows
+        _event(row, names[row.domain], verdicts.get((row.domain, row.advertiser_id)))
+        for row in rows
     ]
-
-
-def has_news_sql(domain: str, position: str) -> str:
-    """Return the condition that `read_events` finds news after a position. Arguments are SQL."""
-    kinds = ", ".join(f"'{kind}'" for kind in sorted(REPORTED))
-    return f"""EXISTS (
-        SELECT FROM events
-        WHERE events.domain = {domain} AND events.position > {position} AND events.kind IN ({kinds})
-    )"""
 
 
 def read_last_position(connection: Connection) -> int:
@@ -151,7 +144,7 @@ def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) 
         for event in events
     ]
     old = {key for key in map(_old_key, events) if key}
-    stored = _read_ads(connection, old.union(*wanted))
+    stored = read_ads_by_key(connection, old.union(*wanted))
     labels = _read_labels(connection, events)
     return [
         replace(
@@ -170,13 +163,18 @@ def _statement(template: str, *limits: str) -> TextClause:
     return text(template.format(limits=" AND ".join(_LIMITS[name] for name in limits) or "true"))
 
 
+def _event(row: Row[Any], domain: DomainName, verdict: Verdict | None) -> Event:
+    return Event(**row._asdict() | {"kind": Kind(row.kind), "domain": domain, "verdict": verdict})
+
+
 def _old_key(event: Event) -> _AdKey | None:
     if event.advertiser_id is None or event.old_creative_id is None:
         return None
     return event.domain.name, event.advertiser_id, event.old_creative_id
 
 
-def _read_ads(connection: Connection, keys: Collection[_AdKey]) -> Mapping[_AdKey, StoredAd]:
+def read_ads_by_key(connection: Connection, keys: Collection[_AdKey]) -> Mapping[_AdKey, StoredAd]:
+    """Return the stored ones among some ads, each asked for by domain, advertiser and creative."""
     if not keys:
         return {}
     domains, advertisers, creatives = map(list, zip(*keys, strict=True))

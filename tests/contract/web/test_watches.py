@@ -1,4 +1,4 @@
-"""The watchlist: what is new since the last visit, and the buttons that change the list."""
+"""The watchlist: what is unread, and the buttons that change the list."""
 
 import csv
 from dataclasses import replace
