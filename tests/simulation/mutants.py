@@ -386,6 +386,9 @@ ppcfetch/events/checks.py
 * a takedown lasts until ads return (contract/events)
 - (before.new or check.found > check.listed_before)
 + True
+* no window hides a new ad (contract/following/test_crowded_year.py)
+- FROM found GROUP BY
++ FROM (SELECT * FROM found ORDER BY creative_id DESC LIMIT 300) found GROUP BY
 ppcfetch/events/past.py
 * the past repeats no ad (contract/events)
 - UNION ALL SELECT advertiser_id, day, -ads FROM reported
@@ -402,7 +405,7 @@ ppcfetch/events/older_ads.py
 * a large domain has new wordings (contract/following/test_year.py)
 - WHERE CASE WHEN asked.active > unasked.most
 + WHERE CASE WHEN false
-* no wording waits for a deleted picture (contract/events)
+* no wording waits for a deleted picture (contract/following/test_crowded_year.py contract/events)
 - OR picture IS NULL OR old.format
 + OR old.format
 ppcfetch/events/wording_queue.py
@@ -424,8 +427,9 @@ ppcfetch/brands/ads.py
 + (is_fresh AND (:since < (SELECT min(first_shown) FROM ads WHERE creative_id = creative) OR
 ppcfetch/brands/news.py
 * an ad with a brand word is told once (contract/following/test_year.py)
-- {ITS_ADS} AND found_at > since AND
-+ {ITS_ADS} AND
+- AND (is_new OR is_first)
+-         AND position > after
++ AND (is_new OR is_first)
 ppcfetch/brands/suspects.py
 * a cleared finding is no longer checked (contract/following/test_year.py)
 - AND (NOT is_cleared OR target IN (
@@ -434,13 +438,36 @@ ppcfetch/brands/suspects.py
 - :alert AND review IS NULL AND
 + :alert AND false AND
 ppcfetch/messages/finding.py
-* a message waits for findings that are being stored (contract/following/test_brand_alerts.py)
-- ORDER BY own.id FOR SHARE OF brand_alerts
-+ ORDER BY own.id
-ppcfetch/messages/notice.py
-* what cannot be read is not called nothing new (contract/following/test_year.py)
-- _nothing(len(every), len(unread), failing)
-+ _nothing(len(every), len(unread), 0)
+* a notification does not go by the clock (contract/messages/test_when.py)
+- else Span(after=after)
++ else Span(known_after=self._since)
+ppcfetch/messages/due.py
+* a notification is planned anew after a clock change (contract/following/test_crowded_year.py)
+- connection.execute(_PLANNED_TOO_LATE, {"pause": PAUSE}).all()
++ ()
+* a late notification waits for checks (contract/following/test_crowded_year.py)
+- AND {_HAS_CHECKS} AS must_wait
++ AND false AS must_wait
+ppcfetch/messages/writing.py
+* a webhook links the domains that it cuts (contract/following/test_crowded_year.py)
+- if notice.more_data:
++ if False:
+ppcfetch/messages/coverage.py
+* what cannot be read is not called nothing new (unit/messages/test_notice.py)
+- if quiet < count:
++ if False:
+ppcfetch/events/ranking.py
+* new ads of somebody else are a warning (contract/following/test_crowded_year.py)
+- and event.kind in _PAYING
++ and event.kind is Kind.ADVERTISER_ACTIVE
+ppcfetch/verdicts/rule.py
+* a name counts only with a history (contract/following/test_newcomers.py)
+- self.share and self.is_established and not self.is_newcomer
++ self.share and not (self.follows_established and self.is_newcomer)
+ppcfetch/following/share.py
+* a large check delays only its owner (contract/refresh/test_due.py)
+- for debt in self._owed.values() if debt < self._large)
++ for debt in self._owed.values())
 """
 
 ALL = tuple(read(SAFEGUARDS))

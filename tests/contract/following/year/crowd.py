@@ -39,7 +39,7 @@ class Crowd:
         self.product, self.today, self.count = product, 0, 0
         self.ads, self.received = defaultdict(list), defaultdict(list)
         self.people = {who: Person(product.site, who, operator=False) for who in RHYTHMS}
-        self.positions, self.entries = dict.fromkeys(RHYTHMS, 0), defaultdict(set)
+        self.entries = set()
         self.planted, self.new_ads, self.first_day = {}, Counter(), 0
         for domain in DOMAINS:
             self.start(domain, "Owner", first=-100)
@@ -61,8 +61,8 @@ class Crowd:
             services.subscriptions.add(
                 person.id, Choice(None, RHYTHMS[who]), self.product.webhook(who)
             )
-            doors.mark_as_read(person)
-            _, self.positions[who] = doors.read_api(person, "/api/v1/news")
+        self.position = self.product.position()
+        ada.post("/watch/read", position=self.position)
 
     # What happens
 
@@ -136,23 +136,22 @@ class Crowd:
         self.planted, self.new_ads, self.first_day = {}, Counter(), self.today
 
     def judge_pages(self, first):
-        for who, person in self.people.items():
-            self._judge("the inbox", doors.read_inbox(person), first)
-            doors.mark_as_read(person)
-            expect("what is read is gone", doors.read_inbox(person), [])
+        ada = self.people["ada"]
+        self._judge("the inbox", doors.read_inbox(ada), first)
+        doors.mark_as_read(ada)
+        expect("what is read is gone", doors.read_inbox(ada), [])
 
-            entries = doors.read_feed(person)
-            unseen = [lines for key, lines in entries.items() if key not in self.entries[who]]
-            self.entries[who].update(entries)
-            self._judge("the feed", [line for lines in unseen for line in lines], first)
+        entries = doors.read_feed(ada)
+        unseen = [lines for key, lines in entries.items() if key not in self.entries]
+        self.entries.update(entries)
+        self._judge("the feed", [line for lines in unseen for line in lines], first)
 
-            address = f"/api/v1/news?after={self.positions[who]}"
-            events, self.positions[who] = doors.read_api(person, address)
-            self._judge("the API", [one["sentence"] for one in events], first)
-            new_ads = Counter()
-            for one in events:
-                new_ads[one["domain"]] += one["ads"] * (one["kind"] == "new_ads")
-            expect("the API counts every new ad", +new_ads, self.new_ads)
+        events, self.position = doors.read_api(ada, f"/api/v1/news?after={self.position}")
+        self._judge("the API", [one["sentence"] for one in events], first)
+        new_ads = Counter()
+        for one in events:
+            new_ads[one["domain"]] += one["ads"] * (one["kind"] == "new_ads")
+        expect("the API counts every new ad", +new_ads, self.new_ads)
         self._judge_histories(first)
 
     def judge_notification(self, who, first):

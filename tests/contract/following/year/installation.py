@@ -216,9 +216,13 @@ class Installation:
         return words
 
     def read_words(self, domain, ad, **words):
+        """Without words, the picture waits to be transcribed."""
         key = id_of(ad.advertiser), f"CR{ad.number:04}"
         due = DueAd(*key, AdFormat.TEXT, pages_rig.PICTURE, pages_rig.PICTURE.url)
-        content = AdContent(Words(**words), Picture(b"x", 1, 1, ad.number.to_bytes(32), ad.number))
+        content = AdContent(
+            Words(**words) if words else None,
+            Picture(b"x", 1, 1, ad.number.to_bytes(32), ad.number),
+        )
         with self.engine.begin() as connection:
             store_readings(connection, domain, [Reading(due, ContentState.READ, content)])
 
