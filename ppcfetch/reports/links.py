@@ -3,8 +3,9 @@
 PostgreSQL draws the secret and finds it by its hash, so it is in no statement that could be logged.
 """
 
+import json
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from sqlalchemy import Engine, Row, text
@@ -17,6 +18,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.following.scope import listed_for, visible_to
 from ppcfetch.reports.period import Period
 from ppcfetch.reports.report import Brief, not_listed, require_rivals
+from ppcfetch.reports.saved_ads import SavedAd, read_saved
 from ppcfetch.words import _
 
 MAX_LINKS = 200
@@ -28,9 +30,12 @@ WHERE list_id = :list AND domain = :client FOR SHARE
 """)
 
 _CREATE = text(f"""
-INSERT INTO reports
-    (user_id, list_id, client, first_day, last_day, rivals, sender, comment, with_changes)
-SELECT :user, :list, :client, :first, :last, CAST(:rivals AS text[]), :sender, :comment, :changes
+INSERT INTO reports (
+    user_id, list_id, client, first_day, last_day, rivals, sender, comment, with_changes,
+    title, notes, findings
+)
+SELECT :user, :list, :client, :first, :last, CAST(:rivals AS text[]), :sender, :comment, :changes,
+    :title, CAST(:notes AS jsonb), CAST(:findings AS text[])
 WHERE (SELECT count(*) FROM reports WHERE user_id = :user AND list_id = :list) < {MAX_LINKS}
 """)
 
@@ -67,6 +72,9 @@ class ReportLinks:
             "sender": brief.sender,
             "comment": brief.comment,
             "changes": brief.with_changes,
+            "title": brief.title,
+            "notes": json.dumps({one.id: one.note for one in brief.saved}),
+            "findings": sorted(brief.findings),
             "first": brief.period.first,
             "last": brief.period.last,
         }
@@ -80,7 +88,7 @@ class ReportLinks:
                 raise NotAllowedNow(sentence.format(MAX_LINKS))
 
     def of_list(self, list_id: int, user_id: int) -> Sequence[Link]:
-        """Return a person's own links for a list, newest first."""
+        """Return a person's own links for a list, newest first, without their saved ads."""
         with translated(), self._engine.connect() as connection:
             rows = connection.execute(_OWN, {"list": list_id, "user": user_id})
             return [Link(row.id, _brief(row), row.secret) for row in rows]
@@ -89,7 +97,11 @@ class ReportLinks:
         """Return what a link shows, None unless its author could open the report too."""
         with translated(), self._engine.connect() as connection:
             row = connection.execute(_FIND, {"hash": token_hash(secret)}).one_or_none()
-        return None if row is None else _brief(row)
+            if row is None:
+                return None
+            saved = read_saved(connection, row.list_id, row.user_id) if row.notes else ()
+        ticked = [one for one in saved if str(one.id) in row.notes]
+        return _brief(row, [replace(one, note=row.notes[str(one.id)]) for one in ticked])
 
     def revoke(self, list_id: int, user_id: int, link_id: int) -> bool:
         """Delete one of a person's links; return whether they had it."""
@@ -98,7 +110,7 @@ class ReportLinks:
             return bool(connection.execute(_REVOKE, values).rowcount)
 
 
-def _brief(row: Row[Any]) -> Brief:
+def _brief(row: Row[Any], saved: Sequence[SavedAd] = ()) -> Brief:
     return Brief(
         user_id=row.user_id,
         list_id=row.list_id,
@@ -109,4 +121,7 @@ def _brief(row: Row[Any]) -> Brief:
         sender=row.sender,
         comment=row.comment,
         with_changes=row.with_changes,
+        title=row.title,
+        saved=saved,
+        findings=frozenset(row.findings),
     )

@@ -1,7 +1,6 @@
 """Compare a client with its rivals. A report has a bounded size, however long the list is."""
 
-import sys
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
@@ -11,12 +10,12 @@ from ppcfetch.catalogue.figures import SUMS
 from ppcfetch.days import start_of
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.events.history import is_unfinished
 from ppcfetch.following.scope import followed_by, listed_for
-from ppcfetch.reports.changes import Changes, read_changes
 from ppcfetch.reports.chapter import Chapter, read_chapter
 from ppcfetch.reports.period import Period
-from ppcfetch.words import _, number, plain
+from ppcfetch.reports.saved_ads import SavedAd
+from ppcfetch.reports.typed import parse_line, parse_lines
+from ppcfetch.words import _
 
 COMPARED = 200
 """Domains whose ads are counted: the client, and the rivals with the most stored ads."""
@@ -24,7 +23,7 @@ RIVALS = 8
 """Those with the most ads in the period, which are in the chart and have a chapter."""
 NAMED = 20
 """Unchecked domains that are named."""
-MAX_SENDER, MAX_COMMENT = 100, 2_000
+MAX_TITLE, MAX_SENDER, MAX_COMMENT = 100, 100, 2_000
 """In characters."""
 ARCHIVED = timedelta(days=365)
 """How long the archive keeps an ad after it was last shown."""
@@ -89,7 +88,12 @@ class Brief:
     sender: str = ""
     comment: str = ""
     with_changes: bool = True
-    """Whether it lists events. Links of earlier releases keep the sections that they had."""
+    """Whether it is a `CompetitorReport`. Links of earlier releases stay a `Report`."""
+    title: str = ""
+    saved: Sequence[SavedAd] = ()
+    """The ticked saved ads, with the notes that the client is to read."""
+    findings: Collection[str] = ()
+    """The ticked advertisers and domains that used the brand."""
 
     @property
     def values(self) -> dict[str, object]:
@@ -127,9 +131,6 @@ class Report:
     unchecked: int
     """Domains without a complete check since the period began. They have no standing."""
     unchecked_names: Sequence[DomainName]
-    changes: Sequence[Changes] = ()
-    is_unfinished: bool = False
-    """Whether ads of its domains are still being read, or their past filled in."""
 
     @property
     def client(self) -> Standing | None:
@@ -139,6 +140,19 @@ class Report:
 
 def read_report(connection: Connection, brief: Brief) -> Report:
     """Return a report. Raises: NotAllowedNow if it names a domain that its list lacks."""
+    report = read_standings(connection, brief)
+    rivals = [one.domain for one in report.standings if one.domain != brief.client][:RIVALS]
+    standings = [
+        replace(one, chapter=read_chapter(connection, one.domain, brief.period, brief.user_id))
+        if one.domain in {brief.client, *rivals}
+        else one
+        for one in report.standings
+    ]
+    return replace(report, standings=standings)
+
+
+def read_standings(connection: Connection, brief: Brief) -> Report:
+    """Return the same without chapters."""
     values = {
         **brief.values,
         "listed_by": brief.listed_by,
@@ -155,25 +169,19 @@ def read_report(connection: Connection, brief: Brief) -> Report:
     known = [row.domain for row in rows if row.created_at - ARCHIVED <= start_of(earlier.first)]
     found = connection.execute(_BEFORE, {"domains": known, **earlier.values})
     before = {row.domain: row.active for row in found}
-    rivals = [row.domain for row in rows if row.domain != brief.client.name][:RIVALS]
-    standings = []
-    for row in rows:
-        domain, chapter = DomainName(row.domain), None
-        if domain == brief.client or row.domain in rivals:
-            chapter = read_chapter(connection, domain, brief.period, brief.user_id)
-        standings.append(
-            Standing(domain, row.checked_at, row.active, row.new, chapter, before.get(row.domain))
+    standings = [
+        Standing(
+            DomainName(row.domain),
+            row.checked_at,
+            row.active,
+            row.new,
+            None,
+            before.get(row.domain),
         )
+        for row in rows
+    ]
     names = [DomainName(name) for name in basis.names or ()]
-    report = Report(brief, basis.made_at, standings, basis.listed, basis.unchecked, names)
-    return _with_changes(connection, report) if brief.with_changes else report
-
-
-def _with_changes(connection: Connection, report: Report) -> Report:
-    brief, domains = report.brief, [one.domain for one in report.standings]
-    chapters = {one.domain for one in report.standings if one.chapter}
-    changes = read_changes(connection, domains, brief.period, brief.user_id, in_detail=chapters)
-    return replace(report, changes=changes, is_unfinished=is_unfinished(connection, domains))
+    return Report(brief, basis.made_at, standings, basis.listed, basis.unchecked, names)
 
 
 def read_choices(connection: Connection, list_id: int, user_id: int) -> list[DomainName]:
@@ -190,24 +198,20 @@ def require_rivals(connection: Connection, brief: Brief) -> None:
         raise not_listed(DomainName(missing))
 
 
+def parse_title(typed: str) -> str:
+    """Return a title on one line. Raises: NotAllowedNow."""
+    return parse_line(typed, MAX_TITLE, _("The title has {} characters, but at most {} fit."))
+
+
 def parse_sender(typed: str) -> str:
     """Return the sender's name on one line. Raises: NotAllowedNow."""
-    sender = plain(" ".join(typed.split()), sys.maxsize)
     refusal = _("The sender’s name has {} characters, but at most {} fit.")
-    return _within(sender, MAX_SENDER, refusal)
+    return parse_line(typed, MAX_SENDER, refusal)
 
 
 def parse_comment(typed: str) -> str:
     """Return a comment with its line breaks. Raises: NotAllowedNow."""
-    lines = (plain(" ".join(line.split()), sys.maxsize) for line in typed.splitlines())
-    refusal = _("The comment has {} characters, but at most {} fit.")
-    return _within("\n".join(lines).strip(), MAX_COMMENT, refusal)
-
-
-def _within(words: str, longest: int, refusal: str) -> str:
-    if len(words) > longest:
-        raise NotAllowedNow(refusal.format(number(len(words)), number(longest)))
-    return words
+    return parse_lines(typed, MAX_COMMENT, _("The comment has {} characters, but at most {} fit."))
 
 
 def not_listed(client: DomainName) -> NotAllowedNow:

@@ -54,14 +54,18 @@ def test_pasted_domains_lead_to_a_report_with_one_rival_and_the_authors_verdicts
 
     assert reader.has_missed("Report to a client") == set()
     report = client.get_by_role("article")
-    for words in (steps.SENDER, steps.COMMENT, steps.ITS_RIVAL, "Somebody else paid for"):
+    for words in (steps.SENDER, steps.COMMENT, steps.ITS_RIVAL, "How you compare"):
         expect(report).to_contain_text(words)
-    expect(report.get_by_role("row", name=steps.AGENCY)).to_contain_text("Partner")
+    expect(report.locator("#brand")).to_contain_text(steps.RESELLER)
+    expect(report.locator("#brand")).not_to_contain_text(steps.AGENCY)
     assert steps.OTHER_CLIENT not in client.content()
 
 
 def test_a_report_is_shared_printed_and_revoked(author, window, address):
-    author.goto(f"{address}/lists/5")
+    author.goto(f"{address}/ads/{ADVERTISER}/{an_ad(3).creative_id}")
+    author.get_by_role("link", name="Save to a list").click()
+    author.get_by_label("Note").fill("Worth copying")
+    author.get_by_role("button", name="Save ad").click()
     for name in ("Client report", "Show report", "Create secret link"):
         author.get_by_text(name, exact=True).click()
     client = window(390)
@@ -69,6 +73,7 @@ def test_a_report_is_shared_printed_and_revoked(author, window, address):
     requests = receive(client, author.locator(".hist a").get_attribute("href"))
 
     assert not any(request.headers.get("referer") for request in requests)
+    expect(client.locator("#examples")).to_contain_text("Worth copying")
     client.emulate_media(media="print", color_scheme="dark")
     expect(client.locator("body")).to_have_css("background-color", "rgb(255, 255, 255)")
     author.get_by_role("button", name="Revoke").click()

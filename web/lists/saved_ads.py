@@ -6,9 +6,9 @@ from http import HTTPStatus
 from flask import redirect, render_template, request, url_for
 from werkzeug.wrappers import Response as Answer
 
-from ppcfetch.catalogue.ads_by_key import read_ads_by_key
 from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.events.selection import read_ads_by_key
 from ppcfetch.evidence.kept import MAX_KEPT, is_over_limit
 from ppcfetch.following.lists import KeptList
 from ppcfetch.reports.saved_ads import MAX_NOTE, SavedAds

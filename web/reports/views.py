@@ -1,6 +1,5 @@
 """Client reports: the page on which one is made, and its secret link."""
 
-import re
 from http import HTTPStatus
 
 from flask import Blueprint, g, redirect, render_template, request, url_for
@@ -8,32 +7,26 @@ from werkzeug.datastructures import MultiDict
 from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.days import archive_today
-from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotAllowedNow, NotFound
 from ppcfetch.events.history import describe_wording_limit
+from ppcfetch.following.roles import read_roles
+from ppcfetch.reports.competitor_report import CompetitorReport, read_competitor_report
 from ppcfetch.reports.links import ReportLinks
-from ppcfetch.reports.period import Period
-from ppcfetch.reports.report import (
-    MAX_COMMENT,
-    MAX_SENDER,
-    Brief,
-    Report,
-    parse_comment,
-    parse_sender,
-    read_choices,
-    read_report,
-)
+from ppcfetch.reports.report import COMPARED, MAX_COMMENT, MAX_SENDER, MAX_TITLE, read_report
 from ppcfetch.verdicts.words import VERDICTS
 from ppcfetch.words import _
 from web.http.notes import Note, leave_note
 from web.http.visitor import keep_private, require_user, services, site
+from web.lists.periods import named_periods
+from web.reports.form import brief_of, comment_among, fill_in, read_ticks, report_choices, rivals_in
+from web.reports.words import words_of
 
 blueprint = Blueprint("reports", __name__)
 
 
 @blueprint.get("/lists/<int:list_id>/report")
 def compose(list_id: int) -> tuple[str, int]:
-    """Show the form and the person's links, and the report once a client is chosen."""
+    """Show the form, the person's links, and the report with the client's last choices."""
     return _page(list_id, request.args)
 
 
@@ -44,10 +37,18 @@ def preview(list_id: int) -> tuple[str, int]:
 
 
 @blueprint.post("/lists/<int:list_id>/report/links")
-def share(list_id: int) -> Answer:
-    """Create a secret link."""
+def share(list_id: int) -> Answer | tuple[str, int]:
+    """Create a secret link with just what is ticked. A refusal keeps what was typed."""
     _enter(list_id)
-    _links().create(_brief(list_id, request.form))
+    roles = services().catalogue.read(read_roles, list_id)
+    form, unticked = fill_in(list_id, roles, request.form, is_posted=True)
+    try:
+        ticks = read_ticks(brief_of(list_id, request.form), form, unticked, suggests=False)
+        _links().create(ticks.brief)
+    except (InvalidDomain, NotAllowedNow) as refusal:
+        return _page(list_id, request.form, str(refusal))
+    report_choices().remember(ticks.brief, ticks.unticked)
+    g.back += f"&from={ticks.brief.period.first}&to={ticks.brief.period.last}"
     return _back(_("The link is ready: it is the first one below."))
 
 
@@ -64,65 +65,57 @@ def revoke(list_id: int, link_id: int) -> Answer:
 def show(secret: str) -> tuple[str, int]:
     """Show a report to whoever has its link, without anything else of the site."""
     keep_private()
-    brief = _links().find(secret)
-    report = services().catalogue.read(read_report, brief) if brief else None
-    page = render_template("reports/shared.html", **_about(report))
-    return page, HTTPStatus.OK if report else HTTPStatus.NOT_FOUND
+    brief, read = _links().find(secret), services().catalogue.read
+    if brief is None:
+        return render_template("reports/shared.html", report=None), HTTPStatus.NOT_FOUND
+    if brief.with_changes:
+        about = _about(read(read_competitor_report, brief))
+    else:
+        about = {"report": read(read_report, brief), "verdicts": VERDICTS}
+    return render_template("reports/shared.html", **about), HTTPStatus.OK
 
 
-def _page(list_id: int, sent: MultiDict[str, str]) -> tuple[str, int]:
+def _page(list_id: int, sent: MultiDict[str, str], problem: str | None = None) -> tuple[str, int]:
     user, read = require_user(), services().catalogue.read
     kept = services().lists.get(list_id, user.id)
-    usual = Period.until(archive_today())
-    links = _links().of_list(list_id, user.id)
-    latest = (
-        {"client": links[0].brief.client.name, "sender": links[0].brief.sender} if links else {}
-    )
-    form = MultiDict({**latest, "from": str(usual.first), "to": str(usual.last)})
-    for name, values in sent.lists():
-        form.setlist(name, values)
-    report, problem = None, None
-    if "client" in sent:
+    roles, is_posted = read(read_roles, list_id), request.method == "POST"
+    form, unticked = fill_in(list_id, roles, sent, is_posted=is_posted)
+    report, ticks, links = None, None, _links().of_list(list_id, user.id)
+    form.setdefault("comment", "" if is_posted else comment_among(links, form))
+    if kept.domains:
         try:
-            report = read(read_report, _brief(list_id, form))
+            ticks = read_ticks(brief_of(list_id, form), form, unticked, suggests=True)
+            report = read(read_competitor_report, ticks.brief)
         except (InvalidDomain, NotAllowedNow) as refusal:
             problem = str(refusal)
+    if is_posted and ticks and not problem:
+        report_choices().remember(ticks.brief, ticks.unticked)
     page = render_template(
         "reports/compose.html",
         kept=kept,
         form=form,
-        today=usual.last,
-        choices=read(read_choices, list_id, user.id),
+        ticks=ticks,
+        clients=roles.clients or roles.rivals,
+        others=[one for one in (*roles.rivals, *roles.clients) if one.name != form["client"]],
+        rivals=rivals_in(form),
+        periods=named_periods(),
+        today=archive_today(),
         links=links,
         problem=problem,
+        most_choices=COMPARED - 1,
+        max_title=MAX_TITLE,
         max_sender=MAX_SENDER,
         max_comment=MAX_COMMENT,
-        **_about(report),
+        **(_about(report) if report else {"report": None}),
     )
     return page, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK
 
 
-def _about(report: Report | None) -> dict[str, object]:
+def _about(report: CompetitorReport) -> dict[str, object]:
     """Return what the template of a report needs."""
-    most = max((one.ads for one in report.standings), default=0) if report else 0
+    most = max((one.trend.active for one in report.compared.values()), default=0)
     limit = describe_wording_limit(site().previews, most)
-    return {"report": report, "verdicts": VERDICTS, "wording_limit": limit}
-
-
-def _brief(list_id: int, form: MultiDict[str, str]) -> Brief:
-    client = DomainName.parse(form.get("client", ""))
-    period = Period.parse(form.get("from", ""), form.get("to", ""), archive_today())
-    typed = re.findall(r"[^\s,;]+", " ".join(form.getlist("rival") + form.getlist("rivals")))
-    rivals = sorted(set(map(DomainName.parse, typed)) - {client}, key=str)
-    return Brief(
-        user_id=require_user().id,
-        list_id=list_id,
-        client=client,
-        period=period,
-        rivals=rivals,
-        sender=parse_sender(form.get("sender", "")),
-        comment=parse_comment(form.get("comment", "")),
-    )
+    return {"report": report, "wording_limit": limit, **words_of(report)}
 
 
 def _links() -> ReportLinks:
@@ -135,7 +128,7 @@ def _links() -> ReportLinks:
 def _enter(list_id: int) -> None:
     """Let a form lead back to its page. Raises: NotFound if the person cannot see the list."""
     services().lists.get(list_id, require_user().id)
-    g.back = url_for("reports.compose", list_id=list_id)
+    g.back = url_for("reports.compose", list_id=list_id, links="open")
 
 
 def _back(note: str) -> Answer:

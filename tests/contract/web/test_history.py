@@ -82,12 +82,12 @@ def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
     answer = ada.get(f"/api/v1{page}").json
     assert (answer["active"], bool(answer["taken_down_on"])) == (0, True)
     assert len(ada.get(f"{page}/ads.csv?shown=active").text.splitlines()) == 1
-    assert takedown in lines(ada, report_link(site, GONE), "#changes")[0]
+    assert "ads removed from" in lines(ada, report_link(site, GONE), "#changes")[0]
 
     site.run("UPDATE events SET day = day - 100")
     assert lines(ada, page, ".lead")[0].startswith(takedown)
     assert takedown in lines(ada, page, ".events li")[0]
-    assert takedown in lines(ada, report_link(site, GONE), "#changes")[0]
+    assert "ads removed from" in lines(ada, report_link(site, GONE), "#changes")[0]
 
     advertise(worker, GONE, "Tents again", 0)
     check(site, worker, GONE)
@@ -110,29 +110,31 @@ def test_a_report_on_the_first_day_knows_a_price_cut_and_a_sale(site, worker):
     link, client = report_link(site, RIVAL), site.visitor()
 
     [changes] = lines(client, link, "#changes")
-    assert "Wool Socks, Two Pairs for £21 (was: Wool Socks, Two Pairs for £27)" in changes
-    assert "New offer: January Sale: 40% Off" in changes
+    assert "Price cut Wool Socks, Two Pairs for £27 £21" in changes
+    assert "New offer January Sale: 40% Off" in changes
     assert not re.search("yew|Secret", client.get(link).text, re.IGNORECASE)
     assert not lines(client, link, "#changes a")
     assert lines(client, f"/domains/{RIVAL}", ".lead")[0].startswith("Changed: Wool Socks")
 
-    sections = lines(client, link, "h2")
     site.run("UPDATE reports SET with_changes = DEFAULT")
-    assert ["What changed", *lines(client, link, "h2")] == sections
+    assert lines(client, link, "h2") == [
+        *("Compared with rivals", "Who pays", "What is new"),
+        *(f"Rival: {RIVAL}", "What this report is based on"),
+    ]
 
 
 def test_a_report_counts_what_it_does_not_list_and_no_kind_hides_another(site):
     site.store(a_fetch(), ads=[an_ad(60)], count=1)
     site.run("UPDATE domains SET checked_at = now()")
-    store_list(site, str(DOMAIN))
-    for number in range(13):
-        store_event(site.engine, DOMAIN, Kind.ADVERTISER_ACTIVE, advertiser_id=f"AR{number}")
-    store_event(site.engine, DOMAIN, Kind.WORDING_CHANGED, advertiser_id=ADVERTISER)
+    store_list(site, CLIENT, str(DOMAIN))
+    for _ in range(7):
+        store_event(site.engine, DOMAIN, Kind.WORDING_CHANGED, advertiser_id=ADVERTISER)
+    store_event(site.engine, DOMAIN, Kind.WORDING_NEW, advertiser_id=ADVERTISER)
 
-    [changes] = lines(site.signed_in(), f"{REPORT}?client={DOMAIN}", "#changes")
+    [changes] = lines(site.signed_in(), f"{REPORT}?client={CLIENT}&rival={DOMAIN}", "#changes")
 
-    assert (changes.count("New advertiser"), changes.count("Changed:")) == (12, 1)
-    assert "And 1 further change." in changes
+    assert (changes.count("Headline changed"), changes.count("New headline")) == (5, 1)
+    assert "And 2 further changes." in changes
 
 
 def test_history_names_every_event_once_or_links_the_rest_and_a_warning_comes_first(site):
@@ -174,7 +176,7 @@ def test_new_ads_since_a_day_are_as_many_in_history_as_in_the_figures_and_a_repo
     assert lines(ada, page, "#figures .big")[2] == "2"
     assert "2 new ads" in lines(ada, f"{page}/history?from={week}")[0]
     assert "5 new ads" in lines(ada, f"{page}/history")[0]
-    assert "5 of them new in this period" in lines(ada, report_link(site))[0]
+    assert lines(ada, report_link(site), ".client .num")[1] == "5"
 
 
 @pytest.mark.parametrize(

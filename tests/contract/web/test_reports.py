@@ -64,6 +64,13 @@ def share(site, user=ADA, *, form=None, **period):
     return re.search(r"/reports/\w+", author.get(FORM).text)[0]
 
 
+def share_as_earlier(site, **choices):
+    """Return a link as releases before the competitor report made it."""
+    link = share(site, **choices)
+    site.run("UPDATE reports SET with_changes = DEFAULT")
+    return link
+
+
 def read(site, link):
     return BeautifulSoup(site.visitor().get(link).text, "lxml")
 
@@ -76,7 +83,7 @@ def test_it_says_who_pays_what_is_new_and_what_is_not_known(site):
     verdict = {"advertiser": RESELLER["advertiser_id"], "verdict": "other"}
     send(site.signed_in(), f"{ADDRESS}/verdicts", "/account", **verdict)
 
-    page = read(site, share(site))
+    page = read(site, share_as_earlier(site))
 
     assert lines(page, ".lead") == [
         (
@@ -95,18 +102,15 @@ def test_it_says_who_pays_what_is_new_and_what_is_not_known(site):
     assert not re.search(r"\b(ago|today|yesterday)\b", text)
 
 
-def test_it_names_no_rival_unless_one_is_ticked_and_says_so_first(site):
+def test_it_names_no_rival_unless_one_is_ticked(site):
     ada = site.signed_in()
     assert "checked" not in BeautifulSoup(ada.get(FORM).text, "lxml").select_one(".rivals").decode()
 
-    for ticked, sentence in (([], "It names no rival."), ([str(RIVAL)], f"rivals: {RIVAL}.")):
-        preview = BeautifulSoup(send(ada, FORM, rival=ticked, **brief(site)).text, "lxml")
-        hidden = {one["name"]: one["value"] for one in preview.select(".naming input")[1:]}
-        page = read(site, share(site, form=hidden))
+    for ticked in ([], [str(RIVAL)]):
+        for make in (share, share_as_earlier):
+            page = read(site, make(site, form={"rival": ticked}))
 
-        assert lines(preview, "#named")[0].endswith(sentence)
-        assert re.findall(r"Rival: (\S+)", page.text) == ticked
-        assert (str(RIVAL) in page.text, "unread" in page.text) == (bool(ticked), False)
+            assert (str(RIVAL) in page.text, "unread" in page.text) == (bool(ticked), False)
 
 
 def test_sender_and_comment_stay_text(site):
@@ -114,10 +118,10 @@ def test_sender_and_comment_stay_text(site):
 
     page = read(site, share(site, form=form))
 
-    assert lines(page, ".sender") == ["Prepared by <b>Fir</b> & Co"]
-    assert page.select_one(".comment").text == "<script>{{7*7}}\n100% %(x)s"
+    assert lines(page, ".sender") == ["<b>Fir</b> & Co"]
+    assert page.select_one(".view p").text == "<script>{{7*7}}\n100% %(x)s"
     assert not page.select("script, .sender b")
-    assert read(site, share(site, form={"comment": "x\r\n" * 1000})).select_one(".comment")
+    assert read(site, share(site, form={"comment": "x\r\n" * 1000})).select_one(".view")
 
 
 def test_older_ads_are_the_longest_running(site):
@@ -130,13 +134,13 @@ def test_older_ads_are_the_longest_running(site):
     for age, one in ads.items():
         site.say(one, headline=f"{age} days", description="x" * (age % 97))
 
-    page = read(site, share(site))
+    page = read(site, share_as_earlier(site))
 
     assert lines(page, "#continuing .headline") == ["900 days", "300 days", "60 days", "40 days"]
 
 
 def test_no_change_is_claimed_against_a_time_that_the_archive_had_dropped(site):
-    page = read(site, share(site, days=300))
+    page = read(site, share_as_earlier(site, days=300))
 
     assert lines(page, ".client .num")[2] == "–"
     assert "days before" not in page.text
@@ -146,12 +150,12 @@ def test_its_figures_are_those_of_the_domain_page(site):
     site.store(a_fetch(found=1000), ads=[an_ad(1)])
     active, _, new, _ = lines(read(site, ADDRESS), ".four .big")
 
-    assert lines(read(site, share(site, days=30)), ".client .num")[0] == active
-    assert lines(read(site, share(site, days=7)), ".client .num")[1] == new
+    assert lines(read(site, share_as_earlier(site, days=30)), ".client .num")[0] == active
+    assert lines(read(site, share_as_earlier(site, days=7)), ".client .num")[1] == new
 
 
 def test_a_past_period_has_nothing_that_began_later(site):
-    page = read(site, share(site, days=20, ago=40))
+    page = read(site, share_as_earlier(site, days=20, ago=40))
 
     assert lines(page, ".bars tbody tr") == [f"{DOMAIN} 2 1 +1", f"{RIVAL} 0 0 0"]
     assert "Summit" not in page.text
@@ -159,7 +163,10 @@ def test_a_past_period_has_nothing_that_began_later(site):
 
 
 def test_an_old_check_is_marked_and_an_older_one_gives_no_figures(site):
-    link, age = share(site), "UPDATE domains SET checked_at = checked_at - interval '20 days'"
+    link, age = (
+        share_as_earlier(site),
+        "UPDATE domains SET checked_at = checked_at - interval '20 days'",
+    )
 
     site.run(age)
     assert "only until" in lines(read(site, link), ".client")[0]
@@ -170,7 +177,7 @@ def test_an_old_check_is_marked_and_an_older_one_gives_no_figures(site):
 
 
 def test_a_link_opens_a_private_site_no_further_than_its_list(site):
-    private, link = site.variant(signed_in_only=True, public=False), share(site)
+    private, link = site.variant(signed_in_only=True, public=False), share_as_earlier(site)
     site.services.lists.add(5, ADA.id, [OUTSIDE])
 
     page = read(private, link)
@@ -238,6 +245,7 @@ def test_a_wrong_choice_is_explained(site):
         ({"rival": str(OUTSIDE)}, "not in this list"),
         ({"rivals": "fir..example"}, "domain"),
         ({"rivals": " ".join(f"a{n}.example" for n in range(200))}, "at most 199 rivals"),
+        ({"title": "x" * 101}, "title has 101 characters, but at most 100 fit"),
         ({"sender": "x" * 101}, "name has 101 characters, but at most 100 fit"),
         ({"comment": "語" * 2001}, "comment has 2,001 characters, but at most 2,000 fit"),
         ({"from": "\0"}, "Enter both dates"),
@@ -262,7 +270,7 @@ def test_an_earlier_link_keeps_its_thousands_of_domains_in_a_short_report(site):
         " SELECT n || '.example', now(), n FROM generate_series(1, 2000) n"
     )
 
-    link = share(site)
+    link = share_as_earlier(site)
     site.run("UPDATE reports SET rivals = NULL")  # as an earlier release stored it
     site.services.lists.add(5, ADA.id, [OUTSIDE])
 
@@ -277,7 +285,7 @@ def test_an_earlier_link_keeps_its_thousands_of_domains_in_a_short_report(site):
 
 @pytest.mark.proof
 def test_a_link_survives_a_backup(site, empty_database_url, redis_url):
-    link, file = share(site), io.BytesIO()
+    link, file = share_as_earlier(site), io.BytesIO()
     back_up(site.engine.url.render_as_string(hide_password=False), file)
 
     restore(empty_database_url, io.BytesIO(file.getvalue()))

@@ -1,0 +1,136 @@
+"""The report that an agency sends: what rivals did, who used the brand, figures and examples."""
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import date, datetime
+
+from sqlalchemy import Connection
+
+from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.days import archive_day
+from ppcfetch.domain_name import DomainName
+from ppcfetch.events.history import is_unfinished
+from ppcfetch.events.selection import read_ads_by_key
+from ppcfetch.reports.brand_use import BrandUse, read_brand_uses
+from ppcfetch.reports.changes import Change, ChangeKind, Changes, read_changes
+from ppcfetch.reports.period import DAY, Period
+from ppcfetch.reports.report import RIVALS, Brief, Report, read_standings
+from ppcfetch.reports.trends import Trend, read_trends
+
+_EXAMPLES = 3
+"""Ads that are picked if no saved ad is ticked."""
+
+_Ads = Mapping[tuple[str, str, str], StoredAd]
+
+
+@dataclass(frozen=True, slots=True)
+class Compared:
+    """A domain in the comparison."""
+
+    domain: DomainName
+    trend: Trend
+    growth: int | None
+    """Active ads against the day before the period; None if the archive had dropped some."""
+    until: date | None
+    """The day of its last check, if that was before the end of the period."""
+
+
+@dataclass(frozen=True, slots=True)
+class Example:
+    """An ad that the client should see: a saved one with its note, or one that shows a change."""
+
+    ad: StoredAd
+    note: str = ""
+    change: Change | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class CompetitorReport:
+    """What a client reads."""
+
+    brief: Brief
+    made_at: datetime
+    changes: Sequence[Changes]
+    faces: Mapping[DomainName, StoredAd]
+    """For the rivals that are shown in detail, an ad with their most important change."""
+    brand_uses: Sequence[BrandUse]
+    compared: Mapping[DomainName, Compared]
+    """The most active ads first."""
+    unchecked: int
+    """Domains without a complete check since the period began."""
+    unchecked_names: Sequence[DomainName]
+    examples: Sequence[Example]
+    is_unfinished: bool
+    """Whether ads of its domains are still being read, or their past filled in."""
+
+    @property
+    def counts(self) -> Counter[ChangeKind]:
+        """How often the rivals did each thing."""
+        return sum((Counter(one.counts) for one in self.changes), Counter())
+
+
+def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorReport:
+    """Return a report. Raises: NotAllowedNow if it names a domain that its list lacks."""
+    basis = read_standings(connection, brief)
+    domains = [one.domain for one in basis.standings]
+    rivals = [one for one in domains if one != brief.client]
+    changes = read_changes(
+        connection, rivals, brief.period, brief.user_id, in_detail=rivals[:RIVALS]
+    )
+    detailed = [one for one in changes if one.domain in rivals[:RIVALS]]
+    # A rival that has left the list takes its saved ads along.
+    named = {*domains, *basis.unchecked_names}
+    saved = [one for one in brief.saved if one.domain in named]
+    keys = {change.ad_key for one in detailed for change in one.listed if change.ad_key}
+    ads = read_ads_by_key(connection, keys | {one.key for one in saved})
+    shown = {one.domain: _showing(one, ads) for one in detailed}
+    return CompetitorReport(
+        brief=brief,
+        made_at=basis.made_at,
+        changes=changes,
+        faces={domain: own[0].ad for domain, own in shown.items() if own},
+        brand_uses=read_brand_uses(connection, brief, brief.findings),
+        compared=_compare(connection, basis),
+        unchecked=basis.unchecked,
+        unchecked_names=basis.unchecked_names,
+        examples=[Example(ads[one.key], one.note) for one in saved if one.key in ads]
+        or _pick(list(shown.values())),
+        is_unfinished=is_unfinished(connection, domains),
+    )
+
+
+def _showing(changes: Changes, ads: _Ads) -> Sequence[Example]:
+    """Return the different ads that show a rival's changes, if their words or picture are known."""
+    found: dict[tuple[str, str, str], Example] = {}
+    for change in changes.listed:
+        key = change.ad_key
+        if key and (ad := ads.get(key)) and (ad.content.picture or ad.content.wording):
+            found.setdefault(key, Example(ad, change=change))
+    return list(found.values())
+
+
+def _pick(shown: Sequence[Sequence[Example]]) -> Sequence[Example]:
+    """Return ads with what is new, other than each rival's first. The rivals take turns."""
+    turns = [
+        (turn, one.change.kind, place, one)
+        for place, own in enumerate(shown)
+        for turn, one in enumerate(own[1:])
+        if one.change and one.change.kind <= ChangeKind.NEW_HEADLINE
+    ]
+    return [one for *_order, one in sorted(turns, key=lambda one: one[:3])[:_EXAMPLES]]
+
+
+def _compare(connection: Connection, basis: Report) -> Mapping[DomainName, Compared]:
+    period, domains = basis.brief.period, [one.domain for one in basis.standings]
+    trends = read_trends(connection, domains, period)
+    before = read_trends(connection, domains, Period(period.first - DAY, period.first - DAY))
+    compared = []
+    for one in basis.standings:
+        trend, checked = trends[one.domain], archive_day(one.checked_at)
+        growth = None if one.before is None else trend.active - before[one.domain].active
+        compared.append(
+            Compared(one.domain, trend, growth, checked if checked < period.last else None)
+        )
+    compared.sort(key=lambda one: (-one.trend.active, one.domain.name))
+    return {one.domain: one for one in compared}

@@ -1,0 +1,185 @@
+"""The report that an agency sends: what it says, what its form remembers, and what a link keeps."""
+
+import re
+from datetime import timedelta
+
+import pytest
+from bs4 import BeautifulSoup
+from werkzeug.datastructures import MultiDict
+
+from ppcfetch.days import archive_today
+from ppcfetch.domain_name import DomainName
+from ppcfetch.prices.offers import amounts_of_offer, is_discount
+from ppcfetch.reports.period import Period
+from tests.contract.pages_rig import ad, fetched
+from tests.contract.web.test_offers import CLIENT, GONE, RIVAL, ago, store_agency, texts
+from tests.support.site import ADA, BOB, send
+
+FORM = "/lists/5/report"
+OAK, STRANGER = f"AR{1:020}", f"AR{9:020}"
+SALE, WIDE = (ad(number).creative_id for number in (104, 108))
+WORKING_WORDS = r"(?i)review|verdict|wording|somebody else|own account|check|words known|domain\b"
+_ALERT = """
+WITH alert AS (
+    INSERT INTO brand_alerts (user_id, domain, words, searches)
+    VALUES (:user, :client, '{Fir}', '{fir}') RETURNING id
+), found AS (
+    INSERT INTO brand_findings (alert_id, target, found_at, said_at)
+    SELECT id, advertiser, now(), now() FROM alert, unnest(CAST(:advertisers AS text[])) advertiser
+)
+INSERT INTO brand_ads
+    (alert_id, advertiser_id, creative_id, word, quote, from_picture, found_at, is_new)
+SELECT id, advertiser_id, max(creative_id), 'Fir', 'Better Than FIR <b>', false, now(), true
+FROM alert, ads WHERE advertiser_id = ANY(CAST(:advertisers AS text[])) GROUP BY id, advertiser_id
+"""
+
+
+def store_month(site):
+    """Store the agency's list, a stranger at its client, and a rival that uses the brand."""
+    store_agency(site)
+    payer = {"advertiser_id": STRANGER, "advertiser_name": "Voucher Fox"}
+    theirs = ad(900, first_shown=ago(2), last_shown=ago(0), **payer)
+    fetched(site.engine, theirs, domain=CLIENT)
+    site.say(theirs, domain=CLIENT, headline="Discount Codes")
+    site.run(_ALERT, user=ADA.id, client=CLIENT, advertisers=[OAK, f"AR{0:020}"])
+
+
+@pytest.fixture
+def ada(site):
+    store_month(site)
+    return site.signed_in()
+
+
+def press(browser, response, button, *, without=(), **typed):
+    """Send the form of a page as a browser would, with some boxes unticked."""
+    form = BeautifulSoup(response.text, "lxml").select_one("#choices")
+    pressed = next(one for one in form("button") if one.text.strip() == button)
+    fields = MultiDict(
+        (one["name"], one.get("value", one.text))
+        for one in [*form(["input", "textarea"]), pressed]
+        if one.get("name")
+        and (
+            one.get("type") != "checkbox"
+            or ("checked" in one.attrs and one["value"] not in without)
+        )
+    )
+    for name, value in typed.items():
+        fields[name] = value
+    return browser.post(pressed.get("formaction", FORM), data=fields, follow_redirects=True)
+
+
+def link_of(browser, response=None, **changes):
+    made = press(browser, response or browser.get(FORM), "Create secret link", **changes)
+    return re.search(r"/reports/\w+", made.text)[0]
+
+
+def save(browser, creative, note, **more):
+    send(browser, f"/ads/{OAK}/{creative}/save", "/account", list="5", note=note, **more)
+
+
+def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples(site, ada):
+    link, client = link_of(ada), site.visitor()
+
+    assert texts(client, link, "h2") == [
+        "What your rivals did",
+        "Who else used your brand",
+        "How you compare",
+        "Ads worth a look",
+    ]
+    assert texts(client, link, ".lead") == [
+        (
+            "Your rivals launched 1 offer and cut 2 prices. 1 rival’s ads were removed."
+            " 2 advertisers used your brand."
+        )
+    ]
+    assert texts(client, link, ".moves h3") == [GONE, RIVAL]
+    assert texts(client, link, ".moves li > p")[2:6] == [
+        "Boots From £119 £89",
+        "Wool Socks: 3 for £27 £21",
+        "January Sale: 40% Off",
+        "Wide Feet Welcome",
+    ]
+    assert texts(client, link, ".uses tbody :is(th, td:nth-child(2))") == [
+        *("oak Ltd Better Than FIR <b>", "Another site"),
+        *("Voucher Fox Discount Codes", "Your site"),
+    ]
+    assert texts(client, link, ".versus tbody tr")[0] == f"{RIVAL} 8 +5 5"
+    assert "January Sale: 40% Off" in texts(client, link, "#examples .headline")
+    assert not re.search(f"{WORKING_WORDS}|Shops|{ADA.email}", texts(client, link, "html")[0])
+    assert not texts(client, link, "a, form, script")
+
+
+def test_a_link_has_only_what_was_ticked_when_it_was_made(site, ada):
+    save(ada, SALE, "<i>Watch</i> this")
+    save(ada, WIDE, "For us only")
+    [(private,)] = site.run("SELECT id FROM saved_ads WHERE creative_id = :id", id=WIDE)
+
+    link, client = link_of(ada, without={str(private), STRANGER, GONE}), site.visitor()
+    save(ada, SALE, "Second thoughts", change="")
+    save(ada, ad(100).creative_id, "Later")
+
+    assert texts(client, link, "#examples .remark") == ["<i>Watch</i> this"]
+    assert not re.search(f"Voucher|{GONE}", client.get(link).text)
+    assert texts(ada, FORM, "#examples .remark") == ["Later", "Second thoughts"]
+    assert texts(ada, FORM, ".uses b") == ["oak Ltd"], "it remembers what was unticked"
+
+    site.services.lists.remove(5, ADA.id, [DomainName(RIVAL)])
+    assert not re.search(f"Watch|{RIVAL}", client.get(link).text)
+
+
+def test_an_unticked_rival_takes_its_saved_ads_along(site, ada):
+    save(ada, SALE, "Watch this")
+
+    link = link_of(ada, without={RIVAL})
+
+    assert not re.search(f"Watch|{RIVAL}", site.visitor().get(link).text)
+    assert "1 saved ad is left out" in ada.get(FORM).text
+
+
+def test_a_reader_of_a_shared_list_gets_neither_notes_nor_alerts(site, ada):
+    save(ada, SALE, "Watch this")
+    site.run("UPDATE lists SET shared = true")
+    bob, [(saved,)] = site.signed_in(BOB), site.run("SELECT id FROM saved_ads")
+
+    page = bob.get(f"{FORM}?ticked={saved}&ticked={OAK}").text
+
+    assert "January Sale" in page
+    assert not re.search("Watch this|Better Than", page)
+
+
+def test_it_remembers_the_choices_for_each_client_and_offers_last_month(site, ada):
+    site.services.lists.add(5, ADA.id, [DomainName("ash.example")])
+    month, chosen = Period.month_before(archive_today()), f"{FORM}?client={CLIENT}"
+    assert texts(ada, FORM, "#client option") == ["ash.example", CLIENT]
+    assert texts(ada, chosen, ".rivals :has([checked])") == [GONE, RIVAL]
+
+    typed = {"title": "<b>Fir</b>", "sender": "Northlight", "comment": "Hold prices"}
+    shown = press(ada, ada.get(chosen), "Last month", without={GONE}, **typed)
+
+    assert texts(ada, FORM, "h1, .sender, .view, .rivals :has([checked])") == [
+        *(RIVAL, "Northlight", "<b>Fir</b>")
+    ]
+    assert texts(ada, f"{FORM}?client=ash.example", "h1, .sender, .rivals :has([checked])") == [
+        *(GONE, RIVAL, "Northlight", "ash.example and its rivals on Google")
+    ]
+    assert texts(site.visitor(), link_of(ada, shown), "header span, .view p") == [
+        f"Competitor report · {month.first:%B %Y}",
+        "Hold prices",
+    ]
+
+
+def test_an_ad_saved_before_the_period_is_ticked_only_for_its_own(site, ada):
+    save(ada, SALE, "Old")
+    site.run("UPDATE saved_ads SET saved_at = now() - interval '40 days'")
+    page, earlier = ada.get(FORM), {"from": str(archive_today() - timedelta(50))}
+
+    assert ">Old<" not in page.text
+    assert ">Old<" in press(ada, page, "Show report", **earlier).text
+
+
+@pytest.mark.parametrize(
+    ("headline", "is_taken_off"),
+    [("£10 off Boots", True), ("Save up to £10", True), ("Sale: Boots £89", False)],
+)
+def test_a_larger_sum_off_is_no_price_rise(headline, is_taken_off):
+    assert is_discount(headline, amounts_of_offer(headline)[0]) is is_taken_off

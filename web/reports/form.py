@@ -1,0 +1,157 @@
+"""The form of a report: what it offers, what is ticked at first, and the brief that it makes."""
+
+import re
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, replace
+
+from werkzeug.datastructures import MultiDict
+
+from ppcfetch.days import archive_today
+from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import NotFound
+from ppcfetch.events.selection import read_ads_by_key
+from ppcfetch.following.roles import Roles
+from ppcfetch.reports.brand_use import read_brand_uses
+from ppcfetch.reports.choices import ReportChoices
+from ppcfetch.reports.links import Link
+from ppcfetch.reports.period import Period
+from ppcfetch.reports.report import COMPARED, Brief, parse_comment, parse_sender, parse_title
+from ppcfetch.words import _, plural
+from web.http.visitor import require_user, services
+from web.lists.saved_ads import saved_ads
+from web.pages.ad import title_of
+
+_OFFERED, _TICKED = 100, 12
+"""Findings that have a box, and those of them that are ticked at first."""
+
+
+@dataclass(frozen=True, slots=True)
+class Box:
+    """A saved ad or a finding that can be ticked."""
+
+    key: str
+    name: str
+    detail: str
+    is_ticked: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Ticks:
+    """The boxes of a report, and its brief with what is ticked."""
+
+    brief: Brief
+    saved: Sequence[Box]
+    findings: Sequence[Box]
+    more_findings: int
+    other_saved: int
+    """Saved ads of domains that the report does not name."""
+    unticked: Collection[str]
+    """What the author has left out on purpose, now or earlier."""
+
+
+def report_choices() -> ReportChoices:
+    """Return the site's remembered choices. Raises: NotFound if it has none."""
+    choices = services().report_choices
+    if choices is None:
+        raise NotFound("this site has no reports")
+    return choices
+
+
+def fill_in(
+    list_id: int, roles: Roles, sent: MultiDict[str, str], *, is_posted: bool
+) -> tuple[MultiDict[str, str], Collection[str]]:
+    """Return the fields of the form, and what was unticked for its client before.
+
+    What an address does not say comes from the client's last report, or else from the list.
+    """
+    user, usual = require_user(), Period.until(archive_today())
+    earlier = report_choices().of_list(list_id, user.id)
+    clients = roles.clients or roles.rivals
+    likely = [*(one.client for one in earlier if one.client in clients), *clients]
+    client = sent.get("client", likely[0].name if likely else "").strip().lower()
+    last = next((one for one in earlier if client in {one.client.name, one.client.unicode}), None)
+    form = MultiDict({"client": client, "from": str(usual.first), "to": str(usual.last)})
+    if not is_posted:
+        form["title"] = last.title if last else ""
+        form["sender"] = last.sender if last else report_choices().latest_sender(user.id)
+        if "rival" not in sent and "rivals" not in sent:
+            rivals = last.rivals if last else roles.rivals[: COMPARED - 1]
+            form.setlist("rival", [one.name for one in rivals])
+    for name, values in sent.lists():
+        form.setlist(name, values)
+    form["client"] = client
+    if "period" in sent:
+        form["from"], _slash, form["to"] = sent["period"].partition("/")
+    return form, last.unticked if last else ()
+
+
+def comment_among(links: Sequence[Link], form: MultiDict[str, str]) -> str:
+    """Return the comment of the latest link for the same client and period."""
+    wanted = form["client"], form["from"], form["to"]
+    for brief in (link.brief for link in links):
+        if (brief.client.name, str(brief.period.first), str(brief.period.last)) == wanted:
+            return brief.comment
+    return ""
+
+
+def brief_of(list_id: int, form: MultiDict[str, str]) -> Brief:
+    """Return a brief without saved ads and findings. Raises: InvalidDomain, NotAllowedNow."""
+    client = DomainName.parse(form.get("client", ""))
+    period = Period.parse(form.get("from", ""), form.get("to", ""), archive_today())
+    return Brief(
+        user_id=require_user().id,
+        list_id=list_id,
+        client=client,
+        period=period,
+        rivals=sorted(set(map(DomainName.parse, rivals_in(form))) - {client}, key=str),
+        sender=parse_sender(form.get("sender", "")),
+        comment=parse_comment(form.get("comment", "")),
+        title=parse_title(form.get("title", "")),
+    )
+
+
+def rivals_in(form: MultiDict[str, str]) -> Sequence[str]:
+    """Return the rivals that are ticked or typed."""
+    return re.findall(r"[^\s,;]+", " ".join(form.getlist("rival") + form.getlist("rivals")))
+
+
+def read_ticks(
+    brief: Brief, form: MultiDict[str, str], unticked: Collection[str], *, suggests: bool
+) -> Ticks:
+    """Return what is ticked. If it `suggests`, also what is recent and was never unticked."""
+    read, named = services().catalogue.read, {brief.client, *(brief.rivals or ())}
+    every = saved_ads().of_list(brief.list_id, brief.user_id)
+    saved = {str(one.id): one for one in every if one.domain in named}
+    found = read(read_brand_uses, brief)
+    uses = {one.target: one for one in found[:_OFFERED]}
+    ticked = set(form.getlist("ticked"))
+    left_out = {*unticked, *set(form.getlist("was_ticked")) & {*saved, *uses}} - ticked
+    if suggests:
+        recent = {key for key, one in saved.items() if one.saved_at >= brief.period.start}
+        telling = {one.target for one in found[:_TICKED] if one.ads or one.is_other}
+        ticked |= (recent | telling) - left_out
+    ads = read(read_ads_by_key, [one.key for one in saved.values()])
+    return Ticks(
+        brief=replace(
+            brief,
+            saved=[one for key, one in saved.items() if key in ticked],
+            findings=ticked & set(uses),
+        ),
+        saved=[
+            Box(key, title_of(ads[one.key]), one.domain.unicode, key in ticked)
+            for key, one in saved.items()
+            if one.key in ads
+        ],
+        findings=[
+            Box(
+                key,
+                one.name,
+                plural(one.ads, "{} ad", "{} ads") if one.ads else _("only its name"),
+                key in ticked,
+            )
+            for key, one in uses.items()
+        ],
+        more_findings=len(found) - len(uses),
+        other_saved=len(every) - len(saved),
+        unticked=left_out,
+    )
