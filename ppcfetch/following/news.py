@@ -201,11 +201,14 @@ def gather_news(
     viewer: int | None,
     *,
     ads: int = Window().new,
+    payers: Iterable[tuple[DomainName, Payer]] = (),
 ) -> Sequence[DomainNews]:
     """Return the statuses with their events, the worst first, then those without any.
 
-    At most `ads` new ads of a domain are read, those of somebody else first.
+    At most `ads` new ads of a domain are read, those of somebody else first. Advertisers are read
+    domain by domain, unless they are among the `payers` that the caller has read together.
     """
+    known = {(domain, payer.advertiser_id): payer for domain, payer in payers}
     by_domain = group(events, lambda one: one.domain)
     chosen = (one for own in by_domain.values() for one in _with_few_ads(own, ads))
     detailed = with_details(connection, rank(chosen), SHOWN)
@@ -215,7 +218,7 @@ def gather_news(
     places = {one: at for at, one in enumerate(group(merge(detailed), lambda one: one.domain))}
     found = [
         replace(
-            _with_events(connection, status, by_domain.get(status.domain, ()), viewer),
+            _with_events(connection, status, by_domain.get(status.domain, ()), viewer, known=known),
             wordings=wordings.get(status.domain.name, ()),
             twins=twins,
         )
@@ -288,7 +291,12 @@ def _wordings(connection: Connection, events: Sequence[Event]) -> Mapping[str, S
 
 
 def _with_events(
-    connection: Connection, status: DomainNews, events: Sequence[Event], viewer: int | None
+    connection: Connection,
+    status: DomainNews,
+    events: Sequence[Event],
+    viewer: int | None,
+    *,
+    known: Mapping[tuple[DomainName, str], Payer],
 ) -> DomainNews:
     """Return a status with what its events say about ads and advertisers."""
     if not events:
@@ -298,11 +306,12 @@ def _with_events(
     came = {one.advertiser_id or "": one for one in by_kind.get(Kind.ADVERTISER_ACTIVE, ())}
     gone = dict.fromkeys(one.advertiser_id or "" for one in by_kind.get(Kind.ADVERTISER_QUIET, ()))
     others = dict.fromkeys(one.advertiser_id or "" for one in new if is_warning(one))
-    payers = {}
-    if status.checked_at and (asked := {*came, *gone, *others}):
+    named = {*came, *gone, *others}
+    payers = {key: known[status.domain, key] for key in named if (status.domain, key) in known}
+    if status.checked_at and (asked := named - payers.keys()):
         as_of = AsOf(archive_day(status.checked_at))
         found = read_payers(connection, status.domain, as_of, count=0, also=asked, viewer=viewer)
-        payers = {one.advertiser_id: one for one in found}
+        payers |= {one.advertiser_id: one for one in found}
     latest_first = sorted(new, key=lambda one: one.day, reverse=True)
     return replace(
         status,

@@ -19,12 +19,12 @@ from ppcfetch.catalogue.words import count_followed
 from ppcfetch.database.snapshot import snapshot
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.kinds import Kind
-from ppcfetch.events.ranking import is_routine, merge, rank
+from ppcfetch.events.ranking import is_routine, is_warning, merge, rank
 from ppcfetch.events.selection import Span, read_events, read_last_position, with_details
 from ppcfetch.following.grouping import read_lists_of
 from ppcfetch.following.news import gather_news, read_now, read_statuses
 from ppcfetch.following.roles import read_rivals
-from ppcfetch.following.strangers import read_strangers
+from ppcfetch.following.strangers import read_chosen_payers, read_strangers
 from ppcfetch.messages.coverage import Coverage
 from ppcfetch.messages.due import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD, MAY_BE_FAILING
 from ppcfetch.messages.layout import Item, choose, lay_out, standing_event, worded
@@ -233,7 +233,15 @@ class _Draft:
         order = {domain: place for place, domain in enumerate(domains[:MAX_DOMAINS])}
         statuses = read_statuses(self._connection, list(order), self._since)
         events = [event for event in self._events if event.domain in order]
-        gathered = gather_news(self._connection, statuses, events, self._viewer, ads=0)
+        keys = {
+            (event.domain.name, event.advertiser_id)
+            for event in events
+            if event.advertiser_id and (event.kind is Kind.ADVERTISER_ACTIVE or is_warning(event))
+        }
+        active = read_chosen_payers(self._connection, list(keys), self._viewer)
+        gathered = gather_news(
+            self._connection, statuses, events, self._viewer, ads=0, payers=active
+        )
         data = tuple(
             domain_data(replace(news, standing=self._standing.get(news.domain, ())))
             for news in sorted(gathered, key=lambda news: order[news.domain])
