@@ -77,10 +77,16 @@ def _summary(report: CompetitorReport) -> Sequence[str]:
         for first in (one.listed[0] for one in report.changes)
     )
     used = sum(bool(one.ads) for one in report.brand_uses)
+    gone = plural(
+        removed, "The ads of {} rival were removed.", "The ads of {} rivals were removed."
+    )
+    brand = plural(
+        used, "Your brand was used by {} advertiser.", "Your brand was used by {} advertisers."
+    )
     sentences = [
         _("Your rivals {}.").format(format_list(said, locale=LOCALE)) if said else "",
-        removed and plural(removed, "{} rival’s ads were removed.", "{} rivals’ ads were removed."),
-        used and plural(used, "{} advertiser used your brand.", "{} advertisers used your brand."),
+        gone if removed else "",
+        brand if used else "",
     ]
     return [one for one in sentences if one] or [_own_ads(report)]
 

@@ -88,8 +88,8 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
     ]
     assert texts(client, link, ".lead") == [
         (
-            "Your rivals launched 1 offer and cut 2 prices. 1 rival’s ads were removed."
-            " 2 advertisers used your brand."
+            "Your rivals launched 1 offer and cut 2 prices. The ads of 1 rival were removed."
+            " Your brand was used by 2 advertisers."
         )
     ]
     assert texts(client, link, ".moves h3") == [GONE, RIVAL]
@@ -103,7 +103,7 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
         *("oak Ltd Better Than FIR <b>", "Another site"),
         *("Voucher Fox Discount Codes", "Your site"),
     ]
-    assert texts(client, link, ".versus tbody tr")[0] == f"{RIVAL} 8 +5 5"
+    assert texts(client, link, ".standings tbody tr")[0] == f"{RIVAL} 8 +5 5"
     assert "January Sale: 40% Off" in texts(client, link, "#examples .headline")
     assert not re.search(f"{WORKING_WORDS}|Shops|{ADA.email}", texts(client, link, "html")[0])
     assert not texts(client, link, "a, form, script")

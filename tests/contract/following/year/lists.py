@@ -31,6 +31,8 @@ from tests.contract.following.year.stage import (
     with_lists,
 )
 
+_AS_EARLIER = "UPDATE reports SET with_changes = false WHERE secret = :secret"
+
 
 class Lists(Stage):
     @rule(who=people, names=some_domains)
@@ -142,6 +144,8 @@ class Lists(Stage):
         may, page = kept.is_visible_to(who) and client in kept.domains, f"/lists/{list_id}/report"
         if len(self.model.links) < MOST_LINKS and self._post(who, f"{page}/links", may=may, **form):
             path = re.search(r"/reports/\w+", self.people[who].get(page).text)[0]
+            if len(self.all_links) % 2 == 0:  # Links of earlier releases list every verdict.
+                self.product.run(_AS_EARLIER, secret=path.rpartition("/")[2])
             self.model.links[path] = Link(who, list_id, client, rivals, self.model.moment())
             self.all_links.append(path)
             self.reports_are_read()
