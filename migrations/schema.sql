@@ -1585,6 +1585,14 @@ CREATE VIEW takedowns AS
 
 COMMENT ON VIEW takedowns IS 'the event of each domain whose ads were taken down and are not back';
 
+CREATE VIEW team_domains AS
+ SELECT list_domains.domain
+   FROM (list_domains
+     JOIN lists ON ((lists.id = list_domains.list_id)))
+  WHERE lists.for_team;
+
+COMMENT ON VIEW team_domains IS 'for these, the latest verdict of the team counts for the team';
+
 CREATE TABLE turns (
     name text NOT NULL,
     holder text NOT NULL,

@@ -24,6 +24,10 @@ COMMENT ON COLUMN users.colleague IS 'colleagues and operators are the team';
 ALTER TABLE lists ADD COLUMN for_team boolean NOT NULL DEFAULT false;
 COMMENT ON COLUMN lists.for_team IS 'the whole team may edit it; its owner is one of them';
 
+CREATE VIEW team_domains AS
+SELECT domain FROM list_domains JOIN lists ON lists.id = list_id WHERE for_team;
+COMMENT ON VIEW team_domains IS 'for these, the latest verdict of the team counts for the team';
+
 ALTER TABLE verdicts ADD COLUMN by_team boolean NOT NULL DEFAULT false;
 COMMENT ON COLUMN verdicts.by_team IS 'it was given before its author left the team';
 UPDATE verdicts SET by_team = true

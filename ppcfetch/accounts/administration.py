@@ -12,23 +12,23 @@ from ppcfetch.audit import Action, OperatorAction, PostgresAudit, note
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.following.cancelling import cancel_orphans
-from ppcfetch.following.people import hand_on_lists, lock_alerts
+from ppcfetch.following.people import LAST_VISITS, hand_on_lists, lock_alerts
 from ppcfetch.following.team import end_access_of, hand_over_team_lists, is_member
 from ppcfetch.verdicts.store import count_for_team
 from ppcfetch.words import _
 
-_LIST = text("""
+_LIST = text(f"""
 SELECT id, email, operator, disabled_at, created_at,
     (SELECT count(*) FROM api_keys WHERE user_id = users.id) AS keys,
     greatest(
         (SELECT max(created_at) FROM sessions WHERE user_id = users.id),
-        (SELECT last_at FROM visits WHERE user_id = users.id),
+        (SELECT last_at FROM ({LAST_VISITS}) visited WHERE user_id = users.id),
         (SELECT max(used_at) FROM api_keys WHERE user_id = users.id)
     ) AS last_seen, colleague
 FROM users
 WHERE id = coalesce(CAST(:id AS bigint), id) AND email > :after AND strpos(email, :containing) > 0
 ORDER BY email LIMIT :count
-""")
+""")  # noqa: S608 -- our own text
 
 _CHANGES = {
     Action.MAKE_OPERATOR: text("UPDATE users SET operator = true WHERE id = :id"),

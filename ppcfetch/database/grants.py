@@ -98,6 +98,7 @@ RIGHTS = {
     "reports": Rights(NONE, WRITE, NONE),
     "saved_ads": Rights(_NO_NOTE, WRITE, _NO_NOTE),
     "subscriptions": Rights("SELECT (user_id, list_id)", WRITE, CHANGE),
+    "team_domains": Rights(READ, READ, READ),
     "verdicts": Rights(READ, WRITE, READ),
     "visits": Rights(READ, WRITE, READ),
     "watched_domains": Rights(READ, READ, READ),

@@ -12,6 +12,7 @@ from enum import StrEnum
 from sqlalchemy import Connection, text
 
 from ppcfetch.brands.findings import MARKED_PAYERS
+from ppcfetch.following.people import LIST_OWNERS
 from ppcfetch.verdicts.store import MARKED_OTHER
 
 MAX_KEPT = 10_000
@@ -19,10 +20,10 @@ MAX_KEPT = 10_000
 _MARKED = f"{MARKED_OTHER} UNION ALL {MARKED_PAYERS}"
 
 # The ads that a deleted account has saved count for the owner of their list.
-_SAVED = """
-SELECT coalesce(saved_ads.user_id, lists.user_id) AS set_by, saved_at, domain, advertiser_id,
+_SAVED = f"""
+SELECT coalesce(saved_ads.user_id, owners.user_id) AS set_by, saved_at, domain, advertiser_id,
     creative_id
-FROM saved_ads JOIN lists ON lists.id = list_id
+FROM saved_ads JOIN ({LIST_OWNERS}) owners USING (list_id)
 """
 
 

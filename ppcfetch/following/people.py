@@ -27,6 +27,11 @@ OWN_DATA = {
     "verdicts": OWN_VERDICTS,
 }
 
+LAST_VISITS = "SELECT user_id, last_at FROM visits"
+"""When each person last opened their inbox."""
+LIST_OWNERS = "SELECT id AS list_id, user_id FROM lists"
+"""Whose each list is."""
+
 # If the heir has another list of that name, this one gets a new name, which nobody can take
 # beforehand to keep an account from being deleted.
 _HAND_ON = text("""

@@ -7,11 +7,13 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
+from ppcfetch.following.scope import listed_for
 from ppcfetch.reports.report import Brief
 
-_OF_LIST = text("""
+_OF_LIST = text(f"""
 SELECT client, title, sender, unticked, ARRAY(
-    SELECT domain FROM list_domains WHERE list_id = :list AND domain = ANY(rivals) ORDER BY domain
+    SELECT domain FROM ({listed_for(":user")}) listed
+    WHERE list_id = :list AND domain = ANY(rivals) ORDER BY domain
 ) AS rivals
 FROM report_choices WHERE user_id = :user AND list_id = :list ORDER BY chosen_at DESC
 """)
@@ -20,10 +22,10 @@ _LATEST_SENDER = text("""
 SELECT sender FROM report_choices WHERE user_id = :user ORDER BY chosen_at DESC LIMIT 1
 """)
 
-_REMEMBER = text("""
+_REMEMBER = text(f"""
 INSERT INTO report_choices (user_id, list_id, client, rivals, title, sender, unticked)
 SELECT :user, list_id, domain, CAST(:rivals AS text[]), :title, :sender, CAST(:unticked AS text[])
-FROM list_domains WHERE list_id = :list AND domain = :client FOR KEY SHARE
+FROM ({listed_for(":user")}) listed WHERE list_id = :list AND domain = :client FOR KEY SHARE
 ON CONFLICT (user_id, list_id, client) DO UPDATE SET rivals = excluded.rivals,
     title = excluded.title, sender = excluded.sender, unticked = excluded.unticked,
     chosen_at = excluded.chosen_at

@@ -12,7 +12,7 @@ from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.following.editing import log_edit, require_editor
-from ppcfetch.following.scope import editable_by
+from ppcfetch.following.scope import editable_by, listed_for
 from ppcfetch.reports.typed import parse_lines
 from ppcfetch.words import _
 
@@ -33,8 +33,8 @@ _PLACES = text(f"""
 SELECT edited.id, name, note FROM ({editable_by(":user")}) edited
 LEFT JOIN saved_ads ON list_id = edited.id AND {_THE_AD}
 ORDER BY EXISTS (
-    SELECT FROM list_domains
-    WHERE list_domains.list_id = edited.id AND list_domains.domain = ANY(CAST(:domains AS text[]))
+    SELECT FROM ({listed_for(":user")}) listed
+    WHERE listed.list_id = edited.id AND listed.domain = ANY(CAST(:domains AS text[]))
 ) DESC, name, edited.id
 """)
 
@@ -43,11 +43,11 @@ SELECT count(*) AS ads, bool_or({_THE_AD}) AS has_it FROM saved_ads WHERE list_i
 """)
 
 # The archive may list one ad under several domains. One that is in the list comes first.
-_SAVE = text("""
+_SAVE = text(f"""
 INSERT INTO saved_ads (list_id, domain, advertiser_id, creative_id, note, user_id)
 SELECT :list, seen.domain, :advertiser, :creative, :note, :user
 FROM unnest(CAST(:domains AS text[])) WITH ORDINALITY AS seen (domain, place)
-LEFT JOIN list_domains listed ON listed.list_id = :list AND listed.domain = seen.domain
+LEFT JOIN ({listed_for(":user")}) listed ON listed.list_id = :list AND listed.domain = seen.domain
 ORDER BY listed.domain IS NULL, place LIMIT 1
 """)
 

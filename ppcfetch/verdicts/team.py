@@ -11,7 +11,4 @@ def is_in_team(person: str) -> str:
 
 def is_team_domain(domain: str) -> str:
     """Return the condition that a domain is in a list that is open to the team."""
-    return f"""EXISTS (
-        SELECT FROM list_domains team_row JOIN lists team_list ON team_list.id = team_row.list_id
-        WHERE team_row.domain = {domain} AND team_list.for_team
-    )"""
+    return f"EXISTS (SELECT FROM team_domains WHERE team_domains.domain = {domain})"

@@ -158,8 +158,8 @@ ppcfetch/queue/outcome.py
 - RefusalReason.OTHER_POOL: Answer.MOVE,
 + RefusalReason.OTHER_POOL: Answer.LEAVE,
 * waiting for the archive uses up no attempt (unit/walk/test_run_job.py)
-- return Rest(_wait(job, jitter, error.retry_after), text)
-+ return RetryLater(_wait(job, jitter, error.retry_after), text)
+- return Rest(delay, text, needs_consent=isinstance(error, NeedsConsent))
++ return RetryLater(delay, text)
 * a job outlasts an archive that fails for one domain (seeds)
 - max_attempts = max(max_attempts, ATTEMPTS_IN_OUTAGE)
 + pass
@@ -339,8 +339,8 @@ ppcfetch/queue/sweep.py
 +     except ZeroDivisionError as error:
 ppcfetch/walk/run_job.py
 * a refused cursor starts the walk again (unit/walk/test_run_job.py)
-- if not before.may_restart:
-+ if True:
+- ArchiveRejected) and before.may_restart:
++ ArchiveRejected) and False:
 * a page is stored before its cursor is judged (unit/walk/test_run_job.py)
 -         progress = _store(run, page, after, pages=pages, clock=clock)
 +         if before.is_cycle(after.cursor): raise ArchiveChanged('x', field='2')
@@ -370,8 +370,8 @@ ppcfetch/verdicts/store.py
 - AND set_by = coalesce(CAST(:user AS bigint), set_by)
 + AND true
 * another user's warning changes nothing (contract/following/test_year.py)
-- AND (by_operator OR set_by = CAST
-+ AND (by_operator OR verdict = 'other' OR set_by = CAST
+- AND (by_operator OR {is_theirs})
++ AND (by_operator OR verdict = 'other' OR {is_theirs})
 ppcfetch/reports/report.py
 * a report names only the chosen rivals (contract/following/test_year.py)
 - AND (domain = :client OR coalesce(
@@ -380,17 +380,17 @@ ppcfetch/events/checks.py
 * an advertiser that is listed late is news (contract/following/test_year.py)
 - bool(is_recent or not values["is_first"])
 + bool(is_recent)
-* an advertiser is not back because the clock is (contract/events)
+* an advertiser is not back because the clock is (contract/events/test_checks.py)
 - AND (state = 'quiet' AND last_shown <= away_since) IS NOT true
 + AND true
-* a takedown lasts until ads return (contract/events)
+* a takedown lasts until ads return (contract/events/test_checks.py)
 - (before.new or check.found > check.listed_before)
 + True
 * no window hides a new ad (contract/following/test_crowded_year.py)
 - FROM found GROUP BY
 + FROM (SELECT * FROM found ORDER BY creative_id DESC LIMIT 300) found GROUP BY
 ppcfetch/events/past.py
-* the past repeats no ad (contract/events)
+* the past repeats no ad (contract/events/test_checks.py)
 - UNION ALL SELECT advertiser_id, day, -ads FROM reported
 + UNION ALL SELECT advertiser_id, day, 0 FROM reported
 ppcfetch/refresh/postgres/ends.py
@@ -405,7 +405,7 @@ ppcfetch/events/older_ads.py
 * a large domain has new wordings (contract/following/test_year.py)
 - WHERE CASE WHEN asked.active > unasked.most
 + WHERE CASE WHEN false
-* no wording waits for a deleted picture (contract/following/test_crowded_year.py contract/events)
+* no wording waits for a deleted picture (contract/events/test_wordings.py)
 - OR picture IS NULL OR old.format
 + OR old.format
 ppcfetch/events/wording_queue.py
@@ -413,7 +413,7 @@ ppcfetch/events/wording_queue.py
 - waiting += found
 + pass
 ppcfetch/events/wordings.py
-* a wording is told once (contract/events)
+* a wording is told once (contract/events/test_wordings.py)
 - without(every, map(stored_ad, reported))
 -     fresh = without(unreported, read_older(connection, list
 + every

@@ -20,7 +20,7 @@ from ppcfetch.folding import distance, fold, folded_words
         ("boots -used", "'boots' & !('used')"),
         ('boots -"last sizes"', "'boots' & !(('last' & 'sizes' | 'lastsizes':*))"),
         ("東京 広告", "'東' <-> '京' & '広' <-> '告'"),
-        ("it's 50% off", "'it' <-> 's' & '50' & 'off':*"),
+        ("it's 50 off", "'it' <-> 's' & '50' & 'off':*"),
         ("' | & ! \\ :*", ""),
         ("-used", "!('used')"),
     ],

@@ -15,6 +15,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.events.ranking import group, is_routine
 from ppcfetch.events.words import describe, name_day, since_tracking_began
 from ppcfetch.following.news import read_now
+from ppcfetch.following.roles import read_rivals
 from ppcfetch.following.visits import Visit
 from ppcfetch.following.watch_list import read_look_ups, read_since
 from ppcfetch.following.watches import MAX_WATCHES
@@ -68,6 +69,7 @@ def show() -> str:
         chosen_list=chosen_list,
         titles=read(read_titles, [*named, *found.unchecked_names]),
         watched=watched[:listed],
+        rivals=read(read_rivals, user, [one.domain for one in watched]) if watched else (),
         has_more_watched=len(watched) > listed,
         look_ups=look_ups,
         feed=visit.feed,

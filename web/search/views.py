@@ -66,7 +66,8 @@ def search() -> str | Answer:
     try:
         domain = parse_target(typed)
     except InvalidDomain as invalid:
-        why = _why_no_domain(typed, invalid) if "." in typed else ""
+        is_word = typed.strip().isalpha() and len(typed) <= MAX_TYPED
+        why = "" if is_word else _why_no_domain(typed, invalid)
     if domain and catalogue.read(meant_instead, domain) is None:
         return redirect(url_for("domains.show", domain=domain.name), HTTPStatus.SEE_OTHER)
     results = _look_up(typed)

@@ -73,6 +73,7 @@ def test_a_waiting_message_forgets_a_hidden_name_that_only_its_notes_have(produc
     ada.save()
     product.update_alerts()
     product.wait(0.01)
+    product.run("UPDATE subscriptions SET rhythm = 'daily', next_at = now()")  # these have notes
     queue_due(product.engine)
     lease = product.lease(product.run("SELECT id FROM jobs WHERE kind = 'message'")[0].id)
     run = LoneRun(lease.job)

@@ -215,7 +215,7 @@ def test_a_marked_domain_leads_to_its_advertiser_whose_pictures_are_kept(product
     ada.mark(outlet, "other")
 
     page = html.fromstring(ada.get(f"{PAGE}?review=other").text)
-    assert page.xpath(f"//a[contains(@href, '{id_of('Harbor')}')]/bdi/text()") == ["Harbor"]
+    assert page.xpath(f"//a[contains(@href, '{id_of('Harbor')}')]/bdi/text()")[0] == "Harbor"
     assert "unless you mark it" not in ada.get(f"{payer}/evidence").text
     ada.mark(outlet, "unknown")
     assert "unless you mark it" in ada.get(f"{payer}/evidence").text

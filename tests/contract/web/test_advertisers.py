@@ -6,7 +6,7 @@ import pytest
 
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.news import read_news, read_now
-from ppcfetch.messages.notice import compose
+from ppcfetch.messages.retired import compose
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from tests.support.site import ADVERTISER, DOMAIN, NAME, a_fetch, an_ad
 

@@ -2,7 +2,7 @@
 
 import hashlib
 
-from tests.support.site import Site
+from tests.support.site import Site, a_fetch, an_ad
 from web.http.responses import YEAR_SECONDS
 
 BODY = b"RIFF....WEBPVP8 "
@@ -10,12 +10,8 @@ BODY = b"RIFF....WEBPVP8 "
 
 def test_a_picture_is_sent_as_it_is_stored_and_kept_for_a_year(site: Site) -> None:
     digest = hashlib.sha256(BODY).digest()
-    site.run(
-        "INSERT INTO pictures (hash, body, width, height) VALUES (:hash, :body, 4, 3)"
-        " ON CONFLICT DO NOTHING",
-        hash=digest,
-        body=BODY,
-    )
+    site.store(a_fetch(), ads=[an_ad(1)], count=1)
+    site.say(an_ad(1), BODY)
 
     picture = site.visitor().get(f"/pictures/{digest.hex()}.webp")
 

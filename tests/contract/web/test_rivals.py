@@ -74,7 +74,9 @@ def test_one_click_calls_a_watched_or_listed_domain_a_rival(site, ada):
 
     assert "is a rival now" in ada.get("/").text
     assert (to_decide(ada), to_decide(bob)) == ([CLIENT], [RIVAL])
-    send(ada, "/roles", "/account", domain=RIVAL, role="client")
+    undo = page_of(ada, "/").select_one("[name=role][value=client]")
+    form = undo.find_parent("form")
+    ada.post(form["action"], data={one["name"]: one["value"] for one in (*form("input"), undo)})
     assert to_decide(ada) == [CLIENT, RIVAL]
 
 
