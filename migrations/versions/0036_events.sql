@@ -246,8 +246,9 @@ WHERE wording IS NOT NULL AND pg_temp.day_of(last_shown) >= first_day - 7 AND NO
 )
 ORDER BY domain, first_shown;
 
-ALTER TABLE domain_advertisers DROP COLUMN arrived_in;
-DROP TABLE new_wordings, checks, owners, moments;
+COMMENT ON COLUMN domain_advertisers.arrived_in IS 'no longer written or read: see events';
+COMMENT ON TABLE new_wordings IS 'no longer written or read: see events; rows go with their fetches';
+DROP TABLE checks, owners, moments;
 DROP FUNCTION pg_temp.day_of;
 
 CREATE INDEX events_by_position ON events (domain, position) WHERE position IS NOT NULL;
@@ -266,6 +267,9 @@ WHERE kind = 'taken_down' AND advertiser_id IS NULL AND NOT EXISTS (
         AND fetch_id > down.fetch_id
 );
 COMMENT ON VIEW takedowns IS 'the event of each domain whose ads were taken down and are not back';
+
+-- These have counted the ads that were taken down as active. A sweep sums them up again.
+UPDATE domain_summaries SET attempted_at = NULL WHERE domain IN (SELECT domain FROM takedowns);
 
 -- The lock lasts until the commit can be seen, so no smaller position can appear after a larger.
 -- Only deferred triggers call this: they run within COMMIT, where no client can keep the lock.

@@ -48,6 +48,7 @@ RIGHTS = {
     "earlier_pictures": Rights(READ, PRUNE, WRITE),
     "events": Rights(READ, READ, f"{ADD}, UPDATE (position, ads, creative_ids, is_doubted)"),
     "hidden_names": Rights(NONE, WRITE, WRITE),
+    "new_wordings": Rights(READ, READ, READ),
     "picture_addresses": Rights(READ, READ, WRITE),
     "pictures": Rights(READ, READ, WRITE),
     "preview_backlog": Rights(READ, WRITE, WRITE),

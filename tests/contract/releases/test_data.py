@@ -26,18 +26,10 @@ RENEWED = {
     "facts": {"value"},
     "jobs": {"task"},
     "visits": {"before"},
-    "domain_advertisers": {"away_since", "arrived_in"},
+    "domain_advertisers": {"away_since"},
     "ad_content": {"to_transcribe", "countries", "read_at", "named_domain", "search"},
 }
 """Columns that get new values on purpose."""
-NOW_EVENTS = {
-    "new_wordings": """(
-        SELECT *, unnest(creative_ids) AS creative_id FROM events
-        WHERE kind IN ('wording_new', 'wording_changed')
-    ) told""",
-    "domain_advertisers": "(SELECT *, NULL AS arrived_in FROM domain_advertisers) held",
-}
-"""Where the rows are of tables that events have replaced, in whole or in part."""
 
 
 def tables(content):
@@ -64,7 +56,7 @@ def assert_every_row_is_stored(connection, content, *, but, empty=()):
     for name, columns, rows in tables(content):
         assert rows or name in empty, name
         if name not in but:
-            query = f"SELECT {', '.join(columns)} FROM {NOW_EVENTS.get(name, name)}"  # noqa: S608 - our own
+            query = f"SELECT {', '.join(columns)} FROM {name}"  # noqa: S608 - our own
             with connection.cursor().copy(f"COPY ({query}) TO STDOUT") as copy:
                 stored = [bytes(row).decode()[:-1] for row in copy]
             assert values(name, columns, rows) - values(name, columns, stored) == set(), name
