@@ -189,8 +189,10 @@ def _read(connection: Connection, spans: Mapping[int, Span]) -> list[tuple[Row[A
 
 
 def _start(span: Span) -> datetime | None:
-    first = span.first_day and datetime.combine(span.first_day, time.min, PACIFIC).astimezone(UTC)
-    return max(filter(None, (first, span.known_after)), default=None)
+    starts = [span.known_after] if span.known_after else []
+    if span.first_day:
+        starts.append(datetime.combine(span.first_day, time.min, PACIFIC).astimezone(UTC))
+    return max(starts, default=None)
 
 
 def _news(row: Row[Any], twins: Mapping[str, str]) -> BrandNews:

@@ -47,7 +47,7 @@ WITH followed AS MATERIALIZED (
     LEFT JOIN domains ON domains.domain = wanted.domain
     WHERE subscriptions.id = :id
 )
-SELECT count(*) AS count, count(*) FILTER (WHERE NOT {is_domain_sql("domain")}) AS advertisers,
+SELECT count(*) AS total, count(*) FILTER (WHERE NOT {is_domain_sql("domain")}) AS advertisers,
     coalesce(array_agg(domain) FILTER (WHERE is_added OR :is_test), '{{}}') AS added,
     coalesce(array_agg(domain) FILTER (WHERE is_doubtful), '{{}}') AS doubtful,
     coalesce(array_agg(domain) FILTER (WHERE (checked_at > :since) IS NOT true), '{{}}')
@@ -204,7 +204,7 @@ class _Draft:
             self._since,
             self.now,
             ZoneInfo(zone if is_time_zone(zone) else "UTC"),
-            domains.count,
+            domains.total,
             has_advertisers=domains.advertisers > 0,
             failing={titles[domain]: began for domain, began in self._failing.items()},
         )
@@ -212,7 +212,7 @@ class _Draft:
             return coverage  # It is about the latest checks, not about a period.
         return replace(
             coverage,
-            quiet_domains=domains.count - len(others) - advertisers,
+            quiet_domains=domains.total - len(others) - advertisers,
             quiet_advertisers=advertisers,
             unchecked=sorted(titles[domain] for domain in unchecked),
         )
@@ -267,7 +267,7 @@ class _Draft:
         """Return why a person gets the notification."""
         if self._is_test:
             return _("You asked for this test notification. It covers the last seven days.")
-        count, advertisers = self._domains.count, self._domains.advertisers
+        count, advertisers = self._domains.total, self._domains.advertisers
         watched = _("you watch {}").format(count_followed(count - advertisers, advertisers))
         if not count:
             watched = _("you have brand alerts")

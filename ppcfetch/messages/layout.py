@@ -235,7 +235,9 @@ def _unlinked(text: str) -> str:
 def _quoted_ad(event: Event) -> AdText | None:
     """Return an ad of the event that a notification begins with."""
     if isinstance(found := event.finding, BrandNews):
-        return found.quote and AdText(
+        if found.quote is None:
+            return None
+        return AdText(
             place=_("Read from a picture") if found.quote.from_picture else _unlinked(found.label),
             headline=_unlinked(found.quote.text),
             description="",
