@@ -1,5 +1,7 @@
 """What a start does about its source: the database learns which it is, or refuses it."""
 
+from collections.abc import Callable
+
 import structlog
 
 from ppcfetch.archive.postgres.origin import Origin, note_source, read_origin
@@ -19,10 +21,10 @@ def start_with(database: Engine, source: Source) -> Origin:
         return note_source(connection, source)
 
 
-def open_pauses(database: Engine, source: Source) -> PostgresPauses:
+def open_pauses(database: Engine, source: Source, on_release: Callable[[], None]) -> PostgresPauses:
     """Return the pauses of a starting worker. One without a source runs only jobs of its own."""
     if not source.address:
         return PostgresPauses(database)
     if warning := start_with(database, source).warning:
         structlog.get_logger().error("source.refused", message=warning)
-    return GuardedPauses(database, source)
+    return GuardedPauses(database, source, on_release)

@@ -7,6 +7,7 @@ from functools import partial
 
 from ppcfetch.archive.pace import Lane, Plan, note_plan
 from ppcfetch.archive.postgres.blocks import forget_search_blocks
+from ppcfetch.archive.postgres.origin import AdKind, read_origin
 from ppcfetch.archive.postgres.quota import choose_provider, read_quota
 from ppcfetch.archive.rate_limit.billed import BilledRateLimiter
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
@@ -18,7 +19,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.redis.connections import Connections
 from ppcfetch.redis.keys import PICTURES, SCRIPTS, Keys
 from ppcfetch.settings import Settings
-from ppcfetch.wiring.addresses import is_invented
+from ppcfetch.wiring.addresses import find_source, is_invented
 
 FIRST_REST = timedelta(minutes=15)
 SEARCHES_AT_ONCE = 5
@@ -64,18 +65,32 @@ def plan_of(settings: Settings) -> Plan:
     return replace(plan, reserve=reserve)
 
 
+def publish_limits(
+    settings: Settings, database: Engine, redis: Connections, clock: Clock, *, consumer: str
+) -> None:
+    """Make a worker's limits and provider those of the site and of all other workers.
+
+    A worker with the wrong kind of source does no work, so it changes nothing.
+    """
+    plan = plan_of(settings)
+    with translated(), database.begin() as connection:
+        kind = read_origin(connection).kind
+        if kind and kind is not AdKind.of(find_source(settings)):
+            return
+        note_plan(connection, plan)
+        if is_changed := choose_provider(connection, settings.source if plan.is_billed else None):
+            forget_search_blocks(connection)
+    if is_changed:
+        _buckets(settings, database, redis, clock, lane=Lane.SEARCHES, consumer=consumer).forget()
+
+
 def open_limiters(
     settings: Settings, database: Engine, redis: Connections, clock: Clock, *, consumer: str
 ) -> Limiters:
     """Return the rate limiters, and tell the site about their limits."""
+    publish_limits(settings, database, redis, clock, consumer=consumer)
     plan = plan_of(settings)
-    with translated(), database.begin() as connection:
-        note_plan(connection, plan)
-        if is_changed := choose_provider(connection, settings.source if plan.is_billed else None):
-            forget_search_blocks(connection)
     buckets = partial(_buckets, settings, database, redis, clock, consumer=consumer)
-    if is_changed:
-        buckets(lane=Lane.SEARCHES).forget()
 
     def limiter(lane: Lane) -> PoliteRateLimiter:
         if not plan.is_billed:

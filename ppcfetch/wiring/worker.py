@@ -74,6 +74,7 @@ from ppcfetch.wiring.pacing import (
     Limiters,
     open_gate,
     open_limiters,
+    publish_limits,
 )
 from ppcfetch.wiring.quota import follow_account
 from ppcfetch.wiring.verification import Verifier
@@ -273,7 +274,8 @@ def open_worker(
         consumer = name.holder.consumer
         tools = Tools(stack, settings, addresses, work, redis, SystemClock(), consumer, kinds)
         handlers = make_handlers(tools)
-        pauses = open_pauses(work, find_source(settings))
+        publish = partial(publish_limits, settings, work, redis, tools.clock, consumer=consumer)
+        pauses = open_pauses(work, find_source(settings), publish)
         open_jobs = partial(PostgresJobs, limits=limits, kinds=kinds, runs=handlers.keys())
         yield WorkerPorts(
             holder=name.holder,

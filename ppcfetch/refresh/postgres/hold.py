@@ -1,5 +1,6 @@
 """Workers whose source has the wrong kind of ads for the database hold all jobs, as in a pause."""
 
+from collections.abc import Callable
 from datetime import timedelta
 from time import monotonic
 
@@ -27,9 +28,13 @@ def read_any_pause(connection: Connection, pool: Pool) -> Pause | None:
 class GuardedPauses(PostgresPauses):
     """The pauses as one worker sees them. Only its own source counts, not that of other workers."""
 
-    def __init__(self, engine: Engine, source: Source) -> None:
+    def __init__(
+        self, engine: Engine, source: Source, on_release: Callable[[], None] = lambda: None
+    ) -> None:
+        """`on_release` is called before a worker that was held goes to work."""
         super().__init__(engine)
         self._source = source
+        self._on_release = on_release
         self._held = Origin()
         self._recheck_at = 0.0
 
@@ -45,7 +50,10 @@ class GuardedPauses(PostgresPauses):
                 is_left_over = origin.problem and origin.source_age > _SILENCE
                 if origin.kind is not AdKind.of(self._source) or is_left_over:
                     origin = note_source(connection, self._source)
-            self._held = Origin() if origin.kind is AdKind.of(self._source) else origin
+            may_work = origin.kind is AdKind.of(self._source)
+            if may_work and self._held.problem:
+                self._on_release()
+            self._held = Origin() if may_work else origin
             self._recheck_at = monotonic() + _RECHECK_SECONDS
         return self._held
 
