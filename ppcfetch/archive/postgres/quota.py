@@ -48,6 +48,11 @@ UPDATE quota SET
     read_at = clock_timestamp(), refusal = nullif(refusal, 'key')
 """)
 
+# Failed searches are free, although they were counted when they were sent.
+_REFUND = text("""
+UPDATE quota SET automatic = least(automatic, greatest(left_at_start - searches_left, 0))
+""")
+
 _BEGIN_PERIOD = text("""
 UPDATE quota SET began_at = clock_timestamp(), ends_at = :ends_at, left_at_start = searches_left,
     automatic = 0
@@ -217,6 +222,8 @@ def note_account(connection: Connection, account: Account) -> None:
         if renews_on is not None:
             ends_at = datetime.combine(renews_on, time.max, UTC)
         connection.execute(_BEGIN_PERIOD, {"ends_at": ends_at})
+    else:
+        connection.execute(_REFUND)
 
 
 def spend_search(connection: Connection) -> bool:

@@ -30,6 +30,8 @@ _CONTROL_MEMORY = timedelta(hours=1)
 _FIRST_REST = timedelta(minutes=1)
 _LONGEST_REST = timedelta(hours=6)
 """While the control query fails. Useless responses are billed too, so the rests grow quickly."""
+_MAX_WASTED = 5
+"""Billed responses without a result, since the last one with ads. Then the same rests begin."""
 
 _T = TypeVar("_T")
 Parameters = Mapping[str, str | int]
@@ -57,7 +59,7 @@ class ProviderClient(ArchiveClient, ABC):
         self._key = key
         self._stop_within = stop_within
         self._give_up_at = inf
-        self._rest = _FIRST_REST
+        self._rest, self._wasted = _FIRST_REST, 0
 
     def account(self, *, via: str | None = None) -> Account:
         """Return what is left of the plan. This request is free, also when nothing is left.
@@ -133,7 +135,7 @@ class ProviderClient(ArchiveClient, ABC):
         found = self._search(self._getter(egress, by), query, cursor, any_domain=any_domain)
         if found.ads:
             egress.control.remember()
-            self._rest = _FIRST_REST
+            self._rest, self._wasted = _FIRST_REST, 0
         return found
 
     def _confirm(self, egress: Route, by: float, *, afresh: bool = False) -> None:
@@ -162,13 +164,22 @@ class ProviderClient(ArchiveClient, ABC):
             try:
                 with egress.transport.exchange(self._request(path, parameters), within=left) as got:
                     refuse(got, provider=self.source.title, now=self._now())
-                    return read(got.body)
+                    return self._read_billed(got.body, read)
             except ArchiveUnavailable:
                 if self._has_given_up():
                     raise NotYet("its worker stopped before the response came") from None
                 raise
 
         return get
+
+    def _read_billed(self, body: bytes, read: Callable[[bytes], _T]) -> _T:
+        try:
+            return read(body)
+        except ArchiveUnavailable as failure:
+            self._wasted += 1
+            if self._wasted >= _MAX_WASTED:
+                self._leave_alone(str(failure), failure)
+            raise
 
     def _request(self, path: str, parameters: Parameters) -> Request:
         in_query, headers = self._credentials()

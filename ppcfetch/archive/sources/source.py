@@ -8,7 +8,7 @@ from ppcfetch.archive.suggestions import LIMIT
 from ppcfetch.words import _
 
 DEADLINE = timedelta(seconds=30)
-PROVIDER_DEADLINE = timedelta(seconds=90)
+_PROVIDER_DEADLINE = timedelta(seconds=90)
 """A provider retries on its side, and an empty search has taken more than half a minute."""
 
 
@@ -76,7 +76,7 @@ class Source:
     @property
     def deadline(self) -> timedelta:
         """How long a response may take."""
-        return PROVIDER_DEADLINE if self.is_billed else DEADLINE
+        return _PROVIDER_DEADLINE if self.is_billed else DEADLINE
 
 
 @dataclass(frozen=True, slots=True)
