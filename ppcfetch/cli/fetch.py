@@ -4,10 +4,13 @@ import sys
 import time
 from collections.abc import Callable
 from dataclasses import asdict, replace
+from functools import partial
 
 import click
 
 from ppcfetch.archive.postgres.origin import read_origin
+from ppcfetch.archive.postgres.quota import read_quota
+from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.views import DomainPage, DomainSummary
 from ppcfetch.catalogue.words import (
     SHRUNK,
@@ -21,6 +24,7 @@ from ppcfetch.catalogue.words import (
 from ppcfetch.cli.earlier_keys import UNSPLIT_FETCH
 from ppcfetch.cli.terminal import json_option, print_json, print_rows, progress_bar
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.following.cost import describe_rest
 from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState
 from ppcfetch.refresh.request import Request, request_refresh
 from ppcfetch.settings import load_settings
@@ -36,8 +40,11 @@ POLL_SECONDS = 0.25
 @click.option("--wait", is_flag=True, help="Watch the fetch to its end, then show who advertises.")
 @click.option("--if-stale", is_flag=True, help="Do nothing if the domain is fresh.")
 @click.option("--full", is_flag=True, help="Read all of it again, however much is known.")
+@click.option("--read-all", is_flag=True, help="Continue a first check that has stopped to ask.")
 @json_option
-def fetch(domain: str, *, wait: bool, if_stale: bool, full: bool, as_json: bool) -> None:
+def fetch(
+    domain: str, *, wait: bool, if_stale: bool, full: bool, as_json: bool, read_all: bool = False
+) -> None:
     """Refresh DOMAIN from the archive, or join the fetch that is already reading it.
 
     In place of DOMAIN, an advertiser's ID (AR...) or its link in the archive reads all its ads.
@@ -53,6 +60,7 @@ def fetch(domain: str, *, wait: bool, if_stale: bool, full: bool, as_json: bool)
         force=not if_stale,
         window=settings.stale_after,
         reach=replace(settings.reach, full=full),
+        gives_consent=read_all or None,
     )
     with open_commands(settings) as services:
         try:
@@ -73,12 +81,18 @@ def fetch(domain: str, *, wait: bool, if_stale: bool, full: bool, as_json: bool)
             if pause := services.pauses.pause_of(pool):
                 resume = f"it waits for: ppcfetch resume {pool}"
                 click.echo(f"The pool {pool} is paused {pause.told}; {resume}", err=True)
+        question = partial(_question, services.catalogue)
         if not wait:
+            if asked := question(result.fetch):
+                click.echo(asked, err=True)
             _print_requested(result.fetch, joined=result.joined, as_json=as_json)
             return
         if not as_json:
             click.echo(f"If this takes long: ppcfetch explain {name} says why.", err=True)
-        ended = _watch(result.fetch, services.catalogue.fetch, quiet=as_json)
+        ended = _watch(result.fetch, services.catalogue.fetch, question, quiet=as_json)
+        if asked := question(ended):
+            click.echo(asked, err=True)
+            ended = services.catalogue.fetch(ended.id)
         summary = services.catalogue.summary(name)
         state = services.catalogue.state(name)
     _print_ended(ended, summary, state, as_json=as_json)
@@ -93,12 +107,23 @@ def _print_requested(fetch: Fetch, *, joined: bool, as_json: bool) -> None:
     click.echo(f"To see its progress: ppcfetch explain {fetch.domain}")
 
 
-def _watch(fetch: Fetch, look: Callable[[int], Fetch], *, quiet: bool) -> Fetch:
-    """Follow a fetch to its end, with a bar on a terminal and silently elsewhere."""
+def _question(catalogue: Catalogue, fetch: Fetch) -> str:
+    """Return what to say if the fetch waits until somebody agrees to pay for its rest."""
+    if catalogue.read(read_quota) is None or not catalogue.state(fetch.domain).waiting.for_consent:
+        return ""
+    fetch = catalogue.fetch(fetch.id)
+    how = f"To read it: ppcfetch fetch {fetch.domain} --read-all"
+    return f"The check has stopped at {count_ads(fetch.found)}. {describe_rest(fetch)} {how}"
+
+
+def _watch(
+    fetch: Fetch, look: Callable[[int], Fetch], question: Callable[[Fetch], str], *, quiet: bool
+) -> Fetch:
+    """Follow a fetch until it ends or asks, with a bar on a terminal and silently elsewhere."""
     bar = progress_bar("{task.fields[progress]}", quiet=quiet)
     with bar:
         task = bar.add_task(str(fetch.domain), total=None, progress="queued")
-        while fetch.state is FetchState.ACTIVE:
+        while fetch.state is FetchState.ACTIVE and not question(fetch):
             time.sleep(POLL_SECONDS)
             fetch = look(fetch.id)
             if fetch.pages:

@@ -3,11 +3,15 @@
 from collections.abc import Collection
 from dataclasses import dataclass
 from datetime import timedelta
+from math import ceil
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.share import refresh_cost_sql
+from ppcfetch.refresh.fetch import Fetch
+from ppcfetch.words import _, plural
 
 _COST = text(f"""
 SELECT count(*) FILTER (WHERE checked_at IS NULL) AS unknown,
@@ -38,3 +42,17 @@ def read_cost(
     names = [domain.name for domain in domains]
     row = connection.execute(_COST, {"domains": names, "window": window}).one()
     return Cost(row.searches, row.unknown)
+
+
+def searches_for_rest(fetch: Fetch) -> int | None:
+    """Return about how many searches a first check still needs; None if its size is unknown."""
+    if fetch.total is None or not fetch.total.upper:
+        return None
+    return max(1, ceil((fetch.total.lower + fetch.total.upper) / 2 / PAGE_SIZE) - fetch.pages)
+
+
+def describe_rest(fetch: Fetch) -> str:
+    """Return the same as a sentence."""
+    if searches := searches_for_rest(fetch):
+        return _("The rest costs about {}.").format(plural(searches, "{} search", "{} searches"))
+    return _("The rest costs one search for every 100 ads; their number is unknown.")

@@ -36,7 +36,12 @@ class Requests:
     pages_per_day: int | None
 
     def check(
-        self, domain: DomainName, user_id: int, *, force: bool = False, gives_consent: bool = True
+        self,
+        domain: DomainName,
+        user_id: int,
+        *,
+        force: bool = False,
+        gives_consent: bool | None = None,
     ) -> Fetch:
         """Return a new or running check. Raises: AlreadyFresh, TooManyActive, BudgetUsed."""
         wanted = Request(

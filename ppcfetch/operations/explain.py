@@ -299,7 +299,7 @@ def _obstacles(it: Situation) -> Iterator[Reason]:
     if it.pause is not None:
         yield _paused(it.pause), _until_resumed(it.pause)
     if job.state is JobState.QUEUED and job.needs_consent:
-        then = f"`ppcfetch fetch {job.subject}` does, and so does its page"
+        then = f"`ppcfetch fetch {job.subject} --read-all` does, and so does its page"
         yield f"{job.error}; {then}", "nothing until then"
     elif job.state is JobState.QUEUED and job.due_at > it.now:
         due = f"it is due at {moment(job.due_at)}"

@@ -39,8 +39,8 @@ class Request:
     pages_per_day: int | None = None
     """The most pages that the user's fetches may read, None for no limit."""
     reach: WalkScope = field(default_factory=WalkScope)
-    gives_consent: bool = True
-    """Whether a first check that waits for consent continues."""
+    gives_consent: bool | None = None
+    """Whether a first check that waits for consent continues; None: only if searches are free."""
 
     @property
     def requester(self) -> str:

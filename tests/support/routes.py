@@ -106,6 +106,10 @@ ROUTES: Mapping[str, Route] = {
     "api.look_up": Route(
         "/api/v1/lookup", frozenset({"api_keys"}), question={"domains": [DOMAIN.name]}
     ),
+    "api.read_all": private(f"/api/v1{ADDRESS}/checks/41/read-all", "api_keys"),
+    "api.read_all_of_advertiser": private(
+        f"/api/v1/advertisers/{CHECKED}/checks/42/read-all", "api_keys"
+    ),
     "api.request_check": private(
         "/api/v1/domains/new.example/checks", "api_keys", "domains", "fetches", "followers", "jobs"
     ),

@@ -40,6 +40,9 @@ OPERATIONS = (
         needs_key=True,
     ),
     Operation(domains.get_check, "/domains/{domain}/checks/{check}", Check),
+    Operation(
+        domains.read_all, "/domains/{domain}/checks/{check}/read-all", Check, "POST", needs_key=True
+    ),
     Operation(domains.look_up, "/lookup", LookedUpDomains, "POST", question=ManyDomains),
     Operation(others.search, "/search", Found, question=Search),
     Operation(
@@ -68,6 +71,13 @@ OPERATIONS = (
         needs_key=True,
     ),
     Operation(advertisers.get_advertiser_check, "/advertisers/{advertiser}/checks/{check}", Check),
+    Operation(
+        advertisers.read_all_of_advertiser,
+        "/advertisers/{advertiser}/checks/{check}/read-all",
+        Check,
+        "POST",
+        needs_key=True,
+    ),
     Operation(others.get_ad, "/ads/{advertiser}/{ad}", Ad),
     Operation(news.get_news, "/news", WatchedNews, question=Since, needs_key=True),
     Operation(

@@ -2,7 +2,7 @@
 
 from ppcfetch.targets import parse_advertiser
 from web.api.answers import Ads, Check, Checks
-from web.api.domains import ads_of, latest_checks, one_check, start_check
+from web.api.domains import ads_of, confirm_check, latest_checks, one_check, start_check
 from web.api.operations import Reply
 from web.api.questions import AdFilter
 
@@ -32,3 +32,8 @@ def request_advertiser_check(advertiser: str) -> Reply:
     ID, the check ends with `is_unknown`.
     """
     return start_check(parse_advertiser(advertiser))
+
+
+def read_all_of_advertiser(advertiser: str, check: str) -> Check:
+    """Continue a check of an advertiser whose `state` is `asking`, as that of a domain."""
+    return confirm_check(parse_advertiser(advertiser), check)

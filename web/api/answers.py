@@ -18,6 +18,7 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds, landing_page
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.days import archive_day
+from ppcfetch.following.cost import searches_for_rest
 from ppcfetch.refresh.fetch import Fetch, FetchState
 from ppcfetch.verdicts import Verdict
 from web.domain_page.payers import evidence_of
@@ -174,7 +175,7 @@ class Check(Answer):
     domain: str = Field(description="or the advertiser's ID")
     state: CheckState = Field(
         description="`active` until it ends; `asking`: the newest ads have been read, and the"
-        " rest takes long, so request the check again to read it"
+        " rest waits for a POST to the check's `read-all`"
     )
     requested_at: datetime
     started_at: datetime | None
@@ -186,6 +187,10 @@ class Check(Answer):
     is_unknown: bool = Field(default=False, description="the archive knows no such advertiser")
     is_political: bool = Field(
         default=False, description="of a political advertiser, whose political ads no check finds"
+    )
+    searches_needed: int | None = Field(
+        default=None,
+        description="if `asking`: about how many the rest takes; a provider bills them",
     )
 
 
@@ -387,6 +392,7 @@ def check_of(
         error=public_error(fetch.error) or None,
         is_unknown=is_unknown,
         is_political=is_political,
+        searches_needed=searches_for_rest(fetch) if is_asking else None,
     )
 
 

@@ -20,6 +20,7 @@ from web.api.answers import (
     Ads,
     Check,
     Checks,
+    CheckState,
     Coverage,
     Domain,
     LookedUp,
@@ -158,6 +159,23 @@ def start_check(name: DomainName) -> Reply:
         return _reply(complete, HTTPStatus.OK)
 
 
+def read_all(domain: str, check: str) -> Check:
+    """Continue a check whose `state` is `asking`; any other is returned as it is.
+
+    A provider bills its `searches_needed`. Needs an API key that may request checks.
+    """
+    return confirm_check(DomainName.parse(domain), check)
+
+
+def confirm_check(name: DomainName, check: str) -> Check:
+    """Let a first check of a domain or advertiser read the rest. Raises: NotFound."""
+    user = require_requests()
+    if one_check(name, check).state is CheckState.ASKING:
+        with suppress(AlreadyFresh):
+            request_as_person(name, user, gives_consent=True)
+    return one_check(name, check)
+
+
 def look_up(question: ManyDomains) -> LookedUpDomains:
     """Return the numbers of up to 1,000 domains at once. This starts no checks."""
     names: dict[str, DomainName] = {}
@@ -210,7 +228,7 @@ def _reply(fetch: Fetch, status: int) -> Reply:
     if advertiser := fetch.domain.advertiser_id:
         address = url_for("api.get_advertiser_check", advertiser=advertiser, check=fetch.id)
     return Reply(
-        _current(fetch) if status == HTTPStatus.OK else check_of(fetch),
+        _current(fetch) if status == HTTPStatus.OK or fetch.pages else check_of(fetch),
         status,
         {"Location": address},
     )

@@ -22,6 +22,7 @@ from ppcfetch.catalogue.words import (
     public_error,
 )
 from ppcfetch.database.engine import NO_ROOM
+from ppcfetch.following.cost import describe_rest, searches_for_rest
 from ppcfetch.permits.forecast import Forecast
 from ppcfetch.queue.pause import Pause
 from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState
@@ -112,6 +113,17 @@ def bar_for(
     is_queued = not latest.pages and latest.reason in {FetchReason.IMPORT, FetchReason.SCHEDULE}
     label = _("Check now") if is_queued else _("Keep it running")
     return replace(bar, action=Action.CHECK, label=label)
+
+
+def with_cost(bar: Bar, page: DomainPage, ask_above: int | None) -> Bar:
+    """Return the bar for billed searches: a large domain shows its cost and waits for a click."""
+    searches = ceil(page.ads / ADS_PER_PAGE)
+    is_large = ask_above is not None and searches >= ask_above
+    is_active = page.latest is not None and page.latest.state is FetchState.ACTIVE
+    if not is_large or is_active or bar.action is not Action.CHECK:
+        return bar
+    cost = _("A check can cost about {}.").format(count_searches(searches))
+    return replace(bar, detail=_joined(bar.detail, cost), submits=False)
 
 
 def pages_of(fetch: Fetch) -> tuple[int, int]:
@@ -215,16 +227,10 @@ def _waiting(page: DomainPage, fetch: Fetch, user: User | None) -> Bar | None:
 def _asking(page: DomainPage, fetch: Fetch, user: User | None) -> Bar:
     """Return the bar of a check whose rest is long, so that somebody has to want it."""
     headline = _("The newest {} have been found.").format(count_ads(fetch.found))
-    least, most = pages_of(fetch)
     if quota := page.waiting.pace.quota:
-        searches = max(1, (least + most + 1) // 2 - fetch.pages)
-        cost = _("The rest costs about {}.").format(count_searches(searches))
-        if not most:
-            cost = _("The rest costs one search for every 100 ads; their number is unknown.")
-        return Bar(
-            "asking", headline, _joined(cost, describe_left(quota, searches) if user else "")
-        )
-    pages = max(1, least - fetch.pages)
+        left = describe_left(quota, searches_for_rest(fetch) or 1) if user else ""
+        return Bar("asking", headline, _joined(describe_rest(fetch), left))
+    pages = max(1, pages_of(fetch)[0] - fetch.pages)
     detail = _("The rest takes about {}.").format(count_pages(pages))
     if fetch.started_at and page.waiting.stored_at:
         seconds = (page.waiting.stored_at - fetch.started_at).total_seconds() / fetch.pages * pages

@@ -6,7 +6,7 @@ from ppcfetch.refresh.fetch import Fetch
 from web.http.requests import requests
 
 
-def request_check(domain: DomainName, user: User, *, gives_consent: bool = True) -> Fetch:
+def request_check(domain: DomainName, user: User, *, gives_consent: bool | None = None) -> Fetch:
     """Return the check that somebody gets: a new one, or the one that is running.
 
     Raises: AlreadyFresh, TooManyActive.

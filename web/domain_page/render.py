@@ -32,7 +32,7 @@ from web.domain_page.facets import (
     period_filter,
 )
 from web.domain_page.figures import figures_of
-from web.domain_page.freshness import Action, Bar, bar_for
+from web.domain_page.freshness import Action, Bar, bar_for, with_cost
 from web.domain_page.paid_domains import paid_domains
 from web.domain_page.payers import VERDICTS, payer_rows
 from web.domain_page.placements import COUNTRY_OPTIONS, offer_of
@@ -97,7 +97,8 @@ def _bar(page: DomainPage) -> Bar:
         and latest.state is FetchState.ACTIVE
         and services().requesters.include(latest.id, user.id)
     )
-    return bar_for(page, site().stale_window, user, requested=requested)
+    bar = bar_for(page, site().stale_window, user, requested=requested)
+    return with_cost(bar, page, site().ask_above_pages) if site().source.is_billed else bar
 
 
 def _live(

@@ -117,7 +117,8 @@ def refresh(domain: str) -> Answer:
     g.back = url_for("domains.show", domain=name.name)
     with suppress(AlreadyFresh):  # it was checked while the page was open: show the result
         # On an outdated page, another button must not pass for "Read all".
-        request_check(name, require_user(), gives_consent=request.form.get("read_all") != "no")
+        consent = {"yes": True, "no": False}.get(request.form.get("read_all", ""))
+        request_check(name, require_user(), gives_consent=consent)
     return redirect(g.back, HTTPStatus.SEE_OTHER)
 
 

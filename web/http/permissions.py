@@ -97,6 +97,8 @@ SIGNED_IN = frozenset(
         "api.list_findings",
         "api.list_lists",
         "api.list_offers",
+        "api.read_all",
+        "api.read_all_of_advertiser",
         "api.request_advertiser_check",
         "api.request_check",
         "api.request_suggestions",

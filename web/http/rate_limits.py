@@ -88,6 +88,8 @@ ROUTES = (
     ("api.list_findings", "60 per minute", user_or_network),
     ("api.get_news", "30 per minute", user_or_network),
     ("api.create_list", "10 per minute;60 per hour", user_or_network),
+    ("api.read_all", "60 per minute;600 per hour", user_or_network),
+    ("api.read_all_of_advertiser", "60 per minute;600 per hour", user_or_network),
     ("api.request_advertiser_check", "60 per minute;600 per hour", user_or_network),
     ("api.request_check", "60 per minute;600 per hour", user_or_network),
     ("accounts.send_sign_in", "20 per minute;100 per hour", visitor_network),

@@ -9,6 +9,7 @@ from typing import Any
 from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.archive.ad import TotalRange
+from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable, NotFound
@@ -167,7 +168,8 @@ def walk_job(row: Any, pool: Pool, requester: str, *, is_first: bool = False) ->
 def _join(connection: Connection, request: Request, active: Row[Any]) -> None:
     """Add the requester to an active fetch. For a person it is interactive and no longer rests."""
     if POOLS[request.reason] is Pool.INTERACTIVE:
-        if request.gives_consent:
+        consent = request.gives_consent
+        if consent or (consent is None and read_quota(connection) is None):
             connection.execute(_CONSENT, {"job": active.job_id})
         promote(connection, active.job_id, request.requester)
     add_requester(connection, active.id, request.asked_by)

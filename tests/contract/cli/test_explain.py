@@ -65,7 +65,7 @@ def test_a_check_that_waits_for_consent_says_who_can_give_it(commands: Commands)
 
     *_, why = explained(commands, "shop.example")["why"]
 
-    assert why.startswith("there are many more ads; `ppcfetch fetch shop.example` does")
+    assert why.startswith("there are many more ads; `ppcfetch fetch shop.example --read-all` does")
 
 
 def test_without_redis_it_says_what_the_rows_say(commands: Commands) -> None:

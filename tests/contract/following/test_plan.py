@@ -2,6 +2,7 @@
 
 from contextlib import ExitStack
 from datetime import timedelta
+from functools import partial
 
 import pytest
 
@@ -10,6 +11,7 @@ from ppcfetch.archive.postgres.blocks import note_block
 from ppcfetch.domain_name import DomainName
 from ppcfetch.pool import Pool
 from ppcfetch.settings import Settings
+from tests.contract.cli.commands_rig import Commands
 from tests.contract.following.billed_rig import DAY, HOUR, RENEWAL, BilledSite
 from tests.support.archives.sources import (
     KEY,
@@ -147,6 +149,7 @@ def test_a_first_check_stops_and_says_what_the_rest_costs(start):
 
     site.ada.post("/watch/checks", domains=LARGE)
     site.ada.post(f"/domains/{LARGE}/refresh", read_all="no")
+    site.look_up(LARGE)
     site.passes(60 * DAY, step=30 * DAY)
 
     page = site.page(LARGE)
@@ -154,10 +157,88 @@ def test_a_first_check_stops_and_says_what_the_rest_costs(start):
     assert "The rest costs about 3 searches. The plan has 250 searches left." in page
     assert "Not checked again until somebody chooses “Read all”" in page
     assert "under way" not in page
+    assert 'name="read_all" value="yes"' in page
 
-    site.look_up(LARGE)
+    site.ada.post(f"/domains/{LARGE}/refresh", read_all="yes")
+    site.worker.work()
 
     assert site.states() == {LARGE: "done"}
+
+
+def test_a_program_that_repeats_its_request_does_not_buy_the_rest(start):
+    site = start("serpapi", {"ask_above_pages": 2})
+    key = site.site.services.keys.create(site.ada.id, "script", may_request=True)
+    post = partial(site.site.visitor().post, headers={"Authorization": f"Bearer {key}"})
+
+    for _ in range(3):
+        asked = post(f"/api/v1/domains/{LARGE}/checks")
+        site.worker.work()
+
+    assert (asked.json["state"], asked.json["searches_needed"], site.billed) == ("asking", 3, 2)
+
+    for _ in range(2):
+        confirmed = post(f"{asked.headers['Location']}/read-all")
+        site.worker.work()
+
+    assert (confirmed.status_code, confirmed.json["state"], site.billed) == (200, "done", 5)
+
+
+def test_the_command_says_what_the_rest_costs_and_neither_buys_it_nor_waits(start, product):
+    site = start("serpapi", {"ask_above_pages": 2})
+    commands = Commands(site.postgres, product.redis_url, site.postgres.url)
+    site.worker.stack.callback(commands.redis.close)
+    site.look_up(LARGE)
+
+    again = commands.run("fetch", LARGE)
+    site.worker.work()
+
+    assert site.billed == 2
+    assert "The rest costs about 3 searches" in again.output
+    assert f"ppcfetch fetch {LARGE} --read-all" in again.output
+    assert commands.run("fetch", LARGE, "--wait").exit_code == 1
+
+    commands.run("fetch", LARGE, "--read-all")
+    site.worker.work()
+
+    assert site.states() == {LARGE: "done"}
+
+
+def test_opening_an_outdated_large_domain_does_not_start_its_check(start):
+    site = start("serpapi", {"ask_above_pages": 2})
+    site.look_up("ads-7.example")
+    site.look_up(LARGE)
+    site.ada.post(f"/domains/{LARGE}/refresh", read_all="yes")
+    site.passes(31 * DAY, step=31 * DAY)
+
+    assert "data-refresh" in site.page("ads-7.example")
+    assert "data-refresh" not in site.page(LARGE)
+    assert "A check can cost about 5 searches." in site.page(LARGE)
+
+
+def test_searches_that_the_provider_did_not_bill_return_to_the_automatic_share(start):
+    site = start(per_month=250)
+    behave_as_provider(site.emulator, fault="failed_search")
+    site.watch(["ads-7.example"])
+    site.passes(5 * HOUR, step=4 * HOUR)
+    assert "archive_away" in site.alarms()
+    site.postgres.fetches.cancel(site.postgres.run("SELECT id FROM fetches")[0].id)
+    site.worker.passes(10 * MINUTE)
+    site.read_account()
+
+    assert (site.billed, site.quota.searches_left, site.quota.automatic_left) == (0, 250, 200)
+
+
+def test_billed_responses_without_a_result_are_not_repeated_all_day(start):
+    site = start("searchapi", per_month=250)
+    behave_as_provider(site.emulator, fault="still_processing")
+    site.look_up("ads-7.example")
+
+    site.passes(DAY, step=DAY)
+
+    assert site.billed < 20
+    behave_as_provider(site.emulator)
+    site.passes(7 * HOUR, step=7 * HOUR)
+    assert site.states() == {"ads-7.example": "done"}
 
 
 def test_a_first_check_that_was_stopped_asks_again(start):

@@ -103,7 +103,7 @@ class FakeFetches(FakeJobs):
         if row.job.state is not JobState.QUEUED:
             return
         if row.due_at - self.moment() > UNTIL_WANTED / 2:
-            if not request.gives_consent:
+            if request.gives_consent is False:
                 return
             row.change(
                 task=replace(WalkTask.from_json(row.job.task), is_unconfirmed=False).to_json()
