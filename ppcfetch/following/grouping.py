@@ -4,23 +4,26 @@ from collections.abc import Collection, Mapping
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.following.scope import visible_to
+from ppcfetch.following.scope import editable_by, visible_to
 
 _LISTS = text(f"""
 SELECT DISTINCT ON (domain) domain, seen.id, seen.name
 FROM ({visible_to(":viewer")}) seen JOIN list_domains ON list_id = seen.id
 WHERE domain = ANY(CAST(:domains AS text[])) AND (
-    seen.user_id = :viewer
+    seen.id IN (SELECT id FROM ({editable_by(":viewer")}) edited)
     OR seen.id IN (SELECT list_id FROM list_watches WHERE user_id = :viewer)
     OR seen.id IN (SELECT list_id FROM subscriptions WHERE user_id = :viewer)
 )
-ORDER BY domain, seen.user_id <> :viewer, seen.id
+ORDER BY domain, is_rival, seen.user_id <> :viewer AND NOT seen.for_team, seen.id
 """)
 
 
 def read_lists_of(
     connection: Connection, user_id: int, domains: Collection[str]
 ) -> Mapping[str, tuple[int, str]]:
-    """Return the ID and name of the person's first list with each domain, if there is one."""
+    """Return the ID and name of the person's first list with each domain, if there is one.
+
+    A domain that is a client in one list and a rival in another belongs to the former.
+    """
     rows = connection.execute(_LISTS, {"viewer": user_id, "domains": list(domains)})
     return {row.domain: (row.id, row.name) for row in rows}

@@ -30,12 +30,18 @@ _LOGGED = 10
 
 _VISIBLE = f"({visible_to(':user')}) lists"
 _EDITABLE = f"SELECT id FROM ({editable_by(':user')}) edited"
+# The team has one watch on a list, which is stored as its owner's.
+_WATCHER = (
+    f"CASE WHEN lists.for_team AND lists.id IN ({_EDITABLE}) THEN lists.user_id ELSE :user END"
+)
 
 _LISTS = f"""
 SELECT lists.id, lists.name, lists.user_id, lists.shared, lists.refresh_every,
     lists.created_at, counted.domains, counted.running, counted.rivals, lists.for_team,
     lists.id IN ({_EDITABLE}) AS can_edit,
-    EXISTS (SELECT FROM list_watches WHERE list_id = lists.id AND user_id = :user) AS watched
+    EXISTS (
+        SELECT FROM list_watches WHERE list_id = lists.id AND user_id IN (:user, {_WATCHER})
+    ) AS watched
 FROM {_VISIBLE}
 CROSS JOIN LATERAL (
     SELECT count(*) AS domains, count(fetches.id) AS running,
@@ -107,10 +113,13 @@ _COUNT = text("SELECT count(*) FROM list_domains WHERE list_id = :list")
 
 _WATCH = text(f"""
 INSERT INTO list_watches (user_id, list_id)
-SELECT :user, id FROM {_VISIBLE} WHERE id = :list
+SELECT {_WATCHER}, id FROM {_VISIBLE} WHERE id = :list
 ON CONFLICT DO NOTHING
 """)
-_UNWATCH = text("DELETE FROM list_watches WHERE user_id = :user AND list_id = :list")
+_UNWATCH = text(f"""
+DELETE FROM list_watches
+WHERE list_id = :list AND user_id IN (:user, (SELECT {_WATCHER} FROM lists WHERE id = :list))
+""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,7 +137,7 @@ class KeptList:
     running: int
     """Domains that are being checked."""
     watched: bool
-    """Whether the person watches every domain of it."""
+    """Whether the person, or their team, watches every domain of it."""
     rivals: int = 0
     """How many of its domains are rivals. The others are clients."""
     for_team: bool = False
@@ -324,16 +333,19 @@ class PostgresLists:
         return removed
 
     def watch(self, list_id: int, user_id: int) -> None:
-        """Watch every domain that is in a list, now and later."""
+        """Watch every domain of a list, now and later. The team watches its lists as one."""
         values = {"list": list_id, "user": user_id}
         self.get(list_id, user_id)
         with translated(), self._writing.begin() as connection:
-            connection.execute(_WATCH, values)
+            if connection.execute(_WATCH, values).rowcount and is_member(connection, user_id):
+                log_edit(connection, list_id, user_id, "watched it")
 
     def unwatch(self, list_id: int, user_id: int) -> None:
         """Watch a list no longer."""
         with translated(), self._writing.begin() as connection:
-            connection.execute(_UNWATCH, {"list": list_id, "user": user_id})
+            ended = connection.execute(_UNWATCH, {"list": list_id, "user": user_id}).rowcount
+            if ended and is_member(connection, user_id):
+                log_edit(connection, list_id, user_id, "stopped watching it")
 
     def cancel(self, list_id: int, user_id: int) -> int:
         """Cancel the checks that an editor requested for a list; return how many.

@@ -49,6 +49,10 @@ SELECT wishes.* FROM (
     SELECT user_id, domain, CASE WHEN list_id IS NULL THEN since END AS since,
         CAST(NULL AS interval) AS every
     FROM ({WATCHED}) watched
+    WHERE NOT EXISTS (
+        SELECT FROM lists WHERE id = list_id AND user_id = watched.user_id
+            AND refresh_every IS NOT NULL
+    )
     UNION ALL
     SELECT user_id, domain, created_at, refresh_every
     FROM lists JOIN list_domains ON list_id = lists.id WHERE refresh_every IS NOT NULL
@@ -60,17 +64,36 @@ SELECT wishes.* FROM (
 ) wishes JOIN users ON users.id = wishes.user_id AND users.disabled_at IS NULL
 """
 """Who wants which domain kept up to date: they watch it, or a list or brand alert of theirs has it
-refreshed `every` so often. A disabled account wants nothing."""
+refreshed `every` so often. A list's own schedule replaces that of its owner's watch. A disabled
+account wants nothing."""
+
+
+def _team_domains_of(person: str) -> str:
+    """Return a query of the domains in the team's lists that are checked automatically.
+
+    The whole team follows those, while their checks are charged to each list's owner.
+    """
+    return f"""
+    SELECT domain, added_at, is_rival FROM lists JOIN list_domains ON list_id = lists.id
+    WHERE lists.for_team AND {is_in_team(person)} AND (
+        lists.refresh_every IS NOT NULL
+        OR EXISTS (SELECT FROM list_watches WHERE list_id = lists.id AND user_id = lists.user_id)
+    )
+    """
 
 
 def followed_by(person: str, list_id: str = "NULL") -> str:
-    """Return a query of the domains of a list, or without one of all that a person watches.
+    """Return a query of a list's domains, or without a list of all that a person or the team watch.
 
     Each comes once, with the time `since` which it belongs there.
     """
     return f"""
-    SELECT domain, min(coalesce(since, '-infinity')) AS since FROM ({WATCHED}) watched
-    WHERE {list_id} IS NULL AND watched.user_id = {person} GROUP BY domain
+    SELECT domain, min(coalesce(since, '-infinity')) AS since FROM (
+        SELECT domain, since FROM ({WATCHED}) watched WHERE watched.user_id = {person}
+        UNION ALL
+        SELECT domain, added_at FROM ({_team_domains_of(person)}) teamed
+    ) every
+    WHERE {list_id} IS NULL GROUP BY domain
     UNION ALL
     SELECT domain, coalesce(added_at, '-infinity')
     FROM ({visible_to(person)}) seen JOIN list_domains ON list_domains.list_id = seen.id
@@ -89,6 +112,8 @@ def in_inbox_of(person: str) -> str:
     SELECT domain, bool_or(is_followed) AS is_followed, NOT bool_and(is_rival) AS is_client FROM (
         SELECT domain, true AS is_followed, is_rival
         FROM ({WATCHED}) watched WHERE user_id = {person}
+        UNION ALL
+        SELECT domain, true, is_rival FROM ({_team_domains_of(person)}) teamed
         UNION ALL
         SELECT domain, true, false FROM brand_alerts WHERE user_id = {person}
         UNION ALL

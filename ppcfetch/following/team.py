@@ -18,6 +18,13 @@ ORDER BY id LIMIT 1 FOR SHARE
 _TEAM_LISTS = text("SELECT id FROM lists WHERE for_team ORDER BY id FOR NO KEY UPDATE")
 
 _HAND_OVER = text("""
+WITH kept_watches AS (
+    INSERT INTO list_watches (user_id, list_id, created_at)
+    SELECT :heir, list_id, list_watches.created_at
+    FROM list_watches JOIN lists ON lists.id = list_id AND lists.user_id = list_watches.user_id
+    WHERE lists.user_id = :user AND for_team
+    ON CONFLICT DO NOTHING
+)
 UPDATE lists SET user_id = :heir, name = CASE
     WHEN EXISTS (SELECT FROM lists own WHERE own.user_id = :heir AND own.name = lists.name)
     THEN left(lists.name, 90) || ' (' || left(CAST(gen_random_uuid() AS text), 6) || ')'

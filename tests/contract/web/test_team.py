@@ -7,6 +7,7 @@ from ppcfetch.accounts.administration import change_user, delete_user
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.domain_name import DomainName
+from ppcfetch.inbox.followed import read_domains
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts
 from tests.support.routes import store_list
@@ -208,3 +209,29 @@ def test_a_list_is_closed_when_the_last_member_leaves(team):
 
     kept = team.services.lists.get(5, ADA.id)
     assert (kept.user_id, kept.for_team) == (ADA.id, False)
+
+
+def test_the_team_watches_a_list_as_one_and_the_watch_outlasts_its_owner(team):
+    def followers():
+        read = team.services.catalogue.read
+        return [one for one in (ADA, BOB, OPERATOR) if read(read_domains, one.id)]
+
+    assert followers() == []
+    post(team, BOB, "/lists/5/watch")
+    assert followers() == [ADA, BOB, OPERATOR]
+    assert "Unwatch all" in team.signed_in(OPERATOR).get("/lists/5").text
+
+    change(team, ADA, Action.REMOVE_COLLEAGUE)
+    assert followers() == [BOB, OPERATOR]
+    post(team, OPERATOR, "/lists/5/watch", watch="no")
+    assert followers() == []
+
+
+def test_a_watched_list_with_a_schedule_of_its_own_has_only_that_one(team):
+    post(team, ADA, "/lists/5/watch")
+    post(team, BOB, "/lists/5/change", refresh="weekly")
+
+    for one in (ADA, BOB):
+        page = team.signed_in(one).get("/lists/5").text
+        assert "Checked about once a week." in page
+        assert "once a day" not in page
