@@ -61,6 +61,10 @@ def create() -> Answer:
         )
     except NotAllowedNow as refused:
         return _preview(draft, None, request.form.get("name", ""), str(refused))
+    if "watch" in request.form:
+        services().lists.watch(list_id, user.id)
+    if "team" in request.form:
+        services().lists.set_for_team(list_id, user.id, for_team=True)
     response = redirect(url_for("lists.show", list_id=list_id), HTTPStatus.SEE_OTHER)
     if said := f"{_left_out(draft)}{refusal}".strip():
         leave_note(response, Note(said))
@@ -135,5 +139,6 @@ def _preview(
         most_refused=MAX_REFUSED,
         longest_name=MAX_NAME_LENGTH,
         problem=problem,
+        is_watched="watch" in request.form if problem else bool(rivals),
     )
     return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)
