@@ -187,8 +187,9 @@ class _Draft:
     def _laid_out(self) -> Notice:
         chosen = choose(self._items)
         events = with_details(self._connection, [item.event for item in chosen])
+        rivals = read_rivals(self._connection, self._viewer, [event.domain for event in events])
         shown = [
-            worded(replace(item, event=event), self.now)
+            worded(replace(item, event=event, is_rival=event.domain in rivals), self.now)
             for item, event in zip(chosen, events, strict=True)
         ]
         return lay_out(shown, len(self._items) - len(shown))

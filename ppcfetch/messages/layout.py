@@ -48,6 +48,8 @@ class Item:
     """Whether it only introduces an advertiser to a subscription that is new to the domain."""
     line: Line = Line("")  # noqa: RUF009 - it is frozen
     """Its words. Only the items that are shown need them."""
+    is_rival: bool = False
+    """Whether the person follows the domain only as a rival, and so is asked nothing about it."""
 
     @property
     def shared_label(self) -> str:
@@ -207,7 +209,7 @@ def _news(item: Item) -> News:
     if isinstance(found := event.finding, BrandNews):
         subject, path = _unlinked(subject), _findings_path(found)
         rest += f": “{isolate(_unlinked(found.quote.text))}”" if found.quote else ""
-    elif event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is None:
+    elif event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is None and not item.is_rival:
         verdicts = f"{path_of(event)}/verdicts/{event.advertiser_id}"
         action = None if event.domain.advertiser_id else Link(_("Whose account is it?"), verdicts)
     whole = [Change(subject, was=True, now=True)] if subject else []
