@@ -8,7 +8,7 @@ from tests.contract.following.year.model import DOMAINS, id_of
 
 
 def make_mischief(product, model, said):
-    """Mark, share and delete. Yield whenever others should look."""
+    """Mark, share, edit and delete. Yield whenever others should look."""
     services, mallory = product.site.services, Person(product.site, "mallory", operator=False)
     for name, verdict in zip(DOMAINS, said, strict=True):
         for advertiser in sorted(model.domains[name].paying()):
@@ -17,6 +17,12 @@ def make_mischief(product, model, said):
             expect("anybody may give a verdict", status, 303)
     own = services.lists.create(mallory.id, "Bait", list(map(DomainName, DOMAINS)))
     mallory.post(f"/lists/{own}/change", shared="yes")
+    mallory.post(f"/lists/{own}/team", team="yes")
+    mallory.post("/roles", domain=DOMAINS[0], role="rival")
+    for list_id in (key for key, one in model.lists.items() if one.team):
+        mallory.post(f"/lists/{list_id}/roles", domains=" ".join(DOMAINS), role="rival")
+        mallory.post(f"/lists/{list_id}/watch", watch="no")
+        mallory.post(f"/lists/{list_id}/team", team="no")
     for link in product.run("SELECT id, list_id FROM reports"):
         mallory.post(f"/lists/{link.list_id}/report/links/{link.id}/revoke")
         mallory.post(f"/lists/{link.list_id}/delete")

@@ -61,7 +61,7 @@ def judge_list(model, who, person, list_id, *, running):
         return
     expect("a list has its owner", answer.json["is_own"], kept.owner == who)
     table = {
-        row[0].text_content().strip(): row.text_content()
+        row[0].text_content().split()[0]: row.text_content()
         for row in html.fromstring(page.text).xpath("//tbody/tr")
     }
     lines, rows = _table(file), {row["domain"]: row for row in answer.json["rows"]}
@@ -69,6 +69,8 @@ def judge_list(model, who, person, list_id, *, running):
     expect("table and file have one order", list(table), list(lines))
     for name in set(kept.domains) - set(running):
         figures, unreviewed = model.domains[name].figures(), model.paying_as("unknown", who, name)
+        if name in kept.rivals:
+            unreviewed = set()
         for row in (lines[name], rows[name]):
             expect("a list has the figures", _numbers(row, "active", "ads"), figures[::2])
             expect("a list counts new ads", _numbers(row, "new"), figures[1:2])
@@ -210,8 +212,9 @@ def judge_message(model, subscription, received):
         first_check = domain.checks[0].moment if domain.checks else 0
         standing = set()
         if subscription.is_first or max(since, first_check) > told:
-            standing = model.paying_as("unknown", subscription.who, name)
-            standing |= model.paying_as("other", subscription.who, name)
+            standing = model.paying_as("other", subscription.who, name)
+            if not model.is_rival_for(subscription.who, name):
+                standing |= model.paying_as("unknown", subscription.who, name)
         new, came, gone, lost = domain.news(told)
         news = (new, set(came), set(gone), lost, standing, domain.new_wordings(told))
         if any(news) or (domain.failing or 0) > told:

@@ -47,7 +47,8 @@ class Lists(Stage):
     def list_is_changed(self, who, pick, shared, daily):
         list_id, kept = self._pick(pick)
         form = {"shared": "yes" if shared else "no", "refresh": "daily" if daily else ""}
-        if self._post(who, f"/lists/{list_id}/change", may=kept.owner == who, **form):
+        may = kept.owner == who or (who in kept.team and shared == kept.shared)
+        if self._post(who, f"/lists/{list_id}/change", may=may, **form):
             kept.shared, kept.daily = shared, daily
 
     @with_lists
@@ -57,6 +58,7 @@ class Lists(Stage):
         action = "remove" if name in kept.domains else "add"
         if self._post(kept.owner, f"/lists/{list_id}/{action}", domains=name):
             self._toggle(kept.domains, name)
+            kept.rivals.discard(name)
 
     @with_lists
     @rule(who=people, pick=picks, watch=st.booleans())
@@ -66,8 +68,10 @@ class Lists(Stage):
         is_done = self._post(
             who, f"/lists/{list_id}/watch", may=may, watch="yes" if watch else "no"
         )
-        if is_done and watch != (who in kept.watchers):
-            self._toggle(kept.watchers, who)
+        watcher = kept.owner if who in kept.team else who
+        for one in ({watcher} if watch else {watcher, who}) if is_done else ():
+            if watch != (one in kept.watchers):
+                self._toggle(kept.watchers, one)
 
     @with_lists
     @rule(who=users, pick=picks)

@@ -22,9 +22,10 @@ from tests.contract.following.year.model import (
 from tests.contract.following.year.operators import Operators
 from tests.contract.following.year.readers import Readers
 from tests.contract.following.year.stage import fates, rhythms, some_domains
+from tests.contract.following.year.team import Team
 
 
-class Year(Checks, Days, Lists, Brands, Operators, Readers):
+class Year(Checks, Days, Lists, Brands, Operators, Readers, Team):
     """Two users, an operator, a hostile account, four domains and their advertisers."""
 
     @initialize(names=some_domains, rhythm=rhythms, daily=st.booleans(), fates=fates)
@@ -46,6 +47,8 @@ class Year(Checks, Days, Lists, Brands, Operators, Readers):
         self.link_is_made(
             "ada", 0, self.chance.randrange(2), DOMAINS[self.chance.randrange(3) :: 2]
         )
+        if self.has_team:
+            self.team_is_formed(rhythm)
         self.hostile_account_acts(("other",) * len(DOMAINS))
 
     def teardown(self):
@@ -62,6 +65,8 @@ class Year(Checks, Days, Lists, Brands, Operators, Readers):
             lambda: self.advertiser_returns(DOMAINS[1], 0, "ada"),
             lambda: self.advertiser_is_listed_late(STRANGERS[2], DOMAINS[1], "ada"),
         )[self.finale]()
+        if self.has_team and "bob" in self.model.team:
+            self.colleague_comes_or_goes("bob")
         self.reading_lags_for_hours(self.chance.choice(DOMAINS[:2]), "bob", 1)
         self.days_pass(7, ("fails",) * len(DOMAINS))
         self.days_pass(7, ("waits",) * len(DOMAINS))

@@ -250,9 +250,18 @@ class List:
     watchers: dict[str, int] = field(default_factory=dict)
     shared: bool = False
     daily: bool = False
+    rivals: set[str] = field(default_factory=set)
+    team: set[str] = field(default_factory=set)
+    """The model's own set while the list is open to the team."""
+
+    def is_edited_by(self, who):
+        return self.owner == who or who in self.team
 
     def is_visible_to(self, who):
-        return self.shared or self.owner == who
+        return self.shared or self.is_edited_by(who)
+
+    def is_followed_by_team(self):
+        return self.daily or self.owner in self.watchers
 
 
 @dataclass
@@ -303,7 +312,12 @@ class Model:
         """By path."""
         self.disabled = set()
         self.verdicts = {}
-        """By domain and advertiser, then by author."""
+        """By domain and advertiser, then by author, the latest last."""
+        self.team = {OPERATOR}
+        self.team_verdicts = set()
+        """The domain, advertiser and author of each verdict that counts for the team."""
+        self.addresses = {}
+        """By path: whose secret CSV address it is, and of which list."""
 
     def moment(self):
         self.days.append(self.today)
@@ -339,10 +353,12 @@ class Model:
     def moment_before(self, day):
         return sum(one < day for one in self.days) - 1
 
-    def watched_by(self, who):
+    def watched_by(self, who, *, with_team=True):
         """Return a person's domains, each with the moment since which they watch it."""
         ways = list(self.watches[who].items())
         for one in self.lists.values():
+            if with_team and who in one.team and one.is_followed_by_team():
+                ways += one.domains.items()
             if who in one.watchers and one.is_visible_to(who):
                 ways += [(name, max(at, one.watchers[who])) for name, at in one.domains.items()]
         return dict(sorted(ways, reverse=True))
@@ -351,7 +367,20 @@ class Model:
         if who in self.disabled:
             return set()
         daily = [one.domains for one in self.lists.values() if one.daily and one.owner == who]
-        return set(self.watched_by(who)).union(*daily, self.alerted(who))
+        return set(self.watched_by(who, with_team=False)).union(*daily, self.alerted(who))
+
+    def is_rival_for(self, who, name):
+        """Return whether a domain that a person follows is a client nowhere."""
+        chosen = {one.list_id for one in self.subscriptions.values() if one.who == who}
+        return not (
+            name in self.watches[who]
+            or (name == BRAND and who in self.alerts)
+            or any(
+                name in one.domains.keys() - one.rivals
+                for key, one in self.lists.items()
+                if one.is_edited_by(who) or (one.shared and (who in one.watchers or key in chosen))
+            )
+        )
 
     def overdue(self, who):
         """Return what a person wants and has waited for longer than its rhythm."""
@@ -380,7 +409,7 @@ class Model:
 
     def _said(self, who, name):
         finding = self.alerts[who].findings.get(name)
-        return self.verdicts.get((BRAND, name), {}).get(who) or (finding and finding.review) or None
+        return self.own_verdict(who, BRAND, name) or (finding and finding.review) or None
 
     def plan(self, who):
         """A domain that only its payers have cleared stays checked, but weekly."""
@@ -426,15 +455,51 @@ class Model:
 
     def judge(self, who, domain, advertiser, verdict):
         said = self.verdicts.setdefault((domain, advertiser), {})
+        if said.get(who) == verdict and who not in self.team:
+            return
         said.pop(who, None)
+        self.team_verdicts.discard((domain, advertiser, who))
         if verdict:
             said[who] = verdict
+            if who in self.team:
+                self.team_verdicts.add((domain, advertiser, who))
+
+    def own_verdict(self, who, domain, advertiser):
+        """Return the latest of a person's own verdict and, on its domains, their team's."""
+        is_shared = any(who in one.team and domain in one.domains for one in self.lists.values())
+        for author, verdict in reversed(self.verdicts.get((domain, advertiser), {}).items()):
+            if author == who or (is_shared and (domain, advertiser, author) in self.team_verdicts):
+                return verdict
+        return None
+
+    def join_team(self, who):
+        self.team.add(who)
+        self.team_verdicts |= {(*key, who) for key, said in self.verdicts.items() if who in said}
+
+    def hand_over_team_lists(self, who, seniority):
+        heir = min(self.team - self.disabled - {who}, key=seniority.get)
+        for one in self.lists.values():
+            if one.team and one.owner == who:
+                one.owner = heir
+                if who in one.watchers:
+                    one.watchers.setdefault(heir, one.watchers[who])
+
+    def end_access(self, who, list_id):
+        """End all that somebody has on a list that they edit no longer."""
+        lost = who, list_id
+        self.links = {key: one for key, one in self.links.items() if (one.who, one.list_id) != lost}
+        self.addresses = {path: one for path, one in self.addresses.items() if one != lost}
+        self.subscriptions = {
+            name: one for name, one in self.subscriptions.items() if (one.who, one.list_id) != lost
+        }
+        if not self.lists[list_id].shared:
+            self.lists[list_id].watchers.pop(who, None)
 
     def account(self, who, domain, advertiser):
         """Return whose account an advertiser is for a person. Owners are there first."""
         said = self.verdicts.get((domain, advertiser), {})
         by_name = "own" if advertiser == owner_of(domain) else "unknown"
-        return said.get(who) or said.get(OPERATOR) or by_name
+        return self.own_verdict(who, domain, advertiser) or said.get(OPERATOR) or by_name
 
     def paying_as(self, account, who, domain):
         paying = self.domains[domain].paying() if domain in DOMAINS else ()
@@ -451,6 +516,7 @@ class Model:
 
     def delete_list(self, list_id):
         del self.lists[list_id]
+        self.addresses = {path: one for path, one in self.addresses.items() if one[1] != list_id}
         self.subscriptions = {
             name: one for name, one in self.subscriptions.items() if one.list_id != list_id
         }
@@ -460,6 +526,9 @@ class Model:
         self.subscriptions = {
             name: one for name, one in self.subscriptions.items() if one.who != who
         }
+        self.hand_over_team_lists(who, seniority)
+        self.team.discard(who)
+        self.addresses = {path: one for path, one in self.addresses.items() if one[0] != who}
         self.watches[who] = {}
         self.seen.pop(who, None)
         self.alerts.pop(who, None)
@@ -473,6 +542,7 @@ class Model:
                 one.owner = min(heirs, key=lambda heir: (heir in self.disabled, seniority[heir]))
             elif one.owner == who:
                 self.delete_list(list_id)
-        for said in self.verdicts.values():
-            if who in said:
-                said[f"{who} {seniority[who]}"] = said.pop(who)
+        former = {who: f"{who} {seniority[who]}"}
+        for key, said in self.verdicts.items():
+            self.verdicts[key] = {former.get(one, one): verdict for one, verdict in said.items()}
+        self.team_verdicts = {(*key, former.get(one, one)) for *key, one in self.team_verdicts}

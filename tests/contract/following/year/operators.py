@@ -40,11 +40,13 @@ class Operators(Stage):
         self.model.disabled ^= {who}
         if action is Action.ENABLE_USER:
             self.people[who].sign_in()
+        else:
+            self.model.hand_over_team_lists(who, self._seniority())
 
     @rule(who=users)
     def account_is_deleted_and_made_again(self, who):
         self.product.site.services.delete_user(EmailAddress.parse(self.people[who].email))
-        self.model.delete_person(who, {name: one.id for name, one in self.people.items()})
+        self.model.delete_person(who, self._seniority())
         self.people[who] = Person(self.product.site, who, operator=False)
         left = {row.address for row in self.product.run("SELECT address FROM subscriptions")}
         wanted = set(map(self.product.webhook, self.model.subscriptions))

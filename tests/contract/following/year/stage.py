@@ -40,9 +40,10 @@ class Stage(RuleBasedStateMachine):
         self.model = Model(self.settings.previews)
         self.finale = seed % 3
         self.may_restore = seed % 50 == 1  # it takes longer than the rest of a year
+        self.has_team = seed % 2 == 0
         self.chance = Random(seed)
         self.people, self.leases, self.words = {}, {}, {}
-        self.all_links, self.walks = [], {}
+        self.all_links, self.all_addresses, self.walks = [], [], {}
         self.unread, self.is_reading_late = [], False
 
     def _post(self, who, path, *, may=True, **fields):
@@ -56,6 +57,9 @@ class Stage(RuleBasedStateMachine):
 
     def _pick(self, pick):
         return list(self.model.lists.items())[pick % len(self.model.lists)]
+
+    def _seniority(self):
+        return {who: one.id for who, one in self.people.items()}
 
     def _toggle(self, moments, key):
         if not moments.pop(key, None):
