@@ -58,7 +58,7 @@ def test_pasted_domains_lead_to_a_report_with_one_rival_and_the_authors_verdicts
         expect(report).to_contain_text(words)
     expect(report.locator("#brand")).to_contain_text(steps.RESELLER)
     expect(report.locator("#brand")).not_to_contain_text(steps.AGENCY)
-    assert steps.OTHER_CLIENT not in client.content()
+    assert steps.OTHER_RIVAL not in client.content()
 
 
 def test_a_report_is_shared_printed_and_revoked(author, window, address):

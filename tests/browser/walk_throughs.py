@@ -13,7 +13,7 @@ BRAND = "bluebird-outdoor.example"
 RESELLER, NAMESAKE = "Summit & Sons Resale", "Bluebird Bakery Ltd"
 LOOK_ALIKE, ITS_PAYER = "bluebird-outlet.example", "Harbour Peak Trading Pte. Ltd."
 CLIENT, ITS_RIVAL = "halfmoon-boots.example", "woolly-thistle.example"
-OTHER_CLIENT = "larkspur-bikes.example"
+OTHER_RIVAL = "larkspur-bikes.example"
 OWNER, AGENCY = "Halfmoon Boot Company Ltd", "Copperline Performance Ltd"
 SENDER, COMMENT = "Northlight Agency", "A reseller still advertises your shop. Shall we write?"
 
@@ -55,12 +55,8 @@ class Reader:
         self.page.get_by_role("textbox", name=label).fill(text)
         self._did(label)
 
-    def choose(self, label, option):
-        self.page.get_by_label(label, exact=True).select_option(option)
-        self._did(label)
-
-    def tick(self, group, name):
-        self.page.get_by_role("group", name=group).get_by_label(name).check()
+    def tick(self, group, name, *, checked=True):
+        self.page.get_by_role("group", name=group).get_by_label(name).set_checked(checked)
         self._did(group)
 
     def see(self, name, role="heading"):
@@ -79,7 +75,8 @@ class Reader:
         self.settle()
 
     def mark(self, company, answer):
-        row = self.page.locator("#decisions > li").filter(has=self.page.get_by_label(company))
+        title = self.page.get_by_role("heading", name=company)
+        row = self.page.locator("#decisions > li").filter(has=title)
         self.press(answer, within=row)
         expect(row).to_contain_text(f"Marked: {answer}")
 
@@ -165,30 +162,40 @@ def download_evidence(reader):
     return download.value.path()
 
 
+def create_list(reader, name, client, rivals, *, for_team=False):
+    reader.press("Lists")
+    reader.press("Paste domains")
+    reader.fill("Name of the list", name)
+    reader.fill("Your clients", client)
+    reader.fill("Their rivals", "\n".join(rivals))
+    reader.press("Continue")
+    expect(reader.see("Watch this list", "checkbox")).to_be_checked()
+    if for_team:
+        reader.see("Open it to the team", "checkbox").check()
+    reader.press("Create the list")
+    reader.see("Client report", "link")
+
+
 def report_to_a_client(reader):
     """Return the secret link."""
     page = reader.page
-    reader.press("Lists")
-    reader.press("Paste domains")
-    reader.fill("Name of the list", "Clients")
-    reader.fill("Domains", f"{CLIENT}\n{ITS_RIVAL}\n{OTHER_CLIENT}")
-    reader.press("Continue")
-    reader.press("Create the list")
-    reader.see("Client report", "link")
+    create_list(reader, "Halfmoon Boots", CLIENT, [ITS_RIVAL, OTHER_RIVAL])
     reader.settle()
     page.reload()
+    reader.see("What changed")
+    reader.picture("list", reader.see("Halfmoon Boots"), 620)
     reader.press("Review advertisers")
     reader.mark(OWNER, "Own account")
     reader.mark(AGENCY, "Partner")
     reader.mark(RESELLER, "Somebody else")
-    reader.press("Clients")
+    reader.press("Halfmoon Boots")
     reader.press("Client report")
-    reader.choose("Client", CLIENT)
-    reader.tick("Rivals to name", ITS_RIVAL)
+    reader.tick("Rivals to name", OTHER_RIVAL, checked=False)
     reader.fill("Sender", SENDER)
     reader.fill("Comment", COMMENT)
+    reader.see("Last month", "button")
     reader.press("Show report")
-    reader.picture("report", reader.see(f"Google ads to {CLIENT}"), 735)
+    reader.picture("report", reader.see(f"{CLIENT} and its rivals"), 735)
     reader.press("Create secret link")
     reader.see("Revoke", "button")
     return page.locator(".hist a").get_attribute("href")
