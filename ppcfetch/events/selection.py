@@ -21,6 +21,7 @@ from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts
+from ppcfetch.verdicts.store import MARKED_OTHER
 from ppcfetch.words import plain
 
 REPORTED = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
@@ -28,12 +29,12 @@ REPORTED = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
 
 # The names come as one text and through a subquery: thousands of them would take longer to send
 # and to plan with than to look up.
-_EVENTS = """
+_OF_DOMAINS = "domain = ANY(CAST((SELECT string_to_array(:domains, ' ')) AS text[]))"
+_EVENTS = f"""
 SELECT kind, domain, day, known_at, id, position, fetch_id, advertiser_id, ads, creative_ids,
     old_creative_id, away_since, read_ads, is_doubted, is_offer
 FROM events
-WHERE domain = ANY(CAST((SELECT string_to_array(:domains, ' ')) AS text[]))
-    AND kind = ANY(CAST(:kinds AS text[])) AND {limits}
+WHERE {_OF_DOMAINS} AND kind = ANY(CAST(:kinds AS text[])) AND {{limits}}
 """
 _SUMMED = f"""
 WITH chosen AS ({_EVENTS})
@@ -42,6 +43,15 @@ UNION ALL
 SELECT kind, domain, max(day), max(known_at), max(id), max(position), min(fetch_id), advertiser_id,
     CAST(sum(ads) AS bigint), CAST(ARRAY[] AS text[]), NULL, NULL, NULL, false, false
 FROM chosen WHERE kind = '{Kind.NEW_ADS}' GROUP BY kind, domain, advertiser_id
+"""
+# Anybody's verdict will do here. The one that counts for the viewer is looked up afterwards.
+_NOT_ROUTINE = f"""
+(kind <> '{Kind.NEW_ADS}' OR (domain, advertiser_id) IN (
+    SELECT domain, advertiser_id FROM ({MARKED_OTHER}) marked WHERE {_OF_DOMAINS}
+    UNION ALL
+    SELECT domain, advertiser_id FROM events
+    WHERE {_OF_DOMAINS} AND kind = '{Kind.ADVERTISER_ACTIVE}' AND {{limits}}
+))
 """
 _LIMITS = {
     "after": "position > :after",
@@ -102,15 +112,17 @@ def read_events(
     *,
     kinds: Collection[Kind] = REPORTED,
     summed: bool = False,
+    routine: bool = True,
 ) -> list[Event]:
     """Return all events of some domains in a span, in no order. A viewer of None is a visitor.
 
     If `summed`, all new ads of an advertiser come as one event that names none of them. That keeps
-    a long span cheap.
+    a long span cheap. Without `routine`, new ads are left out unless `ranking.merge` may tell them
+    with their advertiser: one that became active, or is somebody else.
     """
     limits = {name: value for name in _LIMITS if (value := getattr(span, name)) is not None}
     values = {"domains": " ".join(map(str, domains)), "kinds": list(map(str, kinds)), **limits}
-    statement = _statement(_SUMMED if summed else _EVENTS, *limits)
+    statement = _statement(_SUMMED if summed else _EVENTS, *limits, routine=routine)
     rows = connection.execute(statement, values).all() if values["domains"] else ()
     keys = {(row.domain, row.advertiser_id) for row in rows}
     payers = [(domain, payer) for domain, payer in keys if payer not in {None, domain}]
@@ -159,8 +171,11 @@ def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) 
 
 
 @cache
-def _statement(template: str, *limits: str) -> TextClause:
-    return text(template.format(limits=" AND ".join(_LIMITS[name] for name in limits) or "true"))
+def _statement(template: str, *limits: str, routine: bool = True) -> TextClause:
+    within = " AND ".join(_LIMITS[name] for name in limits) or "true"
+    if not routine:
+        within += f" AND {_NOT_ROUTINE.format(limits=within)}"
+    return text(template.format(limits=within))
 
 
 def _event(row: Row[Any], domain: DomainName, verdict: Verdict | None) -> Event:

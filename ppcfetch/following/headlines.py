@@ -26,7 +26,8 @@ def read_headlines(
     checked = {row.domain: archive_day(row.checked_at) for row in rows if row.checked_at}
     fresh = {domain: day for domain, day in checked.items() if archive_today() - day <= RECENT}
     span = Span(first_day=min(fresh.values(), default=archive_today()) - HEADLINE_DAYS)
-    events = group(read_events(connection, fresh, span, viewer), lambda one: one.domain)
+    found = read_events(connection, fresh, span, viewer, routine=False)
+    events = group(found, lambda one: one.domain)
     takedowns = group(read_takedowns(connection, checked), lambda one: one.domain)
     headlines = [
         headline

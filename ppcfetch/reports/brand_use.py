@@ -20,6 +20,7 @@ from ppcfetch.following.scope import alerts_of
 from ppcfetch.reports.report import Brief
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts
+from ppcfetch.verdicts.store import MARKED_OTHER
 from ppcfetch.words import plain
 
 _FINDINGS = text(f"""
@@ -46,7 +47,7 @@ ORDER BY used.ads, review = 'other'
 """)
 
 # Anybody's verdict makes a candidate. The one that counts for the author is looked up afterwards.
-_MARKED = text("SELECT advertiser_id FROM verdicts WHERE domain = :client AND verdict = 'other'")
+_MARKED = text(f"SELECT advertiser_id FROM ({MARKED_OTHER}) marked WHERE domain = :client")
 
 _ARRIVED = text(f"""
 SELECT advertiser_id FROM events

@@ -67,7 +67,7 @@ def read_overview(
     every = {*listed.roles.clients, *listed.roles.rivals}
     compared = _compared(listed.roles)
     span, in_table = Span(first_day=period.first, last_day=period.last), set(compared)
-    events = read_events(connection, every, span, viewer, summed=True)
+    events = read_events(connection, every, span, viewer, summed=True, routine=False)
     events += [one for one in read_brand_events(connection, viewer, span) if one.domain in every]
     ranked = [
         one
