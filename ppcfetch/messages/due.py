@@ -50,7 +50,8 @@ _PENDING = f"""
 {_FOLLOWED}
 WHERE {HAS_EVENTS.format(after="subscriptions.told_position")}
     OR domains.checked_at IS NOT NULL AND {IS_UNTOLD}
-    OR domains.attempted_at > subscriptions.told_until AND {MAY_BE_FAILING}
+    OR domains.attempted_at > subscriptions.told_until
+        AND (subscriptions.even_if_nothing OR {MAY_BE_FAILING})
 """
 
 
@@ -152,6 +153,20 @@ UPDATE subscriptions SET told_until = least(told_until, clock_timestamp()),
 WHERE told_until > clock_timestamp()
 """)
 
+# Without this, a domain that is added after quiet months would bring the news of all those months.
+_SKIP_QUIET_DAYS = text(f"""
+UPDATE subscriptions SET told_until = now(),
+    told_position = greatest(told_position, last_position())
+WHERE id IN (
+    SELECT id FROM subscriptions
+    WHERE CASE
+        WHEN rhythm = 'at once' AND next_at <= now() AND told_until < now() - interval '1 day'
+        THEN NOT ({IS_ACTIVE} OR {IS_PENDING} OR {IS_UPGRADING})
+    END
+    LIMIT {MAX_PER_ROUND} FOR UPDATE SKIP LOCKED
+)
+""")  # noqa: S608 -- our own text
+
 _MOVE_ON = text("UPDATE subscriptions SET next_at = :next WHERE id = :id")
 _WAIT = text("UPDATE subscriptions SET waiting_since = :now WHERE id = :id")
 
@@ -165,6 +180,7 @@ def queue_due(engine: Engine) -> int:
     """
     with translated(), engine.begin() as connection:
         connection.execute(_CORRECT_TIMES)
+        connection.execute(_SKIP_QUIET_DAYS)
         for row in connection.execute(_PLANNED_TOO_LATE, {"pause": PAUSE}).all():
             _plan_next(connection, row)
         limits = {"count": MAX_PER_ROUND, "pause": PAUSE, "wait": MAX_WAIT}

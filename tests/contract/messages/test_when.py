@@ -116,3 +116,31 @@ def test_what_an_earlier_release_has_queued_is_sent_and_the_rest_follows(reader,
         assert words in body(old)
         assert words in body(old, "html")
     assert ("Late" in body(new), "Early" in body(new)) == (True, False)
+
+
+def test_a_domain_that_is_watched_after_quiet_months_does_not_bring_their_news(reader, box):
+    reader.checked("busy.example", 80, new_ad(1, "Busy", 400, shown=80), watched=False)
+    reader.subscribed(Choice(rhythm=Rhythm.AT_ONCE), days_ago=70)
+    reader.checked("busy.example", 60, new_ad(2, "Autumn Resale", 61, shown=60), watched=False)
+    assert reader.comes_due() == 0
+
+    reader.postgres.run("INSERT INTO watches (user_id, domain) VALUES (1, 'busy.example')")
+    reader.checked("busy.example", 0, new_ad(3, "Winter Resale"))
+    assert (reader.comes_due(), reader.works()) == (1, [])
+
+    [mail] = box.mails
+    assert "New advertiser: Winter Resale" in body(mail)
+    assert "New advertiser: Autumn Resale" not in body(mail)
+
+
+@pytest.mark.parametrize("even_if_nothing", [False, True])
+def test_a_check_without_news_is_reported_at_once_only_on_request(reader, box, even_if_nothing):
+    reader.checked(SHOP, 2, OWN)
+    reader.subscribed(Choice(rhythm=Rhythm.AT_ONCE, even_if_nothing=even_if_nothing), days_ago=1)
+    reader.checked(SHOP, 0, OWN)
+
+    for _ in range(2):
+        reader.comes_due()
+        assert reader.works() == []
+
+    assert len(box.mails) == even_if_nothing
