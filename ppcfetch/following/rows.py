@@ -5,7 +5,7 @@ All numbers of a domain are about the day of its own last complete check.
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import datetime
+from datetime import date, datetime
 from enum import StrEnum
 from typing import Any
 
@@ -15,6 +15,7 @@ from ppcfetch.catalogue.backlog import Backlog, read_backlog
 from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
+from ppcfetch.events.takedowns import read_takedowns
 from ppcfetch.following.roles import Role
 from ppcfetch.following.summary import ACTIVE_ADS, IS_MISSING, WITH_SUMMARY, Summary, summarise
 from ppcfetch.verdicts.rule import Verdict, whose
@@ -171,6 +172,8 @@ class ListedDomain:
 
     largest: LargestPayer | None = None
     """Only if `advertiser_id` names somebody else in its place."""
+    taken_down_on: date | None = None
+    """The day of a takedown that lasts. Only `with_takedowns` fills it in."""
 
     @property
     def largest_label(self) -> str | None:
@@ -269,6 +272,14 @@ def with_countries(connection: Connection, rows: Sequence[ListedDomain]) -> Sequ
         row.domain: row.countries for row in connection.execute(_COUNTRIES, names)
     }
     return [replace(row, countries=found.get(row.domain.name, ())) for row in rows]
+
+
+def with_takedowns(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
+    """Return the rows with the day of their takedown, if their ads are not back."""
+    days = {one.domain: one.day for one in read_takedowns(connection, (row.domain for row in rows))}
+    return [
+        replace(row, taken_down_on=days[row.domain]) if row.domain in days else row for row in rows
+    ]
 
 
 def with_twins(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:

@@ -11,7 +11,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotFound
 from ppcfetch.following.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
 from ppcfetch.following.roles import Role
-from ppcfetch.following.rows import Standing, read_list_rows
+from ppcfetch.following.rows import Standing, read_list_rows, with_takedowns
 from ppcfetch.verdicts import Verdict
 from web.api.answers import Answer, day_of
 from web.api.operations import Reply
@@ -64,6 +64,7 @@ class ListRow(Answer):
     unreviewed_advertisers: list[str] = Field(default=[], description="the 20 newest, by name")
     unreviewed_ids: list[str] = Field(default=[], description="their IDs")
     role: Role = Role.CLIENT
+    taken_down_on: date | None = Field(default=None, description="day of a takedown that lasts")
 
 
 class ListRows(KeptDomains):
@@ -133,7 +134,7 @@ def _domains(given: Sequence[str], field: str = "domains") -> Sequence[DomainNam
 
 
 def _with_rows(list_id: int, refusal: str = "") -> ListRows:
-    user_id = require_user().id
+    user_id, read = require_user().id, services().catalogue.read
     kept = services().lists.get(list_id, user_id)
     return ListRows(
         **_kept(kept, user_id).model_dump(),
@@ -154,10 +155,11 @@ def _with_rows(list_id: int, refusal: str = "") -> ListRows:
                 verdict=row.advertiser_id and (row.verdict or "unknown"),
                 new=row.new,
                 role=row.role,
+                taken_down_on=row.taken_down_on,
                 unreviewed=row.unreviewed,
                 unreviewed_advertisers=list(row.unreviewed_names),
             )
-            for row in services().catalogue.read(read_list_rows, list_id, user_id).rows
+            for row in read(with_takedowns, read(read_list_rows, list_id, user_id).rows)
         ],
     )
 

@@ -10,7 +10,7 @@ from flask import Response
 
 from ppcfetch.catalogue.export import FileFormat, harmless
 from ppcfetch.days import archive_day
-from ppcfetch.following.rows import ListedDomain, with_countries
+from ppcfetch.following.rows import ListedDomain, with_countries, with_takedowns
 from web.domain_page.download import BYTE_ORDER_MARK, TYPES
 from web.http.visitor import services
 
@@ -21,11 +21,13 @@ COLUMNS = (
     *("domain", "state", "payer", "whose_account", "active_advertisers", "active", "ads"),
     *("active_of_other", "countries", "first_shown", "last_shown", "checked_at"),
     *("new", "unreviewed", "unreviewed_advertisers", "payer_id", "unreviewed_ids", "role"),
+    "taken_down_on",
 )
 
 
 def file_of(rows: Sequence[ListedDomain], name: str, file_format: FileFormat) -> Response:
     """Return the rows as a file with a name that any system accepts."""
+    rows = services().catalogue.read(with_takedowns, rows)
     lines = [
         _line(row)
         for start in range(0, len(rows), BATCH)
@@ -78,6 +80,7 @@ def _line(row: ListedDomain) -> Mapping[str, str | int | None]:
         row.advertiser_id,
         "; ".join(row.unreviewed_ids) or None,
         row.role.value,
+        row.taken_down_on.isoformat() if row.taken_down_on else None,
     )
     return dict(zip(COLUMNS, cells, strict=True))
 
