@@ -11,7 +11,7 @@ from ppcfetch.events.selection import with_details
 
 MOST = 50
 """Entries on a page of a feed."""
-LINES = 20
+_LINES = 20
 """Events that an entry names."""
 
 
@@ -49,10 +49,12 @@ def read_feed_page(
     """Return a page of the feed of some events, each with at most this many of its ads."""
     every = into_entries(events)
     merged = [merge(own) for own in every[(page - 1) * MOST : page * MOST]]
-    detailed = iter(with_details(connection, [one for own in merged for one in own[:LINES]], ads))
+    detailed = iter(with_details(connection, [one for own in merged for one in own[:_LINES]], ads))
     return FeedPage(
         entries=[
-            FeedEntry([next(detailed) for _ in own[:LINES]], sum(one.count for one in own[LINES:]))
+            FeedEntry(
+                [next(detailed) for _ in own[:_LINES]], sum(one.count for one in own[_LINES:])
+            )
             for own in merged
         ],
         rest=[event for own in every[page * MOST :] for event in own],

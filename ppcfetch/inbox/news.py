@@ -19,13 +19,13 @@ from ppcfetch.events.selection import (
 from ppcfetch.following.grouping import read_lists_of
 from ppcfetch.inbox.followed import read_domains
 
-UNLISTED = 0
+_UNLISTED = 0
 """Stands in place of a list's ID for the domains and brands that are in no list."""
-PAGE = 50
+_PAGE = 50
 """Events on a page about one list."""
-LISTS = 10
+_LISTS = 10
 """Lists on a page about several."""
-ROWS, WARNINGS, ROUTINE = 6, 20, 8
+_ROWS, _WARNINGS, _ROUTINE = 6, 20, 8
 """What each of those shows: rows, or more if all are warnings, and domains with new ads."""
 
 
@@ -82,7 +82,7 @@ def read_inbox_news(
         places = dict(read_lists_of(connection, user_id, {one.domain.name for one in found}))
 
     def place_of(event: Event) -> tuple[int, str]:
-        return places.get(event.domain.name, (UNLISTED, ""))
+        return places.get(event.domain.name, (_UNLISTED, ""))
 
     found = [one for one in found if list_id in {None, place_of(one)[0]}]
     events = merge(one for one in found if one.kind is not Kind.TRACKING_BEGAN)
@@ -106,18 +106,18 @@ def read_inbox_news(
 def _page(lists: Sequence[ListNews], page: int) -> tuple[list[ListNews], Sequence[Event], int]:
     """Return what a page shows, what later ones do, and how many there are."""
     if len(lists) == 1:
-        events, end = lists[0].events, page * PAGE
-        shown = [replace(lists[0], events=events[end - PAGE : end])]
-        return shown, events[end:], -(-len(events) // PAGE)
-    end = page * LISTS
+        events, end = lists[0].events, page * _PAGE
+        shown = [replace(lists[0], events=events[end - _PAGE : end])]
+        return shown, events[end:], -(-len(events) // _PAGE)
+    end = page * _LISTS
     later = [event for one in lists[end:] for event in one.events]
-    return list(map(_shortened, lists[end - LISTS : end])), later, -(-len(lists) // LISTS)
+    return list(map(_shortened, lists[end - _LISTS : end])), later, -(-len(lists) // _LISTS)
 
 
 def _shortened(news: ListNews) -> ListNews:
     routine = [one for one in news.events if is_routine(one)]
     rows = [one for one in news.events if not is_routine(one)]
-    most = max(ROWS, min(WARNINGS, sum(map(is_warning, rows))))
+    most = max(_ROWS, min(_WARNINGS, sum(map(is_warning, rows))))
     return replace(
-        news, events=[*rows[:most], *routine[:ROUTINE]], more=[*rows[most:], *routine[ROUTINE:]]
+        news, events=[*rows[:most], *routine[:_ROUTINE]], more=[*rows[most:], *routine[_ROUTINE:]]
     )

@@ -23,9 +23,9 @@ from ppcfetch.following.news import DomainNews, read_now, read_statuses
 from ppcfetch.inbox.followed import read_domains
 from ppcfetch.inbox.news import Selection
 
-LINES = 50
+_LINES = 50
 """Events of one domain that are put into words."""
-PAGE = 500
+_PAGE = 500
 """Events on a page."""
 _INSTANT = timedelta(microseconds=1)
 
@@ -79,7 +79,7 @@ def read_news_page(
     `since` is the moment that the numbers are compared with. With `also_since`, the past that was
     filled in from that day on is added to the news.
     """
-    span, list_id, end = selection.span, selection.list_id, selection.page * PAGE
+    span, list_id, end = selection.span, selection.list_id, selection.page * _PAGE
     domains = read_domains(connection, user_id, list_id)
     events = read_events(connection, domains, span, user_id)
     if also_since and span.after is None:
@@ -96,7 +96,7 @@ def read_news_page(
         since=since,
         position=last if span.until is None else min(last, span.until),
         domains=_read_by_domain(connection, domains, events, since),
-        events=with_details(connection, events[end - PAGE : end]),
+        events=with_details(connection, events[end - _PAGE : end]),
         count=len(events),
         has_more=len(events) > end,
     )
@@ -128,14 +128,14 @@ def _read_by_domain(
     statuses = read_statuses(connection, list(map(DomainName, domains)), since)
     began = read_tracking_began(connection, domains)
     merged = group(merge(events), lambda one: one.domain)
-    named = with_details(connection, [one for own in merged.values() for one in own[:LINES]])
+    named = with_details(connection, [one for own in merged.values() for one in own[:_LINES]])
     shown = group(named, lambda one: one.domain)
     places = {domain: place for place, domain in enumerate(merged)}
     return [
         Watched(
             replace(status, new=sum(one.new_ads for one in merged.get(status.domain, ()))),
             shown.get(status.domain, ()),
-            sum(one.count for one in merged.get(status.domain, ())[LINES:]),
+            sum(one.count for one in merged.get(status.domain, ())[_LINES:]),
             began.get(status.domain.name),
         )
         for status in sorted(
