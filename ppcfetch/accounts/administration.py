@@ -11,6 +11,7 @@ from ppcfetch.accounts.users import SIGN_OUT, EmailAddress, User, Users, add_use
 from ppcfetch.audit import Action, OperatorAction, PostgresAudit, note
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.following.attached_alerts import detach_alerts_of
 from ppcfetch.following.cancelling import cancel_orphans
 from ppcfetch.following.people import LAST_VISITS, hand_on_lists, lock_alerts
 from ppcfetch.following.team import end_access_of, hand_over_team_lists, is_member
@@ -117,6 +118,7 @@ def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> 
         if action.action is Action.DISABLE_USER:
             connection.execute(SIGN_OUT, {"id": user_id})
             hand_over_team_lists(connection, user_id)
+            detach_alerts_of(connection, user_id)
         note(connection, action, user_target(user_id))
     if action.action is Action.DISABLE_USER:
         cancel_orphans(engine, user_id)

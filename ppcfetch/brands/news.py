@@ -119,7 +119,7 @@ SELECT * FROM (
         SELECT finding.found_at, 0, 0, NULL
         WHERE named IS NOT NULL AND said_at IS DISTINCT FROM finding.found_at
     ) said
-    WHERE brand.user_id = :user AND review IN {SUSPECT}
+    WHERE brand.id IN ({alerts_of(":user")}) AND review IN {SUSPECT}
         AND said.found_at > now() - CAST(:age AS interval)
 ) recent WHERE entry <= coalesce(CAST(:most AS bigint), entry) ORDER BY entry, ads DESC, target
 """)
@@ -162,7 +162,7 @@ def read_brand_news(
 def read_brand_feed(
     connection: Connection, user_id: int, age: timedelta, most: int | None = MOST
 ) -> Sequence[Sequence[BrandNews]]:
-    """Return a person's latest news, grouped by the alert and the moment that found it.
+    """Return the latest news of the alerts that a person sees, by alert and moment of finding.
 
     Of those groups the latest `most` are returned, or with None all.
     """

@@ -20,6 +20,12 @@ WHERE list_domains.list_id = :list AND :list IN (SELECT id FROM ({editable_by(":
 ORDER BY domain, brand_alerts.id
 """)
 
+_DETACH_ALL = text("""
+DELETE FROM list_alerts USING brand_alerts, lists
+WHERE brand_alerts.id = alert_id AND brand_alerts.user_id = :user AND lists.id = list_id
+    AND for_team
+""")
+
 
 @dataclass(frozen=True, slots=True)
 class ListAlert:
@@ -39,3 +45,8 @@ def read_list_alerts(connection: Connection, list_id: int, user_id: int) -> Sequ
         ListAlert(row.id, DomainName(row.domain), row.is_own, row.email, row.is_attached)
         for row in connection.execute(_ALERTS, {"list": list_id, "user": user_id})
     ]
+
+
+def detach_alerts_of(connection: Connection, user_id: int) -> None:
+    """Detach a person's alerts from the team's lists, where they would hide ones that still run."""
+    connection.execute(_DETACH_ALL, {"user": user_id})

@@ -6,10 +6,14 @@ from datetime import timedelta
 import pytest
 from sqlalchemy import text
 
+from ppcfetch.accounts.administration import change_user
+from ppcfetch.accounts.users import EmailAddress
+from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.days import archive_today
 from ppcfetch.events.kinds import Kind
+from ppcfetch.following.scope import alerts_of
 from tests.contract.web.test_inbox import key_of, page_of, words
-from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, a_fetch, an_ad, send
+from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, OPERATOR, a_fetch, an_ad, send
 from tests.support.stored_events import store_event
 from tests.support.suspects import store_suspects
 
@@ -270,3 +274,55 @@ def test_the_inbox_shows_the_old_price_beside_the_new_as_text(site, ada):
 
     assert (row.find("del").text, row.ins.text) == ("£27", "£21")
     assert "<b>Socks</b>" in row.text
+
+
+def test_the_rows_of_a_list_name_a_takedown_until_ads_are_back(site, ada):
+    store_list(site, 1, DOMAIN, "tern.example")
+    store_event(site.engine, DOMAIN, Kind.TAKEN_DOWN, days_ago=40)
+    [(day,)] = site.run("SELECT CAST(day AS text) FROM events")
+    key = key_of(site)
+
+    def days():
+        file = csv.DictReader(ada.get("/lists/1/domains.csv").text.splitlines())
+        api = ada.get("/api/v1/lists/1", headers=key).json["rows"]
+        return [[row["taken_down_on"] for row in rows] for rows in (file, api)]
+
+    assert days() == [[day, ""], [day, None]]
+    store_event(site.engine, DOMAIN, Kind.ADS_BACK, fetch_id=2)
+    assert days() == [["", ""], [None, None]]
+
+
+def attach_alert_to_team_list(site):
+    """Ada's alert has new findings, and is attached to a team's list that nobody watches."""
+    store_suspects(site)
+    site.run("UPDATE brand_ads SET is_new = true, found_at = now()")
+    site.run("UPDATE users SET colleague = true")
+    store_list(site, 1, DOMAIN)
+    site.run("UPDATE lists SET for_team = true")
+    site.services.lists.set_attached(1, ADA.id, DOMAIN, is_attached=True)
+
+
+def test_an_attached_alert_is_in_a_colleagues_inbox_and_feed_until_they_leave(site):
+    attach_alert_to_team_list(site)
+    bob, feed = site.signed_in(BOB), f"/watch/{site.services.visits.note(BOB.id).feed}.json"
+
+    assert "Summit Resale" in site.visitor().get(feed).text
+    assert any("Summit Resale" in row for row in rows_of(page_of(bob)))
+    site.run("UPDATE users SET colleague = false WHERE id = :user", user=BOB.id)
+    assert (site.visitor().get(feed).json["items"], rows_of(page_of(bob))) == ([], [])
+
+
+def test_the_alert_of_a_disabled_colleague_gives_way_to_one_that_still_runs(site):
+    attach_alert_to_team_list(site)
+    site.run(
+        "INSERT INTO brand_alerts (id, user_id, domain, words, searches)"
+        " VALUES (2, :user, :name, '{Bluebird}', '{}')",
+        user=OPERATOR.id,
+        name=DOMAIN.name,
+    )
+    site.services.lists.set_attached(1, OPERATOR.id, DOMAIN, is_attached=True)
+
+    change_user(site.engine, EmailAddress(ADA.email), OperatorAction("root", Action.DISABLE_USER))
+
+    assert site.run(alerts_of(":user"), user=BOB.id) == [(2,)]
+    assert ADA.email not in site.signed_in(BOB).get("/lists/1/edit").text
