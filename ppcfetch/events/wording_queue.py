@@ -26,7 +26,7 @@ from ppcfetch.events.wordings import write_endings, write_news, write_past
 
 BATCH = 5_000
 """Ads of one domain that are judged together."""
-_REREADING = timedelta(days=7)
+REREADING = timedelta(days=7)
 """How long a wording waits for pictures to be read again. The transcriber may have stopped."""
 _PAST_WAITS = timedelta(days=1)
 """How long the past waits for the domain's other ads to be read."""
@@ -209,7 +209,7 @@ def _judge_check(
     if not (ready := read_ready(connection, [new])):
         return False
     new = replace(new, ads=_read_ads(connection, rows))
-    may_wait = not check.is_inherited and check.found_at > held.now - _REREADING
+    may_wait = not check.is_inherited and check.found_at > held.now - REREADING
     if may_wait and is_rereading(connection, new):
         return False
     columns = {"domain": domain, "fetch": check.fetch_id, "known_at": held.now, "is_news": True}
