@@ -6,6 +6,7 @@ from statistics import median
 
 import pytest
 
+from ppcfetch.following.summary import store_summaries
 from tests.bench.huge import HUGE, SMALL, load
 from tests.bench.test_pages import times
 from tests.support.routes import store_list
@@ -57,6 +58,8 @@ def agency(url, redis_url, days):
         site.run(_EVENTS, days=days)
         site.run(_OFFERS, old="of kind ", new="from £")
         store_list(site, HUGE, SMALL)
+        with site.engine.begin() as connection:
+            store_summaries(connection, [HUGE, SMALL])  # as the end of a check does
         site.run("ANALYZE events, ad_content")
         try:
             yield site
