@@ -36,13 +36,20 @@ SELECT kind, domain, day, known_at, id, position, fetch_id, advertiser_id, ads, 
 FROM events
 WHERE {_OF_DOMAINS} AND kind = ANY(CAST(:kinds AS text[])) AND {{limits}}
 """
+# `ranking.merge` adds the ads found after an advertiser's arrival to those it came with. They are
+# summed apart. Arrivals are looked up in an object: the planner might join them row by row.
 _SUMMED = f"""
-WITH chosen AS ({_EVENTS})
+WITH chosen AS ({_EVENTS}), arrivals AS (
+    SELECT jsonb_object_agg(concat(domain, ' ', advertiser_id), fetch_id ORDER BY day, id) AS checks
+    FROM chosen WHERE kind = '{Kind.ADVERTISER_ACTIVE}'
+)
 SELECT * FROM chosen WHERE kind <> '{Kind.NEW_ADS}'
 UNION ALL
 SELECT kind, domain, max(day), max(known_at), max(id), max(position), min(fetch_id), advertiser_id,
     CAST(sum(ads) AS bigint), CAST(ARRAY[] AS text[]), NULL, NULL, NULL, false, false
-FROM chosen WHERE kind = '{Kind.NEW_ADS}' GROUP BY kind, domain, advertiser_id
+FROM chosen WHERE kind = '{Kind.NEW_ADS}'
+GROUP BY kind, domain, advertiser_id,
+    fetch_id > CAST((SELECT checks FROM arrivals) -> (domain || ' ' || advertiser_id) AS bigint)
 """
 # Anybody's verdict will do here. The one that counts for the viewer is looked up afterwards.
 _NOT_ROUTINE = f"""
@@ -116,7 +123,7 @@ def read_events(
 ) -> list[Event]:
     """Return all events of some domains in a span, in no order. A viewer of None is a visitor.
 
-    If `summed`, all new ads of an advertiser come as one event that names none of them. That keeps
+    If `summed`, the new ads of an advertiser come as one or two events that name none. That keeps
     a long span cheap. Without `routine`, new ads are left out unless `ranking.merge` may tell them
     with their advertiser: one that became active, or is somebody else.
     """

@@ -326,3 +326,17 @@ def test_the_alert_of_a_disabled_colleague_gives_way_to_one_that_still_runs(site
 
     assert site.run(alerts_of(":user"), user=BOB.id) == [(2,)]
     assert ADA.email not in site.signed_in(BOB).get("/lists/1/edit").text
+
+
+def test_a_returning_advertiser_has_as_many_ads_at_every_door(site, ada):
+    about = {"advertiser_id": STRANGER, "days_ago": 2}
+    away = archive_today() - 60 * DAY
+    store_event(site.engine, DOMAIN, Kind.ADVERTISER_ACTIVE, ads=11, away_since=away, **about)
+    store_event(site.engine, DOMAIN, Kind.NEW_ADS, ads=1, **about)
+    store_event(site.engine, DOMAIN, Kind.NEW_ADS, advertiser_id=STRANGER, ads=5, fetch_id=2)
+    watch(site)
+
+    [row] = rows_of(page_of(ada))
+
+    assert "16 ads after a pause" in ada.get("/watch.csv").text
+    assert "16 ads after a pause" in row
