@@ -24,6 +24,8 @@ SELECT EXISTS (
     SELECT FROM event_queue WHERE domain = ANY(CAST(:domains AS text[])) AND task = 'past'
 ) OR EXISTS (
     SELECT FROM preview_backlog WHERE domain = ANY(CAST(:domains AS text[])) AND ads > 0
+) OR EXISTS (
+    SELECT FROM wording_queue WHERE domain = ANY(CAST(:domains AS text[]))
 )
 """)
 

@@ -18,7 +18,7 @@ _DISCOUNT = re.compile(
 )
 # Unlike "sale", these say that a sum of money beside them is no price.
 _TAKEN_OFF = re.compile(
-    r"\b(?:off|spar|spare|spara|sparen|dto)\b|\b(?:sav(?:e|ing)|discount|cheaper|cash ?back|rab+at"
+    r"\b(?:off|spar|spare|spara|sparen|dto)\b|\b(?:save|saving|discount|cheaper|cash ?back|rab+at"
     r"|remise|économis|günstiger|nachlass|descuent|descont|ahorr|scont|risparmi|korting|bespaar"
     r"|taniej|скидк)|割引|引き|オフ|할인",
     re.IGNORECASE,

@@ -180,13 +180,17 @@ def _offers(
             continue
         old = event.old if event and event.kind is Kind.WORDING_CHANGED else None
         before = by_headline.get(headline_key(old.content.words.headline), ()) if old else ()
+        first_day = event.day if event else _first_day(same)
         state = OfferState.ENDED if has_ended else OfferState.RUNNING
+        # Its event waits until the domain's older ads are read.
+        if event or period.first <= (first_day or date.min):
+            state = OfferState.CHANGED if old else OfferState.NEW
         yield Offer(
             domain=domain,
-            state=state if event is None else OfferState.CHANGED if old else OfferState.NEW,
+            state=state,
             headline=plain(" ".join(same[0].headline.split())),
             ads=sum(row.ads for row in same),
-            first_day=event.day if event else _first_day(same),
+            first_day=first_day,
             last_day=last_day,
             has_ended=has_ended,
             advertiser_id=same[0].advertiser_id,

@@ -9,7 +9,7 @@ from ppcfetch.brands.news import read_brand_events
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.history import is_unfinished
-from ppcfetch.events.ranking import is_routine, merge
+from ppcfetch.events.ranking import is_routine, is_warning, merge
 from ppcfetch.events.selection import Span, read_events, with_details
 from ppcfetch.following.roles import Roles, read_roles
 from ppcfetch.reports.offers import Offer, read_offers
@@ -43,6 +43,8 @@ class Overview:
     """Of the first domains, clients first. None if one was not checked since the period began."""
     events: Sequence[Event]
     """One page of them, the worst first. Offers and routine new ads are shown elsewhere."""
+    warnings: int
+    """Among the events on all pages."""
     page: int
     pages: int
     is_unfinished: bool
@@ -82,6 +84,7 @@ def read_overview(
         listed=listed,
         trends={domain: trends.get(domain) for domain in compared[:_SIDE_BY_SIDE]},
         events=with_details(connection, ranked[(page - 1) * _EVENTS : page * _EVENTS]),
+        warnings=sum(map(is_warning, ranked)),
         page=page,
         pages=pages,
         is_unfinished=is_unfinished(connection, compared),

@@ -82,8 +82,15 @@ def _of_state(offers: Sequence[Offer], state: OfferState) -> Sequence[Offer]:
 
 
 def _summary(found: Overview) -> str:
+    """Return what the rivals did themselves: a reseller's offer, or a takedown, is not that."""
     rivals = set(found.listed.roles.rivals)
-    counts = Counter(offer.state for offer in found.listed.offers if offer.domain in rivals)
+    gone = {domain for domain, trend in found.trends.items() if trend and trend.is_taken_down}
+    counts = Counter(
+        offer.state
+        for offer in found.listed.offers
+        if offer.domain in rivals and not offer.is_by_other
+        if not (offer.state is OfferState.ENDED and offer.domain in gone)
+    )
     words = {
         OfferState.NEW: plural(counts[OfferState.NEW], "launched {} offer", "launched {} offers"),
         OfferState.CHANGED: plural(

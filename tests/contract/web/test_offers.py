@@ -102,7 +102,8 @@ def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
         f"Rival {GONE} 0 active Takedown",
         f"Rival {RIVAL} 8 active 5 new",
     ]
-    assert "Rivals launched 1 offer, changed 2 offers" in texts(ada, page, "#summary")[0]
+    said = "1 warning. Rivals launched 1 offer, changed 2 offers and ended 1 offer."
+    assert texts(ada, page, "#summary")[0].endswith(said), "a takedown is not the rival's doing"
     assert texts(ada, page, ".inbox-events b")[0] == "Takedown"
     assert "Wide Feet Welcome" in texts(ada, page, ".inbox-events a")
     assert "January Sale" not in texts(ada, page, ".inbox-events")[0], "it is in the table"
@@ -124,6 +125,17 @@ def test_an_earlier_period_knows_nothing_of_what_came_later(site, ada):
         "Summer Sale: 10% Off": "ended",
     }
     assert (found["first_day"], found["warning"]) == (str(period["from"]), None)
+
+
+def test_an_offer_is_new_before_its_event_is_written_and_the_page_says_more_may_follow(site, ada):
+    payer = {"advertiser_id": f"AR{1:020}", "first_shown": ago(2), "last_shown": ago(0)}
+    fetched(site.engine, ad(900, **payer), ad(901, **payer), domain="a.example")
+    site.say(ad(900, **payer), domain="a.example", headline="Tents From £99")
+    site.run("INSERT INTO list_domains VALUES (5, 'a.example')")
+    site.run("DELETE FROM event_queue")
+
+    assert "Tents From £99" in texts(ada, "/lists/5", ".offers .new a")
+    assert "more may follow" in ada.get("/lists/5").text
 
 
 def test_a_wrong_period_is_explained(site, ada):
