@@ -1,13 +1,25 @@
-"""Clients and rivals, colleagues, and lists that are open to the team."""
+"""Clients and rivals, offers, colleagues, and lists that are open to the team."""
 
 from pathlib import Path
 
 from alembic import op
+from sqlalchemy import text
+
+from ppcfetch.prices.offers import is_offer
 
 revision = "0037"
 down_revision = "0036"
 
+_HEADLINES = text("""
+SELECT id, headline FROM events JOIN ad_content USING (domain, advertiser_id)
+WHERE kind IN ('wording_new', 'wording_changed') AND creative_id = creative_ids[1]
+""")
+_MARK = text("UPDATE events SET is_offer = true WHERE id = ANY(CAST(:ids AS bigint[]))")
+
 
 def upgrade() -> None:
     script = Path(__file__).with_name("0037_rivals_and_team.sql").read_text(encoding="utf-8")
-    op.get_bind().exec_driver_sql(script, execution_options={"no_parameters": True})
+    connection = op.get_bind()
+    connection.exec_driver_sql(script, execution_options={"no_parameters": True})
+    offers = [row.id for row in connection.execute(_HEADLINES) if is_offer(row.headline)]
+    connection.execute(_MARK, {"ids": offers})
