@@ -107,7 +107,8 @@ def _closing_links(notice: Notice) -> Sequence[Link]:
 
 
 def _links_as_text(links: Sequence[Link], places: Places) -> str:
-    return "\n".join(f"{link.words}:\n{places.site}{link.path}" for link in links)
+    lines = (f"{link.words}:\n{places.site}{link.path}" for link in links)
+    return "\n".join(lines).replace("?:\n", "?\n")
 
 
 def _sections(notice: Notice) -> Sequence[Section]:
