@@ -291,13 +291,19 @@ class Installation:
             as_login(self.postgres.url, part)
 
 
-@contextmanager
-def installed(url, redis_url):
-    """Yield the product on an empty database."""
+def migrate_with_clock(url):
+    """Create the tables in an empty database, whose time `simulated.clock` then sets."""
     postgres = RealRig(url)
     postgres.run(_CLOCK.format(name=postgres.engine.url.database))
     postgres.close()
     migrate(url)
+
+
+@contextmanager
+def installed(url, redis_url):
+    """Yield the product on an empty database."""
+    migrate_with_clock(url)
+    postgres = RealRig(url)
     with open_test_site(url, redis_url) as site, HTTPServer(("127.0.0.1", 0), Receiver) as receiver:
         Thread(target=receiver.serve_forever, args=(0.05,), daemon=True).start()
         product = Installation(site, postgres, redis_url, receiver)
