@@ -34,9 +34,9 @@ def headline(news: DomainNews, now: datetime) -> str:
 
 
 def is_warning(news: DomainNews) -> bool:
-    """Return whether somebody should look at it today: somebody else pays."""
+    """Return whether somebody should look at it today: somebody else pays, or a takedown."""
     payers = (*news.newcomers, *news.strangers, *news.standing)
-    return any(payer.verdict is Verdict.OTHER for payer in payers)
+    return bool(news.lost) or any(payer.verdict is Verdict.OTHER for payer in payers)
 
 
 def lines(news: DomainNews, now: datetime) -> Sequence[Line]:
@@ -90,6 +90,7 @@ def events_in(news: DomainNews, now: datetime) -> Iterator[Event]:
             about(Kind.ADVERTISER_ACTIVE, payer, payer.figures.active),
             day=archive_day(payer.first_shown or now),
             away_since=away and archive_day(away),
+            fetch_id=news.found_in.get(payer.advertiser_id, 0),
         )
     routine = news.new - sum(_new_ads(news, payer) for payer in news.newcomers)
     for payer in news.strangers:

@@ -50,6 +50,7 @@ def finding_data(news: BrandNews) -> Mapping[str, Any]:
         "brand": news.domain.name,
         "advertiser_id": advertiser,
         "domain": None if advertiser else news.target.name,
+        "is_warning": True,
         "name": news.name,
         "review": news.review.value,
         "word": news.word,

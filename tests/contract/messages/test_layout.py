@@ -153,3 +153,13 @@ def test_what_does_not_fit_is_counted_and_linked_and_warnings_stay(reader):
     assert (len(data["domains"]), data["more"]["domains"]) == (50, 10)
     assert [one["is_warning"] for one in data["domains"][:3]] == [True, True, False]
     assert parse_qs(urlsplit(data["more"]["api_url"]).query)["until"] == [str(notice.position)]
+
+
+def test_a_takedown_is_a_warning_for_programs_too(reader):
+    reader.checked("shop.example", 5, new_ad(1, "Shop Ltd", 100))
+    reader.subscribed(days_ago=0)
+    store_event(reader.postgres.engine, "shop.example", Kind.TAKEN_DOWN, ads=480)
+
+    [told] = json.loads(write_json(next_notice(reader), PLACES, "program.example"))["domains"]
+
+    assert (told["lost_ads"], told["is_warning"]) == (480, True)
