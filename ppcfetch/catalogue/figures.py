@@ -3,7 +3,8 @@
 All of them are about one day, usually that of the last complete check. An ad is *active* if it was
 shown within the 30 days before, *new* if it was first shown within the last 7, and *gone quiet* if
 it stopped being active within the last 7. So these numbers always add up. While a takedown lasts,
-only ads that were shown after it are active or new.
+only ads that were shown after it are active or new, and those that it ended in their first week
+have gone quiet without having been active a week earlier.
 """
 
 from collections.abc import Mapping, Sequence
@@ -40,7 +41,10 @@ CAST(coalesce(sum(ended) FILTER (WHERE day > :quieter AND day <= :quiet), 0) AS 
 """The other fields of `Figures`, from the rows of recent days."""
 
 _FIGURES = text(f"""
-SELECT format, CAST({HELD} AS bigint) AS held, {SUMS} FROM ad_days
+SELECT format, CAST({HELD} AS bigint) AS held, {SUMS}, CAST(
+    coalesce(sum(started) FILTER (WHERE day > :week_ago AND day <= :recent), 0) AS bigint
+) AS new_before_takedown
+FROM ad_days
 WHERE domain = :domain AND advertiser_id = :advertiser
 GROUP BY format ORDER BY format
 """)  # noqa: S608 -- our own names
@@ -83,11 +87,13 @@ class Figures:
     active: int = 0
     new: int = 0
     quiet: int = 0
+    new_before_takedown: int = 0
+    """First shown within the last week, but not after a takedown. Only `read_figures` has it."""
 
     @property
     def before(self) -> int:
         """How many were active a week earlier."""
-        return self.active - self.new + self.quiet
+        return self.active - self.new - self.new_before_takedown + self.quiet
 
     def of(self, shown: Shown) -> int:
         """Return how many ads there were of a kind."""
@@ -106,6 +112,7 @@ class Figures:
             self.active + other.active,
             self.new + other.new,
             self.quiet + other.quiet,
+            self.new_before_takedown + other.new_before_takedown,
         )
 
 
@@ -211,10 +218,11 @@ def read_figures(
 ) -> Mapping[AdFormat, Figures]:
     """Return the figures of a domain, or of one of its advertisers, by format."""
     values = {"domain": domain.name, "advertiser": advertiser_id, **as_of.values}
+    values["week_ago"] = as_of.day - RECENT
     found: dict[AdFormat, Figures] = {}
     for row in connection.execute(_FIGURES, values):
         ad_format = FORMATS.get(row.format, AdFormat.UNKNOWN)
-        figures = Figures(row.held, row.active, row.new, row.quiet)
+        figures = Figures(row.held, row.active, row.new, row.quiet, row.new_before_takedown)
         found[ad_format] = found.get(ad_format, Figures()) + figures
     return found
 
