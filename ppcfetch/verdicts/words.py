@@ -24,7 +24,7 @@ def facts_of(record: Record) -> Iterator[str]:
     if record.likeness:
         yield _NAMES[record.likeness]
     if record.is_newcomer and record.follows_established:
-        yield _("new to this domain")
+        yield _("began after an established advertiser")
     elif record.is_newcomer:
         yield _("began after the first check")
     if not record.share:
