@@ -49,12 +49,17 @@ def first_of_month_to(last: date) -> date:
 
 
 def headline_among(events: Iterable[Event], takedowns: Sequence[Event], on: date) -> Event | None:
-    """Return what to say first about a domain on a day, given its events and lasting takedown."""
+    """Return what to say first about a domain on a day, given its events and lasting takedown.
+
+    Once ads are back, what was found before is the headline only if it is a warning.
+    """
     if takedowns:
         return takedowns[0]
     recent = (one for one in events if on - one.day < HEADLINE_DAYS)
     certain = merge(one for one in recent if one.kind is not Kind.TAKEN_DOWN and not one.is_doubted)
-    return next((one for one in certain if weigh(one) <= Weight.CHANGED), None)
+    back_in = max((one.fetch_id for one in certain if one.kind is Kind.ADS_BACK), default=0)
+    current = (one for one in certain if one.fetch_id >= back_in or is_warning(one))
+    return next((one for one in current if weigh(one) <= Weight.CHANGED), None)
 
 
 def by_day(ranked: Iterable[Event]) -> list[Event]:
@@ -64,6 +69,8 @@ def by_day(ranked: Iterable[Event]) -> list[Event]:
 
 def first_day_of(event: Event) -> date:
     """Return when an event began. Merged new ads may have started on many days."""
+    if event.kind is not Kind.NEW_ADS:
+        return event.day
     return min(one.day for one in event.parts or (event,))
 
 
@@ -100,6 +107,6 @@ def describe_wording_limit(previews: int, active: int) -> str:
 
 def _days_of(event: Event) -> str:
     first = first_day_of(event)
-    if event.kind is not Kind.NEW_ADS or first == event.day:
+    if first == event.day:
         return day(event.day)
     return str(format_interval(first, event.day, "yMMMd", locale=LOCALE))

@@ -1,11 +1,12 @@
 """Which events matter most, and which are told together. Every reader uses this order."""
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from enum import IntEnum, auto
 from typing import TypeVar
 
+from ppcfetch.days import ACTIVE
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
 from ppcfetch.verdicts import Verdict
@@ -20,8 +21,8 @@ class Weight(IntEnum):
     BRAND = auto()
     TAKEDOWN = auto()
     UNREVIEWED_ADVERTISER = auto()
-    KNOWN_ADVERTISER = auto()
     ADS_BACK = auto()
+    KNOWN_ADVERTISER = auto()
     CHANGED = auto()
     NEW_OFFER = auto()
     NEW_WORDING = auto()
@@ -66,20 +67,28 @@ def is_routine(event: Event) -> bool:
 
 
 def rank(events: Iterable[Event]) -> list[Event]:
-    """Return the events, the worst first; of equal weight, those with the most ads, the latest."""
-    return sorted(
-        events,
-        key=lambda one: (weigh(one), -one.ads, -one.day.toordinal(), one.domain.name, one.id),
-    )
+    """Return the events, the worst first; of equal weight, those with the most ads, the latest.
+
+    Of the advertisers that are somebody else, the newcomers lead, the latest first.
+    """
+
+    def order(one: Event) -> tuple[Weight, int, int, int, str, int]:
+        weight, age = weigh(one), -one.day.toordinal()
+        is_newcomer = one.kind is Kind.ADVERTISER_ACTIVE and one.away_since is None
+        lead = age if is_newcomer and weight is Weight.SOMEBODY_ELSE else 0
+        return weight, lead, -one.ads, age, one.domain.name, one.id
+
+    return sorted(events, key=order)
 
 
 def merge(events: Iterable[Event]) -> list[Event]:
     """Return the events ranked, with the new ads of all days and checks put together.
 
     They go with their advertiser if it became active, or if it is somebody else. The rest become
-    one event for each domain. Merge before `selection.with_details`, and only once.
+    one event for each domain. Ads that are back stand for the advertisers that returned with them.
+    Merge before `selection.with_details`, and only once.
     """
-    latest_first = sorted(events, key=lambda one: (one.day, one.id), reverse=True)
+    latest_first = sorted(_merge_returns(events), key=lambda one: (one.day, one.id), reverse=True)
     groups: dict[tuple[str, str | None], list[Event]] = defaultdict(list)
     merged = []
     for event in latest_first:
@@ -101,6 +110,26 @@ def group(ranked: Iterable[Event], key: Callable[[Event], _Key]) -> dict[_Key, l
     for event in ranked:
         groups.setdefault(key(event), []).append(event)
     return groups
+
+
+def _merge_returns(events: Iterable[Event]) -> Iterator[Event]:
+    """Yield the events, with advertisers that only a takedown had paused as parts of its end."""
+    for own in group(events, lambda one: (one.domain.name, one.fetch_id)).values():
+        back = next((one for one in own if one.kind is Kind.ADS_BACK), None)
+        if back is None:
+            yield from own
+            continue
+        returned = [one for one in own if _has_returned_with(back, one)]
+        yield replace(back, parts=[back, *returned]) if returned else back
+        yield from (one for one in own if one is not back and not _has_returned_with(back, one))
+
+
+def _has_returned_with(back: Event, event: Event) -> bool:
+    """Return whether an event is about an advertiser that was active until the takedown."""
+    if event.kind is not Kind.ADVERTISER_ACTIVE or is_warning(event):
+        return False
+    taken_down, last_shown = back.away_since, event.away_since
+    return taken_down is not None and last_shown is not None and last_shown > taken_down - ACTIVE
 
 
 def _together(parts: Sequence[Event]) -> Event:

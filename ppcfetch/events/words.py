@@ -72,6 +72,11 @@ def since_tracking_began(began: date, today: date | None) -> str:
     return _("since {}, when tracking began").format(name_day(began, today))
 
 
+def with_period(line: Line, period: timedelta, last: date) -> Line:
+    """Return a line about new ads with the days in which they were counted."""
+    return replace(line, rest=line.rest + _(" in the {} days to {}").format(period.days, day(last)))
+
+
 def quote(ad: StoredAd | None) -> str:
     """Return what an ad says in a few words; nothing if that is not known."""
     words = ad and (ad.content.words.headline or ad.content.words.description)

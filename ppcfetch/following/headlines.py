@@ -1,6 +1,7 @@
 """What a list says first about its domains: the same events as their own pages."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 from sqlalchemy import Connection, text
 
@@ -8,9 +9,11 @@ from ppcfetch.catalogue.figures import RECENT
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.history import HEADLINE_DAYS, Entry, headline_among, read_entries
+from ppcfetch.events.kinds import Kind
 from ppcfetch.events.ranking import group
 from ppcfetch.events.selection import Span, read_events
 from ppcfetch.events.takedowns import read_takedowns
+from ppcfetch.events.words import with_period
 from ppcfetch.following.rows import ListedDomain
 
 _TAKEN_DOWN = text("""
@@ -34,8 +37,13 @@ def read_headlines(
         for domain, day in checked.items()
         if (headline := headline_among(events.get(domain, ()), takedowns.get(domain, ()), day))
     ]
-    entries = read_entries(connection, headlines)
-    return {one.domain: entry for one, entry in zip(headlines, entries, strict=True)}
+    entries = {}
+    for one, entry in zip(headlines, read_entries(connection, headlines), strict=True):
+        line = entry.line
+        if one.kind is Kind.NEW_ADS:
+            line = with_period(line, HEADLINE_DAYS, checked[one.domain])
+        entries[one.domain] = replace(entry, line=line)
+    return entries
 
 
 def read_taken_down(connection: Connection, list_id: int) -> Sequence[DomainName]:

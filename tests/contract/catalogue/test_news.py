@@ -297,11 +297,12 @@ def test_a_takedown_is_believed_at_the_second_check_and_news_goes_on(engine, cat
 
     checked(engine, 12)
     assert told(catalogue, 14) == [f"Takedown: {count} ads"]
+    assert is_warning(since(catalogue, 14))
     checked(engine, 8)
     assert not since(catalogue, 10).is_news
 
     checked(engine, 4, started(5, 99, **STRANGER))
-    assert told(catalogue, 6) == ["Advertiser is back: Summit Resale", "Ads are back: 1 ad"]
+    assert told(catalogue, 6) == ["Ads are back: 1 ad"]
 
 
 def test_one_empty_answer_between_good_ones_is_no_takedown(engine, catalogue):

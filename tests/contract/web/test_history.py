@@ -12,7 +12,7 @@ from ppcfetch.events.kinds import Kind
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.database_rig import RealRig
 from tests.support.routes import store_list
-from tests.support.site import ADDRESS, ADVERTISER, DOMAIN, OPERATOR, a_fetch, an_ad, send
+from tests.support.site import ADA, ADDRESS, ADVERTISER, DOMAIN, OPERATOR, a_fetch, an_ad, send
 from tests.support.stored_events import store_event
 from tests.support.wordings import judge_now
 
@@ -93,6 +93,50 @@ def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
     check(site, worker, GONE)
     assert "Takedown" not in lines(ada, page, ".lead")[0] + lines(ada, "/lists/5")[0]
     assert "Ads are back" in lines(ada, f"{page}/history")[0]
+    for address, part in ((page, ".lead"), ("/lists/5", ".news")):
+        assert lines(ada, address, part)[0].startswith("Ads are back: 1 ad")
+
+
+def test_a_takedown_leaves_the_figure_of_last_week_alone(site, worker):
+    for days_ago in (20, 12, 3):
+        advertise(worker, GONE, "Tents", days_ago)
+    check(site, worker, GONE)
+    ada, page = site.signed_in(), f"/domains/{GONE}"
+    assert lines(ada, page, "#figures dd")[:2] == ["3", "2 a week earlier"]
+
+    worker.emulator.calls.archive.remove(GONE)
+    for _ in range(2):
+        check(site, worker, GONE)
+
+    assert lines(ada, page, "#figures dd")[:2] == ["0", "2 a week earlier"]
+
+
+def test_ads_that_are_back_replace_an_earlier_headline(site):
+    site.store(a_fetch(), ads=[an_ad(60)], count=1)
+    site.run("UPDATE domains SET checked_at = now()")
+    store_event(site.engine, DOMAIN, Kind.ADVERTISER_ACTIVE, advertiser_id="AR07", days_ago=5)
+    store_event(site.engine, DOMAIN, Kind.ADS_BACK, fetch_id=4)
+
+    assert lines(site.visitor(), f"/domains/{DOMAIN}", ".lead")[0].startswith("Ads are back")
+
+
+def test_a_headline_in_a_list_says_the_period_of_its_number(site):
+    site.store(a_fetch(), ads=[an_ad(60)], count=1)
+    site.run("UPDATE domains SET checked_at = now()")
+    site.run(
+        "INSERT INTO verdicts (domain, advertiser_id, verdict, set_by)"
+        " VALUES (:domain, :advertiser, 'other', :ada)",
+        domain=DOMAIN.name,
+        advertiser=ADVERTISER,
+        ada=ADA.id,
+    )
+    store_list(site, str(DOMAIN))
+    for days_ago in (1, 12, 15):
+        store_event(site.engine, DOMAIN, Kind.NEW_ADS, advertiser_id=ADVERTISER, days_ago=days_ago)
+
+    [headline] = lines(site.signed_in(), "/lists/5", ".news")
+
+    assert "has 2 new ads in the 14 days to " in headline
 
 
 def test_a_report_on_the_first_day_knows_a_price_cut_and_a_sale(site, worker):

@@ -39,13 +39,7 @@ def test_verdicts_apply_when_events_are_read(site):
     store(site, Kind.NEW_ADS, THEIRS, days_ago=2)
     store(site, Kind.NEW_ADS, THEIRS, ads=2)
     store(site, Kind.NEW_ADS, ads=3_000)
-    site.run(
-        "INSERT INTO verdicts (domain, advertiser_id, verdict, set_by)"
-        " VALUES (:domain, :advertiser, 'other', :ada)",
-        domain=DOMAIN.name,
-        advertiser=THEIRS.advertiser_id,
-        ada=ADA.id,
-    )
+    mark(site, THEIRS.advertiser_id)
 
     assert sentences(site, viewer=ADA.id) == [
         "Somebody else: Summit Resale has 3 new ads",
@@ -85,6 +79,64 @@ def test_every_kind_has_its_place_and_its_words(site):
     ]
     assert quiet.startswith(f"Gone quiet: {NAME}")
     assert routine == "1 new ad"
+
+
+def mark(site, *advertisers):
+    for advertiser in advertisers:
+        site.run(
+            "INSERT INTO verdicts (domain, advertiser_id, verdict, set_by)"
+            " VALUES (:domain, :advertiser, 'other', :ada)",
+            domain=DOMAIN.name,
+            advertiser=advertiser,
+            ada=ADA.id,
+        )
+
+
+def test_ads_that_are_back_stand_for_the_advertisers_that_returned_with_them(site):
+    friday = archive_today() - timedelta(days=2)
+    store(site, Kind.ADS_BACK, None, ads=90, away_since=friday)
+    for ad in (NEW, THEIRS):
+        store(site, Kind.ADVERTISER_ACTIVE, ad, ads=45, away_since=friday)
+    store(site, Kind.NEW_ADS, ads=4)
+    back = "Ads are back: 90 ads in the archive again"
+
+    assert sentences(site) == [back, "4 new ads"]
+    with site.engine.connect() as connection:
+        assert [one.count for one in merge(read_events(connection, [DOMAIN], Span()))] == [3, 1]
+
+    mark(site, THEIRS.advertiser_id)
+    warning, *others = sentences(site, viewer=ADA.id)
+    assert warning.startswith("Somebody else pays again: Summit Resale")
+    assert others == [back, "4 new ads"]
+
+
+@pytest.mark.parametrize(("days_away", "fetch_id"), [(30, 1), (0, 2)])
+def test_an_advertiser_with_a_pause_of_its_own_is_told_apart(site, days_away, fetch_id):
+    today = archive_today()
+    store(site, Kind.ADS_BACK, None, away_since=today)
+    away_since = today - timedelta(days=days_away)
+    store(site, Kind.ADVERTISER_ACTIVE, THEIRS, away_since=away_since, fetch_id=fetch_id)
+
+    assert [one.partition(":")[0] for one in sentences(site)] == [
+        "Advertiser is back",
+        "Ads are back",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("kind", "columns"),
+    [
+        (Kind.NEW_ADS, {}),
+        (Kind.ADVERTISER_ACTIVE, {"days_ago": 4}),
+        (Kind.ADVERTISER_ACTIVE, {"away_since": "2020-01-01"}),
+    ],
+)
+def test_among_somebody_else_the_latest_newcomer_leads(site, kind, columns):
+    store(site, kind, ads=14, **columns)
+    store(site, Kind.ADVERTISER_ACTIVE, THEIRS)
+    mark(site, NEW.advertiser_id, THEIRS.advertiser_id)
+
+    assert sentences(site, viewer=ADA.id)[0] == "Somebody else pays: Summit Resale, 1 ad"
 
 
 def test_positions_select_news_and_days_also_the_past(site):

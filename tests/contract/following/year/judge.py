@@ -3,6 +3,7 @@
 import csv
 import re
 from io import StringIO
+from itertools import chain
 
 from lxml import html
 
@@ -95,7 +96,7 @@ def judge_watchlist(model, who, person):
     events, _ = doors.read_api(person, f"/api/v1/news?since={since}")
     known = [one for one in events if one["known_at"] >= since]
     for name in watched:
-        wanted = _wanted(model.domains[name], moment)
+        wanted = _wanted(model, who, name, moment)
         own = [line for key, said in entries.items() if f"/{name}/fetches/" in key for line in said]
         expect("the feed tells each piece of news once", _told(own), wanted)
         told = _told([one["sentence"] for one in known if one["domain"] == name])
@@ -121,8 +122,8 @@ def judge_unread(model, who, person):
     rows = doors.read_inbox(person)
     _judge_order("the inbox", rows[:1] + sorted(rows[1:], key=_is_warning, reverse=True))
     rows = [row for row in rows if not row.startswith("Brand used")]
-    news = [_wanted(model.domains[name], model.seen[who]) for name in model.in_inbox_of(who)]
-    wanted = tuple(sorted(one for own in news for one in own[kind]) for kind in range(4))
+    news = [_wanted(model, who, name, model.seen[who]) for name in model.in_inbox_of(who)]
+    wanted = tuple(sorted(one for own in news for one in own[kind]) for kind in range(5))
     expect("the inbox has each piece of news once", _told(rows), wanted)
 
 
@@ -135,23 +136,31 @@ def _judge_order(door, sentences):
     expect(f"{door} has a warning first", warnings, sorted(warnings, reverse=True))
 
 
-def _wanted(domain, moment):
+def _wanted(model, who, name, moment):
+    domain = model.domains[name]
     _, came, gone, _ = domain.news(moment)
-    losses = [check.lost for _, check in domain.since(moment) if check.lost]
-    return came, gone, sorted(domain.new_wordings(moment)), sorted(losses)
+    checks = [check for _, check in domain.since(moment)]
+    returns = [check.returned for check in checks if check.returned is not None]
+    for advertiser in chain(*returns):
+        if model.account(who, name, advertiser) != "other":
+            came.remove(advertiser)
+    losses = sorted(check.lost for check in checks if check.lost)
+    return came, gone, ["Ads are back"] * len(returns), sorted(domain.new_wordings(moment)), losses
 
 
 def _told(sentences):
-    """Return who became active, who went quiet, the numbers of new wordings, and lost ads."""
+    """Return who became active, who went quiet, returns, numbers of wordings, and lost ads."""
     names = "|".join(ADVERTISERS.values())
     patterns = (
         rf"^(?:New advertiser|Advertiser is back|Somebody else(?!.* has \d)).*\b({names})",
         rf"^Gone quiet.*\b({names})",
+        r"^Ads are back",
         r"^(?:New wording|Changed|Perhaps changed).*? offer number (\d+)",
         r"^Takedown.*?(\d+) ads? no longer",
     )
-    came, gone, *numbers = (re.findall(one, "\n".join(sentences), re.MULTILINE) for one in patterns)
-    return sorted(came), sorted(gone), *(sorted(map(int, found)) for found in numbers)
+    text = "\n".join(sentences)
+    came, gone, back, *numbers = (re.findall(one, text, re.MULTILINE) for one in patterns)
+    return sorted(came), sorted(gone), back, *(sorted(map(int, found)) for found in numbers)
 
 
 def judge_alert(model, who, person):
@@ -245,6 +254,7 @@ def judge_message(model, subscription, received):
                 account = model.account(subscription.who, one["domain"], payer["name"])
                 expect("nobody silences a warning", payer["account"], account)
                 assert one["is_warning"] or account != "other", "somebody else is a warning"
+            assert one["is_warning"] or not one["lost_ads"], "a takedown is a warning"
         if any(model.domains[name].failing for name in followed):
             is_calm = "Nothing is new on your" in message["text"]
             expect("what cannot be read is not called nothing new", is_calm, wanted=False)

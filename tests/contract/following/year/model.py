@@ -105,6 +105,8 @@ class Check:
     paying: set[str]
     came: set[str]
     gone: set[str]
+    returned: set[str] | None
+    """If it ends a takedown, those who have come and were active until the takedown."""
 
     def new_since(self, before):
         known, then = (before.ads, before.day) if before else ({}, self.day)
@@ -169,11 +171,15 @@ class Domain:
             return
         is_new_loss = lost and self.taken_down is None
         has_new = self.checks and len(self.ads) > len(self.checks[-1].ads)
+        paying, came, gone = self._changes_of_advertisers()
+        returned = None
         if is_new_loss:
             self.taken_down = day_before
-        elif not lost and (has_new or has_grown):
+        elif self.taken_down is not None and not lost and (has_new or has_grown):
+            ads, quiet = self.checks[-1].ads.values(), self.taken_down - ACTIVE
+            returned = came & {ad.advertiser for ad in ads if ad.last > quiet}
             self.taken_down = None
-        changes = self._changes_of_advertisers()
+        changes = paying, came, gone, returned
         self.checks.append(
             Check(moment, today, dict(self.ads), is_new_loss and lost, fetch_id, *changes)
         )
