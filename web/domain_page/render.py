@@ -54,6 +54,10 @@ from web.rendering.template_globals import is_quiet
 WITHDRAWN = _(
     "Your request was withdrawn. There were other requests for this check, so it continued."
 )
+_ASKS_AGAIN = _(
+    "Your request was withdrawn. A list, a watch or somebody else still wants this check, so it"
+    " waits until somebody chooses “Read all” again."
+)
 
 
 def render_page(state: DomainPage, selection: Selection) -> bytes:
@@ -152,7 +156,7 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         page=page,
         title=page.title,
         searched=page.domain.unicode,
-        done=WITHDRAWN if _was_withdrawn(bar) else None,
+        done=_after_withdrawal(bar),
         watched=user is not None and services().watches.has(user.id, page.domain),
         watched_list=user and services().watches.list_of(user.id, page.domain),
         selection=selection,
@@ -211,7 +215,10 @@ def _tables(page: DomainPage, selection: Selection) -> tuple[Wordings, Cards]:
     return found
 
 
-def _was_withdrawn(bar: Bar) -> bool:
-    """Return whether the person has just withdrawn their request, and the fetch continues."""
-    continues = bar.is_live and bar.action is not Action.STOP
-    return continues and request.args.get("withdrawn", type=int) == bar.fetch_id
+def _after_withdrawal(bar: Bar) -> str | None:
+    """Return why the fetch has not ended, if the person has just withdrawn their request."""
+    if bar.fetch_id is None or request.args.get("withdrawn", type=int) != bar.fetch_id:
+        return None
+    if bar.state == "asking":
+        return _ASKS_AGAIN
+    return WITHDRAWN if bar.is_live and bar.action is not Action.STOP else None

@@ -30,7 +30,7 @@ from ppcfetch.refresh.fetch import (
 )
 from ppcfetch.refresh.postgres.budget import keep_budget
 from ppcfetch.refresh.postgres.ends import cancel_fetch
-from ppcfetch.refresh.postgres.requesters import add_requester, keep_active
+from ppcfetch.refresh.postgres.requesters import add_consent, add_requester, keep_active
 from ppcfetch.refresh.request import AlreadyFresh, RefreshResult, Request, TooManyActive
 from ppcfetch.words import _, moment, plural
 
@@ -122,10 +122,6 @@ ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
 RETURNING {FETCH_COLUMNS}
 """)  # noqa: S608 -- our own names
 
-_CONSENT = text("""
-UPDATE jobs SET needs_consent = false, task = task - 'unconfirmed' WHERE id = :job AND needs_consent
-""")
-
 
 def ask(connection: Connection, request: Request) -> tuple[Row[Any], bool]:
     """Return the row of the fetch that will refresh the domain, and whether it was active.
@@ -170,7 +166,7 @@ def _join(connection: Connection, request: Request, active: Row[Any]) -> None:
     if POOLS[request.reason] is Pool.INTERACTIVE:
         consent = request.gives_consent
         if consent or (consent is None and read_quota(connection) is None):
-            connection.execute(_CONSENT, {"job": active.job_id})
+            add_consent(connection, active.job_id, request.asked_by)
         promote(connection, active.job_id, request.requester)
     add_requester(connection, active.id, request.asked_by)
 

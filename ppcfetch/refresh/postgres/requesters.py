@@ -6,6 +6,7 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
+from ppcfetch.refresh.fetch import UNTIL_WANTED
 from ppcfetch.refresh.postgres.ends import cancel_fetch
 
 # Requests for the same fetch and withdrawals wait for each other, so that nobody is added to what
@@ -45,6 +46,33 @@ WHERE id = :fetch AND state = 'active'
 
 _REMOVE = text("DELETE FROM followers WHERE fetch_id = :fetch AND user_id = :user")
 
+# `confirmed_by` names those who have chosen to read all: a user's number, or "command".
+_ADD_CONSENT = text("""
+UPDATE jobs SET needs_consent = false, task = (task - 'unconfirmed') || jsonb_build_object(
+    'confirmed_by',
+    (coalesce(task -> 'confirmed_by', '[]') - CAST(:who AS text)) || to_jsonb(CAST(:who AS text))
+)
+WHERE id = :job AND (needs_consent OR task ? 'confirmed_by')
+""")
+
+_REMOVE_CONSENT = text("""
+UPDATE jobs
+SET task = jsonb_set(task, '{confirmed_by}', (task -> 'confirmed_by') - CAST(:who AS text))
+WHERE id = (SELECT job_id FROM fetches WHERE id = :fetch)
+    AND (task -> 'confirmed_by') ? CAST(:who AS text)
+RETURNING id
+""")
+
+# A worker that runs the job loses its lease, as it does when a job is cancelled.
+_ASK_AGAIN = text("""
+UPDATE jobs SET needs_consent = true,
+    task = (task - 'confirmed_by') || jsonb_build_object('unconfirmed', true),
+    state = 'queued', admitted = false, needs_permit = false,
+    due_at = clock_timestamp() + CAST(:rest AS interval),
+    request = NULL, fence = fence + 1, starts = 0
+WHERE id = :job AND state IN ('queued', 'running') AND task -> 'confirmed_by' = '[]'
+""")
+
 
 def keep_active(connection: Connection, fetch_id: int) -> bool:
     """Delay withdrawals until the transaction ends; return False if the fetch has ended."""
@@ -59,6 +87,19 @@ def add_requester(connection: Connection, fetch_id: int, user_id: int | None) ->
     """
     statement = _WANT_ALSO if user_id is None else _ADD
     connection.execute(statement, {"fetch": fetch_id, "user": user_id})
+
+
+def add_consent(connection: Connection, job_id: int, user_id: int | None) -> None:
+    """Note that a person or a command wants all of a first check that has stopped to ask."""
+    who = "command" if user_id is None else str(user_id)
+    connection.execute(_ADD_CONSENT, {"job": job_id, "who": who})
+
+
+def _remove_consent(connection: Connection, fetch_id: int, user_id: int) -> None:
+    """Take back a person's consent. If it was the last one, the check waits for another."""
+    job_id = connection.scalar(_REMOVE_CONSENT, {"fetch": fetch_id, "who": str(user_id)})
+    if job_id is not None:
+        connection.execute(_ASK_AGAIN, {"job": job_id, "rest": UNTIL_WANTED})
 
 
 class PostgresRequesters:
@@ -83,13 +124,14 @@ class PostgresRequesters:
     def withdraw(self, fetch_id: int, user_id: int) -> bool:
         """Withdraw a person's request; without any request left, the fetch ends.
 
-        Return whether the fetch continues without them.
+        Their consent to read all goes with it. Return whether the fetch stays active without them.
         """
         asked = {"fetch": fetch_id, "user": user_id}
         with translated(), self._writing.begin() as connection:
             connection.execute(_ONE_BY_ONE, {"fetch": fetch_id})
             has_others = connection.scalar(_HAS_OTHERS, asked)
             if has_others:
+                _remove_consent(connection, fetch_id, user_id)
                 connection.execute(_REMOVE, asked)
             elif has_others is not None:
                 cancel_fetch(connection, fetch_id)
