@@ -7,11 +7,13 @@ from datetime import datetime
 from flask import url_for
 from werkzeug.wrappers import Response
 
+from ppcfetch.archive.pace import Pace
 from ppcfetch.catalogue.backlog import describe
 from ppcfetch.operations.alarms import Alarm
 from ppcfetch.operations.console.audit_log import read_audit_log
 from ppcfetch.operations.console.overview import MAX_READ, Overview, PoolOverview
 from ppcfetch.operations.doctor import Condition
+from ppcfetch.operations.plan import finding_of_plan
 from ppcfetch.operations.status import MAX_COUNTED
 from ppcfetch.pool import Pool
 from ppcfetch.words import _, plural
@@ -82,14 +84,20 @@ def _concerns(overview: Overview) -> Iterator[Concern]:
             yield concern
     yield from map(_of_alarm, alarms.values())
     paces = (pool.pace for pool in overview.pools if not alarms.keys() & _EXPLAIN_WAITS)
-    waits = (pace.sentence for pace in paces if pace.continues_at)
-    for wait in dict.fromkeys(waits):
-        yield Concern(wait, _("There is nothing to do: work continues by itself."))
+    yield from dict.fromkeys(_of_wait(pace) for pace in paces if pace.continues_at)
     dead = sum(pool.state.dead for pool in overview.pools)
     if dead and "jobs_die" not in alarms:
         words = plural(dead, "{} dead job needs a decision.", "{} dead jobs need a decision.")
         least = _("At least {}").format(words) if dead >= MAX_READ else words
         yield Concern(least, link=_link("jobs_die"))
+
+
+def _of_wait(pace: Pace) -> Concern:
+    """Return why checks wait, before that is an alarm. About a plan, the advice is `doctor`'s."""
+    if pace.quota and pace.hold:
+        advice = finding_of_plan(pace.quota).advice
+        return Concern(pace.sentence, _("What to do: {}.").format(advice))
+    return Concern(pace.sentence, _("There is nothing to do: work continues by itself."))
 
 
 def _of_pool(pool: PoolOverview) -> Concern | None:
