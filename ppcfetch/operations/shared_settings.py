@@ -11,6 +11,8 @@ Values = Mapping[str, object]
 """Settings by their names in the environment."""
 
 _PREFIX = "settings of "
+_UNUSED_BY_COMMANDS = frozenset({"PPCFETCH_ASK_ABOVE_PAGES"})
+"""Its default follows the source, which a command beside a running site need not be told."""
 
 _NOTE = text("""
 INSERT INTO facts (name, value) VALUES (:name, :values)
@@ -34,7 +36,9 @@ def differing_settings(engine: Engine, ours: Values) -> Iterator[str]:
     with translated(), engine.connect() as connection:
         rows = connection.execute(_READ, {"prefix": _PREFIX}).all()
     by_process = {row.name.removeprefix(_PREFIX): json.loads(row.value) for row in rows}
-    by_process["this command"] = ours
+    by_process["this command"] = {
+        name: value for name, value in ours.items() if name not in _UNUSED_BY_COMMANDS
+    }
     for name in ours:
         values = {who: known[name] for who, known in by_process.items() if name in known}
         if len(set(map(str, values.values()))) > 1:

@@ -158,6 +158,17 @@ def test_doctor_names_settings_on_which_site_and_workers_disagree(commands: Comm
     )
 
 
+def test_doctor_does_not_need_the_source_of_the_site(commands: Commands) -> None:
+    theirs = load_settings(source="serpapi").shared
+    note_settings(commands.database.engine, "the site", theirs)
+    assert "ASK_ABOVE_PAGES" not in commands.findings()["settings"]["found"]
+
+    note_settings(commands.database.engine, "workers", {**theirs, "PPCFETCH_ASK_ABOVE_PAGES": 5})
+
+    found = commands.findings()["settings"]["found"]
+    assert found == "PPCFETCH_ASK_ABOVE_PAGES is 20 for the site, 5 for workers"
+
+
 def test_a_worker_tells_with_which_settings_it_started(commands: Commands) -> None:
     settings = load_settings(
         database_url=commands.database_url,
