@@ -19,6 +19,9 @@ SELECT count(*) FILTER (WHERE checked_at IS NULL) AS unknown,
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 LEFT JOIN domains ON domains.domain = asked.domain
 WHERE (checked_at > now() - CAST(:window AS interval)) IS NOT true
+    AND (CAST(:window AS interval) IS NULL OR NOT EXISTS (
+        SELECT FROM fetches WHERE fetches.domain = asked.domain AND state = 'active'
+    ))
 """)
 
 
@@ -37,7 +40,8 @@ def read_cost(
 ) -> Cost:
     """Return what the next checks of the domains are expected to cost, but not of fresh ones.
 
-    `window` is the age at which a domain is outdated; without it, all count.
+    `window` is the age at which a domain is outdated. With it, domains that have an active check
+    cost nothing more; without it, all count.
     """
     names = [domain.name for domain in domains]
     row = connection.execute(_COST, {"domains": names, "window": window}).one()

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.permits.forecast import read_forecast
+from ppcfetch.permits.forecast import Forecast, read_forecast
 
 # The last to end is the last in line, or the largest.
 _LAST = text("""
@@ -23,6 +23,12 @@ UNION
 
 def forecast_of_list(connection: Connection, list_id: int) -> timedelta | None:
     """Return how long a list's checks take; None if the rate limit does not decide that."""
+    last = read_last_forecast(connection, list_id)
+    return last.end if last else None
+
+
+def read_last_forecast(connection: Connection, list_id: int) -> Forecast | None:
+    """Return the forecast of the list's check that ends last, if there is any."""
     last = connection.scalars(_LAST, {"list": list_id}).all()
     forecasts = [read_forecast(connection, job_id) for job_id in last]
-    return max((one.end for one in forecasts if one), default=None)
+    return max(filter(None, forecasts), key=lambda one: one.end, default=None)

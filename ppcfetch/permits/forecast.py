@@ -76,6 +76,8 @@ class Forecast:
     """Until its last one."""
     knows_size: bool
     """Otherwise `end` assumes that it is as long as most."""
+    requests: int = 0
+    """Of all jobs together, until its last one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,7 +132,8 @@ def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
         return permits, max(pace.time_for(permits + extra) - credit, pace.wait)
 
     permits, first = until(1)
-    return Forecast(permits - 1, first, until(work[job_id].left)[1], work[job_id].is_known)
+    requests, end = until(work[job_id].left)
+    return Forecast(permits - 1, first, end, work[job_id].is_known, requests)
 
 
 def read_upcoming(connection: Connection, count: int = 10) -> Sequence[Upcoming]:

@@ -27,7 +27,7 @@ from ppcfetch.permits.forecast import Forecast
 from ppcfetch.queue.pause import Pause
 from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState
 from ppcfetch.words import _, ago, duration, moment, number, plural, roughly
-from web.rendering.costs import count_searches, describe_left
+from web.rendering.costs import count_searches, describe_left, describe_shortfall
 from web.rendering.formatting import plain, time_tag
 
 NOTHING = Markup()
@@ -256,6 +256,9 @@ def _running(page: DomainPage, fetch: Fetch) -> Bar:
     least, most = pages_of(fetch)
     current, pace, forecast = fetch.pages + 1, page.waiting.pace, page.waiting.forecast
     left = _expected(forecast) if forecast else left_of(fetch, page.now, pace)
+    own = 0 if fetch.is_refresh else searches_for_rest(fetch) or 0
+    needed = forecast.requests if forecast and forecast.knows_size else own
+    left = describe_shortfall(pace.quota, needed) or left
     return Bar(
         state="running",
         headline=_size_of(page, fetch),

@@ -11,6 +11,7 @@ from ppcfetch.following.choice import Tab
 from ppcfetch.following.rows import ListRows
 from ppcfetch.following.table import Totals, totals_of
 from ppcfetch.words import _, ago, number, plural, roughly
+from web.rendering.costs import describe_shortfall
 
 MIN_ENDED = 5
 """Checks that must have ended for a pace."""
@@ -56,6 +57,7 @@ def bar_of(
     pace: Pace | None = None,
     *,
     forecast: timedelta | None = None,
+    requests: int = 0,
 ) -> ListBar:
     """Return the bar of a list.
 
@@ -64,6 +66,7 @@ def bar_of(
         backlog: the ads of its domains that are still to be read.
         pace: whether checks are slowed down or have to wait.
         forecast: when its last check ends, if the rate limit decides that.
+        requests: how many are sent until then, if that is known.
     """
     totals = totals_of(found, window) if isinstance(found, ListRows) else found
     total, running, unread = totals.tabs[Tab.ALL], totals.running, totals.unread
@@ -80,6 +83,7 @@ def bar_of(
         if unread:  # their size is not known
             done = _("Done in about {}, or later if the remaining domains are large.")
         left = done.format(roughly(forecast)) if forecast else left_of(totals)
+        left = describe_shortfall(pace.quota if pace else None, max(requests, running)) or left
         left = "" if pace and pace.continues_at else left
         details = [pace.sentence if pace else "", left, _("You may close this page.")]
     elif totals.oldest and totals.now and not unread:

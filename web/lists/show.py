@@ -8,7 +8,7 @@ from werkzeug.wrappers import Response as Answer
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.export import FileFormat
 from ppcfetch.following.choice import RowChoice
-from ppcfetch.following.finishing import forecast_of_list
+from ppcfetch.following.finishing import read_last_forecast
 from ppcfetch.following.headlines import read_headlines, read_taken_down
 from ppcfetch.following.lists import KeptList
 from ppcfetch.following.rows import backlog_of_list, read_list_rows
@@ -88,8 +88,9 @@ def _bar(list_id: int, totals: Totals) -> ListBar:
     backlog = services().catalogue.read(backlog_of_list, list_id)
     pace = services().catalogue.read(read_pace) if totals.running else None
     is_paced = pace is not None and pace.per_second
-    forecast = services().catalogue.read(forecast_of_list, list_id) if is_paced else None
-    return bar_of(totals, site().stale_window, backlog, pace, forecast=forecast)
+    last = services().catalogue.read(read_last_forecast, list_id) if is_paced else None
+    forecast, requests = (last.end, last.requests) if last else (None, 0)
+    return bar_of(totals, site().stale_window, backlog, pace, forecast=forecast, requests=requests)
 
 
 def _render(kept: KeptList) -> str:

@@ -23,7 +23,19 @@ def describe_left(quota: Quota | None, needed: int = 0) -> str:
     left = _("The plan has {} left.").format(count_searches(quota.searches_left))
     if needed <= quota.searches_left:
         return left
-    return f"{left} {_('That is not enough: every check will wait until there are more.')}"
+    warning = _(
+        "That is not enough: if you go ahead, they will run out, and then every check waits until"
+        " there are more."
+    )
+    return f"{left} {warning}"
+
+
+def describe_shortfall(quota: Quota | None, needed: int) -> str:
+    """Return that the plan cannot pay for checks that are under way; empty if it can."""
+    if quota is None or quota.ends_at is None or needed <= quota.searches_left:
+        return ""
+    words = _("The plan has {} left, not enough to finish: the rest waits until there are more.")
+    return words.format(count_searches(quota.searches_left))
 
 
 def cost_of_list(domains: Collection[DomainName]) -> str:

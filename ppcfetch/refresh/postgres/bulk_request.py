@@ -52,6 +52,11 @@ LEFT JOIN LATERAL (
 ) known ON true
 """)  # noqa: S608 -- our own text
 
+_ASKING = text("""
+SELECT count(*) FROM fetches JOIN jobs ON jobs.id = fetches.job_id
+WHERE fetches.id = ANY(CAST(:ids AS bigint[])) AND needs_consent
+""")
+
 _OF_OTHERS = """
 id = ANY(CAST(:ids AS bigint[])) AND NOT also_wanted
     AND (reason = 'person' OR :requester IS DISTINCT FROM (
@@ -141,6 +146,8 @@ class BulkResult:
     fresh: int
     active: int
     jobs: tuple[tuple[int, Pool], ...] = ()
+    asking: int = 0
+    """How many of the active ones wait for consent. Only `look` counts them."""
 
 
 class PostgresImports:
@@ -180,7 +187,8 @@ class PostgresImports:
         """Return what asking would find, and change nothing."""
         with translated(), self._engine.connect() as connection:
             fresh, active, _needed = _sorted_out(connection, domains, wish)
-        return BulkResult(fresh, len(active))
+            asking = connection.execute(_ASKING, {"ids": active}).scalar_one()
+        return BulkResult(fresh, len(active), asking=asking)
 
     def stored(self, domains: Sequence[DomainName]) -> set[DomainName]:
         """Return those of the domains that have been looked up before."""

@@ -9,10 +9,16 @@ import pytest
 from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.postgres.blocks import note_block
 from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import LeaseLost
+from ppcfetch.operations.plan import finding_of_plan
 from ppcfetch.pool import Pool
+from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.settings import Settings
 from tests.contract.cli.commands_rig import Commands
+from tests.contract.database_rig import ANNA
 from tests.contract.following.billed_rig import DAY, HOUR, RENEWAL, BilledSite
+from tests.contract.following.year.installation import Person
+from tests.support.archives.emulated import LoneRun
 from tests.support.archives.sources import (
     KEY,
     PROVIDERS,
@@ -86,6 +92,7 @@ def test_each_refusal_has_its_own_words_and_is_no_block(
     start, source, fault, *, on_page, in_doctor
 ):
     site = start(source)
+    operator = Person(site.site, "olga", operator=True)
     behave_as_provider(site.emulator, fault=fault)
     before = len(site.emulator.requests)
 
@@ -95,6 +102,7 @@ def test_each_refusal_has_its_own_words_and_is_no_block(
     assert len(site.emulator.requests) == before + 1
     assert on_page in site.page("ads-8.example")
     assert in_doctor in site.doctor()
+    assert finding_of_plan(site.quota).advice[1:] in operator.get("/ops").text
     assert "archive_away" not in site.alarms()
     assert site.postgres.run("SELECT * FROM blocks") == []
     assert site.postgres.run("SELECT attempts, needs_permit FROM jobs") == [(0, True)] * 2
@@ -163,6 +171,115 @@ def test_a_first_check_stops_and_says_what_the_rest_costs(start):
     site.worker.work()
 
     assert site.states() == {LARGE: "done"}
+
+
+def make_list(site, *domains):
+    return site.ada.post("/lists", name="Shops", domains=" ".join(domains)).headers["Location"]
+
+
+def listed_and_asking(start):
+    site = start("serpapi", {"ask_above_pages": 2})
+    site.look_up(LARGE)
+    make_list(site, LARGE)
+    return site
+
+
+def stop(person):
+    return person.get(person.post(f"/domains/{LARGE}/stop").headers["Location"]).text
+
+
+def test_stop_undoes_read_all_although_a_list_wants_the_check(start):
+    site = listed_and_asking(start)
+    site.ada.post(f"/domains/{LARGE}/refresh", read_all="yes")
+
+    page = stop(site.ada)
+    site.passes(DAY, step=DAY)
+
+    assert site.billed == 2
+    assert "waits until somebody chooses “Read all” again" in page
+    assert "so it continued" not in page
+    assert 'name="read_all" value="yes"' in page
+
+    site.ada.post(f"/domains/{LARGE}/refresh", read_all="yes")
+    site.worker.work()
+
+    assert (site.states(), site.billed) == ({LARGE: "done"}, 5)
+
+
+def test_stop_takes_the_rest_away_from_a_worker_that_is_reading_it(start):
+    site = listed_and_asking(start)
+    site.ada.post(f"/domains/{LARGE}/refresh", read_all="yes")
+    [(job,)] = site.postgres.run("SELECT id FROM jobs")
+    leases = site.worker.jobs.take_lease(
+        [LeaseRequest(job, "first")], holder=ANNA, pool=Pool.INTERACTIVE
+    )
+    run = LoneRun(leases[job].job)
+    run.lease = leases[job]
+
+    stop(site.ada)
+
+    with pytest.raises(LeaseLost):
+        list(site.worker.handlers["walk"](run))
+    site.passes(DAY, step=DAY)
+    assert site.billed == 3
+    assert site.postgres.run("SELECT pages, starts, needs_consent FROM jobs") == [(2, 0, True)]
+
+
+@pytest.mark.parametrize(("read_all", "state"), [("yes", "done"), ("no", "active")])
+def test_the_rest_is_read_while_somebody_else_has_chosen_it_too(start, read_all, state):
+    site = listed_and_asking(start)
+    site.ada.post(f"/domains/{LARGE}/refresh", read_all="yes")
+    Person(site.site, "ben", operator=False).post(f"/domains/{LARGE}/refresh", read_all=read_all)
+
+    page = stop(site.ada)
+    site.worker.work()
+
+    assert site.states() == {LARGE: state}
+    assert ("so it continued" in page) is (state == "done")
+
+
+def test_pages_promise_no_end_that_the_plan_cannot_pay_for(start):
+    site = start("serpapi", {"ask_above_pages": 2}, per_month=250, left=12, per_hour=10)
+    site.postgres.run("INSERT INTO workers VALUES ('interactive.1', 'p', 'infinity')")
+    huge = "ads-3000.example"
+    site.look_up(huge)
+    address = make_list(site, huge)
+    assert "That is not enough: if you go ahead" in site.page(huge)
+
+    site.ada.post(f"/domains/{huge}/refresh", read_all="yes")
+    site.worker.work()
+
+    for page in (site.page(huge), site.ada.get(address).text):
+        assert "Done in" not in page
+        assert "not enough to finish" in page
+
+    set_plan(site.emulator, per_month=1000, per_hour=10)
+    site.read_account(force=True)
+
+    for page in (site.page(huge), site.ada.get(address).text):
+        assert "Done in about" in page
+
+
+def test_a_preview_does_not_call_a_waiting_check_running(start):
+    site = listed_and_asking(start)
+
+    preview = site.ada.post("/lists/preview", domains=LARGE).text
+
+    assert "1 waits until somebody chooses “Read all” on its page." in preview
+    assert "right now" not in preview
+    assert "This costs" not in preview
+
+
+def test_a_list_leaves_two_fifths_of_the_burst_to_look_ups(start):
+    site = start(per_month=250, per_hour=20)
+    make_list(site, *(f"ads-{n}.example" for n in range(1, 9)))
+    site.worker.work()
+    assert site.billed == 6
+
+    for number in range(11, 16):
+        site.look_up(f"ads-{number}.example")
+
+    assert site.billed == 10
 
 
 def test_a_program_that_repeats_its_request_does_not_buy_the_rest(start):
