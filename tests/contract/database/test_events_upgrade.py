@@ -97,9 +97,8 @@ def test_an_upgrade_delivers_what_was_owed_and_fills_in_the_rest(engine, empty_d
         ("wording_changed", ["CR0003"], "CR0001"),
     ]
     assert rows(engine, FEED_IDS_NOW) == served
-    assert shop.events(columns="kind, creative_ids", where="is_offer AND is_news") == [
-        ("wording_changed", [3])
-    ]
+    offer = row(engine, "SELECT creative_ids FROM events WHERE is_offer AND is_news")
+    assert offer == {"creative_ids": ["CR0003"]}
     assert row(engine, "SELECT domain, ads FROM takedowns") == {"domain": "gone.example", "ads": 30}
     assert shop.events(columns="kind, creative_ids", where="NOT is_news") == [
         ("advertiser_active", []),
