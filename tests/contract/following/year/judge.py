@@ -248,6 +248,9 @@ def judge_message(model, subscription, received):
             )
             for one in message["domains"]
         }
+        if re.search("Wording ended|more updates?", message["text"]):
+            # The model knows no ended wordings, which may be all that is said of a domain.
+            found = {name: news for name, news in found.items() if any(news) or name in wanted}
         expect("each piece of news is told once", found, wanted)
         for one in message["domains"]:
             for payer in one["new_advertisers"]:
