@@ -46,6 +46,8 @@ WITH lost AS (
         AND lists.id NOT IN (SELECT id FROM ({editable_by("users.id")}) edited)
 ), ended_reports AS (
     DELETE FROM reports WHERE (user_id, list_id) IN (SELECT user_id, list_id FROM lost)
+), ended_choices AS (
+    DELETE FROM report_choices WHERE (user_id, list_id) IN (SELECT user_id, list_id FROM lost)
 ), ended_addresses AS (
     DELETE FROM offer_links WHERE (user_id, list_id) IN (SELECT user_id, list_id FROM lost)
 ), ended_subscriptions AS (
