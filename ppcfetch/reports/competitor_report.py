@@ -15,7 +15,7 @@ from ppcfetch.events.selection import read_ads_by_key
 from ppcfetch.reports.brand_use import BrandUse, read_brand_uses
 from ppcfetch.reports.changes import Change, ChangeKind, Changes, read_changes
 from ppcfetch.reports.period import DAY, Period
-from ppcfetch.reports.report import RIVALS, Brief, Report, read_standings
+from ppcfetch.reports.report import RIVALS, Brief, Report, read_shown_saved, read_standings
 from ppcfetch.reports.trends import Trend, read_trends
 
 _EXAMPLES = 3
@@ -79,9 +79,7 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
         connection, rivals, brief.period, brief.user_id, in_detail=rivals[:RIVALS]
     )
     detailed = [one for one in changes if one.domain in rivals[:RIVALS]]
-    # A rival that has left the list takes its saved ads along.
-    named = {*domains, *basis.unchecked_names}
-    saved = [one for one in brief.saved if one.domain in named]
+    saved = read_shown_saved(connection, brief)
     keys = {change.ad_key for one in detailed for change in one.listed if change.ad_key}
     ads = read_ads_by_key(connection, keys | {one.key for one in saved})
     shown = {one.domain: _showing(one, ads) for one in detailed}

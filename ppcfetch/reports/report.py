@@ -61,6 +61,8 @@ CROSS JOIN LATERAL (
 ) counted
 """)
 
+_NAMED = text(f"SELECT domain FROM ({_LISTED}) listed")
+
 _NOT_LISTED = text(f"""
 SELECT unnest(CAST(:rivals AS text[]))
 EXCEPT SELECT domain FROM ({listed_for(":user")}) listed WHERE list_id = :list
@@ -182,6 +184,13 @@ def read_standings(connection: Connection, brief: Brief) -> Report:
     ]
     names = [DomainName(name) for name in basis.names or ()]
     return Report(brief, basis.made_at, standings, basis.listed, basis.unchecked, names)
+
+
+def read_shown_saved(connection: Connection, brief: Brief) -> Sequence[SavedAd]:
+    """Return the ticked saved ads, except those of a rival that has left the list."""
+    values = brief.values | {"listed_by": brief.listed_by, "start": brief.period.start}
+    named = set(connection.scalars(_NAMED, values)) if brief.saved else set()
+    return [one for one in brief.saved if one.domain.name in named]
 
 
 def read_choices(connection: Connection, list_id: int, user_id: int) -> list[DomainName]:
