@@ -3,12 +3,13 @@
 import re
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
+from hashlib import sha256
 
 from werkzeug.datastructures import MultiDict
 
 from ppcfetch.days import archive_today
 from ppcfetch.domain_name import DomainName
-from ppcfetch.errors import NotFound
+from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.events.selection import read_ads_by_key
 from ppcfetch.following.roles import Roles
 from ppcfetch.reports.brand_use import read_brand_uses
@@ -16,6 +17,7 @@ from ppcfetch.reports.choices import ReportChoices
 from ppcfetch.reports.links import Link
 from ppcfetch.reports.period import Period
 from ppcfetch.reports.report import COMPARED, Brief, parse_comment, parse_sender, parse_title
+from ppcfetch.reports.saved_ads import SavedAd
 from ppcfetch.words import _, plural
 from web.http.visitor import require_user, services
 from web.lists.saved_ads import saved_ads
@@ -47,6 +49,8 @@ class Ticks:
     """Saved ads of domains that the report does not name."""
     unticked: Collection[str]
     """What the author has left out on purpose, now or earlier."""
+    note_hashes: str
+    """Of the notes on offer. The form sends them back, to tell whether one has changed since."""
 
 
 def report_choices() -> ReportChoices:
@@ -154,4 +158,16 @@ def read_ticks(
         more_findings=len(found) - len(uses),
         other_saved=len(every) - len(saved),
         unticked=left_out,
+        note_hashes=" ".join(map(_note_hash, saved.values())),
     )
+
+
+def require_same_notes(brief: Brief, form: MultiDict[str, str]) -> None:
+    """Make sure that no ticked note has changed since the form was shown. Raises: NotAllowedNow."""
+    shown = form.get("note_hashes", "").split()
+    if shown and any(_note_hash(one) not in shown for one in brief.saved):
+        raise NotAllowedNow(_("A note has changed meanwhile. Read it, then create the link again."))
+
+
+def _note_hash(saved: SavedAd) -> str:
+    return sha256(f"{saved.id} {saved.note}".encode()).hexdigest()[:8]

@@ -18,7 +18,15 @@ from ppcfetch.words import _
 from web.http.notes import Note, leave_note
 from web.http.visitor import keep_private, require_user, services, site
 from web.lists.periods import named_periods
-from web.reports.form import brief_of, comment_among, fill_in, read_ticks, report_choices, rivals_in
+from web.reports.form import (
+    brief_of,
+    comment_among,
+    fill_in,
+    read_ticks,
+    report_choices,
+    require_same_notes,
+    rivals_in,
+)
 from web.reports.words import words_of
 
 blueprint = Blueprint("reports", __name__)
@@ -44,6 +52,7 @@ def share(list_id: int) -> Answer | tuple[str, int]:
     form, unticked = fill_in(list_id, roles, request.form, is_posted=True)
     try:
         ticks = read_ticks(brief_of(list_id, request.form), form, unticked, suggests=False)
+        require_same_notes(ticks.brief, form)
         _links().create(ticks.brief)
     except (InvalidDomain, NotAllowedNow) as refusal:
         return _page(list_id, request.form, str(refusal))

@@ -11,6 +11,7 @@ from ppcfetch.days import archive_today
 from ppcfetch.domain_name import DomainName
 from ppcfetch.prices.offers import amounts_of_offer, is_discount
 from ppcfetch.reports.period import Period
+from ppcfetch.reports.report import NAMED
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_offers import CLIENT, GONE, RIVAL, ago, store_agency, texts
 from tests.support.site import ADA, BOB, send
@@ -134,6 +135,41 @@ def test_an_unticked_rival_takes_its_saved_ads_along(site, ada):
 
     assert not re.search(f"Watch|{RIVAL}", site.visitor().get(link).text)
     assert "1 saved ad is left out" in ada.get(FORM).text
+
+
+def test_a_note_that_was_changed_while_the_form_was_open_is_shown_before_it_is_sent(site, ada):
+    save(ada, SALE, "Watch this")
+    page = press(ada, ada.get(FORM), "Show report", title="x" * 101)
+    save(ada, SALE, "For us only", change="")
+
+    refused = press(ada, page, "Create secret link", title="")
+
+    assert (refused.status_code, site.run("SELECT id FROM reports")) == (400, [])
+    assert "A note has changed" in refused.text
+    assert ">For us only<" in refused.text
+    assert texts(site.visitor(), link_of(ada, refused), "#examples .remark") == ["For us only"]
+
+
+def test_a_saved_ad_stays_however_many_rivals_are_unchecked(site, ada):
+    save(ada, SALE, "Watch this")
+    site.services.lists.add(5, ADA.id, [DomainName(f"a{n}.example") for n in range(NAMED)])
+    site.run("UPDATE list_domains SET is_rival = domain <> :client", client=CLIENT)
+    site.run("UPDATE domains SET checked_at = :long WHERE domain = :it", long=ago(40), it=RIVAL)
+
+    assert texts(site.visitor(), link_of(ada), "#examples .remark") == ["Watch this"]
+
+
+def test_whoever_loses_a_team_list_keeps_none_of_its_findings(site, ada):
+    bob = site.signed_in(BOB)
+    site.run("UPDATE users SET colleague = true")
+    site.run("UPDATE lists SET for_team = true")
+    site.run("INSERT INTO list_alerts (list_id, alert_id) SELECT 5, id FROM brand_alerts")
+    press(bob, bob.get(FORM), "Show report", without={OAK})
+    assert OAK in bob.get("/account/data.json").text
+
+    site.services.lists.set_for_team(5, ADA.id, for_team=False)
+
+    assert not re.search(f"{OAK}|{RIVAL}", bob.get("/account/data.json").text)
 
 
 def test_a_reader_of_a_shared_list_gets_neither_notes_nor_alerts(site, ada):
