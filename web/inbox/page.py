@@ -32,7 +32,7 @@ from web.inbox.messages import problem_of
 from web.inbox.selection import chosen_day, selection_of
 from web.inbox.summary import choices, count_new_ads, count_warnings, title_of
 
-DECISIONS = 5
+DECISIONS = 2
 """Rows beside the news."""
 WATCHED, MORE_WATCHED = 10, 500
 """Watched domains with a button of their own."""

@@ -76,7 +76,7 @@ def test_an_empty_inbox_offers_the_three_jobs_and_nothing_of_others(site):
     assert bob.get("/brands?domain=10.0.0.1").status_code == 400
 
 
-@pytest.mark.parametrize("path", ["/", "/watch", f"/brands/{DOMAIN}"])
+@pytest.mark.parametrize("path", ["/?all=decisions", "/watch?all=decisions", f"/brands/{DOMAIN}"])
 def test_each_company_has_one_row_and_the_worst_comes_first(site, path):
     store_suspects(site)
 
@@ -204,7 +204,7 @@ def test_an_open_inbox_that_fills_is_no_visit(site):
 
     page = page_of(site.signed_in(), **{"HX-Request": "true"})
 
-    assert (len(names(page)), site.run("SELECT FROM visits")) == (4, [])
+    assert (len(names(page)), site.run("SELECT FROM visits")) == (2, [])
 
 
 def test_what_is_not_working_comes_with_what_to_do(site):
