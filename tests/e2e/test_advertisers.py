@@ -120,7 +120,7 @@ def test_an_unknown_id_is_told_apart_from_an_advertiser_without_ads(plant):
         assert (page.status_code, code) == (status, int(advertiser == UNKNOWN))
         assert sentence in page.text
         assert sentence in printed
-        assert ("Follow these ads" in page.text) == (advertiser != UNKNOWN)
+        assert (f"{advertiser}/history" in page.text) == (advertiser != UNKNOWN)
         assert ("no ads" in page.text + printed) == (advertiser == PAUSED)
     for mistyped in ("AR123", "https://adstransparency.google.com/advertiser/xx"):
         assert "An ID is AR and 20 digits" in words(ann.get(f"/search?q={mistyped}"))
@@ -139,8 +139,7 @@ def test_its_pages_count_for_the_budget_and_it_is_watched_by_name(plant):
 
     assert plant.one("SELECT count(*) FROM fetches") == 1
     watchlist = ann.get("/watch")
-    assert words(watchlist.select_one(f"th a[href='{PAGE}']")) == "Summit & Sons Resale"
-    assert "You watch 1 advertiser" in words(watchlist)
+    assert words(watchlist.select_one(f".hits a[href$='{RESELLER}']")) == "Summit & Sons Resale"
     [item] = json.loads(ann.client.get(watchlist.find("a", string="JSON")["href"]).text)["items"]
     assert item["title"].startswith("Summit & Sons Resale: ")
     assert ann.client.get(item["url"]).url.path == f"{PAGE}/fetches/1"

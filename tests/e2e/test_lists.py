@@ -8,6 +8,7 @@ from bs4 import BeautifulSoup
 
 from tests.e2e.loopback import ask
 from tests.e2e.plant import Plant
+from tests.e2e.visitor import PASSWORD
 from tests.support.servers.mail import mailbox
 from tests.support.waiting import wait_until
 
@@ -84,6 +85,7 @@ def test_table_file_and_first_message_name_the_new_advertiser_of_the_demo_domain
         }
         plant.start_site()
         ann.client.base_url = plant.site
+        ann.log_in(plant.one("SELECT email FROM users"), PASSWORD)  # it has another port now
         address = ann.create_list("Clients", domain)
         plant.start_worker("bulk")
         plant.wait_for_end(domain)
@@ -91,7 +93,7 @@ def test_table_file_and_first_message_name_the_new_advertiser_of_the_demo_domain
         plant.one("UPDATE subscriptions SET next_at = now() RETURNING id")
         wait_until(lambda: box.mails, describe="the first message has arrived")
 
-    newcomer = ann.get(f"/domains/{domain}").select_one(".lead bdi").text.rpartition(",")[0]
+    newcomer = ann.get(f"/domains/{domain}").select_one(".lead bdi").text
     assert "Summit" in newcomer
     assert newcomer in ann.get(address).select_one("tbody").text
     assert newcomer in ann.client.get(f"{address}/domains.csv").text
