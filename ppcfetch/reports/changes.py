@@ -77,6 +77,8 @@ class Change:
     offer: Offer | None = None
     ad_key: tuple[str, str, str] | None = None
     """An ad that shows it."""
+    paid_by: str = ""
+    """Who pays for that ad, unless it is known to be the rival or its partner."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,6 +182,7 @@ def _of_offer(offer: Offer) -> Change:
         offer.is_doubted,
         offer,
         (offer.domain.name, offer.advertiser_id, offer.creative_id),
+        offer.paid_by,
     )
 
 
@@ -195,4 +198,6 @@ def _of_event(event: Event) -> Change:
     if kind is ChangeKind.NEW_ADVERTISER:
         return Change(kind, event.advertiser, event.day, ad_key=key)
     was = quote(event.old) if kind is ChangeKind.CHANGED_HEADLINE else ""
-    return Change(kind, quote(ad), event.away_since or event.day, was, event.is_doubted, ad_key=key)
+    paid_by = event.advertiser if event.verdict in {Verdict.OTHER, None} else ""
+    day = event.away_since or event.day
+    return Change(kind, quote(ad), day, was, event.is_doubted, ad_key=key, paid_by=paid_by)

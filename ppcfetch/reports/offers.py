@@ -45,7 +45,8 @@ _SHOWN = text(f"""
 SELECT said.headline, said.advertiser_id, count(*) FILTER (WHERE last_shown >= :start) AS ads,
     {archive_day_sql("min(first_shown)")} AS first_day,
     {archive_day_sql("max(last_shown)")} AS last_day,
-    (array_agg(said.creative_id ORDER BY last_shown DESC, said.creative_id))[1] AS creative_id
+    (array_agg(said.creative_id ORDER BY last_shown DESC, said.creative_id))[1] AS creative_id,
+    (SELECT name FROM advertisers WHERE advertiser_id = said.advertiser_id) AS name
 FROM (
     SELECT advertiser_id, creative_id, headline FROM ad_content
     WHERE domain = :domain AND wording IS NOT NULL AND headline = ANY(CAST(:headlines AS text[]))
@@ -92,6 +93,8 @@ class Offer:
     creative_id: str
     is_by_other: bool = False
     """Whether that advertiser is somebody else than the domain's owner, for the viewer."""
+    paid_by: str = ""
+    """That advertiser's name, unless it is known to be the owner or a partner."""
     was: str = ""
     """The headline before the change."""
     was_since: date | None = None
@@ -125,7 +128,7 @@ def read_offers(
     }
     payers = {(domain, row.advertiser_id) for domain, rows in shown.items() for row in rows}
     accounts = read_accounts(connection, [key for key in payers if key[0] != key[1]], viewer)
-    others = {key for key, account in accounts.items() if account.verdict is Verdict.OTHER}
+    verdicts = {key: account.verdict for key, account in accounts.items()}
     offers = [
         offer
         for domain, rows in shown.items()
@@ -133,7 +136,7 @@ def read_offers(
             DomainName(domain),
             rows,
             events[domain],
-            others=others,
+            verdicts=verdicts,
             period=period,
             taken_down=taken_down.get(domain),
         )
@@ -160,7 +163,7 @@ def _offers(
     rows: Sequence[Row[Any]],
     events: Sequence[Event],
     *,
-    others: Collection[tuple[str, str]],
+    verdicts: Mapping[tuple[str, str], Verdict | None],
     period: Period,
     taken_down: date | None,
 ) -> Iterator[Offer]:
@@ -180,6 +183,7 @@ def _offers(
             continue
         old = event.old if event and event.kind is Kind.WORDING_CHANGED else None
         before = by_headline.get(headline_key(old.content.words.headline), ()) if old else ()
+        verdict = verdicts.get((domain.name, same[0].advertiser_id), Verdict.OWN)
         first_day = event.day if event else _first_day(same)
         state = OfferState.ENDED if has_ended else OfferState.RUNNING
         # Its event waits until the domain's older ads are read.
@@ -195,7 +199,8 @@ def _offers(
             has_ended=has_ended,
             advertiser_id=same[0].advertiser_id,
             creative_id=same[0].creative_id,
-            is_by_other=(domain.name, same[0].advertiser_id) in others,
+            is_by_other=verdict is Verdict.OTHER,
+            paid_by=plain(same[0].name) if verdict in {Verdict.OTHER, None} else "",
             was=quote(old),
             was_since=_first_day(before),
             is_doubted=bool(event and event.is_doubted),

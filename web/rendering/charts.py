@@ -9,7 +9,7 @@ from ppcfetch.reports.period import Period
 from ppcfetch.reports.trends import Trend
 
 _WIDTH, _HEIGHT = 100, 40
-_THINNEST = 1.5
+_THINNEST = 4
 
 
 @dataclass(frozen=True, slots=True)

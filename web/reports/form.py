@@ -7,7 +7,8 @@ from hashlib import sha256
 
 from werkzeug.datastructures import MultiDict
 
-from ppcfetch.days import archive_today
+from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.events.selection import read_ads_by_key
@@ -130,11 +131,13 @@ def read_ticks(
     uses = {one.target: one for one in found[:_OFFERED]}
     ticked = set(form.getlist("ticked"))
     left_out = {*unticked, *set(form.getlist("was_ticked")) & {*saved, *uses}} - ticked
+    ads = read(read_ads_by_key, [one.key for one in saved.values()])
     if suggests:
-        recent = {key for key, one in saved.items() if one.saved_at >= brief.period.start}
+        recent = {
+            key for key, one in saved.items() if _belongs(one, ads.get(one.key), brief.period)
+        }
         telling = {one.target for one in found[:_TICKED] if one.ads or one.is_other}
         ticked |= (recent | telling) - left_out
-    ads = read(read_ads_by_key, [one.key for one in saved.values()])
     return Ticks(
         brief=replace(
             brief,
@@ -167,6 +170,12 @@ def require_same_notes(brief: Brief, form: MultiDict[str, str]) -> None:
     shown = form.get("note_hashes", "").split()
     if shown and any(_note_hash(one) not in shown for one in brief.saved):
         raise NotAllowedNow(_("A note has changed meanwhile. Read it, then create the link again."))
+
+
+def _belongs(saved: SavedAd, stored: StoredAd | None, period: Period) -> bool:
+    """Return whether an ad was saved since a period began, and had been shown by its end."""
+    first = stored.ad.first_shown if stored else None
+    return saved.saved_at >= period.start and (first is None or archive_day(first) <= period.last)
 
 
 def _note_hash(saved: SavedAd) -> str:

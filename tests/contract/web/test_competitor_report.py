@@ -219,3 +219,23 @@ def test_an_ad_saved_before_the_period_is_ticked_only_for_its_own(site, ada):
 )
 def test_a_larger_sum_off_is_no_price_rise(headline, is_taken_off):
     assert is_discount(headline, amounts_of_offer(headline)[0]) is is_taken_off
+
+
+def test_a_resellers_offer_is_not_passed_off_as_the_rivals(site, ada):
+    payer = {"advertiser_id": STRANGER, "advertiser_name": "Voucher Fox"}
+    theirs = ad(950, first_shown=ago(2), last_shown=ago(0), **payer)
+    fetched(site.engine, theirs, domain=RIVAL)
+    site.say(theirs, domain=RIVAL, headline="Oak Boots 55% Off")
+
+    lines = texts(site.visitor(), link_of(ada), ".moves li > p")
+
+    assert [one for one in lines if "paid" in one] == ["Oak Boots 55% Off paid for by Voucher Fox"]
+    assert "Oak Boots 55% Off paid for by Voucher Fox" in texts(ada, "/lists/5", ".offer")
+
+
+def test_a_saved_ad_that_began_after_the_period_is_not_ticked(ada):
+    save(ada, SALE, "A sale")
+    earlier = f"{FORM}?from={archive_today() - timedelta(40)}&to={archive_today() - timedelta(10)}"
+
+    assert texts(ada, FORM, "#examples .remark") == ["A sale"]
+    assert texts(ada, earlier, "#examples .remark") == []
