@@ -177,6 +177,7 @@ ROUTES: Mapping[str, Route] = {
         "/account/delete",
         *("api_keys", "followers", "list_domains", "lists", "sessions", "subscriptions"),
         *("brand_ads", "brand_alerts", "brand_findings", "reports", "users", "visits", "watches"),
+        "offer_links",
         current=PASSWORD,
     ),
     "own_account.delete_key": private("/account/keys/1000/delete", "api_keys"),
@@ -208,7 +209,7 @@ ROUTES: Mapping[str, Route] = {
     "lists.set_for_team": private("/lists/5/team", team="no"),
     "lists.attach_alert": private("/lists/5/alerts", domain=BUSY, detach=""),
     "lists.change": private("/lists/5/change", "lists", refresh="weekly"),
-    "lists.delete": private("/lists/5/delete", "list_domains", "lists", "reports"),
+    "lists.delete": private("/lists/5/delete", "list_domains", "lists", "offer_links", "reports"),
     "lists.check": private("/lists/5/check", "domains", "fetches", "jobs"),
     "lists.review": Route("/lists/5/review", is_private=True),
     "lists.judge": private(
