@@ -69,14 +69,13 @@ def is_routine(event: Event) -> bool:
 def rank(events: Iterable[Event]) -> list[Event]:
     """Return the events, the worst first; of equal weight, those with the most ads, the latest.
 
-    Of the advertisers that are somebody else or not reviewed, the newcomers lead, the latest first.
+    Of the advertisers that are somebody else, the newcomers lead, the latest first.
     """
 
     def order(one: Event) -> tuple[Weight, int, int, int, str, int]:
         weight, age = weigh(one), -one.day.toordinal()
         is_newcomer = one.kind is Kind.ADVERTISER_ACTIVE and one.away_since is None
-        is_stranger = weight in {Weight.SOMEBODY_ELSE, Weight.UNREVIEWED_ADVERTISER}
-        lead = age if is_newcomer and is_stranger else 0
+        lead = age if is_newcomer and weight is Weight.SOMEBODY_ELSE else 0
         return weight, lead, -one.ads, age, one.domain.name, one.id
 
     return sorted(events, key=order)

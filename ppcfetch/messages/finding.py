@@ -141,6 +141,8 @@ class _Draft:
             for payer in payers
             if (domain, payer.advertiser_id) not in named
         )
+        # The largest of them is often an agency of many years. The latest is likelier a stranger.
+        standing.sort(key=lambda one: (not is_warning(one), -one.day.toordinal()))
         lists = self._list_names({one.domain.name for one in (*news, *standing)})
         items = [
             Item(event, lists.get(event.domain.name, ""), is_standing=events is standing)
