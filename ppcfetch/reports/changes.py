@@ -88,7 +88,7 @@ class Changes:
     domain: DomainName
     listed: Sequence[Change]
     counts: Mapping[ChangeKind, int]
-    """Of all its changes, listed or not."""
+    """Of all its changes, listed or not, except those that somebody else pays for."""
     more: int
     """How many are not listed."""
 
@@ -154,9 +154,13 @@ def _first(found: Sequence[Event | Offer], most: int) -> Sequence[Event | Offer]
 def _changes(
     domain: DomainName, listed: Sequence[Change], found: Sequence[Event | Offer]
 ) -> Changes:
-    counts = Counter(_kind(one) for one in found)
-    del counts[ChangeKind.RUNNING_OFFER]
-    return Changes(domain, listed, counts, max(0, counts.total() - len(listed)))
+    changed = [one for one in found if _kind(one) is not ChangeKind.RUNNING_OFFER]
+    counts = Counter(_kind(one) for one in changed if not _is_by_other(one))
+    return Changes(domain, listed, counts, max(0, len(changed) - len(listed)))
+
+
+def _is_by_other(one: Event | Offer) -> bool:
+    return one.is_by_other if isinstance(one, Offer) else one.verdict is Verdict.OTHER
 
 
 def _kind(one: Event | Offer) -> ChangeKind:

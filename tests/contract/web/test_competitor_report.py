@@ -232,6 +232,11 @@ def test_a_resellers_offer_is_not_passed_off_as_the_rivals(site, ada):
     assert [one for one in lines if "paid" in one] == ["Oak Boots 55% Off paid for by Voucher Fox"]
     assert "Oak Boots 55% Off paid for by Voucher Fox" in texts(ada, "/lists/5", ".offer")
 
+    send(ada, "/decisions", "/account", only=f"other payer/{RIVAL}/{STRANGER}")
+
+    for page, summary in ((FORM, ".report .lead"), ("/lists/5", "#summary")):
+        assert "ivals launched 1 offer" in texts(ada, page, summary)[0], page
+
 
 def test_a_saved_ad_that_began_after_the_period_is_not_ticked(ada):
     save(ada, SALE, "A sale")
