@@ -1,10 +1,6 @@
 """What events cost: the time of a check, the rows that its end reads, and disk space."""
 
-import os
-import subprocess
-import tarfile
 from datetime import UTC, datetime, timedelta
-from io import BytesIO
 from statistics import median
 from time import perf_counter
 
@@ -14,6 +10,7 @@ from sqlalchemy import create_engine, text
 from ppcfetch.database.engine import make_engine
 from ppcfetch.events.past import fill_past
 from ppcfetch.folding import wording_key
+from tests.bench.baseline import BASELINE, unpack_baseline
 from tests.bench.huge import HUGE
 from tests.contract.events.events_rig import Shop
 from tests.contract.pages_rig import ad, fetched, row
@@ -22,7 +19,6 @@ from tests.support.servers.embedded import flush
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
 
-BEFORE_EVENTS = os.environ.get("BASELINE", "de73b86c")
 LIMIT, ROUNDS, LATENCY_MS = 1.05, 7, 100
 LOADS = {"a domain of 30 pages": (1, 3_000), "30 domains of one page": (30, 99)}
 TOOK = """
@@ -47,11 +43,8 @@ SIZE = "SELECT count(*) AS rows, pg_total_relation_size('events') AS bytes FROM 
 @pytest.fixture
 def plants(databases, redis_url, tmp_path):
     """Return an installation of the release before events, and one of this checkout."""
-    tree = subprocess.check_output(["git", "archive", BEFORE_EVENTS], cwd=ROOT)
-    with tarfile.open(fileobj=BytesIO(tree)) as files:
-        files.extractall(tmp_path / "before", filter="data")
     made = []
-    for number, source in enumerate((tmp_path / "before", ROOT), 1):
+    for number, source in enumerate((unpack_baseline(tmp_path / "before"), ROOT), 1):
         (folder := tmp_path / str(number)).mkdir()
         url, redis = databases.empty(), redis_url.replace("db=0", f"db={number}")
         settings = {"PYTHONPATH": str(source), "PPCFETCH_DATABASE_URL": url}
@@ -92,7 +85,7 @@ def test_a_check_against_the_release_before_events(plants, load, latency):
         took = {id(one): check(one, domains) for one in plants[:: (-1) ** number]}
         ratios.append(took[id(plants[1])] / took[id(plants[0])])
 
-    print(f"\ncheck, {load} at {latency} ms: {median(ratios):.3f} times {BEFORE_EVENTS}")
+    print(f"\ncheck, {load} at {latency} ms: {median(ratios):.3f} times {BASELINE}")
     assert not latency or median(ratios) < LIMIT
 
 
