@@ -54,7 +54,7 @@ FROM (
 ) drawn, fetches WHERE fetches.domain = %(domain)s
 """
 
-_COUNTERS = """
+COUNTERS = """
 INSERT INTO advertisers (advertiser_id, name)
 SELECT DISTINCT advertiser_id, 'Company ' || advertiser_id || ' Ltd' FROM ads
 WHERE domain = %(domain)s
@@ -153,7 +153,7 @@ def _fill(connection: psycopg.Connection, domain: str, ads: int) -> None:
     for first in range(1, ads + 1, STEP):
         last = min(first + STEP - 1, ads)
         client.execute(_ADS, values | {"first": first, "last": last})
-    client.execute(_COUNTERS, values)
+    client.execute(COUNTERS, values)
     client.execute(_CONTENT, values)
 
 
