@@ -19,15 +19,44 @@ from ppcfetch.events.past import fill_past
 from ppcfetch.events.wording_queue import judge_wordings
 from ppcfetch.following.summary import store_missing
 from tests.bench.huge import COUNTERS
-from tests.bench.used_site.market import DOMAINS, MARKET, invent_markets
+from tests.bench.used_site.market import DOMAINS, MARKET, invent_markets, reseller_of
 from tests.bench.used_site.wordings import BRANDS
 from tests.support.servers.embedded import libpq
 from tests.support.site import PASSWORD
 
 MARKETS, SCHEMA = 10, "0034"
+ADVERTISER_CHECK = 40_000
+"""The check of the first market's first reseller."""
 
-# What checks and sweeps would have noted: who arrived, and the first ad of each wording.
-_NEWS = """
+# An advertiser that was checked as a whole has its ads a second time, under its own ID.
+_CHECK_ADVERTISER = """
+INSERT INTO domains (domain, checked_at, attempted_at, complete_fetch_id)
+VALUES (%(domain)s, now(), now(), %(check)s);
+INSERT INTO fetches (id, domain, state, reason, started_at, finished_at, pages, found)
+SELECT %(check)s, %(domain)s, 'done', 'person', now(), now(), 1, count(*) FROM ads
+WHERE advertiser_id = %(domain)s;
+INSERT INTO ads
+SELECT copy.* FROM ads, jsonb_populate_record(ads, jsonb_build_object(
+    'domain', advertiser_id, 'first_fetch_id', %(check)s, 'last_fetch_id', %(check)s
+)) copy WHERE ads.advertiser_id = %(domain)s;
+INSERT INTO ad_content
+SELECT copy.* FROM ad_content said,
+    jsonb_populate_record(said, jsonb_build_object('domain', advertiser_id)) copy
+WHERE said.advertiser_id = %(domain)s
+"""
+
+# What workers would have noted: the jobs of the last two weeks, each with the number of its check,
+# who arrived, and the first ad of each wording.
+_TRACES = """
+INSERT INTO jobs (id, fetch_id, kind, pool, domain, subject, state, created_at, finished_at, pages)
+SELECT id, id, 'walk', 'bulk', domain, domain, 'done', asked_at, finished_at, pages FROM fetches
+WHERE finished_at > now() - interval '14 days' ORDER BY id;
+UPDATE fetches SET job_id = id WHERE id IN (SELECT id FROM jobs);
+INSERT INTO page_log (job_id, page, fence, holder, ads, new, changed, written_at)
+SELECT id, page, 1, 'bulk.1', 100, 0, 0, finished_at FROM jobs, generate_series(1, pages) page;
+INSERT INTO jobs (id, kind, pool, subject, state, finished_at, error)
+SELECT 50000 + complete_fetch_id, 'previews', 'bulk', domain, 'dead', now(), 'no answer'
+FROM domains WHERE ads > 4000;
 UPDATE domain_advertisers held SET arrived_in = (
     SELECT min(first_fetch_id) FROM ads
     WHERE domain = held.domain AND advertiser_id = held.advertiser_id
@@ -77,10 +106,13 @@ def load_old_site(url, markets=MARKETS, now=None):
         for table, rows in invent_markets(markets, now or datetime.now(UTC)).items():
             _copy(connection, table, rows)
         connection.execute("ANALYZE")
-        for domain in domains:
+        checked = [reseller_of(market, 0) for market in range(markets)]
+        for check, advertiser in enumerate(checked, ADVERTISER_CHECK):
+            connection.execute(_CHECK_ADVERTISER, {"domain": advertiser, "check": check})
+        for domain in (*domains, *checked):
             connection.execute(COUNTERS, {"domain": domain})
         connection.execute("ANALYZE ad_days, domain_advertisers")
-        connection.execute(_NEWS, {"domains": len(DOMAINS)})
+        connection.execute(_TRACES, {"domains": len(DOMAINS)})
         connection.execute(Path(__file__).with_name("people.sql").read_text("utf-8"), people)
         connection.execute("VACUUM ANALYZE")
 

@@ -4,6 +4,7 @@ Thirty domains are a market. They share resellers and name each other's brands, 
 the same however many other markets there are. Only `MARKETPLACE` advertises in all markets.
 """
 
+import re
 from bisect import bisect_left
 from collections import defaultdict
 from datetime import timedelta
@@ -176,7 +177,7 @@ def _content(random, ad, said):
         **{name: ad[name] for name in ("domain", "advertiser_id", "creative_id")},
         **(words if has_words else dict.fromkeys(words) | {"sitelinks": []}),
         "state": "read",
-        "read_from": ad["preview_url"],
+        "read_from": re.sub(r".*&(creativeId=\d+).*", r"\1", ad["preview_url"]),
         "source": ("picture", "script")[ad["preview_kind"] - 1] if has_words else None,
         "picture": picture if has_picture else None,
         "look": look if has_picture else None,

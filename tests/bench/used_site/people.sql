@@ -52,7 +52,7 @@ INSERT INTO brand_ads
     (alert_id, advertiser_id, creative_id, word, quote, from_picture, found_at, is_new)
 SELECT alert.id, advertiser_id, creative_id, words[1], headline, source = 'picture', read_at, true
 FROM brand_alerts alert JOIN ad_content said ON search @@ CAST(searches[1] AS tsquery)
-WHERE said.domain <> alert.domain ORDER BY read_at;
+WHERE said.domain NOT IN (alert.domain, advertiser_id) ORDER BY read_at;
 INSERT INTO brand_findings (alert_id, target, found_at, said_at)
 SELECT alert_id, advertiser_id, min(found_at), min(found_at) FROM brand_ads GROUP BY 1, 2
 UNION ALL
@@ -60,4 +60,4 @@ SELECT id, searches[1] || '-outlet.example', now() - interval '9 days', NULL FRO
 UPDATE brand_findings SET named = words[1] FROM brand_alerts WHERE id = alert_id AND said_at IS NULL;
 
 SELECT setval(pg_get_serial_sequence(name, 'id'), 100000)
-FROM unnest('{users,api_keys,lists,reports,subscriptions,brand_alerts,fetches}'::text[]) name;
+FROM unnest('{users,api_keys,lists,reports,subscriptions,brand_alerts,fetches,jobs}'::text[]) name;
