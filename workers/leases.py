@@ -1,4 +1,16 @@
-"""Turn deliveries into leases, and answer those that got none."""
+"""Turn deliveries into leases, and answer those that got none.
+
+When a delivery gets no lease, its message is treated as follows:
+
+- Another worker has the job: it is left pending.
+- The job is in the other pool: it is moved. That is tested first, so that a stray message leaves
+  the wrong stream at once.
+- The job has ended, or is not due or admitted: it is removed.
+- No starts are left, there is no such job, or it is unreadable: it is dead-lettered.
+- The kind of job is unknown: it is removed, and the job is offered again after a minute.
+- This worker already runs a suspect job: it is kept until that ends or another worker claims it.
+- Its format version is unknown: it is left for a newer worker, up to 20 deliveries.
+"""
 
 import uuid
 from collections.abc import Mapping, Sequence

@@ -1,6 +1,11 @@
 """Which of a domain's ads are read, and in which order.
 
 What somebody has opened is always read. The *window* is the most ads that are read unasked.
+
+The order is: opened ads; a screen of ads by advertisers who are new or not the owner, in turns, so
+that a large one cannot hide a small one; the most recently shown screen; the other active ads of
+those advertisers; and all other active ads, or the last month's if the domain has stopped
+advertising. Up to a quarter of the window is kept for new ads.
 """
 
 from collections import Counter

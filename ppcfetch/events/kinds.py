@@ -2,6 +2,14 @@
 
 `day` is when it happened, in the archive's calendar, and `known_at` is when we learnt it. Only news
 has a `position`. `creative_ids` name at most `SHOWN` ads of `advertiser_id`, the newest first.
+
+New ads are one event per advertiser, check and day. Verdicts can then apply when it is read, and
+any period adds up to what the domain's page says.
+
+To add a kind, name it here; it needs no migration. An event holds IDs, days and numbers, never a
+user, a name or words. Insert it in the transaction that establishes it, in `checks` or `wordings`,
+and leave `position` empty: the commit assigns it, unless `is_news` is false. Give it a sentence in
+`words`. All readers then show it after new wordings, unless `ranking` gives it another weight.
 """
 
 from enum import StrEnum

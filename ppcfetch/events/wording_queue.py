@@ -2,6 +2,9 @@
 
 Reading can lag hours behind a check, so a wording is news from that moment on, not from its check.
 A trigger queues every ad that gets its first words, whoever stores them and in whichever order.
+
+It does not wait for a picture that was pruned unread: fetching that again could repeat forever
+while the transcriber is off.
 """
 
 import time

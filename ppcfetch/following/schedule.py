@@ -1,4 +1,8 @@
-"""Schedule: request the domains that are due, some in each round."""
+"""Schedule: request the domains that are due, some in each round.
+
+Each sweep reads all watched domains and requests at most fifty, so a million would need an indexed
+due date.
+"""
 
 from collections import defaultdict
 from contextlib import suppress

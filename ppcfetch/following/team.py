@@ -1,4 +1,8 @@
-"""Lists that are open to the team, and what ends when one closes or somebody leaves the team."""
+"""Lists that are open to the team, and what ends when one closes or somebody leaves the team.
+
+Only a member can open a list to the team, so that nobody outside it can choose which verdicts count
+for somebody. Disabling an account detaches its alerts, which no longer search.
+"""
 
 from sqlalchemy import Connection, text
 

@@ -1,4 +1,8 @@
-"""Select the events that a subscription has not been told, and make a notice of them."""
+"""Select the events that a subscription has not been told, and make a notice of them.
+
+A notification after a check waits up to ten minutes, so that it can quote new ads. A wording that
+is read later comes in the next one.
+"""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence

@@ -1,4 +1,9 @@
-"""The last result of verifying the archive's answers, and what is to be asked next."""
+"""The last result of verifying the archive's answers, and what is to be asked next.
+
+Verification is rare, and never automatic with a provider: each request brings a block or the end of
+a plan nearer, and real checks show most changes by failing. The price is that a filter which the
+archive starts to ignore can go unnoticed for a week.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,4 +1,10 @@
-"""The gate that every search passes: a job gets its permit in its turn, or leaves its thread."""
+"""The gate that every search passes: a job gets its permit in its turn, or leaves its thread.
+
+Waiting in line counts neither as an attempt nor as running time. A job takes its permit at the
+moment of sending, so a late start never becomes a burst. A block keeps everybody's place, and the
+daily budget closes whole classes. Without Redis nobody can be called, so jobs wait in their
+threads.
+"""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -1,4 +1,12 @@
-"""The rule that says whose request is next. It knows neither servers nor the time of day."""
+"""The rule that says whose request is next. It knows neither servers nor the time of day.
+
+Within a class, people take turns, and all commands together count as one person. Within a person's
+turn, their requesters alternate. The jobs of one requester go in order, each for up to a minute's
+worth of requests. A check that several people want comes in the earliest of their turns.
+
+Background work gets every tenth request, or a busy site would starve it. Either kind alone can use
+the whole rate, but background work leaves most of the burst, so that a look-up starts at once.
+"""
 
 import re
 from collections.abc import Collection, Iterator

@@ -1,4 +1,8 @@
-"""Find the prices and percentages in a text."""
+"""Find the prices and percentages in a text.
+
+Currency symbols are copied from Babel into a file, because loading all its locales would take 100
+MiB in every process.
+"""
 
 import re
 import unicodedata

@@ -1,4 +1,7 @@
-"""Whether a headline is an offer: it has a price or a discount. "100% wool" has neither."""
+"""Whether a headline is an offer: it has a price or a discount. "100% wool" has neither.
+
+A percentage counts only with a minus or a word like "off" or "Rabatt" beside it.
+"""
 
 import re
 from collections.abc import Sequence

@@ -1,6 +1,10 @@
 """Secret links to reports.
 
 PostgreSQL draws the secret and finds it by its hash, so it is in no statement that could be logged.
+
+It is also stored unhashed, so that the author can copy it again. A link stores its choices and not
+its content, so a name that is hidden later disappears from it. Only notes are copied, so that a
+later remark for colleagues reaches no client.
 """
 
 import json

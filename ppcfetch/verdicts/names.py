@@ -1,4 +1,7 @@
-"""How much a name is like a domain. Whole words are compared: Pineapple is no Apple."""
+"""How much a name is like a domain. Whole words are compared: Pineapple is no Apple.
+
+Legal forms come from `cleanco`. `rigour` knows more of them, but needs PyICU compiled.
+"""
 
 import pickle
 import re

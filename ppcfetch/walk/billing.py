@@ -1,4 +1,9 @@
-"""What a walk does differently when a provider bills each search and caches its responses."""
+"""What a walk does differently when a provider bills each search and caches its responses.
+
+It may skip the second look at the top of the list, which would add a tenth to the bill. The next
+check finds the ads that moved on its first page, or else does look again. Until then they are
+missing, and an advertiser with no other ad seems to arrive a check late.
+"""
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace

@@ -1,4 +1,9 @@
-"""What events cost: the time of a check, the rows that its end reads, and disk space."""
+"""What events cost: the time of a check, the rows that its end reads, and disk space.
+
+A worker of this checkout and one of the baseline, which writes no events, do the same checks in
+turn. The times are medians of seven rounds. The space includes indexes and no free space, for a
+domain that starts three ads with a new price every week or every day.
+"""
 
 from datetime import UTC, datetime, timedelta
 from statistics import median

@@ -1,4 +1,8 @@
-"""How long a fetch takes, against a bare loop that requests the same pages."""
+"""How long a fetch takes, against a bare loop that requests the same pages.
+
+The figures are medians of three rounds. The difference is parsing and committing each page before
+the next is requested.
+"""
 
 import json
 from collections.abc import Iterator

@@ -1,4 +1,8 @@
-"""What the site's pages cost over two million ads beside what they cost over three hundred."""
+"""What the site's pages cost over two million ads beside what they cost over three hundred.
+
+The figures are medians of 30 requests. The first view after a change passes an outline of every ad
+that was read, here 2,000 against 300. The page without data is `/terms`.
+"""
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace

@@ -1,4 +1,8 @@
-"""How many jobs per second the whole lease protocol allows."""
+"""How many jobs per second the whole lease protocol allows.
+
+The figures are medians of three rounds of 2,000 jobs. A start waits for the lease to reach the
+disk, so the ratios vary between machines.
+"""
 
 from collections.abc import Iterator
 from statistics import median, quantiles

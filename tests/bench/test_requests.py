@@ -1,4 +1,9 @@
-"""Requests for a first check and a daily refresh of 200 domains, against the fewest possible."""
+"""Requests for a first check and a daily refresh of 200 domains, against the fewest possible.
+
+The fewest are the pages that list the wanted ads, and each preview once. The extra searches reread
+the top of a list for ads that moved, and tell "no ads" from a block. The refresh needs few
+previews, because the emulator's new ads reuse known ones. The clock is virtual.
+"""
 
 import re
 from collections import Counter

@@ -1,4 +1,9 @@
-"""Disk space per ad, by table: for what the archive lists, and for what previews add."""
+"""Disk space per ad, by table: for what the archive lists, and for what previews add.
+
+The synthetic ads are of one domain, spread over 5,000 advertisers and four years. That is nearly
+the worst case for `ad_days`, which shrinks when an advertiser's ads share days. The sample of read
+ads is so small that it overstates the indexes.
+"""
 
 import psycopg
 from psycopg import sql

@@ -2,6 +2,10 @@
 
 The provider's account is read every few minutes, and each search in between is subtracted. A period
 begins with the first reading, and again whenever the plan renews or grows.
+
+The automatic share is fixed at the start of a period. Four fifths of what is left each day would
+add up to nearly everything, and leave the last days no look-ups. A search is subtracted before it
+is sent, since a provider's counter lags.
 """
 
 from dataclasses import dataclass, fields

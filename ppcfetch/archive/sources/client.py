@@ -1,4 +1,17 @@
-"""What the clients of all providers share: the key, the deadline, and when "no ads" is believed."""
+"""What the clients of all providers share: the key, the deadline, and when "no ads" is believed.
+
+For a domain that had ads, an empty result is repeated and the control query sent, both past
+SerpApi's cache. For another domain only the control query follows, unless this worker has seen ads
+within an hour. An unknown response is an error, never "no ads".
+
+A provider's rows become Google's rows, so that one reader applies all limits. Providers repeat the
+key, so the transport removes it from every response before anything reads it. Redirects and links
+in responses are not followed.
+
+A search with its repeat and control query gets the stall limit less a lease. A stopping worker
+gives a slow search up after 30 seconds and loses at most that one, since deployments allow it only
+60 seconds to stop.
+"""
 
 import time
 from abc import ABC, abstractmethod

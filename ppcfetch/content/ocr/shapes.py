@@ -3,6 +3,8 @@
 That chooses the model to load, and names the one that is missing. Small patterns of pixels are
 counted in the upper, middle and lower part of the line, and weighed by a logistic regression.
 `python -m tests.support.shapes` makes the weights again.
+
+Tesseract's own detection would need another package, and trying every model would load them all.
 """
 
 import math

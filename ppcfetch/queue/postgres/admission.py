@@ -8,6 +8,8 @@ thousand jobs of one person never delay the single job of another, and admission
 that it admits, however many wait.
 
 This shares out threads. A job that waits for the rate limit is admitted by `ppcfetch.permits`.
+
+Admission takes and releases its lock in one round trip, so a frozen client cannot hold it.
 """
 
 from collections.abc import Collection, Sequence

@@ -1,6 +1,9 @@
 """Job rows under the lease protocol: taken, renewed and settled by the database clock.
 
 Every transaction locks job rows in the order of their ids, and the rows of their kinds after them.
+
+Heartbeats skip locked rows, so that one stuck transaction cannot block all leases of a process. The
+fence covers the gap.
 """
 
 from collections.abc import Collection, Mapping, Sequence

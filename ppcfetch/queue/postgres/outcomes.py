@@ -1,4 +1,9 @@
-"""Settle: outcomes of runs written into job rows, each under its lease."""
+"""Settle: outcomes of runs written into job rows, each under its lease.
+
+A job that waits for a person is marked by `needs_consent`. It also gets a distant due date, which
+nothing interprets: that keeps it out of every query for due jobs, including those of an older
+worker during an upgrade.
+"""
 
 import json
 from collections.abc import Mapping, Sequence

@@ -3,6 +3,8 @@
 It runs apart because calamine allocates the whole rectangle of a sheet, and aborts the process if
 it cannot: two cells in opposite corners are enough. It imports nothing of ours, to start quickly.
 Links of cells, and workbooks that are one XML file, are read here, because calamine does not.
+
+`HYPERLINK` formulas are not read in xls, and neither they nor links in xlsb.
 """
 
 import json

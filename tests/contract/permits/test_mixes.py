@@ -1,4 +1,9 @@
-"""Seeded mixes against the judge. MIXES=0:1000 runs a thousand, and -s prints the figures."""
+"""Seeded mixes against the judge. MIXES=0:1000 runs a thousand, and -s prints the figures.
+
+Mixes of look-ups, lists, schedules, name searches, proxies and blocks run on real servers with a
+virtual clock, at about two seconds each. The judge applies the same rule without overhead.
+Estimates are compared once sizes are known and nobody else arrives.
+"""
 
 import os
 from itertools import combinations

@@ -1,6 +1,9 @@
 """`make ha`: the table of docs/availability.md, with the default processes and lease.
 
 It judges seconds, so it is no part of `make test` or `make proof`.
+
+A row passes if no ad is lost or doubled, pages are readable within 5 seconds of the promotion (15
+after a freeze), and the check moves within one lease (two with a lagging standby).
 """
 
 import pytest

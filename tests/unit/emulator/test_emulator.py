@@ -3,6 +3,7 @@
 import json
 import re
 from datetime import UTC, date, datetime
+from inspect import getdoc, getmodule
 from itertools import pairwise
 from pathlib import Path
 from typing import Any
@@ -292,10 +293,12 @@ def test_a_fault_for_some_seconds_begins_with_its_first_call() -> None:
 
 
 def test_every_behaviour_fault_and_recorded_answer_is_explained() -> None:
-    readme = (FIXTURES / "README.md").read_text(encoding="utf-8")
+    modules = {getmodule(one) for one in (Behaviour, FAULTS["reset"], ATTACKS["svg_200"])}
+    manual = (FIXTURES / "README.md").read_text(encoding="utf-8")
+    manual += "".join(getdoc(module) or "" for module in modules)
 
     words = [*Behaviour.__struct_fields__, *FAULTS, *ATTACKS, *KINDS, *dict(recorded())]
-    assert [word for word in words if f"`{word}`" not in readme] == []
+    assert [word for word in words if f"`{word}`" not in manual] == []
 
 
 def test_the_recorded_answers_are_up_to_date() -> None:
