@@ -1,4 +1,8 @@
-"""Ads that the editors of a list have saved, each with a note. Nobody else sees them."""
+"""Ads that the editors of a list have saved, each with a note. Nobody else sees them.
+
+A team's notes outlast their author's account. Somebody who inherits a list that was merely shared
+gets none of them.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -4,6 +4,8 @@ The archive lists ads newest last shown first. An ad that is shown during a walk
 where the walk has already been. So a walk runs in laps: lap 0 reads what the fetch asked for, and
 each further lap reads from the top down to where the lap before it began. The walk ends once a lap
 fits on one page, which is a look at one moment.
+
+Only after such a last lap are ads reported as unseen.
 """
 
 from collections.abc import Mapping
