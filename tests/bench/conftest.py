@@ -3,6 +3,7 @@
 import pytest
 
 from tests.bench.huge import load
+from tests.bench.used_site import load_old_site, upgrade_site
 
 
 @pytest.fixture(scope="session")
@@ -12,3 +13,15 @@ def address(databases):
     print(f"\n{load(url)}")
     yield url
     databases.drop(url)
+
+
+@pytest.fixture(scope="session")
+def used_sites(databases):
+    """Return the site after a year of use twice: as release 0.4.0 has it, and upgraded."""
+    old = databases.empty()
+    load_old_site(old)
+    new = databases.copy(old)
+    upgrade_site(new)
+    yield old, new
+    databases.drop(old)
+    databases.drop(new)

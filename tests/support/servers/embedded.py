@@ -144,6 +144,10 @@ class Databases:
             self._migrated = True
         return self._create(f"test_{next(self._numbers)}", template=TEMPLATE)
 
+    def copy(self, url: str) -> str:
+        """Copy a database that nobody is connected to; return the address of the copy."""
+        return self._create(f"test_{next(self._numbers)}", template=_name_in(url))
+
     def drop(self, url: str) -> None:
         """Drop a database, even if a test left connections open."""
         self._run(f'DROP DATABASE IF EXISTS "{_name_in(url)}" WITH (FORCE)')
