@@ -47,21 +47,22 @@ def main() -> int:
     return int(bool(survivors))
 
 
-def copy_project(copy: Path) -> None:
+def copy_project(copy: Path, *, compiled: bool = False) -> None:
     """Copy the code and its tests, so that a sabotage is seen nowhere else."""
     copy.mkdir()
+    ignore = None if compiled else shutil.ignore_patterns("__pycache__")
     for name in COPIED:
         source = ROOT / name
         if source.is_dir():
-            shutil.copytree(source, copy / name, ignore=shutil.ignore_patterns("__pycache__"))
+            shutil.copytree(source, copy / name, ignore=ignore)
         else:
             shutil.copy(source, copy / name)
     (copy / "README.md").touch()
 
 
 def copy_sabotaged(copy: Path, mutant: Mutant) -> None:
-    """Copy the project without one safeguard."""
-    copy_project(copy)
+    """Copy the project without one safeguard; only that file has to be compiled again."""
+    copy_project(copy, compiled=True)
     sabotage(copy, mutant)
 
 
