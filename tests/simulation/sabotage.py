@@ -50,7 +50,8 @@ def main() -> int:
 def copy_project(copy: Path, *, compiled: bool = False) -> None:
     """Copy the code and its tests, so that a sabotage is seen nowhere else."""
     copy.mkdir()
-    ignore = None if compiled else shutil.ignore_patterns("__pycache__")
+    # Other test processes write compiled files under a temporary name, which may vanish.
+    ignore = shutil.ignore_patterns("*.pyc.*" if compiled else "__pycache__")
     for name in COPIED:
         source = ROOT / name
         if source.is_dir():
