@@ -552,6 +552,15 @@ BEGIN
 END
 $$;
 
+CREATE FUNCTION shortened(word text) RETURNS text[]
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    AS $$
+    SELECT array_agg(overlay(word PLACING '' FROM place FOR 1))
+    FROM generate_series(1, length(word) + 1) AS place
+$$;
+
+COMMENT ON FUNCTION shortened(word text) IS 'the word, whole and without each letter; words that differ by one wrong letter have one of these in common';
+
 CREATE FUNCTION united(one text[], other text[]) RETURNS text[]
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     AS $$
@@ -895,7 +904,8 @@ CREATE TABLE domain_summaries (
     attempted_at timestamp with time zone,
     new bigint DEFAULT 0 NOT NULL,
     namesakes text[] DEFAULT '{}'::text[] NOT NULL,
-    strangers text[] DEFAULT '{}'::text[] NOT NULL
+    strangers text[] DEFAULT '{}'::text[] NOT NULL,
+    quiet bigint
 );
 
 COMMENT ON TABLE domain_summaries IS 'what lists show of a domain, so that long ones open quickly';
@@ -917,6 +927,8 @@ COMMENT ON COLUMN domain_summaries.new IS 'ads first shown in the 7 days before 
 COMMENT ON COLUMN domain_summaries.namesakes IS 'active advertisers that the evidence shows to be own accounts';
 
 COMMENT ON COLUMN domain_summaries.strangers IS 'all other active advertisers, the newest first';
+
+COMMENT ON COLUMN domain_summaries.quiet IS 'ads that went quiet in the 7 days before the complete fetch; null: not counted';
 
 CREATE TABLE domains (
     domain text NOT NULL COLLATE "C",
@@ -1997,6 +2009,8 @@ CREATE INDEX domain_advertisers_by_arrival ON domain_advertisers USING btree (do
 
 CREATE INDEX domains_by_piece ON domains USING gin (pieces(COALESCE(title, domain)));
 
+CREATE INDEX domains_by_spelling ON domains USING gin (shortened(split_part(domain, '.'::text, 1))) WITH (fastupdate=off);
+
 CREATE INDEX earlier_pictures_by_picture ON earlier_pictures USING btree (picture);
 
 CREATE INDEX event_queue_in_order ON event_queue USING btree (task, retry_at NULLS FIRST, queued_at);
@@ -2100,6 +2114,8 @@ CREATE INDEX suggestion_requests_by_text ON suggestion_requests USING btree (tex
 CREATE INDEX suggestion_requests_by_user ON suggestion_requests USING btree (user_id, asked_at);
 
 CREATE INDEX users_unconfirmed ON users USING btree (created_at) WHERE (password_hash = 'unconfirmed'::text);
+
+CREATE INDEX verdicts_by_user ON verdicts USING btree (set_by, domain, advertiser_id);
 
 CREATE INDEX watches_by_domain ON watches USING btree (domain);
 

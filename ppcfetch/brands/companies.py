@@ -15,7 +15,8 @@ from ppcfetch.verdicts.rule import YEAR
 _SUSPECTS = text(f"""
 WITH finding AS MATERIALIZED (
     SELECT every.*, brand.domain AS brand
-    FROM brand_alerts brand JOIN ({FINDINGS}) every ON alert_id = brand.id
+    FROM brand_alerts brand
+    CROSS JOIN LATERAL (SELECT * FROM ({FINDINGS}) one WHERE alert_id = brand.id OFFSET 0) every
     WHERE brand.id = ANY(ARRAY({alerts_of(":user")})) AND brand.id = coalesce(:alert, brand.id)
         AND review = :review
 ), paid AS MATERIALIZED (

@@ -112,7 +112,8 @@ _RECENT = text(f"""
 SELECT * FROM (
     SELECT brand.domain, target, name, named, review, said.*,
         dense_rank() OVER (ORDER BY said.found_at DESC, brand.domain) AS entry
-    FROM brand_alerts brand JOIN ({FINDINGS}) finding ON alert_id = brand.id
+    FROM brand_alerts brand
+    CROSS JOIN LATERAL (SELECT * FROM ({FINDINGS}) every WHERE alert_id = brand.id OFFSET 0) finding
     CROSS JOIN LATERAL (
         SELECT found_at, {_SUMS} FROM {ITS_ADS} AND (is_new OR found_at = said_at) GROUP BY found_at
         UNION ALL

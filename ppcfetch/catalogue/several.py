@@ -6,8 +6,9 @@ All numbers of a domain are about the day of its own last check.
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from heapq import nlargest
 
-from sqlalchemy import Connection, TextClause, text
+from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.ads import newest_ads
 from ppcfetch.catalogue.figures import ACTIVE, ALL_ADVERTISERS, RECENT, SUMS, AsOf, Figures, Shown
@@ -37,10 +38,7 @@ domains.checked_at > clock_timestamp() - interval '{RECENT.days} days' AS is_rec
 """
 
 # The bounds of `AsOf` as columns, in place of the parameters that one domain needs.
-_FIGURES = text(f"""
-SELECT asked.domain, asked.advertiser_id, counted.*
-FROM unnest(CAST(:domains AS text[]), CAST(:advertisers AS text[])) AS asked (domain, advertiser_id)
-JOIN domains ON domains.domain = asked.domain
+WITH_FIGURES = f"""
 CROSS JOIN LATERAL (
     SELECT CAST('infinity' AS date) AS until, greatest(week_ago, taken_down_on) AS recent,
         greatest(week_ago + {RECENT.days} - {ACTIVE.days}, taken_down_on) AS quiet,
@@ -55,17 +53,29 @@ CROSS JOIN LATERAL (
     SELECT {SUMS.replace(":", "bounds.")} FROM ad_days
     WHERE domain = asked.domain AND advertiser_id = asked.advertiser_id AND day > bounds.quieter
 ) counted
+"""  # noqa: S608 -- our own names
+"""Joins a row of `domains` with the active, new and quiet ads of the advertiser in `asked`."""
+
+_FIGURES = text(f"""
+SELECT asked.domain, asked.advertiser_id, counted.*
+FROM unnest(CAST(:domains AS text[]), CAST(:advertisers AS text[])) AS asked (domain, advertiser_id)
+JOIN domains ON domains.domain = asked.domain
+{WITH_FIGURES}
 """)  # noqa: S608 -- our own names
 
 # The only place that tells people what others have looked up.
 _CHECKED = text(f"""
-SELECT domains.domain, domains.ads, domains.checked_at, {IS_RECENT} FROM (
+SELECT domains.domain, domains.ads, domains.checked_at, summary.new + summary.quiet AS changes,
+    {IS_RECENT}
+FROM (
     SELECT domain, max(finished_at) AS at FROM (
         SELECT domain, finished_at FROM fetches
         WHERE state <> 'active' ORDER BY finished_at DESC, id DESC LIMIT :looked_at
     ) ended GROUP BY domain
 ) latest JOIN domains USING (domain)
-WHERE domains.ads > 0 AND domains.checked_at IS NOT NULL AND {is_domain_sql("domain")}
+LEFT JOIN domain_summaries summary
+    ON summary.domain = domains.domain AND summary.attempted_at = domains.attempted_at
+WHERE domains.ads > 0 AND domains.checked_at IS NOT NULL AND {is_domain_sql("domains.domain")}
 ORDER BY latest.at DESC, domains.domain
 """)  # noqa: S608 -- our own names
 
@@ -107,7 +117,7 @@ def read_checks(connection: Connection) -> Checks:
     """Return the latest checks, and which of them found the largest changes."""
     now: datetime = connection.execute(text("SELECT clock_timestamp()")).scalar_one()
     running = connection.execute(_RUNNING, {"count": MOST}).all()
-    checked = _checked(connection, _CHECKED, looked_at=CHECKS_LOOKED_AT)
+    checked = _candidates(connection)
     changed = _changed(connection, checked, MOST)
     named = {same.face.ad.advertiser_id for one in changed for same in one.newest}
     return Checks(
@@ -137,15 +147,21 @@ def figures_of_all(
     }
 
 
-def _checked(
-    connection: Connection, statement: TextClause, **values: object
-) -> Sequence[CheckedDomain]:
-    rows = connection.execute(statement, values).all()
-    figures = figures_of_all(connection, [DomainName(row.domain) for row in rows])
+def _candidates(connection: Connection) -> Sequence[CheckedDomain]:
+    """Return the latest domains and those that may have changed most, the latest first.
+
+    Summaries say which these are, so that the ads of the others need not be counted.
+    """
+    rows = connection.execute(_CHECKED, {"looked_at": CHECKS_LOOKED_AT}).all()
+    recent = [row for row in rows if row.is_recent]
+    largest = nlargest(MOST, recent, key=lambda row: row.changes or 0)
+    unknown = [row for row in recent if row.changes is None]
+    wanted = {row.domain for row in (*rows[:MOST], *largest, *unknown)}
+    figures = figures_of_all(connection, map(DomainName, sorted(wanted)))
     return [
         CheckedDomain(domain, row.ads, row.checked_at, figures[domain], row.is_recent)
         for row in rows
-        for domain in [DomainName(row.domain)]
+        if (domain := DomainName(row.domain)) in figures
     ]
 
 

@@ -12,7 +12,7 @@ from typing import Any
 from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.catalogue.figures import ALL_ADVERTISERS
-from ppcfetch.catalogue.several import ACTIVE_AFTER, NEW_AFTER
+from ppcfetch.catalogue.several import ACTIVE_AFTER, WITH_FIGURES
 from ppcfetch.database.engine import translated
 from ppcfetch.days import archive_day_sql
 from ppcfetch.verdicts.accounts import read_records
@@ -45,16 +45,11 @@ LIKELY = 50
 _SUMMARIES = text(f"""
 SELECT asked.domain, domains.complete_fetch_id AS fetch_id, domains.attempted_at, counted.*, paid.*,
     largest.advertiser_id, advertisers.name
-FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+FROM (
+    SELECT unnest(CAST(:domains AS text[])) AS domain, '{ALL_ADVERTISERS}' AS advertiser_id
+) asked
 JOIN domains ON domains.domain = asked.domain
-CROSS JOIN LATERAL (
-    SELECT CAST(coalesce(sum(ended), 0) AS bigint) AS active, CAST(coalesce(
-        sum(started) FILTER (WHERE day > {NEW_AFTER}), 0
-    ) AS bigint) AS new
-    FROM ad_days
-    WHERE domain = asked.domain AND advertiser_id = '{ALL_ADVERTISERS}'
-        AND day > {ACTIVE_AFTER}
-) counted
+{WITH_FIGURES}
 CROSS JOIN LATERAL (
     SELECT array_agg(held.advertiser_id ORDER BY {NEWEST_FIRST})
             FILTER (WHERE {IS_ACTIVE}) AS payers,
@@ -79,15 +74,15 @@ LEFT JOIN advertisers ON advertisers.advertiser_id = largest.advertiser_id
 
 _STORE = text("""
 INSERT INTO domain_summaries (domain, fetch_id, active, payers, advertiser_id, own, first_shown,
-    last_shown, attempted_at, new, namesakes, strangers)
+    last_shown, attempted_at, new, namesakes, strangers, quiet)
 VALUES (:domain, :fetch_id, :active, :payers, :advertiser_id, :own, :first_shown,
-    :last_shown, :attempted_at, :new, :namesakes, :strangers)
+    :last_shown, :attempted_at, :new, :namesakes, :strangers, :quiet)
 ON CONFLICT (domain) DO UPDATE SET
     fetch_id = excluded.fetch_id, active = excluded.active, payers = excluded.payers,
     advertiser_id = excluded.advertiser_id, own = excluded.own,
     first_shown = excluded.first_shown, last_shown = excluded.last_shown,
     attempted_at = excluded.attempted_at, new = excluded.new,
-    namesakes = excluded.namesakes, strangers = excluded.strangers
+    namesakes = excluded.namesakes, strangers = excluded.strangers, quiet = excluded.quiet
 """)
 
 _MISSING = text(f"""
@@ -124,6 +119,8 @@ class Summary:
     """Active advertisers of which the evidence shows that."""
     strangers: Sequence[str] = ()
     """All other active advertisers, the newest first."""
+    quiet: int = 0
+    """Ads that went quiet in the days in which `new` ones began."""
 
 
 def summarise(connection: Connection, domains: Sequence[str]) -> Sequence[Summary]:
@@ -166,4 +163,5 @@ def _summary(row: Row[Any], proven: Collection[Key]) -> Summary:
         new=row.new,
         namesakes=[one for one in payers if (row.domain, one) in proven],
         strangers=[one for one in payers if (row.domain, one) not in proven],
+        quiet=row.quiet,
     )

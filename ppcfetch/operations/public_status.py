@@ -28,7 +28,7 @@ SELECT clock_timestamp() AS now,
 _ENDED = text("""
 SELECT state, count(*) AS checks FROM (
     SELECT state FROM fetches
-    WHERE state <> 'active' AND finished_at > clock_timestamp() - interval '1 day'
+    WHERE state <> 'active' AND finished_at > statement_timestamp() - interval '1 day'
     ORDER BY finished_at DESC LIMIT :most
 ) ended GROUP BY state
 """)

@@ -91,7 +91,7 @@ _NOTABLE = text(f"""
 (SELECT {FETCH_COLUMNS} FROM fetches WHERE state = 'active' ORDER BY id DESC LIMIT :most)
 UNION ALL
 (SELECT {FETCH_COLUMNS} FROM fetches
-WHERE state <> 'active' AND finished_at > clock_timestamp() - CAST(:recent AS interval)
+WHERE state <> 'active' AND finished_at > statement_timestamp() - CAST(:recent AS interval)
     AND (state IN ('partial', 'failed') OR shrunk)
 ORDER BY finished_at DESC, id DESC LIMIT :most)
 """)  # noqa: S608 -- our own names

@@ -44,7 +44,7 @@ INSERT INTO suggestion_requests (user_id, text, charged)
 SELECT :user, CAST(:text AS text), :charged
 WHERE :charged OR NOT EXISTS (
     SELECT FROM suggestion_requests WHERE user_id = :user AND text = CAST(:text AS text)
-        AND asked_at > clock_timestamp() - interval '1 day'
+        AND asked_at > statement_timestamp() - interval '1 day'
 )
 """)
 

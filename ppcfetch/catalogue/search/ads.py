@@ -65,6 +65,7 @@ FROM (
     SELECT countries, looked_up, search FROM ad_content WHERE {{conditions}} LIMIT :looked_at
 ) nearly
 """  # noqa: S608 -- our own names
+_ESTIMATED = text("SELECT reltuples FROM pg_class WHERE oid = CAST('ad_content' AS regclass)")
 _STORED = f"""
 SELECT CAST(coalesce(sum(ads), 0) AS bigint) FROM (
     SELECT {ads_once_sql("held")} AS ads FROM domain_advertisers held WHERE {{conditions}}
@@ -164,6 +165,9 @@ def read_coverage(connection: Connection, resolved: filters.Resolved) -> tuple[i
     """
     values = _values(SearchWords(), resolved)
     names = [name for name in values if name not in _COUNTRIES]
+    is_narrowed = "domain" in names or "advertiser" in names
+    if not is_narrowed and connection.scalar(_ESTIMATED) >= MAX_LOOKED_AT:
+        return None
     read = _count(connection, names, values)
     if read.ads >= MAX_LOOKED_AT:
         return None

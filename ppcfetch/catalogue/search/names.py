@@ -11,7 +11,6 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.catalogue.search.spelling import LETTERS, misspelled
 from ppcfetch.database.planner import without_table_scans
 from ppcfetch.domain_name import DomainName
 from ppcfetch.folding import distance
@@ -47,8 +46,15 @@ class AdvertiserHit:
     last_shown: datetime | None
 
 
-# Names with exactly this label, names that begin with it, and names that contain it.
+# Names with exactly this label, names that begin with it, and names that contain it. The last are
+# planned on their own: for the sake of the union, the planner would read all names in their order.
 _DOMAINS = text(f"""
+WITH containing AS MATERIALIZED (
+    SELECT domain, title, ads, checked_at FROM domains
+    WHERE pieces(coalesce(title, domain)) @> CAST(:pieces AS text[])
+        AND strpos(lower(coalesce(title, domain)), :part) > 0 AND {is_domain_sql("domain")}
+    LIMIT :most
+)
 SELECT domain, ads, checked_at FROM (
     (
         SELECT domain, title, ads, checked_at FROM domains
@@ -58,25 +64,17 @@ SELECT domain, ads, checked_at FROM (
         SELECT domain, title, ads, checked_at FROM domains
         WHERE domain >= :part AND domain < CAST(:part AS text) || :last
         ORDER BY domain LIMIT :most
-    ) UNION (
-        SELECT domain, title, ads, checked_at FROM domains
-        WHERE pieces(coalesce(title, domain)) @> CAST(:pieces AS text[])
-            AND strpos(lower(coalesce(title, domain)), :part) > 0 AND {is_domain_sql("domain")}
-        LIMIT :most
-    )
+    ) UNION
+    SELECT * FROM containing
 ) named
 ORDER BY split_part(coalesce(title, domain), '.', 1) = :part DESC, ads DESC, domain
 LIMIT :count
 """)  # noqa: S608 -- our own names
 
-_EXACTLY = text("""
-SELECT found.* FROM unnest(CAST(:labels AS text[])) AS wanted (label)
-CROSS JOIN LATERAL (
-    SELECT domain, ads, checked_at FROM domains
-    WHERE domain > label || '.' AND domain < label || '/'
-    ORDER BY domain LIMIT :count
-) found
-WHERE ads > 0
+# All names with one wrong letter, and a few with two.
+_SPELLED_ALIKE = text("""
+SELECT domain, ads, checked_at FROM domains
+WHERE shortened(split_part(domain, '.', 1)) && shortened(:label) AND ads > 0
 """)
 
 _ADVERTISERS = text(f"""
@@ -131,8 +129,9 @@ def similar_domains(connection: Connection, typed: str, count: int) -> Sequence[
     meant = _NOT_IN_NAMES.split(typed.lower())[0]
     if not MIN_LENGTH <= len(meant) <= MAX_LENGTH:
         return []
-    values = {"labels": sorted(misspelled(meant, f"{LETTERS}-")), "count": count}
-    hits = set(map(_domain, connection.execute(_EXACTLY, values)))
+    with without_table_scans(connection):
+        alike = connection.execute(_SPELLED_ALIKE, {"label": meant}).all()
+    hits = {_domain(row) for row in alike if distance(meant, row.domain.partition(".")[0]) <= 1}
     if len(meant) >= LONG_NAME and not hits:
         # If two letters are wrong, one third of the name is right.
         size = len(meant) // 3

@@ -17,7 +17,7 @@ _OTHER_PAGES = """((
 
 _READ = text(f"""
 SELECT CAST(coalesce(sum(pages), 0) AS bigint) + {_OTHER_PAGES.format(":user")} FROM fetches
-WHERE asked_by = :user AND asked_at > clock_timestamp() - interval '1 day'
+WHERE asked_by = :user AND asked_at > statement_timestamp() - interval '1 day'
 """)  # noqa: S608 -- our own text
 
 

@@ -5,7 +5,7 @@ from itertools import product
 from ppcfetch.content.store import derived
 
 _STEMS = """
-    Lark Alder Birch Cedar Dun Elm Fern Gold Hazel Iron Juni Kings Linden Maple North Oak Pine Quill
+    Lark Alder Birch Cedar Dun Elm Fern Gold Hazel Iron Jay Kings Linden Maple North Oak Pine Quill
     Rose Silver Thorn Upper Vale Willow Yarrow Amber Black Clover Deer East
 """
 _ENDINGS = "wood field brook stone haven ridge gate mere croft dale"
