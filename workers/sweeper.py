@@ -24,6 +24,7 @@ class Sweeper:
         self._queue_messages = ports.queue_messages
         self._update_alerts = ports.update_alerts
         self._judge_wordings = ports.judge_wordings
+        self._idle_chores = ports.idle_chores
         self._watch = ports.watch
         self._note_database = ports.note_database
         self._every = every
@@ -37,11 +38,14 @@ class Sweeper:
             done = attempt("round", self._round)
             self._note_database(done if isinstance(done, str) else None)
             attempt("look for loss", self._look_for_loss)
+            if done is True:  # Last, so that its thread needs no second connection.
+                attempt("alarms", self._start_watching)
 
     def _pause_seconds(self) -> float:
         return self._every.total_seconds() * (1 - JITTER + 2 * JITTER * self._clock.random())
 
-    def _round(self) -> None:
+    def _round(self) -> bool:
+        """Sweep if it is our turn, and return whether it was."""
         report = sweep(
             self._holder,
             due=self._due,
@@ -52,12 +56,13 @@ class Sweeper:
             queue_messages=self._queue_messages,
             update_alerts=self._update_alerts,
             judge_wordings=self._judge_wordings,
+            idle_chores=self._idle_chores,
         )
         if report is None:
-            return
-        self._start_watching()
+            return False
         if did := {name: count for name, count in asdict(report).items() if count}:
             structlog.get_logger().info("sweep.done", **did)
+        return True
 
     def _start_watching(self) -> None:
         """Look for alarms in another thread: a slow receiver of alarms must not delay a sweep."""

@@ -135,6 +135,10 @@ class AccountMail:
         """Delete old requests and accounts that were never confirmed, and try all that is due."""
         self._run(_GIVE_UP, age=GIVE_UP_AFTER)
         self._run(_FORGET, age=UNCONFIRMED_KEPT)
+        self.send_due(send, site)
+
+    def send_due(self, send: Callable[[Mail], None] | None, site: str) -> None:
+        """Try all requests that are due; without a way to send, do nothing."""
         while send is not None and self.send_next(send, site):
             pass
 

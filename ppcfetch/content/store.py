@@ -14,9 +14,13 @@ from ppcfetch.archive.content import AdContent, Picture, Source, Words
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.comparing.index import vector_of
 from ppcfetch.content.window import DueAd, Priority, lock_advertisers
+from ppcfetch.database.notifications import notify
 from ppcfetch.domain_name import DomainName
 from ppcfetch.folding import wording_key
 from ppcfetch.targets import domain_in
+
+NEW_PICTURES = "ppcfetch_pictures"
+"""The channel on which transcribers hear of pictures to read."""
 
 MAX_EARLIER = 20
 """How many earlier wordings the page of an ad shows unfolded. All of them are kept."""
@@ -141,6 +145,8 @@ def store_readings(connection: Connection, domain: str, readings: Sequence[Readi
         key = {"domain": domain, "advertiser_id": advertiser, "creative_id": creative}
         stored.append({**key, **row, "named_domain": domain_named_in(row)})
     connection.execute(_STORE, stored)
+    if any(row["to_transcribe"] for row in stored):
+        notify(connection, NEW_PICTURES)
 
 
 def words_in(words: Words, source: Source | None) -> dict[str, Any]:

@@ -18,6 +18,7 @@ from sqlalchemy import Engine, Row, TextClause, text
 
 from ppcfetch.archive.content import Words
 from ppcfetch.catalogue.backlog import TRANSCRIBER
+from ppcfetch.content.store import NEW_PICTURES
 from ppcfetch.content.transcript import (
     IS_OUTDATED,
     TRIED,
@@ -27,10 +28,11 @@ from ppcfetch.content.transcript import (
     store_transcript,
 )
 from ppcfetch.database.engine import translated
+from ppcfetch.database.notifications import wait_for_notification
 from ppcfetch.errors import DatabaseUnavailable
 
 IDLE_SECONDS = 2.0
-"""How long to wait when there is nothing to do, or no database."""
+"""How long to wait without a database, or behind a pooler when there is nothing to do."""
 REPORT_SECONDS = 15.0
 REREAD_SECONDS = 3600.0
 """How often kept pictures are looked through: one that was deleted may have come back."""
@@ -130,21 +132,21 @@ def transcribe_all(
     took = deque([1.0], maxlen=20)
     rereading = Rereading(engine, read)
     while not stopping.wait(wait):
-        began, usable = time.monotonic(), models()
+        began, usable, wait = time.monotonic(), models(), 0.0
         try:
             if began >= report_at:
                 _note(engine, _REPORT, {"engine": name, "seconds": fmean(took)})
                 report_at = began + REPORT_SECONDS
             if transcribe_next(engine, read, usable):
                 took.append(time.monotonic() - began)
-                wait = 0.0
-            else:
-                wait = 0.0 if usable and rereading.next(usable) else IDLE_SECONDS
+            elif not (usable and rereading.next(usable)):
+                when_idle()
+                if not wait_for_notification(engine, NEW_PICTURES, report_at - began, stopping):
+                    wait = IDLE_SECONDS
         except DatabaseUnavailable as silent:
             structlog.get_logger().warning("transcribe.waits", error=str(silent))
-            wait = IDLE_SECONDS
-        if wait:
             when_idle()
+            wait = IDLE_SECONDS
     with suppress(DatabaseUnavailable):
         _note(engine, _LEAVE, {})
 

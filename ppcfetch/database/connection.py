@@ -66,6 +66,8 @@ class GuardedConnection(psycopg.Connection[Any]):
     """Wait longer, for as long as a second connection sees the server at work."""
     is_pooled = False
     """Each transaction may run in another session, which others use before and after it."""
+    channels: frozenset[str] = frozenset()
+    """Those that it listens to."""
     _local_settings = b""
     _server_started: object = None
     _parameters: Mapping[str, Any]

@@ -186,8 +186,13 @@ class Alarms:
         *,
         patience: timedelta,
         post: Post | None = None,
+        quiet: Callable[[], Collection[str]] = tuple,
     ) -> None:
-        """Prepare to look at the causes; a problem that lasts longer than patience is an alarm."""
+        """Prepare to look at the causes; a problem that lasts longer than patience is an alarm.
+
+        `quiet` names the causes that `watch` can skip, and none while any problem is stored.
+        """
+        self._quiet = quiet
         self._engine = engine
         self._causes = causes
         self._patience = patience
@@ -217,7 +222,10 @@ class Alarms:
 
     def watch(self) -> None:
         """Look at all causes, then log and post what has begun or ended."""
-        present, unknown = self._look()
+        quiet = self._quiet()
+        present, unknown = self._look(quiet)
+        if quiet and not present:
+            return
         values = {
             "present": list(present),
             "messages": [problem.message for problem in present.values()],
@@ -237,12 +245,12 @@ class Alarms:
                 )
         self._post_news()
 
-    def _look(self) -> tuple[dict[str, Problem], list[str]]:
+    def _look(self, skipped: Collection[str] = ()) -> tuple[dict[str, Problem], list[str]]:
         """Return all problems by name, and the causes that cannot be looked at now."""
         present, unknown = {}, []
         for name, cause in self._causes.items():
             try:
-                if problem := cause():
+                if name not in skipped and (problem := cause()):
                     present[name] = problem
             except PpcFetchError:
                 unknown.append(name)
@@ -313,8 +321,13 @@ def causes(
 
 
 def _pending(engine: Engine, redis: Redis, pool: Pool, lease: timedelta) -> Problem | None:
-    if PostgresPauses(engine).pause_of(pool) or _wrong_source(engine, lease):
+    problem = _unsettled(engine, redis, pool, lease)
+    if problem and (PostgresPauses(engine).pause_of(pool) or _wrong_source(engine, lease)):
         return None
+    return problem
+
+
+def _unsettled(engine: Engine, redis: Redis, pool: Pool, lease: timedelta) -> Problem | None:
     held = {one.job_id or 0: one.token.deliveries for one in live_messages(redis, Keys(), pool)}
     often = {job for job, deliveries in held.items() if deliveries > MAX_DELIVERIES}
     if often := often - _renewed(engine, often, lease):
@@ -428,7 +441,7 @@ def _full_disk(engine: Engine, folder: Path | None) -> Problem | None:
     if folder is not None and (free := disk_usage(folder).free) < MIN_FREE_BYTES:
         free_mib = free / 2**20
         return Problem(f"only {free_mib:,.0f} MiB of disk space are left in {folder}; make room")
-    with translated(), engine.connect() as connection:
+    with translated(), engine.begin() as connection:
         refused: str | None = connection.scalar(
             _FULL, {"begin": f"{NO_ROOM}%", "pools": list(map(str, Pool))}
         )
@@ -481,7 +494,7 @@ def _silent_archive(
 
 def _wrong_source(engine: Engine, patience: timedelta) -> Problem | None:
     """Return it as having lasted long enough: it does not pass by itself."""
-    with translated(), engine.connect() as connection:
+    with translated(), engine.begin() as connection:
         warning = read_origin(connection).warning
     return Problem(warning, lasted=patience) if warning else None
 

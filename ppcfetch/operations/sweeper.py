@@ -60,7 +60,7 @@ class FailedChore:
 
 def sweeper_turn(engine: Engine) -> SweeperTurn | None:
     """Return whose turn it is to sweep, None if it was never taken. Raises: DatabaseUnavailable."""
-    with translated(), engine.connect() as connection:
+    with translated(), engine.begin() as connection:
         row = connection.execute(_TURN).one_or_none()
     return None if row is None else SweeperTurn(row.holder, row.remaining)
 

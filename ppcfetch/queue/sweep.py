@@ -67,10 +67,12 @@ def sweep(  # noqa: PLR0913 - one for each chore
     queue_messages: Schedule = nothing_scheduled,
     update_alerts: Schedule = nothing_scheduled,
     judge_wordings: Schedule = nothing_scheduled,
+    idle_chores: Callable[[], Collection[str]] = tuple,
 ) -> SweepReport | None:
     """Do all chores, or return None if another process has the turn.
 
-    The turn passes to another process if this one is silent for that long.
+    The turn passes to another process if this one is silent for that long. `idle_chores` names
+    those that have nothing to do, and none while the error of any chore is stored.
     Raises: DatabaseUnavailable when the database cannot even say whose turn it is.
     """
     if not due.take_turn(holder, turn):
@@ -89,8 +91,11 @@ def sweep(  # noqa: PLR0913 - one for each chore
         "messages": queue_messages,
         "pruned": partial(due.prune, turn / 4),
     }
-    results = {name: attempt(name, chore) for name, chore in chores.items()}
-    due.note_errors({name: one for name, one in results.items() if isinstance(one, str)})
+    idle = idle_chores()
+    results = {name: attempt(name, chore) for name, chore in chores.items() if name not in idle}
+    errors = {name: one for name, one in results.items() if isinstance(one, str)}
+    if errors or not idle:
+        due.note_errors(errors)
     return SweepReport(**{name: one for name, one in results.items() if isinstance(one, int)})
 
 

@@ -1,6 +1,6 @@
 """What a worker process may touch, and what a handler sees of the job it runs."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Protocol, TypeVar
@@ -109,3 +109,5 @@ class WorkerPorts:
     judge_wordings: Schedule = nothing_scheduled
     hurry: Callable[[], object] = lambda: None
     """Tells handlers that the worker is stopping, so that they end long waits in time."""
+    idle_chores: Callable[[], Collection[str]] = tuple
+    """Names the chores that a sweep can skip."""

@@ -18,6 +18,7 @@ from ppcfetch.embedded import running
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.operations.alarms import Alarms, causes
 from ppcfetch.operations.database_alarm import DatabaseAlarm
+from ppcfetch.operations.idleness import quiet_alarms
 from ppcfetch.operations.monitoring.alarm_news import AlarmWebhook, Post, by_all, mail
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.redis.connections import Connections, connect
@@ -32,7 +33,7 @@ REST_AFTER_CHANGE = timedelta(seconds=30)
 PAGE_LOG_KEPT = timedelta(days=14)
 
 
-def open_engine(
+def open_engine(  # noqa: PLR0913 - keywords with defaults
     stack: ExitStack,
     url: str,
     application: str,
@@ -41,6 +42,7 @@ def open_engine(
     lease: timedelta | None = None,
     read_only: bool = False,
     one_plan: bool = False,
+    ping: bool = True,
 ) -> Engine:
     """Return a pool of connections to the database; see `make_engine`."""
     engine = make_engine(
@@ -50,6 +52,7 @@ def open_engine(
         lease=lease,
         read_only=read_only,
         one_plan=one_plan,
+        ping=ping,
     )
     # The engine's own `dispose` would give a thread that outlives us a new pool.
     stack.callback(lambda: engine.pool.dispose())  # noqa: PLW0108 - the pool at that time
@@ -131,6 +134,7 @@ def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarm
         ),
         patience=lease,
         post=poster(settings),
+        quiet=partial(quiet_alarms, engine),
     )
 
 

@@ -19,13 +19,16 @@ from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import make_alarms, make_database_alarm, open_engine, open_redis
 from ppcfetch.wiring.site import PATIENCE
 
+_ROUNDS_TO_PRUNE = 20
+"""Five minutes, as a rule. What is deleted then has been kept for a day or more."""
+
 
 @contextmanager
 def site_background(settings: Settings) -> Iterator[None]:
     """Share counts, retry account mail, free memory, and look for alarms while no worker does."""
     addresses, every = find_addresses(settings), settings.sweep_every
     with ExitStack() as stack:
-        engine = open_engine(stack, addresses.database, "ppcfetch alarms", size=1)
+        engine = open_engine(stack, addresses.database, "ppcfetch alarms", size=1, ping=False)
         redis = open_redis(stack, addresses.redis, patience=PATIENCE)
         watch = partial(
             watch_without_workers,
@@ -39,8 +42,10 @@ def site_background(settings: Settings) -> Iterator[None]:
         stack.enter_context(repeating("alarms", watch, every))
         server = settings.mail_server
         sender = None if server is None else partial(send, server)
-        mail = partial(AccountMail(engine).work, sender, settings.links_to)
-        stack.enter_context(repeating("account mail", mail, every))
+        mail, site = AccountMail(engine), settings.links_to
+        stack.enter_context(repeating("account mail", partial(mail.send_due, sender, site), every))
+        prune = partial(mail.work, None, site)
+        stack.enter_context(repeating("old account mail", prune, every * _ROUNDS_TO_PRUNE))
         limit_free_memory()
         stack.enter_context(repeating("memory", release_memory, RELEASE_EVERY))
         stack.enter_context(sharing_counts(redis.rest, Keys()))

@@ -33,6 +33,7 @@ from ppcfetch.following.watches import PostgresWatches
 from ppcfetch.messages.delivery import Outlet, send_message
 from ppcfetch.messages.due import MESSAGE, queue_due
 from ppcfetch.operations.clock_change import correct_future_times
+from ppcfetch.operations.idleness import idle_chores
 from ppcfetch.operations.monitoring.shared_counts import sharing_counts
 from ppcfetch.operations.servers import Verdict, database_facts, examine_servers, redis_facts
 from ppcfetch.operations.shared_settings import note_settings
@@ -309,6 +310,7 @@ def open_worker(
             # Also without a rate: jobs may still wait for one that was set before.
             call_next=partial(_gate(tools).call_next, RedisPublisher(redis.rest, keys)),
             hurry=tools.stopping.close,
+            idle_chores=partial(idle_chores, work),
             note_database=make_database_alarm(redis, settings).note,
         )
 

@@ -86,8 +86,10 @@ class PostgresDue:
 
         Every worker asks for it in each round, which also shows that it is alive.
         """
-        note_worker(self._engine, holder, length)
-        return take_turn(self._engine, _SWEEPER, holder, length)
+        turn = {"name": _SWEEPER, "length": length, **_who(holder)}
+        with translated(), self._engine.begin() as connection:
+            connection.execute(_SEEN, turn)
+            return connection.scalar(_TAKE_TURN, turn) is not None
 
     def admit(self, again: Collection[int] = ()) -> Sequence[tuple[int, Pool]]:
         """Admit the jobs whose turn it is."""
@@ -147,7 +149,7 @@ def _who(holder: Holder) -> dict[str, str]:
 
 def read_epoch(engine: Engine) -> str:
     """Return the value that Redis must have. Raises: ConfigurationError if it is missing."""
-    with translated(), engine.connect() as connection:
+    with translated(), engine.begin() as connection:
         value = connection.scalar(_EPOCH)
     if value is None:
         raise ConfigurationError("the database has lost its epoch; run: ppcfetch db upgrade")

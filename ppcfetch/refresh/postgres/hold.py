@@ -40,22 +40,24 @@ class GuardedPauses(PostgresPauses):
 
     def pause_of(self, pool: Pool) -> Pause | None:
         """Return the hold or the pool's pause. Raises: DatabaseUnavailable."""
-        return _hold(self._origin(), pool) or super().pause_of(pool)
-
-    def _origin(self) -> Origin:
-        """Return the origin if it holds this worker, else an empty one; keep pages informed."""
-        if monotonic() >= self._recheck_at:
-            with translated(), self._engine.begin() as connection:
-                origin = read_origin(connection)
-                is_left_over = origin.problem and origin.source_age > _SILENCE
-                if origin.kind is not AdKind.of(self._source) or is_left_over:
-                    origin = note_source(connection, self._source)
+        with translated(), self._engine.begin() as connection:
+            origin = self._check_origin(connection) if monotonic() >= self._recheck_at else None
+            pause = read_pause(connection, pool)
+        if origin is not None:
             may_work = origin.kind is AdKind.of(self._source)
             if may_work and self._held.problem:
                 self._on_release()
             self._held = Origin() if may_work else origin
             self._recheck_at = monotonic() + _RECHECK_SECONDS
-        return self._held
+        return _hold(self._held, pool) or pause
+
+    def _check_origin(self, connection: Connection) -> Origin:
+        """Return the origin, after telling pages of a problem that has begun or ended."""
+        origin = read_origin(connection)
+        is_left_over = origin.problem and origin.source_age > _SILENCE
+        if origin.kind is not AdKind.of(self._source) or is_left_over:
+            return note_source(connection, self._source)
+        return origin
 
 
 def _hold(origin: Origin, pool: Pool) -> Pause | None:

@@ -8,10 +8,13 @@ import pytest
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Words
+from ppcfetch.content import transcribe
 from ppcfetch.content.transcribe import transcribe_all, transcribe_next
 from ppcfetch.content.transcript import corrected
+from ppcfetch.database.engine import make_engine
 from tests.contract.content.content_rig import Content, image, picture, text_ad
 from tests.contract.content.test_previews import asked
+from tests.support.waiting import wait_until
 
 OFFER = Words(headline="25 % off", description="All jackets", display_url="shop.example")
 
@@ -190,3 +193,31 @@ def test_transcribing_ends_when_it_is_asked_to(content: Content) -> None:
     transcribe_all(content.postgres.engine, read, stopping)
 
     assert len(seen) == 2
+
+
+def test_a_waiting_transcriber_asks_nothing_and_hears_of_a_picture(content, threads, monkeypatch):
+    monkeypatch.setattr(transcribe, "REPORT_SECONDS", 3600)
+    monkeypatch.setattr(transcribe, "IDLE_SECONDS", 0.01)
+    engine = make_engine(content.postgres.url, application="waiting", pool_size=1, ping=False)
+    stopping, waits, seen = Event(), [], []
+    running = threads.submit(
+        transcribe_all, engine, seen.append, stopping, when_idle=lambda: waits.append(1)
+    )
+    try:
+        wait_until(lambda: len(waits) == 2, describe="it listens, and has looked once more")
+        content.walked(text_ad(1, image(1)))
+        assert len(waits) == 2
+        content.read()
+        wait_until(lambda: seen, describe="the picture is read")
+
+        content.postgres.run(
+            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+            " WHERE application_name = 'waiting' AND datname = current_database()"
+        )
+        content.walked(text_ad(1, image(1)), text_ad(2, image(2)))
+        content.read()
+        wait_until(lambda: picture(2).body in seen, describe="a new connection finds the next")
+    finally:
+        stopping.set()
+        running.result()
+        engine.dispose()

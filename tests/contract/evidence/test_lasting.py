@@ -12,6 +12,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound, PreviewGone, PreviewUnreadable
 from ppcfetch.evidence.kept import MAX_KEPT
 from ppcfetch.operations.alarms import causes
+from ppcfetch.operations.idleness import quiet_alarms
 from ppcfetch.verdicts import Verdict
 from tests.contract.content.content_rig import DOMAIN, image, picture, script, text_ad
 from tests.contract.database_rig import KEEPING, LEASE
@@ -137,6 +138,7 @@ def test_evidence_beyond_the_limit_raises_an_alarm(site, content, postgres, comm
 
     assert problem(1) is None
     mark(site)
+    assert "evidence_large" not in quiet_alarms(postgres.engine)
     assert problem(2) is None
     assert f"{ADVERTISER}, marked as somebody else for {DOMAIN}" in problem(1).message
 

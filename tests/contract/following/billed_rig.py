@@ -12,6 +12,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.following.due import read_next_check
 from ppcfetch.following.schedule import schedule
 from ppcfetch.operations.alarms import causes
+from ppcfetch.operations.idleness import quiet_alarms
 from ppcfetch.operations.plan import finding_of_plan
 from ppcfetch.wiring.addresses import find_source
 from ppcfetch.wiring.connections import open_client
@@ -112,7 +113,7 @@ class BilledSite:
             lease=settings.limits.lease,
             egresses=settings.egresses,
         )
-        names = ("plan_low", "provider_refuses", "archive_away")
+        names = {"plan_low", "provider_refuses", "archive_away"} - quiet_alarms(self.worker.engine)
         return {name: problem.message for name in names if (problem := found[name]())}
 
     def doctor(self):

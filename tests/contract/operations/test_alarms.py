@@ -28,6 +28,7 @@ from ppcfetch.operations.alarms import (
     causes,
 )
 from ppcfetch.operations.database_alarm import NAME, DatabaseAlarm
+from ppcfetch.operations.idleness import quiet_alarms
 from ppcfetch.operations.monitoring.alarm_news import Post
 from ppcfetch.operations.monitoring.background import watch_without_workers
 from ppcfetch.pool import Pool
@@ -49,9 +50,11 @@ def all_causes(commands: Commands) -> dict[str, Cause]:
 
 
 def problems(commands: Commands) -> dict[str, str]:
-    """Return what each cause finds wrong."""
+    """Return what each cause finds wrong, after checking that a sweep would skip none of them."""
     found = {name: look() for name, look in all_causes(commands).items()}
-    return {name: problem.message for name, problem in found.items() if problem is not None}
+    messages = {name: problem.message for name, problem in found.items() if problem is not None}
+    assert quiet_alarms(commands.database.engine) <= found.keys() - messages.keys()
+    return messages
 
 
 def deliver(commands: Commands, job_id: int, *, idle: timedelta) -> None:

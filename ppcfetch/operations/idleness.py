@@ -1,0 +1,67 @@
+"""Which chores and alarms can be skipped: one read-only statement in place of dozens.
+
+Each column is named after a chore or an alarm, and is true if it may have something to do. The
+conditions are deliberately wider than the real ones, which stay with the chore or the alarm. What
+has no column always runs, and so does everything while any of them has a problem.
+"""
+
+from sqlalchemy import Engine, TextClause, exc, text
+
+from ppcfetch.database.engine import translated
+from ppcfetch.errors import PpcFetchError
+
+# `correct_future_times` belongs to "scheduled". It notes the time, so it runs once a minute.
+_CHORES = text("""
+SELECT has_jobs AS admitted, has_jobs AS published,
+    has_alerts OR EXISTS (SELECT FROM brand_queue) AS alerts,
+    EXISTS (SELECT FROM wording_queue) OR EXISTS (SELECT FROM event_queue) AS wordings,
+    has_jobs OR has_alerts
+        OR EXISTS (SELECT FROM watches) OR EXISTS (SELECT FROM list_domains)
+        OR EXISTS (SELECT FROM preview_backlog WHERE due_at <= now())
+        OR NOT EXISTS (
+            SELECT FROM facts WHERE CASE WHEN name = 'clock'
+                THEN CAST(value AS timestamptz) BETWEEN now() - interval '1 minute' AND now() END
+        ) AS scheduled,
+    EXISTS (SELECT FROM subscriptions) AS messages
+FROM (
+    SELECT EXISTS (SELECT FROM jobs WHERE state IN ('queued', 'running')) AS has_jobs,
+        EXISTS (SELECT FROM brand_alerts) AS has_alerts
+) site
+WHERE NOT EXISTS (SELECT FROM failed_chores)
+""")
+
+_ALARMS = text("""
+SELECT has_jobs AS stuck_interactive, has_jobs AS stuck_bulk, has_jobs AS ledger_differs,
+    EXISTS (SELECT FROM failed_chores) AS sweep_fails,
+    EXISTS (SELECT FROM jobs WHERE state = 'dead') AS jobs_die,
+    EXISTS (SELECT FROM account_mail WHERE error IS NOT NULL) AS mail_fails,
+    EXISTS (SELECT FROM verdicts WHERE verdict = 'other') OR EXISTS (SELECT FROM saved_ads)
+        OR EXISTS (SELECT FROM brand_findings WHERE review = 'other') AS evidence_large,
+    has_jobs OR EXISTS (SELECT FROM blocks) AS archive_away,
+    has_plan AS plan_low, has_plan AS provider_refuses,
+    EXISTS (SELECT FROM facts WHERE name = 'verification') AS archive_changed
+FROM (
+    SELECT EXISTS (SELECT FROM jobs WHERE state IN ('queued', 'running')) AS has_jobs,
+        EXISTS (SELECT FROM quota) AS has_plan
+) site
+WHERE NOT EXISTS (SELECT FROM alarms)
+""")
+
+
+def idle_chores(engine: Engine) -> frozenset[str]:
+    """Return the chores of a sweep that have nothing to do; none while a failure is stored."""
+    return _false_columns(engine, _CHORES)
+
+
+def quiet_alarms(engine: Engine) -> frozenset[str]:
+    """Return the alarms that can have no cause now; none while a problem is stored."""
+    return _false_columns(engine, _ALARMS)
+
+
+def _false_columns(engine: Engine, statement: TextClause) -> frozenset[str]:
+    try:
+        with translated(), engine.begin() as connection:
+            row = connection.execute(statement).mappings().one_or_none()
+    except (PpcFetchError, exc.DBAPIError):
+        return frozenset()  # One locked or broken table must not stop what does not need it.
+    return frozenset(name for name, is_needed in (row or {}).items() if not is_needed)
