@@ -97,7 +97,7 @@ WHERE id = ANY(CAST(:ids AS bigint[])) AND state = 'running'
 _DEAD = text("""
 SELECT count(*) AS jobs, left(mode() WITHIN GROUP (ORDER BY error), 200) AS error FROM jobs
 WHERE state = 'dead' AND discarded_at IS NULL
-    AND finished_at > clock_timestamp() - interval '1 hour'
+    AND finished_at > statement_timestamp() - interval '1 hour'
 """)
 
 # Jobs that were stopped by a full disk have begun, so they are among the oldest.

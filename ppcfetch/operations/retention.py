@@ -36,7 +36,7 @@ class RetentionPolicy:
 _PAGE_LOG = text("""
 DELETE FROM page_log WHERE (job_id, page) IN (
     SELECT job_id, page FROM page_log
-    WHERE written_at < clock_timestamp() - CAST(:age AS interval)
+    WHERE written_at < statement_timestamp() - CAST(:age AS interval)
     ORDER BY written_at LIMIT :count
 )
 """)
@@ -44,7 +44,7 @@ DELETE FROM page_log WHERE (job_id, page) IN (
 _SESSIONS = text("""
 DELETE FROM sessions WHERE token_hash IN (
     SELECT token_hash FROM sessions
-    WHERE expires_at <= clock_timestamp() - CAST(:age AS interval)
+    WHERE expires_at <= statement_timestamp() - CAST(:age AS interval)
     ORDER BY expires_at LIMIT :count
 )
 """)
@@ -55,7 +55,7 @@ WITH old AS (
     SELECT id FROM jobs WHERE id IN (
         SELECT id FROM jobs
         WHERE state IN ('done', 'cancelled')
-            AND finished_at < clock_timestamp() - CAST(:age AS interval)
+            AND finished_at < statement_timestamp() - CAST(:age AS interval)
         ORDER BY finished_at, id LIMIT :count
     )
     ORDER BY id
@@ -67,7 +67,7 @@ DELETE FROM jobs USING old WHERE jobs.id = old.id
 _DEAD_JOBS = text("""
 DELETE FROM jobs WHERE state = 'dead' AND id IN (
     SELECT id FROM jobs
-    WHERE state = 'dead' AND finished_at < clock_timestamp() - CAST(:age AS interval)
+    WHERE state = 'dead' AND finished_at < statement_timestamp() - CAST(:age AS interval)
         AND NOT EXISTS (SELECT FROM fetches WHERE fetches.job_id = jobs.id)
     ORDER BY id LIMIT :count
     FOR UPDATE
@@ -82,15 +82,15 @@ SELECT fetches.id, fetches.domain, fetches.finished_at,
         WHERE later.domain = fetches.domain AND later.id > fetches.id AND (
             fetches.state <> 'done' OR NOT {is_kept("fetches.domain")} OR later.state = 'done'
                 AND NOT later.shrunk
-                AND later.finished_at < clock_timestamp() - CAST(:age AS interval)
+                AND later.finished_at < statement_timestamp() - CAST(:age AS interval)
         )
     ) OR domains.ads = 0
-        AND domains.attempted_at < clock_timestamp() - CAST(:age AS interval)
+        AND domains.attempted_at < statement_timestamp() - CAST(:age AS interval)
         AND NOT {is_kept("fetches.domain")}
     AS ripe
 FROM fetches JOIN domains ON domains.domain = fetches.domain
 WHERE fetches.state <> 'active'
-    AND fetches.finished_at < clock_timestamp() - CAST(:age AS interval)
+    AND fetches.finished_at < statement_timestamp() - CAST(:age AS interval)
     AND (fetches.finished_at, fetches.id) > (:at, :id)
 ORDER BY fetches.finished_at, fetches.id LIMIT :count
 """)  # noqa: S608 -- our own text
@@ -135,7 +135,7 @@ DELETE FROM domains WHERE domain = ANY(CAST(:domains AS text[]))
 _AUDIT = text("""
 DELETE FROM audit WHERE id IN (
     SELECT id FROM (SELECT id, at FROM audit ORDER BY id LIMIT :count) oldest
-    WHERE at < clock_timestamp() - CAST(:age AS interval)
+    WHERE at < statement_timestamp() - CAST(:age AS interval)
 )
 """)
 
