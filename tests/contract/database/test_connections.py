@@ -3,6 +3,7 @@
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from datetime import timedelta
+from threading import Event
 
 import pytest
 from sqlalchemy import text
@@ -16,6 +17,7 @@ from ppcfetch.database.engine import (
     make_engine,
     translated,
 )
+from ppcfetch.database.notifications import wait_for_notification
 from ppcfetch.database.snapshot import snapshot
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable
 from ppcfetch.operations.servers import database_facts, findings_of_database
@@ -131,6 +133,7 @@ def test_limits_and_role_hold_in_every_transaction_behind_pgbouncer(postgres, ma
                 assert raw.execute(asked, ["jit"]).fetchone() == ("ppcfetch_reader", "on", "off")
             with lent(writer) as raw:
                 assert raw.execute(asked, ["lock_timeout"]).fetchone() == ("ppcfetch", "off", "5s")
+        assert not wait_for_notification(writer, "news", 600, Event())
 
 
 def test_roles_of_a_data_api_are_reported_and_our_own_are_not(postgres):
