@@ -23,7 +23,7 @@ from ppcfetch.content.ocr.install import ensure_engine
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_addresses, may_transcribe, secret_key
-from ppcfetch.wiring.site_server import gunicorn_arguments
+from ppcfetch.wiring.site_server import PROCESSES, THREADS, gunicorn_arguments
 
 NICENESS = 10
 
@@ -38,8 +38,8 @@ install_ocr_option = click.option(
 @click.command()
 @click.option("--host", help="Address to listen on (PPCFETCH_HOST).")
 @click.option("--port", type=int, help="Port to listen on (PPCFETCH_PORT).")
-@click.option("--processes", type=click.IntRange(1, 64), default=2, show_default=True)
-@click.option("--threads", type=click.IntRange(1, 256), default=8, show_default=True)
+@click.option("--processes", type=click.IntRange(1, 64), default=PROCESSES, show_default=True)
+@click.option("--threads", type=click.IntRange(1, 256), default=THREADS, show_default=True)
 def web(host: str | None, port: int | None, processes: int, threads: int) -> None:
     """Run the site until SIGTERM."""
     logs.configure()

@@ -27,11 +27,16 @@ def main(arguments: list[str]) -> None:
         os.setgroups([])
         os.setgid(group)
         os.setuid(user)
+    end_with_parent(parent, death_signal)
+    os.execv(arguments[4], arguments[4:])  # noqa: S606 - a fixed program, without a shell
+
+
+def end_with_parent(parent: int, death_signal: int) -> None:
+    """Have Linux send us this signal when the parent ends; exit if it already has."""
     if sys.platform == "linux":
         ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, death_signal, 0, 0, 0)
     if os.getppid() != parent:
         sys.exit("the process that started this server has ended")
-    os.execv(arguments[4], arguments[4:])  # noqa: S606 - a fixed program, without a shell
 
 
 if __name__ == "__main__":

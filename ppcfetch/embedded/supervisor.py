@@ -5,6 +5,7 @@ import os
 import shutil
 import signal
 import subprocess
+import sys
 import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -15,6 +16,7 @@ from typing import IO
 
 import structlog
 
+from ppcfetch.embedded.forked import Forked
 from ppcfetch.embedded.process import start_child
 from ppcfetch.errors import ConfigurationError, PpcFetchError
 
@@ -36,6 +38,8 @@ class Program:
     command: Sequence[str]
     settings: Mapping[str, str]
     log: Path
+    shares_code: bool = False
+    """The command is `python -m …`, and may run in a fork that shares what we have imported."""
 
 
 @dataclass(slots=True)
@@ -43,7 +47,7 @@ class Child:
     """A program, its process, and when to restart it. Times are monotonic seconds."""
 
     program: Program
-    process: subprocess.Popen[bytes] | None = None
+    process: subprocess.Popen[bytes] | Forked | None = None
     started: float = 0.0
     pause: float = 0.0
     again: float = 0.0
@@ -83,7 +87,7 @@ class Supervisor:
             process, code = _start(program, log), None
             while code is None:
                 if self.stopping.wait(_PROMPT_SECONDS):
-                    process.kill()
+                    process.send_signal(signal.SIGKILL)
                 code = process.poll()
                 for line in out.read().splitlines():
                     lines.append(line)
@@ -174,7 +178,9 @@ def _open_log(program: Program) -> IO[bytes]:
     return open(program.log, "ab", opener=partial(os.open, mode=0o600))
 
 
-def _start(program: Program, log: IO[bytes]) -> subprocess.Popen[bytes]:
+def _start(program: Program, log: IO[bytes]) -> subprocess.Popen[bytes] | Forked:
+    if program.shares_code and sys.platform == "linux":
+        return Forked(program.command[2:], log=log, settings=program.settings)
     environment = {**os.environ, **program.settings}
     return start_child(
         program.command, log=log, environment=environment, death_signal=signal.SIGTERM

@@ -1,14 +1,18 @@
 """Start all parts of `ppcfetch up`, in the order in which they need each other.
 
-The launcher only watches its programs. Whatever needs the application's code runs as one of them.
+The launcher only watches its programs. On Linux it also imports their code once and forks them, so
+that the site, the workers and the transcriber share one copy of it in memory.
 """
 
+import gc
 import socket
 import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
+from dataclasses import replace
 from http.client import HTTPConnection, HTTPException
+from importlib import import_module
 from pathlib import Path
 
 import structlog
@@ -25,13 +29,22 @@ from ppcfetch.embedded.supervisor import Program, Supervisor
 from ppcfetch.embedded.valkey import EmbeddedValkey
 from ppcfetch.embedded.wheels import require_local
 from ppcfetch.errors import ConfigurationError
+from ppcfetch.memory import release_memory
 from ppcfetch.pool import Pool
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import ensure_secret_key, find_source, may_transcribe, source_key
+from ppcfetch.wiring.site_server import PROCESSES, THREADS, gunicorn_arguments
 
 READY_SECONDS = 90.0
 POLL_SECONDS = 0.1
 LOOPBACK = "127.0.0.1"
+_SHARED_CODE = (
+    "gunicorn.app.wsgiapp",
+    "ppcfetch.content.transcribe",
+    "sqlalchemy.dialects.postgresql.psycopg",
+    "web.wsgi",
+    "workers.main",
+)
 
 
 class LocalStack:
@@ -81,8 +94,12 @@ class LocalStack:
             return addresses
         if addresses.emulated:
             port = addresses.archive.rpartition(":")[2]
-            self._run("archive", "archive", "serve", "--port", port)
-        self._run("web", "web")
+            emulator = self._program("archive", "ppcfetch", "archive", "serve", "--port", port)
+            self._supervisor.start(emulator)
+        _import_shared_code()
+        host, site_port = self._settings.host, self._settings.port
+        site = gunicorn_arguments(host, site_port, workers=PROCESSES, threads=THREADS)
+        self._run("web", *site, module="gunicorn")
         for pool in Pool:
             self._run(f"worker-{pool}", "worker", "--pool", str(pool))
         return addresses
@@ -159,8 +176,8 @@ class LocalStack:
             structlog.get_logger().warning("server.emptied", name=server.name, why=server.loss)
             self._print_line(f"{server.loss} Waiting jobs are published again from the database.")
 
-    def _run(self, name: str, *arguments: str) -> None:
-        self._supervisor.start(self._program(name, "ppcfetch", *arguments))
+    def _run(self, name: str, *arguments: str, module: str = "ppcfetch") -> None:
+        self._supervisor.start(replace(self._program(name, module, *arguments), shares_code=True))
 
     def _program(self, name: str, module: str, *arguments: str) -> Program:
         settings = {
@@ -194,6 +211,14 @@ def free_port() -> int:
     with socket.create_server((LOOPBACK, 0)) as probe:
         port: int = probe.getsockname()[1]
         return port
+
+
+def _import_shared_code() -> None:
+    if sys.platform == "linux":
+        for module in _SHARED_CODE:
+            import_module(module)
+        gc.collect()
+        release_memory()
 
 
 def _postgres(data_dir: Path) -> EmbeddedPostgres:

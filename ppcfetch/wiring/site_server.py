@@ -3,6 +3,8 @@
 from pathlib import Path
 
 CONFIGURATION = Path(__file__).parents[2] / "web" / "gunicorn_conf.py"
+PROCESSES, THREADS = 2, 8
+"""Unless the command line says otherwise."""
 
 
 def gunicorn_arguments(host: str, port: int, *, workers: int, threads: int) -> list[str]:

@@ -1,4 +1,4 @@
-"""`ppcfetch up` itself stays small, and leaves an upgrade to a program that it can stop."""
+"""What `ppcfetch up` imports, and that it leaves an upgrade to a program that it can stop."""
 
 import signal
 import subprocess
@@ -9,7 +9,7 @@ import pytest
 
 from ppcfetch.database import migrate
 from ppcfetch.embedded.postgres import EmbeddedPostgres
-from ppcfetch.wiring.local_stack import free_port
+from ppcfetch.wiring.local_stack import _SHARED_CODE, free_port
 from tests.e2e.test_up import PATIENCE, SETTINGS, up
 from tests.support.servers.embedded import libpq, short_folder
 from tests.support.waiting import wait_until
@@ -19,10 +19,10 @@ from tests.support.waiting import wait_until
     ("modules", "unwanted"),
     [
         ("ppcfetch.cli.up", {"sqlalchemy", "psycopg", "redis", "httpx", "flask", "PIL"}),
-        ("workers.main, web.wsgi", {"alembic"}),
+        (", ".join(_SHARED_CODE), {"alembic", "numpy", "onnxruntime", "tesserocr"}),
     ],
 )
-def test_processes_that_keep_running_load_no_libraries_of_others(modules, unwanted) -> None:
+def test_the_launcher_starts_quickly_and_shares_only_what_keeps_running(modules, unwanted) -> None:
     program = f"import sys, {modules}; print(*sys.modules)"
 
     loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()
