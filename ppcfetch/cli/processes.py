@@ -96,9 +96,9 @@ def transcribe(sample: int | None, *, as_json: bool, install_ocr: Path | None = 
             empty = "There are no pictures of text ads yet."
             print_rows(rows, as_json=as_json, title="Words in pictures", empty=empty)
             return
-        reader = stack.enter_context(closing(ReaderProcess()))
-        stopping = Event()
+        stopping = Event()  # First, or a signal during the reader's start would leave it behind.
         on_signals((signal.SIGTERM, signal.SIGINT), stopping.set)
+        reader = stack.enter_context(closing(ReaderProcess()))
         transcribe_all(
             engine,
             reader.transcribe,
