@@ -165,7 +165,7 @@ def totals_of(found: ListRows, window: timedelta = timedelta.max) -> Totals:
     return Totals(
         now=now,
         tabs={tab: sum(is_in(row, tab) for row in rows) for tab in Tab},
-        unreviewed=sum(row.unreviewed or 0 for row in rows),
+        unreviewed=sum(row.to_decide or 0 for row in rows),
         running=sum(row.is_running for row in rows),
         unread=sum(row.checked_at is None for row in rows),
         outdated=sum(

@@ -215,8 +215,19 @@ def test_one_wrong_value_stores_no_verdict(site, ada, *, other, verdict, status)
     assert (response.status_code, site.run("SELECT * FROM verdicts")) == (status, [])
 
 
+def test_a_rivals_advertisers_are_in_the_file_but_nobody_is_asked_to_review_them(site, ada):
+    site.run("UPDATE list_domains SET is_rival = true")
+
+    [line] = lines(ada)
+
+    assert (line["role"], line["unreviewed"]) == ("rival", "1")
+    for path in ("/lists/5", "/lists/5?q=example", "/lists/5?sort=payer"):
+        assert "/lists/5/review" not in ada.get(path).text, path
+
+
 def test_the_database_chooses_and_counts_as_the_rows_do(site):
     store_long_list(site, 5, 70, ADA)
+    site.run("UPDATE list_domains SET is_rival = domain LIKE '%3.example'")
     read = site.services.catalogue.read
     every = read(read_list_rows, 5, ADA.id)
     totals = totals_of(every, DAY)

@@ -62,7 +62,7 @@ def judge_list(model, who, person, list_id, *, running):
         return
     expect("a list has its owner", answer.json["is_own"], kept.owner == who)
     table = {
-        row[0].text_content().split()[0]: row.text_content()
+        row[0].text_content().split()[0]: row
         for row in html.fromstring(page.text).xpath("//tbody/tr")
     }
     lines, rows = _table(file), {row["domain"]: row for row in answer.json["rows"]}
@@ -70,17 +70,17 @@ def judge_list(model, who, person, list_id, *, running):
     expect("table and file have one order", list(table), list(lines))
     for name in set(kept.domains) - set(running):
         figures, unreviewed = model.domains[name].figures(), model.paying_as("unknown", who, name)
-        if name in kept.rivals:
-            unreviewed = set()
+        role = "rival" if name in kept.rivals else "client"
         for row in (lines[name], rows[name]):
+            expect("a list has the roles", row["role"], role)
             expect("a list has the figures", _numbers(row, "active", "ads"), figures[::2])
             expect("a list counts new ads", _numbers(row, "new"), figures[1:2])
             expect("a list counts the unreviewed", int(row.get("unreviewed") or 0), len(unreviewed))
         named = set(filter(None, lines[name].get("unreviewed_advertisers", "").split("; ")))
         expect("the file names the unreviewed", named, unreviewed)
-        expect(
-            "the table names one", any(one in table[name] for one in unreviewed), bool(unreviewed)
-        )
+        asked = table[name].xpath("td/a[contains(@href, '/review?')]/bdi/text()")
+        is_asked = bool(named.intersection(asked))
+        expect("the table asks about clients only", is_asked, bool(named) and role == "client")
         is_warning = bool(model.paying_as("other", who, name))
         expect("nobody silences a warning", bool(lines[name]["active_of_other"]), is_warning)
 
