@@ -10,7 +10,7 @@ from lxml import html
 from tests.contract.following.year import doors
 from tests.contract.following.year.doors import expect
 from tests.contract.following.year.installation import BEGINNING, DAY
-from tests.contract.following.year.model import ADVERTISERS, BRAND, DOMAINS, RECENT
+from tests.contract.following.year.model import ADVERTISERS, BRAND, DOMAINS, RECENT, wording_of
 
 KEPT_DAYS = 60
 """How long checks and jobs are kept."""
@@ -63,7 +63,7 @@ def judge_list(model, who, person, list_id, *, running):
     expect("a list has its owner", answer.json["is_own"], kept.owner == who)
     table = {
         row[0].text_content().split()[0]: row
-        for row in html.fromstring(page.text).xpath("//tbody/tr")
+        for row in html.fromstring(page.text).xpath("//tbody/tr[th]")
     }
     lines, rows = _table(file), {row["domain"]: row for row in answer.json["rows"]}
     expect("a list has its domains", [set(table), set(lines), set(rows)], [set(kept.domains)] * 3)
@@ -213,6 +213,14 @@ def judge_command(model, product):
             expect("show has the figures", _numbers(row, "active", "new", "ads"), domain.figures())
 
 
+def _tells_of_ended_wording(model, followed, text):
+    """The model does not say when one has to be told, only that its ad must have gone quiet."""
+    told = set(map(int, re.findall(r"Wording ended: .*? offer number (\d+)", text)))
+    checks = (check for name in followed for check in model.domains[name].checks)
+    quiet = (ad for check in checks for ad in check.ads.values() if ad.last <= check.day - RECENT)
+    return bool(told) and told <= set(map(wording_of, quiet))
+
+
 def judge_message(model, subscription, received):
     """What a subscription got when its time came: all that it had not been told, and no more."""
     followed, wanted = model.followed_by(subscription), {}
@@ -235,7 +243,9 @@ def judge_message(model, subscription, received):
     expect("each finding is told once", sorted(heard), sorted(findings.items()))
     has_alert = subscription.list_id is None and subscription.who in model.alerts
     is_sent = wanted or findings or (subscription.even_if_nothing and (followed or has_alert))
-    expect("a message is sent when there is news", len(received), int(bool(is_sent)))
+    texts = [message["text"] for message in received]
+    is_sent = is_sent or _tells_of_ended_wording(model, followed, "\n".join(texts))
+    expect(f"a message is sent when there is news, {texts}", len(texts), int(bool(is_sent)))
     for message in received:
         found = {
             one["domain"]: (
