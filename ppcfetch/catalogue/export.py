@@ -29,6 +29,8 @@ LINES = 100
 """In a part of the file. Joining more at once takes longer."""
 _HAS_ADS = b"SELECT FROM domains WHERE domain = %(domain)s AND ads > 0"
 _BEGIN = b"SET LOCAL statement_timeout = '30min'; SET LOCAL datestyle = 'ISO'"
+# A domain's ads are sorted anyway. A bitmap scan visits each page once, an index scan once per ad.
+_BY_PAGE = b"SET LOCAL enable_indexscan = off"
 
 
 class FileFormat(StrEnum):
@@ -276,4 +278,6 @@ def _reading(engine: Engine, selection: Selection) -> Iterator[tuple[Any, dict[s
         advertiser = selection.domain and selection.domain.advertiser_id
         if advertiser and not cursor.execute(_HAS_ADS, values).rowcount:
             values |= {"domain": None, "advertiser": advertiser}
+        if values["domain"]:
+            cursor.execute(_BY_PAGE)
         yield cursor, values

@@ -6,7 +6,6 @@ All numbers of a domain are about the day of its own last check.
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from heapq import nlargest
 
 from sqlalchemy import Connection, text
 
@@ -65,7 +64,7 @@ JOIN domains ON domains.domain = asked.domain
 
 # The only place that tells people what others have looked up.
 _CHECKED = text(f"""
-SELECT domains.domain, domains.ads, domains.checked_at, summary.new + summary.quiet AS changes,
+SELECT domains.domain, domains.ads, domains.checked_at, summary.active, summary.new, summary.quiet,
     {IS_RECENT}
 FROM (
     SELECT domain, max(finished_at) AS at FROM (
@@ -117,7 +116,7 @@ def read_checks(connection: Connection) -> Checks:
     """Return the latest checks, and which of them found the largest changes."""
     now: datetime = connection.execute(text("SELECT clock_timestamp()")).scalar_one()
     running = connection.execute(_RUNNING, {"count": MOST}).all()
-    checked = _candidates(connection)
+    checked = _checked(connection)
     changed = _changed(connection, checked, MOST)
     named = {same.face.ad.advertiser_id for one in changed for same in one.newest}
     return Checks(
@@ -147,21 +146,16 @@ def figures_of_all(
     }
 
 
-def _candidates(connection: Connection) -> Sequence[CheckedDomain]:
-    """Return the latest domains and those that may have changed most, the latest first.
-
-    Summaries say which these are, so that the ads of the others need not be counted.
-    """
+def _checked(connection: Connection) -> Sequence[CheckedDomain]:
+    """Return the domains of the latest checks. Only those without a summary are counted."""
     rows = connection.execute(_CHECKED, {"looked_at": CHECKS_LOOKED_AT}).all()
-    recent = [row for row in rows if row.is_recent]
-    largest = nlargest(MOST, recent, key=lambda row: row.changes or 0)
-    unknown = [row for row in recent if row.changes is None]
-    wanted = {row.domain for row in (*rows[:MOST], *largest, *unknown)}
-    figures = figures_of_all(connection, map(DomainName, sorted(wanted)))
+    unknown = [DomainName(row.domain) for row in rows if row.quiet is None]
+    counted = figures_of_all(connection, unknown)
     return [
-        CheckedDomain(domain, row.ads, row.checked_at, figures[domain], row.is_recent)
+        CheckedDomain(domain, row.ads, row.checked_at, figures, row.is_recent)
         for row in rows
-        if (domain := DomainName(row.domain)) in figures
+        for domain in [DomainName(row.domain)]
+        for figures in [counted.get(domain) or Figures(0, row.active, row.new, row.quiet)]
     ]
 
 

@@ -38,7 +38,9 @@ SELECT of_all.advertiser_id, of_all.name, CAST(coalesce(sum(held.ads), 0) AS big
 FROM advertisers of_all
 LEFT JOIN domain_advertisers held ON held.advertiser_id = of_all.advertiser_id
     AND {is_domain_sql("held.domain")}
-LEFT JOIN domains ON domains.domain = held.domain
+LEFT JOIN LATERAL (
+    SELECT domain, checked_at FROM domains WHERE domain = held.domain OFFSET 0
+) domains ON true
 WHERE of_all.advertiser_id = :advertiser
 GROUP BY of_all.advertiser_id
 """)  # noqa: S608 -- our own names

@@ -176,11 +176,14 @@ def read_coverage(connection: Connection, resolved: filters.Resolved) -> tuple[i
 
 
 def read_gaps(
-    connection: Connection, search: SearchWords, resolved: filters.Resolved
+    connection: Connection, search: SearchWords, resolved: filters.Resolved, *, is_cut: bool = False
 ) -> Iterator[str]:
-    """Yield a sentence for each reason why a search may have missed ads that were read."""
+    """Yield a sentence for each reason why a search may have missed ads that were read.
+
+    With `is_cut`, the results already say that there are more than were counted.
+    """
     values = _values(search, resolved)
-    if (
+    if not is_cut and (
         search.excluded
         or signs_in(search.typed)
         or any(len(phrase) > 1 for phrase in search.phrases)

@@ -87,7 +87,7 @@ def look_up_words(connection: Connection, search: SearchWords, count: int) -> Re
     resolved = resolve_filters(connection, search)
     notes = [*search.notes, *resolved.notes]
     if search.is_specific:
-        notes += read_gaps(connection, search, resolved)
+        notes += read_gaps(connection, search, resolved, is_cut=ads.is_cut)
     elif search.filters or search.excluded or search.signs:
         notes.append(
             _("Nothing was searched: add a word, a number, a domain:, an advertiser: or a list:.")

@@ -1,18 +1,23 @@
-"""Searches and lists read what they show, on tables so large that the planner would scan them."""
+"""Pages read what they show, on tables so large that the planner would scan them."""
 
 from datetime import timedelta
 
 import pytest
 from sqlalchemy import create_engine, event
 
+from ppcfetch.brands.companies import read_companies
 from ppcfetch.catalogue.reader import Catalogue
+from ppcfetch.catalogue.search.names import find_domains, similar_domains
 from ppcfetch.catalogue.search.results import look_up, suggest
+from ppcfetch.catalogue.several import figures_of_all, read_checks
 from ppcfetch.database.engine import make_engine
+from ppcfetch.domain_name import DomainName
 from ppcfetch.following.choice import RowChoice
 from ppcfetch.following.summary import store_missing
 from ppcfetch.following.table import read_table
 from ppcfetch.inbox.decisions import PAGE
 from ppcfetch.inbox.reviews import read_list_review
+from ppcfetch.operations.public_status import read_status
 from tests.contract.catalogue.test_cost import Watched, nodes
 
 pytestmark = pytest.mark.proof
@@ -26,6 +31,9 @@ SET session_replication_role = replica;
 INSERT INTO users (id, email, password_hash) VALUES (1, 'ann@mail.example', '');
 INSERT INTO domains (domain, checked_at, attempted_at, complete_fetch_id, ads)
 SELECT 'shop' || n || '.example', now(), now(), 1, 200 FROM generate_series(0, {DOMAINS - 1}) n;
+INSERT INTO fetches (domain, state, reason, finished_at)
+SELECT domain, 'done', 'schedule', now() - n * interval '2 days'
+FROM generate_series(49, 0, -1) n, domains;
 INSERT INTO lists (id, user_id, name) VALUES (1, 1, 'Shops');
 INSERT INTO list_domains (list_id, domain) SELECT 1, domain FROM domains;
 INSERT INTO advertisers SELECT 'AR' || lpad(n::text, 20, '0'), 'Agency ' || n
@@ -41,12 +49,19 @@ SELECT domain, advertiser_id, count(*), min(first_shown), now() FROM ads GROUP B
 INSERT INTO ad_days (domain, advertiser_id, format, day, started, ended)
 SELECT domain, advertiser_id, 1, current_date - n, 1, 1
 FROM generate_series(1, {DAYS}) n, domain_advertisers;
+INSERT INTO ad_days (domain, advertiser_id, format, day, started, ended)
+SELECT domain, '', 1, day, sum(started), sum(ended) FROM ad_days WHERE day > current_date - 40
+GROUP BY domain, day;
 INSERT INTO ad_content (domain, advertiser_id, creative_id, state, headline, search, countries)
 SELECT domain, advertiser_id, creative_id, 'read', words, to_tsvector('simple', words),
     CASE WHEN n <= {DOMAINS} THEN ARRAY['DE'] END
 FROM ads, CAST(substr(creative_id, 3) AS int) n, concat_ws(
     ' ', (ARRAY['summer', 'winter'])[1 + mod(n, 2)], 'boots', 'w' || mod(n, 5000), 'x' || n
 ) words;
+INSERT INTO brand_alerts (user_id, domain, words, searches)
+SELECT row_number() OVER (), domain, ARRAY['Shop'], ARRAY['shop'] FROM domains;
+INSERT INTO brand_findings (alert_id, target, named, found_at)
+SELECT id, advertiser_id, 'Shop', now() FROM brand_alerts JOIN domain_advertisers USING (domain);
 """  # noqa: S608 -- our own numbers
 
 
@@ -84,9 +99,55 @@ def test_a_search_without_a_match_reads_no_ads_in_vain(watched, typed):
         assert (found.ads.count, found.rephrased) == (0, "boots" if typed == "bootz" else None)
         assert not catalogue.read(suggest, typed).ads
 
-    _read, in_vain = rows_read(watched.plans(search), "ad_content")
+    plans = watched.plans(search)
+    read, in_vain = rows_read(plans, "ad_content")
 
     assert in_vain < READ / 100
+    assert read < READ / 20
+    assert rows_read(plans, "domains") == (0, 0)
+
+
+def test_a_domain_is_found_in_a_few_buffers_by_a_part_or_a_misspelling(watched):
+    def search(catalogue):
+        hits = [
+            *catalogue.read(similar_domains, "sohp42", 1),
+            *catalogue.read(find_domains, "op42", 1),
+        ]
+        assert [hit.domain.name for hit in hits] == ["shop42.example"] * 2
+
+    plans = watched.plans(search)
+
+    assert sum(plan["Shared Hit Blocks"] + plan["Shared Read Blocks"] for plan in plans) < 50
+    assert rows_read(plans, "domains")[1] == 0
+
+
+def test_the_start_page_takes_its_figures_from_the_summaries(watched):
+    counted = watched.catalogue.read(figures_of_all, [DomainName("shop0.example")])
+
+    def start_page(catalogue):
+        checks = catalogue.read(read_checks)
+        assert {one.figures for one in (*checks.latest, *checks.changed)} == {*counted.values()}
+        assert checks.changed[0].figures.quiet == 7 * ADVERTISERS / DOMAINS
+
+    assert rows_read(watched.plans(start_page), "ad_days") == (0, 0)
+
+
+def test_the_status_reads_only_the_checks_of_the_last_day(watched):
+    def status(catalogue):
+        assert sum(catalogue.read(read_status).ended.values()) == DOMAINS
+
+    read, _in_vain = rows_read(watched.plans(status), "fetches")
+
+    assert read < 2 * DOMAINS
+
+
+def test_only_a_persons_own_findings_are_reviewed(watched):
+    def findings(catalogue):
+        assert len(catalogue.read(read_companies, 1)) == ADVERTISERS / DOMAINS
+
+    scans = [node for plan in watched.plans(findings) for node in nodes(plan)]
+
+    assert max(one["Actual Loops"] for one in scans) <= ADVERTISERS / DOMAINS
 
 
 def test_a_review_counts_only_the_active_ads_of_the_rows_on_its_page(watched):

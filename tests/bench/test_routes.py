@@ -1,0 +1,148 @@
+"""What every GET route reads on a site after a year of use, against a tenth of that site.
+
+Buffers are PostgreSQL's own counts for our tables and their indexes, including what the planner
+reads. Each request finds the caches of the application empty.
+"""
+
+from collections import defaultdict
+from contextlib import contextmanager
+from time import perf_counter
+from urllib.parse import quote_plus, urlsplit
+
+import pytest
+from sqlalchemy import Engine, Pool, event
+from werkzeug.exceptions import NotFound
+
+from tests.bench.used_site import load_site
+from tests.bench.used_site.addresses import SHOWS_MORE, WITHOUT_A_MATCH, addresses_on
+from tests.support.routes import METRICS
+from tests.support.site import open_test_site
+from web.domain_page.cache import PageCache
+from web.domain_page.watching import SharedProgress
+from web.http.visitor import API, cookie_name
+
+LIMIT, ROUNDS = 1.5, 15
+FEW = 100
+"""As many more buffers pass at any ratio: a table of 30 rows has one page and a flat index."""
+
+_BUFFERS = """
+SELECT relname, heap_blks_hit + heap_blks_read + coalesce(idx_blks_hit + idx_blks_read, 0)
+    + coalesce(toast_blks_hit + toast_blks_read + tidx_blks_hit + tidx_blks_read, 0)
+FROM pg_statio_user_tables
+"""
+
+
+@pytest.fixture(scope="module")
+def sites(databases, used_sites, valkey_server):
+    """Return a tenth of the site, and a copy of all of it."""
+    tenth, whole, redis_url = databases.empty(), databases.copy(used_sites[1]), valkey_server.url
+    load_site(tenth, markets=1)
+    with open_test_site(tenth, redis_url) as few, open_test_site(whole, redis_url) as many:
+        yield few, many
+    databases.drop(tenth)
+    databases.drop(whole)
+
+
+@contextmanager
+def listening(target, name, listener):
+    event.listen(target, name, listener)
+    try:
+        yield
+    finally:
+        event.remove(target, name, listener)
+
+
+def request(site, address, *, is_signed_in=False):
+    """Send a request as a new browser to a process that remembers nothing; return the status."""
+    catalogue, browser, headers = site.services.catalogue, site.visitor(), {}
+    site.app.extensions["ppcfetch.pages"] = PageCache(catalogue)
+    site.app.extensions["ppcfetch.progress"] = SharedProgress(catalogue.state)
+    for limiter in site.app.extensions["limiter"]:
+        limiter.reset()
+    if is_signed_in and address.startswith(API):
+        headers = {"Authorization": "Bearer ppcfetch_key-1"}
+    elif is_signed_in and address == METRICS.address:
+        headers = METRICS.headers
+    elif is_signed_in:
+        person = 2 if address.startswith("/ops") else 1
+        browser.set_cookie(cookie_name(https=False), f"session-{person}")
+    return browser.get(address, headers=headers).status_code
+
+
+def report_statistics(connection, _record):
+    """Have a connection report its counts now. Otherwise it takes up to ten seconds."""
+    if connection is not None:
+        connection.execute("SELECT pg_stat_force_next_flush()", prepare=False)
+        connection.rollback()
+
+
+def buffers_of(site, address, *, is_signed_in):
+    """Return the status of a request, and its buffers by table."""
+    before = dict(site.run(_BUFFERS))
+    with listening(Pool, "checkin", report_statistics):
+        status = request(site, address, is_signed_in=is_signed_in)
+    return status, {table: count - before[table] for table, count in site.run(_BUFFERS)}
+
+
+def rule_of(site, address):
+    try:
+        return site.app.url_map.bind("localhost").match(urlsplit(address).path, return_rule=True)[0]
+    except NotFound:
+        return None
+
+
+def test_every_route_has_an_address(sites):
+    site = sites[0]
+    tried = {str(rule_of(site, address)) for address in addresses_on(site)}
+    rules = [rule for rule in site.app.url_map.iter_rules() if "GET" in rule.methods]
+
+    assert {str(rule) for rule in rules if not rule.build_only} <= tried
+
+
+def test_buffers_at_ten_times_the_data(sites):
+    rows, statuses = [], defaultdict(set)
+    for address in addresses_on(sites[0]):
+        for is_signed_in in (False, True):
+            (status, few), (same, many) = (
+                buffers_of(site, address, is_signed_in=is_signed_in) for site in sites
+            )
+            assert status == same < 500, address
+            statuses[str(rule_of(sites[0], address))].add(status)
+            table = max(many, key=lambda name: many[name] - few[name])
+            few, many = sum(few.values()), sum(many.values())
+            rows.append((many / max(few, 1), few, many, table, is_signed_in, address))
+
+    rows.sort(reverse=True)
+    judged = [row for row in rows if not any(row[-1] in some for some in SHOWS_MORE.values())]
+    over = [row for row in judged if row[0] > LIMIT]
+    failed = [row for row in over if row[2] > row[1] + FEW]
+    print(f"\n{len(rows)} requests to {len(statuses) - 1} routes; ratio, buffers, what grew most")
+    for ratio, few, many, table, is_signed_in, address in judged[: len(over) + 10]:
+        who = "signed in" if is_signed_in else "signed out"
+        print(f"{ratio:5.2f} {few:7,} {many:7,}  {table:<19}{who:<11}{address}")
+    for what, some in SHOWS_MORE.items():
+        print(f"{max(row[0] for row in rows if row[-1] in some):5.2f} with {what}: {some[0]}")
+    print(f"{len(over) - len(failed)} are above {LIMIT} times with at most {FEW} buffers more")
+    assert not failed
+    assert {rule for rule, seen in statuses.items() if min(seen) >= 400} == {"None"}
+
+
+def database_seconds(site, address):
+    """Return how long a request has waited for its statements."""
+    marks = []
+    with (
+        listening(Engine, "before_cursor_execute", lambda *_: marks.append(-perf_counter())),
+        listening(Engine, "after_cursor_execute", lambda *_: marks.append(perf_counter())),
+    ):
+        assert request(site, address) == 200
+    return sum(marks)
+
+
+@pytest.mark.parametrize("typed", WITHOUT_A_MATCH)
+def test_database_time_of_a_search_without_a_match(sites, typed):
+    address = f"/search?q={quote_plus(typed)}"
+    rounds = [[database_seconds(site, address) for site in sites] for _ in range(ROUNDS)]
+    few, many = (1000 * min(times) for times in zip(*rounds, strict=True))
+
+    print(f"\nsearch for {typed}: {many / few:.2f} times ({many:.0f} against {few:.0f} ms)")
+    assert many / few <= LIMIT
