@@ -45,6 +45,10 @@ SELECT coalesce(max(together), 0) FROM (
 ) counted
 """)
 
+_ENDED = text("""
+SELECT domain FROM fetches WHERE domain = ANY(CAST(:domains AS text[])) AND state <> 'active'
+""")
+
 _STORED = text("SELECT creative_id FROM ads WHERE domain = :domain")
 
 
@@ -103,8 +107,8 @@ def wait_until_all_ended(rig: Rig, domains: Sequence[str]) -> None:
 
 def still_open(rig: Rig, domains: Sequence[str]) -> set[str]:
     """Return the domains whose fetches have not ended."""
-    fetches = fetches_of(rig.services.reading, domains)
-    return set(domains) - {one.domain for one in fetches if one.state != "active"}
+    with translated(), rig.services.reading.connect() as connection:
+        return set(domains) - set(connection.scalars(_ENDED, {"domains": list(domains)}))
 
 
 def losses(rig: Rig, domains: Sequence[str]) -> dict[str, int]:
