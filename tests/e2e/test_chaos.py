@@ -14,11 +14,14 @@ from tests.e2e.chaos.many import Outcome, is_late, play_many
 from tests.support.servers.clocked import FAKETIME
 from tests.support.servers.embedded import require
 
+CANDIDATES = range(1000)
+"""The more seeds there are to choose from, the fewer are needed."""
+
 
 @cache
 def covering_seeds() -> list[int]:
     """Return few seeds whose schedules together have every kind of fault."""
-    kinds = {seed: {event.kind for event in schedule(seed)} for seed in range(len(FAULTS))}
+    kinds = {seed: {event.kind for event in schedule(seed)} for seed in CANDIDATES}
     missing, seeds = set(FAULTS), []
     while missing:
         seeds.append(max(kinds, key=lambda seed: len(kinds[seed] & missing)))
