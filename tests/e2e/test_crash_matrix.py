@@ -28,7 +28,7 @@ from ppcfetch.walk.run_job import Pages
 from tests.e2e.crash_case import IS_SOAK, Case, Lane, Late, NotReached
 from tests.e2e.crash_points import ACTIONS, STEPS, Point, points
 from tests.e2e.crashing_worker import HANDLER, WATCHED
-from tests.e2e.nursery import nursery
+from tests.e2e.nursery import Nursery
 from tests.e2e.plant import Plant
 from tests.support.archives.emulated import advertiser_of
 from tests.support.servers.embedded import Databases, flush, heal
@@ -70,32 +70,34 @@ def test_each_call_of_a_worker_is_a_crash_point_before_and_after_it() -> None:
 
 @pytest.fixture(scope="module")
 def lanes(
-    databases: Databases, valkey_server: EmbeddedValkey, tmp_path_factory: pytest.TempPathFactory
+    databases: Databases,
+    valkey_server: EmbeddedValkey,
+    born: Nursery,
+    tmp_path_factory: pytest.TempPathFactory,
 ) -> Iterator["SimpleQueue[Lane]"]:
     """Return one lane for each case that runs at the same time."""
     heal(valkey_server)
     flush(valkey_server.url)
     folder = tmp_path_factory.mktemp("matrix")
-    plant, lock = Plant(folder, "", ""), Lock()
+    plant, lock = Plant(folder, "", "", nursery=born), Lock()
 
     def database() -> str:
         with lock:
             return databases.migrated()
 
     free: SimpleQueue[Lane] = SimpleQueue()
-    with nursery() as born:
-        try:
-            plant.start_archive()
-            plant.behave(latency_ms=ARCHIVE_LATENCY_MS)
-            for number in range(1, LANES + 1):
-                url = valkey_server.url.replace("db=0", f"db={number}")
-                own = folder / str(number)
-                own.mkdir()
-                free.put(Lane(number, plant.archive, url, born, own, database))
-            yield free
-        finally:
-            plant.stop()
-            flush(valkey_server.url)
+    try:
+        plant.start_archive()
+        plant.behave(latency_ms=ARCHIVE_LATENCY_MS)
+        for number in range(1, LANES + 1):
+            url = valkey_server.url.replace("db=0", f"db={number}")
+            own = folder / str(number)
+            own.mkdir()
+            free.put(Lane(number, plant.archive, url, born, own, database))
+        yield free
+    finally:
+        plant.stop()
+        flush(valkey_server.url)
 
 
 @pytest.mark.proof

@@ -44,7 +44,7 @@ def lanes(number: int, *, timed: bool) -> Iterator["SimpleQueue[Lane]"]:
     with ExitStack() as stack:
         folder = stack.enter_context(short_folder())
         born = stack.enter_context(nursery())
-        archive = _archive(stack, folder)
+        archive = _archive(stack, folder, born)
         for lane in range(number):
             server = EmbeddedPostgres(folder / f"postgres-{lane}", durable=False)
             databases = Databases(stack.enter_context(server))
@@ -54,8 +54,8 @@ def lanes(number: int, *, timed: bool) -> Iterator["SimpleQueue[Lane]"]:
         yield free
 
 
-def _archive(stack: ExitStack, folder: Path) -> str:
-    plant = Plant(folder, "", "")
+def _archive(stack: ExitStack, folder: Path, born: Nursery) -> str:
+    plant = Plant(folder, "", "", nursery=born)
     stack.callback(plant.stop)
     plant.start_archive()
     plant.behave(latency_ms=ARCHIVE_LATENCY_MS)
