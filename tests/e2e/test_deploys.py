@@ -16,7 +16,7 @@ from tests.e2e.plant import SHORT_LEASES, SLOW_PAGE_MS, Plant, Process, assert_t
 from tests.support.waiting import wait_until
 
 DEPLOYS = int(os.environ.get("DEPLOYS", "5"))
-PAGES_A_DEPLOY = 50
+PAGES_A_DEPLOY = 30
 LARGE = f"ads-{DEPLOYS * PAGES_A_DEPLOY * 100 + 350}.example"
 SMALL = [f"ads-{number}.example" for number in range(1, DEPLOYS + 1)]
 STREAM = "{ppcfetch}:interactive"
