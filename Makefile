@@ -9,9 +9,11 @@ BIN := .venv/bin
 PIP := PIP_NO_COMPILE=1 PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_NO_INPUT=1 $(BIN)/python -m pip
 CODE := ppcfetch web workers migrations fixtures tests
 PYTEST := $(BIN)/python -m pytest --durations 10
-# One test process more than cores, because tests also wait.
-JOBS ?= $(shell n=$$(nproc 2>/dev/null || echo 2); echo $$((n < 8 ? n + 1 : 8)))
-PARALLEL := -n $(JOBS) --dist loadfile --no-loadscope-reorder
+# More test processes than cores, because tests also wait, and long tests wait more.
+EXTRA_JOBS = 1
+proof: EXTRA_JOBS = 2
+JOBS ?= $(shell n=$$(($$(nproc 2>/dev/null || echo 2) + $(EXTRA_JOBS))); echo $$((n < 8 ? n : 8)))
+PARALLEL = -n $(JOBS) --dist loadfile --no-loadscope-reorder
 # The same as in tests/support/servers/matrix.py. Without micromamba their tests are skipped.
 CONDA_FORGE := redis-server-6.2 redis-server-8 valkey-server-9.0
 MICROMAMBA := $(shell command -v micromamba)

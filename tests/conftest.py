@@ -34,6 +34,8 @@ _LONGEST = (
     "test_crash_matrix.py",
     "test_proofs_can_fail.py",
     "test_site_in_a_browser.py",
+    "test_routes.py",
+    "test_fuzzing.py",
 )
 _SLOW_LAYERS = ("simulation", "e2e", "browser", "contract", "unit", "bench")
 _PROCESSORS = structlog.get_config()["processors"]
