@@ -2,6 +2,9 @@
 
 The server's time limits do not work while it is frozen, and neither do those of TCP, since its
 kernel still acknowledges every packet.
+
+A pooler is recognised by a process ID that is not the session's. Behind one, no statements are
+prepared, and time limits and role are set in each transaction, at the cost of a round trip.
 """
 
 from collections.abc import Iterator, Mapping

@@ -1,4 +1,8 @@
-"""Workers whose source has the wrong kind of ads for the database hold all jobs, as in a pause."""
+"""Workers whose source has the wrong kind of ads for the database hold all jobs, as in a pause.
+
+Such a worker keeps running, so that pages and alarms can say why. Each compares its own source, so
+a stray one cannot halt the others. The hold is not stored as a pause, which `resume` could delete.
+"""
 
 from collections.abc import Callable
 from datetime import timedelta
