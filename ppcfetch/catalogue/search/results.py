@@ -121,8 +121,10 @@ def _quoted(phrase: Sequence[str]) -> str:
 
 def suggest(connection: Connection, typed: str) -> Suggestions:
     """Return the few most likely results."""
-    named = _named(connection, typed, SUGGESTED_DOMAINS, SUGGESTED_ADVERTISERS)
-    found = find_ads(connection, SearchWords.parse(typed), FEW_MATCHES, most=FEW_MATCHES)
+    search = SearchWords.parse(typed)
+    name = "" if search.filters else typed  # no name contains a filter
+    named = _named(connection, name, SUGGESTED_DOMAINS, SUGGESTED_ADVERTISERS)
+    found = find_ads(connection, search, FEW_MATCHES, most=FEW_MATCHES)
     return Suggestions(*named, [same.face for same in wordings(found.ads)[:SUGGESTED_ADS]])
 
 

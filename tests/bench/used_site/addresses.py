@@ -55,6 +55,7 @@ def addresses_on(site):
         "/secret/": "/offers-1/",
         "reports/secret": "reports/report-1",
         "stop/secret": "stop/stop-1",
+        routes.LINK: "link-2",
         routes.FEED: "00000000-0000-0000-0000-000000000001",
         routes.ROUTES["pictures.show"].address: f"/pictures/{ad.picture}.webp",
         "q=blue": f"q={rare}",
@@ -83,6 +84,7 @@ def _with_choices():
             yield f"/domains/{domain}?{choice}"
         yield from (f"/domains/{domain}/ads?{choice}" for choice in filters)
         yield f"/domains/{domain}/history?{period}"
+    yield f"/domains/{_LARGE}/verdicts/{owner_of(0)}"
     yield from (f"/domains/{_MEDIUM}/{file}" for file in ("ads.jsonl", "new.json"))
     for advertiser in (owner_of(0), owner_of(29), _CHECKED, _RESELLER, MARKETPLACE):
         yield from (f"{prefix}/advertisers/{advertiser}" for prefix in ("", "/api/v1"))

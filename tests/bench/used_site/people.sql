@@ -13,6 +13,7 @@ INSERT INTO sessions (token_hash, user_id, expires_at)
 SELECT sha256(CAST('session-' || id AS bytea)), id, now() + interval '7 days' FROM users;
 INSERT INTO api_keys (id, user_id, name, prefix, key_hash)
 SELECT id, id, 'reports', 'ppcfetch_key', sha256(CAST('ppcfetch_key-' || id AS bytea)) FROM users;
+INSERT INTO password_links VALUES (sha256('link-2'), 2, now() + interval '1 day');
 INSERT INTO visits (user_id, began_at, last_at, before, feed)
 SELECT id, now() - interval '21 hours', now() - interval '20 hours', now() - interval '2 days',
     CAST(lpad(CAST(id AS text), 32, '0') AS uuid)
