@@ -10,6 +10,7 @@ from time import perf_counter
 from urllib.parse import quote_plus, urlsplit
 
 import pytest
+import structlog
 from sqlalchemy import Engine, Pool, event
 from werkzeug.exceptions import NotFound
 
@@ -37,6 +38,7 @@ def sites(databases, used_sites, valkey_server):
     """Return a tenth of the site, and a copy of all of it."""
     tenth, whole, redis_url = databases.empty(), databases.copy(used_sites[1]), valkey_server.url
     load_site(tenth, markets=1)
+    structlog.configure(logger_factory=structlog.ReturnLoggerFactory())
     with open_test_site(tenth, redis_url) as few, open_test_site(whole, redis_url) as many:
         yield few, many
     databases.drop(tenth)

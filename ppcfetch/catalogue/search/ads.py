@@ -50,7 +50,10 @@ FROM (
         OFFSET 0
     ) ads
     ORDER BY last_shown DESC NULLS LAST, domain, advertiser_id, creative_id LIMIT :count
-) kept LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+) kept
+LEFT JOIN LATERAL (
+    SELECT name FROM advertisers WHERE advertiser_id = kept.advertiser_id OFFSET 0
+) advertisers ON true
 {WITH_CONTENT}
 ORDER BY last_shown DESC NULLS LAST, kept.domain, kept.advertiser_id, kept.creative_id
 """)  # noqa: S608 -- our own names
