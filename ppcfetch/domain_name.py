@@ -67,7 +67,7 @@ class DomainName:
     @property
     def unicode(self) -> str:
         """The name as people write it, or the A-label if that could deceive."""
-        if self.advertiser_id:
+        if "xn--" not in self.name:
             return self.name
         labels = idna.decode(self.name, display=True).split(".")
         return ".".join(labels) if all(map(_is_honest, labels)) else self.name
@@ -75,9 +75,7 @@ class DomainName:
     @property
     def title(self) -> str | None:
         """The name as people write it, if it differs: what searches look for."""
-        if "xn--" not in self.name or self.unicode == self.name:
-            return None
-        return self.unicode
+        return None if self.unicode == self.name else self.unicode
 
     @property
     def has_real_ending(self) -> bool:

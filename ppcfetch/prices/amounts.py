@@ -39,6 +39,7 @@ _FORMATS = ("en", "de", "en_IN")
 
 _SPACE = "[ \u00a0\u202f]"
 _NUMBER = rf"(?<![\d.,])(?:\d{{1,3}}(?:(?:{_SPACE}|['’])\d{{3}})+(?!\d)|\d+)(?:[.,٫٬]\d+)*"
+_DIGIT = re.compile(r"\d")
 _NO_CENTS = r"(?:[.,:][-–]{1,2}(?!\d))?"
 _PERCENT = "[%٪％]"
 _USUAL = str.maketrans("٫٬", ".,", " \u00a0\u202f'’")
@@ -61,7 +62,7 @@ class Amount:
 def find_amounts(text: str) -> Iterator[Amount]:
     """Yield the prices and percentages of a text in their order."""
     position = 0
-    while found := _pattern().search(text, position):
+    while _DIGIT.search(text, position) and (found := _pattern().search(text, position)):
         number = found["after_unit"] or found["before_unit"]
         unit = re.sub(_PERCENT, PERCENT, found["leading"] or found["trailing"])
         value = _value_of(number, unit)
@@ -92,9 +93,10 @@ def _as_word(symbol: str) -> str:
     if unicodedata.east_asian_width(symbol[0]) == "W" or symbol == "บาท":
         return symbol
     letter = r"[^\W\d_]"
-    before = f"(?<!{letter})" if symbol[0].isalpha() else ""
+    # It looks back after the first character, which lets the search skip most symbols at once.
+    before = f"(?<!{letter}.)" if symbol[0].isalpha() else ""
     after = f"(?!{letter})" if symbol[-1].isalpha() else ""
-    return f"{before}{re.escape(symbol)}{after}"
+    return f"{re.escape(symbol[0])}{before}{re.escape(symbol[1:])}{after}"
 
 
 def _is_plausible(number: str, unit: str, *, is_leading: bool) -> bool:
