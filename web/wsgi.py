@@ -1,6 +1,7 @@
 """The site as gunicorn runs it."""
 
 import atexit
+import gc
 from contextlib import ExitStack
 
 from flask import Flask
@@ -11,6 +12,8 @@ from ppcfetch.wiring.site import open_site
 from ppcfetch.wiring.site_background import site_background
 from web import create_app
 from web.config import config_of
+
+_OBJECTS_BETWEEN_COLLECTIONS = 20_000
 
 
 def application(threads: int = 8) -> Flask:
@@ -28,4 +31,7 @@ def application(threads: int = 8) -> Flask:
     app = create_app(services, config, follows_origin=True)
     for template in app.jinja_env.list_templates():
         app.jinja_env.get_template(template)  # compiled now, not while the first visitor waits
+    # A page makes thousands of objects, and by default a tenth of its time would go to collections.
+    gc.freeze()
+    gc.set_threshold(_OBJECTS_BETWEEN_COLLECTIONS)
     return app
