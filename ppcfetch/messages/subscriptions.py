@@ -91,7 +91,7 @@ SELECT subscriptions.id, subscriptions.user_id, subscriptions.list_id, channel, 
     CASE WHEN disabled_at IS NULL THEN next_at END AS next_at,
     CASE channel WHEN 'mail' THEN users.email ELSE address END AS address,
     coalesce(trying.error, problem) AS problem, chosen.name AS list_name,
-    {IS_ACTIVE} AS is_active, {IS_PENDING} AS is_pending
+    {IS_ACTIVE} AS is_active, {{is_pending}} AS is_pending
 FROM subscriptions JOIN users ON users.id = subscriptions.user_id
 LEFT JOIN LATERAL ({visible_to("users.id")}) chosen ON chosen.id = subscriptions.list_id
 LEFT JOIN LATERAL (
@@ -99,10 +99,14 @@ LEFT JOIN LATERAL (
         AND state IN ('queued', 'running') AND kind <> 'walk' AND error IS NOT NULL
     ORDER BY id DESC LIMIT 1
 ) trying ON true
+WHERE {{chosen}}
 """  # noqa: S608 -- our own text
 
-_BY_ID = text(f"{_READ} WHERE subscriptions.id = :id")
-_OF_PERSON = text(f"{_READ} WHERE subscriptions.user_id = :user ORDER BY subscriptions.id")
+_OWN = "subscriptions.user_id = :user ORDER BY subscriptions.id"
+_BY_ID = text(_READ.format(is_pending=IS_PENDING, chosen="subscriptions.id = :id"))
+_OF_PERSON = text(_READ.format(is_pending=IS_PENDING, chosen=_OWN))
+# Only notifications at once can be pending, and planning that takes most of the time.
+_OF_PERSON_NONE_PENDING = text(_READ.format(is_pending="false", chosen=_OWN))
 
 _LISTS = text(f"""
 SELECT id, name FROM ({visible_to(":user")}) seen
@@ -185,7 +189,10 @@ class Subscriptions:
     def of(self, user: int) -> Sequence[Subscription]:
         """Return the subscriptions of a person, the oldest first."""
         with translated(), self._engine.connect() as connection:
-            return [_subscription(row) for row in connection.execute(_OF_PERSON, {"user": user})]
+            rows = connection.execute(_OF_PERSON_NONE_PENDING, {"user": user}).all()
+            if any(row.rhythm == Rhythm.AT_ONCE for row in rows):
+                rows = connection.execute(_OF_PERSON, {"user": user}).all()
+        return list(map(_subscription, rows))
 
     def unscheduled(self, user: int, *, watched: bool) -> Collection[int]:
         """Return the subscriptions with domains that are only checked when somebody asks.
