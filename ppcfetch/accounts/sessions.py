@@ -7,13 +7,14 @@ from sqlalchemy import Engine, text
 from ppcfetch.accounts.tokens import new_token, token_hash
 from ppcfetch.accounts.users import User
 from ppcfetch.database.engine import translated
+from ppcfetch.database.reading import planned_once
 
 _BEGIN = text("""
 INSERT INTO sessions (token_hash, user_id, expires_at)
 VALUES (:token_hash, :user, clock_timestamp() + CAST(:length AS interval))
 """)
 
-_USER_OF = text("""
+_USER_OF = planned_once("""
 SELECT users.id, users.email, users.operator, users.colleague
 FROM sessions JOIN users ON users.id = sessions.user_id
 WHERE sessions.token_hash = :token_hash AND sessions.expires_at > clock_timestamp()

@@ -13,6 +13,7 @@ from ppcfetch.brands.matching import parse_words, parts_of
 from ppcfetch.brands.suspects import plan_checks, searches_for
 from ppcfetch.database.engine import translated
 from ppcfetch.database.places import count_alone
+from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.following.cancelling import cancel_orphans
@@ -56,7 +57,9 @@ _LOCK_FOR_REVIEW = text(f"""
 SELECT id FROM brand_alerts WHERE id IN ({alerts_of(":user")}) AND domain = :domain
 FOR NO KEY UPDATE
 """)
-_FULL = text(f"SELECT domain FROM brand_alerts WHERE user_id = :user AND {IS_FULL} ORDER BY domain")
+_FULL = planned_once(
+    f"SELECT domain FROM brand_alerts WHERE user_id = :user AND {IS_FULL} ORDER BY domain"
+)
 _LOCK = text(f"SELECT id, words FROM brand_alerts WHERE {_OWN} FOR NO KEY UPDATE")
 _DELETE = text(f"DELETE FROM brand_alerts WHERE {_OWN}")
 _CHECKED = text(f"""

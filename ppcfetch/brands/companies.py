@@ -4,15 +4,16 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.brands.findings import FINDINGS, ITS_ADS, Review
+from ppcfetch.database.reading import planned_once
 from ppcfetch.following.scope import alerts_of
 from ppcfetch.targets import is_domain_sql
 from ppcfetch.verdicts.rule import YEAR
 
 # A namesake has the word in its name, has long advertised, and never for the brand's domain.
-_SUSPECTS = text(f"""
+_SUSPECTS = planned_once(f"""
 WITH finding AS MATERIALIZED (
     SELECT every.*, brand.domain AS brand
     FROM brand_alerts brand

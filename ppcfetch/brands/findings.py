@@ -9,6 +9,7 @@ from typing import Any
 from sqlalchemy import Connection, Row, TextClause, text
 
 from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.targets import is_domain_sql
 from ppcfetch.verdicts.accounts import read_accounts
@@ -147,9 +148,9 @@ ORDER BY found_at DESC, target
 """
 _NEWEST = f"review = :review ORDER BY found_at DESC, target LIMIT {PAGE} OFFSET :skipped"
 _PAGE = text(_READ.format(chosen=_NEWEST))
-_CHOSEN = text(_READ.format(chosen="target = ANY(CAST(:targets AS text[]))"))
+_CHOSEN = planned_once(_READ.format(chosen="target = ANY(CAST(:targets AS text[]))"))
 
-_ALERT = text("SELECT domain, user_id FROM brand_alerts WHERE id = :alert")
+_ALERT = planned_once("SELECT domain, user_id FROM brand_alerts WHERE id = :alert")
 _COUNTS = text(
     f"SELECT review, count(*) FROM ({FINDINGS}) every WHERE alert_id = :alert GROUP BY 1"
 )

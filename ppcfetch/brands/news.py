@@ -13,6 +13,7 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.brands.findings import FINDINGS, ITS_ADS, QUOTE, SUSPECT, Quote, Review, name_in
 from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.database.reading import planned_once
 from ppcfetch.days import PACIFIC, archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
@@ -66,7 +67,7 @@ count(creative_id) AS ads, count(*) FILTER (WHERE is_new) AS new_ads,
 """
 
 # Whoever was found quietly has said it since the epoch, which only a span without limits includes.
-_IN_SPAN = text(f"""
+_IN_SPAN = planned_once(f"""
 WITH asked AS (
     SELECT alert_id, coalesce(after, 0) AS after, coalesce(until, last_position()) AS until,
         coalesce(since, CASE WHEN after IS NULL THEN timestamptz '-infinity' ELSE 'epoch' END)
@@ -106,7 +107,7 @@ WHERE review IN {SUSPECT} AND (ads > 0 OR named IS NOT NULL AND is_found)
 ORDER BY new_ads DESC, ads DESC, brand.domain, finding.target
 """)
 
-_ALERTS = text(alerts_of(":user"))
+_ALERTS = planned_once(alerts_of(":user"))
 
 _RECENT = text(f"""
 SELECT * FROM (

@@ -16,7 +16,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, timedelta
-from functools import partial
+from functools import cache, partial
 from typing import Any
 
 from sqlalchemy import Connection, Row, text
@@ -34,6 +34,7 @@ from ppcfetch.catalogue.views import (
     StoredAd,
     StoredPicture,
 )
+from ppcfetch.database.rows import as_named_tuple
 from ppcfetch.days import archive_day_sql, end_of, start_of
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
@@ -44,6 +45,8 @@ FEW = 50_000
 _MAX_DOMAINS = 100
 """Domains that are listed for one ad. Usually there is only one."""
 
+_parsed = cache(text)
+
 MAX_TOKEN_LENGTH = 400
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MICROSECOND = timedelta(microseconds=1)
@@ -51,6 +54,12 @@ _ID = re.compile(r"[\x21-\x7e]{1,64}")
 _FIRST_ID = "!"
 _PARTS = 4
 
+AD = """
+kept.domain, kept.advertiser_id, kept.creative_id, kept.format, kept.first_shown, kept.last_shown,
+kept.days_shown, kept.preview_kind, kept.preview_url, kept.preview_width, kept.preview_height,
+kept.first_fetch_id, kept.last_fetch_id, kept.changed_fetch_id
+"""
+"""The columns of the ads called `kept` that `stored_ad` reads."""
 
 CONTENT = """
 said.state, said.problem, said.source, said.headline, said.description, said.display_url,
@@ -362,7 +371,7 @@ def _read(
         content=CONTENT,
         with_content=WITH_CONTENT,
     )
-    return connection.execute(text(collected + read), values).all()
+    return connection.execute(_parsed(collected + read), values).all()
 
 
 def _is_rare(connection: Connection, query: AdQuery, few: int) -> bool:
@@ -390,6 +399,7 @@ def _token(row: Row[Any], sort: AdSort) -> str:
 
 def stored_ad(row: Row[Any]) -> StoredAd:
     """Return the ad in a row that has the columns of `ads`, its advertiser's name and `CONTENT`."""
+    row = as_named_tuple(row)
     preview = PREVIEWS.get(row.preview_kind, PreviewKind.NONE)
     return StoredAd(
         domain=DomainName(row.domain),

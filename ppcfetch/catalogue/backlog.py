@@ -12,6 +12,7 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.pace import Lane, Pace, read_pace
+from ppcfetch.database.reading import planned_once
 from ppcfetch.words import _, duration, moment, plural
 
 TRANSCRIBER = "transcriber"
@@ -35,7 +36,7 @@ SELECT * FROM (
 ) facts
 """
 _OF_ALL = text(_COUNTS.format(chosen="true"))
-_OF_SOME = text(_COUNTS.format(chosen="domain = ANY(CAST(:domains AS text[]))"))
+_OF_SOME = planned_once(_COUNTS.format(chosen="domain = ANY(CAST(:domains AS text[]))"))
 
 # Domains take turns: until one is finished, each of the others gets as many requests.
 _REQUESTS = text("""

@@ -17,6 +17,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.ad import Ad, AdFormat
 from ppcfetch.archive.ad_codes import FORMATS
+from ppcfetch.database.reading import planned_once
 from ppcfetch.days import ACTIVE as ACTIVE  # noqa: PLC0414 - also imported from here
 from ppcfetch.days import RECENT as RECENT  # noqa: PLC0414 - also imported from here
 from ppcfetch.days import archive_day, start_of
@@ -40,7 +41,7 @@ CAST(coalesce(sum(ended) FILTER (WHERE day > :quieter AND day <= :quiet), 0) AS 
 """
 """The other fields of `Figures`, from the rows of recent days."""
 
-_FIGURES = text(f"""
+_FIGURES = planned_once(f"""
 SELECT format, CAST({HELD} AS bigint) AS held, {SUMS}, CAST(
     coalesce(sum(started) FILTER (WHERE day > :week_ago AND day <= :recent), 0) AS bigint
 ) AS new_before_takedown
@@ -49,12 +50,12 @@ WHERE domain = :domain AND advertiser_id = :advertiser
 GROUP BY format ORDER BY format
 """)  # noqa: S608 -- our own names
 
-_CHECKED = text("""
+_CHECKED = planned_once("""
 SELECT coalesce((SELECT checked_at FROM domains WHERE domain = :domain), clock_timestamp()) AS at,
     (SELECT max(day) FROM takedowns WHERE domain = :domain) AS taken_down_on
 """)
 
-_MONTHS = text("""
+_MONTHS = planned_once("""
 SELECT CAST(date_trunc('month', day) AS date) AS month, CAST(sum(started) AS bigint) AS ads
 FROM ad_days
 WHERE domain = :domain AND advertiser_id = '' AND day BETWEEN :first AND :until

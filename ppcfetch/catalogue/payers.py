@@ -5,12 +5,13 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.catalogue.figures import HELD, SUMS, AsOf, Figures
 from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.database.reading import planned_once
 from ppcfetch.days import start_of_sql
 from ppcfetch.domain_name import DomainName
 from ppcfetch.targets import is_domain_sql
@@ -61,7 +62,7 @@ ORDER BY active DESC, listed.last_shown DESC NULLS LAST, listed.ads DESC, listed
 """  # noqa: S608 -- our own names
 _ALL_BUT_LATER = "listed.ads - coalesce(sum(started) FILTER (WHERE day > :until), 0)"
 
-_ACTIVE = text(f"""
+_ACTIVE = planned_once(f"""
 SELECT count(*) FROM domain_advertisers
 WHERE domain = :domain AND last_shown >= {start_of_sql("CAST(:since AS date)")}
     AND (first_shown IS NULL OR first_shown < {start_of_sql("CAST(:until AS date) + 1")})
@@ -157,7 +158,7 @@ def read_payers(  # noqa: PLR0913 - keywords with defaults
     }
     held = _ALL_BUT_LATER if ad_format is None else "0" if only_recent else HELD
     statement = _PAYERS.format(held=held)
-    payers = [_payer(row) for row in connection.execute(text(statement), values)]
+    payers = [_payer(row) for row in connection.execute(planned_once(statement), values)]
     return [
         payer for _domain, payer in identify(connection, [(domain, one) for one in payers], viewer)
     ]

@@ -9,6 +9,7 @@ from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.backlog import read_backlog
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress, Waiting
+from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.permits.forecast import read_forecast
 from ppcfetch.pool import Pool
@@ -21,8 +22,9 @@ FETCHES = 10
 
 # The left join returns the time even if the domain is unknown. Every page of ads that is stored
 # updates the domain's row, and so its xmin.
-_DOMAIN = text(f"""
-SELECT clock.now, domains.*,
+_DOMAIN = planned_once(f"""
+SELECT clock.now, domains.domain, checked_at, attempted_at, complete_fetch_id, total_lower,
+    total_upper, ads, advertisers,
     concat(domains.xmin, ' ', domains.created_at, ' ', {version_of("domains.domain")}, ARRAY(
         SELECT mark FROM revisions WHERE domain IN (domains.domain, '') ORDER BY domain, mark
     )) AS revision,
@@ -41,13 +43,15 @@ FROM (SELECT clock_timestamp() AS now) clock
 LEFT JOIN domains ON domain = :domain
 """)  # noqa: S608 -- our own text
 
-_FETCHES = text(f"""
+_FETCHES = planned_once(f"""
 SELECT {FETCH_COLUMNS} FROM fetches WHERE domain = :domain ORDER BY id DESC LIMIT :count
 """)  # noqa: S608 -- our own names
 
 FETCH = text(f"SELECT {FETCH_COLUMNS} FROM fetches WHERE id = :id")  # noqa: S608 -- our own names
 
-_READ = text("SELECT count(*) FROM ad_content WHERE domain = :domain AND state <> 'waiting'")
+_READ = planned_once(
+    "SELECT count(*) FROM ad_content WHERE domain = :domain AND state <> 'waiting'"
+)
 
 MAX_AHEAD = 1000
 """The most jobs that are counted to find a position in the queue."""

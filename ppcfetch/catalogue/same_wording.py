@@ -5,11 +5,12 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
-from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
+from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ad
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import wordings
+from ppcfetch.database.reading import planned_once
 from ppcfetch.folding import wording_key
 
 ALIKE = 10
@@ -35,8 +36,8 @@ WHERE worded.domain = asked.domain AND worded.wording IS NOT NULL
     AND (asked.after IS NULL OR old.last_shown > asked.after)
 """
 
-_OLDER = text(f"""
-SELECT kept.*, advertisers.name, {CONTENT}
+_OLDER = planned_once(f"""
+SELECT {AD}, advertisers.name, {CONTENT}
 FROM unnest(
     CAST(:domains AS text[]), CAST(:headlines AS text[]), CAST(:keys AS text[]),
     CAST(:digits AS text[]), CAST(:known AS bigint[]), CAST(:before AS timestamptz[]),

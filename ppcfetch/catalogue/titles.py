@@ -4,6 +4,7 @@ from collections.abc import Collection, Mapping
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.words import _, plain
 
@@ -13,7 +14,7 @@ _NAMES = text("SELECT advertiser_id, name FROM advertisers WHERE advertiser_id =
 
 # The second entry of the index from a name on has that name too. Asked for equal names, the
 # planner may read the whole table instead.
-_TWINS = text("""
+_TWINS = planned_once("""
 SELECT advertiser_id, name FROM advertisers named
 WHERE advertiser_id = ANY(CAST(:ids AS text[])) AND name_key(name) = (
     SELECT name_key(name) FROM advertisers WHERE name_key(name) >= name_key(named.name)

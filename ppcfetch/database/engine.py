@@ -17,6 +17,7 @@ from sqlalchemy.pool import ConnectionPoolEntry
 
 from ppcfetch.database.connection import PROMPT_SECONDS, GuardedConnection, longest_wait
 from ppcfetch.database.elastic_pool import IDLE_SECONDS, ElasticPool
+from ppcfetch.database.reading import ReadingConnection
 from ppcfetch.errors import ConfigurationError, DatabaseFull, DatabaseUnavailable, DatabaseUnfit
 
 __all__ = [
@@ -122,7 +123,7 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
         idle_seconds=idle_seconds,
     )
     silence = timedelta(milliseconds=int(options["statement_timeout"]), seconds=PROMPT_SECONDS)
-    _guard(engine, options, silence, role=READER_ROLE if read_only else None)
+    _guard(engine, options, silence, is_reading=read_only)
     if ping:
         event.listen(engine, "checkin", _note_use)
     event.listen(engine, "checkout", _ping_after_a_rest)
@@ -225,13 +226,15 @@ def _guard(
     settings: Mapping[str, str],
     silence: timedelta,
     *,
-    role: str | None = None,
+    is_reading: bool = False,
     is_patient: bool = False,
 ) -> None:
+    kind, role = (ReadingConnection, READER_ROLE) if is_reading else (GuardedConnection, None)
+
     def connect(
         _dialect: object, _record: object, _args: object, parameters: dict[str, Any]
     ) -> GuardedConnection:
-        connection = GuardedConnection.open(parameters, settings, role)
+        connection = kind.open(parameters, settings, role)
         connection.max_silence = silence.total_seconds()
         connection.is_patient = is_patient
         return connection

@@ -11,17 +11,18 @@ from functools import cache
 from itertools import islice
 from typing import Any
 
-from sqlalchemy import Connection, Row, TextClause, text
+from sqlalchemy import Connection, TextClause, text
 
-from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
+from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ad
 from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
 from ppcfetch.verdicts import Verdict
-from ppcfetch.verdicts.accounts import read_accounts
-from ppcfetch.verdicts.store import MARKED_OTHER
+from ppcfetch.verdicts.accounts import read_verdicts
+from ppcfetch.verdicts.store import MARKED_OTHER, Key
 from ppcfetch.words import plain
 
 REPORTED = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
@@ -30,6 +31,8 @@ REPORTED = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
 # The names come as one text and through a subquery: thousands of them would take longer to send
 # and to plan with than to look up.
 _OF_DOMAINS = "domain = ANY(CAST((SELECT string_to_array(:domains, ' ')) AS text[]))"
+# The columns are the first fields of `Event`. Reading them by position takes a third of the time.
+_DOMAIN, _ADVERTISER = 1, 7
 _EVENTS = f"""
 SELECT kind, domain, day, known_at, id, position, fetch_id, advertiser_id, ads, creative_ids,
     old_creative_id, away_since, read_ads, is_doubted, is_offer
@@ -75,10 +78,10 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND kind = '{Kind.TRACKING_BEGAN}'
 GROUP BY domain
 """)
 
-_NAMES = text("SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(:ids)")
+_NAMES = planned_once("SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(:ids)")
 
-_ADS = text(f"""
-SELECT kept.*, advertisers.name, {CONTENT}
+_ADS = planned_once(f"""
+SELECT {AD}, advertisers.name, {CONTENT}
 FROM unnest(CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
     AS asked (domain, advertiser_id, creative_id)
 CROSS JOIN LATERAL (
@@ -131,15 +134,11 @@ def read_events(
     values = {"domains": " ".join(map(str, domains)), "kinds": list(map(str, kinds)), **limits}
     statement = _statement(_SUMMED if summed else _EVENTS, *limits, routine=routine)
     rows = connection.execute(statement, values).all() if values["domains"] else ()
-    keys = {(row.domain, row.advertiser_id) for row in rows}
+    keys = {(row[_DOMAIN], row[_ADVERTISER]) for row in rows}
     payers = [(domain, payer) for domain, payer in keys if payer not in {None, domain}]
-    accounts = read_accounts(connection, payers, viewer)
-    verdicts = {key: account.verdict for key, account in accounts.items()}
+    verdicts = read_verdicts(connection, payers, viewer)
     names = {domain: DomainName(domain) for domain, _payer in keys}
-    return [
-        _event(row, names[row.domain], verdicts.get((row.domain, row.advertiser_id)))
-        for row in rows
-    ]
+    return [_event(row, names, verdicts) for row in rows]
 
 
 def read_last_position(connection: Connection) -> int:
@@ -185,8 +184,11 @@ def _statement(template: str, *limits: str, routine: bool = True) -> TextClause:
     return text(template.format(limits=within))
 
 
-def _event(row: Row[Any], domain: DomainName, verdict: Verdict | None) -> Event:
-    return Event(**row._asdict() | {"kind": Kind(row.kind), "domain": domain, "verdict": verdict})
+def _event(
+    row: Sequence[Any], names: Mapping[str, DomainName], verdicts: Mapping[Key, Verdict | None]
+) -> Event:
+    kind, domain, *others = *row, verdicts.get((row[_DOMAIN], row[_ADVERTISER]))
+    return Event(Kind(kind), names[domain], *others)
 
 
 def _old_key(event: Event) -> _AdKey | None:

@@ -11,9 +11,10 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.postgres.quota import Hold, read_quota
+from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.scope import WANTED
 from ppcfetch.refresh.fetch import IN_THE_FUTURE
@@ -66,7 +67,7 @@ WHERE rhythm.every IS NOT NULL
 """
 """When each domain is due for each reason that a person has to want it."""
 
-_NEXT = text(f"""
+_NEXT = planned_once(f"""
 SELECT greatest(min(due_at) FILTER (WHERE needs_consent IS NOT true), now()) AS at,
     now() AS now, min(every) AS every,
     max(every) FILTER (WHERE stretch > 1) AS stretched_to,

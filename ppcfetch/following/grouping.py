@@ -2,11 +2,12 @@
 
 from collections.abc import Collection, Mapping
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
+from ppcfetch.database.reading import planned_once
 from ppcfetch.following.scope import editable_by, visible_to
 
-_LISTS = text(f"""
+_LISTS = planned_once(f"""
 SELECT DISTINCT ON (domain) domain, seen.id, seen.name
 FROM ({visible_to(":viewer")}) seen JOIN list_domains ON list_id = seen.id
 WHERE domain = ANY(CAST(:domains AS text[])) AND (

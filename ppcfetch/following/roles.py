@@ -6,6 +6,7 @@ from enum import StrEnum
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.scope import in_inbox_of
 
@@ -13,7 +14,7 @@ _ROLES = text("""
 SELECT domain, is_rival FROM list_domains WHERE list_id = :list ORDER BY is_rival, domain
 """)
 
-_RIVALS = text(f"""
+_RIVALS = planned_once(f"""
 SELECT domain FROM ({in_inbox_of(":user")}) own
 WHERE NOT is_client AND domain = ANY(CAST(:domains AS text[]))
 """)

@@ -7,6 +7,7 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.payers import Payer, identify, other_domains_sql
+from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.roles import read_roles
 from ppcfetch.following.summary import ACTIVE_ADS, IS_ACTIVE, NEWEST_FIRST
@@ -14,7 +15,8 @@ from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import MARKED_OTHER, Key, seen_verdicts
 
 _PAYERS = f"""
-SELECT held.*, advertisers.name, {other_domains_sql("held")} AS elsewhere,
+SELECT domain, advertiser_id, held.ads, first_shown, last_shown, advertisers.name,
+    {other_domains_sql("held")} AS elsewhere,
     CASE WHEN :count_ads THEN {ACTIVE_ADS} ELSE 0 END AS active
 FROM domains
 JOIN domain_advertisers held USING (domain)
@@ -24,7 +26,7 @@ ORDER BY {NEWEST_FIRST}, domain
 """
 _KEYS = "SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]))"
 _ACTIVE = text(_PAYERS.format(chosen="domain = ANY(CAST(:domains AS text[]))"))
-_CHOSEN = text(_PAYERS.format(chosen=f"(domain, advertiser_id) IN ({_KEYS})"))
+_CHOSEN = planned_once(_PAYERS.format(chosen=f"(domain, advertiser_id) IN ({_KEYS})"))
 
 _LISTED = "domain IN (SELECT domain FROM list_domains WHERE list_id = :list AND NOT is_rival)"
 _HAS_FLAGGED = text(f"""

@@ -7,6 +7,7 @@ from datetime import UTC, date, datetime, time
 from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.figures import RECENT
+from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.news import DomainNews, read_news, read_now
 from ppcfetch.following.scope import followed_by
@@ -16,7 +17,7 @@ LOOK_UPS = 5
 
 _NAMES = text(f"SELECT domain FROM ({followed_by(':user')}) followed ORDER BY domain")
 
-_LOOK_UPS = text("""
+_LOOK_UPS = planned_once("""
 SELECT latest.domain, fetches.found, fetches.finished_at
 FROM (
     SELECT fetches.domain, max(fetches.id) AS id

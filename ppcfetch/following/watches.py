@@ -11,6 +11,7 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.archive.pace import Pace, read_pace
 from ppcfetch.database.engine import translated
 from ppcfetch.database.places import count_alone
+from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.following.due import DAY, DUE_TIMES
@@ -58,16 +59,16 @@ SELECT :user, :domain WHERE (SELECT count(*) FROM watches WHERE user_id = :user)
 ON CONFLICT (user_id, domain) DO NOTHING
 """)
 
-_HAS = text("SELECT true FROM watches WHERE user_id = :user AND domain = :domain")
+_HAS = planned_once("SELECT true FROM watches WHERE user_id = :user AND domain = :domain")
 
-_LIST_OF = text(f"""
+_LIST_OF = planned_once(f"""
 SELECT lists.id, lists.name FROM ({WATCHED}) watched JOIN lists ON lists.id = list_id
 WHERE watched.user_id = :user AND domain = :domain ORDER BY lists.id LIMIT 1
 """)
 
 _REMOVE = text("DELETE FROM watches WHERE user_id = :user AND domain = :domain")
 
-_LIST = text("""
+_LIST = planned_once("""
 SELECT watches.domain, domains.checked_at, coalesce(domains.ads, 0) AS ads,
     EXISTS (
         SELECT FROM fetches WHERE fetches.domain = watches.domain AND fetches.state = 'active'

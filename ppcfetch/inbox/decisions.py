@@ -4,13 +4,14 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.brands.companies import Suspect
 from ppcfetch.brands.findings import Finding, Review, read_chosen
-from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
+from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ad
 from ppcfetch.catalogue.payers import Payer, other_domains_sql
 from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.verdicts.rule import Verdict, suggest
 
@@ -21,14 +22,14 @@ MAX_QUESTIONS = 30
 LOOKED_AT = 20
 """Ads among which the one to show is chosen."""
 
-_ELSEWHERE = text(f"""
+_ELSEWHERE = planned_once(f"""
 SELECT advertiser_id, {other_domains_sql("asked")} AS domains
 FROM (SELECT unnest(CAST(:ids AS text[])) AS advertiser_id, '' AS domain) asked
 """)
 
 # The ad that is asked for, or else one of the advertiser's ads to the domain that can be seen.
-_ADS = text(f"""
-SELECT asked.place, kept.*, advertisers.name, {CONTENT}
+_ADS = planned_once(f"""
+SELECT asked.place, {AD}, advertisers.name, {CONTENT}
 FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]), CAST(:creatives AS text[]))
     WITH ORDINALITY AS asked (domain, id, creative, place)
 CROSS JOIN LATERAL (

@@ -6,6 +6,7 @@ from datetime import datetime
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.scope import followed_by, in_inbox_of
 
@@ -15,7 +16,7 @@ UNCHECKED = 20
 """Domains that are named as not checked."""
 _OLDEST = 100
 
-_SCOPE = text(f"""
+_SCOPE = planned_once(f"""
 WITH followed AS MATERIALIZED (
     SELECT domain, checked_at, attempted_at
     FROM ({in_inbox_of(":viewer")}) own LEFT JOIN domains USING (domain) WHERE is_followed

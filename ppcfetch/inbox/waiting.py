@@ -4,9 +4,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.brands.companies import Suspect, read_companies
+from ppcfetch.database.reading import planned_once
 from ppcfetch.following.scope import in_inbox_of
 from ppcfetch.following.strangers import read_chosen_payers
 from ppcfetch.following.summary import IS_MISSING, PER_ROUND, WITH_SUMMARY, summarise
@@ -22,7 +23,7 @@ from ppcfetch.targets import is_domain_sql
 from ppcfetch.verdicts.store import has_verdict_sql
 
 # Those who pay for a minor part of a domain's ads come first, and of them the newest.
-_STRANGERS = text(f"""
+_STRANGERS = planned_once(f"""
 WITH summed AS MATERIALIZED (
     SELECT domains.domain, domains.ads, strangers, {IS_MISSING} AS is_missing
     FROM ({in_inbox_of(":viewer")}) own JOIN domains USING (domain) {WITH_SUMMARY}

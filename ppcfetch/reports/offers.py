@@ -14,6 +14,7 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.wordings import headline_key
+from ppcfetch.database.reading import planned_once
 from ppcfetch.days import archive_day_sql, start_of
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.checks import UNSHOWN
@@ -26,7 +27,7 @@ from ppcfetch.prices.amounts import Amount
 from ppcfetch.prices.offers import amounts_of_offer, is_offer
 from ppcfetch.reports.period import Period
 from ppcfetch.verdicts import Verdict
-from ppcfetch.verdicts.accounts import read_accounts
+from ppcfetch.verdicts.accounts import read_verdicts
 from ppcfetch.words import plain
 
 _KINDS = frozenset({Kind.WORDING_NEW, Kind.WORDING_CHANGED, Kind.WORDING_ENDED})
@@ -41,7 +42,7 @@ CROSS JOIN LATERAL (
 """)
 
 # Ads from before the period count only for the day on which the headline began.
-_SHOWN = text(f"""
+_SHOWN = planned_once(f"""
 SELECT said.headline, said.advertiser_id, count(*) FILTER (WHERE last_shown >= :start) AS ads,
     {archive_day_sql("min(first_shown)")} AS first_day,
     {archive_day_sql("max(last_shown)")} AS last_day,
@@ -127,8 +128,7 @@ def read_offers(
         for domain, own in headlines.items()
     }
     payers = {(domain, row.advertiser_id) for domain, rows in shown.items() for row in rows}
-    accounts = read_accounts(connection, [key for key in payers if key[0] != key[1]], viewer)
-    verdicts = {key: account.verdict for key, account in accounts.items()}
+    verdicts = read_verdicts(connection, [key for key in payers if key[0] != key[1]], viewer)
     offers = [
         offer
         for domain, rows in shown.items()

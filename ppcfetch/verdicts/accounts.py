@@ -4,15 +4,18 @@ from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
+from ppcfetch.database.reading import planned_once
+from ppcfetch.database.rows import as_named_tuple
 from ppcfetch.days import RECORDS_BEGIN
 from ppcfetch.domain_name import DomainName
 from ppcfetch.verdicts.names import likeness
-from ppcfetch.verdicts.rule import ESTABLISHED, YEAR, Account, Record
+from ppcfetch.verdicts.rule import ESTABLISHED, YEAR, Account, Record, Verdict
 from ppcfetch.verdicts.store import Key, read_flagged, read_said
 
-_RECORDS = text("""
+_NO_RECORD = Record()
+_RECORDS = planned_once("""
 WITH asked AS (
     SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[])) AS one (domain, id)
 ), whole AS MATERIALIZED (
@@ -35,7 +38,7 @@ LEFT JOIN LATERAL (
 """)
 
 # The counters of all advertisers together have an empty ID.
-_LATE_ADS = text("""
+_LATE_ADS = planned_once("""
 SELECT asked.domain, asked.id, late.*
 FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]), CAST(:days AS date[]))
     AS asked (domain, id, day)
@@ -55,6 +58,15 @@ def read_accounts(
     return seen_by(connection, read_records(connection, keys), viewer)
 
 
+def read_verdicts(
+    connection: Connection, keys: Collection[Key], viewer: int | None
+) -> Mapping[Key, Verdict | None]:
+    """Return only the verdicts of `read_accounts`, which is quicker for reviewed advertisers."""
+    said = read_said(connection, {domain for domain, _advertiser in keys}, viewer) if keys else {}
+    records = read_records(connection, [key for key in keys if key not in said])
+    return {key: Account(records.get(key, _NO_RECORD), said.get(key)).verdict for key in keys}
+
+
 def seen_by(
     connection: Connection, records: Mapping[Key, Record], viewer: int | None
 ) -> Mapping[Key, Account]:
@@ -72,7 +84,7 @@ def read_records(connection: Connection, keys: Collection[Key]) -> Mapping[Key, 
     if not keys:
         return {}
     found = connection.execute(_RECORDS, {**_arrays(keys), "established": ESTABLISHED})
-    rows = {(row.domain, row.id): row for row in found}
+    rows = {(row.domain, row.id): row for row in map(as_named_tuple, found.all())}
     records = {key: _record(row) for key, row in rows.items()}
     if main := [key for key, record in records.items() if record.may_be_main]:
         days = [(rows[key].last_shown - YEAR / 2).date() for key in main]

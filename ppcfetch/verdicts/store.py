@@ -8,6 +8,7 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.audit import Action, OperatorAction, note
 from ppcfetch.database.engine import translated
+from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.verdicts.rule import Said, Verdict
@@ -80,8 +81,8 @@ def seen_verdicts(condition: str) -> str:
     """
 
 
-_SAID = text(seen_verdicts("domain = ANY(CAST(:domains AS text[]))"))
-_FLAGGED = text("""
+_SAID = planned_once(seen_verdicts("domain = ANY(CAST(:domains AS text[]))"))
+_FLAGGED = planned_once("""
 SELECT DISTINCT domain, advertiser_id FROM verdicts
 WHERE domain = ANY(CAST(:domains AS text[])) AND verdict = 'other' AND set_by <> :viewer
 """)
@@ -91,18 +92,17 @@ def read_said(
     connection: Connection, domains: Collection[str], viewer: int | None
 ) -> Mapping[Key, Said]:
     """Return the verdicts that count for a person on the advertisers of some domains."""
+    rows = connection.execute(_SAID, {"domains": list(domains), "viewer": viewer}).all()
     return {
-        (row.domain, row.advertiser_id): Said(
-            Verdict(row.verdict), row.set_by, row.set_at, row.by_operator
-        )
-        for row in connection.execute(_SAID, {"domains": list(domains), "viewer": viewer})
+        (domain, advertiser): Said(Verdict(verdict), set_by, set_at, by_operator)
+        for domain, advertiser, verdict, set_by, set_at, by_operator, _is_trusted in rows
     }
 
 
 def read_flagged(connection: Connection, domains: Collection[str], viewer: int) -> frozenset[Key]:
     """Return the advertisers of some domains that other people have marked as somebody else."""
     rows = connection.execute(_FLAGGED, {"domains": list(domains), "viewer": viewer})
-    return frozenset((row.domain, row.advertiser_id) for row in rows)
+    return frozenset((domain, advertiser) for domain, advertiser in rows.all())
 
 
 def own_verdicts(

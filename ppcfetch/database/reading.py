@@ -1,0 +1,67 @@
+"""Connections that only read, and keep the plans of the statements that ask for it.
+
+Planning most statements of a page takes longer than running them. PostgreSQL keeps a plan only for
+a prepared statement, and one plan for all values only with `plan_cache_mode`. That setting belongs
+to the session, so it is switched before each statement that needs the other mode.
+"""
+
+from functools import cache
+from typing import Any, Self
+
+import psycopg
+from psycopg.pq import TransactionStatus
+from sqlalchemy import TextClause, text
+
+from ppcfetch.database.connection import GuardedConnection
+
+_MARK = "/* planned once */"
+_MODES = {True: b"SET plan_cache_mode = force_generic_plan", False: b"RESET plan_cache_mode"}
+
+
+@cache
+def planned_once(statement: str) -> TextClause:
+    """Return a statement that a reading connection plans once, without knowing its values.
+
+    Use it where one plan suits all values: for rows that are found by their key, and for what one
+    person has. Name the result's columns instead of writing `*`, since PostgreSQL refuses to run a
+    prepared statement to whose result a migration has added a column.
+    """
+    return text(f"{_MARK} {statement}")
+
+
+class _Cursor(psycopg.Cursor[Any]):
+    """Prepares only the statements from `planned_once`; any other is planned for its values."""
+
+    def execute(self, query: Any, params: Any = None, **options: Any) -> Self:
+        connection = self.connection
+        if isinstance(connection, ReadingConnection) and not connection.is_pooled:
+            is_marked = isinstance(query, str) and query.startswith(_MARK)
+            connection.keep_plans(is_marked)
+            options.setdefault("prepare", is_marked)
+        return super().execute(query, params, **options)
+
+
+class ReadingConnection(GuardedConnection):
+    """A connection of a read-only engine. Behind a pooler it keeps no plans."""
+
+    _keeps_plans: bool | None = False
+    """None if unknown, because a rollback undoes SET."""
+
+    def __init__(self, *args: Any, **options: Any) -> None:
+        super().__init__(*args, **options)
+        self.cursor_factory = _Cursor
+
+    def keep_plans(self, is_wanted: bool) -> None:  # noqa: FBT001 - its name says what it is
+        """Choose how the next statements are planned."""
+        if self._keeps_plans is not is_wanted:
+            psycopg.Cursor(self).execute(_MODES[is_wanted], prepare=False)
+            self._keeps_plans = is_wanted
+
+    def rollback(self) -> None:
+        """End the transaction, by a commit if possible: a rollback drops prepared statements."""
+        status = self.pgconn.transaction_status
+        if status == TransactionStatus.INTRANS:
+            self.commit()
+        elif status != TransactionStatus.IDLE:
+            self._keeps_plans = None
+            super().rollback()

@@ -1,0 +1,51 @@
+"""Reading connections keep the plans of marked statements, and of no others."""
+
+import pytest
+from sqlalchemy import exc, text
+
+from ppcfetch.database.engine import make_engine
+from ppcfetch.database.reading import planned_once
+from ppcfetch.database.snapshot import snapshot
+
+QUERY = "SELECT count(*) FROM ads WHERE domain = :domain"
+PREPARED = text("SELECT generic_plans, custom_plans FROM pg_prepared_statements")
+MODE = "SELECT current_setting('plan_cache_mode')"
+
+
+@pytest.fixture
+def engine(database_url):
+    made = make_engine(database_url, application="test", pool_size=1, read_only=True)
+    yield made
+    made.dispose()
+
+
+def read(engine, statement, **values):
+    with snapshot(engine) as connection:
+        return connection.execute(statement, values).all()
+
+
+def test_only_a_marked_statement_keeps_its_plan_from_one_transaction_to_the_next(engine):
+    for number in range(10):
+        assert read(engine, planned_once(QUERY), domain=f"{number}.example") == [(0,)]
+        assert read(engine, text(QUERY), domain=f"{number}.example") == [(0,)]
+
+    assert read(engine, PREPARED) == [(10, 0)]
+
+
+@pytest.mark.parametrize("mark", [planned_once, text])
+def test_each_statement_gets_its_mode_after_one_that_failed(engine, mark):
+    modes = {planned_once: "force_generic_plan", text: "auto"}
+    [other] = set(modes) - {mark}
+    read(engine, other(MODE))
+    with pytest.raises(exc.DataError):
+        read(engine, mark("SELECT 1 / :zero"), zero=0)
+
+    assert read(engine, mark(MODE)) == [(modes[mark],)]
+    assert read(engine, other(MODE)) == [(modes[other],)]
+
+
+def test_a_reading_connection_still_cannot_write(engine):
+    with pytest.raises(exc.DBAPIError), engine.connect() as connection:
+        connection.execute(text("INSERT INTO domains (domain) VALUES ('new.example')"))
+
+    assert read(engine, text("SELECT domain FROM domains")) == []
