@@ -187,7 +187,8 @@ def _statement(template: str, *limits: str, routine: bool = True) -> TextClause:
 def _event(
     row: Sequence[Any], names: Mapping[str, DomainName], verdicts: Mapping[Key, Verdict | None]
 ) -> Event:
-    kind, domain, *others = *row, verdicts.get((row[_DOMAIN], row[_ADVERTISER]))
+    kind, domain, *others = row
+    others.append(verdicts.get((domain, row[_ADVERTISER])))
     return Event(Kind(kind), names[domain], *others)
 
 
