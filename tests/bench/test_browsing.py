@@ -1,0 +1,92 @@
+"""Pages per CPU second while 20 signed-in people browse a used site without pauses.
+
+This checkout and the baseline serve the same pages of the same data in turn, under gunicorn with
+its default processes and threads. The CPU time is that of the site, PostgreSQL and Redis together.
+The first round fills the caches and is not counted; each round opens other pages.
+"""
+
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from functools import partial
+
+import httpx
+import psutil
+import pytest
+
+from tests.bench.baseline import BASELINE, unpack_baseline
+from tests.bench.used_site.visits import PEOPLE, choose_pages, read_ads
+from tests.e2e.plant import Plant
+from tests.support.servers.embedded import flush
+from tests.support.source import ROOT
+
+GOAL, ROUNDS, PAGES_EACH = 2, 3, 15
+
+
+@pytest.fixture
+def plants(used_sites, databases, redis_url, tmp_path):
+    """Return the baseline's site and this checkout's."""
+    made = []
+    sources = unpack_baseline(tmp_path / "before"), ROOT
+    for number, (source, site) in enumerate(zip(sources, used_sites, strict=True), 1):
+        url = databases.copy(site)
+        (folder := tmp_path / str(number)).mkdir()
+        settings = {
+            "PYTHONPATH": str(source),
+            "PPCFETCH_DATABASE_URL": url,
+            "PPCFETCH_PROXY_HOPS": "1",
+            "PPCFETCH_PREVIEWS": "",
+        }
+        made.append(Plant(folder, url, redis_url.replace("db=0", f"db={number}"), settings))
+    try:
+        for plant in made:
+            assert plant.run("db", "upgrade")[0] == 0  # each gives the rights that it needs
+            plant.start_site(processes=None)
+        yield made
+    finally:
+        for plant in made:
+            plant.stop()
+            databases.drop(plant.database)
+        flush(redis_url)
+
+
+def cpu_seconds(pid):
+    """Return the CPU time of a process and of its children, also of those that have ended."""
+    parent, seconds = psutil.Process(pid), 0
+    for process in (parent, *parent.children(recursive=True)):
+        with suppress(psutil.NoSuchProcess):
+            seconds += sum(process.cpu_times()[:4])
+    return seconds
+
+
+def browse(site, ads, seed, person):
+    headers = {"X-Forwarded-For": f"192.0.2.{person}"}
+    options = {"headers": headers, "timeout": 120, "trust_env": False, "verify": False}
+    with httpx.Client(base_url=site, cookies={"session": f"session-{person}"}, **options) as client:
+        for _, address in choose_pages(person, ads, PAGES_EACH, seed):
+            page = client.get(address)
+            assert page.status_code == 200, address
+            assert "Sign out" in page.text or address.startswith("/reports/"), address
+
+
+def test_pages_per_cpu_second(plants, postgres_server, valkey_server):
+    ads, spent = read_ads(plants[0].database), (Counter(), Counter())
+    for seed in range(1 + ROUNDS):
+        for plant, seconds in zip(plants, spent, strict=True):
+            parts = {
+                "site": plant.processes[-1].popen.pid,
+                "PostgreSQL": postgres_server.pid,
+                "Redis": valkey_server.pid,
+            }
+            before = {part: cpu_seconds(pid) for part, pid in parts.items()}
+            with ThreadPoolExecutor(len(PEOPLE)) as people:
+                list(people.map(partial(browse, plant.site, ads, seed), PEOPLE))
+            if seed:
+                seconds.update({part: cpu_seconds(parts[part]) - before[part] for part in parts})
+    pages = ROUNDS * len(PEOPLE) * PAGES_EACH
+    for name, seconds in zip((BASELINE, "this checkout"), spent, strict=True):
+        each = ", ".join(f"{part} {some / pages * 1000:.1f}" for part, some in seconds.items())
+        print(f"\n{name}: {pages / seconds.total():.1f} pages per CPU second; ms a page: {each}")
+    ratio = spent[0].total() / spent[1].total()
+    print(f"{ratio:.2f} times as many")
+    assert ratio >= GOAL
