@@ -23,6 +23,7 @@ COUNT = 200
 YEARS = "0:30"
 """The same for the simulated year."""
 MAX_RUN_SECONDS = 600
+"""A run without end counts as noticed. Slow tests get three times what they took untouched."""
 COPIED = ("ppcfetch", "web", "workers", "migrations", "fixtures", "tests", "pyproject.toml")
 NOTICED = re.compile(r"^(?:(seed \d+); replay|(?:FAILED|ERROR) (\S+))", re.MULTILINE)
 
@@ -38,11 +39,14 @@ def main() -> int:
         copy_project(copy)
         # By hash, because a sabotage may keep the size of a file and the second of its last change.
         compileall.compile_dir(copy, quiet=1, invalidation_mode=PycInvalidationMode.CHECKED_HASH)
+        limits = {}
         for catcher in sorted({one.caught_by for one in chosen}):
-            if noticed := run(copy, catcher):
+            began = time.monotonic()
+            if noticed := run(copy, catcher, None):
                 _print_line(f"without any sabotage {catcher} fails: {noticed}")
                 return 1
-        survivors = [one for one in chosen if not _try(copy, one)]
+            limits[catcher] = max(MAX_RUN_SECONDS, 3 * (time.monotonic() - began))
+        survivors = [one for one in chosen if not _try(copy, one, limits[one.caught_by])]
     _print_line(f"\n{len(chosen) - len(survivors)} of {len(chosen)} were noticed")
     return int(bool(survivors))
 
@@ -76,7 +80,7 @@ def sabotage(copy: Path, mutant: Mutant) -> str:
     return whole
 
 
-def run(copy: Path, catcher: str) -> str:
+def run(copy: Path, catcher: str, timeout: float | None) -> str:
     """Run seeds or tests over a copy; return what failed first, nothing if all passed."""
     module = ["pytest", "-x", "-q", "-p", "no:randomly", "-p", "no:cacheprovider"]
     words = [*module, *catcher.split()]
@@ -90,7 +94,7 @@ def run(copy: Path, catcher: str) -> str:
             env=os.environ | {"YEARS": YEARS},
             capture_output=True,
             text=True,
-            timeout=MAX_RUN_SECONDS,
+            timeout=timeout,
             check=False,
         )
     except subprocess.TimeoutExpired:
@@ -101,11 +105,11 @@ def run(copy: Path, catcher: str) -> str:
     return (found[1] or found[2]) if found else "a crash"
 
 
-def _try(copy: Path, mutant: Mutant) -> bool:
+def _try(copy: Path, mutant: Mutant, timeout: float) -> bool:
     began = time.monotonic()
     whole = sabotage(copy, mutant)
     try:
-        noticed = run(copy, mutant.caught_by)
+        noticed = run(copy, mutant.caught_by, timeout)
     finally:
         (copy / mutant.file).write_text(whole, encoding="utf-8")
     seconds = time.monotonic() - began
