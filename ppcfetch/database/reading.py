@@ -5,6 +5,7 @@ a prepared statement, and one plan for all values only with `plan_cache_mode`. T
 to the session, so it is switched before each statement that needs the other mode.
 """
 
+from collections.abc import Mapping
 from functools import cache
 from typing import Any, Self
 
@@ -16,6 +17,8 @@ from ppcfetch.database.connection import GuardedConnection
 
 _MARK = "/* planned once */"
 _MODES = {True: b"SET plan_cache_mode = force_generic_plan", False: b"RESET plan_cache_mode"}
+_MAX_ARRAY_LENGTH = 200
+"""A plan for all values expects ten elements, and may compare each row with every one of them."""
 
 
 @cache
@@ -24,7 +27,8 @@ def planned_once(statement: str) -> TextClause:
 
     Use it where one plan suits all values: for rows that are found by their key, and for what one
     person has. Name the result's columns instead of writing `*`, since PostgreSQL refuses to run a
-    prepared statement to whose result a migration has added a column.
+    prepared statement to whose result a migration has added a column. A run with a long array is
+    planned for its values.
     """
     return text(f"{_MARK} {statement}")
 
@@ -36,9 +40,14 @@ class _Cursor(psycopg.Cursor[Any]):
         connection = self.connection
         if isinstance(connection, ReadingConnection) and not connection.is_pooled:
             is_marked = isinstance(query, str) and query.startswith(_MARK)
-            connection.keep_plans(is_marked)
-            options.setdefault("prepare", is_marked)
+            is_kept = is_marked and not _has_long_array(params or {})
+            connection.keep_plans(is_kept)
+            options.setdefault("prepare", is_kept)
         return super().execute(query, params, **options)
+
+
+def _has_long_array(values: Mapping[str, object]) -> bool:
+    return any(isinstance(one, list) and len(one) > _MAX_ARRAY_LENGTH for one in values.values())
 
 
 class ReadingConnection(GuardedConnection):

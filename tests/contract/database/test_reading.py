@@ -32,6 +32,16 @@ def test_only_a_marked_statement_keeps_its_plan_from_one_transaction_to_the_next
     assert read(engine, PREPARED) == [(10, 0)]
 
 
+def test_a_marked_statement_is_planned_for_a_long_array(engine):
+    statement = planned_once(f"{MODE} WHERE 'x' <> ALL(CAST(:domains AS text[]))")
+    names = [f"{number}.example" for number in range(201)]
+
+    modes = [read(engine, statement, domains=names[:count]) for count in (200, 201, 1)]
+
+    assert modes == [[("force_generic_plan",)], [("auto",)], [("force_generic_plan",)]]
+    assert read(engine, PREPARED) == [(2, 0)]
+
+
 @pytest.mark.parametrize("mark", [planned_once, text])
 def test_each_statement_gets_its_mode_after_one_that_failed(engine, mark):
     modes = {planned_once: "force_generic_plan", text: "auto"}
