@@ -63,11 +63,12 @@ _TAKE = text("""
 UPDATE account_mail SET attempts = attempts + 1, due_at = clock_timestamp()
     + least(CAST(:first AS interval) * 2 ^ least(attempts, 10), CAST(:longest AS interval))
 WHERE id = (
-    SELECT id FROM account_mail WHERE due_at <= clock_timestamp()
+    SELECT id FROM account_mail
+    WHERE due_at <= clock_timestamp() AND created_at >= now() - CAST(:age AS interval)
     ORDER BY attempts, id LIMIT 1 FOR UPDATE SKIP LOCKED
 )
 RETURNING id, email, is_new, is_invitation, attempts
-""").bindparams(first=FIRST_DELAY, longest=MAX_DELAY)
+""").bindparams(first=FIRST_DELAY, longest=MAX_DELAY, age=GIVE_UP_AFTER)
 _END = text("DELETE FROM account_mail WHERE id = :id")
 _FAILED = text("UPDATE account_mail SET error = :error WHERE id = :id")
 _GIVE_UP = text("DELETE FROM account_mail WHERE created_at < now() - CAST(:age AS interval)")

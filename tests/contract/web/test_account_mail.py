@@ -106,6 +106,19 @@ def test_a_link_is_neither_stored_nor_logged_and_a_request_ends_after_a_day(site
     assert site.run("SELECT FROM account_mail") == []
 
 
+def test_a_site_that_was_down_for_a_day_sends_no_old_request_before_it_prunes(site):
+    queue, sent = site.services.account_mail, []
+    queue.request(EmailAddress("old@new.example"), is_new=True)
+    passes(site, "2 hours")
+    queue.request(EmailAddress(ADA.email), is_new=False)
+    passes(site, "23 hours")
+
+    queue.send_due(sent.append, SITE)
+
+    assert [one.subject for one in sent] == ["Set your password for ppcfetch"]
+    assert site.services.users.by_email(EmailAddress("old@new.example")) is None
+
+
 def test_only_accounts_that_nobody_confirmed_or_used_are_deleted_after_a_week(site):
     queue, services = site.services.account_mail, site.services
     emails = [EmailAddress(f"{name}@new.example") for name in ("done", "listed", "late", "never")]
