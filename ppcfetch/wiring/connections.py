@@ -12,6 +12,7 @@ from ppcfetch.archive.sources.clients import CLIENTS
 from ppcfetch.archive.sources.source import DEADLINE
 from ppcfetch.archive.transport import Transport
 from ppcfetch.clock import Clock
+from ppcfetch.database.elastic_pool import IDLE_SECONDS
 from ppcfetch.database.engine import Engine, make_engine
 from ppcfetch.domain_name import DomainName
 from ppcfetch.embedded import running
@@ -43,6 +44,7 @@ def open_engine(  # noqa: PLR0913 - keywords with defaults
     read_only: bool = False,
     one_plan: bool = False,
     ping: bool = True,
+    idle_seconds: float = IDLE_SECONDS,
 ) -> Engine:
     """Return a pool of connections to the database; see `make_engine`."""
     engine = make_engine(
@@ -53,6 +55,7 @@ def open_engine(  # noqa: PLR0913 - keywords with defaults
         read_only=read_only,
         one_plan=one_plan,
         ping=ping,
+        idle_seconds=idle_seconds,
     )
     # The engine's own `dispose` would give a thread that outlives us a new pool.
     stack.callback(lambda: engine.pool.dispose())  # noqa: PLW0108 - the pool at that time

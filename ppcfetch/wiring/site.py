@@ -44,6 +44,8 @@ from ppcfetch.wiring.console import Console, make_console
 
 PATIENCE = timedelta(seconds=1)
 """How long a click waits for Redis before it leaves publishing to a sweeper."""
+_READERS_IDLE_SECONDS = 60
+"""People pause between pages, and a new connection must plan every statement again."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,7 +100,8 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
     addresses, mail_server = find_addresses(settings), settings.mail_server
     with ExitStack() as stack:
         open_pool = partial(open_engine, stack, addresses.database, "ppcfetch site", size=threads)
-        reading, writing = open_pool(read_only=True), open_pool()
+        reading = open_pool(read_only=True, idle_seconds=_READERS_IDLE_SECONDS)
+        writing = open_pool()
         clients = open_redis(stack, addresses.redis, patience=PATIENCE)
         redis = clients.rest
         publisher = RedisPublisher(redis, Keys())
