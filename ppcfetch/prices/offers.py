@@ -49,6 +49,7 @@ def amounts_of_offer(headline: str) -> Sequence[Amount]:
     )
 
 
+@lru_cache(maxsize=20_000)  # a list's page asks about every headline of its domains
 def is_offer(headline: str | None) -> bool:
     """Return whether a headline has a price or a discount, which may be one like "3 for 2"."""
     return bool(headline and (amounts_of_offer(headline) or _WITHOUT_AMOUNT.search(headline)))

@@ -117,9 +117,10 @@ def read_offers(
 ) -> list[Offer]:
     """Return the offers that ran in a period: by state, then the latest to begin or end first."""
     headlines = defaultdict(list)
-    for row in connection.execute(_HEADLINES, {"domains": [one.name for one in domains]}):
-        if is_offer(row.headline):
-            headlines[row.domain].append(row.headline)
+    read = connection.execute(_HEADLINES, {"domains": [one.name for one in domains]}).all()
+    for name, headline in read:
+        if is_offer(headline):
+            headlines[name].append(headline)
     events = _read_events(connection, headlines, period)
     taken_down = {one.domain.name: one.day for one in read_takedowns(connection, headlines)}
     limits = {"start": period.start, "after": start_of(period.after)}
@@ -147,10 +148,15 @@ def read_offers(
 def _read_events(
     connection: Connection, domains: Collection[str], period: Period
 ) -> Mapping[str, Sequence[Event]]:
-    """Return the events of wordings, the oldest first. An end is only known some days later."""
+    """Return the events of offers, the oldest first. An end is only known some days later."""
     span = Span(first_day=period.first, last_day=period.last + UNSHOWN)
     found = read_events(connection, domains, span, kinds=_KINDS)
-    within = [one for one in found if period.first <= (one.away_since or one.day) <= period.last]
+    within = [
+        one
+        for one in found
+        if one.is_offer or one.kind is Kind.WORDING_CHANGED  # the old headline may have been one
+        if period.first <= (one.away_since or one.day) <= period.last
+    ]
     events = defaultdict(list)
     for event in with_details(connection, sorted(within, key=lambda one: (one.day, one.id))):
         if event.shown:
