@@ -44,6 +44,9 @@ JOIN list_domains USING (list_id)
 """
 """Who watches which domain since when: once by itself, and once for each watched list it is in."""
 
+IS_ANY_FOLLOWED = "(EXISTS (SELECT FROM watches) OR EXISTS (SELECT FROM list_domains))"
+"""Whether anybody watches a domain or has one in a list."""
+
 WANTED = f"""
 SELECT wishes.* FROM (
     SELECT user_id, domain, CASE WHEN list_id IS NULL THEN since END AS since,

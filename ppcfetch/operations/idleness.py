@@ -9,14 +9,15 @@ from sqlalchemy import Engine, TextClause, exc, text
 
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import PpcFetchError
+from ppcfetch.following.scope import IS_ANY_FOLLOWED
+from ppcfetch.verdicts.store import MARKED_OTHER
 
 # `correct_future_times` belongs to "scheduled". It notes the time, so it runs once a minute.
-_CHORES = text("""
+_CHORES = text(f"""
 SELECT has_jobs AS admitted, has_jobs AS published,
     has_alerts OR EXISTS (SELECT FROM brand_queue) AS alerts,
     EXISTS (SELECT FROM wording_queue) OR EXISTS (SELECT FROM event_queue) AS wordings,
-    has_jobs OR has_alerts
-        OR EXISTS (SELECT FROM watches) OR EXISTS (SELECT FROM list_domains)
+    has_jobs OR has_alerts OR {IS_ANY_FOLLOWED}
         OR EXISTS (SELECT FROM preview_backlog WHERE due_at <= now())
         OR NOT EXISTS (
             SELECT FROM facts WHERE CASE WHEN name = 'clock'
@@ -28,14 +29,14 @@ FROM (
         EXISTS (SELECT FROM brand_alerts) AS has_alerts
 ) site
 WHERE NOT EXISTS (SELECT FROM failed_chores)
-""")
+""")  # noqa: S608 -- our own text
 
-_ALARMS = text("""
+_ALARMS = text(f"""
 SELECT has_jobs AS stuck_interactive, has_jobs AS stuck_bulk, has_jobs AS ledger_differs,
     EXISTS (SELECT FROM failed_chores) AS sweep_fails,
     EXISTS (SELECT FROM jobs WHERE state = 'dead') AS jobs_die,
     EXISTS (SELECT FROM account_mail WHERE error IS NOT NULL) AS mail_fails,
-    EXISTS (SELECT FROM verdicts WHERE verdict = 'other') OR EXISTS (SELECT FROM saved_ads)
+    EXISTS ({MARKED_OTHER}) OR EXISTS (SELECT FROM saved_ads)
         OR EXISTS (SELECT FROM brand_findings WHERE review = 'other') AS evidence_large,
     has_jobs OR EXISTS (SELECT FROM blocks) AS archive_away,
     has_plan AS plan_low, has_plan AS provider_refuses,
@@ -45,7 +46,7 @@ FROM (
         EXISTS (SELECT FROM quota) AS has_plan
 ) site
 WHERE NOT EXISTS (SELECT FROM alarms)
-""")
+""")  # noqa: S608 -- our own text
 
 
 def idle_chores(engine: Engine) -> frozenset[str]:
