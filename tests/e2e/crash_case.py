@@ -123,6 +123,8 @@ class Case:
         setting = self.point.setting
         if setting == "exhausted":
             self._change("UPDATE jobs SET starts = %s WHERE id = 1", MAX_STARTS)
+        if setting == "failed chore":
+            self._change("INSERT INTO failed_chores (chore, error) VALUES (%s, 'away')", "pruned")
         if setting in {"restarted", "abandoned"}:
             # The crashing worker takes the first name; names of an older release began with a host.
             owner = "interactive.1" if setting == "restarted" else "gone.interactive.1"

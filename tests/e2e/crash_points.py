@@ -15,7 +15,8 @@ class Point:
 
     `asked`: it is asked to stop; `spill`: its budget is small; `exhausted`: the starts are used up;
     `lost`: the answer to a read is lost; `abandoned`, `restarted`: another consumer, or an earlier
-    process of the same name, has held the message for long; `no ads`: an advertiser has none.
+    process of the same name, has held the message for long; `no ads`: an advertiser has none;
+    `failed chore`: an earlier sweep has stored an error.
     """
     count: int = 1
     """At which of its calls the worker crashes."""
@@ -114,8 +115,8 @@ STEPS: dict[str, tuple[Point, ...]] = {
         Point("after/maintenance.delete_orphans"),
         Point("before/due.prune"),
         Point("after/due.prune"),
-        Point("before/due.note_errors"),
-        Point("after/due.note_errors"),
+        Point("before/due.note_errors", "failed chore"),
+        Point("after/due.note_errors", "failed chore"),
     ),
     "forget a consumer": (
         Point("before/maintenance.forget_consumers"),
