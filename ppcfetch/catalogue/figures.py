@@ -41,7 +41,7 @@ CAST(coalesce(sum(ended) FILTER (WHERE day > :quieter AND day <= :quiet), 0) AS 
 """
 """The other fields of `Figures`, from the rows of recent days."""
 
-_FIGURES = planned_once(f"""
+_FIGURES = text(f"""
 SELECT format, CAST({HELD} AS bigint) AS held, {SUMS}, CAST(
     coalesce(sum(started) FILTER (WHERE day > :week_ago AND day <= :recent), 0) AS bigint
 ) AS new_before_takedown
@@ -55,7 +55,7 @@ SELECT coalesce((SELECT checked_at FROM domains WHERE domain = :domain), clock_t
     (SELECT max(day) FROM takedowns WHERE domain = :domain) AS taken_down_on
 """)
 
-_MONTHS = planned_once("""
+_MONTHS = text("""
 SELECT CAST(date_trunc('month', day) AS date) AS month, CAST(sum(started) AS bigint) AS ads
 FROM ad_days
 WHERE domain = :domain AND advertiser_id = '' AND day BETWEEN :first AND :until

@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any
 
-from sqlalchemy import Connection, Row
+from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES
@@ -158,7 +158,7 @@ def read_payers(  # noqa: PLR0913 - keywords with defaults
     }
     held = _ALL_BUT_LATER if ad_format is None else "0" if only_recent else HELD
     statement = _PAYERS.format(held=held)
-    payers = [_payer(row) for row in connection.execute(planned_once(statement), values)]
+    payers = [_payer(row) for row in connection.execute(text(statement), values)]
     return [
         payer for _domain, payer in identify(connection, [(domain, one) for one in payers], viewer)
     ]

@@ -26,9 +26,10 @@ def planned_once(statement: str) -> TextClause:
     """Return a statement that a reading connection plans once, without knowing its values.
 
     Use it where one plan suits all values: for rows that are found by their key, and for what one
-    person has. Name the result's columns instead of writing `*`, since PostgreSQL refuses to run a
-    prepared statement to whose result a migration has added a column. A run with a long array is
-    planned for its values.
+    person has, but not for a domain's rows of `ad_days`, of which there may be three or thousands.
+    Name the result's columns instead of writing `*`, since PostgreSQL refuses to run a prepared
+    statement to whose result a migration has added a column. A run with a long array is planned
+    for its values.
     """
     return text(f"{_MARK} {statement}")
 
@@ -41,7 +42,8 @@ class _Cursor(psycopg.Cursor[Any]):
         if isinstance(connection, ReadingConnection) and not connection.is_pooled:
             is_marked = isinstance(query, str) and query.startswith(_MARK)
             is_kept = is_marked and not _has_long_array(params or {})
-            connection.keep_plans(is_kept)
+            if params:  # without any, the mode changes nothing
+                connection.keep_plans(is_kept)
             options.setdefault("prepare", is_kept)
         return super().execute(query, params, **options)
 

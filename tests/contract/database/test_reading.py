@@ -9,7 +9,7 @@ from ppcfetch.database.snapshot import snapshot
 
 QUERY = "SELECT count(*) FROM ads WHERE domain = :domain"
 PREPARED = text("SELECT generic_plans, custom_plans FROM pg_prepared_statements")
-MODE = "SELECT current_setting('plan_cache_mode')"
+MODE = "SELECT current_setting('plan_cache_mode') WHERE 'x' <> ALL(CAST(:domains AS text[]))"
 
 
 @pytest.fixture
@@ -33,7 +33,7 @@ def test_only_a_marked_statement_keeps_its_plan_from_one_transaction_to_the_next
 
 
 def test_a_marked_statement_is_planned_for_a_long_array(engine):
-    statement = planned_once(f"{MODE} WHERE 'x' <> ALL(CAST(:domains AS text[]))")
+    statement = planned_once(MODE)
     names = [f"{number}.example" for number in range(201)]
 
     modes = [read(engine, statement, domains=names[:count]) for count in (200, 201, 1)]
@@ -46,12 +46,12 @@ def test_a_marked_statement_is_planned_for_a_long_array(engine):
 def test_each_statement_gets_its_mode_after_one_that_failed(engine, mark):
     modes = {planned_once: "force_generic_plan", text: "auto"}
     [other] = set(modes) - {mark}
-    read(engine, other(MODE))
+    read(engine, other(MODE), domains=[])
     with pytest.raises(exc.DataError):
         read(engine, mark("SELECT 1 / :zero"), zero=0)
 
-    assert read(engine, mark(MODE)) == [(modes[mark],)]
-    assert read(engine, other(MODE)) == [(modes[other],)]
+    assert read(engine, mark(MODE), domains=[]) == [(modes[mark],)]
+    assert read(engine, other(MODE), domains=[]) == [(modes[other],)]
 
 
 def test_a_reading_connection_still_cannot_write(engine):
