@@ -13,7 +13,7 @@ from ppcfetch.wiring.site_background import site_background
 from web import create_app
 from web.config import config_of
 
-_OBJECTS_BETWEEN_COLLECTIONS = 20_000
+_OBJECTS_BETWEEN_COLLECTIONS = 50_000
 
 
 def application(threads: int = 8) -> Flask:
