@@ -64,7 +64,6 @@ CREATE FUNCTION stopped.now() RETURNS timestamptz STABLE LANGUAGE plpgsql
     AS 'BEGIN RETURN (SELECT at FROM stopped.clock); END';
 CREATE FUNCTION stopped.clock_timestamp() RETURNS timestamptz STABLE RETURN stopped.now();
 CREATE FUNCTION stopped.statement_timestamp() RETURNS timestamptz STABLE RETURN stopped.now();
-CREATE FUNCTION stopped.statement_timestamp() RETURNS timestamptz STABLE RETURN stopped.now();
 ALTER DATABASE {name} SET search_path = public, stopped, pg_catalog;
 ALTER DATABASE {name} SET plan_cache_mode = force_generic_plan
 """
