@@ -209,12 +209,12 @@ class ContentRequests:
         Raises: NotAllowedNow if too many requests of this person are active.
         """
         with translated(), self._engine.begin() as connection:
-            job_id = _promoted(connection, PREVIEWS, domain.name, person)
+            job_id = _active_job(connection, PREVIEWS, domain.name)
             if job_id is None:
                 _refuse_too_many(connection, person)
                 want_pictures_again(connection, domain.name)
                 job_id = self._queue(connection, domain, person)
-        return self._publish(job_id)
+        return self._promote(job_id, person)
 
     def request_ads(self, domain: DomainName, ads: Iterable[AdKey], person: int) -> bool:
         """Have the ads that a person has open read before all others, however old they are.
@@ -230,11 +230,11 @@ class ContentRequests:
             unread = unread_among(connection, domain.name, keys)
             if not unread:
                 return False
-            if _promoted(connection, PREVIEWS, domain.name, person) is None:
+            if _active_job(connection, PREVIEWS, domain.name) is None:
                 _refuse_too_many(connection, person)
             mark_opened(connection, domain.name, unread)
             job_id = self._queue(connection, domain, person)
-        return self._publish(job_id)
+        return self._promote(job_id, person)
 
     def request_details(
         self, advertiser_id: str, creative_id: str, person: int, *, pool: Pool = Pool.INTERACTIVE
@@ -250,13 +250,13 @@ class ContentRequests:
             if needed is None:
                 raise NotFound(f"there is no ad {creative_id} of advertiser {advertiser_id} here")
             is_awaited = pool is Pool.INTERACTIVE
-            job_id = _promoted(connection, DETAILS, creative_id, person) if is_awaited else None
+            job_id = _active_job(connection, DETAILS, creative_id) if is_awaited else None
             if job_id is None and needed:
                 _refuse_too_many(connection, person, pool)
                 job = NewJob(DETAILS, task, creative_id, _requester(person), pool)
                 job_id = _put_once(connection, job)
                 queue_profile(connection, advertiser_id, person)
-        return self._publish(job_id)
+        return self._promote(job_id, person) if is_awaited else self._publish(job_id)
 
     def request_many_details(
         self,
@@ -322,6 +322,17 @@ class ContentRequests:
             connection, domain.name, self._previews, requester=requester, pool=Pool.INTERACTIVE
         )
 
+    def _promote(self, job_id: int | None, person: int) -> bool:
+        """Move a job to the front for a person who waits for it, and publish it.
+
+        This follows the commit of the request, which may have waited for a lock and then found a
+        background job that was queued meanwhile.
+        """
+        if job_id is not None:
+            with translated(), self._engine.begin() as connection:
+                promote(connection, job_id, _requester(person))
+        return self._publish(job_id)
+
     def _publish(self, job_id: int | None) -> bool:
         """Publish a job if it is its turn. What fails here is done by the next sweep."""
         if job_id is None:
@@ -375,19 +386,15 @@ def _checked_for(connection: Connection, domain: str) -> int | None:
     return person
 
 
-def _promoted(connection: Connection, kind: str, subject: str, person: int) -> int | None:
-    """Return the active job, moved to the front for this person, or None if there is none."""
+def _active_job(connection: Connection, kind: str, subject: str) -> int | None:
     job_id: int | None = connection.scalar(_ACTIVE, {"kind": kind, "subject": subject})
-    if job_id is not None:
-        promote(connection, job_id, _requester(person))
     return job_id
 
 
 def _put_once(connection: Connection, job: NewJob) -> int:
     """Return the active job of this kind for the same subject; queue this one if there is none."""
-    values = {"kind": job.kind, "subject": job.subject}
-    connection.execute(_ONE_BY_ONE, values)
-    active: int | None = connection.scalar(_ACTIVE, values)
+    connection.execute(_ONE_BY_ONE, {"kind": job.kind, "subject": job.subject})
+    active = _active_job(connection, job.kind, job.subject)
     return put(connection, [job])[0] if active is None else active
 
 

@@ -111,9 +111,6 @@ class SuggestionRequests:
         with translated(), self._engine.begin() as connection:
             connection.execute(_ONE_BY_ONE, {"user": user_id})
             waiting = count_waiting(connection, user_id, Pool.INTERACTIVE)
-            promoted = connection.scalars(_IN_BULK, {"texts": texts}).all()
-            for job_id in promoted:
-                promote(connection, job_id, requester)
             is_new = False
             for text in texts:
                 is_new |= request_suggestions(
@@ -123,11 +120,16 @@ class SuggestionRequests:
                     pool=Pool.INTERACTIVE,
                     pages_per_day=None if is_new else pages_per_day,
                 )
+            # With the texts locked, no further background job can appear.
+            promoted = connection.scalars(_IN_BULK, {"texts": texts}).all()
             if not is_new and not promoted:
                 return
             if waiting >= SEARCHES_AT_ONCE:
                 sentence = _("{} of your searches are waiting for the archive. Please try later.")
                 raise NotAllowedNow(sentence.format(waiting))
+        for job_id in promoted:
+            with translated(), self._engine.begin() as connection:
+                promote(connection, job_id, requester)
         publish_committed(self._publisher, admit_committed(self._engine, self._window, promoted))
 
 

@@ -1,13 +1,15 @@
 """People who look at ads have their previews and details read at once."""
 
+from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 
 import pytest
 
-from ppcfetch.content.request import JOBS_AT_ONCE
+from ppcfetch.content.request import JOBS_AT_ONCE, queue_previews
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.queue.outcome import Rest
+from tests.contract.at_once import waiting_behind
 from tests.contract.content.content_rig import DOMAIN, Content, text_ad
 
 SHOP = DomainName(DOMAIN)
@@ -92,3 +94,27 @@ def test_the_details_of_an_ad_are_read_once_a_day(content: Content) -> None:
 def test_only_details_of_known_ads_can_be_requested(content: Content) -> None:
     with pytest.raises(NotFound):
         content.requests.request_details("AR1", "CR1", 7)
+
+
+@pytest.mark.parametrize("opened", ["domain", "ads"])
+def test_a_job_that_a_check_queues_at_the_same_moment_is_promoted(content, opened):
+    content.walked(AD)
+    content.postgres.run("DELETE FROM jobs WHERE kind = 'previews'")
+    ads = [(AD.advertiser_id, AD.creative_id)]
+    request = {
+        "domain": lambda: content.requests.request_previews(SHOP, 7),
+        "ads": lambda: content.requests.request_ads(SHOP, ads, 7),
+    }[opened]
+
+    with (
+        ThreadPoolExecutor(1) as threads,
+        waiting_behind(content.postgres, threads, request) as (check, start),
+    ):
+        queue_previews(check, DOMAIN, content.window)
+        result = start()
+        check.commit()
+        assert result.result()
+
+    [job] = content.queued()
+    assert (job["pool"], job["requester"]) == ("interactive", "previews:7")
+    assert content.bell.published == [(job["id"], "interactive")]

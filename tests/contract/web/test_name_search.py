@@ -15,6 +15,7 @@ from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.refresh.postgres.budget import checks_left
 from ppcfetch.suggestions.request import SEARCHES_AT_ONCE, request_suggestions
 from tests.contract.archive.paced_rig import PacedWorker
+from tests.contract.at_once import waiting_behind
 from tests.contract.database_rig import RealRig
 from tests.support.archives.emulated import advertiser_of
 from tests.support.site import ADA, BOB, OPERATOR, send
@@ -116,6 +117,21 @@ def test_a_person_takes_a_waiting_search_out_of_the_bulk_pool(site, worker):
     assert [ask_in_bulk(worker), ask_in_bulk(worker)] == [True, False]
 
     ask(site.signed_in())
+
+    assert pools(site) == ["interactive"]
+
+
+def test_so_does_a_person_who_waits_for_the_commit_of_that_search(site):
+    ada = site.signed_in()
+
+    with (
+        ThreadPoolExecutor(1) as threads,
+        waiting_behind(site, threads, lambda: ask(ada)) as (sweep, start),
+    ):
+        request_suggestions(sweep, "Bluebird", user_id=BOB.id)
+        response = start()
+        sweep.commit()
+        response.result()
 
     assert pools(site) == ["interactive"]
 
