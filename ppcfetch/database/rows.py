@@ -1,6 +1,7 @@
 """Quicker access to the columns of rows."""
 
 from collections import namedtuple
+from collections.abc import Sequence
 from functools import lru_cache
 from typing import Any
 
@@ -13,6 +14,11 @@ def as_named_tuple(row: Row[Any]) -> Any:
     It pays off from about ten columns that are read.
     """
     return _tuple_class(row._fields)._make(row)
+
+
+def as_named_tuples(rows: Sequence[Row[Any]]) -> list[Any]:
+    """Return the same for all rows of one result, which is quicker than one by one."""
+    return list(map(_tuple_class(rows[0]._fields)._make, rows)) if rows else []
 
 
 @lru_cache(maxsize=100)

@@ -79,8 +79,12 @@ def with_period(line: Line, period: timedelta, last: date) -> Line:
 
 def quote(ad: StoredAd | None) -> str:
     """Return what an ad says in a few words; nothing if that is not known."""
-    words = ad and (ad.content.words.headline or ad.content.words.description)
-    return plain(" ".join((words or "").split()))
+    return quote_words(ad.content.words.headline, ad.content.words.description) if ad else ""
+
+
+def quote_words(headline: str | None, description: str | None) -> str:
+    """Return an ad's headline on one line, or its description if it has no headline."""
+    return plain(" ".join((headline or description or "").split()))
 
 
 def path_of(event: Event) -> str:

@@ -4,8 +4,9 @@ The ads say which offers ran. The events say which of them are new, changed or e
 agrees with the inbox.
 """
 
+import json
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 from enum import StrEnum
@@ -15,14 +16,14 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.wordings import headline_key
 from ppcfetch.database.reading import planned_once
+from ppcfetch.database.rows import as_named_tuples
 from ppcfetch.days import archive_day_sql, start_of
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.checks import UNSHOWN
-from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
-from ppcfetch.events.selection import Span, read_events, with_details
 from ppcfetch.events.takedowns import read_takedowns
-from ppcfetch.events.words import quote
+from ppcfetch.events.words import quote_words
+from ppcfetch.frozen import fast_init
 from ppcfetch.prices.amounts import Amount
 from ppcfetch.prices.offers import amounts_of_offer, is_offer
 from ppcfetch.reports.period import Period
@@ -30,38 +31,71 @@ from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts
 from ppcfetch.words import plain
 
-_KINDS = frozenset({Kind.WORDING_NEW, Kind.WORDING_CHANGED, Kind.WORDING_ENDED})
-
 _HEADLINES = text("""
-SELECT asked.domain, read.headline
+SELECT asked.domain, (
+    SELECT json_agg(headline) FROM (
+        SELECT DISTINCT headline COLLATE "C" AS headline FROM ad_content
+        WHERE domain = asked.domain AND wording IS NOT NULL AND headline IS NOT NULL
+    ) read
+) AS headlines
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
-CROSS JOIN LATERAL (
-    SELECT DISTINCT headline COLLATE "C" AS headline FROM ad_content
-    WHERE domain = asked.domain AND wording IS NOT NULL AND headline IS NOT NULL
-) read
 """)
 
+# The headlines of each domain are the keys of a JSON object, so each ad needs only one look-up.
 # Ads from before the period count only for the day on which the headline began.
 _SHOWN = planned_once(f"""
-SELECT said.headline, said.advertiser_id, count(*) FILTER (WHERE last_shown >= :start) AS ads,
-    {archive_day_sql("min(first_shown)")} AS first_day,
-    {archive_day_sql("max(last_shown)")} AS last_day,
-    (array_agg(said.creative_id ORDER BY last_shown DESC, said.creative_id))[1] AS creative_id,
-    (SELECT name FROM advertisers WHERE advertiser_id = said.advertiser_id) AS name
-FROM (
-    SELECT advertiser_id, creative_id, headline FROM ad_content
-    WHERE domain = :domain AND wording IS NOT NULL AND headline = ANY(CAST(:headlines AS text[]))
+SELECT asked.domain, shown.*,
+    (SELECT name FROM advertisers WHERE advertiser_id = shown.advertiser_id) AS name
+FROM jsonb_each(CAST(:headlines AS jsonb)) AS asked (domain, headlines)
+CROSS JOIN LATERAL (
+    SELECT said.headline, said.advertiser_id, count(*) FILTER (WHERE last_shown >= :start) AS ads,
+        {archive_day_sql("min(first_shown)")} AS first_day,
+        {archive_day_sql("max(last_shown)")} AS last_day,
+        (array_agg(said.creative_id ORDER BY last_shown DESC, said.creative_id))[1] AS creative_id
+    FROM (
+        SELECT advertiser_id, creative_id, headline FROM ad_content
+        WHERE domain = asked.domain AND wording IS NOT NULL AND asked.headlines ? headline
+        OFFSET 0
+    ) said
+    CROSS JOIN LATERAL (
+        SELECT first_shown, last_shown FROM ads
+        WHERE domain = asked.domain AND advertiser_id = said.advertiser_id
+            AND creative_id = said.creative_id
+        OFFSET 0
+    ) ad
+    WHERE last_shown IS NOT NULL AND (first_shown >= :after) IS NOT true
+    GROUP BY said.headline, said.advertiser_id
+    HAVING max(last_shown) >= :start
+) shown
+ORDER BY ads DESC, headline, advertiser_id
+""")
+
+# A change counts even if it is no offer, since its old headline may have been one. An end is only
+# known some days after it happened.
+_EVENTS = planned_once(f"""
+SELECT events.domain, kind, day, away_since, is_doubted, said.headline,
+    old.headline AS old_headline, old.description AS old_description,
+    old.creative_id IS NOT NULL AS has_old
+FROM events
+CROSS JOIN LATERAL (
+    SELECT headline FROM ad_content
+    WHERE domain = events.domain AND advertiser_id = events.advertiser_id
+        AND creative_id = events.creative_ids[1]
     OFFSET 0
 ) said
-CROSS JOIN LATERAL (
-    SELECT first_shown, last_shown FROM ads
-    WHERE domain = :domain AND advertiser_id = said.advertiser_id AND creative_id = said.creative_id
+LEFT JOIN LATERAL (
+    SELECT creative_id, headline, description FROM ad_content
+    WHERE domain = events.domain AND advertiser_id = events.advertiser_id
+        AND creative_id = events.old_creative_id
     OFFSET 0
-) ad
-WHERE last_shown IS NOT NULL AND (first_shown >= :after) IS NOT true
-GROUP BY said.headline, said.advertiser_id
-HAVING max(last_shown) >= :start
-ORDER BY ads DESC, said.headline, said.advertiser_id
+) old ON true
+WHERE events.domain = ANY(CAST(:domains AS text[])) AND day BETWEEN :first AND :known_by
+    AND coalesce(away_since, day) BETWEEN :first AND :last
+    AND (
+        kind = '{Kind.WORDING_CHANGED}'
+        OR is_offer AND kind IN ('{Kind.WORDING_NEW}', '{Kind.WORDING_ENDED}')
+    )
+ORDER BY day, id
 """)
 
 
@@ -74,6 +108,7 @@ class OfferState(StrEnum):
     ENDED = "ended"
 
 
+@fast_init
 @dataclass(frozen=True, slots=True)
 class Offer:
     """A headline with a price or a discount, and all ads of a domain that have it."""
@@ -116,18 +151,15 @@ def read_offers(
     connection: Connection, domains: Sequence[DomainName], period: Period, viewer: int | None
 ) -> list[Offer]:
     """Return the offers that ran in a period: by state, then the latest to begin or end first."""
-    headlines = defaultdict(list)
-    read = connection.execute(_HEADLINES, {"domains": [one.name for one in domains]}).all()
-    for name, headline in read:
-        if is_offer(headline):
-            headlines[name].append(headline)
-    events = _read_events(connection, headlines, period)
+    read = connection.execute(_HEADLINES, {"domains": [one.name for one in domains]})
+    every = {name: dict.fromkeys(filter(is_offer, own or ())) for name, own in read}
+    headlines = {name: own for name, own in every.items() if own}
+    days = {"first": period.first, "last": period.last, "known_by": period.last + UNSHOWN}
+    events = _by_domain(connection.execute(_EVENTS, {"domains": list(headlines), **days}).all())
     taken_down = {one.domain.name: one.day for one in read_takedowns(connection, headlines)}
     limits = {"start": period.start, "after": start_of(period.after)}
-    shown = {
-        domain: connection.execute(_SHOWN, {"domain": domain, "headlines": own, **limits}).all()
-        for domain, own in headlines.items()
-    }
+    wanted = json.dumps(headlines, ensure_ascii=False)
+    shown = _by_domain(connection.execute(_SHOWN, {"headlines": wanted, **limits}).all())
     payers = {(domain, row.advertiser_id) for domain, rows in shown.items() for row in rows}
     verdicts = read_verdicts(connection, [key for key in payers if key[0] != key[1]], viewer)
     offers = [
@@ -145,29 +177,17 @@ def read_offers(
     return sorted(offers, key=_order)
 
 
-def _read_events(
-    connection: Connection, domains: Collection[str], period: Period
-) -> Mapping[str, Sequence[Event]]:
-    """Return the events of offers, the oldest first. An end is only known some days later."""
-    span = Span(first_day=period.first, last_day=period.last + UNSHOWN)
-    found = read_events(connection, domains, span, kinds=_KINDS)
-    within = [
-        one
-        for one in found
-        if one.is_offer or one.kind is Kind.WORDING_CHANGED  # the old headline may have been one
-        if period.first <= (one.away_since or one.day) <= period.last
-    ]
-    events = defaultdict(list)
-    for event in with_details(connection, sorted(within, key=lambda one: (one.day, one.id))):
-        if event.shown:
-            events[event.domain.name].append(event)
-    return events
+def _by_domain(rows: Sequence[Row[Any]]) -> Mapping[str, Sequence[Row[Any]]]:
+    found = defaultdict(list)
+    for row in as_named_tuples(rows):
+        found[row.domain].append(row)
+    return found
 
 
 def _offers(
     domain: DomainName,
     rows: Sequence[Row[Any]],
-    events: Sequence[Event],
+    events: Sequence[Row[Any]],
     *,
     verdicts: Mapping[tuple[str, str], Verdict | None],
     period: Period,
@@ -177,24 +197,24 @@ def _offers(
     by_headline = defaultdict(list)
     for row in rows:
         by_headline[headline_key(row.headline)].append(row)
-    keyed = [(headline_key(one.shown[0].content.words.headline), one) for one in events]
-    began = {key: one for key, one in keyed if one.kind is not Kind.WORDING_ENDED}
-    ended = {key: one.away_since for key, one in keyed if one.kind is Kind.WORDING_ENDED}
-    replaced = {headline_key(one.old.content.words.headline) for one in began.values() if one.old}
+    keyed = [(headline_key(one.headline), one) for one in events]
+    began = {key: one for key, one in keyed if one.kind != Kind.WORDING_ENDED}
+    ended = {key: one.away_since for key, one in keyed if one.kind == Kind.WORDING_ENDED}
+    replaced = {headline_key(one.old_headline) for one in began.values() if one.has_old}
     for key, same in by_headline.items():
         event, last_day = began.get(key), max(row.last_day for row in same)
         is_gone = taken_down is not None and last_day <= taken_down <= period.last
         has_ended = is_gone or ended.get(key) == last_day
         if has_ended and key in replaced and event is None:
             continue
-        old = event.old if event and event.kind is Kind.WORDING_CHANGED else None
-        before = by_headline.get(headline_key(old.content.words.headline), ()) if old else ()
+        change = event if event and event.kind == Kind.WORDING_CHANGED and event.has_old else None
+        before = by_headline.get(headline_key(change.old_headline), ()) if change else ()
         verdict = verdicts.get((domain.name, same[0].advertiser_id), Verdict.OWN)
         first_day = event.day if event else _first_day(same)
         state = OfferState.ENDED if has_ended else OfferState.RUNNING
         # Its event waits until the domain's older ads are read.
         if event or period.first <= (first_day or date.min):
-            state = OfferState.CHANGED if old else OfferState.NEW
+            state = OfferState.CHANGED if change else OfferState.NEW
         yield Offer(
             domain=domain,
             state=state,
@@ -207,7 +227,7 @@ def _offers(
             creative_id=same[0].creative_id,
             is_by_other=verdict is Verdict.OTHER,
             paid_by=plain(same[0].name) if verdict in {Verdict.OTHER, None} else "",
-            was=quote(old),
+            was=quote_words(change.old_headline, change.old_description) if change else "",
             was_since=_first_day(before),
             is_doubted=bool(event and event.is_doubted),
         )
