@@ -13,6 +13,7 @@ from datetime import datetime
 from enum import StrEnum
 
 from ppcfetch.domain_name import DomainName
+from ppcfetch.frozen import fast_init
 
 
 class AdFormat(StrEnum):
@@ -35,6 +36,7 @@ class PreviewKind(StrEnum):
     """A web page of its own, usually an animation, which the archive shows in an iframe."""
 
 
+@fast_init
 @dataclass(frozen=True, slots=True)
 class Preview:
     """Where to look at an ad."""
@@ -47,6 +49,7 @@ class Preview:
     height: int | None = None
 
 
+@fast_init
 @dataclass(frozen=True, slots=True)
 class Ad:
     """One ad on a page of the archive; None means missing or impossible there."""

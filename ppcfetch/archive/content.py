@@ -6,6 +6,7 @@ from typing import Protocol
 
 from ppcfetch.archive.ad import Preview
 from ppcfetch.domain_name import DomainName
+from ppcfetch.frozen import fast_init
 from ppcfetch.targets import domain_in
 
 
@@ -18,6 +19,7 @@ class Source(StrEnum):
     """Read from a screenshot, so letters may be wrong."""
 
 
+@fast_init
 @dataclass(frozen=True, slots=True)
 class Words:
     """The words of an ad; None where it has none. All are text of strangers."""

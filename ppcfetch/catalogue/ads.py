@@ -34,7 +34,8 @@ from ppcfetch.catalogue.views import (
     StoredAd,
     StoredPicture,
 )
-from ppcfetch.database.rows import as_named_tuple
+from ppcfetch.database.reading import planned_once
+from ppcfetch.database.rows import as_named_tuple, as_named_tuples
 from ppcfetch.days import archive_day_sql, end_of, start_of
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
@@ -53,6 +54,7 @@ _MICROSECOND = timedelta(microseconds=1)
 _ID = re.compile(r"[\x21-\x7e]{1,64}")
 _FIRST_ID = "!"
 _PARTS = 4
+_UNREAD = Content()
 
 AD = """
 kept.domain, kept.advertiser_id, kept.creative_id, kept.format, kept.first_shown, kept.last_shown,
@@ -172,8 +174,8 @@ SELECT day FROM (
 WHERE passed > :most ORDER BY passed, (day - date 'epoch') * :direction LIMIT 1
 """)  # noqa: S608 -- our own text
 
-_SIGHTINGS = text(f"""
-SELECT kept.*, advertisers.name, {CONTENT} FROM (
+_SIGHTINGS = planned_once(f"""
+SELECT {AD}, advertisers.name, {CONTENT} FROM (
     SELECT * FROM ads WHERE advertiser_id = :advertiser AND creative_id = :creative
     ORDER BY domain LIMIT :count
 ) kept LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
@@ -271,7 +273,7 @@ def newest_ads(
     start = None if before is None else PageToken(query.sort, before, "", "")
     collect = _is_rare(connection, query, few)
     rows = _read(connection, query, _OLDER, start, collect=collect, count=count)
-    return [stored_ad(row) for row in rows]
+    return stored_ads(rows)
 
 
 def unread_or_young_ads(
@@ -283,7 +285,7 @@ def unread_or_young_ads(
     rows = _read(
         connection, query, statement, None, collect=collect, count=count, young_from=young_from
     )
-    return [stored_ad(row) for row in rows]
+    return stored_ads(rows)
 
 
 def one_ad(connection: Connection, advertiser_id: str, creative_id: str) -> Sequence[StoredAd]:
@@ -386,7 +388,7 @@ def _list(
     rows: Sequence[Row[Any]], sort: AdSort, *, newer: Row[Any] | None, older: Row[Any] | None
 ) -> AdList:
     return AdList(
-        ads=tuple(map(stored_ad, rows)),
+        ads=tuple(stored_ads(rows)),
         older=None if older is None else _token(older, sort),
         newer=None if newer is None else _token(newer, sort),
     )
@@ -399,7 +401,15 @@ def _token(row: Row[Any], sort: AdSort) -> str:
 
 def stored_ad(row: Row[Any]) -> StoredAd:
     """Return the ad in a row that has the columns of `ads`, its advertiser's name and `CONTENT`."""
-    row = as_named_tuple(row)
+    return _stored_ad(as_named_tuple(row))
+
+
+def stored_ads(rows: Sequence[Row[Any]]) -> list[StoredAd]:
+    """Return the same for all rows of one result."""
+    return list(map(_stored_ad, as_named_tuples(rows)))
+
+
+def _stored_ad(row: Row[Any]) -> StoredAd:
     preview = PREVIEWS.get(row.preview_kind, PreviewKind.NONE)
     return StoredAd(
         domain=DomainName(row.domain),
@@ -416,7 +426,7 @@ def stored_ad(row: Row[Any]) -> StoredAd:
         first_fetch_id=row.first_fetch_id,
         last_fetch_id=row.last_fetch_id,
         changed_fetch_id=row.changed_fetch_id,
-        content=_content(row) if row.state else Content(),
+        content=_content(row) if row.state else _UNREAD,
     )
 
 

@@ -13,10 +13,11 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS
 from ppcfetch.archive.content import Words
-from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
+from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ads
 from ppcfetch.catalogue.figures import AsOf, end_of
 from ppcfetch.catalogue.period import OVERLAPS
 from ppcfetch.catalogue.views import Content, ContentState, DomainQuery, Outline, StoredAd
+from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 
 MOST_DIFFERENT = 10_000
@@ -63,8 +64,8 @@ GROUP BY content.advertiser_id, format, wording, headline COLLATE "C", state, so
 ORDER BY last DESC NULLS LAST, content.advertiser_id, ids LIMIT :most
 """
 
-_WHOLE = text(f"""
-SELECT kept.*, advertisers.name, {CONTENT}
+_WHOLE = planned_once(f"""
+SELECT {AD}, advertisers.name, {CONTENT}
 FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[])) AS ad (advertiser, creative)
 CROSS JOIN LATERAL (
     SELECT * FROM ads
@@ -113,8 +114,8 @@ def read_whole(
         "advertisers": [one.advertiser_id for one in missing],
         "creatives": [one.ids[0] for one in missing],
     }
-    rows = connection.execute(_WHOLE, values) if missing else ()
-    faces = {(face.ad.advertiser_id, face.ad.creative_id): face for face in map(stored_ad, rows)}
+    rows = connection.execute(_WHOLE, values).all() if missing else ()
+    faces = {(face.ad.advertiser_id, face.ad.creative_id): face for face in stored_ads(rows)}
     return [one.stored or _group(faces[one.advertiser_id, one.ids[0]], one) for one in outlines]
 
 

@@ -20,6 +20,7 @@ from ppcfetch.catalogue.named_domains import NamedDomains
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.period import Period
 from ppcfetch.domain_name import DomainName
+from ppcfetch.frozen import fast_init
 from ppcfetch.permits.forecast import Forecast
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
@@ -93,6 +94,7 @@ class ContentState(StrEnum):
         return cls.WAITING
 
 
+@fast_init
 @dataclass(frozen=True, slots=True)
 class StoredPicture:
     """A picture that the site can show."""
@@ -102,6 +104,7 @@ class StoredPicture:
     height: int
 
 
+@fast_init
 @dataclass(frozen=True, slots=True)
 class Content:
     """What an ad says and looks like, as far as it was read."""
@@ -137,6 +140,7 @@ class Content:
         return False if is_looked_up(placement, self.looked_up) else None
 
 
+@fast_init
 @dataclass(frozen=True, slots=True)
 class StoredAd:
     """One ad, with the fetches that first saw it, last saw it, and last saw a change."""

@@ -8,6 +8,7 @@ from typing import Protocol
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.kinds import Kind
+from ppcfetch.frozen import fast_init
 from ppcfetch.verdicts import Verdict
 
 
@@ -27,6 +28,7 @@ class BrandFinding(Protocol):
         """What follows that name in a sentence."""
 
 
+@fast_init
 @dataclass(frozen=True, slots=True)
 class Event:
     """Something that happened to a domain. `Kind` says what the stored fields mean."""

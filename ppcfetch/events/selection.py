@@ -13,7 +13,7 @@ from typing import Any
 
 from sqlalchemy import Connection, TextClause, text
 
-from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ad
+from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ads
 from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.database.reading import planned_once
@@ -27,6 +27,7 @@ from ppcfetch.words import plain
 
 REPORTED = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
 """The stored kinds that are worth telling."""
+_KINDS = {kind.value: kind for kind in Kind}
 
 # The names come as one text and through a subquery: thousands of them would take longer to send
 # and to plan with than to look up.
@@ -189,7 +190,7 @@ def _event(
 ) -> Event:
     kind, domain, *others = row
     others.append(verdicts.get((domain, row[_ADVERTISER])))
-    return Event(Kind(kind), names[domain], *others)
+    return Event(_KINDS[kind], names[domain], *others)
 
 
 def _old_key(event: Event) -> _AdKey | None:
@@ -204,8 +205,8 @@ def read_ads_by_key(connection: Connection, keys: Collection[_AdKey]) -> Mapping
         return {}
     domains, advertisers, creatives = map(list, zip(*keys, strict=True))
     values = {"domains": domains, "advertisers": advertisers, "creatives": creatives}
-    rows = connection.execute(_ADS, values)
-    return {(row.domain, row.advertiser_id, row.creative_id): stored_ad(row) for row in rows}
+    found = stored_ads(connection.execute(_ADS, values).all())
+    return {(one.domain.name, one.ad.advertiser_id, one.ad.creative_id): one for one in found}
 
 
 def _read_labels(connection: Connection, events: Sequence[Event]) -> Mapping[str, str]:

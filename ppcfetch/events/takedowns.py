@@ -2,13 +2,17 @@
 
 from collections.abc import Iterable
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
+from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
 
-_TAKEDOWNS = text("SELECT * FROM takedowns WHERE domain = ANY(CAST(:domains AS text[]))")
+_TAKEDOWNS = planned_once("""
+SELECT domain, day, known_at, id, position, fetch_id, ads FROM takedowns
+WHERE domain = ANY(CAST(:domains AS text[]))
+""")
 
 
 def read_takedowns(connection: Connection, domains: Iterable[DomainName | str]) -> list[Event]:

@@ -9,6 +9,7 @@ from sqlalchemy import Connection, Engine, Row, exc, text
 
 from ppcfetch.database.engine import translated
 from ppcfetch.database.places import count_alone
+from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.following.cancelling import cancel_list, cancel_orphans
@@ -56,7 +57,7 @@ _ALL = text(f"""
 ORDER BY lists.user_id = :user DESC, can_edit DESC, lists.created_at DESC, lists.id DESC
 LIMIT :count
 """)
-_ONE = text(f"{_LISTS} WHERE lists.id = :list")
+_ONE = planned_once(f"{_LISTS} WHERE lists.id = :list")
 
 _CREATE = text("""
 INSERT INTO lists (user_id, name)

@@ -13,6 +13,7 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
 from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.database.rows import as_named_tuples
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.events.takedowns import read_takedowns
@@ -232,7 +233,8 @@ def _rows(
     if missing := [row.domain for row in found if row.is_missing]:
         summaries |= {one.domain: one for one in summarise(connection, missing)}
     said: dict[str, dict[str, Row[Any]]] = {domain: {} for domain in summaries}
-    for verdict in connection.execute(_SAID, {"domains": list(summaries), "viewer": viewer}):
+    verdicts = connection.execute(_SAID, {"domains": list(summaries), "viewer": viewer})
+    for verdict in as_named_tuples(verdicts.all()):
         said[verdict.domain][verdict.advertiser_id] = verdict
     ids = [
         one

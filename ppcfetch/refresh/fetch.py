@@ -8,6 +8,7 @@ from typing import Any
 
 from ppcfetch.archive.ad import TotalRange
 from ppcfetch.domain_name import DomainName
+from ppcfetch.frozen import fast_init
 from ppcfetch.queue.job import JobState
 
 WALK = "walk"
@@ -82,6 +83,7 @@ class WalkScope:
     """How far a refresh reads beyond the mark."""
 
 
+@fast_init
 @dataclass(frozen=True, slots=True)
 class Fetch:
     """One refresh of one domain."""

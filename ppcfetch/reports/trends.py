@@ -9,7 +9,7 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.figures import AsOf
-from ppcfetch.database.rows import as_named_tuple
+from ppcfetch.database.rows import as_named_tuples
 from ppcfetch.days import ACTIVE, archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.takedowns import read_takedowns
@@ -57,8 +57,9 @@ def read_trends(
     checked = {row.domain: min(archive_day(row.checked_at), period.last) for row in rows}
     first = period.charted.first
     days = defaultdict(list)
-    for row in connection.execute(_DAYS, {"domains": list(checked), "after": first - ACTIVE}):
-        days[row.domain].append(as_named_tuple(row))
+    counted = connection.execute(_DAYS, {"domains": list(checked), "after": first - ACTIVE})
+    for row in as_named_tuples(counted.all()):
+        days[row.domain].append(row)
     taken_down = {one.domain.name: one.day for one in read_takedowns(connection, checked)}
     trends = {}
     for name, last in checked.items():

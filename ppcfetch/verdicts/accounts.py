@@ -7,14 +7,13 @@ from typing import Any
 from sqlalchemy import Connection, Row
 
 from ppcfetch.database.reading import planned_once
-from ppcfetch.database.rows import as_named_tuple
+from ppcfetch.database.rows import as_named_tuples
 from ppcfetch.days import RECORDS_BEGIN
 from ppcfetch.domain_name import DomainName
 from ppcfetch.verdicts.names import likeness
 from ppcfetch.verdicts.rule import ESTABLISHED, YEAR, Account, Record, Verdict
-from ppcfetch.verdicts.store import Key, read_flagged, read_said
+from ppcfetch.verdicts.store import Key, read_flagged, read_given_verdicts, read_said
 
-_NO_RECORD = Record()
 _RECORDS = planned_once("""
 WITH asked AS (
     SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[])) AS one (domain, id)
@@ -62,9 +61,9 @@ def read_verdicts(
     connection: Connection, keys: Collection[Key], viewer: int | None
 ) -> Mapping[Key, Verdict | None]:
     """Return only the verdicts of `read_accounts`, which is quicker for reviewed advertisers."""
-    said = read_said(connection, {domain for domain, _advertiser in keys}, viewer) if keys else {}
-    records = read_records(connection, [key for key in keys if key not in said])
-    return {key: Account(records.get(key, _NO_RECORD), said.get(key)).verdict for key in keys}
+    given = read_given_verdicts(connection, keys, viewer)
+    records = read_records(connection, [key for key in keys if key not in given])
+    return given | {key: Account(record).verdict for key, record in records.items()}
 
 
 def seen_by(
@@ -84,7 +83,7 @@ def read_records(connection: Connection, keys: Collection[Key]) -> Mapping[Key, 
     if not keys:
         return {}
     found = connection.execute(_RECORDS, {**_arrays(keys), "established": ESTABLISHED})
-    rows = {(row.domain, row.id): row for row in map(as_named_tuple, found.all())}
+    rows = {(row.domain, row.id): row for row in as_named_tuples(found.all())}
     records = {key: _record(row) for key, row in rows.items()}
     if main := [key for key, record in records.items() if record.may_be_main]:
         days = [(rows[key].last_shown - YEAR / 2).date() for key in main]

@@ -81,7 +81,12 @@ def seen_verdicts(condition: str) -> str:
     """
 
 
-_SAID = planned_once(seen_verdicts("domain = ANY(CAST(:domains AS text[]))"))
+_OF_DOMAINS = seen_verdicts("domain = ANY(CAST(:domains AS text[]))")
+_SAID = planned_once(_OF_DOMAINS)
+_GIVEN = planned_once(f"""
+SELECT domain, advertiser_id, verdict FROM ({_OF_DOMAINS}) seen
+""")
+_VERDICTS = {verdict.value: verdict for verdict in Verdict}
 _FLAGGED = planned_once("""
 SELECT DISTINCT domain, advertiser_id FROM verdicts
 WHERE domain = ANY(CAST(:domains AS text[])) AND verdict = 'other' AND set_by <> :viewer
@@ -94,9 +99,19 @@ def read_said(
     """Return the verdicts that count for a person on the advertisers of some domains."""
     rows = connection.execute(_SAID, {"domains": list(domains), "viewer": viewer}).all()
     return {
-        (domain, advertiser): Said(Verdict(verdict), set_by, set_at, by_operator)
+        (domain, advertiser): Said(_VERDICTS[verdict], set_by, set_at, by_operator)
         for domain, advertiser, verdict, set_by, set_at, by_operator, _is_trusted in rows
     }
+
+
+def read_given_verdicts(
+    connection: Connection, keys: Collection[Key], viewer: int | None
+) -> dict[Key, Verdict | None]:
+    """Return what `read_said` says about these advertisers, without by whom and when."""
+    wanted = set(keys)
+    values = {"domains": list({domain for domain, _advertiser in wanted}), "viewer": viewer}
+    rows = connection.execute(_GIVEN, values).all() if wanted else ()
+    return {(one, payer): _VERDICTS[said] for one, payer, said in rows if (one, payer) in wanted}
 
 
 def read_flagged(connection: Connection, domains: Collection[str], viewer: int) -> frozenset[Key]:

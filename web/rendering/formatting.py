@@ -28,7 +28,7 @@ def ad_text(text: str | None, longest: int = MAX_TEXT_LENGTH) -> str:
 
 def name_or(text: str | None, otherwise: str) -> Markup:
     """Return an external name whose writing direction cannot affect the text around it."""
-    return Markup("<bdi>{}</bdi>").format(plain(text) or otherwise)
+    return Markup(f"<bdi>{escape(plain(text) or otherwise)}</bdi>")  # noqa: S704 - escaped
 
 
 def marked(parts: Iterable[tuple[str, bool]]) -> Markup:
@@ -52,10 +52,9 @@ def time_tag(when: datetime | None, words: str | None = None) -> Markup:
     """Return a ``<time>`` element that shows the date, or these words, with the time as title."""
     if when is None:
         return escape(words or day(None))
-    exact = when.astimezone(UTC)
-    return Markup('<time datetime="{}" title="{} UTC">{}</time>').format(
-        exact.strftime("%Y-%m-%dT%H:%M:%SZ"), exact.strftime("%Y-%m-%d %H:%M"), words or day(when)
-    )
+    exact = when.astimezone(UTC).isoformat(timespec="seconds").removesuffix("+00:00")
+    start = f'<time datetime="{exact}Z" title="{exact[:-3].replace("T", " ")} UTC">'
+    return Markup(f"{start}{escape(words or day(when))}</time>")  # noqa: S704 - escaped
 
 
 def shown_tag(when: datetime | None) -> Markup:

@@ -42,6 +42,7 @@ def install(app: Flask) -> None:
     app.jinja_env.undefined = StrictUndefined
     app.jinja_env.add_extension("jinja2.ext.i18n")
     app.jinja_env.install_gettext_translations(CATALOGUED, newstyle=True)  # type: ignore[attr-defined]  # added by the extension
+    app.jinja_env.globals["_"] = app.jinja_env.globals["gettext"]  # Jinja's alias is slower
     app.jinja_env.filters["country"] = country
     app.jinja_env.globals.update(
         ad_text=ad_text,
