@@ -32,6 +32,11 @@ SHRUNK = _(
     "Almost none of the known ads were returned. This is more likely an archive fault than a real"
     " change, so we kept what we had. The next check reads everything again."
 )
+MALFORMED = _(
+    "Some values in the archive’s responses were incomplete or malformed. Such a value stays"
+    " empty; an ad is left out only if its ID or its domain is wrong."
+)
+"""What the warnings of a check mean."""
 POLITICAL = _("This is a political advertiser, and political ads are not covered.")
 HIDDEN = _("an unexpected error; operators can see it")
 UNREADABLE = _("the archive answered in a way that we do not understand yet")

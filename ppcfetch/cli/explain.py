@@ -3,7 +3,7 @@
 import click
 
 from ppcfetch.catalogue.backlog import Backlog, describe
-from ppcfetch.catalogue.words import SHRUNK, describe_scope
+from ppcfetch.catalogue.words import MALFORMED, SHRUNK, describe_scope
 from ppcfetch.cli.earlier_keys import job_keys
 from ppcfetch.cli.fetch import describe_fetch
 from ppcfetch.cli.status import print_broken_servers
@@ -42,6 +42,8 @@ def explain(what: str, *, as_json: bool) -> None:
         return
     if fetch:
         click.secho(describe_fetch(fetch), bold=True)
+    if fetch and fetch.warnings:
+        click.echo(MALFORMED)
     if fetch and fetch.shrunk:
         click.echo(SHRUNK)
     _print_explanation(explanation)

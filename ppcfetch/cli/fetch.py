@@ -13,6 +13,7 @@ from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.views import DomainPage, DomainSummary
 from ppcfetch.catalogue.words import (
+    MALFORMED,
     SHRUNK,
     count_ads,
     count_pages,
@@ -151,6 +152,8 @@ def _print_ended(ended: Fetch, summary: DomainSummary, state: DomainPage, *, as_
             empty = describe_no_ads(**why_none, is_confirmed=state.is_confirmed_advertiser)
     print_rows(rows, as_json=False, title=title, empty=empty)
     click.echo(describe_fetch(ended))
+    if ended.warnings:
+        click.echo(MALFORMED)
     if ended.shrunk:
         click.echo(SHRUNK)
 

@@ -132,3 +132,6 @@ def test_the_fetch_command_waits_and_returns_the_right_exit_code(plant: Plant) -
     assert (code, failed) == (0, 1)
     assert "all ads; 3 pages, 101 ads, 101 new" in text
     assert '"state": "failed"' in why
+    assert " warning" in text
+    assert "were incomplete or malformed" in text
+    assert "were incomplete or malformed" in plant.run("explain", "ads-101.example")[1]

@@ -9,7 +9,14 @@ from ppcfetch.catalogue.pages.check import CheckPage, Found, read_check
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
-from ppcfetch.catalogue.words import POLITICAL, SHRUNK, count_ads, count_pages, describe_loss
+from ppcfetch.catalogue.words import (
+    MALFORMED,
+    POLITICAL,
+    SHRUNK,
+    count_ads,
+    count_pages,
+    describe_loss,
+)
 from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState
 from ppcfetch.words import _, day, duration, plural, shown_day
 from web.domain_page.freshness import describe_total
@@ -69,6 +76,7 @@ def fetch(domain: str, fetch_id: int) -> str:
         not_covered=POLITICAL if profile and profile.is_political else None,
         reason=_("Requested by you") if is_own else REASONS[found.reason],
         read=_read(found),
+        malformed=MALFORMED,
         total=describe_total(found.total, found),
         groups=[
             Group("new", _("New ads"), page.new),
