@@ -111,6 +111,10 @@ class SuggestionRequests:
         with translated(), self._engine.begin() as connection:
             connection.execute(_ONE_BY_ONE, {"user": user_id})
             waiting = count_waiting(connection, user_id, Pool.INTERACTIVE)
+            # Under the person's lock, so that their next request counts these as waiting.
+            promoted = connection.scalars(_IN_BULK, {"texts": texts}).all()
+            for job_id in promoted:
+                promote(connection, job_id, requester)
             is_new = False
             for text in texts:
                 is_new |= request_suggestions(
@@ -120,17 +124,18 @@ class SuggestionRequests:
                     pool=Pool.INTERACTIVE,
                     pages_per_day=None if is_new else pages_per_day,
                 )
-            # With the texts locked, no further background job can appear.
-            promoted = connection.scalars(_IN_BULK, {"texts": texts}).all()
-            if not is_new and not promoted:
+            # Jobs that were queued meanwhile are promoted after the commit, for the lock order.
+            late = connection.scalars(_IN_BULK, {"texts": texts}).all()
+            if not (is_new or promoted or late):
                 return
             if waiting >= SEARCHES_AT_ONCE:
                 sentence = _("{} of your searches are waiting for the archive. Please try later.")
                 raise NotAllowedNow(sentence.format(waiting))
-        for job_id in promoted:
+        for job_id in late:
             with translated(), self._engine.begin() as connection:
                 promote(connection, job_id, requester)
-        publish_committed(self._publisher, admit_committed(self._engine, self._window, promoted))
+        admitted = admit_committed(self._engine, self._window, [*promoted, *late])
+        publish_committed(self._publisher, admitted)
 
 
 def _requester(user_id: int) -> str:

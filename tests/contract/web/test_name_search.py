@@ -11,14 +11,16 @@ from fixtures.emulator.calls import QUESTIONS
 from ppcfetch.accounts.tokens import token_hash
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.suggestions import LIMIT
+from ppcfetch.errors import NotAllowedNow
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.refresh.postgres.budget import checks_left
 from ppcfetch.suggestions.request import SEARCHES_AT_ONCE, request_suggestions
 from tests.contract.archive.paced_rig import PacedWorker
-from tests.contract.at_once import waiting_behind
+from tests.contract.at_once import blocked, waiting_behind
 from tests.contract.database_rig import RealRig
 from tests.support.archives.emulated import advertiser_of
 from tests.support.site import ADA, BOB, OPERATOR, send
+from tests.support.waiting import wait_until
 
 FORM, PAGE = "/search/archive", "/search?q=Bluebird"
 BAKERY = advertiser_of("bluebird-bakery.example")
@@ -155,6 +157,30 @@ def test_only_a_few_searches_of_a_person_wait(site):
 
     assert "of your searches are waiting" in answers[-1].text
     assert len(pools(site)) == SEARCHES_AT_ONCE
+
+
+def test_a_search_that_is_leaving_the_bulk_pool_counts_as_waiting(site):
+    def request(name):
+        site.services.suggestions.request(name, ADA.id, pages_per_day=None)
+
+    with site.engine.begin() as sweep:
+        request_suggestions(sweep, "Bluebird", user_id=BOB.id)
+    for number in range(SEARCHES_AT_ONCE - 1):
+        request(f"name{number}")
+
+    with (
+        ThreadPoolExecutor(2) as threads,
+        waiting_behind(site, threads, lambda: request("Bluebird")) as (admission, start),
+    ):
+        admission.exec_driver_sql("SELECT FROM jobs WHERE pool = 'bulk' FOR UPDATE")
+        last = start()
+        extra = threads.submit(request, "wren")
+        wait_until(lambda: extra.done() or blocked(site) == 2, describe="both have begun")
+        admission.commit()
+        last.result()
+
+    assert pools(site) == ["interactive"] * SEARCHES_AT_ONCE
+    assert isinstance(extra.exception(), NotAllowedNow)
 
 
 def test_a_text_that_is_no_name_is_refused(site):
