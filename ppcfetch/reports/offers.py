@@ -70,7 +70,7 @@ CROSS JOIN LATERAL (
 ORDER BY ads DESC, headline, advertiser_id
 """)
 
-# A change counts even if it is no offer, since its old headline may have been one. An end is only
+# `is_offer` is not used, since a picture may have been read better after its event. An end is only
 # known some days after it happened.
 _EVENTS = planned_once(f"""
 SELECT events.domain, kind, day, away_since, is_doubted, said.headline,
@@ -91,10 +91,7 @@ LEFT JOIN LATERAL (
 ) old ON true
 WHERE events.domain = ANY(CAST(:domains AS text[])) AND day BETWEEN :first AND :known_by
     AND coalesce(away_since, day) BETWEEN :first AND :last
-    AND (
-        kind = '{Kind.WORDING_CHANGED}'
-        OR is_offer AND kind IN ('{Kind.WORDING_NEW}', '{Kind.WORDING_ENDED}')
-    )
+    AND kind IN ('{Kind.WORDING_NEW}', '{Kind.WORDING_CHANGED}', '{Kind.WORDING_ENDED}')
 ORDER BY day, id
 """)
 

@@ -94,6 +94,14 @@ def test_the_file_has_each_offer_once_with_its_state_and_values(ada):
     assert sale["first_shown"] == str(archive_day(ago(3)))
 
 
+def test_an_offer_ends_also_if_its_price_was_read_only_after_the_event(site, ada):
+    site.run("UPDATE events SET is_offer = false")
+
+    states = {one["headline"]: one["state"] for one in rows_in(ada.get("/lists/5/offers.csv"))}
+
+    assert states["Cyber Week: 25% Off"] == "ended"
+
+
 def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
     page = "/lists/5"
 
