@@ -91,5 +91,10 @@ def read_overview(
     )
 
 
+def is_list_unfinished(connection: Connection, list_id: int) -> bool:
+    """Return `Overview.is_unfinished` alone, which is quick enough to be polled."""
+    return is_unfinished(connection, _compared(read_roles(connection, list_id)))
+
+
 def _compared(roles: Roles) -> Sequence[DomainName]:
     return [*roles.clients, *roles.rivals][:COMPARED]

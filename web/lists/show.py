@@ -14,6 +14,7 @@ from ppcfetch.following.lists import KeptList
 from ppcfetch.following.rows import backlog_of_list, read_list_rows
 from ppcfetch.following.strangers import has_flagged
 from ppcfetch.following.table import PAGE, Table, Totals, read_table
+from ppcfetch.reports.overview import is_list_unfinished
 from web.domain_page.payers import VERDICTS
 from web.domain_page.views import FILLS
 from web.http.visitor import require_user, services, site
@@ -59,8 +60,13 @@ def progress(list_id: int) -> Answer:
     """Return the bar of an open page, or nothing if it is still right.
 
     A page without numbers is replaced as a whole, since nothing on it could move unexpectedly.
+    An overview that is still unfinished asks with `part=overview`, and is told when that has ended.
     """
     kept = services().lists.get(list_id, require_user().id)
+    if request.args.get("part") == "overview":
+        if services().catalogue.read(is_list_unfinished, list_id):
+            return make_response("", HTTPStatus.NO_CONTENT)
+        return make_response(render_template("lists/reading_ended.html", kept=kept))
     bar = _bar(list_id, _table(RowChoice(list_id), count=0).totals)
     shown = request.args.get("shown", 0, type=int)
     if not shown and bar.read:

@@ -146,6 +146,38 @@ def test_an_offer_is_new_before_its_event_is_written_and_the_page_says_more_may_
     assert "more may follow" in ada.get("/lists/5").text
 
 
+def test_an_open_page_learns_that_reading_has_ended(site, ada):
+    def poll():
+        page = BeautifulSoup(ada.get("/lists/5").text, "lxml")
+        return page.select_one("#summary + [hx-get]")
+
+    site.run("DELETE FROM event_queue")
+    site.run("INSERT INTO preview_backlog VALUES (:domain, 1, 1, 0, 4)", domain=RIVAL)
+    address = poll()["hx-get"]
+    assert ada.get(address).status_code == 204
+
+    site.run("DELETE FROM preview_backlog")
+    sender = {"HX-Request": "true", "Referer": "http://localhost/lists/5?changes=2"}
+
+    assert '<a href="/lists/5?changes=2">Show the result' in ada.get(address, headers=sender).text
+    assert poll() is None
+
+
+def test_a_new_list_already_has_the_styles_of_the_overview_that_an_update_brings(site):
+    def styles():
+        page = BeautifulSoup(ada.get("/lists/5").text, "lxml")
+        return [one["href"] for one in page.select("link[rel=stylesheet]")]
+
+    store_list(site, CLIENT, RIVAL)
+    site.run("UPDATE list_domains SET is_rival = domain <> :client", client=CLIENT)
+    ada = site.signed_in()
+    before = styles()
+    fetched(site.engine, ad(1), domain=RIVAL)
+
+    assert texts(ada, "/lists/5/progress?shown=0", ".side li")
+    assert styles() == before
+
+
 def test_a_wrong_period_is_explained(site, ada):
     today = archive_today()
     reversed_days = f"from={today}&to={today - timedelta(days=1)}"
