@@ -27,6 +27,7 @@ MAX_PLACE_LENGTH = 60
 _NUMBERS = re.compile(r"\d+")
 _PIECES = re.compile(r"\s*[\u3040-\u30ff\u3400-\u9fff]|\s*[^\s\u3040-\u30ff\u3400-\u9fff]+\s*")
 """Words with the space after them. In Chinese and Japanese, each character is one."""
+_DASHES = dict.fromkeys(range(0x2010, 0x2016), "-")
 
 Alike = Sequence[Outline]
 """The outlines of `SameAds`."""
@@ -206,11 +207,13 @@ def predecessors(new: Iterable[SameAds], others: Iterable[SameAds]) -> Sequence[
 
 
 def changes(old: str, new: str) -> Iterator[Change]:
-    """Return how a text became another one, word by word."""
+    """Return how a text became another one, word by word.
+
+    All dashes count as equal: OCR confuses them, and a new one before a price reads as a minus.
+    """
     before, after = _PIECES.findall(old), _PIECES.findall(new)
-    matcher = SequenceMatcher(
-        None, [word.strip() for word in before], [word.strip() for word in after], autojunk=False
-    )
+    was, now = ([word.strip().translate(_DASHES) for word in text] for text in (before, after))
+    matcher = SequenceMatcher(None, was, now, autojunk=False)
     for kind, first, last, start, end in matcher.get_opcodes():
         if kind == "equal":
             yield Change("".join(after[start:end]), was=True, now=True)

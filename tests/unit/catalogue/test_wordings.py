@@ -139,6 +139,7 @@ def test_a_wording_replaces_a_similar_one_that_ended_when_it_began(
         ("Jackets", "Jackets and Tents", "Jackets +and Tents+"),
         ("冬のセール", "夏のセール", "-冬-+夏+のセール"),
         ("", "Tents", "+Tents+"),
+        ("Tents – $45", "Tents - $39", "Tents - -$45-+$39+"),
     ],
 )
 def test_a_change_is_shown_word_by_word(old: str, new: str, shown: str) -> None:
