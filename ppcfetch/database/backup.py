@@ -125,7 +125,8 @@ def restore(url: str, file: IO[bytes]) -> Backup:
     with _connected(url) as connection:
         if (found := connection.scalar(_ANYTHING)) is not None:
             raise ConfigurationError(
-                f"the database is not empty, it has {found}: create another one to restore into"
+                f"the database is not empty, it has the table {found}:"
+                " restore into a new database, or into an empty PPCFETCH_DATA_DIR"
             )
         with _read(file) as lines:
             head = _header(lines.readline(WRITE_BYTES))

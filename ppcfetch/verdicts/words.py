@@ -35,7 +35,7 @@ def facts_of(record: Record) -> Iterator[str]:
     elif record.paid_for < TOGETHER:
         yield _("ran {} of the ads, in less than a week").format(share)
     else:
-        yield _("ran {} of the ads, over {}").format(share, duration(record.paid_for))
+        yield _("ran {} of the ads, for about {}").format(share, duration(record.paid_for))
 
 
 def _share(share: float) -> str:

@@ -17,5 +17,5 @@ def test_a_newcomer_of_nine_months_is_not_called_new():
 
     assert list(facts_of(record)) == [
         "began after an established advertiser",
-        "ran 10% of the ads, over 9 months",
+        "ran 10% of the ads, for about 9 months",
     ]

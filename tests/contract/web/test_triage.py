@@ -150,7 +150,7 @@ def test_an_owner_with_an_unlike_name_is_one_click(site, path):
 
     ada.post(form["action"], data=fields)
 
-    assert "100% of the ads, over 2 years" in words(page)
+    assert "100% of the ads, for about 2 years" in words(page)
     assert account_for(site, ADA) == "own"
 
 
