@@ -422,11 +422,11 @@ ppcfetch/brands/ads.py
 * an ad that is resumed is new again (contract/following/test_brand_alerts.py)
 - WHERE excluded.is_new AND
 + WHERE false AND
-* an old alert calls no old ad new (contract/following/test_year.py)
+* an old alert calls no old ad new (contract/following/test_brand_alerts.py)
 - (is_fresh AND (
 + (is_fresh AND (:since < (SELECT min(first_shown) FROM ads WHERE creative_id = creative) OR
 ppcfetch/brands/news.py
-* an ad with a brand word is told once (contract/following/test_year.py)
+* an ad with a brand word is told once (contract/following/test_brand_alerts.py)
 - AND (is_new OR is_first)
 -         AND position > after
 + AND (is_new OR is_first)

@@ -108,6 +108,13 @@ def test_what_stands_is_summed_up_once_and_each_new_ad_is_told_once(product, ada
     assert "&lt;b&gt;BLUEBIRD" in ada.get(PAGE).text
 
 
+def test_the_next_notification_counts_only_the_ads_found_since(ada):
+    ada.save()
+    for goods in ("tents", "boots", "parkas"):
+        ada.ad("Summit", f"Bluebird {goods}")
+        assert ada.told() == [("Summit", 1, 1)]
+
+
 @pytest.mark.parametrize("was_read", [True, False])
 def test_an_old_ad_that_is_resumed_is_told_once(product, ada, was_read):
     running = ada.ad("Summit", "Bluebird tents")
