@@ -1,9 +1,18 @@
 """What several benchmarks share, because loading it takes minutes."""
 
+import logging
+
 import pytest
+import structlog
 
 from tests.bench.huge import load
 from tests.bench.used_site import load_old_site, upgrade_site
+
+
+@pytest.fixture(autouse=True)
+def _only_warnings():
+    """Keep the log of each request from burying the results."""
+    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.WARNING))
 
 
 @pytest.fixture(scope="session")
