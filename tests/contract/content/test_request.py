@@ -8,6 +8,7 @@ import pytest
 from ppcfetch.content.request import JOBS_AT_ONCE, queue_previews
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.pool import Pool
 from ppcfetch.queue.outcome import Rest
 from tests.contract.at_once import waiting_behind
 from tests.contract.content.content_rig import DOMAIN, Content, text_ad
@@ -69,6 +70,18 @@ def test_a_person_may_have_a_limited_number_of_requests(content: Content) -> Non
     with pytest.raises(NotAllowedNow):
         content.requests.request_previews(last, 7)
     assert content.requests.request_previews(last, 8)
+
+
+def test_details_that_wait_in_the_background_are_promoted_for_a_person(content):
+    content.walked(AD)
+    ad = (AD.advertiser_id, AD.creative_id)
+    content.requests.request_details(*ad, 8, pool=Pool.BULK)
+    assert [job["pool"] for job in content.queued("details")] == ["bulk"]
+
+    content.requests.request_details(*ad, 7)
+
+    [job] = content.queued("details")
+    assert (job["pool"], job["requester"]) == ("interactive", "previews:7")
 
 
 def test_the_details_of_an_ad_are_read_once_a_day(content: Content) -> None:

@@ -47,6 +47,7 @@ def test_times_are_shown_in_utc_with_the_exact_value_as_title() -> None:
     )
     assert ">29 Nov 2026, 23:30 UTC<" in exact_time_tag(elsewhere)
     assert time_tag(None) == "unknown"
+    assert time_tag(elsewhere, "<b>").endswith(">&lt;b&gt;</time>")
 
 
 def test_words_of_an_ad_stay_on_one_line_and_end_somewhere() -> None:
