@@ -405,7 +405,7 @@ def stored_ad(row: Row[Any]) -> StoredAd:
 
 
 def stored_ads(rows: Sequence[Row[Any]]) -> list[StoredAd]:
-    """Return the same for all rows of one result."""
+    """Return the ads in the rows of one result, which has the columns that `stored_ad` needs."""
     return list(map(_stored_ad, as_named_tuples(rows)))
 
 

@@ -17,7 +17,7 @@ def as_named_tuple(row: Row[Any]) -> Any:
 
 
 def as_named_tuples(rows: Sequence[Row[Any]]) -> list[Any]:
-    """Return the same for all rows of one result, which is quicker than one by one."""
+    """Return the rows of one result as named tuples, quicker than `as_named_tuple` for each."""
     return list(map(_tuple_class(rows[0]._fields)._make, rows)) if rows else []
 
 

@@ -107,7 +107,7 @@ def read_said(
 def read_given_verdicts(
     connection: Connection, keys: Collection[Key], viewer: int | None
 ) -> dict[Key, Verdict | None]:
-    """Return what `read_said` says about these advertisers, without by whom and when."""
+    """Return the verdicts that count for a person on these advertisers, where there is one."""
     wanted = set(keys)
     values = {"domains": list({domain for domain, _advertiser in wanted}), "viewer": viewer}
     rows = connection.execute(_GIVEN, values).all() if wanted else ()
