@@ -1,0 +1,1 @@
+-- The history of ads' words, their phrases, and offers.

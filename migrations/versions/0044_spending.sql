@@ -1,0 +1,1 @@
+-- The searches that a billed job may use.

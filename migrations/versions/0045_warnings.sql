@@ -1,0 +1,1 @@
+-- Takedowns under short checks, and one scope of what a person follows.

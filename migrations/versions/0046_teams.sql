@@ -1,0 +1,1 @@
+-- Who made a list's secret addresses, and trouble that a person must mend.

@@ -1,0 +1,1 @@
+-- Invitations, changes of address, and the second factor.
