@@ -26,7 +26,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         **_now_in("ppcfetch.following.news", "DomainNews", "Window", "Wording"),
         "GONE": 20,
         "SAMPLE": 1_000,
-        "read_news": "ppcfetch.following.retired",
+        "read_news": "ppcfetch.retired.following",
     },
     "ppcfetch.catalogue.news_words": "ppcfetch.following.news_words",
     "ppcfetch.catalogue.payers": {"MIN_NAME": 4, "LONG_NAME": 9},
@@ -42,21 +42,24 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.following.news": {"CAME": 200, "FIRST_ADS": 8, "GONE": 20, "SAMPLE": 1_000},
     "ppcfetch.following.news_sql": {
         **_now_in("ppcfetch.following.news", "CHECKS", "FIGURES"),
-        **_now_in("ppcfetch.following.retired", "NOT_ALL_READ", "OLD_WORDINGS"),
-        **_now_in("ppcfetch.following.retired", "GONE", "NEW_ADS", "NEWCOMERS", "WORDINGS"),
+        **_now_in("ppcfetch.retired.following", "NOT_ALL_READ", "OLD_WORDINGS"),
+        **_now_in("ppcfetch.retired.following", "GONE", "NEW_ADS", "NEWCOMERS", "WORDINGS"),
     },
+    "ppcfetch.following.retired": "ppcfetch.retired.following",
     "ppcfetch.following.verdicts": "ppcfetch.verdicts.store",
-    "ppcfetch.following.visits": {"PAUSE": "ppcfetch.following.retired"},
+    "ppcfetch.following.visits": {"PAUSE": "ppcfetch.retired.following"},
     "ppcfetch.following.watch_list": {"MOST": 1_000},
-    "ppcfetch.inbox.feed": {"read_own_feed": "ppcfetch.inbox.retired"},
+    "ppcfetch.inbox.feed": {"read_own_feed": "ppcfetch.retired.inbox"},
     "ppcfetch.inbox.followed": _now_in(
-        "ppcfetch.inbox.retired", "PAGE", "Followed", "read_followed"
+        "ppcfetch.retired.inbox", "PAGE", "Followed", "read_followed"
     ),
+    "ppcfetch.inbox.retired": "ppcfetch.retired.inbox",
     "ppcfetch.messages.brand_notice": {
         "MAX_FINDINGS": "ppcfetch.messages.notice",
-        "brand_notice": "ppcfetch.messages.retired",
+        "brand_notice": "ppcfetch.retired.messages",
     },
-    "ppcfetch.messages.notice": _now_in("ppcfetch.messages.retired", "compose", "is_worth_telling"),
+    "ppcfetch.messages.notice": _now_in("ppcfetch.retired.messages", "compose", "is_worth_telling"),
+    "ppcfetch.messages.retired": "ppcfetch.retired.messages",
     "ppcfetch.following.wording_queue": "ppcfetch.events.wording_queue",
     "ppcfetch.refresh.postgres.lists": "ppcfetch.following.lists",
     "ppcfetch.refresh.postgres.watches": "ppcfetch.following.watches",
@@ -79,8 +82,9 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "web.cases": "web.brands.cases",
     "web.evidence": "web.brands.evidence",
     "web.inbox.page": {"CARDS": 4, "MORE_CARDS": 60},
+    "web.inbox.retired": "ppcfetch.retired.inbox_page",
     "web.inbox.summary": _now_in(
-        "web.inbox.retired", "cards_of", "groups_of", "outdated", "sum_up"
+        "ppcfetch.retired.inbox_page", "cards_of", "groups_of", "outdated", "sum_up"
     ),
     "web.inbox.watch_list": {
         **_now_in("web.inbox.page", "AT_ONCE", "CARDS", "MORE_CARDS"),

@@ -13,10 +13,10 @@ from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.days import PACIFIC
 from ppcfetch.domain_name import DomainName
 from ppcfetch.folding import wording_key
-from ppcfetch.following import retired
 from ppcfetch.following.news import DomainNews, Window, read_news
 from ppcfetch.following.news_words import headline, is_warning, lines
 from ppcfetch.queue.job import JobState
+from ppcfetch.retired import following as retired
 from tests.contract.pages_rig import ad, fetched, lease_of, page, rows, walk
 from tests.support.wordings import judge_now
 

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from ppcfetch.following import retired
 from ppcfetch.moved import MOVED
+from ppcfetch.retired import following as retired
 from tests.contract.releases import python_names
 from tests.support.source import ROOT
 

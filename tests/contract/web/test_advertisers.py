@@ -6,8 +6,8 @@ import pytest
 
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.news import read_news, read_now
-from ppcfetch.messages.retired import compose
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
+from ppcfetch.retired.messages import compose
 from tests.support.site import ADVERTISER, DOMAIN, NAME, a_fetch, an_ad
 
 TARGET = DomainName(ADVERTISER)

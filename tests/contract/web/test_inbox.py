@@ -8,9 +8,9 @@ from bs4 import BeautifulSoup
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.news import read_now
 from ppcfetch.following.summary import store_missing
-from ppcfetch.inbox.retired import read_followed, read_own_feed
 from ppcfetch.inbox.waiting import read_waiting
 from ppcfetch.refresh.fetch import FetchState
+from ppcfetch.retired.inbox import read_followed, read_own_feed
 from tests.support.followed import store_followed
 from tests.support.long_lists import store_long_list
 from tests.support.routes import store_list

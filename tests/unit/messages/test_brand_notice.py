@@ -3,7 +3,7 @@
 from ppcfetch.brands.findings import Review
 from ppcfetch.brands.news import BrandNews
 from ppcfetch.domain_name import DomainName
-from ppcfetch.messages.retired import brand_notice
+from ppcfetch.retired.messages import brand_notice
 from tests.support.site import DOMAIN, NOW
 
 

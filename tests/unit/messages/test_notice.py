@@ -11,8 +11,8 @@ from ppcfetch.catalogue.payers import Payer
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.news import DomainNews
 from ppcfetch.messages.notice import Notice
-from ppcfetch.messages.retired import compose, is_worth_telling
 from ppcfetch.messages.writing import Places, write_json, write_text
+from ppcfetch.retired.messages import compose, is_worth_telling
 from ppcfetch.verdicts import Verdict
 
 NOW = datetime(2026, 12, 14, 7, tzinfo=UTC)

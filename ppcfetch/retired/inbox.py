@@ -1,4 +1,4 @@
-"""What releases offered and the product no longer uses. `ppcfetch.moved` leads programs here."""
+"""Retired names of `ppcfetch.inbox`."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

@@ -1,4 +1,4 @@
-"""What releases offered and the site no longer uses. `ppcfetch.moved` leads programs here."""
+"""Retired names of `web.inbox`."""
 
 from collections.abc import Iterable, Sequence
 from datetime import datetime

@@ -1,4 +1,4 @@
-"""What releases offered and the product no longer uses. `ppcfetch.moved` leads programs here."""
+"""Retired names of `ppcfetch.following`."""
 
 from datetime import timedelta
 from functools import partial

@@ -1,0 +1,1 @@
+"""Names that only earlier releases used still work."""
