@@ -153,6 +153,30 @@ def test_an_account_needs_only_its_searches_left():
             provider.read_account(b"{}")
 
 
+@pytest.mark.parametrize(
+    ("usage", "allowance", "one_off", "remaining", "left"),
+    [
+        (4800, 10_000, 0, 5200, 5200),
+        (3401, 35_000, 0, None, 31_599),
+        (3401, 35_000, 50, None, 31_649),
+        (3401, 35_000, 31_599, None, 31_599),
+        (0, 0, 100, None, 100),
+        (30, 0, 70, None, 70),
+        (100_002, 100_000, -70, None, 0),
+    ],
+)
+def test_a_searchapi_plan_has_its_unused_allowance_and_its_credits_left(
+    *, usage, allowance, one_off, remaining, left
+):
+    account = {
+        "current_month_usage": usage,
+        "monthly_allowance": allowance,
+        "remaining_credits": one_off,
+    } | ({"remaining_searches": remaining} if remaining else {})
+
+    assert searchapi.read_account(body(account=account)).searches_left == left
+
+
 def test_a_hundred_suggestions_may_not_be_all():
     def found(count):
         domains = [{"name": f"shop-{number}.example"} for number in range(count)]

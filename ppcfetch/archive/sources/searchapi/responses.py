@@ -85,8 +85,25 @@ class _Names(Envelope):
 
 
 class _Credits(msgspec.Struct):
+    remaining_searches: int | None = None
     remaining_credits: int | None = None
+    """One-off credits only, so normally 0 on a paid plan."""
     monthly_allowance: int | None = None
+    current_month_usage: int | None = None
+    has_automatic_early_renewal_enabled: bool | None = None
+
+    @property
+    def searches_left(self) -> int | None:
+        """The unused allowance and the credits, which older responses do not add up."""
+        if self.remaining_searches is not None:
+            return self.remaining_searches
+        if self.monthly_allowance is None or self.current_month_usage is None:
+            return self.remaining_credits
+        unused = max(self.monthly_allowance - self.current_month_usage, 0)
+        # The oldest responses repeat the unused allowance as credits.
+        return (
+            unused if self.remaining_credits == unused else unused + (self.remaining_credits or 0)
+        )
 
 
 class _Usage(msgspec.Struct):
@@ -153,16 +170,17 @@ def read_account(body: bytes) -> Account:
     """Return what is left of the plan. Raises: ArchiveUnavailable, ArchiveUnreadable."""
     me = decode_as(_Me, body, Anomalies())
     plan, usage = me.account or _Credits(), me.api_usage or _Usage()
-    left = count_of(plan.remaining_credits)
+    left = count_of(plan.searches_left)
     if left is None:
         raise me.unknown(_TITLE, "account.remaining_credits")
     renews_on = day_of((me.subscription or _Subscription()).period_end)
     return Account(
         left,
-        per_month=(count_of(plan.monthly_allowance) or None) if renews_on else None,
+        per_month=count_of(plan.monthly_allowance) or None,
         per_hour=count_of(usage.hourly_rate_limit) or None,
         renews_on=renews_on,
         used_this_hour=count_of(usage.searches_this_hour),
+        renews_early=bool(plan.has_automatic_early_renewal_enabled),
     )
 
 
