@@ -1,7 +1,7 @@
 """Mail with a link that sets a password: queued in PostgreSQL, and tried again for a day.
 
 The site runs these jobs, not the workers: whoever can make or read a link can take over an account.
-Each attempt makes its own link, so none is stored, and a late mail still has its full hour.
+Each attempt makes its own link, so none is stored, and a late mail still has its full time.
 """
 
 import re
@@ -12,8 +12,8 @@ from typing import Any
 import structlog
 from sqlalchemy import Engine, Row, TextClause, text
 
-from ppcfetch.accounts.links import LIFE, PasswordLinks
-from ppcfetch.accounts.passwords import UNCONFIRMED
+from ppcfetch.accounts.links import LIFE, PasswordLinks, invitation_life
+from ppcfetch.accounts.passwords import INVITED, UNCONFIRMED
 from ppcfetch.accounts.users import Account, EmailAddress, Users
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import MessageNotSent, MessageRefused
@@ -52,12 +52,22 @@ An operator has created a ppcfetch account for you. To begin, choose a password:
 
 The link works once, within {time}. If it has expired, its page offers you a new one.
 """)
+_INVITED_BY_SUBJECT = _("{sender} has invited you to ppcfetch")
+_INVITED_BY_TEXT = _("""\
+{sender} has invited you to ppcfetch, which shows who runs Google ads to a domain and what they \
+say. To join, choose a password:
+
+{link}
+
+The link works once, within {time}. If it has expired, its page offers you a new one.
+""")
 
 # The new ID keeps an attempt that is under way from ending the new request.
 _PUT = text("""
 INSERT INTO account_mail (email, is_new, is_invitation) VALUES (:email, :is_new, :is_invitation)
 ON CONFLICT (email) DO UPDATE SET id = excluded.id, is_new = account_mail.is_new OR excluded.is_new,
-    is_invitation = excluded.is_invitation, created_at = now(), due_at = now(), attempts = 0
+    is_invitation = account_mail.is_invitation OR excluded.is_invitation,
+    created_at = now(), due_at = now(), attempts = 0
 """)
 _TAKE = text("""
 UPDATE account_mail SET attempts = attempts + 1, due_at = clock_timestamp()
@@ -115,11 +125,14 @@ class AccountMail:
             self._run(_END, id=job.id)
             log.info("password_link.not_sent")
             return True
-        # A retry must not end a link that an operator has handed over, or that did arrive.
-        token = self._links.create(account.user.id, replace=job.attempts == 1)
+        # A retry must not end a link that an operator has handed over, or that did arrive. Nor
+        # may the form for a forgotten password, which anybody can send, end an invitation.
+        replace = job.attempts == 1 and (job.is_invitation or account.password_hash != INVITED)
+        life = invitation_life(account) if job.is_invitation else LIFE
+        token = self._links.create(account.user.id, replace=replace, life=life)
         link = f"{site}/password/{token}"
         try:
-            send(_mail(account, link, is_invitation=job.is_invitation))
+            send(_mail(account, link, life, is_invitation=job.is_invitation))
         except (MessageNotSent, MessageRefused) as failure:
             error = _LIKE_TOKEN.sub("…", str(failure))
             ours = None if isinstance(failure, MailboxUnavailable) else error
@@ -163,11 +176,13 @@ def lasting_failure(engine: Engine) -> str | None:
     return error
 
 
-def _mail(account: Account, link: str, *, is_invitation: bool) -> Mail:
+def _mail(account: Account, link: str, life: timedelta, *, is_invitation: bool) -> Mail:
     is_new = account.password_hash == UNCONFIRMED
     subject, form = (WELCOME_SUBJECT, WELCOME_TEXT) if is_new else (SUBJECT, TEXT)
-    if is_invitation:
+    if is_invitation and account.invited_by:
+        subject, form = _INVITED_BY_SUBJECT.format(sender=account.invited_by), _INVITED_BY_TEXT
+    elif is_invitation:
         subject, form = INVITATION_SUBJECT, INVITATION_TEXT
-    words = form.format(link=link, time=duration(LIFE))
+    words = form.format(link=link, time=duration(life), sender=account.invited_by)
     html = render("account.html", subject=subject, paragraphs=words.split("\n\n"), link=link)
     return Mail(account.user.email, subject, words, html)

@@ -1,7 +1,7 @@
 """What operators do with accounts: list, create, promote, disable and delete them."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from sqlalchemy import Connection, Engine, text
@@ -88,11 +88,14 @@ def create_account(
     *,
     passwords: Passwords,
     operator: bool = False,
+    colleague: bool = False,
 ) -> User:
     """Create an account as `add_user` does, and record who did. Raises: NotAllowedNow."""
     user = add_user(email, password, operator=operator, users=Users(engine), passwords=passwords)
     PostgresAudit(engine).note(action, user_target(user.id))
-    return user
+    if colleague:
+        change_user(engine, EmailAddress(user.email), replace(action, action=Action.MAKE_COLLEAGUE))
+    return replace(user, colleague=colleague)
 
 
 def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> None:

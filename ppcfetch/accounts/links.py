@@ -1,16 +1,17 @@
-"""Links that let a person set a password once, within an hour."""
+"""Links that let a person set a password once: within an hour, or a week if invited."""
 
 from datetime import timedelta
 
 from sqlalchemy import Engine, text
 
 from ppcfetch.accounts.tokens import new_token, token_hash
-from ppcfetch.accounts.users import SET_PASSWORD, SIGN_OUT, User
+from ppcfetch.accounts.users import SET_PASSWORD, SIGN_OUT, Account, User
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import _
 
 LIFE = timedelta(hours=1)
+INVITATION_LIFE = timedelta(days=7)
 
 # Also removes what has expired, so that nobody has to clean up.
 _FORGET = text("""
@@ -38,16 +39,21 @@ class LinkExpired(NotAllowedNow):
     """The link was used, replaced by a newer one, or is too old."""
 
 
+def invitation_life(account: Account) -> timedelta:
+    """Return how long an operator's link lasts: a week only if the account was never used."""
+    return INVITATION_LIFE if account.is_unused else LIFE
+
+
 class PasswordLinks:
     """Links in PostgreSQL. The engine needs to be allowed to write."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
 
-    def create(self, user_id: int, *, replace: bool = True) -> str:
+    def create(self, user_id: int, *, replace: bool = True, life: timedelta = LIFE) -> str:
         """Return the secret part of a new link. With `replace`, earlier ones stop working."""
         token = new_token()
-        values = {"user": user_id, "token_hash": token_hash(token), "life": LIFE}
+        values = {"user": user_id, "token_hash": token_hash(token), "life": life}
         with translated(), self._engine.begin() as connection:
             connection.execute(_FORGET, {**values, "replace": replace})
             connection.execute(_ADD, values)

@@ -25,6 +25,9 @@ LANES = 1
 
 UNCONFIRMED = "unconfirmed"
 """In place of a hash, until somebody who registered by mail has chosen a password."""
+INVITED = "invited"
+"""Likewise for an account that an operator created. Such an account never expires."""
+NO_PASSWORD = frozenset({UNCONFIRMED, INVITED})
 
 AT_ONCE = 2
 """Concurrent hashes per process. Each uses 19 MiB, so this limits what an attack can cost."""
@@ -80,7 +83,7 @@ class Passwords:
         """Return whether the password is right. Without a hash it takes as long and is wrong."""
         # A longer one cannot be right, because it would not have been accepted.
         given = password[: MAX_PASSWORD_LENGTH + 1]
-        password_hash = None if password_hash == UNCONFIRMED else password_hash
+        password_hash = None if password_hash in NO_PASSWORD else password_hash
         with self._seat():
             try:
                 self._hasher.verify(password_hash or self._unused, given)

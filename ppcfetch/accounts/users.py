@@ -8,8 +8,7 @@ from dataclasses import dataclass, field
 import idna
 from sqlalchemy import Engine, text
 
-from ppcfetch.accounts.passwords import Passwords
-from ppcfetch.accounts.tokens import new_token
+from ppcfetch.accounts.passwords import INVITED, NO_PASSWORD, Passwords
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.mail import ascii_domain
@@ -27,9 +26,13 @@ RETURNING id, email, operator, colleague
 """)
 
 _BY_EMAIL = text("""
-SELECT id, email, operator, colleague, password_hash, disabled_at FROM users
+SELECT id, email, operator, colleague, password_hash, disabled_at,
+    (SELECT sender.email FROM users sender WHERE sender.id = users.invited_by) AS invited_by
+FROM users
 WHERE email = ANY(CAST(:spellings AS text[])) ORDER BY email = :email DESC, id LIMIT 1
 """)
+
+_SET_INVITER = text("UPDATE users SET invited_by = :sender WHERE id = :id")
 
 SET_PASSWORD = text("""
 UPDATE users SET password_hash = :password_hash WHERE id = :id RETURNING id
@@ -96,6 +99,13 @@ class Account:
     user: User
     password_hash: str = field(repr=False)
     is_disabled: bool = False
+    invited_by: str | None = None
+    """The address of the operator who sent the latest invitation."""
+
+    @property
+    def is_unused(self) -> bool:
+        """Whether the account has never had a password."""
+        return self.password_hash in NO_PASSWORD
 
 
 class Users:
@@ -125,7 +135,13 @@ class Users:
             User(row.id, row.email, row.operator, row.colleague),
             row.password_hash,
             row.disabled_at is not None,
+            row.invited_by,
         )
+
+    def set_inviter(self, user_id: int, sender_id: int) -> None:
+        """Store which operator the invitation to an account names as its sender."""
+        with translated(), self._engine.begin() as connection:
+            connection.execute(_SET_INVITER, {"id": user_id, "sender": sender_id})
 
     def set_password(self, user_id: int, password_hash: str) -> None:
         """Store a new hash and end all sessions of the user. Raises: NotFound."""
@@ -144,6 +160,7 @@ def add_user(
     Raises: NotAllowedNow if address or password cannot be used.
     """
     address = EmailAddress.parse(email)
-    if password is not None:
-        passwords.check(password, email=address.text)
-    return users.add(address, passwords.hash(password or new_token()), operator=operator)
+    if password is None:
+        return users.add(address, INVITED, operator=operator)
+    passwords.check(password, email=address.text)
+    return users.add(address, passwords.hash(password), operator=operator)

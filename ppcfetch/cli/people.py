@@ -4,6 +4,7 @@ Passwords are best typed or read from standard input: others can see arguments.
 """
 
 import sys
+from datetime import timedelta
 
 import click
 
@@ -14,7 +15,7 @@ from ppcfetch.accounts.administration import (
     list_people,
     user_target,
 )
-from ppcfetch.accounts.links import LIFE, PasswordLinks
+from ppcfetch.accounts.links import INVITATION_LIFE, PasswordLinks, invitation_life
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.users import EmailAddress, User
 from ppcfetch.audit import Action
@@ -28,6 +29,7 @@ from ppcfetch.cli.terminal import (
 from ppcfetch.errors import NotFound
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.settings import Settings, load_settings
+from ppcfetch.wiring.addresses import is_local_link
 from ppcfetch.wiring.commands import CommandServices, open_commands
 from ppcfetch.words import duration
 
@@ -70,6 +72,7 @@ def list_users(*, as_json: bool) -> None:
     is_flag=True,
     help="May also stop other people's checks, and check domains that are up to date.",
 )
+@click.option("--colleague", is_flag=True, help="May edit the team's lists.")
 @click.option(
     "--password",
     envvar="PPCFETCH_USER_PASSWORD",
@@ -78,7 +81,13 @@ def list_users(*, as_json: bool) -> None:
 @link_option
 @json_option
 def add(
-    email: str, password: str | None = None, *, operator: bool, link: bool, as_json: bool
+    email: str,
+    password: str | None = None,
+    *,
+    operator: bool,
+    link: bool,
+    as_json: bool,
+    colleague: bool = False,
 ) -> None:
     """Create an account for EMAIL.
 
@@ -99,14 +108,20 @@ def add(
     with open_commands(settings) as services:
         action = by_this_user(Action.ADD_USER, None)
         made = create_account(
-            services.writing, email, password, action, passwords=Passwords(), operator=operator
+            services.writing,
+            email,
+            password,
+            action,
+            passwords=Passwords(),
+            operator=operator,
+            colleague=colleague,
         )
-        address = None if password else _link(settings, services, made)
+        address = None if password else _link(settings, services, made, INVITATION_LIFE)
     if as_json:
         print_json({"id": made.id, "email": made.email, "operator": made.operator, "link": address})
         return
     click.echo(f"{made.email} has an account{' and is an operator' if made.operator else ''}.")
-    _print_link(address)
+    _print_link(address, INVITATION_LIFE)
 
 
 @user.command()
@@ -130,7 +145,7 @@ def password(email: str, *, link: bool, as_json: bool) -> None:
             passwords.check(new, email=account.user.email)
             services.users.set_password(account.user.id, passwords.hash(new))
         else:
-            address = _link(settings, services, account.user)
+            address = _link(settings, services, account.user, invitation_life(account))
         action = by_this_user(Action.SET_PASSWORD, None)
         services.audit.note(action, user_target(account.user.id))
     if as_json:
@@ -138,7 +153,7 @@ def password(email: str, *, link: bool, as_json: bool) -> None:
         return
     if address is None:
         click.echo(f"{account.user.email} has a new password and was signed out everywhere.")
-    _print_link(address)
+    _print_link(address, invitation_life(account))
 
 
 @user.command()
@@ -239,15 +254,17 @@ def _same(given: str, again: str) -> str:
     return given
 
 
-def _link(settings: Settings, services: CommandServices, owner: User) -> str:
-    token = PasswordLinks(services.writing).create(owner.id)
+def _link(settings: Settings, services: CommandServices, owner: User, life: timedelta) -> str:
+    token = PasswordLinks(services.writing).create(owner.id, life=life)
     return f"{settings.links_to}/password/{token}"
 
 
-def _print_link(address: str | None) -> None:
+def _print_link(address: str | None, life: timedelta) -> None:
     if address is not None:
-        click.echo(f"This link sets the password. It works once, within {duration(LIFE)}:")
+        click.echo(f"This link sets the password. It works once, within {duration(life)}:")
         click.echo(address)
+        if is_local_link(address):
+            click.echo("It opens only on this computer. For others, see docs/servers.md.", err=True)
 
 
 @click.command()

@@ -103,6 +103,13 @@ def is_loopback(host: str) -> bool:
         return False
 
 
+def is_local_link(url: str) -> bool:
+    """Return whether a URL leads to whichever computer opens it, and so cannot be shared."""
+    host = (urlsplit(url).hostname or "").removesuffix(".")
+    is_unspecified = host in {"0.0.0.0", "::"}  # noqa: S104 - compared, not bound
+    return is_loopback(host) or is_unspecified or host.endswith(".localhost")
+
+
 def may_transcribe(settings: Settings) -> bool:
     """Return whether words that are read in pictures may be stored."""
     return settings.transcribe is not False

@@ -10,6 +10,7 @@ from werkzeug.wrappers import Response as Answer
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import _
+from web.accounts.own_password import INCORRECT, knows_password
 from web.accounts.views import account_page
 from web.http.notes import Note, leave_note
 from web.http.visitor import require_user, services, sign_out
@@ -53,12 +54,9 @@ def download() -> Answer:
 def delete() -> Answer:
     """Delete the account. What others use as well stays."""
     user = require_user()
-    email = EmailAddress(user.email)
-    account = services().users.by_email(email)
-    given = request.form.get("current", "")
-    if not services().passwords.verify(account.password_hash if account else None, given):
-        return account_page(_("Your current password is incorrect."))
-    services().delete_user(email)
+    if not knows_password(user):
+        return account_page(INCORRECT)
+    services().delete_user(EmailAddress(user.email))
     structlog.get_logger().info("user.deleted", user=user.id)
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
     sign_out(response)

@@ -13,7 +13,7 @@ from flask import Blueprint, make_response, redirect, render_template, request, 
 from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.accounts.links import LIFE, LinkExpired
-from ppcfetch.accounts.passwords import MIN_PASSWORD_LENGTH, UNCONFIRMED
+from ppcfetch.accounts.passwords import MIN_PASSWORD_LENGTH
 from ppcfetch.accounts.users import MAX_EMAIL_LENGTH, EmailAddress, User
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.mail import parse_address
@@ -142,7 +142,7 @@ def _new_form(user: User, problem: str | None = None) -> Answer:
     account = services().users.by_email(EmailAddress(user.email))
     page = render_template(
         "accounts/new_password.html",
-        is_first=account and account.password_hash == UNCONFIRMED,
+        account=account,
         problem=problem,
         owner=user.email,
         shortest=MIN_PASSWORD_LENGTH,

@@ -22,6 +22,7 @@ from ppcfetch.accounts.users import (
 )
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import _, duration
+from web.accounts.own_password import INCORRECT, knows_password
 from web.accounts.password_links import SENT, remind_of_keys, send_link
 from web.http.return_path import here
 from web.http.visitor import (
@@ -135,10 +136,9 @@ def show() -> Answer:
 def change_password() -> Answer:
     """Change the password, which ends all sessions, and begin a new one here."""
     user, passwords = require_user(), services().passwords
-    account = services().users.by_email(EmailAddress(user.email))
-    current, new = request.form.get("current", ""), request.form.get("password", "")
-    if not passwords.verify(account.password_hash if account else None, current):
-        return account_page(_("Your current password is incorrect."))
+    new = request.form.get("password", "")
+    if not knows_password(user):
+        return account_page(INCORRECT)
     try:
         passwords.check(new, email=user.email)
     except NotAllowedNow as refused:

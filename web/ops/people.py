@@ -7,18 +7,18 @@ from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response
 
 from ppcfetch.accounts.administration import (
-    Person,
     change_user,
     create_account,
     list_people,
     read_person,
     user_target,
 )
-from ppcfetch.accounts.links import LIFE
-from ppcfetch.accounts.users import EmailAddress, User
+from ppcfetch.accounts.links import invitation_life
+from ppcfetch.accounts.users import Account, EmailAddress
 from ppcfetch.audit import Action
-from ppcfetch.errors import NotAllowedNow
+from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.words import _
+from web.accounts.own_password import INCORRECT, knows_password
 from web.accounts.password_links import queue_link
 from web.http.visitor import require_user, services, site
 from web.ops import blueprint
@@ -51,21 +51,30 @@ def list_accounts(problem: str | None = None) -> Response:
         query=query,
         after=people[PAGE_SIZE - 1].email if len(people) > PAGE_SIZE else None,
         email=field("email"),
+        site_address=site().address,
+        as_colleague=request.method != "POST" or "colleague" in request.form,
         sends_mail=services().send_mail is not None,
     )
 
 
 @blueprint.post("/people")
 def invite() -> Response:
-    """Create an ordinary account, whose owner chooses the password."""
-    action = by_this_operator(Action.ADD_USER)
+    """Create an ordinary account or a colleague's, whose owner chooses the password."""
+    action, colleague = by_this_operator(Action.ADD_USER), "colleague" in request.form
+    if colleague and not knows_password(require_user()):
+        return list_accounts(_("To invite a colleague, enter your own password correctly."))
     try:
         user = create_account(
-            commands().writing, field("email"), None, action, passwords=services().passwords
+            commands().writing,
+            field("email"),
+            None,
+            action,
+            passwords=services().passwords,
+            colleague=colleague,
         )
     except NotAllowedNow as refusal:
         return list_accounts(str(refusal))
-    return _hand_over_link(user, is_invitation=True)
+    return _hand_over_link(user.email)
 
 
 @blueprint.get("/people/<person>")
@@ -77,6 +86,7 @@ def show_account(person: str, problem: str | None = None) -> Response:
         "person",
         problem,
         person=found,
+        is_unused=_account(found.email).is_unused,
         entries=entries,
         sends_mail=services().send_mail is not None,
     )
@@ -87,27 +97,32 @@ def change_account(person: str) -> Response:
     """Change the role or state of an account, or let its owner set a new password."""
     found = commands().catalogue.read(read_person, parse_id(person))
     action = by_this_operator(Action(field("change")))
-    if action.action in NEED_PASSWORD and not _knows_password():
-        return show_account(person, _("Your current password is incorrect."))
+    if action.action in NEED_PASSWORD and not knows_password(require_user()):
+        return show_account(person, INCORRECT)
     if action.action is Action.SET_PASSWORD:
         commands().audit.note(action, user_target(found.id))
-        return _hand_over_link(found, is_invitation=False)
+        return _hand_over_link(found.email)
     if action.action not in CHANGES:
         raise BadRequest
     change_user(commands().writing, EmailAddress(found.email), action)
     return done("ops.list_accounts", CHANGES[action.action].format(found.email))
 
 
-def _knows_password() -> bool:
-    account = services().users.by_email(EmailAddress(require_user().email))
-    given = request.form.get("current", "")
-    return services().passwords.verify(account.password_hash if account else None, given)
+def _account(email: str) -> Account:
+    account = services().users.by_email(EmailAddress(email))
+    if account is None:
+        raise NotFound("the account was deleted")
+    return account
 
 
-def _hand_over_link(owner: User | Person, *, is_invitation: bool) -> Response:
-    """Mail a link that sets the password. If no mail can go there, show it this once."""
+def _hand_over_link(email: str) -> Response:
+    """Mail an invitation or a password link. If no mail can go there, show it this once."""
+    account = _account(email)
+    if account.is_unused:
+        services().users.set_inviter(account.user.id, require_user().id)
     with suppress(NotAllowedNow):
-        if queue_link(EmailAddress(owner.email), is_invitation=is_invitation):
-            return done("ops.list_accounts", _("A link is on its way to {}.").format(owner.email))
-    link = f"{site().address}/password/{services().links.create(owner.id)}"
-    return page("link", email=owner.email, link=link, life=LIFE)
+        if queue_link(EmailAddress(email), is_invitation=account.is_unused):
+            return done("ops.list_accounts", _("A link is on its way to {}.").format(email))
+    life = invitation_life(account)
+    link = f"{site().address}/password/{services().links.create(account.user.id, life=life)}"
+    return page("link", email=email, link=link, life=life)

@@ -9,6 +9,7 @@ from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.words import FORMATS, KINDS, count_ads, public_error
 from ppcfetch.days import archive_day, archive_today
+from ppcfetch.wiring.addresses import is_local_link
 from ppcfetch.words import CATALOGUED, _, ago, country, day, duration, number, plural
 from web.http.forms import form_token
 from web.http.notes import take_note
@@ -56,6 +57,7 @@ def install(app: Flask) -> None:
         duration=duration,
         exact_time_tag=exact_time_tag,
         formats=FORMATS,
+        is_local_link=is_local_link,
         is_quiet=is_quiet,
         kinds=KINDS,
         cost_of_alert=cost_of_alert,

@@ -93,10 +93,15 @@
     theme(chosen);
   });
 
-  const offerCopying = () => {
+  document.addEventListener("click", (event) => {
+    if (event.target.closest("[data-print]")) window.print();
+  });
+
+  const offerButtons = () => {
+    document.querySelectorAll("[data-print]").forEach((one) => { one.hidden = false; });
     if (navigator.clipboard) document.querySelectorAll("[data-copy]").forEach((one) => { one.hidden = false; });
   };
-  document.addEventListener("htmx:after:swap", offerCopying);
+  document.addEventListener("htmx:after:swap", offerButtons);
   document.addEventListener("click", async (event) => {
     const button = event.target.closest("[data-copy]");
     if (!button) return;
@@ -165,7 +170,7 @@
     document.querySelectorAll("form[data-suggest]").forEach(suggest);
     const chooser = document.querySelector(".theme");
     if (chooser) { chooser.hidden = false; theme(doc.dataset.theme); }
-    offerCopying();
+    offerButtons();
     announce();
     refresh();
   };

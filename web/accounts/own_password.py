@@ -1,0 +1,16 @@
+"""The password that forms ask for again, so that a stolen session cannot do lasting harm."""
+
+from flask import request
+
+from ppcfetch.accounts.users import EmailAddress, User
+from ppcfetch.words import _
+from web.http.visitor import services
+
+INCORRECT = _("Your current password is incorrect.")
+
+
+def knows_password(user: User) -> bool:
+    """Return whether the form's field `current` holds this user's password."""
+    account = services().users.by_email(EmailAddress(user.email))
+    given = request.form.get("current", "")
+    return services().passwords.verify(account.password_hash if account else None, given)
