@@ -75,7 +75,7 @@ ON CONFLICT (alert_id, target) DO UPDATE SET said_at = excluded.said_at
 """)
 
 # An old ad is no news just because it is read late, as in the first check of a suspect. It has to
-# be new for the alert, and in a recent check that found it by the rule of `following.news`. An
+# be new for the alert, and in a recent check that found it by the rule of `events.checks`. An
 # ad that is resumed after a pause is new again.
 _ADD_ADS = text(f"""
 INSERT INTO brand_ads AS held

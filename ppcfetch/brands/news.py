@@ -17,9 +17,9 @@ from ppcfetch.database.reading import planned_once
 from ppcfetch.days import PACIFIC, archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
+from ppcfetch.events.feed import MOST
 from ppcfetch.events.kinds import Kind
 from ppcfetch.events.selection import Span
-from ppcfetch.following.feed import MOST
 from ppcfetch.following.scope import alerts_of
 from ppcfetch.words import _, plural
 

@@ -64,6 +64,9 @@ class Event:
     old: StoredAd | None = None
     """The ad with the headline from before a change."""
 
+    concerns_client: bool = False
+    """Whether it is a warning or a stranger at a client of the viewer; see `with_clients`."""
+
     @property
     def count(self) -> int:
         """How many events it stands for."""

@@ -2,8 +2,9 @@
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 
-from sqlalchemy import Connection
+from sqlalchemy import Connection, text
 
 from ppcfetch.events.event import Event
 from ppcfetch.events.ranking import Weight, group, is_warning, merge, rank, weigh
@@ -13,6 +14,10 @@ MOST = 50
 """Entries on a page of a feed."""
 _LINES = 20
 """Events that an entry names."""
+
+_ADDRESSES_UNTIL = text("""
+SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'feed addresses until'
+""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,12 +40,15 @@ class FeedPage:
 
 
 def into_entries(events: Iterable[Event]) -> list[list[Event]]:
-    """Return the ranked events of each entry: entries with a warning first, then the latest."""
+    """Return the ranked events of each entry: the urgent entries first, then the latest."""
     entries = group(rank(events), lambda one: (one.domain.name, one.fetch_id, one.known_at))
     latest_first = sorted(entries.values(), key=lambda own: own[0].known_at, reverse=True)
-    return sorted(
-        latest_first, key=lambda own: weigh(own[0]) if is_warning(own[0]) else Weight.ROUTINE
-    )
+
+    def urgency(event: Event) -> tuple[bool, Weight]:
+        is_urgent = event.concerns_client or is_warning(event)
+        return not event.concerns_client, weigh(event) if is_urgent else Weight.ROUTINE
+
+    return sorted(latest_first, key=lambda own: urgency(own[0]))
 
 
 def read_feed_page(
@@ -59,3 +67,9 @@ def read_feed_page(
         ],
         rest=[event for own in every[page * MOST :] for event in own],
     )
+
+
+def read_addresses_until(connection: Connection) -> datetime | None:
+    """Return the time of the last entry that a release up to 0.3 sent with its address as ID."""
+    until: datetime | None = connection.scalar(_ADDRESSES_UNTIL)
+    return until

@@ -1,12 +1,13 @@
 """Which events matter most, and which are told together. Every reader uses this order."""
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from enum import IntEnum, auto
 from typing import TypeVar
 
 from ppcfetch.days import ACTIVE
+from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
 from ppcfetch.verdicts import Verdict
@@ -61,6 +62,21 @@ def is_warning(event: Event) -> bool:
     return weigh(event) <= Weight.TAKEDOWN
 
 
+def with_clients(events: Iterable[Event], rivals: Collection[DomainName]) -> list[Event]:
+    """Return the events, with the warnings and strangers marked that are not at a rival.
+
+    `rank` puts those before anything that a rival did, also before a rival's takedown.
+    """
+
+    def concerns_client(event: Event) -> bool:
+        if event.domain in rivals and event.kind is not Kind.BRAND:
+            return False
+        is_stranger = weigh(event) is Weight.UNREVIEWED_ADVERTISER
+        return is_warning(event) or (is_stranger and not event.domain.advertiser_id)
+
+    return [replace(one, concerns_client=True) if concerns_client(one) else one for one in events]
+
+
 def is_routine(event: Event) -> bool:
     """Return whether it reports only new ads that are no warning."""
     return weigh(event) is Weight.ROUTINE
@@ -72,11 +88,11 @@ def rank(events: Iterable[Event]) -> list[Event]:
     Of the advertisers that are somebody else, the newcomers lead, the latest first.
     """
 
-    def order(one: Event) -> tuple[Weight, int, int, int, str, int]:
+    def order(one: Event) -> tuple[bool, Weight, int, int, int, str, int]:
         weight, age = weigh(one), -one.day.toordinal()
         is_newcomer = one.kind is Kind.ADVERTISER_ACTIVE and one.away_since is None
         lead = age if is_newcomer and weight is Weight.SOMEBODY_ELSE else 0
-        return weight, lead, -one.ads, age, one.domain.name, one.id
+        return not one.concerns_client, weight, lead, -one.ads, age, one.domain.name, one.id
 
     return sorted(events, key=order)
 

@@ -1,28 +1,17 @@
-"""How the checks of domains stand, and their events gathered into one `DomainNews` for each.
+"""How the checks of domains stand: the times and numbers that accompany their events."""
 
-`ppcfetch.events` decides what is news. This is the form in which files, JSON and programs get it.
-"""
-
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import datetime
+from datetime import UTC, datetime, tzinfo
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.catalogue.figures import ACTIVE, RECENT, AsOf
-from ppcfetch.catalogue.payers import Payer, read_payers
+from ppcfetch.catalogue.figures import ACTIVE, RECENT
 from ppcfetch.catalogue.titles import read_names, read_twins
-from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.catalogue.wordings import SameAds
-from ppcfetch.days import archive_day, start_of
+from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
-from ppcfetch.events.event import Event
-from ppcfetch.events.kinds import SHOWN, Kind
-from ppcfetch.events.ranking import group, is_warning, merge, rank
-from ppcfetch.events.selection import Span, read_events, with_details
-from ppcfetch.following.replaced import Wording as Wording  # noqa: PLC0414 - also from here
-from ppcfetch.following.replaced import read_replaced
-from ppcfetch.words import plain
+from ppcfetch.events.words import name_day
+from ppcfetch.words import _, plain
 
 BATCH = 500
 """Domains whose checks are read together."""
@@ -82,17 +71,8 @@ CROSS JOIN LATERAL (
 
 
 @dataclass(frozen=True, slots=True)
-class Window:
-    """How many new ads of a domain are read. All of them are counted."""
-
-    recent: int = 2_000
-    """Without effect."""
-    new: int = 300
-
-
-@dataclass(frozen=True, slots=True)
-class DomainNews:
-    """What is new on a domain."""
+class DomainStatus:
+    """The checks of a domain since some moment, and its numbers of ads."""
 
     domain: DomainName
     checked_at: datetime | None
@@ -101,90 +81,32 @@ class DomainNews:
     """End of the check that it is compared with; None after the first check."""
     active: int = 0
     new: int = 0
-    """Ads that were not there before."""
+    """Ads that were not there before. Whoever has read the events fills it in."""
     quiet: int = 0
     """Ads that have gone quiet since."""
-    newcomers: Sequence[Payer] = ()
-    """Advertisers that became active, strangers first."""
-    wordings: Sequence[Wording] = ()
-    """New wordings, those with the most ads first."""
-    gone: Sequence[Payer] = ()
-    """Advertisers without active ads since."""
     failing_since: datetime | None = None
     """It could not be read completely since then."""
-    ads: Sequence[StoredAd] = ()
-    """The new ads, the newest first, at most a few hundred."""
-    found_in: Mapping[str, int] = field(default_factory=dict, hash=False)
-    """The check in which each newcomer became active."""
     has_first_check: bool = False
     """Whether the domain was first read to its end since then."""
-    standing: Sequence[Payer] = ()
-    """Strangers who pay, new or not. For a person who hears of the domain for the first time."""
     name: str | None = None
     """Of the advertiser that stands in place of the domain."""
     twins: Mapping[str, str] = field(default_factory=dict, hash=False)
-    """What to call advertisers with equal names. All news that were read together share it."""
-    away_since: Mapping[str, datetime] = field(default_factory=dict, hash=False)
-    """When those newcomers were last shown that are back."""
-    strangers: Sequence[Payer] = ()
-    """Somebody else who was active all along, and has new ads."""
-    lost: int = 0
-    """Ads that the archive no longer lists, if next to none are left."""
-    lost_in: int | None = None
-    """The check that confirmed it."""
-    read_ads: int | None = None
-    """How many active ads are read, if there are more. New wordings rest on those."""
-    events: Sequence[Event] = ()
-    """What the other fields come from, ranked and with details."""
+    """What to call advertisers with equal names."""
 
     @property
     def title(self) -> str:
         """What people call the domain or advertiser."""
         return self.twins.get(self.domain.name) or plain(self.name) or self.domain.unicode
 
-    def ads_of(self, payer: Payer) -> Sequence[StoredAd]:
-        """Return the new ads of one advertiser."""
-        return [one for one in self.ads if one.ad.advertiser_id == payer.advertiser_id]
 
-    @property
-    def is_news(self) -> bool:
-        """Whether there is anything to say. Ads go quiet all the time."""
-        told = (self.new, self.newcomers, self.wordings, self.lost, self.gone, self.failing_since)
-        return bool(self.events) or any(told)
-
-
-def read_news(
-    connection: Connection,
-    domains: Sequence[DomainName],
-    since: datetime,
-    window: Window = Window(),
-    *,
-    viewer: int | None = None,
-    with_first: bool = True,
-) -> Sequence[DomainNews]:
-    """Return what became known of each domain since a moment, as `gather_news` does.
-
-    Verdicts are those that count for the viewer. Unless `with_first`, nothing is new in a first
-    check.
-    """
-    span = Span(known_after=since)
-    events = read_events(connection, domains, span, viewer)
-    if not with_first:
-        began = read_events(connection, domains, span, kinds=[Kind.TRACKING_BEGAN])
-        first_checks = {one.fetch_id for one in began}
-        events = [one for one in events if one.fetch_id not in first_checks]
-    statuses = read_statuses(connection, domains, since, with_first=with_first)
-    return gather_news(connection, statuses, events, viewer, ads=window.new)
-
-
-def read_statuses(
+def read_domain_statuses(
     connection: Connection,
     domains: Sequence[DomainName],
     since: datetime,
     *,
     with_first: bool = True,
-) -> Sequence[DomainNews]:
-    """Return each domain without events: its checks since a moment, its active and quiet ads."""
+) -> Sequence[DomainStatus]:
+    """Return the status of each domain. Unless `with_first`, a first check changes nothing."""
     names = read_names(connection, domains)
     twins = read_twins(connection, names)
     return [
@@ -194,46 +116,22 @@ def read_statuses(
     ]
 
 
-def gather_news(
-    connection: Connection,
-    statuses: Sequence[DomainNews],
-    events: Iterable[Event],
-    viewer: int | None,
-    *,
-    ads: int = Window().new,
-    payers: Iterable[tuple[DomainName, Payer]] = (),
-) -> Sequence[DomainNews]:
-    """Return the statuses with their events, the worst first, then those without any.
-
-    At most `ads` new ads of a domain are read, those of somebody else first. Advertisers are read
-    domain by domain, unless they are among the `payers` that the caller has read together.
-    """
-    known = {(domain, payer.advertiser_id): payer for domain, payer in payers}
-    by_domain = group(events, lambda one: one.domain)
-    chosen = (one for own in by_domain.values() for one in _with_few_ads(own, ads))
-    detailed = with_details(connection, rank(chosen), SHOWN)
-    twins = read_twins(connection, {key for one in detailed for key, _creative in one.ad_keys})
-    twins = {**twins, **(statuses[0].twins if statuses else {})}
-    by_domain, wordings = group(detailed, lambda one: one.domain), _wordings(connection, detailed)
-    places = {one: at for at, one in enumerate(group(merge(detailed), lambda one: one.domain))}
-    found = [
-        replace(
-            _with_events(connection, status, by_domain.get(status.domain, ()), viewer, known=known),
-            wordings=wordings.get(status.domain.name, ()),
-            twins=twins,
-        )
-        for status in statuses
-    ]
-    return sorted(
-        found,
-        key=lambda one: (places.get(one.domain, len(places)), not one.failing_since, one.title),
-    )
-
-
 def read_now(connection: Connection) -> datetime:
     """Return the time by the database's clock, which also dates the checks."""
     now: datetime = connection.execute(text("SELECT clock_timestamp()")).scalar_one()
     return now
+
+
+def since(when: datetime, now: datetime, zone: tzinfo = UTC) -> str:
+    """Return a day as one says it: Thursday, or 10 December."""
+    return name_day(when.astimezone(zone).date(), now.astimezone(zone).date())
+
+
+def failing(when: datetime, now: datetime) -> str:
+    """Return that a domain could not be checked since some time."""
+    if when.astimezone(UTC).date() == now.astimezone(UTC).date():
+        return _("Could not be checked completely today")
+    return _("Could not be checked completely since {}").format(since(when, now))
 
 
 def _statuses(
@@ -241,7 +139,7 @@ def _statuses(
     domains: Sequence[DomainName],
     since: datetime,
     with_first: bool,  # noqa: FBT001
-) -> Iterator[DomainNews]:
+) -> Iterator[DomainStatus]:
     values = {"domains": list(map(str, domains)), "since": since, "with_first": with_first}
     checks = connection.execute(CHECKS, values).all()
     checked = [row for row in checks if row.latest is not None]
@@ -254,7 +152,7 @@ def _statuses(
     figures = {row.domain: row for row in connection.execute(FIGURES, days)}
     for check in checks:
         counted = figures.get(check.domain)
-        yield DomainNews(
+        yield DomainStatus(
             domain=DomainName(check.domain),
             checked_at=check.checked_at,
             compared=None if check.is_only else check.compared,
@@ -263,67 +161,3 @@ def _statuses(
             failing_since=check.failing_since,
             has_first_check=check.base == 0,
         )
-
-
-def _with_few_ads(events: Sequence[Event], most: int) -> Iterator[Event]:
-    """Yield the events of a domain, naming at most so many new ads together."""
-    for event in sorted(events, key=lambda one: (is_warning(one), one.day), reverse=True):
-        if event.kind is Kind.NEW_ADS:
-            yield replace(event, creative_ids=event.creative_ids[:most])
-            most = max(0, most - len(event.creative_ids))
-        else:
-            yield event
-
-
-def _wordings(connection: Connection, events: Sequence[Event]) -> Mapping[str, Sequence[Wording]]:
-    """Return the new and changed wordings of each domain, with what they have replaced."""
-    kinds = {Kind.WORDING_NEW, Kind.WORDING_CHANGED}
-    worded = [one for one in events if one.kind in kinds and one.shown]
-    by_domain = group(worded, lambda one: one.domain.name)
-    new = {name: [SameAds(tuple(one.shown)) for one in own] for name, own in by_domain.items()}
-    return {
-        name: [
-            Wording(same, SameAds((one.old,)) if one.old else similar, one.fetch_id, one.known_at)
-            for one, same, similar in zip(by_domain[name], new[name], replaced, strict=True)
-        ]
-        for name, replaced in read_replaced(connection, new).items()
-    }
-
-
-def _with_events(
-    connection: Connection,
-    status: DomainNews,
-    events: Sequence[Event],
-    viewer: int | None,
-    *,
-    known: Mapping[tuple[DomainName, str], Payer],
-) -> DomainNews:
-    """Return a status with what its events say about ads and advertisers."""
-    if not events:
-        return status
-    by_kind = group(events, lambda one: one.kind)
-    new, takedowns = by_kind.get(Kind.NEW_ADS, ()), by_kind.get(Kind.TAKEN_DOWN, ())
-    came = {one.advertiser_id or "": one for one in by_kind.get(Kind.ADVERTISER_ACTIVE, ())}
-    gone = dict.fromkeys(one.advertiser_id or "" for one in by_kind.get(Kind.ADVERTISER_QUIET, ()))
-    others = dict.fromkeys(one.advertiser_id or "" for one in new if is_warning(one))
-    named = {*came, *gone, *others}
-    payers = {key: known[status.domain, key] for key in named if (status.domain, key) in known}
-    if status.checked_at and (asked := named - payers.keys()):
-        as_of = AsOf(archive_day(status.checked_at))
-        found = read_payers(connection, status.domain, as_of, count=0, also=asked, viewer=viewer)
-        payers |= {one.advertiser_id: one for one in found}
-    latest_first = sorted(new, key=lambda one: one.day, reverse=True)
-    return replace(
-        status,
-        events=events,
-        new=sum(one.ads for one in new),
-        ads=[ad for one in latest_first for ad in one.shown],
-        newcomers=[payers[key] for key in came if key in payers],
-        found_in={key: one.fetch_id for key, one in came.items()},
-        away_since={key: start_of(one.away_since) for key, one in came.items() if one.away_since},
-        strangers=[payers[key] for key in others if key in payers and key not in came],
-        gone=[payers[key] for key in gone if key in payers],
-        lost=max((one.ads for one in takedowns), default=0),
-        lost_in=max((one.fetch_id for one in takedowns), default=None),
-        read_ads=next((one.read_ads for one in events if one.read_ads is not None), None),
-    )

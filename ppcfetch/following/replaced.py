@@ -2,7 +2,6 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from sqlalchemy import Connection, text
@@ -35,19 +34,6 @@ LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
 {WITH_CONTENT}
 WHERE said.wording IS NOT NULL
 """)
-
-
-@dataclass(frozen=True, slots=True)
-class Wording:
-    """A new wording."""
-
-    same: SameAds
-    replaced: SameAds | None = None
-    """What the same advertiser said until then; one ad stands for all that said it."""
-    fetch_id: int = 0
-    """The check that found it."""
-    known_at: datetime = _EVER
-    """When it became news."""
 
 
 def read_replaced(

@@ -8,6 +8,8 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
+from ppcfetch.events.event import Event
+from ppcfetch.events.ranking import Weight, weigh, with_clients
 from ppcfetch.following.scope import in_inbox_of
 
 _ROLES = text("""
@@ -50,3 +52,9 @@ def read_rivals(
     """Return those of some domains that a person follows only as rivals."""
     values = {"user": user_id, "domains": [domain.name for domain in domains]}
     return frozenset(map(DomainName, connection.scalars(_RIVALS, values)))
+
+
+def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) -> list[Event]:
+    """Return events so that they are ranked with the person's clients before their rivals."""
+    urgent = {one.domain for one in events if weigh(one) <= Weight.UNREVIEWED_ADVERTISER}
+    return with_clients(events, read_rivals(connection, user_id, [*urgent]) if urgent else ())

@@ -21,7 +21,7 @@ SELECT domain, advertiser_id, held.ads, first_shown, last_shown, advertisers.nam
 FROM domains
 JOIN domain_advertisers held USING (domain)
 LEFT JOIN advertisers USING (advertiser_id)
-WHERE {{chosen}} AND checked_at IS NOT NULL AND {IS_ACTIVE}
+WHERE {{chosen}} AND checked_at IS NOT NULL AND (:with_quiet OR {IS_ACTIVE})
 ORDER BY {NEWEST_FIRST}, domain
 """
 _KEYS = "SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]))"
@@ -68,11 +68,12 @@ def read_unreviewed(
 
 
 def read_chosen_payers(
-    connection: Connection, keys: Sequence[Key], viewer: int
+    connection: Connection, keys: Sequence[Key], viewer: int, *, with_quiet: bool = False
 ) -> Sequence[tuple[DomainName, Payer]]:
-    """Return the active ones among some advertisers of domains, the newest first."""
+    """Return the active ones among some advertisers of domains, or all; the newest first."""
     values = {"domains": [key[0] for key in keys], "ids": [key[1] for key in keys]}
-    rows = connection.execute(_CHOSEN, {**values, "count_ads": True}) if keys else ()
+    options = {"count_ads": True, "with_quiet": with_quiet}
+    rows = connection.execute(_CHOSEN, {**values, **options}) if keys else ()
     return _identify(connection, rows, viewer)
 
 
@@ -85,7 +86,9 @@ def _read_active(
     connection: Connection, domains: Sequence[DomainName], viewer: int, *, count_ads: bool = True
 ) -> Sequence[tuple[DomainName, Payer]]:
     names = [domain.name for domain in domains if not domain.advertiser_id]
-    rows = connection.execute(_ACTIVE, {"domains": names, "count_ads": count_ads})
+    rows = connection.execute(
+        _ACTIVE, {"domains": names, "count_ads": count_ads, "with_quiet": False}
+    )
     return _identify(connection, rows, viewer)
 
 

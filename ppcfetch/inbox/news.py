@@ -17,6 +17,7 @@ from ppcfetch.events.selection import (
     with_details,
 )
 from ppcfetch.following.grouping import read_lists_of
+from ppcfetch.following.roles import with_roles
 from ppcfetch.inbox.followed import read_domains
 
 _UNLISTED = 0
@@ -26,7 +27,7 @@ _PAGE = 50
 _LISTS = 10
 """Lists on a page about several."""
 _ROWS, _WARNINGS, _ROUTINE = 6, 20, 8
-"""What each of those shows: rows, or more if all are warnings, and domains with new ads."""
+"""What each of those shows: rows, or more up to the last warning, and domains with new ads."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +86,7 @@ def read_inbox_news(
         return places.get(event.domain.name, (_UNLISTED, ""))
 
     found = [one for one in found if list_id in {None, place_of(one)[0]}]
+    found = with_roles(connection, user_id, found)
     events = merge(one for one in found if one.kind is not Kind.TRACKING_BEGAN)
     lists = [ListNews(*place, own) for place, own in group(events, place_of).items()]
     shown, later, pages = _page(lists, selection.page)
@@ -117,7 +119,8 @@ def _page(lists: Sequence[ListNews], page: int) -> tuple[list[ListNews], Sequenc
 def _shortened(news: ListNews) -> ListNews:
     routine = [one for one in news.events if is_routine(one)]
     rows = [one for one in news.events if not is_routine(one)]
-    most = max(_ROWS, min(_WARNINGS, sum(map(is_warning, rows))))
+    last_warning = max((at for at, one in enumerate(rows, 1) if is_warning(one)), default=0)
+    most = max(_ROWS, min(_WARNINGS, last_warning))
     return replace(
         news, events=[*rows[:most], *routine[:_ROUTINE]], more=[*rows[most:], *routine[_ROUTINE:]]
     )

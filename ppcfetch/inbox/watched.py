@@ -19,7 +19,8 @@ from ppcfetch.events.selection import (
     read_tracking_began,
     with_details,
 )
-from ppcfetch.following.news import DomainNews, read_now, read_statuses
+from ppcfetch.following.news import DomainStatus, read_domain_statuses, read_now
+from ppcfetch.following.roles import with_roles
 from ppcfetch.inbox.followed import read_domains
 from ppcfetch.inbox.news import Selection
 
@@ -34,7 +35,7 @@ _INSTANT = timedelta(microseconds=1)
 class Watched:
     """One watched domain."""
 
-    status: DomainNews
+    status: DomainStatus
     """Its checks and numbers."""
     events: Sequence[Event]
     """The worst of its events, merged and with their details."""
@@ -87,7 +88,8 @@ def read_news_page(
         events += [one for one in past if one.position is None]
     listed = frozenset(domains)
     findings = read_brand_events(connection, user_id, span)
-    events = rank([*events, *(one for one in findings if not list_id or one.domain.name in listed)])
+    events += [one for one in findings if not list_id or one.domain.name in listed]
+    events = rank(with_roles(connection, user_id, events))
     if span.after is not None and span.known_after is None:
         since = min((one.known_at - _INSTANT for one in events), default=read_now(connection))
     last = read_last_position(connection)
@@ -118,14 +120,15 @@ def read_feed_events(connection: Connection, user_id: int, age: timedelta) -> Se
         for found in read_brand_feed(connection, user_id, age, most=None)
         for news in found
     ]
-    return [*read_events(connection, read_domains(connection, user_id), span, user_id), *findings]
+    events = read_events(connection, read_domains(connection, user_id), span, user_id)
+    return with_roles(connection, user_id, [*events, *findings])
 
 
 def _read_by_domain(
     connection: Connection, domains: Sequence[str], events: Sequence[Event], since: datetime
 ) -> Sequence[Watched]:
     """Return each domain with its events, the worst first, then those without any."""
-    statuses = read_statuses(connection, list(map(DomainName, domains)), since)
+    statuses = read_domain_statuses(connection, list(map(DomainName, domains)), since)
     began = read_tracking_began(connection, domains)
     merged = group(merge(events), lambda one: one.domain)
     named = with_details(connection, [one for own in merged.values() for one in own[:_LINES]])

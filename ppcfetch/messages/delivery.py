@@ -14,7 +14,6 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import MessageNotSent, MessageRefused, NotAllowedNow
-from ppcfetch.following.news import BATCH
 from ppcfetch.mail import Mail, MailboxUnavailable, MailServer, send
 from ppcfetch.messages import finding
 from ppcfetch.messages.chat import service_of
@@ -35,7 +34,6 @@ FIRST_DELAY = timedelta(minutes=1)
 MAX_DELAY = timedelta(hours=1)
 """Between two attempts. With as many as an outage allows, they last for two days."""
 TESTED = finding.TESTED
-AT_ONCE = BATCH
 
 _TOLD = text("""
 UPDATE subscriptions SET told_until = :until, told_position = greatest(told_position, :position)

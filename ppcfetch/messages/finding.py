@@ -26,16 +26,16 @@ from ppcfetch.events.kinds import Kind
 from ppcfetch.events.ranking import is_routine, is_warning, merge, rank
 from ppcfetch.events.selection import Span, read_events, read_last_position, with_details
 from ppcfetch.following.grouping import read_lists_of
-from ppcfetch.following.news import gather_news, read_now, read_statuses
-from ppcfetch.following.roles import read_rivals
-from ppcfetch.following.strangers import read_chosen_payers, read_strangers
+from ppcfetch.following.news import read_domain_statuses, read_now
+from ppcfetch.following.roles import read_rivals, with_roles
+from ppcfetch.following.strangers import read_strangers
 from ppcfetch.messages.coverage import Coverage
 from ppcfetch.messages.due import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD, MAY_BE_FAILING
 from ppcfetch.messages.layout import Item, choose, lay_out, standing_event, worded
 from ppcfetch.messages.notice import MAX_DOMAINS, MAX_FINDINGS, Notice, isolate
 from ppcfetch.messages.rhythm import Rhythm, is_time_zone
 from ppcfetch.messages.subscriptions import Subscription, describe_rhythm
-from ppcfetch.messages.webhook_data import domain_data, finding_data
+from ppcfetch.messages.webhook_data import finding_data, read_domains_data
 from ppcfetch.targets import is_domain_sql
 from ppcfetch.words import _, plain
 
@@ -80,13 +80,6 @@ def prepare(database: Engine, subscription: Subscription, *, is_test: bool) -> P
     with snapshot(database) as connection:
         draft = _Draft(connection, subscription, is_test=is_test)
         return Prepared(draft.notice(), draft.now, draft.position)
-
-
-def find_news(
-    database: Engine, subscription: Subscription, *, is_test: bool
-) -> tuple[Notice | None, datetime]:
-    """Return what to say, None for nothing, and the moment until which everything is said."""
-    return prepare(database, subscription, is_test=is_test)[:2]
 
 
 class _Draft:
@@ -137,7 +130,8 @@ class _Draft:
         spans = {
             one.id: Span(after=None if self._is_test else one.told_position) for one in self._alerts
         }
-        news = merge([*self._events, *read_alert_events(self._connection, spans)])
+        found = [*self._events, *read_alert_events(self._connection, spans)]
+        news = merge(with_roles(self._connection, self._viewer, found))
         named = {(one.domain, one.advertiser_id) for one in news if not is_routine(one)}
         standing = rank(
             standing_event(domain, payer, self.now)
@@ -172,7 +166,7 @@ class _Draft:
     @cached_property
     def _failing(self) -> Mapping[DomainName, datetime]:
         doubtful = list(map(DomainName, self._domains.doubtful))
-        statuses = read_statuses(self._connection, doubtful, self._since)
+        statuses = read_domain_statuses(self._connection, doubtful, self._since)
         return {one.domain: one.failing_since for one in statuses if one.failing_since}
 
     @property
@@ -237,21 +231,9 @@ class _Draft:
         findings = [
             found for item in self._items if isinstance(found := item.event.finding, BrandNews)
         ]
-        order = {domain: place for place, domain in enumerate(domains[:MAX_DOMAINS])}
-        statuses = read_statuses(self._connection, list(order), self._since)
-        events = [event for event in self._events if event.domain in order]
-        keys = {
-            (event.domain.name, event.advertiser_id)
-            for event in events
-            if event.advertiser_id and (event.kind is Kind.ADVERTISER_ACTIVE or is_warning(event))
-        }
-        active = read_chosen_payers(self._connection, list(keys), self._viewer)
-        gathered = gather_news(
-            self._connection, statuses, events, self._viewer, ads=0, payers=active
-        )
-        data = tuple(
-            domain_data(replace(news, standing=self._standing.get(news.domain, ())))
-            for news in sorted(gathered, key=lambda news: order[news.domain])
+        statuses = read_domain_statuses(self._connection, domains[:MAX_DOMAINS], self._since)
+        data = read_domains_data(
+            self._connection, statuses, self._events, self._viewer, standing=self._standing
         )
         more = {"domains": len(domains[MAX_DOMAINS:]), "findings": len(findings[MAX_FINDINGS:])}
         list_id, name = self._subscription.choice.list_id, self._subscription.list_name

@@ -1,45 +1,123 @@
 """The news of a notification as JSON, for the programs behind webhooks."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
+
+from sqlalchemy import Connection
 
 from ppcfetch.brands.news import BrandNews
 from ppcfetch.catalogue.payers import Payer
-from ppcfetch.following.news import DomainNews
-from ppcfetch.following.news_words import is_warning, said
+from ppcfetch.catalogue.wordings import SameAds
+from ppcfetch.days import RECORDS_BEGIN
+from ppcfetch.domain_name import DomainName
+from ppcfetch.events.event import Event
+from ppcfetch.events.kinds import SHOWN, Kind
+from ppcfetch.events.ranking import group, is_warning, rank
+from ppcfetch.events.selection import with_details
+from ppcfetch.events.words import quote
+from ppcfetch.following.news import DomainStatus
+from ppcfetch.following.replaced import read_replaced
+from ppcfetch.following.strangers import read_chosen_payers
+from ppcfetch.messages.layout import standing_event
 from ppcfetch.messages.notice import MAX_NAMES
 from ppcfetch.words import plain
 
+_WORDINGS = frozenset({Kind.WORDING_NEW, Kind.WORDING_CHANGED})
+_ARRIVALS = frozenset({Kind.ADVERTISER_ACTIVE, Kind.ADVERTISER_QUIET})
 
-def domain_data(news: DomainNews) -> Mapping[str, Any]:
-    """Return the facts about one domain."""
+
+def read_domains_data(
+    connection: Connection,
+    statuses: Sequence[DomainStatus],
+    events: Iterable[Event],
+    viewer: int,
+    *,
+    standing: Mapping[DomainName, Sequence[Payer]],
+) -> tuple[Mapping[str, Any], ...]:
+    """Return the facts about each domain, from its events as they are stored.
+
+    `standing` are the advertisers that the notification introduces, although they are not new.
+    """
+    domains = {status.domain for status in statuses}
+    ranked = rank(one for one in events if one.domain in domains)
+    named = {
+        (one.domain.name, one.advertiser_id)
+        for one in ranked
+        if one.advertiser_id and (one.kind in _ARRIVALS or is_warning(one))
+    }
+    payers = {
+        (domain, payer.advertiser_id): payer
+        for domain, payer in read_chosen_payers(connection, list(named), viewer, with_quiet=True)
+    }
+    wordings, by_domain = _read_wordings(connection, ranked), group(ranked, lambda one: one.domain)
+    return tuple(
+        _domain_data(
+            status,
+            by_domain.get(status.domain, ()),
+            payers,
+            wordings.get(status.domain.name, ()),
+            standing=standing.get(status.domain, ()),
+        )
+        for status in statuses
+    )
+
+
+def _domain_data(
+    status: DomainStatus,
+    events: Sequence[Event],
+    payers: Mapping[tuple[DomainName, str], Payer],
+    wordings: Sequence[Mapping[str, Any]],
+    *,
+    standing: Sequence[Payer],
+) -> Mapping[str, Any]:
+    def of_kind(kind: Kind) -> Sequence[Event]:
+        return [one for one in events if one.kind is kind]
+
+    def advertisers(some: Iterable[Event]) -> list[dict[str, Any]]:
+        keys = dict.fromkeys((one.domain, one.advertiser_id or "") for one in some)
+        return advertisers_data([payers[key] for key in keys if key in payers])
+
+    came = {one.advertiser_id: one for one in of_kind(Kind.ADVERTISER_ACTIVE)}
+    others = (one for one in of_kind(Kind.NEW_ADS) if one.advertiser_id not in came)
+    introduced = (standing_event(status.domain, one, RECORDS_BEGIN) for one in standing)
     return {
-        "domain": news.domain.name,
-        "advertiser_id": news.domain.advertiser_id,
-        "is_warning": is_warning(news),
-        "checked_at": news.checked_at and news.checked_at.isoformat(),
-        "new_ads": news.new,
-        "active_ads": news.active,
-        "new_advertisers": _advertisers(news.newcomers),
-        "new_wordings": [
+        "domain": status.domain.name,
+        "advertiser_id": status.domain.advertiser_id,
+        "is_warning": any(map(is_warning, (*events, *introduced))),
+        "checked_at": status.checked_at and status.checked_at.isoformat(),
+        "new_ads": sum(one.new_ads for one in events),
+        "active_ads": status.active,
+        "new_advertisers": advertisers(came.values()),
+        "new_wordings": wordings[:MAX_NAMES],
+        "more_wordings": len(wordings[MAX_NAMES:]),
+        "returned": [key for key, one in came.items() if one.away_since],
+        "others_with_new_ads": advertisers(filter(is_warning, others)),
+        "lost_ads": max((one.ads for one in of_kind(Kind.TAKEN_DOWN)), default=0),
+        "read_ads": next((one.read_ads for one in events if one.read_ads is not None), None),
+        "standing": advertisers_data(standing[:MAX_NAMES]),
+        "more_standing": len(standing[MAX_NAMES:]),
+        "gone_quiet": advertisers(of_kind(Kind.ADVERTISER_QUIET)),
+        "unreadable_since": status.failing_since and status.failing_since.isoformat(),
+    }
+
+
+def _read_wordings(
+    connection: Connection, events: Sequence[Event]
+) -> Mapping[str, Sequence[Mapping[str, Any]]]:
+    """Return the new and changed wordings of each domain, with what they have replaced."""
+    worded = with_details(connection, [one for one in events if one.kind in _WORDINGS], SHOWN)
+    by_domain = group((one for one in worded if one.shown), lambda one: one.domain.name)
+    new = {name: [SameAds(tuple(one.shown)) for one in own] for name, own in by_domain.items()}
+    return {
+        name: [
             {
-                "text": said(one.same),
-                "replaces": one.replaced and said(one.replaced),
-                "ads": len(one.same.ads),
+                "text": quote(same.face),
+                "replaces": quote(one.old) if one.old else ended and quote(ended.face),
+                "ads": len(same.ads),
             }
-            for one in news.wordings[:MAX_NAMES]
-        ],
-        "more_wordings": len(news.wordings[MAX_NAMES:]),
-        "returned": [
-            one.advertiser_id for one in news.newcomers if one.advertiser_id in news.away_since
-        ],
-        "others_with_new_ads": _advertisers(news.strangers),
-        "lost_ads": news.lost,
-        "read_ads": news.read_ads,
-        "standing": _advertisers(news.standing[:MAX_NAMES]),
-        "more_standing": len(news.standing[MAX_NAMES:]),
-        "gone_quiet": _advertisers(news.gone),
-        "unreadable_since": news.failing_since and news.failing_since.isoformat(),
+            for one, same, ended in zip(by_domain[name], new[name], replaced, strict=True)
+        ]
+        for name, replaced in read_replaced(connection, new).items()
     }
 
 
@@ -61,7 +139,8 @@ def finding_data(news: BrandNews) -> Mapping[str, Any]:
     }
 
 
-def _advertisers(found: Sequence[Payer]) -> list[dict[str, Any]]:
+def advertisers_data(found: Sequence[Payer]) -> list[dict[str, Any]]:
+    """Return the facts about some advertisers of a domain."""
     return [
         {
             "id": one.advertiser_id,

@@ -9,7 +9,7 @@ from ppcfetch.brands.news import read_brand_events
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.history import is_unfinished
-from ppcfetch.events.ranking import is_routine, is_warning, merge
+from ppcfetch.events.ranking import is_routine, is_warning, merge, with_clients
 from ppcfetch.events.selection import Span, read_events, with_details
 from ppcfetch.following.roles import Roles, read_roles
 from ppcfetch.reports.offers import Offer, read_offers
@@ -73,7 +73,7 @@ def read_overview(
     events += [one for one in read_brand_events(connection, viewer, span) if one.domain in every]
     ranked = [
         one
-        for one in merge(events)
+        for one in merge(with_clients(events, set(listed.roles.rivals)))
         if not is_routine(one) and not (one.is_offer and one.domain in in_table)
     ]
     pages = max(1, -(-len(ranked) // _EVENTS))

@@ -1,17 +1,25 @@
 """Retired names of `ppcfetch.following`."""
 
-from datetime import timedelta
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
 from functools import partial
 
-from sqlalchemy import text
+from sqlalchemy import Connection, text
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT
 from ppcfetch.days import ACTIVE, archive_day_sql, start_of_sql
-from ppcfetch.following import news
+from ppcfetch.domain_name import DomainName
+from ppcfetch.following.news import read_now
+from ppcfetch.following.scope import followed_by
+from ppcfetch.following.watch_list import LookUp, read_look_ups
+from ppcfetch.refresh.postgres.budget import pages_read
+from ppcfetch.retired.news import DomainNews
+from ppcfetch.retired.news import read_news as _read_news
 
-read_news = partial(news.read_news, with_first=False)
+read_news = partial(_read_news, with_first=False)
 """As `ppcfetch.catalogue.news` had it: nothing is new in a first check."""
 
 PAUSE = timedelta(minutes=30)
@@ -138,3 +146,37 @@ CROSS JOIN LATERAL (
     ORDER BY ads DESC, advertiser_id LIMIT :count
 ) gone
 """)
+
+
+_NAMES = text(f"SELECT domain FROM ({followed_by(':user')}) followed ORDER BY domain")
+
+
+@dataclass(frozen=True, slots=True)
+class WatchList:
+    """A person's watched domains."""
+
+    now: datetime
+    news: Sequence[DomainNews]
+    """The weightiest first, then domains without news."""
+    count: int
+    look_ups: Sequence[LookUp]
+    pages: int
+    """Pages of the archive that the person's checks have read within a day."""
+
+
+def watched_by(connection: Connection, user_id: int) -> Sequence[DomainName]:
+    """Return the domains that a person watches, by name."""
+    names = connection.scalars(_NAMES, {"user": user_id})
+    return list(map(DomainName, names))
+
+
+def read_watch_list(connection: Connection, user_id: int, since: datetime) -> WatchList:
+    """Return what is new on the domains that a person watches."""
+    watched = watched_by(connection, user_id)
+    return WatchList(
+        now=read_now(connection),
+        pages=pages_read(connection, user_id),
+        news=_read_news(connection, watched, since, viewer=user_id),
+        count=len(watched),
+        look_ups=read_look_ups(connection, user_id),
+    )

@@ -7,10 +7,11 @@ from datetime import datetime, timedelta
 from sqlalchemy import Connection
 
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.feed import Entry, read_recent
-from ppcfetch.following.news import DomainNews, read_news, read_now
-from ppcfetch.following.watch_list import watched_by
+from ppcfetch.following.news import read_now
 from ppcfetch.inbox.followed import Failure, read_scope
+from ppcfetch.retired.feed import Entry, read_recent
+from ppcfetch.retired.following import watched_by
+from ppcfetch.retired.news import DomainNews, read_news
 
 PAGE = 30
 """Domains on a page of `read_followed`."""

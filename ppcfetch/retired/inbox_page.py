@@ -6,7 +6,7 @@ from datetime import datetime
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.catalogue.words import count_targets
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.news import DomainNews
+from ppcfetch.retired.news import DomainNews
 from ppcfetch.words import _, number, plural
 
 

@@ -1,20 +1,26 @@
 """Retired names of `ppcfetch.messages`."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime, tzinfo
+from typing import Any
+
+from sqlalchemy import Engine
 
 from ppcfetch.brands.news import BrandNews
 from ppcfetch.days import archive_day
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
 from ppcfetch.events.ranking import merge
-from ppcfetch.following.news import DomainNews
-from ppcfetch.following.news_words import events_in
+from ppcfetch.following.news import BATCH
 from ppcfetch.messages.coverage import Coverage
+from ppcfetch.messages.finding import prepare
 from ppcfetch.messages.layout import Item, choose, lay_out, standing_event, worded
-from ppcfetch.messages.notice import MAX_DOMAINS, MAX_FINDINGS, Notice
-from ppcfetch.messages.webhook_data import domain_data, finding_data
+from ppcfetch.messages.notice import MAX_DOMAINS, MAX_FINDINGS, MAX_NAMES, Notice
+from ppcfetch.messages.subscriptions import Subscription
+from ppcfetch.messages.webhook_data import advertisers_data, finding_data
+from ppcfetch.retired.news import DomainNews
+from ppcfetch.retired.news_words import events_in, is_warning, said
 from ppcfetch.words import _, plural
 
 
@@ -95,3 +101,45 @@ def _laid_out(
         for section in notice.sections
     )
     return replace(opening, sections=(*opening.sections, *sections), notes=(*opening.notes, *notes))
+
+
+def domain_data(news: DomainNews) -> Mapping[str, Any]:
+    """Return the facts about one domain."""
+    return {
+        "domain": news.domain.name,
+        "advertiser_id": news.domain.advertiser_id,
+        "is_warning": is_warning(news),
+        "checked_at": news.checked_at and news.checked_at.isoformat(),
+        "new_ads": news.new,
+        "active_ads": news.active,
+        "new_advertisers": advertisers_data(news.newcomers),
+        "new_wordings": [
+            {
+                "text": said(one.same),
+                "replaces": one.replaced and said(one.replaced),
+                "ads": len(one.same.ads),
+            }
+            for one in news.wordings[:MAX_NAMES]
+        ],
+        "more_wordings": len(news.wordings[MAX_NAMES:]),
+        "returned": [
+            one.advertiser_id for one in news.newcomers if one.advertiser_id in news.away_since
+        ],
+        "others_with_new_ads": advertisers_data(news.strangers),
+        "lost_ads": news.lost,
+        "read_ads": news.read_ads,
+        "standing": advertisers_data(news.standing[:MAX_NAMES]),
+        "more_standing": len(news.standing[MAX_NAMES:]),
+        "gone_quiet": advertisers_data(news.gone),
+        "unreadable_since": news.failing_since and news.failing_since.isoformat(),
+    }
+
+
+def find_news(
+    database: Engine, subscription: Subscription, *, is_test: bool
+) -> tuple[Notice | None, datetime]:
+    """Return what to say, None for nothing, and the moment until which everything is said."""
+    return prepare(database, subscription, is_test=is_test)[:2]
+
+
+AT_ONCE = BATCH

@@ -14,11 +14,10 @@ from ppcfetch.brands.news import BrandNews
 from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.errors import NotFound
 from ppcfetch.events.event import Event
-from ppcfetch.events.feed import FeedEntry, read_feed_page
+from ppcfetch.events.feed import FeedEntry, read_addresses_until, read_feed_page
 from ppcfetch.events.kinds import SHOWN, Kind
 from ppcfetch.events.selection import Span, read_events
 from ppcfetch.events.words import describe
-from ppcfetch.following.feed import read_addresses_until
 from ppcfetch.following.news import read_now
 from ppcfetch.inbox.watched import read_feed_events
 from ppcfetch.words import _

@@ -11,8 +11,8 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.ranking import is_warning
 from ppcfetch.events.words import describe, name_day
-from ppcfetch.following.news_words import failing
-from ppcfetch.following.news_words import since as since_day
+from ppcfetch.following.news import failing
+from ppcfetch.following.news import since as since_day
 from ppcfetch.inbox.watched import Watched
 from ppcfetch.words import _, number, plural
 

@@ -16,7 +16,7 @@ from ppcfetch.catalogue.search.results import look_up, suggest
 from ppcfetch.catalogue.views import AdQuery, AdSort, DomainQuery
 from ppcfetch.database.engine import make_engine
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.news import Window, read_news
+from tests.support.told import read_told
 
 HUGE = DomainName("huge.example")
 ADS = 40_000
@@ -157,11 +157,9 @@ def pages(catalogue: Catalogue) -> None:
 
 def news(catalogue: Catalogue) -> None:
     """Read what is new since each of its checks."""
-    window = Window(recent=20 * LIMIT, new=LIMIT)
     for since, is_news in (("2025-12-31", True), ("2026-01-03", False)):
         day = datetime.fromisoformat(f"{since}T00:00Z")
-        (found,) = catalogue.read(read_news, [HUGE], day, window)
-        assert found.is_news is is_news
+        assert bool(catalogue.read(read_told, HUGE, day).events) is is_news
 
 
 @pytest.mark.parametrize("look", [lists, domains, pages, news])

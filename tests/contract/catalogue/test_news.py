@@ -12,12 +12,13 @@ from ppcfetch.archive.ad import Ad
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.days import PACIFIC
 from ppcfetch.domain_name import DomainName
+from ppcfetch.events.ranking import group, merge
+from ppcfetch.events.selection import Span, read_events
 from ppcfetch.folding import wording_key
-from ppcfetch.following.news import DomainNews, Window, read_news
-from ppcfetch.following.news_words import headline, is_warning, lines
+from ppcfetch.following.news import DomainStatus
 from ppcfetch.queue.job import JobState
-from ppcfetch.retired import following as retired
-from tests.contract.pages_rig import ad, fetched, lease_of, page, rows, walk
+from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
+from tests.support.told import Told, read_told
 from tests.support.wordings import judge_now
 
 DAY = timedelta(days=1)
@@ -82,25 +83,29 @@ def says(engine: Engine, headline: str, *numbers: int, domain: DomainName = SHOE
     judge_now(engine)
 
 
-def since(catalogue: Catalogue, days: float, domain: DomainName = SHOES) -> DomainNews:
-    (news,) = catalogue.read(read_news, [domain], ago(days))
-    return news
+def since(catalogue: Catalogue, days: float, domain: DomainName = SHOES) -> Told:
+    return catalogue.read(read_told, domain, ago(days))
 
 
-def numbers(news: DomainNews) -> Sequence[int]:
-    return sorted(int(stored.ad.creative_id.removeprefix("CR")) for stored in news.ads)
+def numbers(news: Told) -> Sequence[int]:
+    new = (key for one in news.events if one.new_ads for key in one.creative_ids)
+    return sorted(int(key.removeprefix("CR")) for key in new)
+
+
+def headline(news: Told) -> str:
+    return str(next(iter(news.lines), "Nothing new"))
 
 
 def test_every_new_ad_is_news_once_and_no_other(engine: Engine, catalogue: Catalogue) -> None:
     """However often somebody looks, and whatever the checks in between went through."""
-    assert since(catalogue, 9) == DomainNews(SHOES, None, None)
+    assert since(catalogue, 9).status == DomainStatus(SHOES, None, None)
     half_checked(engine, 30, started(60, 1))
-    failing = since(catalogue, 40)
-    assert (failing.compared, failing.new, failing.failing_since) == (None, 0, ago(30))
+    failing = since(catalogue, 40).status
+    assert (failing.compared, failing.failing_since) == (None, ago(30))
 
     checked(engine, 20, started(60, 1), started(22, 2))
-    first = since(catalogue, 40)
-    assert (first.checked_at, first.compared, first.new) == (ago(20), None, 1)
+    first, _events, _lines, data = since(catalogue, 40)
+    assert (first.checked_at, first.compared, data["new_ads"]) == (ago(20), None, 1)
     assert (first.active, first.failing_since) == (2, None)
 
     checked(engine, 10, started(11, 3), started(300, 4), started(9, 5, first_shown=None))
@@ -119,9 +124,12 @@ def test_every_new_ad_is_news_once_and_no_other(engine: Engine, catalogue: Catal
         [],
     ]
     assert numbers(since(catalogue, 40)) == [2, 3, 6, 7]
-    assert numbers(*catalogue.read(retired.read_news, [SHOES], ago(40))) == [3, 6, 7]
-    assert [since(catalogue, days).compared for days in visits[1:4]] == [ago(10), ago(10), ago(6)]
-    assert {since(catalogue, days).failing_since for days in visits} == {ago(4)}
+    assert [since(catalogue, days).status.compared for days in visits[1:4]] == [
+        ago(10),
+        ago(10),
+        ago(6),
+    ]
+    assert {since(catalogue, days).status.failing_since for days in visits} == {ago(4)}
 
 
 def test_an_almost_empty_answer_is_no_news(engine: Engine, catalogue: Catalogue) -> None:
@@ -130,7 +138,7 @@ def test_an_almost_empty_answer_is_no_news(engine: Engine, catalogue: Catalogue)
 
     news = since(catalogue, 8)
 
-    assert (news.checked_at, news.new, news.failing_since) == (ago(9), 0, ago(3))
+    assert (news.status.checked_at, news.events, news.status.failing_since) == (ago(9), [], ago(3))
 
 
 def test_advertisers_come_and_go(engine: Engine, catalogue: Catalogue) -> None:
@@ -150,10 +158,10 @@ def test_advertisers_come_and_go(engine: Engine, catalogue: Catalogue) -> None:
 
     news = since(catalogue, 5)
 
-    assert [one.advertiser_id for one in news.newcomers] == ["AR05", "AR04", "AR06"]
-    assert news.newcomers[0].figures.active == 2
-    assert [one.advertiser_id for one in news.gone] == ["AR02"]
-    assert (news.new, news.quiet, news.active) == (5, 1, 8)
+    assert [one["id"] for one in news.data["new_advertisers"]] == ["AR05", "AR04", "AR06"]
+    assert news.data["new_advertisers"][0]["active_ads"] == 2
+    assert [one["id"] for one in news.data["gone_quiet"]] == ["AR02"]
+    assert (news.data["new_ads"], news.status.quiet, news.status.active) == (5, 1, 8)
 
 
 def test_a_wording_is_new_if_only_new_ads_have_it(engine: Engine, catalogue: Catalogue) -> None:
@@ -167,15 +175,10 @@ def test_a_wording_is_new_if_only_new_ads_have_it(engine: Engine, catalogue: Cat
 
     news = since(catalogue, 5)
 
-    found = [
-        (one.same.content.words.headline, one.replaced and one.replaced.content.words.headline)
-        for one in news.wordings
-    ]
+    found = [(one["text"], one["replaces"]) for one in news.data["new_wordings"]]
     assert found == [("Desk Lamps From $24", "Desk Lamps From $29"), ("Gift Cards", None)]
-    assert [len(one.same.ads) for one in news.wordings] == [2, 1]
-    assert (
-        headline(news, today()) == "Changed: Desk Lamps From $24 (was: Desk Lamps From $29), 2 ads"
-    )
+    assert [one["ads"] for one in news.data["new_wordings"]] == [2, 1]
+    assert headline(news) == "Changed: Desk Lamps From $24 (was: Desk Lamps From $29), 2 ads"
 
 
 def test_a_wording_is_no_news_while_an_older_active_ad_is_unread(engine, catalogue):
@@ -183,7 +186,7 @@ def test_a_wording_is_no_news_while_an_older_active_ad_is_unread(engine, catalog
     checked(engine, 1, started(3, 3), started(3, 4), started(3, 5))
     says(engine, "Winter Coats", 3, 4)
     says(engine, "Gift Cards", 5)
-    assert headline(since(catalogue, 5), today()) == "3 new ads"
+    assert headline(since(catalogue, 5)) == "3 new ads"
 
     run(engine, "INSERT INTO pictures (hash, body, width, height) VALUES (sha256(''), '', 1, 1)")
     run(
@@ -193,12 +196,12 @@ def test_a_wording_is_no_news_while_an_older_active_ad_is_unread(engine, catalog
         " WHERE creative_id = 'CR0001'",
     )
     judge_now(engine)
-    assert not since(catalogue, 5).wordings
+    assert not since(catalogue, 5).data["new_wordings"]
 
     run(engine, "DELETE FROM ad_content WHERE to_transcribe")
     says(engine, "Winter Coats", 1)
-    [new] = since(catalogue, 5).wordings
-    assert new.same.content.words.headline == "Gift Cards"
+    [new] = since(catalogue, 5).data["new_wordings"]
+    assert new["text"] == "Gift Cards"
 
 
 def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) -> None:
@@ -226,13 +229,13 @@ def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) ->
         " ('owner.example', 'AR08', 'own', 1, true)",
     )
 
-    found = catalogue.read(read_news, [DomainName(name) for name in second], ago(5))
+    ranked = merge(catalogue.read(read_events, second, Span(known_after=ago(5))))
+    found = [since(catalogue, 5, DomainName(name)) for name in reversed(second)]
 
-    assert [news.domain.name for news in found] == list(reversed(second))
-    assert [news.is_news for news in found] == [True] * 5 + [False]
-    assert [is_warning(news) for news in found] == [True] + [False] * 5
+    assert list(group(ranked, lambda one: one.domain.name)) == list(reversed(second))[:5]
+    assert [news.data["is_warning"] for news in found] == [True] + [False] * 5
     weekday = ago(2).strftime("%A")
-    assert [headline(news, today()) for news in found] == [
+    assert [headline(news) for news in found] == [
         f"Somebody else pays: Summit Resale, 1 ad since {weekday}",
         f"New advertiser: Summit Resale, 1 ad since {weekday}",
         f"New advertiser: Owner Ltd (own account), 1 ad since {weekday}",
@@ -242,23 +245,11 @@ def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) ->
     ]
 
 
-def test_more_new_ads_than_are_looked_at_are_still_counted(
-    engine: Engine, catalogue: Catalogue
-) -> None:
-    checked(engine, 10, started(60, 1))
-    checked(engine, 1, *(started(3, number) for number in range(2, 9)))
-
-    [news] = catalogue.read(read_news, [SHOES], ago(5), Window(recent=4, new=3))
-
-    assert (len(news.ads), news.new) == (3, 7)
-    assert len(rows(engine, "SELECT FROM ads")) == 8
-
-
 STRANGER = {"advertiser_id": "AR07", "advertiser_name": "Summit Resale"}
 
 
 def told(catalogue, days):
-    return [f"{one.event} {one.subject}".strip() for one in lines(since(catalogue, days), today())]
+    return [f"{one.event} {one.subject}".strip() for one in since(catalogue, days).lines]
 
 
 def mark(engine):
@@ -276,8 +267,8 @@ def test_somebody_else_who_resumes_an_old_ad_is_a_warning_once(engine, catalogue
     checked(engine, 2, started(200, 1), started(200, 2, **STRANGER))
 
     assert told(catalogue, 8) == ["Somebody else pays again: Summit Resale"]
-    assert is_warning(since(catalogue, 8))
-    assert not since(catalogue, 4).is_news
+    assert since(catalogue, 8).data["is_warning"]
+    assert not since(catalogue, 4).events
 
 
 def test_new_ads_of_somebody_else_are_a_warning_with_the_name(engine, catalogue):
@@ -286,23 +277,23 @@ def test_new_ads_of_somebody_else_are_a_warning_with_the_name(engine, catalogue)
     checked(engine, 2, started(3, 3, **STRANGER))
 
     assert told(catalogue, 8) == ["Somebody else: Summit Resale"]
-    assert is_warning(since(catalogue, 8))
+    assert since(catalogue, 8).data["is_warning"]
 
 
 @pytest.mark.parametrize("count", [3, 40])
 def test_a_takedown_is_believed_at_the_second_check_and_news_goes_on(engine, catalogue, count):
     checked(engine, 20, *(started(60, number, **STRANGER) for number in range(count)))
     checked(engine, 16)
-    assert not since(catalogue, 18).lost
+    assert not since(catalogue, 18).data["lost_ads"]
 
     checked(engine, 12)
     assert told(catalogue, 14) == [f"Takedown: {count} ads"]
-    assert is_warning(since(catalogue, 14))
+    assert since(catalogue, 14).data["is_warning"]
     checked(engine, 8)
-    assert not since(catalogue, 10).is_news
+    assert not since(catalogue, 10).events
 
     checked(engine, 4, started(5, 99, **STRANGER))
-    assert told(catalogue, 6) == ["Ads are back: 1 ad"]
+    assert told(catalogue, 6) == ["Ads are back: 1 ad", "1 new ad"]
 
 
 def test_one_empty_answer_between_good_ones_is_no_takedown(engine, catalogue):
@@ -310,7 +301,7 @@ def test_one_empty_answer_between_good_ones_is_no_takedown(engine, catalogue):
     for days, found in ((20, ads), (16, ()), (12, ads), (8, ()), (4, ads)):
         checked(engine, days, *found)
 
-    assert not since(catalogue, 18).is_news
+    assert not since(catalogue, 18).events
 
 
 def test_a_large_domain_reports_new_wordings_and_what_they_rest_on(engine, catalogue):
@@ -318,11 +309,11 @@ def test_a_large_domain_reports_new_wordings_and_what_they_rest_on(engine, catal
     checked(engine, 10, *(started(60, number) for number in range(13)))
     checked(engine, 1, started(3, 20))
     says(engine, "Gift Cards", 20)
-    assert not since(catalogue, 5).wordings
+    assert not since(catalogue, 5).data["new_wordings"]
 
     says(engine, "Free Returns", *range(9))
 
-    assert headline(since(catalogue, 5), today()) == (
+    assert headline(since(catalogue, 5)) == (
         "New wording: Gift Cards, 1 ad (only about 10 of the active ads are read)"
     )
 

@@ -6,9 +6,10 @@ from sqlalchemy import text
 
 from ppcfetch.database import migrate
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.news import read_news, read_now
+from ppcfetch.following.news import read_now
 from tests.contract.database_rig import RealRig
 from tests.contract.pages_rig import ad, fetched
+from tests.support.told import read_told
 
 DAY = timedelta(days=1)
 SHOP = DomainName("shoes.example")
@@ -45,7 +46,7 @@ def test_only_those_advertisers_are_news_that_were_before(empty_database_url):
 
     def came(since):
         with postgres.engine.connect() as connection:
-            return list(read_news(connection, [SHOP], since)[0].found_in)
+            return [one["id"] for one in read_told(connection, SHOP, since).data["new_advertisers"]]
 
     assert came(now - 5 * DAY) == came(now - 30 * DAY) == ["AR2"]
     shown = {"first_shown": now - 60 * DAY, "last_shown": now}

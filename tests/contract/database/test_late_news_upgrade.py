@@ -7,8 +7,9 @@ from sqlalchemy import create_engine, text
 
 from ppcfetch.database import migrate
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.news import read_news, read_now
+from ppcfetch.following.news import read_now
 from ppcfetch.messages.due import queue_due
+from tests.support.told import read_told
 from tests.support.wordings import judge_now
 
 HOUR = timedelta(hours=1)
@@ -52,10 +53,9 @@ def test_an_upgrade_tells_no_wording_again_and_loses_none(empty_database_url, wa
 
         def worded(age):
             judge_now(engine)
-            found = read_news(
-                connection, list(map(DomainName, DOMAINS)), read_now(connection) - age
-            )
-            return {news.domain.name for news in found if news.wordings}
+            since = read_now(connection) - age
+            found = (read_told(connection, DomainName(one), since).data for one in DOMAINS)
+            return {data["domain"] for data in found if data["new_wordings"]}
 
         connection.exec_driver_sql(STORED)
         if was_rereading:
@@ -87,6 +87,8 @@ def test_an_ad_listed_late_just_before_the_upgrade_repeats_no_earlier_wording(em
         judge_now(engine)
 
         now = read_now(connection)
-        found = [read_news(connection, told, now - age)[0].wordings for age in (HOUR, 3 * HOUR)]
+        found = [
+            read_told(connection, *told, now - age).data["new_wordings"] for age in (HOUR, 3 * HOUR)
+        ]
     engine.dispose()
     assert list(map(len, found)) == [0, 1]

@@ -10,12 +10,12 @@ from hypothesis import strategies as st
 from ppcfetch.catalogue.figures import read_as_of
 from ppcfetch.catalogue.payers import read_payers
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.news import read_news, read_now
-from ppcfetch.following.news_words import lines
+from ppcfetch.following.news import read_now
 from ppcfetch.following.strangers import read_strangers
 from ppcfetch.following.summary import summarise
 from ppcfetch.verdicts import Verdict
 from tests.contract.pages_rig import ad, fetched
+from tests.support.told import read_told
 
 DAY = timedelta(days=1)
 SAME = ("{}", "{} Ltd", "The {} Company", "UAB {} Lietuva", "{} (UK) S.p.A.", "株式会社{}")
@@ -48,8 +48,8 @@ class Domain:
         """Check it; return the accounts that are told as new."""
         since = self.read(read_now)
         fetched(self.engine, *self.ads, domain=self.name.name)
-        [news] = self.read(read_news, [self.name], since)
-        return [line.advertiser_id for line in lines(news, since) if line.advertiser_id]
+        lines = self.read(read_told, self.name, since).lines
+        return [line.advertiser_id for line in lines if line.advertiser_id]
 
     def suggested(self):
         payers = self.read(read_payers, self.name, self.read(read_as_of, self.name), count=99)

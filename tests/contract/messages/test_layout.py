@@ -163,3 +163,22 @@ def test_a_takedown_is_a_warning_for_programs_too(reader):
     [told] = json.loads(write_json(next_notice(reader), PLACES, "program.example"))["domains"]
 
     assert (told["lost_ads"], told["is_warning"]) == (480, True)
+
+
+def test_a_stranger_at_a_client_comes_before_the_takedown_of_a_rival(reader):
+    own = new_ad(1, "Owner", 200)
+    for domain in ("client.example", "rival.example"):
+        reader.checked(domain, 5, own, watched=False)
+    watch_list(reader, "Boots", "client.example", "rival.example")
+    reader.postgres.run("UPDATE list_domains SET is_rival = domain = 'rival.example'")
+    reader.subscribed(days_ago=0)
+    reader.checked("client.example", 0, own, new_ad(2, "Voucher Fox"), watched=False)
+    store_event(reader.postgres.engine, "rival.example", Kind.TAKEN_DOWN, ads=480)
+
+    notice = next_notice(reader)
+
+    assert notice.subject.startswith("[Boots] New advertiser: Voucher Fox (client.example)")
+    assert [(one["domain"], one["is_warning"]) for one in notice.data] == [
+        ("client.example", False),
+        ("rival.example", True),
+    ]

@@ -5,10 +5,10 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.news import read_news, read_now
+from ppcfetch.messages.finding import prepare
+from ppcfetch.messages.subscriptions import Choice
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
-from ppcfetch.retired.messages import compose
-from tests.support.site import ADVERTISER, DOMAIN, NAME, a_fetch, an_ad
+from tests.support.site import ADA, ADVERTISER, DOMAIN, NAME, a_fetch, an_ad
 
 TARGET = DomainName(ADVERTISER)
 PAGE = f"/advertisers/{ADVERTISER}"
@@ -69,12 +69,13 @@ def test_one_without_ads_stays_known_as_long_as_its_check(site):
 )
 def test_a_notification_does_not_call_it_a_domain_or_a_newcomer(site, age, subject):
     store(site, an_ad(age))
-    now = site.services.catalogue.read(read_now)
-    since = now - timedelta(days=1)
+    site.run(
+        "INSERT INTO watches (user_id, domain) VALUES (:user, :id)", user=ADA.id, id=ADVERTISER
+    )
+    site.services.subscriptions.add(ADA.id, Choice(), "https://program.example/hook")
+    [subscription] = site.services.subscriptions.of(ADA.id)
 
-    news = site.services.catalogue.read(read_news, [TARGET], since)
-
-    assert compose(news, since, now, reason="").subject == subject
+    assert prepare(site.engine, subscription, is_test=True).notice.subject == subject
 
 
 def test_ads_that_all_vanish_may_have_been_taken_down(site):

@@ -6,12 +6,9 @@ import pytest
 from bs4 import BeautifulSoup
 
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.news import read_now
 from ppcfetch.following.summary import store_missing
 from ppcfetch.inbox.waiting import read_waiting
 from ppcfetch.refresh.fetch import FetchState
-from ppcfetch.retired.inbox import read_followed, read_own_feed
-from tests.support.followed import store_followed
 from tests.support.long_lists import store_long_list
 from tests.support.routes import store_list
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, a_fetch, an_ad, send
@@ -245,16 +242,3 @@ def test_a_refreshed_list_has_news_and_another_only_reviews(site):
 
     [row] = page_of(ada).select(".inbox-events li")
     assert DOMAIN.name in row.text
-
-
-def test_the_functions_that_releases_offered_read_the_same_events(site):
-    store_followed(site, 120, ADA)
-    read = site.services.catalogue.read
-    since = read(read_now) - 7 * DAY
-
-    pages = [read(read_followed, ADA.id, since, page).rows for page in (1, 2, 3)]
-    entries = read(read_own_feed, ADA.id, 7 * DAY)
-
-    assert [bool(news.newcomers) for news in pages[0]] == [True] * 20 + [False] * 10
-    assert len({news.domain for rows in pages for news in rows}) == len(entries) == 40
-    assert {(one.news.new, len(one.news.wordings)) for one in entries} == {(1, 1)}

@@ -1,118 +1,100 @@
-"""What a message begins with, and what it says when there is little to say."""
+"""What a notification begins with, and what it says when there is little to say."""
 
 from dataclasses import replace
-from datetime import UTC, datetime, timedelta
-from typing import Any
+from datetime import UTC, date, datetime, timedelta
 
 import pytest
 
-from ppcfetch.catalogue.figures import Figures
-from ppcfetch.catalogue.payers import Payer
+from ppcfetch.brands.findings import Review
+from ppcfetch.brands.news import BrandNews
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.news import DomainNews
+from ppcfetch.events.event import Event
+from ppcfetch.events.kinds import Kind
+from ppcfetch.messages.coverage import Coverage
+from ppcfetch.messages.layout import Item, lay_out, worded
 from ppcfetch.messages.notice import Notice
 from ppcfetch.messages.writing import Places, write_json, write_text
-from ppcfetch.retired.messages import compose, is_worth_telling
 from ppcfetch.verdicts import Verdict
 
 NOW = datetime(2026, 12, 14, 7, tzinfo=UTC)
 THEN = NOW - timedelta(days=7)
+SHOP = DomainName("shop.example")
 PLACES = Places("https://ads.example", "https://ads.example/messages/stop/x")
 
 
-def news(domain: str = "shop.example", **values: Any) -> DomainNews:
-    return DomainNews(DomainName(domain), NOW, THEN, **values)
+def event(kind, name="", **values):
+    who = {"advertiser_id": name or None, "advertiser": name}
+    return Event(kind, SHOP, date(2026, 12, 9), NOW, ads=2, title=SHOP.name, **who, **values)
 
 
-def payer(name: str, verdict: Verdict | None = None) -> Payer:
-    figures = Figures(active=2)
-    return Payer(name, name, 2, figures, NOW - timedelta(days=4), NOW, verdict=verdict)
+def said(*events):
+    return lay_out([worded(Item(one), NOW) for one in events])
 
 
-def said(*every: DomainNews) -> Notice:
-    return compose(every, THEN, NOW, reason="Because.")
+def text_of(notice):
+    return " ".join(write_text(notice, PLACES).split())
 
 
 @pytest.mark.parametrize(
     ("found", "beginning"),
     [
         (
-            news(newcomers=[payer("Eve", Verdict.OTHER)]),
+            event(Kind.ADVERTISER_ACTIVE, "Eve", verdict=Verdict.OTHER),
             "Somebody else pays: Eve, 2 ads since Wednesday (shop.example).",
         ),
         (
-            news(newcomers=[payer("Shop Ltd", Verdict.OWN)]),
+            event(Kind.ADVERTISER_ACTIVE, "Shop Ltd", verdict=Verdict.OWN),
             "New advertiser: Shop Ltd (own account), 2 ads since Wednesday",
         ),
-        (news(new=3), "3 new ads for shop.example."),
-        (news(gone=[payer("Eve")]), "Gone quiet: Eve (shop.example)."),
-        (news(failing_since=NOW), "shop.example cannot be checked."),
-        (news(), "Nothing is new on the domain you follow."),
+        (event(Kind.NEW_ADS), "2 new ads for shop.example."),
+        (event(Kind.ADVERTISER_QUIET, "Eve"), "Gone quiet: Eve (shop.example)."),
     ],
 )
-def test_the_first_sentence_says_what_matters(found: DomainNews, beginning: str) -> None:
-    text = " ".join(write_text(said(found), PLACES).split())
-
-    assert text.startswith(beginning)
-
-
-def test_domains_that_were_not_checked_are_not_said_to_have_no_news() -> None:
-    known, old = news(), replace(news("old.example"), checked_at=THEN)
-
-    texts = [write_text(said(*every), PLACES) for every in ([old], [known, old])]
-    some = write_text(said(news("new.example", new=1), known, old), PLACES)
-
-    assert [text.splitlines()[0] for text in texts] == [
-        "The domain you follow was not checked.",
-        "Nothing is new on 1 of your 2 domains.",
-    ]
-    for text in (*texts, some):
-        assert "Not checked since 7 December: old.example." in text
-    assert "Nothing new on your other domain." in some
+def test_the_first_sentence_says_what_matters(found, beginning):
+    assert text_of(said(found)).startswith(beginning)
 
 
 @pytest.mark.parametrize(
-    ("others", "values"),
+    ("followed", "values", "beginning"),
     [
-        ([], {"new": 2}),
-        ([news(new=1)], {"gone": [payer("Quay Pte. Ltd.")]}),
-        ([news(new=1)], {"checked_at": THEN}),
+        (1, {"quiet_domains": 1}, "Nothing is new on the domain you follow."),
+        (1, {"failing": {SHOP.name: NOW}}, "shop.example cannot be checked."),
+        (1, {"unchecked": [SHOP.name]}, "The domain you follow was not checked."),
+        (2, {"unchecked": [SHOP.name], "quiet_domains": 1}, "Nothing is new on 1 of your 2 dom"),
     ],
 )
-def test_a_sentence_that_ends_with_a_name_has_one_full_stop(others, values) -> None:
-    advertiser = replace(news("AR" + "1" * 20, name="Quay Pte. Ltd."), **values)
-
-    text = " ".join(write_text(said(*others, advertiser), PLACES).split())
-
-    assert "Quay Pte. Ltd." in text
-    assert ".." not in text
+def test_only_checked_domains_are_said_to_have_no_news(followed, values, beginning):
+    assert text_of(Coverage(THEN, NOW, UTC, followed, **values).notice()).startswith(beginning)
 
 
-def test_a_stored_message_says_the_same() -> None:
-    notice = said(news(newcomers=[payer("Eve"), payer("Mallory")]), news("other.example", new=1))
+def test_a_sentence_that_ends_with_a_name_has_one_full_stop():
+    name = "Quay Pte. Ltd."
+    new = replace(event(Kind.NEW_ADS), domain=DomainName("AR" + "1" * 20), title=name)
+
+    for notice in (said(new), Coverage(THEN, NOW, UTC, 1, unchecked=[name]).notice()):
+        assert name in text_of(notice)
+        assert ".." not in text_of(notice)
+
+
+def test_a_stored_message_says_the_same():
+    notice = said(*(event(Kind.ADVERTISER_ACTIVE, name) for name in ("Eve", "Mallory")))
 
     assert Notice.from_json(notice.to_json()) == notice
-    assert "Mallory" in write_text(notice, PLACES)
+    assert "Mallory" in text_of(notice)
 
 
-def test_that_a_domain_cannot_be_read_is_news_once() -> None:
-    failing = news(failing_since=THEN + timedelta(days=1))
+def test_the_link_to_findings_opens_what_is_still_to_review():
+    marked, fresh = (
+        event(Kind.BRAND, finding=BrandNews(SHOP, SHOP, one, one, "Bluebird", NOW, 0, 0, None))
+        for one in (Review.OTHER, Review.UNKNOWN)
+    )
 
-    assert is_worth_telling(failing, THEN)
-    assert not is_worth_telling(failing, NOW)
-
-
-def test_a_long_message_says_how_much_it_leaves_out() -> None:
-    many = [news(f"shop-{number}.example", lost=1) for number in range(60)]
-
-    text = write_text(said(*many), PLACES)
-
-    assert text.count("Takedown") == 50
-    assert "There are 10 more updates." in text
+    assert said(marked, fresh).links[0].path.endswith("?review=unknown")
+    assert said(marked).links[0].path.endswith("?review=other")
 
 
-def test_only_workflows_of_teams_get_a_card() -> None:
-    notice = said(news(new=1))
+def test_only_workflows_of_teams_get_a_card():
+    notice = said(event(Kind.NEW_ADS))
 
     assert b"AdaptiveCard" in write_json(notice, PLACES, "prod-1.westeurope.logic.azure.com")
     assert b"AdaptiveCard" not in write_json(notice, PLACES, "hooks.slack.com")

@@ -14,8 +14,8 @@ from ppcfetch.events.older_ads import read_ready as read_ready  # noqa: PLC0414 
 from ppcfetch.events.older_ads import without
 from ppcfetch.following.replaced import ENDED as ENDED  # noqa: PLC0414 - released here
 from ppcfetch.following.replaced import TRIES as TRIES  # noqa: PLC0414 - released here
-from ppcfetch.following.replaced import Wording as Wording  # noqa: PLC0414 - released here
 from ppcfetch.following.replaced import read_replaced
+from ppcfetch.retired.news import Wording as Wording  # noqa: PLC0414 - released here
 
 
 @dataclass(frozen=True, slots=True)

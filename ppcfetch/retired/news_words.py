@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from datetime import UTC, datetime, tzinfo
+from datetime import datetime
 from functools import partial
 
 from ppcfetch.catalogue.payers import Payer
@@ -14,8 +14,10 @@ from ppcfetch.events.kinds import Kind
 from ppcfetch.events.ranking import merge
 from ppcfetch.events.words import WEEKDAY as WEEKDAY  # noqa: PLC0414 - released here
 from ppcfetch.events.words import Line as Line  # noqa: PLC0414 - released here
-from ppcfetch.events.words import describe, name_day, quote
-from ppcfetch.following.news import DomainNews
+from ppcfetch.events.words import describe, quote
+from ppcfetch.following.news import failing as failing  # noqa: PLC0414 - released here
+from ppcfetch.following.news import since as since  # noqa: PLC0414 - released here
+from ppcfetch.retired.news import DomainNews
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _, number
 
@@ -45,11 +47,6 @@ def lines(news: DomainNews, now: datetime) -> Sequence[Line]:
     return [*found, Line(failing(news.failing_since, now))] if news.failing_since else found
 
 
-def since(when: datetime, now: datetime, zone: tzinfo = UTC) -> str:
-    """Return a day as one says it: Thursday, or 10 December."""
-    return name_day(when.astimezone(zone).date(), now.astimezone(zone).date())
-
-
 def said(same: SameAds) -> str:
     """Return what ads say in a few words."""
     return quote(same.face)
@@ -66,13 +63,6 @@ def basis(news: DomainNews) -> str:
         return ""
     words = _(" (new among the ads read: about {} of {} active ones)")
     return words.format(number(news.read_ads), number(news.active))
-
-
-def failing(when: datetime, now: datetime) -> str:
-    """Return that a domain could not be checked since some time."""
-    if when.astimezone(UTC).date() == now.astimezone(UTC).date():
-        return _("Could not be checked completely today")
-    return _("Could not be checked completely since {}").format(since(when, now))
 
 
 def events_in(news: DomainNews, now: datetime) -> Iterator[Event]:

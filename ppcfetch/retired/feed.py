@@ -1,20 +1,18 @@
-"""The entries of `ppcfetch.events.feed` as `DomainNews`, and which IDs earlier releases sent."""
+"""The entries of `ppcfetch.events.feed` as `DomainNews`."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.feed import MOST as MOST  # noqa: PLC0414 - released here
 from ppcfetch.events.feed import into_entries
+from ppcfetch.events.feed import read_addresses_until as read_addresses_until  # noqa: PLC0414
 from ppcfetch.events.selection import Span, read_events
-from ppcfetch.following.news import DomainNews, gather_news, read_now, read_statuses
-
-_ADDRESSES_UNTIL = text("""
-SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'feed addresses until'
-""")
+from ppcfetch.following.news import read_now
+from ppcfetch.retired.news import DomainNews, gather_news, read_statuses
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,9 +48,3 @@ def read_recent(
 ) -> Sequence[Entry]:
     """Return the entries up to this age."""
     return read_feed(connection, domains, read_now(connection) - age, viewer)
-
-
-def read_addresses_until(connection: Connection) -> datetime | None:
-    """Return the time of the last entry that a release up to 0.3 sent with its address as ID."""
-    until: datetime | None = connection.scalar(_ADDRESSES_UNTIL)
-    return until

@@ -1,0 +1,1 @@
+from tests.contract.web.conftest import *  # noqa: F403 - the site

@@ -1,0 +1,26 @@
+"""What is new on one domain, as the inbox says it and as a webhook carries it."""
+
+from typing import Any, NamedTuple
+
+from ppcfetch.events.ranking import merge
+from ppcfetch.events.selection import Span, read_events, with_details
+from ppcfetch.events.words import describe
+from ppcfetch.following.news import read_domain_statuses, read_now
+from ppcfetch.messages.webhook_data import read_domains_data
+
+
+class Told(NamedTuple):
+    status: Any
+    events: list
+    """As they are stored."""
+    lines: list
+    """Of the merged events, the worst first."""
+    data: dict
+
+
+def read_told(connection, domain, since, viewer=0):
+    [status] = read_domain_statuses(connection, [domain], since)
+    events = read_events(connection, [domain], Span(known_after=since), viewer)
+    lines = [describe(one, read_now(connection)) for one in with_details(connection, merge(events))]
+    [data] = read_domains_data(connection, [status], events, viewer, standing={})
+    return Told(status, events, lines, data)
