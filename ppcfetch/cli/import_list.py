@@ -44,7 +44,8 @@ STOPPED_BY_HAND = "interrupted"
 @click.option(
     "--role",
     type=click.Choice([role.value for role in Role]),
-    help="What the domains are in that list. Default: new ones are clients, others unchanged.",
+    help="What all the domains become in that list. Default: new ones are clients, unless a table"
+    " says rival.",
 )
 @click.option("--dry-run", is_flag=True, help="Only show what would be requested.")
 @json_option
@@ -73,8 +74,7 @@ def import_list(
     with reading(file, column) as entries, open_commands(settings) as services:
         entries.stored = services.imports.stored
         whole = () if name is None else _whole(entries)
-        domains = [*dict.fromkeys(entry.domain for entry in whole if entry.domain)]
-        target = _target(services, name, email, domains, role=role, dry_run=dry_run)
+        target = _target(services, name, email, whole, role=role, dry_run=dry_run)
         wish = BulkRequest(
             FetchReason.IMPORT, settings.stale_after, target.requester, settings.reach
         )
@@ -130,7 +130,7 @@ def _target(
     services: CommandServices,
     name: str | None,
     email: str | None,
-    domains: Sequence[DomainName],
+    entries: Sequence[Entry],
     *,
     role: str | None,
     dry_run: bool,
@@ -144,6 +144,9 @@ def _target(
     if account is None:
         raise PpcFetchError(f"{email} has no account; `ppcfetch user add` creates one")
     owner = account.user.id
+    domains = [*dict.fromkeys(entry.domain for entry in entries if entry.domain)]
+    rivals = {entry.domain for entry in entries if entry.is_rival}
+    rivals -= {entry.domain for entry in entries if entry.is_rival is False}
     list_id = services.lists.named(owner, name)
     services.lists.require_room(list_id, owner, domains)
     if dry_run or not domains:
@@ -151,7 +154,7 @@ def _target(
     kept = list_id or services.lists.create(owner, name)
 
     def keep(batch: Sequence[DomainName]) -> None:
-        services.lists.add(kept, owner, batch)
+        services.lists.add(kept, owner, batch, [one for one in batch if one in rivals])
         if role:
             services.lists.set_role(kept, owner, batch, Role(role))
 

@@ -1,6 +1,7 @@
 """Under which list the inbox and notifications show the news of a domain."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
+from typing import NamedTuple
 
 from sqlalchemy import Connection
 
@@ -17,6 +18,29 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND (
 )
 ORDER BY domain, is_rival, seen.user_id <> :viewer AND NOT seen.for_team, seen.id
 """)
+
+# The team's watch on a list is stored as that of its owner.
+_CHECKED = planned_once(f"""
+SELECT id, name, (SELECT count(*) FROM list_domains WHERE list_id = seen.id) AS domains
+FROM ({visible_to(":viewer")}) seen
+WHERE id IN (SELECT list_id FROM list_watches WHERE user_id = :viewer)
+    OR id IN (SELECT id FROM ({editable_by(":viewer")}) edited) AND (
+        refresh_every IS NOT NULL OR (id, user_id) IN (SELECT list_id, user_id FROM list_watches)
+    )
+ORDER BY name, id LIMIT :count
+""")
+
+
+class _CheckedList(NamedTuple):
+    id: int
+    name: str
+    domains: int
+
+
+def read_checked_lists(connection: Connection, user_id: int, count: int) -> Sequence[_CheckedList]:
+    """Return the lists that a person or their team watches or has given a schedule, by name."""
+    rows = connection.execute(_CHECKED, {"viewer": user_id, "count": count})
+    return [_CheckedList(*row) for row in rows]
 
 
 def read_lists_of(

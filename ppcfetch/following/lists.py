@@ -81,8 +81,9 @@ _DELETE = text("DELETE FROM lists WHERE id = :list")
 _OWNED = text("SELECT count(*) FROM lists WHERE user_id = :user")
 
 _ADD = text("""
-INSERT INTO list_domains (list_id, domain)
-SELECT :list, domain FROM unnest(CAST(:domains AS text[])) AS added (domain) ORDER BY domain
+INSERT INTO list_domains (list_id, domain, is_rival)
+SELECT :list, domain, domain IN (SELECT unnest(CAST(:rivals AS text[])))
+FROM unnest(CAST(:domains AS text[])) AS added (domain) ORDER BY domain
 ON CONFLICT DO NOTHING
 """)
 _SET_ROLE = text("""
@@ -91,10 +92,6 @@ WHERE list_id = :list AND domain = ANY(CAST(:domains AS text[]))
 """)
 _SET_WATCH_ROLE = text("""
 UPDATE watches SET is_rival = :is_rival WHERE user_id = :user AND domain = :domain
-""")
-_EDITABLE_WITH = text(f"""
-SELECT list_id FROM list_domains
-WHERE domain = :domain AND is_rival <> :is_rival AND list_id IN ({_EDITABLE}) ORDER BY list_id
 """)
 _ATTACH = text("""
 INSERT INTO list_alerts (list_id, alert_id)
@@ -286,7 +283,7 @@ class PostgresLists:
     ) -> int:
         """Add domains and rivals to a list; return how many are new there.
 
-        Of `domains`, new ones are clients and the others keep their role.
+        Rows that the list already has keep their role: only `set_role` changes one.
         """
         with translated(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
@@ -298,15 +295,19 @@ class PostgresLists:
         self, list_id: int, user_id: int, domains: Sequence[DomainName], role: Role
     ) -> int:
         """Make domains clients or rivals; return how many of them are in the list."""
+        names = [domain.name for domain in domains]
+        values = {"list": list_id, "domains": names, "is_rival": role is Role.RIVAL}
         with translated(), self._writing.begin() as connection:
-            return _set_role(connection, list_id, user_id, domains, role=role)
+            require_editor(connection, list_id, user_id)
+            if found := connection.execute(_SET_ROLE, values).rowcount:
+                what = f"set the role of {_listed(domains)} to {role}"
+                log_edit(connection, list_id, user_id, what)
+        return found
 
     def set_role_everywhere(self, user_id: int, domain: DomainName, role: Role) -> None:
-        """Make a domain a client or a rival in a person's watch and in all lists that they edit."""
+        """Make a domain a client or a rival in a person's own watch. No list is changed."""
         values = {"user": user_id, "domain": domain.name, "is_rival": role is Role.RIVAL}
         with translated(), self._writing.begin() as connection:
-            for list_id in connection.scalars(_EDITABLE_WITH, values).all():
-                _set_role(connection, list_id, user_id, [domain], role=role)
             connection.execute(_SET_WATCH_ROLE, values)
 
     def set_attached(
@@ -324,13 +325,13 @@ class PostgresLists:
         """Remove domains from a list; return how many were there."""
         names = [domain.name for domain in domains]
         with translated(), self._writing.begin() as connection:
-            require_editor(connection, list_id, user_id)
+            owner = require_editor(connection, list_id, user_id).user_id
             values = {"list": list_id, "domains": names, "user": None}
             connection.execute(_DETACH, values)
             removed = connection.execute(_REMOVE, values).rowcount
             if removed:
                 log_edit(connection, list_id, user_id, f"removed {_listed(domains)}")
-        cancel_orphans(self._writing, user_id, names)
+        cancel_orphans(self._writing, owner, names)
         return removed
 
     def watch(self, list_id: int, user_id: int) -> None:
@@ -349,12 +350,13 @@ class PostgresLists:
                 log_edit(connection, list_id, user_id, "stopped watching it")
 
     def cancel(self, list_id: int, user_id: int) -> int:
-        """Cancel the checks that an editor requested for a list; return how many.
+        """Cancel the checks that any editor requested for a list; return how many.
 
         Those that somebody else wants as well continue, and what was read is kept.
         """
-        self.require_editor(list_id, user_id)
-        return cancel_list(self._writing, list_id, user_id)
+        with translated(), self._writing.begin() as connection:
+            owner = require_editor(connection, list_id, user_id).user_id
+        return cancel_list(self._writing, list_id, owner)
 
 
 def _kept(row: Row[Any]) -> KeptList:
@@ -406,29 +408,18 @@ def _listed(domains: Sequence[DomainName]) -> str:
     return f"{named} and {len(domains) - _LOGGED} more" if domains[_LOGGED:] else named
 
 
-def _set_role(
-    connection: Connection, list_id: int, user_id: int, domains: Sequence[DomainName], *, role: Role
-) -> int:
-    require_editor(connection, list_id, user_id)
-    names = [domain.name for domain in domains]
-    values = {"list": list_id, "domains": names, "is_rival": role is Role.RIVAL}
-    found = connection.execute(_SET_ROLE, values).rowcount
-    if found:
-        log_edit(connection, list_id, user_id, f"set the role of {_listed(domains)} to {role}")
-    return found
-
-
 def _add(
     connection: Connection,
     list_id: int,
     domains: Sequence[DomainName],
     rivals: Sequence[DomainName],
 ) -> int:
-    values = {"list": list_id, "domains": [domain.name for domain in (*domains, *rivals)]}
+    values = {
+        "list": list_id,
+        "domains": [domain.name for domain in (*domains, *rivals)],
+        "rivals": [rival.name for rival in rivals],
+    }
     added = connection.execute(_ADD, values).rowcount
-    if rivals:
-        names = [rival.name for rival in rivals]
-        connection.execute(_SET_ROLE, {"list": list_id, "domains": names, "is_rival": True})
     if connection.scalar(_COUNT, values) > MAX_DOMAINS:
         raise _too_long()
     return added

@@ -17,6 +17,7 @@ from ppcfetch.refresh.import_domains import request_domains
 from ppcfetch.refresh.postgres.budget import BudgetUsed
 from ppcfetch.refresh.postgres.bulk_request import BulkRequest, PostgresImports
 from ppcfetch.refresh.request import AlreadyFresh, Fetches, Request, request_refresh
+from ppcfetch.words import _
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -89,14 +90,18 @@ class Requests:
     ) -> tuple[int, str]:
         """Add domains and check the outdated ones; return how many are new, and the refusal."""
         added = self.lists.add(list_id, user_id, domains, rivals)
-        return added, self.check_in_bulk(dict.fromkeys([*domains, *rivals]), user_id)
+        try:
+            self._request_for_list(list_id, user_id, dict.fromkeys([*domains, *rivals]))
+        except BudgetUsed as used:
+            return added, str(used)
+        return added, ""
 
     def check_list(self, list_id: int, user_id: int, *, failed: bool = False) -> None:
         """Check a list's outdated domains, or those whose check has failed. Raises: BudgetUsed."""
         self.lists.require_editor(list_id, user_id)
         rows = self.catalogue.read(read_list_rows, list_id).rows
         chosen = (row.domain for row in rows if (row.standing is Standing.FAILED) is failed)
-        self._request(chosen, self.wish(user_id, timedelta(0) if failed else None))
+        self._request_for_list(list_id, user_id, chosen, timedelta(0) if failed else None)
 
     def check_in_bulk(self, domains: Iterable[DomainName], user_id: int) -> str:
         """Check the outdated ones of many domains; return the refusal, if any."""
@@ -116,6 +121,24 @@ class Requests:
             asked_by=user_id,
             pages_per_day=self.pages_per_day,
         )
+
+    def _request_for_list(
+        self,
+        list_id: int,
+        user_id: int,
+        domains: Iterable[DomainName],
+        window: timedelta | None = None,
+    ) -> None:
+        """Request checks and charge them to the list's owner, whichever editor asks."""
+        owner = self.lists.get(list_id, user_id).user_id
+        try:
+            self._request(domains, self.wish(owner, window))
+        except BudgetUsed:
+            if owner == user_id:
+                raise
+            raise BudgetUsed(
+                _("This list’s checks count against its owner’s allowance, which is used up.")
+            ) from None
 
     def _request(self, domains: Iterable[DomainName], wish: BulkRequest) -> None:
         request_domains(domains, wish, imports=self.imports, publisher=self.publisher)

@@ -45,6 +45,17 @@ ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
 WHERE (verdicts.verdict, verdicts.by_operator) <> (excluded.verdict, excluded.by_operator)
     OR excluded.by_team
 """)
+# Before somebody who has left the team changes a verdict, the team gets a copy, whose author is 0.
+_LEAVE_TO_TEAM = text(f"""
+INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_team)
+SELECT domain, advertiser_id, verdict, 0, set_at, true FROM verdicts
+WHERE {_ABOUT} AND set_by = :user AND by_team AND NOT {is_in_team(":user")}
+    AND {is_team_domain("verdicts.domain")}
+    AND (verdict IS DISTINCT FROM :verdict OR by_operator)
+ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
+    verdict = excluded.verdict, set_at = excluded.set_at
+WHERE verdicts.set_at < excluded.set_at
+""")
 _UNMARK = text("""
 DELETE FROM verdicts WHERE advertiser_id = :advertiser AND verdict = 'other'
 RETURNING domain, set_by
@@ -254,6 +265,7 @@ def _store(
         "user": user_id,
         "operator": bool(connection.scalar(_IS_OPERATOR, {"user": user_id})),
     }
+    connection.execute(_LEAVE_TO_TEAM, values)
     changes = [
         (Action.REMOVE_VERDICT, f"{row.verdict}, set by user {row.set_by}")
         for row in connection.execute(_REMOVE, values)

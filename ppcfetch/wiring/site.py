@@ -33,6 +33,7 @@ from ppcfetch.refresh.postgres.fetches import PostgresFetches
 from ppcfetch.refresh.postgres.requesters import PostgresRequesters
 from ppcfetch.reports.choices import ReportChoices
 from ppcfetch.reports.links import ReportLinks
+from ppcfetch.reports.list_addresses import ListAddresses
 from ppcfetch.reports.offer_links import OfferLinks
 from ppcfetch.reports.saved_ads import SavedAds
 from ppcfetch.settings import Settings
@@ -90,6 +91,7 @@ class Services:
     suggestions: SuggestionRequests | None = None
     alerts: Alerts | None = None
     offer_links: OfferLinks | None = None
+    list_addresses: ListAddresses | None = None
     saved_ads: SavedAds | None = None
     report_choices: ReportChoices | None = None
 
@@ -148,6 +150,7 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             write_evidence=partial(write_evidence, reading),
             reports=ReportLinks(writing),
             offer_links=OfferLinks(writing),
+            list_addresses=ListAddresses(writing),
             saved_ads=SavedAds(writing),
             report_choices=ReportChoices(writing),
             limiter_storage=addresses.redis,

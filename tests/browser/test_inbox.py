@@ -7,13 +7,15 @@ from threading import Thread
 import pytest
 from playwright.sync_api import expect
 
+from ppcfetch.domain_name import DomainName
 from tests.browser.accessibility import load_axe, violations
 from tests.browser.walk_throughs import BUSY, Reader, compare_rivals, subscribe, watch_rivals
 from tests.contract.following.year.installation import Receiver
 from tests.e2e.loopback import ask
 from tests.e2e.plant import Plant
 from tests.support.evidence import unpack
-from tests.support.site import DOMAIN, PASSWORD
+from tests.support.routes import store_list
+from tests.support.site import DOMAIN, PASSWORD, a_fetch, an_ad
 from tests.support.suspects import OUTLET, RESELLER, store_finding, store_suspects
 from tests.support.waiting import wait_until
 
@@ -183,3 +185,19 @@ def test_deciding_needs_no_javascript_and_fits_a_phone(ada):
 
     expect(page.get_by_role("status")).to_have_text("1 company was marked “Partner”.")
     expect(page.get_by_role("link", name="Inbox 3")).to_be_visible()
+
+
+def test_the_buttons_of_two_cards_are_on_the_first_screen(ada, site):
+    """The first card is of a company with findings that also pays for five clients."""
+    clients = [f"client-with-a-long-name-{number}.example" for number in range(5)]
+    for number, name in enumerate(clients):
+        ad = an_ad(number, advertiser_id=OUTLET, advertiser_name="Harbour Peak")
+        site.store(a_fetch(id=80 + number, domain=DomainName(name)), ads=[ad], count=1)
+    store_list(site, *clients)
+    page = ada()
+    page.goto("/")
+
+    boxes = [one.bounding_box() for one in page.locator(".to-decide [data-whole]").all()]
+
+    assert [box["y"] + box["height"] < 800 for box in boxes] == [True, True]
+    expect(page.locator(f"#row-{OUTLET}").get_by_text("and 5 more domains")).to_be_visible()

@@ -143,6 +143,7 @@ SIGNED_IN = frozenset(
         "lists.progress",
         "lists.remove",
         "lists.replace_address",
+        "lists.revoke_address",
         "lists.review",
         "lists.save_ad",
         "lists.set_for_team",

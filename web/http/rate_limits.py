@@ -137,6 +137,7 @@ ROUTES = (
     ("lists.change", "60 per minute", user_or_network),
     ("lists.download_offers", "30 per minute", user_or_network),
     ("lists.load_offers", "30 per minute", visitor_network),
+    ("lists.revoke_address", "60 per minute", user_or_network),
     ("lists.replace_address", "30 per minute", user_or_network),
     ("lists.offer_saving", "120 per minute", user_or_network),
     ("lists.save_ad", "60 per minute", user_or_network),

@@ -14,6 +14,7 @@ from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.ranking import group, is_routine
 from ppcfetch.events.words import describe, name_day, since_tracking_began
+from ppcfetch.following.grouping import read_checked_lists
 from ppcfetch.following.news import read_now
 from ppcfetch.following.roles import read_rivals
 from ppcfetch.following.visits import Visit
@@ -56,6 +57,7 @@ def show() -> str:
     news = read(read_inbox_news, user, found.domains, selection)
     listed = MORE_WATCHED if whole == "watched" else WATCHED
     watched = services().watches.of(user, listed + 1)
+    watched_lists = read(read_checked_lists, user, listed + 1)
     look_ups = read(read_look_ups, user)
     began = news.began[:_FIRST_CHECKS]
     named = [one.domain for some in (began, found.failures, watched, look_ups) for one in some]
@@ -70,7 +72,8 @@ def show() -> str:
         titles=read(read_titles, [*named, *found.unchecked_names]),
         watched=watched[:listed],
         rivals=read(read_rivals, user, [one.domain for one in watched]) if watched else (),
-        has_more_watched=len(watched) > listed,
+        watched_lists=watched_lists[:listed],
+        has_more_watched=max(len(watched), len(watched_lists)) > listed,
         look_ups=look_ups,
         feed=visit.feed,
         subscriptions=services().subscriptions.of(user),

@@ -45,6 +45,8 @@ class Draft:
     notes: Sequence[str] = ()
     rivals: Sequence[DomainName] = ()
     """Those of the domains that were given as rivals, and not also as clients."""
+    clients: Sequence[DomainName] = ()
+    """Those of the domains that a table calls clients."""
 
 
 def read_draft(content: bytes, columns: Sequence[str] = ()) -> Draft:
@@ -52,7 +54,7 @@ def read_draft(content: bytes, columns: Sequence[str] = ()) -> Draft:
     if max(content.count(b"\n"), content.count(b"\r")) > MAX_LINES:
         sentence = _("A list can have at most {} lines. Please split it.")
         return Draft((), problem=sentence.format(number(MAX_LINES)))
-    found: dict[DomainName, None] = {}
+    found: dict[DomainName, set[bool | None]] = {}
     refused: list[Entry] = []
     entries, count = DomainList(BytesIO(content), columns, most=MAX_CELLS, stored=_stored), 0
     try:
@@ -61,7 +63,7 @@ def read_draft(content: bytes, columns: Sequence[str] = ()) -> Draft:
             if entry.domain is None:
                 refused.append(entry)
             else:
-                found[entry.domain] = None
+                found.setdefault(entry.domain, set()).add(entry.is_rival)
     except (NotText, UnknownColumn) as error:
         return Draft((), problem=str(error))
     problem = _too_many(len(found))
@@ -77,6 +79,8 @@ def read_draft(content: bytes, columns: Sequence[str] = ()) -> Draft:
         problem=problem if found or problem else _nothing(entries, refused),
         columns=entries.columns,
         notes=entries.notes,
+        rivals=[one for one, said in found.items() if True in said and False not in said],
+        clients=[one for one, said in found.items() if False in said],
     )
 
 
@@ -98,8 +102,13 @@ def joined(parts: Sequence[Draft]) -> Draft:
 
 
 def with_rivals(parts: Mapping[str, Draft]) -> Draft:
-    """Return the domains of a form's fields together, and which came only in the field `rivals`."""
-    clients = {one for field, part in parts.items() if field != "rivals" for one in part.domains}
+    """Return the domains of a form's fields together, and which of them are rivals.
+
+    A table's word on a role counts before the field that it came in. A client anywhere is a client.
+    """
+    clients: set[DomainName] = set()
+    for field, part in parts.items():
+        clients.update(part.clients if field == "rivals" else {*part.domains} - {*part.rivals})
     draft = joined([*parts.values()])
     return replace(draft, rivals=[one for one in draft.domains if one not in clients])
 

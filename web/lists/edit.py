@@ -7,10 +7,13 @@ from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response
 
 from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import NotFound
 from ppcfetch.following.attached_alerts import read_list_alerts
 from ppcfetch.following.roles import Role, read_rivals, read_roles
+from ppcfetch.reports.list_addresses import AddressKind, ListAddresses
 from ppcfetch.targets import parse_target
 from ppcfetch.words import _, plural
+from web.deciding.rows import asked_page
 from web.domain_page.selection import one_of
 from web.http.notes import Note, leave_note
 from web.http.visitor import require_user, services
@@ -34,6 +37,7 @@ def edit(list_id: int) -> str:
         roles=read(read_roles, list_id),
         most=_ROWS,
         alerts=read(read_list_alerts, list_id, user.id),
+        addresses=_list_addresses().page(list_id, user.id, asked_page()),
     )
 
 
@@ -52,7 +56,7 @@ def set_role(list_id: int) -> Response:
 
 @blueprint.post("/roles")
 def set_role_everywhere() -> Response:
-    """Call a domain a rival, or a client, in the person's watch and in the lists that they edit."""
+    """Call a domain a rival, or a client, in the person's own watch. No list is changed."""
     user, role = require_user(), _sent_role()
     domain = parse_target(request.form.get("domain", ""))
     services().lists.set_role_everywhere(user.id, domain, role)
@@ -61,7 +65,10 @@ def set_role_everywhere() -> Response:
     elif services().catalogue.read(read_rivals, user.id, [domain]):
         note = _("{} is a rival now. Its advertisers are news, and no longer to decide.")
     else:
-        note = _("{} stays a client: it has your brand alert, or is one in somebody else’s list.")
+        note = _(
+            "{} stays a client: it has a brand alert, or is a client in a list."
+            " Only “Edit list” changes a list."
+        )
     back = safe_path(request.form.get("next"), url_for("pages.home"))
     return _to(back, note.format(domain.unicode))
 
@@ -81,6 +88,25 @@ def attach_alert(list_id: int) -> Response:
     domain, is_attached = DomainName.parse(request.form.get("domain", "")), "attach" in request.form
     services().lists.set_attached(list_id, require_user().id, domain, is_attached=is_attached)
     return redirect(url_for("lists.edit", list_id=list_id), HTTPStatus.SEE_OTHER)
+
+
+@blueprint.post("/lists/<int:list_id>/addresses/revoke")
+def revoke_address(list_id: int) -> Response:
+    """Let a list's owner end one of its secret addresses, whoever made it."""
+    kind, key = one_of(AddressKind, request.form.get("kind")), request.form.get("key", type=int)
+    if kind is None or key is None:
+        raise BadRequest(_("The form does not name a secret address."))
+    note = _("There is no such address. It may have been revoked already.")
+    if _list_addresses().revoke(list_id, require_user().id, kind, key):
+        note = _("The address is revoked. It no longer works.")
+    return _to(url_for("lists.edit", list_id=list_id), note)
+
+
+def _list_addresses() -> ListAddresses:
+    addresses = services().list_addresses
+    if addresses is None:
+        raise NotFound("this site has no secret addresses")
+    return addresses
 
 
 def _sent_role() -> Role:

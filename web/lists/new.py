@@ -1,14 +1,16 @@
 """New lists, and more domains for those there are: pasted or uploaded, shown, then taken over."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from http import HTTPStatus
 from pathlib import PurePath
 
 from flask import make_response, redirect, render_template, request, url_for
 from werkzeug.wrappers import Response as Answer
 
+from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.following.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
+from ppcfetch.following.roles import read_roles
 from ppcfetch.words import plural
 from web.http.notes import Note, leave_note
 from web.http.requests import requests
@@ -90,6 +92,15 @@ def _left_out(draft: Draft) -> str:
     return f"{count} {draft.refused[0].reason} "
 
 
+def _with_other_role(kept: KeptList, draft: Draft) -> Sequence[DomainName]:
+    """Return the domains that a list already has, in another role than the draft gives them."""
+    roles, rivals = services().catalogue.read(read_roles, kept.id), set(draft.rivals)
+    clients = set(draft.domains) - rivals
+    return [one for one in roles.clients if one in rivals] + [
+        one for one in roles.rivals if one in clients
+    ]
+
+
 def _addressed() -> KeptList | None:
     """Return the list that domains are added to, None for a new one."""
     list_id = request.values.get("list", 0, type=int)
@@ -128,6 +139,7 @@ def _preview(
         kept=kept,
         draft=draft,
         clients=[domain for domain in draft.domains if domain not in rivals],
+        other_role=_with_other_role(kept, draft) if kept else (),
         parts=parts,
         has_choice=has_choice,
         carried=carried(contents) if contents and has_choice else {},

@@ -54,6 +54,7 @@ class Finding:
     reason: str | None = None
     unless_stored: DomainName | None = None
     """The name, if only its ending speaks against it."""
+    is_rival: bool | None = None
 
 
 def find(text: str) -> Iterator[Finding]:

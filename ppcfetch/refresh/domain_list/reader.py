@@ -3,7 +3,7 @@
 import re
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import islice
 from math import inf
 from typing import BinaryIO
@@ -13,7 +13,7 @@ from ppcfetch.refresh.domain_list import free_text
 from ppcfetch.refresh.domain_list.free_text import Finding, short
 from ppcfetch.refresh.domain_list.rows import SEPARATORS, Row
 from ppcfetch.refresh.domain_list.sources import Source, Table, open_source
-from ppcfetch.refresh.domain_list.table import folded
+from ppcfetch.refresh.domain_list.table import Layout, folded, says_rival
 from ppcfetch.refresh.list_text import WINDOWS, NotText, TextLines
 from ppcfetch.words import _, number, plural
 
@@ -46,6 +46,8 @@ class Entry:
     line: int
     domain: DomainName | None
     reason: str | None = None
+    is_rival: bool | None = None
+    """Whether a table calls the domain a rival or a client; None if it says neither."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,6 +92,7 @@ class DomainList:
         self._guessed: dict[str, None] = {}
         self._doubts: list[str] = []
         self._commented = 0
+        self._rivals = 0
 
     def __iter__(self) -> Iterator[Entry]:
         """Yield the entries, without empty lines and comments."""
@@ -99,10 +102,11 @@ class DomainList:
             doubtful = [one.unless_stored for _line, one in batch if one.unless_stored]
             known = self.stored(doubtful) if doubtful else ()
             for line, one in batch:
+                entry = Entry(line, one.domain, one.reason, one.is_rival)
                 if one.unless_stored and one.unless_stored in known:
-                    yield Entry(line, one.unless_stored)
-                else:
-                    yield Entry(line, one.domain, one.reason)
+                    entry = Entry(line, one.unless_stored, None, one.is_rival)
+                self._rivals += bool(entry.domain and entry.is_rival)
+                yield entry
 
     @property
     def description(self) -> str:
@@ -132,6 +136,14 @@ class DomainList:
         notes = self._doubts[:MAX_NAMES]
         if self._doubts[MAX_NAMES:]:
             notes.append(_("There are more such lines."))
+        if self._rivals:
+            notes.append(
+                plural(
+                    self._rivals,
+                    "The table calls {} entry a rival.",
+                    "The table calls {} entries rivals.",
+                )
+            )
         if self._source.attachments:
             sentence = _("Attachments are not read. If there are domains in {}, import that too.")
             notes.append(sentence.format(_quoted(self._source.attachments)))
@@ -195,24 +207,34 @@ class DomainList:
         elif is_read and not is_strict and self._source.separator and len(cells) != layout.width:
             yield from self._in_text(line, " ".join(cells), needs_domain=line > header)
         else:
-            found = list(self._in_cells(row, chosen, seen))
+            found = list(self._in_cells(row, layout, chosen, seen))
             if is_read and not is_strict and not layout.header:
                 found += _mistyped(row, chosen or range(len(cells)))
             yield from found
             if is_read and not found and line > header:
                 yield line, self._missing(cells, chosen or ())
 
-    def _in_cells(self, row: Row, chosen: Collection[int] | None, seen: "_Seen") -> _Found:
+    def _in_cells(
+        self, row: Row, layout: Layout, chosen: Collection[int] | None, seen: "_Seen"
+    ) -> _Found:
         line, cells = row
+        role = layout.role_in(cells)
+        row_is_rival = says_rival(role) if role else None
+        if role and row_is_rival is None and chosen != () and len(self._doubts) <= MAX_NAMES:
+            doubt = _("Check line {}: “{}” is neither client nor rival.")
+            self._doubts.append(doubt.format(number(line), short(role)))
         step = int(self._source.separator is not None)  # rows of a workbook are not lines
         for place, cell in enumerate(cells):
             if not cell:
                 continue
             if chosen is None or place in chosen:
+                # "Client website" may head all rows, while "Competitors" stands beside them.
+                headed = layout.rivals_by_header.get(place)
+                is_rival = headed if headed or row_is_rival is None else row_is_rival
                 for below, text in enumerate(cell.split("\n")):
-                    for found in self._in_text(line + below * step, text, needs_domain=False):
-                        seen.add(place, [found[1].domain] if found[1].domain else ())
-                        yield found
+                    for at, one in self._in_text(line + below * step, text, needs_domain=False):
+                        seen.add(place, [one.domain] if one.domain else ())
+                        yield at, one if is_rival is None else replace(one, is_rival=is_rival)
             else:
                 seen.add(place, self._domains(cell))
             line += cell.count("\n") * step

@@ -4,7 +4,7 @@ import re
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, cached_property
 
 from ppcfetch.refresh.domain_list.free_text import PLATFORMS, find, is_comment, short, words
 from ppcfetch.refresh.domain_list.rows import Row
@@ -32,11 +32,16 @@ _OF_PEOPLE = frozenset({"owner", "contact", "kontakt", "manager", "user", "usern
 """Such columns have names like k.bauer, and some surnames are endings as well."""
 _OF_ADS = frozenset({"domain", "advertiser id", "ad id"})
 """Our own downloads of ads. Where `domain` is empty, no other column stands in for it."""
+_IS_RIVAL = {
+    **dict.fromkeys(("client", "customer", "kunde", "kunden", "cliente", "klant"), False),
+    **dict.fromkeys(("rival", "competitor", "konkurrent", "wettbewerber", "concurrent"), True),
+    **dict.fromkeys(("mitbewerber", "competidor", "concorrente"), True),
+}
 _GREETING = re.compile(r"(?:hi|hello|hey|dear|hallo|thanks)\b", re.IGNORECASE)
 _PAGE = re.compile(r"\w/[^/]")
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Layout:
     """Where a table begins, and which of its columns have the domains."""
 
@@ -51,6 +56,8 @@ class Layout:
     has_domains: bool
     listed: int = 0
     """How many rows have a domain in a cell of its own."""
+    roles: int | None = None
+    """The place of the column whose cells say client or rival."""
 
     @property
     def names(self) -> Sequence[str]:
@@ -63,6 +70,16 @@ class Layout:
         is_unique = place < len(names) and [*map(folded, names)].count(folded(names[place])) == 1
         is_word = is_unique and any(char.isalpha() for char in names[place])
         return names[place] if is_word else str(place + 1)
+
+    def role_in(self, cells: Sequence[str]) -> str:
+        """Return a row's cell in the column of roles, or an empty string."""
+        return "" if self.roles is None else "".join(cells[self.roles : self.roles + 1]).strip()
+
+    @cached_property
+    def rivals_by_header(self) -> Mapping[int, bool]:
+        """Whether a column is of rivals, if its header says so, as "Competitor URL" does."""
+        said = ({*map(says_rival, folded(name).split())} - {None} for name in self.names)
+        return {place: True in roles for place, roles in enumerate(said) if roles}
 
     def place_of(self, name: str) -> int | None:
         """Return the place of the column with a name or a number."""
@@ -88,6 +105,11 @@ class _Cell:
 def folded(name: str) -> str:
     """Return the name of a column without what people vary."""
     return " ".join(re.findall(r"[^\W_]+", name[:MAX_JUDGED].casefold()))
+
+
+def says_rival(text: str) -> bool | None:
+    """Return True for a word that means rival, False for one that means client, else None."""
+    return _IS_RIVAL.get(folded(text).removesuffix("s"))
 
 
 def find_layout(rows: Sequence[Row], wanted: Collection[str] = ()) -> Layout:
@@ -117,7 +139,22 @@ def find_layout(rows: Sequence[Row], wanted: Collection[str] = ()) -> Layout:
         width=len(header[1]) if header and (is_named or not width) else width,
         has_domains=bool(body),
         listed=widths.total(),
+        roles=_place_of_roles(header[1] if header else (), [cells for cells, _domains in body]),
     )
+
+
+def _place_of_roles(names: Sequence[str], rows: Sequence[Sequence[str]]) -> int | None:
+    """Return the column in which at least half of the filled cells say client or rival.
+
+    A column named Role also counts if the first rows leave it empty.
+    """
+    cells = [(place, text) for row in rows for place, text in enumerate(row) if text.strip()]
+    filled = Counter(place for place, _text in cells)
+    said = Counter(place for place, text in cells if says_rival(text) is not None)
+    named = [at for at, name in enumerate(names) if folded(name) == "role"]
+    places = [at for at in named if said[at] or not filled[at]]
+    places += [at for at, count in said.most_common() if 2 * count >= filled[at]]
+    return places[0] if places else None
 
 
 def _judge(text: str) -> _Cell | None:

@@ -211,3 +211,16 @@ def test_an_import_sets_the_role_only_when_asked(commands, listed):
 
     assert rivals == [2, 2, 0]
     assert commands.run("import", listed, "--role", "rival").exit_code == 2
+
+
+def test_an_import_takes_the_roles_of_new_rows_from_a_table(commands, tmp_path):
+    commands.database.person(7)
+    file = tmp_path / "roles.csv"
+
+    for rows in ("fir.example,client\noak.example,rival", "fir.example,rival"):
+        file.write_text(f"Website,Role\n{rows}\n")
+        said = commands.run("import", str(file), "--list", "Shop", "--user", "7@mail.example")
+
+    assert "The table calls 1 entry a rival." in said.stderr
+    roles = commands.database.run("SELECT domain, is_rival FROM list_domains ORDER BY 1")
+    assert roles == [("fir.example", False), ("oak.example", True)]

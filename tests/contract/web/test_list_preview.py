@@ -34,7 +34,7 @@ def test_another_column_needs_no_second_upload_and_a_paste_is_kept(site):
     assert domains(first) == ["ash.example", "fir.example", "elm.example"]
     assert "The file was read as a workbook with the column “Site”." in first.get_text()
     assert [one["value"] for one in first.select("#columns [type=checkbox]")] == ["Site", "Rival"]
-    assert domains(second) == ["ash.example", "oak.example"]
+    assert [one.text for one in second.select("textarea")] == ["ash.example", "oak.example"]
     assert "There is no domain in “?x”." in second.get_text()
     assert second.select_one("[name=name][required]")["value"] == "Clients"
 

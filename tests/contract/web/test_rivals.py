@@ -60,24 +60,93 @@ def test_adding_a_rival_again_keeps_its_role_until_it_is_changed(site, ada):
     assert send(ada, "/lists/5/roles", "/lists/5/edit", domains=RIVAL, role="x").status_code == 400
 
 
-def test_one_click_calls_a_watched_or_listed_domain_a_rival(site, ada):
-    store_list(site, CLIENT, RIVAL)
+def press(browser, role):
+    button = page_of(browser, "/").select_one(f"[name=role][value={role}]")
+    form = button.find_parent("form")
+    browser.post(
+        form["action"], data={one["name"]: one["value"] for one in (*form("input"), button)}
+    )
+
+
+def test_a_watched_domain_becomes_a_rival_for_its_watcher_alone_and_back(site, ada):
     bob = site.signed_in(BOB)
     for browser in (ada, bob):
         send(browser, "/watch", "/account", domains=RIVAL)
-    page = page_of(ada, "/")
-    button = page.select_one(f"#decisions button[form=rival][value='{RIVAL}']")
-    form = page.find(id="rival")
-    fields = {one["name"]: one["value"] for one in (*form.select("input"), button)}
 
-    ada.post(form["action"], data=fields)
+    press(ada, "rival")
 
     assert "is a rival now" in ada.get("/").text
-    assert (to_decide(ada), to_decide(bob)) == ([CLIENT], [RIVAL])
-    undo = page_of(ada, "/").select_one("[name=role][value=client]")
-    form = undo.find_parent("form")
-    ada.post(form["action"], data={one["name"]: one["value"] for one in (*form("input"), undo)})
-    assert to_decide(ada) == [CLIENT, RIVAL]
+    assert (to_decide(ada), to_decide(bob)) == ([], [RIVAL])
+    press(ada, "client")
+    assert to_decide(ada) == [RIVAL]
+
+
+def test_neither_a_card_nor_a_watch_changes_a_role_in_a_list(site, ada):
+    store_list(site, CLIENT)
+    send(ada, "/watch", "/account", domains=CLIENT)
+    assert "rival" not in str(page_of(ada, "/").select_one(".to-decide"))
+
+    press(ada, "rival")
+
+    assert "stays a client" in ada.get("/").text
+    assert (roles_of(site, 5), to_decide(ada)) == (([CLIENT], []), [CLIENT])
+
+
+def test_adding_a_client_as_a_rival_keeps_its_role_and_the_preview_says_so(site, ada):
+    store_list(site, CLIENT)
+    fields = {"list": "5", "rivals": f"{CLIENT} {RIVAL}"}
+
+    preview = send(ada, "/lists/preview", "/lists/new", **fields)
+    send(ada, "/lists/5/add", "/lists/new", **fields)
+
+    assert f"keeps its other role: {CLIENT}." in " ".join(preview.text.split())
+    assert roles_of(site, 5) == ([CLIENT], [RIVAL])
+
+
+@pytest.mark.parametrize("field", ["domains", "rivals"])
+@pytest.mark.parametrize(
+    "table",
+    [
+        f"Website,Role\n{CLIENT},client\n{RIVAL},rival",
+        f"Type;Client name;Domain\nCustomer;Shop;{CLIENT}\n COMPETITOR ;Tern;{RIVAL}",
+        f"{CLIENT}\tclient\n{RIVAL}\tRivals\n{CLIENT}\trival",
+        f"Client,Competitor 1\n{CLIENT},{RIVAL}",
+        f"Client website,Kind\n{CLIENT},Kunde\n{RIVAL},Wettbewerber",
+    ],
+)
+def test_a_table_that_says_client_or_rival_is_honoured(ada, table, field):
+    sent = send(ada, "/lists/preview", "/lists/new", **{field: table})
+
+    preview = BeautifulSoup(sent.text, "lxml")
+    fields = {one["name"]: one.text for one in preview.select("textarea")}
+    assert fields == {"domains": CLIENT, "rivals": RIVAL}
+    assert "The table calls" in preview.text
+
+
+def test_a_role_that_is_not_understood_is_named(ada):
+    table = f"Website,Role\n{CLIENT},client\n{RIVAL},rivel"
+
+    preview = send(ada, "/lists/preview", "/lists/new", domains=table)
+
+    assert "Check line 3: “rivel” is neither client nor rival." in preview.text
+
+
+def test_watched_names_the_lists_that_are_checked_automatically(site, ada):
+    def watched():
+        section = page_of(ada, "/").select_one("[aria-labelledby=add]")
+        return [one.text for one in section.select("li a")]
+
+    store_list(site, CLIENT)
+    assert watched() == []
+    send(ada, "/lists/5/watch", "/account")
+    assert watched() == ["Shops"]
+
+    site.run(
+        "INSERT INTO lists (user_id, name, refresh_every)"
+        " SELECT :user, 'Weekly ' || n, '7 days' FROM generate_series(10, 19) n",
+        user=ADA.id,
+    )
+    assert watched()[-2:] == ["Weekly 18", "Show more"]
 
 
 def test_a_domain_with_a_brand_alert_stays_a_client_and_the_page_says_so(site, ada):

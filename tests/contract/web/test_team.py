@@ -235,3 +235,99 @@ def test_a_watched_list_with_a_schedule_of_its_own_has_only_that_one(team):
         page = team.signed_in(one).get("/lists/5").text
         assert "Checked about once a week." in page
         assert "once a day" not in page
+
+
+@pytest.mark.parametrize("later", ["own", "unknown"])
+def test_the_team_keeps_a_verdict_that_its_author_changes_after_leaving(team, later):
+    say(team, BOB, "other")
+    change(team, BOB, Action.REMOVE_COLLEAGUE)
+
+    say(team, BOB, later)
+
+    assert verdict_for(team, ADA) is Verdict.OTHER
+    assert verdict_for(team, BOB) == (None if later == "unknown" else later)
+    say(team, ADA, "partner")
+    assert verdict_for(team, OPERATOR) is Verdict.PARTNER
+
+
+def addresses_for(site, user, query=""):
+    page = BeautifulSoup(site.signed_in(user).get(f"/lists/5/edit{query}").text, "lxml")
+    return page.select("[aria-labelledby=addresses] li")
+
+
+def test_only_the_owner_sees_who_made_secret_addresses_and_revokes_them(team):
+    post(team, BOB, "/lists/5/report/links", **PERIOD)
+    post(team, BOB, "/lists/5/offers/address")
+    [(report, csv)] = team.run(
+        "SELECT reports.secret, offer_links.secret FROM reports, offer_links"
+    )
+
+    def statuses():
+        paths = (f"/reports/{report}", f"/reports/{csv}/offers.csv")
+        return [team.visitor().get(path).status_code for path in paths]
+
+    def revoke(user, row):
+        fields = {one["name"]: one["value"] for one in row.select("[name=kind], [name=key]")}
+        post(team, user, "/lists/5/addresses/revoke", **fields)
+
+    rows = addresses_for(team, ADA)
+    assert [(BOB.email in row.text, bool(row.time)) for row in rows] == [(True, True)] * 2
+    for path in ("/lists/5", "/lists/5/edit", "/lists/5/report"):
+        page = team.signed_in(ADA).get(path).text
+        assert (report in page, csv in page) == (False, False)
+    assert addresses_for(team, OPERATOR) == []
+    revoke(OPERATOR, rows[0])
+    assert statuses() == [200, 200]
+    revoke(ADA, rows[0])
+    assert statuses() == [200, 404]
+    revoke(ADA, rows[1])
+    assert statuses() == [404, 404]
+
+
+def test_an_owner_reaches_every_address_of_the_list_and_none_of_another(team):
+    other = team.services.lists.create(BOB.id, "Private", [DOMAIN])
+    team.run(
+        "INSERT INTO reports (id, user_id, list_id, client, first_day, last_day)"
+        " SELECT n, :bob, CASE WHEN n = 32 THEN :other ELSE 5 END, :client, now(), now()"
+        " FROM generate_series(1, 32) n",
+        bob=BOB.id,
+        other=other,
+        client=DOMAIN.name,
+    )
+
+    for key in ("32", "9" * 30):
+        assert post(team, ADA, "/lists/5/addresses/revoke", kind="report", key=key).location
+
+    assert [len(addresses_for(team, ADA, f"?page={page}")) for page in (1, 2)] == [30, 1]
+    assert len(team.run("SELECT FROM reports")) == 32
+
+
+def test_a_colleagues_checks_of_a_list_are_charged_to_its_owner(team):
+    team.run("INSERT INTO list_domains VALUES (5, 'listed.example')")
+    charged = "SELECT domain, asked_by FROM fetches WHERE state = 'active' ORDER BY 1"
+
+    post(team, BOB, "/lists/5/add", domains="added.example")
+    post(team, BOB, "/lists/5/check")
+
+    assert team.run(charged) == [("added.example", ADA.id), ("listed.example", ADA.id)]
+    post(team, BOB, "/lists/5/remove", domains="added.example")
+    assert team.run(charged) == [("listed.example", ADA.id)]
+    post(team, OPERATOR, "/lists/5/cancel")
+    assert team.run(charged) == []
+
+
+def test_a_colleague_is_told_that_the_owners_allowance_is_used_up(team):
+    bob = team.variant(pages_per_day=5).signed_in(BOB)
+
+    send(bob, "/lists/5/add", "/account", domains="added.example")
+
+    assert "its owner’s allowance, which is used up" in bob.get("/lists/5").text
+
+
+def test_the_label_of_a_csv_address_says_that_it_serves_any_period(team):
+    post(team, ADA, "/lists/5/add", rivals=ELSEWHERE.name)
+    post(team, ADA, "/lists/5/offers/address")
+
+    page = BeautifulSoup(team.signed_in(ADA).get("/lists/5").text, "lxml")
+
+    assert "of any period" in page.select_one("#address label").text

@@ -463,12 +463,27 @@ class Model:
         said = self.verdicts.setdefault((domain, advertiser), {})
         if said.get(who) == verdict and who not in self.team:
             return
+        is_shared = any(one.team and domain in one.domains for one in self.lists.values())
+        if is_shared and who not in self.team and (domain, advertiser, who) in self.team_verdicts:
+            said = self._leave_to_team(who, domain, advertiser)
         said.pop(who, None)
         self.team_verdicts.discard((domain, advertiser, who))
         if verdict:
             said[who] = verdict
             if who in self.team:
                 self.team_verdicts.add((domain, advertiser, who))
+
+    def _leave_to_team(self, who, domain, advertiser):
+        """Of the verdicts that leavers have changed since, the team keeps the latest."""
+        said = self.verdicts[domain, advertiser]
+        latest = [one for one in said if one in {who, "the team"}][-1]
+        self.team_verdicts.add((domain, advertiser, "the team"))
+        self.verdicts[domain, advertiser] = {
+            "the team" if one == latest else one: verdict
+            for one, verdict in said.items()
+            if one == latest or one not in {who, "the team"}
+        }
+        return self.verdicts[domain, advertiser]
 
     def own_verdict(self, who, domain, advertiser):
         """Return the latest of a person's own verdict and, on its domains, their team's."""
