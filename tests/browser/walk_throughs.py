@@ -8,7 +8,7 @@ from playwright.sync_api import Page, expect
 
 from tests.support.source import ROOT
 
-RIVALS = ("copper-kettle.example", "halfmoon-boots.example", "woolly-thistle.example")
+RIVALS = ("copper-kettle.example", "plumtree-living.example", "sofa-foundry.example")
 BRAND = "bluebird-outdoor.example"
 RESELLER, NAMESAKE = "Summit & Sons Resale", "Bluebird Bakery Ltd"
 LOOK_ALIKE, ITS_PAYER = "bluebird-outlet.example", "Harbour Peak Trading Pte. Ltd."

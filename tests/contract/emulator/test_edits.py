@@ -108,3 +108,17 @@ def test_what_cannot_be_done_is_refused_with_its_cause(visitor):
     for cause, answer in answers.items():
         assert (answer.status_code, cause in answer.json()["error"]) == (400, True)
     assert visitor.ads() == (ad,)
+
+
+def test_a_market_is_shown_day_by_day(visitor):
+    first = visitor.http.put("/_emulator/market", json={"seed": 1, "day": 0}).json()
+    before = visitor.ads(first["rivals"][-1])
+    last = visitor.http.put("/_emulator/market", json={"seed": 1}).json()
+    after = visitor.ads(last["rivals"][-1])
+    beyond = visitor.http.put("/_emulator/market", json={"seed": 1, "day": 36})
+
+    assert (first["moves"], sum(not move["is_minor"] for move in last["moves"])) == ([], 15)
+    assert {ad.creative_id for ad in before} < {ad.creative_id for ad in after}
+    assert archive_day(after[0].last_shown) == date(2026, 11, 29)
+    assert visitor.read(after[0]) != visitor.read(after[1])
+    assert beyond.status_code == 400
