@@ -1,0 +1,172 @@
+"""An agency that follows a market: a site, a worker and a mail server, on a clock that is set."""
+
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass, replace
+from datetime import UTC, date, datetime, time, timedelta
+from uuid import uuid4
+
+from fixtures.emulator.market.script import LAST_DAY
+from ppcfetch.content.transcribe import transcribe_next
+from ppcfetch.database.engine import make_engine
+from ppcfetch.errors import Retryable
+from ppcfetch.pool import Pool
+from ppcfetch.queue.outcome import decide
+from ppcfetch.queue.ports import LeaseRequest
+from ppcfetch.queue.sweep import sweep
+from ppcfetch.settings import Settings
+from ppcfetch.wiring.worker import all_kinds, open_worker
+from tests.bench.market.pictures import NumberedPictures
+from tests.contract.following.year.installation import Person, migrate_with_clock
+from tests.support.archives.emulated import LoneRun
+from tests.support.logins import as_login
+from tests.support.servers.mail import mailbox
+from tests.support.site import open_test_site
+from tests.support.waiting import wait_until
+
+MONDAY = date(2024, 1, 1)
+"""Day 0."""
+CHECK_HOUR, MAIL_HOUR = 9, 12
+"""In UTC. The archive's day has begun an hour before the check."""
+REPORT_DAYS = 30
+
+_WAITING_JOBS = "SELECT id FROM jobs WHERE state = 'queued'"
+_DUE_JOBS = """
+SELECT id, pool FROM jobs WHERE state = 'queued' AND admitted AND due_at <= clock_timestamp()
+ORDER BY id
+"""
+_CHECKED = "SELECT count(*) FROM domains WHERE checked_at > now() - interval '12 hours'"
+
+
+@dataclass(frozen=True)
+class Told:
+    """What the product has told about a market."""
+
+    mails: dict[int, str]
+    """The plain text of each weekly e-mail, by its day."""
+    report: str
+    """The page with the client report of the last 30 days."""
+
+
+class Agency:
+    """One person, and a worker whose steps are taken one after the other."""
+
+    def __init__(self, site, ports, *, engine, emulator, box):
+        self.site, self.ports, self.engine = site, ports, engine
+        self.emulator, self.box = emulator, box
+        self.set_clock(0, CHECK_HOUR)
+        self.person = Person(site, "ann", operator=False)
+
+    def follow(self, seed):
+        """Make a list of a market on its day 0, have it checked daily, and return what is told."""
+        market = self.emulator.calls.archive.show_market(seed, 0)
+        self.list_path = self.person.post(
+            "/lists", name="Client", domains=market.client, rivals="\n".join(market.rivals), watch=1
+        ).location
+        self.work()
+        self.set_clock(0, MAIL_HOUR + 1)
+        self.person.post("/messages", time=1, hour=MAIL_HOUR, even_if_nothing=1)
+        mails = {}
+        for day in range(1, LAST_DAY + 1):
+            self.emulator.calls.archive.show_market(seed, day)
+            self.set_clock(day, CHECK_HOUR)
+            self.work()
+            assert self.site.run(_CHECKED) == [(len(market.histories),)], f"on day {day}"
+            if day % 7 == 0:
+                self.set_clock(day, MAIL_HOUR)
+                self.work()
+                assert len(self.box.mails) == day // 7, f"no e-mail on day {day}"
+                mails[day] = self.box.mails[-1].get_body(["plain"]).get_content()
+        first, last = date_of(LAST_DAY - REPORT_DAYS + 1), date_of(LAST_DAY)
+        report = self.person.get(f"{self.list_path}/report?from={first}&to={last}")
+        assert report.status_code == 200
+        return Told(mails, report.text)
+
+    def set_clock(self, day, hour):
+        then = datetime.combine(date_of(day), time(hour), UTC)
+        self.site.run("UPDATE simulated.clock SET ahead = :then - pg_catalog.now()", then=then)
+
+    def work(self):
+        """Sweep, run jobs and read pictures until nothing is left to do."""
+        while self._sweep() | self._run_jobs() | self._read_pictures():
+            pass
+
+    def _sweep(self):
+        ports = self.ports
+        did = sweep(
+            ports.holder,
+            due=ports.due,
+            publisher=ports.publisher,
+            maintenance=ports.maintenance,
+            turn=timedelta(minutes=1),
+            schedule=ports.schedule,
+            queue_messages=ports.queue_messages,
+            update_alerts=ports.update_alerts,
+            judge_wordings=ports.judge_wordings,
+            idle_chores=ports.idle_chores,
+        )
+        return bool(did.scheduled or did.messages or did.wordings)
+
+    def _run_jobs(self):
+        has_run = False
+        while self.site.run(_WAITING_JOBS):
+            has_run = True
+            wait_until(self._run_due_jobs, describe="a waiting job is due")
+        return has_run
+
+    def _run_due_jobs(self):
+        ports, has_run = self.ports, False
+        ports.call_next()
+        ports.due.admit()
+        for job, pool in self.site.run(_DUE_JOBS):
+            request = LeaseRequest(job, uuid4().hex)
+            lease = ports.jobs.take_lease([request], holder=ports.holder, pool=Pool(pool))[job]
+            run, has_run = LoneRun(lease.job), True
+            run.lease = lease
+            try:
+                list(ports.handlers[lease.job.kind](run))
+            except Retryable as error:
+                outcome = decide(error, run.lease.job, max_attempts=8, jitter=0)
+                ports.jobs.settle([(run.lease, outcome)])
+        return has_run
+
+    def _read_pictures(self):
+        has_read = False
+        while transcribe_next(self.engine, self.emulator.read):
+            has_read = True
+        return has_read
+
+
+def date_of(day):
+    return MONDAY + timedelta(days=day)
+
+
+@contextmanager
+def open_agency(empty_database_url, redis_url):
+    """Yield an agency with the default settings, but for the pace of checks and requests."""
+    migrate_with_clock(empty_database_url)
+    emulator = NumberedPictures(date_of(LAST_DAY))
+    with ExitStack() as stack:
+        box = stack.enter_context(mailbox())
+        workers_url = as_login(empty_database_url, "workers")
+        settings = Settings(
+            database_url=workers_url,
+            redis_url=redis_url,
+            archive_url="http://127.0.0.1:1",  # never connected to: the emulator is called
+            archive_requests_per_second=10_000,
+            previews_per_second=10_000,
+            schedule_hours=18,  # with its spread, every domain is due a day later
+            mail_url=f"smtp://127.0.0.1:{box.port}",
+            mail_from="ads@agency.example",
+            site_url="https://ppcfetch.agency.example",
+        )
+        worker = open_worker(
+            settings,
+            pool=Pool.BULK,
+            threads=1,
+            make_handlers=lambda tools: all_kinds(replace(tools, connect=emulator.connect)),
+        )
+        engine = make_engine(workers_url, application="transcriber", pool_size=1)
+        stack.callback(engine.dispose)
+        site = stack.enter_context(open_test_site(empty_database_url, redis_url))
+        site = site.variant(sends_mail=True)
+        yield Agency(site, stack.enter_context(worker), engine=engine, emulator=emulator, box=box)
