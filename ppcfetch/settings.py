@@ -269,6 +269,7 @@ class Settings(BaseSettings):
     sweep_seconds: Seconds = 15
     keep_fetches_days: Days = 730
     keep_jobs_days: Days = 30
+    backup_days: float = Field(default=2, ge=0, le=36_500)
     alarm_url: (
         Annotated[SecretStr, _url("https://", "http://", example="https://chat.example/hooks/1")]
         | None
@@ -424,6 +425,11 @@ class Settings(BaseSettings):
     def shared(self) -> Mapping[str, object]:
         """What site and workers must agree on, by the names in the environment."""
         return {f"{PREFIX}{name.upper()}": getattr(self, name) for name in SHARED}
+
+    @property
+    def backup_overdue(self) -> timedelta:
+        """The age at which the last backup raises an alarm; zero turns that alarm off."""
+        return timedelta(days=self.backup_days)
 
     @property
     def ways(self) -> tuple[Proxy, ...]:

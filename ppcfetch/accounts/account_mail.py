@@ -14,6 +14,7 @@ from sqlalchemy import Engine, Row, TextClause, text
 
 from ppcfetch.accounts.links import LIFE, PasswordLinks, invitation_life
 from ppcfetch.accounts.passwords import INVITED, UNCONFIRMED
+from ppcfetch.accounts.undelivered import note_invitation
 from ppcfetch.accounts.users import Account, EmailAddress, Users
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import MessageNotSent, MessageRefused
@@ -139,8 +140,11 @@ class AccountMail:
             self._run(
                 _END if isinstance(failure, MessageRefused) else _FAILED, id=job.id, error=ours
             )
+            if job.is_invitation:
+                note_invitation(self._engine, account.user.id, error)
             log.warning("password_link.failed", user=account.user.id, error=error)
         else:
+            note_invitation(self._engine, account.user.id, None)
             self._run(_END, id=job.id)
             log.info("password_link.sent", user=account.user.id)
         return True

@@ -24,7 +24,7 @@ from ppcfetch.database.backup import restore as restore_from
 from ppcfetch.database.engine import translated
 from ppcfetch.database.grants import Part, grant
 from ppcfetch.errors import PpcFetchError
-from ppcfetch.operations.upkeep import note_backup
+from ppcfetch.operations.upkeep import note_backup, note_failed_backup
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import open_engine
@@ -143,9 +143,13 @@ def backup(file: Path, *, as_json: bool) -> None:
     """
     err = is_standard_output(file)
     with running_database(load_settings()) as url:
-        with naming(file), new_file(file) as out:
-            counted = Counted(out)
-            made = back_up(url, cast("IO[bytes]", counted))
+        try:
+            with naming(file), new_file(file) as out:
+                counted = Counted(out)
+                made = back_up(url, cast("IO[bytes]", counted))
+        except PpcFetchError as failure:
+            note_failed_backup(url, str(failure))
+            raise
         try:
             note_backup(url)
         except PpcFetchError as error:  # A standby takes no writes, and the backup is still good.

@@ -213,6 +213,10 @@ def _examine(services: CommandServices, settings: Settings) -> list[Finding]:
     if last or not (source.is_invented or source.is_billed):
         findings.append(finding_of_verification(last))
     backup_age, is_demo = read(read_backup_age), source.is_invented
-    findings.extend(findings_of_upkeep(backup_age, settings.links_to, is_demo=is_demo))
+    findings.extend(
+        findings_of_upkeep(
+            backup_age, settings.links_to, is_demo=is_demo, overdue=settings.backup_overdue
+        )
+    )
     alarms, chores = services.alarms.current(), failed_chores(services.reading)
     return [*findings_of_alarms(alarms, chores), *findings]

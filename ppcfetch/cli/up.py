@@ -4,6 +4,7 @@ import json
 import signal
 import sys
 import time
+from functools import partial
 from pathlib import Path
 
 import click
@@ -13,6 +14,7 @@ from ppcfetch.cli.processes import install_ocr_option
 from ppcfetch.embedded.supervisor import Supervisor
 from ppcfetch.settings import Settings, load_settings
 from ppcfetch.wiring.local_stack import LocalStack
+from ppcfetch.wiring.terminal_alarms import TerminalAlarms
 from workers.signals import on_signals
 
 DEMO_EMAIL = "demo@ppcfetch.example"
@@ -53,12 +55,18 @@ def up(
             _welcome(settings, login, emulated=is_demo, began=began)
             if warning:
                 click.secho(f"{click.wrap_text(warning)}\n", bold=True)
-        supervisor.watch(stack.look_after_servers)
+        alarms = TerminalAlarms(addresses.database, settings.sweep_every, click.echo)
+        supervisor.watch(partial(_look_after, stack, alarms))
         click.echo("\nStopping …")
     finally:
         stack.stop()
     click.echo("Stopped. Your data is kept.")
     sys.exit(0)
+
+
+def _look_after(stack: LocalStack, alarms: TerminalAlarms) -> None:
+    stack.look_after_servers()
+    alarms.look()
 
 
 def _prepare(settings: Settings, stack: LocalStack) -> tuple[str | None, str | None]:

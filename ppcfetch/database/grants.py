@@ -98,7 +98,9 @@ RIGHTS = {
     "report_choices": Rights(NONE, WRITE, NONE),
     "reports": Rights(NONE, WRITE, NONE),
     "saved_ads": Rights(_NO_NOTE, WRITE, _NO_NOTE),
-    "subscriptions": Rights("SELECT (user_id, list_id)", WRITE, CHANGE),
+    "subscriptions": Rights(
+        "SELECT (id, user_id, list_id, next_at, mail_failing_since)", WRITE, CHANGE
+    ),
     "team_domains": Rights(READ, READ, READ),
     "verdicts": Rights(READ, WRITE, READ),
     "visits": Rights(READ, WRITE, READ),

@@ -28,7 +28,7 @@ from ppcfetch.messages.writing import Places, write_html, write_json, write_text
 from ppcfetch.queue.outcome import ATTEMPTS_IN_OUTAGE
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
-from ppcfetch.words import _
+from ppcfetch.words import _, moment
 
 FIRST_DELAY = timedelta(minutes=1)
 MAX_DELAY = timedelta(hours=1)
@@ -40,7 +40,7 @@ UPDATE subscriptions SET told_until = :until, told_position = greatest(told_posi
 WHERE id = :id
 """)
 _SENT = text("""
-UPDATE subscriptions SET problem = NULL,
+UPDATE subscriptions SET problem = NULL, mail_failing_since = NULL,
     sent_at = CASE WHEN :sent THEN clock_timestamp() ELSE sent_at END
 WHERE id = :id
 """)
@@ -52,6 +52,11 @@ SELECT coalesce(min(position) - 1, last_position()) FROM (
     UNION ALL SELECT position, found_at FROM brand_findings
 ) every
 WHERE known_at > :until AND position > (SELECT told_position FROM subscriptions WHERE id = :id)
+""")
+_MAIL_FAILING = text("""
+UPDATE subscriptions
+SET mail_failing_since = CASE WHEN :is_failing THEN coalesce(mail_failing_since, now()) END
+WHERE id = :id
 """)
 _PROBLEM = text("UPDATE subscriptions SET problem = :problem WHERE id = :id")
 _PAUSE = text("UPDATE subscriptions SET problem = :problem, next_at = NULL WHERE id = :id")
@@ -127,17 +132,26 @@ def send_message(run: Run, *, database: Engine, steps: Steps, outlet: Outlet) ->
         written = {"notice": notice.to_json(), "until": until.isoformat()}
         steps.save(run, {**written, "id": secrets.token_hex(12)})
         yield
-    _send(run, subscription, steps=steps, outlet=outlet)
+    _send(run, subscription, database=database, steps=steps, outlet=outlet)
 
 
-def _send(run: Run, subscription: Subscription, *, steps: Steps, outlet: Outlet) -> None:
+def _send(
+    run: Run, subscription: Subscription, *, database: Engine, steps: Steps, outlet: Outlet
+) -> None:
     job = run.lease.job
     stored, is_test = job.checkpoint, job.task["test"]
     until = None if is_test else datetime.fromisoformat(stored["until"])
     notice = Notice.from_json(stored["notice"])
+    if since := subscription.mail_failing_since:
+        late = _("This site could not send you e-mail from {} until now.").format(moment(since))
+        notice = replace(notice, notes=(late, *notice.notes))
     try:
         outlet.deliver(subscription, notice, stored["id"])
     except (MessageNotSent, MessageRefused) as error:
+        if subscription.channel is Channel.MAIL and not is_test:
+            is_ours = not isinstance(error, (MessageRefused, MailboxUnavailable))
+            with translated(), database.begin() as connection:
+                connection.execute(_MAIL_FAILING, {"id": subscription.id, "is_failing": is_ours})
         # Only the owner can repair a receiver, so no job dies and no operator is alarmed. The news
         # stays untold. Whoever waits for a test can try again.
         is_final = isinstance(error, MessageRefused) or _is_hopeless(

@@ -12,6 +12,7 @@ from sqlalchemy import Connection, Engine, Row, text
 from ppcfetch.database.engine import translated
 from ppcfetch.events.wording_queue import IS_UPGRADING
 from ppcfetch.following.scope import alerts_of, followed_by
+from ppcfetch.following.stoppages import why_checks_stopped
 from ppcfetch.messages.rhythm import PAUSE, Rhythm, next_time
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
@@ -22,6 +23,8 @@ MESSAGE = "message"
 MAX_PER_ROUND = 200
 MAX_WAIT = timedelta(hours=1)
 """How long a daily or weekly notification waits for checks that are under way."""
+REMIND_EVERY = timedelta(days=1)
+"""While checks have stopped, those who are notified after each check are told so this often."""
 
 DOMAINS = followed_by("subscriptions.user_id", "subscriptions.list_id")
 """The domains of a subscription; a list that is no longer shared has none."""
@@ -129,7 +132,8 @@ FROM subscriptions JOIN users ON users.id = user_id, clock_timestamp() AS now, L
     SELECT CASE WHEN waiting_since BETWEEN next_at AND now THEN waiting_since END AS waits_since
 ) waiting
 WHERE next_at <= now AND disabled_at IS NULL AND NOT {IS_ACTIVE} AND NOT {IS_UPGRADING} AND CASE
-    WHEN rhythm = 'at once' THEN {_HAS_NEWS}
+    WHEN rhythm = 'at once' THEN {_HAS_NEWS} OR :has_stopped AND EXISTS ({DOMAINS})
+        AND (sent_at > now - CAST(:remind AS interval)) IS NOT true
     ELSE waits_since IS NULL OR waits_since <= now - CAST(:wait AS interval)
         OR NOT {_HAS_CHECKS}
 END
@@ -184,7 +188,8 @@ def queue_due(engine: Engine) -> int:
         for row in connection.execute(_PLANNED_TOO_LATE, {"pause": PAUSE}).all():
             _plan_next(connection, row)
         limits = {"count": MAX_PER_ROUND, "pause": PAUSE, "wait": MAX_WAIT}
-        due = connection.execute(_DUE, limits).all()
+        stopped = {"has_stopped": bool(why_checks_stopped(connection)), "remind": REMIND_EVERY}
+        due = connection.execute(_DUE, limits | stopped).all()
         for row in due:
             if row.must_wait:
                 connection.execute(_WAIT, {"id": row.id, "now": row.now})

@@ -28,13 +28,21 @@ from ppcfetch.events.selection import Span, read_events, read_last_position, wit
 from ppcfetch.following.grouping import read_lists_of
 from ppcfetch.following.news import read_domain_statuses, read_now
 from ppcfetch.following.roles import read_rivals, with_roles
+from ppcfetch.following.stoppages import read_stoppages
 from ppcfetch.following.strangers import read_strangers
 from ppcfetch.messages.coverage import Coverage
-from ppcfetch.messages.due import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD, MAY_BE_FAILING
+from ppcfetch.messages.due import (
+    ALERTS,
+    DOMAINS,
+    HAS_EVENTS,
+    IS_UNTOLD,
+    MAY_BE_FAILING,
+    REMIND_EVERY,
+)
 from ppcfetch.messages.layout import Item, choose, lay_out, standing_event, worded
 from ppcfetch.messages.notice import MAX_DOMAINS, MAX_FINDINGS, Notice, isolate
 from ppcfetch.messages.rhythm import Rhythm, is_time_zone
-from ppcfetch.messages.subscriptions import Subscription, describe_rhythm
+from ppcfetch.messages.subscriptions import Channel, Subscription, describe_rhythm
 from ppcfetch.messages.webhook_data import finding_data, read_domains_data
 from ppcfetch.targets import is_domain_sql
 from ppcfetch.words import _, plain
@@ -104,10 +112,14 @@ class _Draft:
         items, chosen = self._items, self._subscription.choice
         coverage = self._coverage()
         is_wanted = chosen.even_if_nothing and (coverage.followed or self._alerts)
-        if not (items or coverage.newly_failing or is_wanted or self._is_test):
+        stoppages = self._stoppages()
+        if not (items or coverage.newly_failing or is_wanted or stoppages or self._is_test):
             return None
         if items:
             notice = replace(self._laid_out(), notes=coverage.notes())
+        elif stoppages:
+            notice = Notice(_("Something has stopped working"), stoppages[0], is_warning=True)
+            notice, stoppages = replace(notice, notes=coverage.notes()), stoppages[1:]
         elif self._alerts and not coverage.followed:
             nothing = _("Your brand alerts have found nothing new")
             notice = Notice(nothing, f"{nothing}.")
@@ -117,12 +129,22 @@ class _Draft:
         notes = (full.format(one.domain) for one in self._alerts if one.is_full)
         notice = replace(
             self._with_data(notice, coverage),
-            notes=(*notice.notes, *notes),
+            notes=(*stoppages, *notice.notes, *notes),
             reason=self._reason(),
             path=f"/watch?{self._query}",
             position=self.position,
         )
         return notice if items else self._with_list_name(notice)
+
+    def _stoppages(self) -> Sequence[str]:
+        """Return what has stopped. Without news, that is worth one notification a day."""
+        subscription = self._subscription
+        is_at_once, sent_at = subscription.choice.rhythm is Rhythm.AT_ONCE, subscription.sent_at
+        is_too_soon = is_at_once and sent_at is not None and self.now - sent_at < REMIND_EVERY
+        if (is_too_soon and not (self._items or self._is_test)) or not self._domains.total:
+            return ()
+        by_webhook = subscription.channel is Channel.WEBHOOK
+        return read_stoppages(self._connection, self._viewer, with_mail=by_webhook)
 
     @cached_property
     def _items(self) -> Sequence[Item]:

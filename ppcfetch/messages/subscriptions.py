@@ -83,11 +83,14 @@ class Subscription:
     time_zone: str = "UTC"
     told_position: int = 0
     """The events up to this position have been sent."""
+    mail_failing_since: datetime | None = None
+    """When the site's mail server first failed to take the notification that is owed."""
 
 
 _READ = f"""
 SELECT subscriptions.id, subscriptions.user_id, subscriptions.list_id, channel, secret, rhythm,
     weekday, hour, even_if_nothing, stop_token, told_until, told_position, sent_at, time_zone,
+    mail_failing_since,
     CASE WHEN disabled_at IS NULL THEN next_at END AS next_at,
     CASE channel WHEN 'mail' THEN users.email ELSE address END AS address,
     coalesce(trying.error, problem) AS problem, chosen.name AS list_name,
@@ -370,4 +373,5 @@ def _subscription(row: Row[Any]) -> Subscription:
         is_pending=row.is_pending,
         time_zone=row.time_zone,
         told_position=row.told_position,
+        mail_failing_since=row.mail_failing_since,
     )

@@ -16,7 +16,7 @@ import structlog
 from redis import Redis
 from sqlalchemy import Engine, text
 
-from ppcfetch.accounts.account_mail import lasting_failure
+from ppcfetch.accounts.account_mail import ALARM_AFTER, lasting_failure
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.archive.postgres.quota import Hold, Quota, read_quota
@@ -30,6 +30,7 @@ from ppcfetch.operations.planned_waiting import waits_as_planned
 from ppcfetch.operations.servers import FULL, MAX_MEMORY_USED, REFUSALS, memory_used, require_writes
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.sweeper import failed_chores, sweeper_turn
+from ppcfetch.operations.upkeep import read_backup_problem
 from ppcfetch.operations.verification import last_verification
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Holder
@@ -109,6 +110,15 @@ CROSS JOIN LATERAL (
 ) oldest
 WHERE state = 'queued' AND error LIKE :begin LIMIT 1
 """)
+
+_WAITING_NOTIFICATION = text("""
+SELECT left(jobs.error, 300) FROM subscriptions
+JOIN jobs ON kind = 'message' AND subject = 'message ' || subscriptions.id AND kind <> 'walk'
+WHERE mail_failing_since < now() - CAST(:age AS interval)
+    AND state IN ('queued', 'running') AND jobs.error IS NOT NULL
+LIMIT 1
+""")
+_TRY_MAIL = "ppcfetch mail test tries the settings"
 
 _HAS_WORK = text("SELECT EXISTS (SELECT FROM jobs WHERE state IN ('queued', 'running'))")
 
@@ -293,6 +303,7 @@ def causes(
     egresses: Sequence[str],
     folder: Path | None = None,
     pictures_mb: int = 1024,
+    backup_overdue: timedelta = timedelta(days=2),
 ) -> dict[str, Cause]:
     """Return all causes by the names of their alarms.
 
@@ -309,12 +320,13 @@ def causes(
     found["sweep_fails"] = partial(_failing_chores, engine)
     found["jobs_die"] = partial(_dying_jobs, engine)
     found["mail_fails"] = partial(_failing_mail, engine)
+    found["backup_fails"] = partial(_failing_backup, engine, backup_overdue, lease)
     found["redis_away"] = partial(_refusing_redis, redis)
     found["disk_full"] = partial(_full_disk, engine, folder)
     found["evidence_large"] = partial(_large_evidence, engine, pictures_mb)
     found["archive_away"] = partial(_silent_archive, engine, inspector, egresses)
     found["plan_low"] = partial(_provider_problem, engine, _runs_out)
-    found["provider_refuses"] = partial(_provider_problem, engine, _has_no_account)
+    found["provider_refuses"] = partial(_provider_problem, engine, _has_no_account, lease)
     found["archive_changed"] = partial(_changed_archive, engine)
     found["wrong_source"] = partial(_wrong_source, engine, lease)
     return found
@@ -419,8 +431,18 @@ def _dying_jobs(engine: Engine) -> Problem | None:
 
 
 def _failing_mail(engine: Engine) -> Problem | None:
-    error = lasting_failure(engine)
-    return Problem(f"people wait for password links: {error}") if error else None
+    if error := lasting_failure(engine):
+        return Problem(f"people wait for invitations or password links: {error}; {_TRY_MAIL}")
+    with translated(), engine.connect() as connection:
+        error = connection.scalar(_WAITING_NOTIFICATION, {"age": ALARM_AFTER})
+    return Problem(f"people wait for notifications: {error}; {_TRY_MAIL}") if error else None
+
+
+def _failing_backup(engine: Engine, overdue: timedelta, patience: timedelta) -> Problem | None:
+    """Return the problem as having lasted long enough: it does not pass by itself."""
+    with translated(), engine.connect() as connection:
+        message = read_backup_problem(connection, overdue) if overdue else None
+    return Problem(message, lasted=patience) if message else None
 
 
 def _refusing_redis(redis: Redis) -> Problem | None:
@@ -499,13 +521,17 @@ def _wrong_source(engine: Engine, patience: timedelta) -> Problem | None:
     return Problem(warning, lasted=patience) if warning else None
 
 
-def _provider_problem(engine: Engine, applies: Callable[[Quota], bool]) -> Problem | None:
+def _provider_problem(
+    engine: Engine, applies: Callable[[Quota], bool], patience: timedelta = timedelta(0)
+) -> Problem | None:
+    """Return a refused key as having lasted long enough: it does not pass by itself."""
     with translated(), engine.connect() as connection:
         quota = read_quota(connection)
     if quota is None or not applies(quota):
         return None
     finding = finding_of_plan(replace(quota, refused_until=None))
-    return Problem(f"{finding.found}; {finding.advice}")
+    lasted = patience if quota.hold() is Hold.KEY else timedelta(0)
+    return Problem(f"{finding.found}; {finding.advice}", lasted)
 
 
 def _runs_out(quota: Quota) -> bool:

@@ -35,7 +35,9 @@ _ALARMS = text(f"""
 SELECT has_jobs AS stuck_interactive, has_jobs AS stuck_bulk, has_jobs AS ledger_differs,
     EXISTS (SELECT FROM failed_chores) AS sweep_fails,
     EXISTS (SELECT FROM jobs WHERE state = 'dead') AS jobs_die,
-    EXISTS (SELECT FROM account_mail WHERE error IS NOT NULL) AS mail_fails,
+    EXISTS (SELECT FROM account_mail WHERE error IS NOT NULL)
+        OR EXISTS (SELECT FROM subscriptions WHERE mail_failing_since IS NOT NULL) AS mail_fails,
+    EXISTS (SELECT FROM facts WHERE name = 'last backup') AS backup_fails,
     EXISTS ({MARKED_OTHER}) OR EXISTS (SELECT FROM saved_ads)
         OR EXISTS (SELECT FROM brand_findings WHERE review = 'other') AS evidence_large,
     has_jobs OR EXISTS (SELECT FROM blocks) AS archive_away,

@@ -22,7 +22,10 @@ SELECT clock_timestamp() AS now,
     ) few) AS active,
     (SELECT finished_at FROM fetches WHERE state <> 'active' AND state = 'done'
         ORDER BY finished_at DESC LIMIT 1) AS last_done,
-    EXISTS (SELECT FROM alarms WHERE began_at IS NOT NULL AND ended_at IS NULL) AS has_alarm
+    EXISTS (
+        SELECT FROM alarms WHERE began_at IS NOT NULL AND ended_at IS NULL
+            AND name <> 'backup_fails'
+    ) AS has_alarm
 """)
 
 _ENDED = text("""

@@ -134,6 +134,7 @@ def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarm
             egresses=settings.egresses,
             folder=folder if settings.database_url is None and folder.is_dir() else None,
             pictures_mb=settings.pictures_mb,
+            backup_overdue=settings.backup_overdue,
         ),
         patience=lease,
         post=poster(settings),

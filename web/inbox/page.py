@@ -17,6 +17,7 @@ from ppcfetch.events.words import describe, name_day, since_tracking_began
 from ppcfetch.following.grouping import read_checked_lists
 from ppcfetch.following.news import read_now
 from ppcfetch.following.roles import read_rivals
+from ppcfetch.following.stoppages import read_stoppages
 from ppcfetch.following.visits import Visit
 from ppcfetch.following.watch_list import read_look_ups, read_since
 from ppcfetch.following.watches import MAX_WATCHES
@@ -66,6 +67,7 @@ def show() -> str:
         waiting=waiting,
         whole=whole,
         found=found,
+        stoppages=read(read_stoppages, user, follows=bool(found.count)),
         news=news,
         now=now,
         chosen_list=chosen_list,

@@ -7,6 +7,7 @@ from datetime import datetime
 from flask import url_for
 from werkzeug.wrappers import Response
 
+from ppcfetch.accounts.undelivered import read_undelivered
 from ppcfetch.archive.pace import Pace
 from ppcfetch.catalogue.backlog import describe
 from ppcfetch.operations.alarms import Alarm
@@ -85,6 +86,15 @@ def _concerns(overview: Overview) -> Iterator[Concern]:
     yield from map(_of_alarm, alarms.values())
     paces = (pool.pace for pool in overview.pools if not alarms.keys() & _EXPLAIN_WAITS)
     yield from dict.fromkeys(_of_wait(pace) for pace in paces if pace.continues_at)
+    if unsent := read_undelivered(commands().writing):
+        yield Concern(
+            plural(
+                len(unsent), "{} invitation was not delivered", "{} invitations were not delivered"
+            )
+            + ".",
+            sentence(unsent[0].error),
+            link=(_("See the people"), url_for("ops.list_accounts")),
+        )
     dead = sum(pool.state.dead for pool in overview.pools)
     if dead and "jobs_die" not in alarms:
         words = plural(dead, "{} dead job needs a decision.", "{} dead jobs need a decision.")

@@ -14,6 +14,7 @@ from ppcfetch.accounts.administration import (
     user_target,
 )
 from ppcfetch.accounts.links import invitation_life
+from ppcfetch.accounts.undelivered import note_invitation, read_undelivered
 from ppcfetch.accounts.users import Account, EmailAddress
 from ppcfetch.audit import Action
 from ppcfetch.errors import NotAllowedNow, NotFound
@@ -48,6 +49,7 @@ def list_accounts(problem: str | None = None) -> Response:
         "people",
         problem,
         people=people[:PAGE_SIZE],
+        undelivered=read_undelivered(commands().writing),
         query=query,
         after=people[PAGE_SIZE - 1].email if len(people) > PAGE_SIZE else None,
         email=field("email"),
@@ -87,6 +89,7 @@ def show_account(person: str, problem: str | None = None) -> Response:
         problem,
         person=found,
         is_unused=_account(found.email).is_unused,
+        is_undelivered=_is_undelivered(found.id),
         entries=entries,
         sends_mail=services().send_mail is not None,
     )
@@ -115,14 +118,23 @@ def _account(email: str) -> Account:
     return account
 
 
+def _is_undelivered(user_id: int) -> bool:
+    return any(one.user_id == user_id for one in read_undelivered(commands().writing))
+
+
 def _hand_over_link(email: str) -> Response:
     """Mail an invitation or a password link. If no mail can go there, show it this once."""
     account = _account(email)
     if account.is_unused:
         services().users.set_inviter(account.user.id, require_user().id)
     with suppress(NotAllowedNow):
-        if queue_link(EmailAddress(email), is_invitation=account.is_unused):
-            return done("ops.list_accounts", _("A link is on its way to {}.").format(email))
+        if _is_undelivered(account.user.id):
+            note_invitation(commands().writing, account.user.id, None)
+        elif queue_link(EmailAddress(email), is_invitation=account.is_unused):
+            note = _("A link is on its way to {}.").format(email)
+            if account.is_unused:
+                note += " " + _("If the mail fails, this page lists the invitation as undelivered.")
+            return done("ops.list_accounts", note)
     life = invitation_life(account)
     link = f"{site().address}/password/{services().links.create(account.user.id, life=life)}"
     return page("link", email=email, link=link, life=life)

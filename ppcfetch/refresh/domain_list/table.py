@@ -33,7 +33,7 @@ _OF_PEOPLE = frozenset({"owner", "contact", "kontakt", "manager", "user", "usern
 _OF_ADS = frozenset({"domain", "advertiser id", "ad id"})
 """Our own downloads of ads. Where `domain` is empty, no other column stands in for it."""
 _IS_RIVAL = {
-    **dict.fromkeys(("client", "customer", "kunde", "kunden", "cliente", "klant"), False),
+    **dict.fromkeys(("client", "customer", "kunde", "kunden"), False),
     **dict.fromkeys(("rival", "competitor", "konkurrent", "wettbewerber", "concurrent"), True),
     **dict.fromkeys(("mitbewerber", "competidor", "concorrente"), True),
 }

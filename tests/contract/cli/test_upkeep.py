@@ -5,12 +5,17 @@ import shlex
 import subprocess
 import sys
 from dataclasses import replace
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
 
 from ppcfetch.database import migrate
+from ppcfetch.operations.alarms import Alarms, causes
+from ppcfetch.operations.idleness import quiet_alarms
+from ppcfetch.wiring.terminal_alarms import TerminalAlarms
 from tests.support.source import ROOT
+from tests.support.stoppages import stop_checks
 
 
 def test_an_upgrade_names_the_space_that_it_needs_and_each_step(commands, empty_database_url):
@@ -41,6 +46,53 @@ def test_doctor_gives_the_age_of_the_last_backup_that_was_completed(commands, tm
     found = commands.findings()["backup"]
     assert found["found"] == "the last one was made 3 days ago"
     assert found["verdict"] != "good"
+
+
+@pytest.mark.parametrize("trouble", ["failed", "overdue"])
+def test_after_a_first_backup_a_failed_or_overdue_one_is_an_alarm(commands, tmp_path, trouble):
+    good, bad = str(tmp_path / "file"), str(tmp_path / "missing" / "file")
+    commands.run("backup", bad)
+    assert "alarm" not in commands.findings(), "the site has made none yet"
+    commands.run("backup", good)
+    assert "alarm" not in commands.findings()
+
+    if trouble == "failed":
+        commands.run("backup", bad)
+    else:
+        commands.database.run(
+            "UPDATE facts SET value = now() - interval '49 hours' WHERE name = 'last backup'"
+        )
+
+    assert "backup_fails" not in quiet_alarms(commands.database.engine)
+    for command in ("status", "doctor"):
+        result = commands.run(command)
+        assert (result.exit_code, trouble in result.stdout) == (1, True)
+    commands.settings["PPCFETCH_BACKUP_DAYS"] = "0"
+    found = commands.findings()
+    assert ("alarm" in found, found["backup"]["verdict"]) == (False, "good")
+    del commands.settings["PPCFETCH_BACKUP_DAYS"]
+    commands.run("backup", good)
+    assert "alarm" not in commands.findings()
+
+
+def test_the_terminal_prints_a_refused_key_once_and_its_end(commands):
+    engine, lines = commands.database.engine, []
+    lease = timedelta(days=1)
+    cause = causes(engine, commands.redis.rest, lease=lease, egresses=[])["provider_refuses"]
+    alarms = Alarms(engine, {"provider_refuses": cause}, patience=lease)
+    terminal = TerminalAlarms(commands.database_url, timedelta(0), lines.append)
+
+    stop_checks(engine, "key")
+    for _round in range(2):
+        alarms.watch()
+        terminal.look()
+    commands.database.run("UPDATE quota SET refusal = NULL")
+    alarms.watch()
+    terminal.look()
+
+    began, ended = lines
+    assert "correct PPCFETCH_SOURCE_KEY" in began
+    assert ended == "Alarm provider_refuses has ended."
 
 
 @pytest.mark.proof
