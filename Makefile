@@ -31,13 +31,16 @@ TESSERACT := $(OPTIONAL) -r requirements-read.lock 2>.venv/tesseract.log \
 .DEFAULT_GOAL := help
 CATALOGUE := ppcfetch/locale/en/LC_MESSAGES/messages.po
 
-.PHONY: help run test check package proof servers ha bench simulate soak mutants schema words screenshots lock clean
+.PHONY: help run setup test check package proof servers ha bench simulate soak mutants schema words screenshots lock clean
 
 help: ## list these commands
 	@sed -n 's/^\([a-z]*\):.*## /  make \1	/p' Makefile
 
 run: .venv/runtime.stamp ## start everything: database, stream, archive emulator, site, workers
 	@exec $(BIN)/ppcfetch up --install-ocr requirements-ocr.lock
+
+setup: .venv/runtime.stamp ## change from the demo to real ads, your own account and mail
+	@exec $(BIN)/ppcfetch setup
 
 test: .venv/dev.stamp ## run the tests, or one file or folder of them (T=tests/unit/queue)
 	@$(PYTEST) $(if $(T),$(T) -m "not bench",$(PARALLEL) --ignore tests/bench -m "not proof")

@@ -30,8 +30,8 @@ from ppcfetch.refresh.fetch import WalkScope
 from ppcfetch.walk.checkpoint import LOOKS_AT_NOTHING
 
 PREFIX = "PPCFETCH_"
-ELSEWHERE = frozenset({"PPCFETCH_CRASH_AT", "PPCFETCH_USER_PASSWORD"})
-"""Read by the worker of the crash tests, and by `ppcfetch user add`."""
+ELSEWHERE = frozenset({"PPCFETCH_CRASH_AT", "PPCFETCH_USER_EMAIL", "PPCFETCH_USER_PASSWORD"})
+"""Read by the worker of the crash tests, and by `ppcfetch setup` and `ppcfetch user add`."""
 OF_KUBERNETES = re.compile(r"PPCFETCH_(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d+_(TCP|UDP))\w*")
 """What Kubernetes sets for a Service with our name."""
 SECRET = frozenset(
@@ -307,11 +307,10 @@ class Settings(BaseSettings):
                 f"{PREFIX}STALL_SECONDS ({self.stall_seconds:g}) must be at least"
                 f" {PREFIX}LEASE_SECONDS ({self.lease_seconds:g}): a page may take that long"
             )
-        if self.mail_url and not (self.mail_from and self.site_url):
-            raise ValueError(
-                f"{PREFIX}MAIL_URL also needs {PREFIX}MAIL_FROM, the address that mail comes from,"
-                f" and {PREFIX}SITE_URL for links in it"
-            )
+        if self.mail_url and not self.mail_from:
+            raise ValueError(f"{PREFIX}MAIL_URL also needs {PREFIX}MAIL_FROM, the sender's address")
+        if self.mail_url and self.mail_needs_site_url:
+            raise ValueError(f"{PREFIX}MAIL_URL also needs {PREFIX}SITE_URL, for links in mail")
         if self.alarm_mail and not self.mail_url:
             raise ValueError(
                 f"{PREFIX}ALARM_MAIL also needs {PREFIX}MAIL_URL, which sends the mail"
@@ -363,6 +362,11 @@ class Settings(BaseSettings):
         if self.mail_url is None or self.mail_from is None:
             return None
         return MailServer.parse(self.mail_url.get_secret_value(), self.mail_from)
+
+    @property
+    def mail_needs_site_url(self) -> bool:
+        """Whether links would be a guess: only `ppcfetch up` on loopback knows its own address."""
+        return not self.site_url and (self.database_url is not None or self.host != "127.0.0.1")
 
     @property
     def links_to(self) -> str:
@@ -479,14 +483,33 @@ def load_settings(**overrides: object) -> Settings:
 
     Raises: ConfigurationError that names every wrong setting, but no value that may be secret.
     """
+    return settings_from({name: one for name, one in overrides.items() if one is not None})
+
+
+def settings_from(values: Mapping[str, object]) -> Settings:
+    """Do as `load_settings`, but let a value of None unset its setting."""
     try:
-        return Settings(**{k: v for k, v in overrides.items() if v is not None})  # type: ignore[arg-type]  # pydantic checks them
+        return Settings(**values)  # type: ignore[arg-type]  # pydantic checks them
     except ValidationError as invalid:
         raise ConfigurationError(_explained(invalid)) from None
     except UnicodeDecodeError as error:
         raise ConfigurationError(
             f".env is not UTF-8: byte {error.start + 1:,} is {error.object[error.start]:#04x}"
         ) from None
+
+
+def by_setting(variables: Mapping[str, str | None]) -> dict[str, str]:
+    """Return the values of our variables that are not empty, by names such as `source_key`."""
+    return {
+        name[len(PREFIX) :].lower(): value
+        for name, value in variables.items()
+        if value and name.upper().startswith(PREFIX)
+    }
+
+
+def settings_in_environment() -> dict[str, str]:
+    """Return the settings that environment variables give, unchecked and without `.env`."""
+    return by_setting(os.environ)
 
 
 def unknown_settings() -> list[str]:

@@ -100,7 +100,8 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
 
 @pytest.fixture(scope="session", autouse=True)
 def _own_surroundings(tmp_path_factory: pytest.TempPathFactory) -> None:
-    """Ignore the settings in the developer's shell, and with BARE=1 the optional programs."""
+    """Ignore the developer's settings, and with BARE=1 the optional programs."""
+    os.chdir(tmp_path_factory.mktemp("work"))  # After `make setup`, .env holds a real key.
     for name in [name for name in os.environ if name.startswith("PPCFETCH_")]:
         del os.environ[name]
     if IS_BARE:

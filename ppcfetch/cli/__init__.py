@@ -12,6 +12,7 @@ EXIT_FAILED = 1
 EXIT_CONFIGURATION = 2
 
 _LISTED = {
+    "setup": ("setup.command:setup", "Set up real ads, your own account and mail."),
     "up": ("up:up", "Start everything on this machine."),
     "web": ("processes:web", "Run the site."),
     "worker": ("worker:worker", "Run the jobs of one pool."),

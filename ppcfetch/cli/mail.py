@@ -4,7 +4,7 @@ import click
 
 from ppcfetch.errors import ConfigurationError, PpcFetchError
 from ppcfetch.mail import Mail, parse_address, send
-from ppcfetch.settings import load_settings
+from ppcfetch.settings import Settings, load_settings
 
 
 @click.group()
@@ -16,7 +16,11 @@ def mail() -> None:
 @click.argument("address")
 def test(address: str) -> None:
     """Send a test message to ADDRESS."""
-    settings = load_settings()
+    click.echo(send_test_mail(load_settings(), address))
+
+
+def send_test_mail(settings: Settings, address: str) -> str:
+    """Send a test message, and return what to tell the person. Raises: PpcFetchError."""
     server = settings.mail_server
     if server is None:
         raise ConfigurationError("PPCFETCH_MAIL_URL is not set, so no mail is sent")
@@ -24,8 +28,6 @@ def test(address: str) -> None:
         parse_address(address)
     except ValueError as error:
         raise PpcFetchError(f"{address!r} {error}") from None
-    text = f"ppcfetch can send mail. Links in its mail lead to {settings.site_url}\n"
+    text = f"ppcfetch can send mail. Links in its mail lead to {settings.links_to}\n"
     send(server, Mail(address, "Test message from ppcfetch", text))
-    click.echo(
-        f"{server.host} has accepted a message to {address}. If it does not arrive, look there."
-    )
+    return f"{server.host} has accepted a message to {address}. If it does not arrive, look there."

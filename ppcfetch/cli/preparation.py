@@ -10,6 +10,7 @@ import secrets
 import click
 
 from ppcfetch import logs
+from ppcfetch.accounts.first_operator import first_operator
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.users import AddressTaken, add_user
 from ppcfetch.cli.up import DEMO_EMAIL, DEMO_LOGIN
@@ -34,9 +35,9 @@ def _prepare(settings: Settings) -> None:
 
 
 def _add_demo_account(settings: Settings, services: CommandServices) -> bool:
-    """Create the demo account in a new data folder; return whether it was created."""
+    """Create the demo account in a folder without an operator; return whether it was created."""
     kept = settings.data_dir / DEMO_LOGIN
-    if settings.database_url is not None or kept.exists():
+    if settings.database_url is not None or kept.exists() or first_operator(services.writing):
         return False
     password = secrets.token_urlsafe(12)
     try:

@@ -38,8 +38,9 @@ def up(
 ) -> None:
     """Start everything: PostgreSQL, Valkey, an archive emulator, the site, both pools and OCR.
 
-    All data is kept in ./var. Set PPCFETCH_DATABASE_URL or PPCFETCH_REDIS_URL to use your own
-    server, and PPCFETCH_SOURCE for real ads. Ctrl-C or SIGTERM stops everything.
+    The demo's data is kept in ./var; `ppcfetch setup` changes to real ads. Set
+    PPCFETCH_DATABASE_URL or PPCFETCH_REDIS_URL to use your own server. Ctrl-C or SIGTERM stops
+    everything.
     """
     began = time.monotonic()
     settings = load_settings(host=host, port=port, data_dir=data_dir)
@@ -92,5 +93,6 @@ def _welcome(settings: Settings, login: str | None, *, emulated: bool, began: fl
     if emulated:
         click.echo(f"  Try first  {site}/domains/{DEMO_DOMAIN}")
         click.echo(f"             {site}/domains/ads-2350.example has exactly 2,350 ads")
+        click.echo("  Real ads   make setup, or ppcfetch setup")
     click.echo(f"  Logs       {settings.data_dir / 'logs'}")
     click.echo("  Stop       Ctrl-C\n")

@@ -21,7 +21,7 @@ def test_the_program_runs_its_own_kind_of_job(plant: Plant, tmp_path: Path) -> N
     with (
         output.open("w") as written,
         subprocess.Popen(
-            [sys.executable, str(file)], cwd=ROOT, env=plant.environment(), stdout=written
+            [sys.executable, str(file)], cwd=tmp_path, env=plant.environment(), stdout=written
         ) as running,
     ):
         wait_until(lambda: "3 of 3: 12" in output.read_text(), describe="the sum")

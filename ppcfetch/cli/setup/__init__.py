@@ -1,0 +1,1 @@
+"""`ppcfetch setup`: ask for a source, an account and a mail server, try them, and save them."""

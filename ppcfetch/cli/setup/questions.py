@@ -1,0 +1,221 @@
+"""The questions of `ppcfetch setup`. Each answer is tried at once, and nothing is stored here."""
+
+from collections.abc import Callable, Mapping
+from contextlib import ExitStack
+from dataclasses import dataclass, field
+from typing import TypeVar
+from urllib.parse import quote
+
+import click
+
+from ppcfetch.accounts.passwords import MIN_PASSWORD_LENGTH, Passwords
+from ppcfetch.accounts.users import EmailAddress
+from ppcfetch.archive.ad import Query
+from ppcfetch.archive.sources import SOURCES
+from ppcfetch.archive.sources.client import ProviderClient
+from ppcfetch.archive.sources.source import Account
+from ppcfetch.cli.mail import send_test_mail
+from ppcfetch.cli.setup.settings_file import line_for
+from ppcfetch.cli.terminal import printable
+from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import (
+    ArchiveBlocked,
+    ArchiveUnavailable,
+    ConfigurationError,
+    PpcFetchError,
+)
+from ppcfetch.mail import PORTS, MailServer
+from ppcfetch.settings import Settings, settings_from
+from ppcfetch.wiring.addresses import find_source
+from ppcfetch.wiring.connections import open_client
+
+REAL_SOURCES = [name for name, source in SOURCES.items() if not source.is_invented]
+_SOURCE = ("source", "source_key", "source_url")
+_MAIL = ("mail_url", "mail_from", "alarm_mail")
+_NO_MAIL = "none"
+_T = TypeVar("_T")
+
+
+@dataclass
+class Questions:
+    """Collects answers. A given answer is tried first; a person is asked if it fails."""
+
+    saved: Mapping[str, str]
+    """The settings in the file."""
+    given: Mapping[str, str]
+    """Answers and settings from options and variables, which take precedence."""
+    is_interactive: bool
+    answers: dict[str, str | None] = field(default_factory=dict)
+    """The settings to save; None removes one."""
+
+    def settings(self, **trial: str | None) -> Settings:
+        """Return the settings with the answers so far and these, and without those still to ask.
+
+        Raises: ConfigurationError, also for a value that could not be saved.
+        """
+        for name, value in trial.items():
+            if value and value != self.saved.get(name):
+                line_for(name, value)
+        unasked = dict.fromkeys((*_SOURCE, *_MAIL))
+        return settings_from({**self.saved, **self.given, **unasked, **self.answers, **trial})
+
+    def ask_for_source(self) -> None:
+        """Ask where ads come from, and for a provider's key."""
+        self._say(
+            "\nWhere should ads come from? The providers serpapi and searchapi need a key and"
+            " charge for each search.\ngoogle is free, but slow, and often blocks servers."
+            " docs/archive.md has prices and terms of use."
+        )
+        self._repeat(self._try_source)
+
+    def ask_for_account(
+        self, operator: str | None, has_account: Callable[[EmailAddress], bool]
+    ) -> tuple[EmailAddress, str | None]:
+        """Return the person's address, by default `operator`, and a password if it is new."""
+        self._say("\nYour own account is an operator, who can invite others.")
+
+        def try_address(given: Mapping[str, str]) -> tuple[EmailAddress, bool]:
+            typed = given.get("user_email") or self._ask("Your e-mail address", "--email", operator)
+            address = EmailAddress.parse(typed)
+            return address, has_account(address)
+
+        def try_password(given: Mapping[str, str]) -> str:
+            password = given.get("user_password")
+            question = f"Choose a password of at least {MIN_PASSWORD_LENGTH} characters"
+            typed = password or self._ask_secret(question, "PPCFETCH_USER_PASSWORD")
+            Passwords().check(typed, email=address.text)
+            if not password and self._ask_secret("Repeat it", "PPCFETCH_USER_PASSWORD") != typed:
+                raise ConfigurationError("The two passwords differ.")
+            return typed
+
+        address, is_known = self._repeat(try_address)
+        return address, None if is_known else self._repeat(try_password)
+
+    def ask_for_mail(self, own: EmailAddress) -> None:
+        """Ask for a mail server, and send a test message to `own` unless nothing has changed."""
+        self._say("\nA mail server sends invitations, news and alarms. You can add one later.")
+        self._repeat(lambda given: self._try_mail(given, own))
+
+    def _try_source(self, given: Mapping[str, str]) -> None:
+        before = self.saved.get("source", "").strip().lower()
+        question = f"Source ({', '.join(REAL_SOURCES)})"
+        default = before if before in REAL_SOURCES else None
+        name = (given.get("source") or self._ask(question, "--source", default)).strip().lower()
+        if name not in REAL_SOURCES:  # Without the value, which may be a key.
+            raise ConfigurationError(f"The source must be one of {', '.join(REAL_SOURCES)}.")
+        key = None
+        if SOURCES[name].is_billed:
+            # One provider's key must never be sent to another.
+            kept = self.saved.get("source_key") if before in {name, ""} else None
+            question = f"API key of your {SOURCES[name].title} account"
+            key = given.get("source_key") or self._ask_secret(question, "PPCFETCH_SOURCE_KEY", kept)
+        trial = {"source": name, "source_key": key and key.strip()}
+        trial["source_url"] = self._current("source_url")
+        settings = self.settings(**trial)
+        try:
+            click.echo(_contact_source(settings))
+        except (ArchiveUnavailable, ArchiveBlocked) as error:
+            if not self._is_saved(trial):
+                raise
+            click.echo(f"The source stays, but does not answer now: {printable(error)}", err=True)
+        self.answers |= trial
+
+    def _try_mail(self, given: Mapping[str, str], own: EmailAddress) -> None:
+        url, sender = given.get("mail_url"), given.get("mail_from")
+        before = self.saved.get("mail_url")
+        if url is None:
+            url = self._ask_for_mail_url(before, own) if self.is_interactive else before
+        if url in {None, _NO_MAIL}:
+            self.answers |= dict.fromkeys(_MAIL)
+            return
+        default = self.saved.get("mail_from", own.text)
+        sender = sender or self._ask("Send mail from", "--mail-from", default)
+        trial = {"mail_url": url, "mail_from": sender}
+        # Whoever sets up mail gets the alarms; a later choice to get none is kept.
+        alarms = self._current("alarm_mail") or (None if before else own.text)
+        others = {"alarm_mail": alarms}
+        if (settings := self.settings()).mail_needs_site_url:
+            others["site_url"] = settings.links_to
+        settings = self.settings(**trial, **others)
+        if not self._is_saved(trial):
+            click.echo(send_test_mail(settings, own.text))
+        self.answers |= trial | others
+
+    def _ask_for_mail_url(self, before: str | None, own: EmailAddress) -> str:
+        try:
+            old = MailServer.parse(before or "", own.text)
+        except ValueError:
+            old = None
+        shown = f"{old.host}:{old.port}" if old else _NO_MAIL
+        question = f"Mail server, such as smtp.agency.example:587, or {_NO_MAIL}"
+        server = self._ask(question, "PPCFETCH_MAIL_URL", shown)
+        if server.lower() == _NO_MAIL:
+            return _NO_MAIL
+        if "@" in server or "/" in server:
+            raise ConfigurationError("Give only the mail server's name, and perhaps its port.")
+        if server != shown:
+            old = None
+        question = f"User name at the mail server, or {_NO_MAIL}"
+        user = self._ask(question, "PPCFETCH_MAIL_URL", (old.user or _NO_MAIL) if old else own.text)
+        user, password = "" if user.lower() == _NO_MAIL else user, ""
+        if user:
+            kept = old.password if old and old.user == user else None
+            password = self._ask_secret("Password at the mail server", "PPCFETCH_MAIL_URL", kept)
+        if before and old and (old.user, old.password) == (user, password):
+            return before
+        has_tls = old.tls if old else server.endswith(f":{PORTS['smtps']}")
+        login = f"{quote(user, safe='')}:{quote(password, safe='')}@" if user else ""
+        return f"{'smtps' if has_tls else 'smtp'}://{login}{server}"
+
+    def _repeat(self, attempt: Callable[[Mapping[str, str]], _T]) -> _T:
+        """Try the given answers, then typed ones until one works. A script gets the first error."""
+        given = self.given
+        while True:
+            try:
+                return attempt(given)
+            except PpcFetchError as error:
+                if not self.is_interactive:
+                    raise
+                click.secho(f"That did not work: {printable(error)}", err=True, bold=True)
+                given = {}
+
+    def _ask(self, question: str, for_scripts: str, default: str | None) -> str:
+        if self.is_interactive:
+            return str(click.prompt(question, default=default)).strip()
+        if default is None:
+            raise ConfigurationError(f"{for_scripts} is missing, and there is no terminal to ask")
+        return default
+
+    def _ask_secret(self, question: str, for_scripts: str, kept: str | None = None) -> str:
+        if not self.is_interactive:
+            return self._ask(question, for_scripts, kept)
+        question += " (hidden; Enter keeps it)" if kept else " (hidden)"
+        return str(click.prompt(question, default=kept, hide_input=True, show_default=False))
+
+    def _say(self, introduction: str) -> None:
+        if self.is_interactive:
+            click.echo(introduction)
+
+    def _current(self, name: str) -> str | None:
+        return self.given.get(name) or self.saved.get(name)
+
+    def _is_saved(self, trial: Mapping[str, str | None]) -> bool:
+        return all(self.saved.get(name) == value for name, value in trial.items())
+
+
+def _contact_source(settings: Settings) -> str:
+    """Read a provider's account, or one page from Google; both are free. Return what to show."""
+    source = find_source(settings)
+    with ExitStack() as stack:
+        client = open_client(stack, settings, source.address)
+        if isinstance(client, ProviderClient):
+            return f"{source.title} accepts the key. {_describe_plan(client.account())}"
+        client.page(Query(DomainName.parse(settings.archive_control_domain)), None)
+    return f"{source.title} answers."
+
+
+def _describe_plan(account: Account) -> str:
+    total = f" of {account.per_month:,} a month" if account.per_month else ""
+    renewal = f"; the plan renews on {account.renews_on}" if account.renews_on else ""
+    waits = "" if account.searches_left > 0 else " Checks will wait until there are more."
+    return f"Searches left: {account.searches_left:,}{total}{renewal}.{waits}"

@@ -1,0 +1,45 @@
+"""`ppcfetch setup` at a terminal, with the embedded database."""
+
+import os
+import sys
+
+import pytest
+
+from ppcfetch.embedded.postgres import EmbeddedPostgres
+from tests.e2e.terminal import CTRL_C, terminal
+from tests.e2e.visitor import PASSWORD
+from tests.support.archives.emulated import running_emulator
+from tests.support.archives.sources import KEY
+from tests.support.servers.embedded import short_folder
+
+OWN = "ann@agency.example"
+
+
+@pytest.mark.proof
+def test_ctrl_c_before_the_last_answer_leaves_nothing_and_after_it_everything():
+    with short_folder() as home, running_emulator() as provider:
+        own = {"PATH": os.environ["PATH"], "HOME": str(home), "PPCFETCH_SOURCE_URL": provider.url}
+
+        def answer_until_mail(last):
+            with terminal(sys.executable, "-m", "ppcfetch", "setup", cwd=home, env=own) as person:
+                person.answer("Source (", "searchapi")
+                person.answer("API key", KEY)
+                person.answer("Your e-mail address", OWN)
+                person.answer("Choose a password", PASSWORD)
+                person.answer("Repeat it", PASSWORD)
+                person.answer("Mail server,", last)
+                if last != CTRL_C:
+                    person.wait_for("Saving")
+                    person.press(CTRL_C)
+                return person.end(), person.screen
+
+        code, screen = answer_until_mail(CTRL_C)
+        assert (code, list(home.iterdir())) == (1, [])
+        assert "Nothing was saved." in screen
+
+        code, screen = answer_until_mail("")
+        assert code == 0, screen
+        assert f"{OWN} has an account" in screen
+        assert not [secret for secret in (KEY, PASSWORD) if secret in screen]
+        assert f"PPCFETCH_DATA_DIR={home}/ppcfetch-data\n" in (home / ".env").read_text()
+        EmbeddedPostgres(home / "ppcfetch-data/postgres").destroy()
