@@ -110,7 +110,7 @@ services:
       timeout: 10s
       retries: 3
       start_period: 20s
-    # Longer than the slowest archive page, so that a stopped worker can still requeue its jobs.
+    # A stopping worker waits up to 30 seconds for a response, and then requeues its jobs.
     stop_grace_period: 60s
 
   worker-bulk:

@@ -1,5 +1,6 @@
 """The files for servers are correct in the eyes of the programs that read them."""
 
+import os
 import re
 import shutil
 import subprocess
@@ -64,3 +65,26 @@ def test_every_setting_exists(file: Path) -> None:
     named = set(re.findall(rf"{PREFIX}(\w+)=", file.read_text("utf-8")))
 
     assert {name.lower() for name in named} <= Settings.model_fields.keys()
+
+
+@pytest.mark.parametrize(
+    ("arguments", "cause"),
+    [
+        (["--site"], "--site needs a value"),
+        (["--site", "--restore", "x"], "--site needs a value"),
+        (["--site=https://ppc.example"], "without https://"),
+        (["--site", "ppc.example\nother.example"], "needs a name such as"),
+        (["--site", "ppc.example", "--restore", "/no/backup"], "There is no file /no/backup"),
+        (["--restore", "backup"], "need --site"),
+        (["--sight", "ppc.example"], "There is no option --sight"),
+    ],
+)
+def test_the_installer_refuses_wrong_arguments_at_once(tmp_path: Path, arguments, cause) -> None:
+    environment = {"PATH": os.defpath, "DESTDIR": str(tmp_path)}
+
+    ran = subprocess.run(
+        [DEPLOY / "install", *arguments], capture_output=True, check=False, env=environment
+    )
+
+    assert (ran.returncode, list(tmp_path.iterdir())) == (1, [])
+    assert cause in ran.stderr.decode()

@@ -1,0 +1,281 @@
+# The steps of `deploy/install --site`, which sets $source, $site, $backup and $acme_server.
+# Each step first looks at what is there, so a second run continues where the first has stopped.
+# shellcheck shell=sh disable=SC2154
+
+SETTINGS=/etc/ppcfetch/settings
+# Its existence says that the database, the Redis and the nginx site named ppcfetch are ours.
+SITE_NAME=/etc/ppcfetch/site-name
+RESTORED=/etc/ppcfetch/restored-backup
+# nginx answers unknown names with its first site, which should stay what it is.
+NGINX_SITE=/etc/nginx/sites-enabled/zz-ppcfetch
+CHALLENGES=/var/www/ppcfetch
+REDIS_CONFIG=/etc/redis/redis-ppcfetch.conf
+REDIS_PORT=6380
+WORKERS="ppcfetch-worker@interactive ppcfetch-worker@bulk"
+
+step() { printf '\n== %s\n' "$*"; }
+is_installed() { [ "$(dpkg-query -Wf '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }
+secret() { od -An -N24 -tx1 /dev/urandom | tr -d ' \n'; }
+# shellcheck disable=SC1090
+setting() (. "$SETTINGS" && eval "printf %s \"\${PPCFETCH_$1:-}\"")
+# Statements come from standard input, because other users can see arguments.
+sql() { runuser -u postgres -- psql -XAtq -v ON_ERROR_STOP=1 "$@"; }
+has_database() { [ -n "$(echo "SELECT 1 FROM pg_database WHERE datname = 'ppcfetch'" | sql)" ]; }
+has_role() { [ -n "$(echo "SELECT 1 FROM pg_roles WHERE rolname = '$1'" | sql)" ]; }
+has_tables() { has_database && [ -n "$(echo "SELECT to_regclass('users')" | sql ppcfetch)" ]; }
+has_https() { grep -qs ssl_certificate "$NGINX_SITE"; }
+checksum() { sha256sum <"$1"; }
+is_restored() { [ "$(checksum "$backup")" = "$(cat "$RESTORED" 2>/dev/null)" ]; }
+
+# Print the name of the program that listens on a port, if one does.
+listener() {
+    ss -Hltnp "sport = :$1" | sed 's/.*users:(("\([^"]*\)".*/\1/; s/^LISTEN.*/another program/; q'
+}
+
+# Print a line for each thing that is in the way. Nothing is changed.
+obstacles() {
+    getent hosts "$site" >/dev/null ||
+        echo "$site has no address: add a DNS record that points to this machine."
+    case $site in ads.*)
+        echo "Ad blockers block the scripts of a name that begins with ads: choose another."
+    esac
+    for port in 80 443; do
+        program=$(listener $port)
+        [ "${program:-nginx}" = nginx ] || echo "Port $port is used by $program; nginx needs it."
+    done
+    program=$(listener 8000)
+    [ -z "$program" ] || systemctl is-active --quiet ppcfetch-web.socket ||
+        echo "Port 8000 is used by $program; the site needs it. Is 'make run' still running?"
+    program=$(listener $REDIS_PORT)
+    [ -z "$program" ] || systemctl is-active --quiet redis-server@ppcfetch ||
+        echo "Port $REDIS_PORT is used by $program; ppcfetch's own Redis needs it."
+    ! is_installed nginx || obstacles_in_nginx
+    has_postgres=
+    if command -v pg_lsclusters >/dev/null && [ -n "$(pg_lsclusters --no-header)" ]; then
+        has_postgres=yes
+        version=$(echo "SHOW server_version_num" | sql 2>/dev/null) || has_postgres=
+        [ "${version:-0}" -ge 150000 ] ||
+            echo "PostgreSQL is stopped, older than 15, or closed to the user postgres."
+    fi
+    [ -e "$SITE_NAME" ] || obstacles_of_earlier_installation
+    if [ -n "$backup" ] && [ -n "$has_postgres" ] && has_tables && ! is_restored; then
+        echo "The database already has data. docs/servers.md says how to restore over it."
+    fi
+}
+
+obstacles_in_nginx() {
+    nginx -t -q 2>/dev/null || echo "The configuration of nginx has an error: see 'nginx -t'."
+    nginx -T 2>/dev/null | awk -v name="$site" -v ours="$NGINX_SITE" '
+        /^# configuration file / { file = substr($4, 1, length($4) - 1) }
+        { sub(/#.*/, ""); gsub(/[;{}"]/, " "); words = " " tolower($0) " "; gsub(/\t/, " ", words) }
+        file != ours && index(words, " server_name ") && index(words, " " name " ") {
+            print "nginx already serves " name " in " file "."
+        }' | uniq
+    if has_https && before=$(cat "$SITE_NAME" 2>/dev/null) && [ "$before" != "$site" ]; then
+        echo "ppcfetch already runs here as $before. To rename it, delete $NGINX_SITE."
+    fi
+}
+
+obstacles_of_earlier_installation() {
+    if [ -e "$SETTINGS" ] && ! grep -q '^PPCFETCH_DATABASE_URL=.*:PASSWORD@' "$SETTINGS"; then
+        echo "$SETTINGS was filled in by hand: update that installation without --site."
+    fi
+    for file in "$REDIS_CONFIG" "$NGINX_SITE"; do
+        [ ! -e "$file" ] || echo "$file exists, and this program did not write it."
+    done
+    if [ -n "$has_postgres" ] && { has_database || has_role ppcfetch; }; then
+        echo "PostgreSQL already has a database or a login named ppcfetch."
+    fi
+}
+
+check_machine() {
+    [ "$(id -u)" -eq 0 ] || fail "--site needs root."
+    [ -z "${DESTDIR:-}" ] || fail "--site sets up this machine, so it cannot be used with DESTDIR."
+    command -v apt-get >/dev/null || fail "--site needs Debian 12."
+    [ -d /run/systemd/system ] || fail "--site needs systemd, which is not running."
+    command -v ss >/dev/null || fail "--site needs the program ss: apt-get install iproute2"
+    exec 9>/run/ppcfetch-install.lock
+    flock --nonblock 9 || fail "Another deploy/install is running."
+    found=$(obstacles)
+    [ -z "$found" ] || fail "Nothing was changed, because this is in the way:
+$(echo "$found" | sed 's/^/- /')"
+}
+
+install_packages() {
+    missing=
+    for package in ca-certificates python3-venv postgresql redis-server nginx certbot; do
+        is_installed $package || missing="$missing $package"
+    done
+    # A second version of PostgreSQL would bring a second cluster.
+    ! sql </dev/null 2>/dev/null || missing=$(echo "$missing" | sed 's/ postgresql//')
+    [ -n "$missing" ] || return 0
+    step "Installing$missing"
+    apt-get update --quiet --quiet
+    # shellcheck disable=SC2086
+    DEBIAN_FRONTEND=noninteractive apt-get install --quiet --quiet --no-install-recommends \
+        $missing </dev/null >/dev/null
+    # The package starts a Redis without a password, which nothing here uses.
+    case $missing in *redis-server*) systemctl disable --quiet --now redis-server ;; esac
+}
+
+# Replace a setting's line, or add one. The value stays out of other programs' arguments.
+put_setting() {
+    (umask 077 && NAME="PPCFETCH_$1" VALUE="$2" awk '
+        BEGIN { start = ENVIRON["NAME"] "="; line = start ENVIRON["VALUE"] }
+        index($0, start) == 1 { $0 = line; found = 1 }
+        { print }
+        END { if (!found) print line }' "$SETTINGS" >"$SETTINGS.new")
+    mv "$SETTINGS.new" "$SETTINGS"
+}
+
+write_settings() {
+    [ -e "$SITE_NAME" ] || : >"$SITE_NAME"
+    case $(setting DATABASE_URL) in *:PASSWORD@*)
+        port=$(echo "SHOW port" | sql)
+        put_setting DATABASE_URL "postgresql://ppcfetch:$(secret)@127.0.0.1:$port/ppcfetch"
+    esac
+    case $(setting REDIS_URL) in *:PASSWORD@*)
+        put_setting REDIS_URL "redis://:$(secret)@127.0.0.1:$REDIS_PORT/0"
+    esac
+    [ -n "$(setting SECRET_KEY)" ] || put_setting SECRET_KEY "$(secret)"
+    if [ "$(cat "$SITE_NAME")" != "$site" ]; then
+        put_setting TRUSTED_HOSTS "$site"
+        put_setting SITE_URL "https://$site"
+        echo "$site" >"$SITE_NAME"
+    fi
+}
+
+password_in() { setting "$1" | sed 's|.*://[^:]*:\(.*\)@.*|\1|'; }
+
+create_database() {
+    sql <<END
+CREATE DATABASE ppcfetch OWNER ppcfetch TEMPLATE template0 ENCODING 'UTF8'
+    LOCALE_PROVIDER libc LC_COLLATE 'C' LC_CTYPE 'C.UTF-8'
+END
+}
+
+set_up_postgres() {
+    step "Setting up PostgreSQL and Redis"
+    # The readers' role is made here, so that our login needs no right over other roles.
+    has_role ppcfetch_reader || echo "CREATE ROLE ppcfetch_reader NOLOGIN" | sql
+    has_role ppcfetch || sql <<END
+SET log_statement = none;
+SET log_min_error_statement = panic;
+CREATE ROLE ppcfetch LOGIN PASSWORD '$(password_in DATABASE_URL)' IN ROLE ppcfetch_reader;
+END
+    has_database || create_database
+}
+
+set_up_redis() {
+    install -d -o redis -g redis -m 0750 /var/lib/redis/ppcfetch
+    if [ ! -e "$REDIS_CONFIG" ]; then
+        install -o redis -g redis -m 0600 /dev/stdin "$REDIS_CONFIG.new" <<END
+bind 127.0.0.1
+port $REDIS_PORT
+requirepass $(password_in REDIS_URL)
+dir /var/lib/redis/ppcfetch
+appendonly yes
+maxmemory-policy noeviction
+END
+        mv "$REDIS_CONFIG.new" "$REDIS_CONFIG"
+    fi
+    systemctl enable --quiet --now redis-server@ppcfetch
+}
+
+restore_backup() {
+    [ -n "$backup" ] && ! has_tables || return 0
+    step "Restoring $backup"
+    checksum "$backup" >"$RESTORED"
+    ppcfetch restore "$backup"
+    if ppcfetch db kind --json | grep -q '"kind": "invented"'; then
+        echo "DROP DATABASE ppcfetch" | sql
+        create_database
+        fail "That backup holds the demo's invented ads. Run this again without --restore."
+    fi
+}
+
+# Make standard input our nginx site; if nginx refuses it, put back what was there.
+put_nginx_site() {
+    before=$(cat "$NGINX_SITE" 2>/dev/null) || true
+    cat >"$NGINX_SITE"
+    [ -e /proc/net/if_inet6 ] || sed -i '/listen \[::\]/d' "$NGINX_SITE"
+    if ! nginx -t -q; then
+        if [ -n "$before" ]; then printf '%s\n' "$before" >"$NGINX_SITE"; else rm "$NGINX_SITE"; fi
+        fail "nginx refuses the site, for the reason above. Its configuration is as it was."
+    fi
+    systemctl reload-or-restart nginx
+}
+
+nginx_site() {
+    sed "s|live/ppc[.]example|live/ppcfetch-$site|; s|server_name ppc[.]example|server_name $site|
+        s|/var/www/html|$CHALLENGES|; 1s|.*|# Written by ppcfetch's deploy/install --site.|" \
+        "$source/deploy/nginx.conf"
+}
+
+set_up_https() {
+    step "Setting up HTTPS for $site"
+    systemctl enable --quiet --now nginx certbot.timer
+    ! has_https || return 0 # The file may have been adapted since.
+    install -d "$CHALLENGES"
+    # Until there is a certificate, nginx can only take the last server block, that for port 80.
+    nginx_site | awk '/^server/ { block = "" } { block = block $0 "\n" } END { printf "%s", block }' |
+        put_nginx_site
+    certbot certonly --quiet --non-interactive --agree-tos --register-unsafely-without-email \
+        ${acme_server:+--server "$acme_server"} --keep-until-expiring --cert-name "ppcfetch-$site" \
+        --webroot --webroot-path "$CHALLENGES" --domain "$site" \
+        --deploy-hook "systemctl reload nginx" ||
+        fail "There is no certificate. Check that $site points to this machine and that
+the ports 80 and 443 are open to the internet, then run this again."
+    nginx_site | put_nginx_site
+}
+
+# shellcheck disable=SC2086
+update_running_site() {
+    has_tables || return 0
+    step "Updating the database"
+    systemctl stop $WORKERS
+    systemctl start ppcfetch-upgrade || fail "That failed: see 'journalctl -u ppcfetch-upgrade'."
+    systemctl try-restart ppcfetch-web
+    ! systemctl is-enabled --quiet ppcfetch-worker@bulk || systemctl start $WORKERS
+}
+
+is_ready() {
+    python3 -c 'import http.client as h, sys
+site = h.HTTPConnection("127.0.0.1", 8000, timeout=10)
+site.request("GET", "/readyz")
+sys.exit(site.getresponse().status != 200)' 2>/dev/null
+}
+
+# shellcheck disable=SC2086
+start_services() {
+    step "Starting the services"
+    systemctl enable --quiet --now ppcfetch-web.socket ppcfetch-web $WORKERS ppcfetch-backup.timer
+    deadline=$(($(date +%s) + 120))
+    until is_ready; do
+        [ "$(date +%s)" -lt $deadline ] ||
+            fail "The site does not answer: see 'journalctl -u ppcfetch-web'."
+        sleep 1
+    done
+    ls /var/backups/ppcfetch-? >/dev/null 2>&1 || systemctl start ppcfetch-backup ||
+        fail "The first backup failed: see 'journalctl -u ppcfetch-backup'."
+}
+
+make_server() {
+    write_settings
+    set_up_postgres
+    set_up_redis
+    restore_backup
+    update_running_site
+    set_up_https
+    step "Your source, account and mail"
+    ppcfetch setup || fail "The server is not finished: run this again."
+    start_services
+    cat <<END
+
+ppcfetch is running at https://$site
+
+  Change an answer  ppcfetch setup
+  Look for faults   ppcfetch doctor
+  Backups           /var/backups/ppcfetch-*, every night; copy them to another machine
+END
+}
