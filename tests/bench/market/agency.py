@@ -1,6 +1,6 @@
 """An agency that follows a market: a site, a worker and a mail server, on a clock that is set."""
 
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, time, timedelta
 from uuid import uuid4
@@ -16,6 +16,7 @@ from ppcfetch.queue.sweep import sweep
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.worker import all_kinds, open_worker
 from tests.bench.market.pictures import NumberedPictures
+from tests.contract.database_rig import RealRig
 from tests.contract.following.year.installation import Person, migrate_with_clock
 from tests.support.archives.emulated import LoneRun
 from tests.support.logins import as_login
@@ -144,6 +145,9 @@ def date_of(day):
 def open_agency(empty_database_url, redis_url):
     """Yield an agency with the default settings, but for the pace of checks and requests."""
     migrate_with_clock(empty_database_url)
+    with closing(RealRig(empty_database_url)) as postgres:
+        name = postgres.engine.url.database
+        postgres.run(f"ALTER DATABASE {name} SET synchronous_commit = off")
     emulator = NumberedPictures(date_of(LAST_DAY))
     with ExitStack() as stack:
         box = stack.enter_context(mailbox())
