@@ -31,6 +31,7 @@ CHECK_HOUR, MAIL_HOUR = 9, 12
 REPORT_DAYS = 30
 
 _WAITING_JOBS = "SELECT id FROM jobs WHERE state = 'queued'"
+_WORK_LEFT = f"{_WAITING_JOBS} UNION ALL SELECT ads FROM preview_backlog WHERE ads > 0"  # noqa: S608
 _DUE_JOBS = """
 SELECT id, pool FROM jobs WHERE state = 'queued' AND admitted AND due_at <= clock_timestamp()
 ORDER BY id
@@ -88,12 +89,19 @@ class Agency:
 
     def work(self):
         """Sweep, run jobs and read pictures until nothing is left to do."""
-        while self._sweep() | self._run_jobs() | self._read_pictures():
-            pass
+        while True:
+            self._sweep()
+            self._run_jobs()
+            while transcribe_next(self.engine, self.emulator.read):
+                pass
+            while self.ports.judge_wordings():  # the chore of the next sweeps, without the others
+                pass
+            if not self.site.run(_WORK_LEFT):
+                return
 
     def _sweep(self):
         ports = self.ports
-        did = sweep(
+        sweep(
             ports.holder,
             due=ports.due,
             publisher=ports.publisher,
@@ -105,14 +113,10 @@ class Agency:
             judge_wordings=ports.judge_wordings,
             idle_chores=ports.idle_chores,
         )
-        return bool(did.scheduled or did.messages or did.wordings)
 
     def _run_jobs(self):
-        has_run = False
         while self.site.run(_WAITING_JOBS):
-            has_run = True
             wait_until(self._run_due_jobs, describe="a waiting job is due")
-        return has_run
 
     def _run_due_jobs(self):
         ports, has_run = self.ports, False
@@ -129,12 +133,6 @@ class Agency:
                 outcome = decide(error, run.lease.job, max_attempts=8, jitter=0)
                 ports.jobs.settle([(run.lease, outcome)])
         return has_run
-
-    def _read_pictures(self):
-        has_read = False
-        while transcribe_next(self.engine, self.emulator.read):
-            has_read = True
-        return has_read
 
 
 def date_of(day):
