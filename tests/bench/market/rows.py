@@ -15,7 +15,7 @@ _FORMER = re.compile(
 _DIRECTIONS = {
     Direction.DISCOUNT_UP: r"[Bb]igger discount|\braised (?:\S+ ){1,2}discount",
     Direction.DISCOUNT_DOWN: r"[Ss]maller discount|\b(?:cut|lowered) (?:\S+ ){1,2}discount",
-    Direction.PRICE_DOWN: r"[Pp]rice cut|[Ll]ower price|\b(?:cut|lowered)\b",
+    Direction.PRICE_DOWN: r"[Pp]rice cut|(?i:lower) price|\b(?:cut|lowered)\b",
     Direction.PRICE_UP: r"[Pp]rice rise|[Hh]igher price|\braised\b",
 }
 _ENDED = re.compile(r"\b[Ee]nded\b|^(?:Last seen|No longer)")
