@@ -53,8 +53,8 @@ servers: .venv/dev.stamp $(SERVERS) ## test the stream and the rate limit on oth
 	@ALL_SERVERS=1 $(PYTEST) $(PARALLEL) tests/contract -k "redis-server- or valkey-server-" \
 		--hypothesis-profile thorough
 
-package: .venv/dev.stamp $(NEWEST_PYTHON) ## install the built wheel outside the checkout and try the main job, also on the newest Python
-	@$(PYTEST) tests/e2e/installed_package.py
+package: .venv/dev.stamp $(NEWEST_PYTHON) ## try the main job from the built wheel, also on the newest Python, and from a fresh clone
+	@$(PYTEST) tests/e2e/installed_package.py tests/e2e/fresh_clone.py
 
 ha: .venv/dev.stamp .venv/patroni.stamp ## break Patroni, Sentinel and PgBouncer under load, and time the recovery (ONLY=sentinel)
 	@$(BIN)/python -m pytest tests/e2e/availability/failovers.py -q -p no:randomly $(if $(ONLY),-k "$(ONLY)")

@@ -161,7 +161,10 @@ set_up_postgres() {
     has_role ppcfetch || sql <<END
 SET log_statement = none;
 SET log_min_error_statement = panic;
-CREATE ROLE ppcfetch LOGIN PASSWORD '$(password_in DATABASE_URL)' IN ROLE ppcfetch_reader;
+BEGIN;
+CREATE ROLE ppcfetch LOGIN PASSWORD '$(password_in DATABASE_URL)';
+GRANT ppcfetch_reader TO ppcfetch WITH ADMIN OPTION; -- which 'ppcfetch db grant' needs
+COMMIT;
 END
     has_database || create_database
 }

@@ -84,11 +84,18 @@ class Visitor:
         response = self._send(self.get("/messages"), action="/messages", **fields)
         assert response.is_success, response.text
 
-    def _send(self, page: BeautifulSoup, *, action: str = "", **fields: str) -> httpx.Response:
+    def submit(self, path: str, *, action: str = "", **fields: str) -> None:
+        """Open a page and send one of its forms, which must succeed."""
+        response = self._send(self.get(path), action=action, address=path, **fields)
+        assert response.is_success, response.text
+
+    def _send(
+        self, page: BeautifulSoup, *, action: str = "", address: str = "", **fields: str
+    ) -> httpx.Response:
         for form in page.find_all("form"):
             if form.get("method") != "post":
                 continue
-            target = str(form["action"])
+            target = str(form.get("action", address))
             if action and target != action:
                 continue
             if not action and target == "/logout":
