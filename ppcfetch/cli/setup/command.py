@@ -3,8 +3,7 @@
 import os
 import signal
 import sys
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 from functools import cache, partial
 from pathlib import Path
 
@@ -67,7 +66,7 @@ def setup(file: Path, *, no_mail: bool, no_input: bool, **options: str | Path | 
     try:
         with ExitStack() as stack:
             _ask_and_save(questions, stored, stack)
-    except click.Abort:
+    except (click.Abort, KeyboardInterrupt):
         raise SystemExit("\nStopped. Nothing was saved.") from None
     for name, value in questions.answers.items():
         if name != "data_dir" and environment.get(name, value) != value:
@@ -79,20 +78,20 @@ def setup(file: Path, *, no_mail: bool, no_input: bool, **options: str | Path | 
 
 
 def _ask_and_save(questions: Questions, stored: SettingsFile, stack: ExitStack) -> None:
-    with _abort_on_interrupt():
-        _choose_place(questions)
-        settings = questions.settings()
-        open_database = cache(partial(_open_database, stack, settings))
-        is_new = settings.database_url is None and not (settings.data_dir / "postgres").exists()
-        engine = None if is_new else _with_current_schema(*open_database())
-        questions.ask_for_source()
-        if engine is not None:
-            _require_same_kind(engine, questions.settings())
-        operator = first_operator(engine, other_than=DEMO_EMAIL) if engine else None
-        address, password = questions.ask_for_account(operator, partial(_has_account, engine))
-        questions.ask_for_mail(address)
-        # The rest takes seconds, and must not stop between the account and the settings.
-        stack.callback(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, lambda *_: None))
+    stack.callback(signal.signal, signal.SIGINT, signal.getsignal(signal.SIGINT))
+    _choose_place(questions)
+    settings = questions.settings()
+    open_database = cache(partial(_open_database, stack, settings))
+    is_new = settings.database_url is None and not (settings.data_dir / "postgres").exists()
+    engine = None if is_new else _with_current_schema(*open_database())
+    questions.ask_for_source()
+    if engine is not None:
+        _require_same_kind(engine, questions.settings())
+    operator = first_operator(engine, other_than=DEMO_EMAIL) if engine else None
+    address, password = questions.ask_for_account(operator, partial(_has_account, engine))
+    questions.ask_for_mail(address)
+    # The rest takes seconds, and must not stop between the account and the settings.
+    signal.signal(signal.SIGINT, lambda *_: None)
     click.echo("\nSaving …")
     url, database = open_database()
     if engine is None:
@@ -103,14 +102,6 @@ def _ask_and_save(questions: Questions, stored: SettingsFile, stack: ExitStack) 
         (settings.data_dir / DEMO_LOGIN).unlink(missing_ok=True)
         click.echo(f"Your data is in {settings.data_dir}.")
     stored.save(questions.answers)
-
-
-@contextmanager
-def _abort_on_interrupt() -> Iterator[None]:
-    try:
-        yield
-    except KeyboardInterrupt:
-        raise click.Abort from None
 
 
 def _choose_place(questions: Questions) -> None:
