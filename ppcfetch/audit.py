@@ -1,4 +1,4 @@
-"""The audit log: what operators did, and who changed verdicts and the team's lists."""
+"""The audit log: operators' actions, sign-ins, and changes to accounts, verdicts and team lists."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -30,6 +30,15 @@ class Action(StrEnum):
     DISABLE_USER = "disable user"
     ENABLE_USER = "enable user"
     DELETE_USER = "delete user"
+    CHANGE_ADDRESS = "change address"
+    SIGN_IN = "sign in"
+    FAILED_SIGN_IN = "failed sign-in"
+    ADD_SECOND_FACTOR = "turn on second factor"
+    REMOVE_SECOND_FACTOR = "turn off second factor"
+    RESET_SECOND_FACTOR = "reset second factor"
+    RENEW_RECOVERY_CODES = "renew recovery codes"
+    REQUIRE_SECOND_FACTOR = "require second factor"
+    WAIVE_SECOND_FACTOR = "stop requiring second factor"
     SET_VERDICT = "set verdict"
     REMOVE_VERDICT = "remove verdict"
     SET_KIND = "set kind of ads"
@@ -40,6 +49,10 @@ class Action(StrEnum):
     def _missing_(cls, _value: object) -> "Action":
         """Read an action that only a newer release knows."""
         return cls.OTHER
+
+
+SIGN_INS = [str(Action.SIGN_IN), str(Action.FAILED_SIGN_IN)]
+"""So frequent that short lists of actions show them apart, or not at all."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +95,8 @@ VALUES (clock_timestamp(), :who, :action, :target, :reason)
 """)
 
 _ABOUT = text("""
-SELECT at, who, action, target, reason FROM audit WHERE target = :target
+SELECT at, who, action, target, reason FROM audit
+WHERE target = :target AND (action = ANY(:sign_ins)) = :only_sign_ins
 ORDER BY id DESC LIMIT :count
 """)
 
@@ -111,10 +125,13 @@ class PostgresAudit:
         with translated(), self._engine.begin() as connection:
             note(connection, action, target)
 
-    def about(self, target: str, *, count: int = 20) -> Sequence[AuditEntry]:
-        """Return the actions done to a target, newest first."""
+    def about(
+        self, target: str, *, count: int = 20, sign_ins: bool = False
+    ) -> Sequence[AuditEntry]:
+        """Return the actions done to a target, or else an account's sign-ins, newest first."""
+        values = {"target": target, "count": count, "sign_ins": SIGN_INS, "only_sign_ins": sign_ins}
         with translated(), self._engine.begin() as connection:
-            rows = connection.execute(_ABOUT, {"target": target, "count": count}).all()
+            rows = connection.execute(_ABOUT, values).all()
         return [
             AuditEntry(row.at, OperatorAction(row.who, Action(row.action), row.reason), row.target)
             for row in rows

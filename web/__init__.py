@@ -4,7 +4,7 @@ from flask import Flask
 from werkzeug.middleware.proxy_fix import ProxyFix
 
 from ppcfetch.wiring.site import Services
-from web.accounts import password_links
+from web.accounts import password_links, second_factor
 from web.accounts import views as account
 from web.config import SiteConfig
 from web.domain_page.cache import PageCache
@@ -48,7 +48,7 @@ def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = F
     app.extensions["ppcfetch.assets"] = assets.hashed_addresses()
     app.extensions["ppcfetch.progress"] = SharedProgress(services.catalogue.state)
     app.extensions["ppcfetch.pages"] = PageCache(services.catalogue)
-    errors.install(app, account.FORMS | password_links.FORMS)
+    errors.install(app, account.FORMS | password_links.FORMS | second_factor.FORMS)
     if follows_origin:
         origin.install(app, services.catalogue)
     visitor.install(app)

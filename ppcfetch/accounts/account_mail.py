@@ -1,4 +1,4 @@
-"""Mail with a link that sets a password: queued in PostgreSQL, and tried again for a day.
+"""Mail about passwords and changes of address: queued in PostgreSQL, and tried again for a day.
 
 The site runs these jobs, not the workers: whoever can make or read a link can take over an account.
 Each attempt makes its own link, so none is stored, and a late mail still has its full time.
@@ -12,6 +12,7 @@ from typing import Any
 import structlog
 from sqlalchemy import Engine, Row, TextClause, text
 
+from ppcfetch.accounts.address_changes import AddressChanges
 from ppcfetch.accounts.links import LIFE, PasswordLinks, invitation_life
 from ppcfetch.accounts.passwords import INVITED, UNCONFIRMED
 from ppcfetch.accounts.undelivered import note_invitation
@@ -78,7 +79,7 @@ WHERE id = (
     WHERE due_at <= clock_timestamp() AND created_at >= now() - CAST(:age AS interval)
     ORDER BY attempts, id LIMIT 1 FOR UPDATE SKIP LOCKED
 )
-RETURNING id, email, is_new, is_invitation, attempts
+RETURNING id, email, is_new, is_invitation, attempts, change_id
 """).bindparams(first=FIRST_DELAY, longest=MAX_DELAY, age=GIVE_UP_AFTER)
 _END = text("DELETE FROM account_mail WHERE id = :id")
 _FAILED = text("UPDATE account_mail SET error = :error WHERE id = :id")
@@ -99,7 +100,7 @@ WHERE password_hash = '{UNCONFIRMED}' AND created_at < now() - CAST(:age AS inte
     AND NOT EXISTS (SELECT FROM ({visible_to("users.id")}) seen WHERE seen.user_id = users.id)
 """)  # noqa: S608 -- our own text
 
-_LIKE_TOKEN = re.compile(r"(?<=/password/)\S+|[\w-]{40,}")
+_LIKE_TOKEN = re.compile(r"(?<=/password/)\S+|(?<=/address/)\S+|[\w-]{40,}")
 """A spam filter may quote the link that it refuses."""
 
 
@@ -110,6 +111,7 @@ class AccountMail:
         self._engine = engine
         self._users = Users(engine)
         self._links = PasswordLinks(engine)
+        self._changes = AddressChanges(engine)
 
     def request(self, email: EmailAddress, *, is_new: bool, is_invitation: bool = False) -> None:
         """Queue a mail, in the same time whether the address has an account or not."""
@@ -121,6 +123,9 @@ class AccountMail:
             job = connection.execute(_TAKE).one_or_none()
         if job is None:
             return False
+        if job.change_id is not None:
+            self._send_about_address(job, send, site)
+            return True
         log, account = structlog.get_logger(), self._account(job)
         if account is None or account.is_disabled:
             self._run(_END, id=job.id)
@@ -132,33 +137,49 @@ class AccountMail:
         life = invitation_life(account) if job.is_invitation else LIFE
         token = self._links.create(account.user.id, replace=replace, life=life)
         link = f"{site}/password/{token}"
-        try:
-            send(_mail(account, link, life, is_invitation=job.is_invitation))
-        except (MessageNotSent, MessageRefused) as failure:
-            error = _LIKE_TOKEN.sub("…", str(failure))
-            ours = None if isinstance(failure, MailboxUnavailable) else error
-            self._run(
-                _END if isinstance(failure, MessageRefused) else _FAILED, id=job.id, error=ours
-            )
-            if job.is_invitation:
-                note_invitation(self._engine, account.user.id, error)
-            log.warning("password_link.failed", user=account.user.id, error=error)
-        else:
-            note_invitation(self._engine, account.user.id, None)
+        mail = _mail(account, link, life, is_invitation=job.is_invitation)
+        error = self._try_sending(job, send, mail)
+        if error is None or job.is_invitation:
+            note_invitation(self._engine, account.user.id, error)
+        if error is None:
             self._run(_END, id=job.id)
             log.info("password_link.sent", user=account.user.id)
+        else:
+            log.warning("password_link.failed", user=account.user.id, error=error)
         return True
 
     def work(self, send: Callable[[Mail], None] | None, site: str) -> None:
         """Delete old requests and accounts that were never confirmed, and try all that is due."""
         self._run(_GIVE_UP, age=GIVE_UP_AFTER)
         self._run(_FORGET, age=UNCONFIRMED_KEPT)
+        self._changes.forget_old()
         self.send_due(send, site)
 
     def send_due(self, send: Callable[[Mail], None] | None, site: str) -> None:
         """Try all requests that are due; without a way to send, do nothing."""
         while send is not None and self.send_next(send, site):
             pass
+
+    def _send_about_address(self, job: Row[Any], send: Callable[[Mail], None], site: str) -> None:
+        composed = self._changes.compose(job.change_id, site)
+        error = None if composed is None else self._try_sending(job, send, _with_html(*composed))
+        if error is None:
+            self._run(_END, id=job.id)
+        else:
+            structlog.get_logger().warning("address_mail.failed", error=error)
+
+    def _try_sending(self, job: Row[Any], send: Callable[[Mail], None], mail: Mail) -> str | None:
+        """Send a job's mail and return the error, if any. A refusal for good ends the job."""
+        try:
+            send(mail)
+        except (MessageNotSent, MessageRefused) as failure:
+            error = _LIKE_TOKEN.sub("…", str(failure))
+            ours = None if isinstance(failure, MailboxUnavailable) else error
+            self._run(
+                _END if isinstance(failure, MessageRefused) else _FAILED, id=job.id, error=ours
+            )
+            return error
+        return None
 
     def _account(self, job: Row[Any]) -> Account | None:
         email = EmailAddress(job.email)
@@ -188,5 +209,9 @@ def _mail(account: Account, link: str, life: timedelta, *, is_invitation: bool) 
     elif is_invitation:
         subject, form = INVITATION_SUBJECT, INVITATION_TEXT
     words = form.format(link=link, time=duration(life), sender=account.invited_by)
+    return _with_html(account.user.email, subject, words, link)
+
+
+def _with_html(to: str, subject: str, words: str, link: str | None) -> Mail:
     html = render("account.html", subject=subject, paragraphs=words.split("\n\n"), link=link)
-    return Mail(account.user.email, subject, words, html)
+    return Mail(to, subject, words, html)

@@ -25,7 +25,8 @@ SELECT id, email, operator, disabled_at, created_at,
         (SELECT max(created_at) FROM sessions WHERE user_id = users.id),
         (SELECT last_at FROM ({LAST_VISITS}) visited WHERE user_id = users.id),
         (SELECT max(used_at) FROM api_keys WHERE user_id = users.id)
-    ) AS last_seen, colleague
+    ) AS last_seen, colleague,
+    EXISTS (SELECT FROM second_factors WHERE user_id = users.id) AS has_second_factor
 FROM users
 WHERE id = coalesce(CAST(:id AS bigint), id) AND email > :after AND strpos(email, :containing) > 0
 ORDER BY email LIMIT :count
@@ -41,6 +42,8 @@ _CHANGES = {
     """),
     Action.ENABLE_USER: text("UPDATE users SET disabled_at = NULL WHERE id = :id"),
 }
+
+_RESET_SECOND_FACTOR = text("DELETE FROM second_factors WHERE user_id = :id")
 
 _FIND = text("SELECT id FROM users WHERE email = :email FOR UPDATE")
 
@@ -61,6 +64,7 @@ class Person:
     last_seen: datetime | None
     """When they last signed in, or a key was last used; None if that is no longer known."""
     colleague: bool = False
+    has_second_factor: bool = False
 
 
 def list_people(
@@ -127,6 +131,21 @@ def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> 
         cancel_orphans(engine, user_id)
 
 
+def reset_second_factor(engine: Engine, email: EmailAddress, action: OperatorAction) -> None:
+    """Remove a second factor that its owner has lost, and end the account's sessions.
+
+    Raises: NotFound; NotAllowedNow for a signed-in operator's own account, which needs a code.
+    """
+    if action.who == email.text:
+        raise NotAllowedNow(_("Only another operator can reset your second factor."))
+    with translated(), engine.begin() as connection:
+        user_id = _find(connection, email)
+        if not connection.execute(_RESET_SECOND_FACTOR, {"id": user_id}).rowcount:
+            raise NotAllowedNow(_("{} has no second factor.").format(email.text))
+        connection.execute(SIGN_OUT, {"id": user_id})
+        note(connection, action, user_target(user_id))
+
+
 def delete_user(engine: Engine, email: EmailAddress, action: OperatorAction | None = None) -> None:
     """Delete an account with everything that only its owner uses. Raises: NotFound.
 
@@ -147,6 +166,13 @@ def delete_user(engine: Engine, email: EmailAddress, action: OperatorAction | No
 def user_target(user_id: int) -> str:
     """Name an account as the target of an action, so that nothing personal outlives it."""
     return f"user {user_id}"
+
+
+def note_own(
+    connection: Connection, user_id: int, action: Action, reason: str | None = None
+) -> None:
+    """Record in the audit log what somebody did with their own account."""
+    note(connection, OperatorAction(user_target(user_id), action, reason), user_target(user_id))
 
 
 def _find(connection: Connection, email: EmailAddress) -> int:

@@ -8,7 +8,16 @@ from sqlalchemy import Engine, text
 from ppcfetch.database.engine import translated
 from ppcfetch.following.people import OWN_DATA
 
-SECRET = ("user_id", "password_hash", "token_hash", "key_hash", "secret", "stop_token", "feed")
+SECRET = (
+    "user_id",
+    "password_hash",
+    "token_hash",
+    "key_hash",
+    "secret",
+    "stop_token",
+    "feed",
+    "recovery_hashes",
+)
 """Left out: hashes and tokens are of no use to people, and of much to thieves."""
 
 TABLES = {
@@ -16,6 +25,12 @@ TABLES = {
     "sessions": "SELECT * FROM sessions WHERE user_id = :user ORDER BY created_at",
     "api_keys": "SELECT * FROM api_keys WHERE user_id = :user ORDER BY id",
     "password_links": "SELECT * FROM password_links WHERE user_id = :user",
+    "second_factor": "SELECT * FROM second_factors WHERE user_id = :user",
+    "address_changes": "SELECT * FROM address_changes WHERE user_id = :user ORDER BY id",
+    "sign_ins_and_changes": """
+        SELECT at, action, reason FROM audit
+        WHERE target = 'user ' || :user AND who = target ORDER BY id
+    """,
     **OWN_DATA,
     "offer_links": "SELECT * FROM offer_links WHERE user_id = :user ORDER BY list_id",
     "reports": "SELECT * FROM reports WHERE user_id = :user ORDER BY id",

@@ -1,21 +1,30 @@
-"""Sessions: a random token that only the browser has. The database stores its hash."""
+"""Sessions: a random token that only the browser has. The database stores its hash.
 
+Each request decides anew whether a session counts, so a second factor that is added or required
+also applies to sessions that began earlier.
+"""
+
+from dataclasses import dataclass
 from datetime import timedelta
 
 from sqlalchemy import Engine, text
 
+from ppcfetch.accounts.administration import note_own, user_target
 from ppcfetch.accounts.tokens import new_token, token_hash
 from ppcfetch.accounts.users import User
+from ppcfetch.audit import Action
 from ppcfetch.database.engine import translated
 from ppcfetch.database.reading import planned_once
 
 _BEGIN = text("""
-INSERT INTO sessions (token_hash, user_id, expires_at)
-VALUES (:token_hash, :user, clock_timestamp() + CAST(:length AS interval))
+INSERT INTO sessions (token_hash, user_id, expires_at, with_code)
+VALUES (:token_hash, :user, clock_timestamp() + CAST(:length AS interval), :with_code)
 """)
 
 _USER_OF = planned_once("""
-SELECT users.id, users.email, users.operator, users.colleague
+SELECT users.id, users.email, users.operator, users.colleague, sessions.with_code,
+    EXISTS (SELECT FROM second_factors WHERE user_id = users.id) AS has_factor,
+    EXISTS (SELECT FROM facts WHERE name = 'second factor required') AS is_required
 FROM sessions JOIN users ON users.id = sessions.user_id
 WHERE sessions.token_hash = :token_hash AND sessions.expires_at > clock_timestamp()
     AND users.disabled_at IS NULL
@@ -24,6 +33,33 @@ WHERE sessions.token_hash = :token_hash AND sessions.expires_at > clock_timestam
 _END = text("DELETE FROM sessions WHERE token_hash = :token_hash")
 
 _END_OTHERS = text("DELETE FROM sessions WHERE user_id = :user AND token_hash <> :keep")
+
+# Anybody can cause these entries, so their number is limited.
+_WRONG_PASSWORD = text("""
+INSERT INTO audit (at, who, action, target, reason)
+SELECT clock_timestamp(), :target, :action, :target, :reason
+WHERE :exists AND NOT EXISTS (
+    SELECT FROM audit WHERE target = :target AND reason = :reason AND at > now() - interval '1 hour'
+)
+""").bindparams(action=str(Action.FAILED_SIGN_IN), reason="wrong password (logged once an hour)")
+_WITHOUT_WAITING = text("SET LOCAL synchronous_commit = off")
+
+
+@dataclass(frozen=True, slots=True)
+class Session:
+    """A session of somebody who gave the right password."""
+
+    user: User
+    with_code: bool
+    awaits_code: bool
+    """The account has a second factor, and this session has not given it."""
+    awaits_setup: bool
+    """The site requires a second factor, and the account has none."""
+
+    @property
+    def is_signed_in(self) -> bool:
+        """Whether the session may act for its user."""
+        return not (self.awaits_code or self.awaits_setup)
 
 
 class Sessions:
@@ -36,19 +72,42 @@ class Sessions:
         self._reader = reader
         self._writer = writer
 
-    def begin(self, user_id: int, length: timedelta) -> str:
-        """Start a session and return its token."""
+    def begin(
+        self, user_id: int, length: timedelta, *, with_code: bool = False, method: str | None = None
+    ) -> str:
+        """Start a session and return its token. With a `method`, record it as a sign-in."""
         token = new_token()
         values = {"token_hash": token_hash(token), "user": user_id, "length": length}
         with translated(), self._writer.begin() as connection:
-            connection.execute(_BEGIN, values)
+            connection.execute(_BEGIN, values | {"with_code": with_code})
+            if method is not None:
+                note_own(connection, user_id, Action.SIGN_IN, method)
         return token
 
-    def user_of(self, token: str) -> User | None:
-        """Return the user of a session, or None if it has expired or never existed."""
+    def note_wrong_password(self, user_id: int | None) -> None:
+        """Record a failed sign-in. Without an account this takes as long, and stores nothing."""
+        values = {"target": user_target(user_id or 0), "exists": user_id is not None}
+        with translated(), self._writer.begin() as connection:
+            connection.execute(_WITHOUT_WAITING)
+            connection.execute(_WRONG_PASSWORD, values)
+
+    def find(self, token: str) -> Session | None:
+        """Return a session, or None if it has expired or never existed."""
         with translated(), self._reader.connect() as connection:
             row = connection.execute(_USER_OF, {"token_hash": token_hash(token)}).one_or_none()
-        return None if row is None else User(row.id, row.email, row.operator, row.colleague)
+        if row is None:
+            return None
+        return Session(
+            User(row.id, row.email, row.operator, row.colleague),
+            with_code=row.with_code,
+            awaits_code=row.has_factor and not row.with_code,
+            awaits_setup=row.is_required and not row.has_factor,
+        )
+
+    def user_of(self, token: str) -> User | None:
+        """Return who is signed in with a session, or None."""
+        session = self.find(token)
+        return session.user if session and session.is_signed_in else None
 
     def end(self, token: str) -> None:
         """End a session, if it exists."""

@@ -27,7 +27,8 @@ RETURNING id, email, operator, colleague
 
 _BY_EMAIL = text("""
 SELECT id, email, operator, colleague, password_hash, disabled_at,
-    (SELECT sender.email FROM users sender WHERE sender.id = users.invited_by) AS invited_by
+    (SELECT sender.email FROM users sender WHERE sender.id = users.invited_by) AS invited_by,
+    EXISTS (SELECT FROM second_factors WHERE user_id = users.id) AS has_second_factor
 FROM users
 WHERE email = ANY(CAST(:spellings AS text[])) ORDER BY email = :email DESC, id LIMIT 1
 """)
@@ -39,10 +40,11 @@ UPDATE users SET password_hash = :password_hash WHERE id = :id RETURNING id
 """)
 
 SIGN_OUT = text("""
-WITH links AS (DELETE FROM password_links WHERE user_id = :id)
+WITH links AS (DELETE FROM password_links WHERE user_id = :id),
+    changes AS (DELETE FROM address_changes WHERE user_id = :id AND NOT is_done)
 DELETE FROM sessions WHERE user_id = :id
 """)
-"""Ends all sessions of a user, and the links that set a password."""
+"""Ends all sessions of a user, and the links that set a password or change the address."""
 
 
 class AddressTaken(NotAllowedNow):
@@ -101,6 +103,7 @@ class Account:
     is_disabled: bool = False
     invited_by: str | None = None
     """The address of the operator who sent the latest invitation."""
+    has_second_factor: bool = False
 
     @property
     def is_unused(self) -> bool:
@@ -136,6 +139,7 @@ class Users:
             row.password_hash,
             row.disabled_at is not None,
             row.invited_by,
+            row.has_second_factor,
         )
 
     def set_inviter(self, user_id: int, sender_id: int) -> None:

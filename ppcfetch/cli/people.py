@@ -8,16 +8,19 @@ from datetime import timedelta
 
 import click
 
+from ppcfetch.accounts.address_changes import AddressChanges
 from ppcfetch.accounts.administration import (
     change_user,
     create_account,
     delete_user,
     list_people,
+    reset_second_factor,
     user_target,
 )
 from ppcfetch.accounts.links import INVITATION_LIFE, PasswordLinks, invitation_life
 from ppcfetch.accounts.passwords import Passwords
-from ppcfetch.accounts.users import EmailAddress, User
+from ppcfetch.accounts.second_factor import SecondFactors
+from ppcfetch.accounts.users import Account, EmailAddress, User
 from ppcfetch.audit import Action
 from ppcfetch.cli.terminal import (
     by_this_user,
@@ -59,6 +62,7 @@ def list_users(*, as_json: bool) -> None:
             "last_seen": one.last_seen,
             "keys": one.keys,
             "colleague": one.colleague,
+            "second_factor": one.has_second_factor,
         }
         for one in people
     ]
@@ -137,9 +141,7 @@ def password(email: str, *, link: bool, as_json: bool) -> None:
     new = None if link else _ask_for_password()
     address = None
     with open_commands(settings) as services:
-        account = services.users.by_email(EmailAddress.parse(email))
-        if account is None:
-            raise NotFound(f"there is no account for {email}; see `ppcfetch user list`")
+        account = _account(services, email)
         if new:
             passwords = Passwords()
             passwords.check(new, email=account.user.email)
@@ -209,6 +211,54 @@ def delete(email: str, reason: str | None, *, yes: bool, as_json: bool) -> None:
     with open_commands(load_settings()) as services:
         delete_user(services.writing, address, by_this_user(Action.DELETE_USER, reason))
     _print_done(address, "was deleted", as_json=as_json, deleted=True)
+
+
+@user.command("address")
+@click.argument("email")
+@click.argument("new")
+@reason_option
+@json_option
+def _change_address(email: str, new: str, reason: str | None, *, as_json: bool) -> None:
+    """Give the account EMAIL the address NEW, without a confirmation. The old address is told."""
+    address, action = EmailAddress.parse(new), by_this_user(Action.CHANGE_ADDRESS, reason)
+    with open_commands(load_settings()) as services:
+        AddressChanges(services.writing).change(_account(services, email).user, address, action)
+    _print_done(address, f"is the new address of {email}", as_json=as_json, changed=True)
+
+
+@user.command("reset-second-factor")
+@click.argument("email")
+@reason_option
+@json_option
+def _reset_second_factor(email: str, reason: str | None, *, as_json: bool) -> None:
+    """Remove the second factor of EMAIL, who has lost it, and end all their sessions."""
+    address, action = EmailAddress.parse(email), by_this_user(Action.RESET_SECOND_FACTOR, reason)
+    with open_commands(load_settings()) as services:
+        reset_second_factor(services.writing, address, action)
+    words = "has no second factor now, and was signed out"
+    _print_done(address, words, as_json=as_json, second_factor=False)
+
+
+@user.command("require-second-factor")
+@click.option("--undo", is_flag=True, help="Make it optional again.")
+@reason_option
+@json_option
+def _require_second_factor(reason: str | None, *, undo: bool, as_json: bool) -> None:
+    """Make everybody set up a second factor before they go on. API keys keep working."""
+    action = Action.WAIVE_SECOND_FACTOR if undo else Action.REQUIRE_SECOND_FACTOR
+    with open_commands(load_settings()) as services:
+        SecondFactors(services.writing).set_required(by_this_user(action, reason))
+    if as_json:
+        print_json({"required": not undo})
+    else:
+        click.echo(f"A second factor is now {'optional' if undo else 'required of everybody'}.")
+
+
+def _account(services: CommandServices, email: str) -> Account:
+    account = services.users.by_email(EmailAddress.parse(email))
+    if account is None:
+        raise NotFound(f"there is no account for {email}; see `ppcfetch user list`")
+    return account
 
 
 DONE = {

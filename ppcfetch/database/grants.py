@@ -81,8 +81,10 @@ RIGHTS = {
     "failed_chores": Rights(READ, WRITE, WRITE),
     # Accounts: workers can create no way to sign in
     "account_mail": Rights(_FAILURES, WRITE, _FAILURES),
+    "address_changes": Rights(NONE, WRITE, NONE),
     "api_keys": Rights(READ, WRITE, NONE),
     "password_links": Rights(READ, WRITE, PRUNE),
+    "second_factors": Rights("SELECT (user_id)", WRITE, NONE),
     "sessions": Rights(READ, WRITE, PRUNE),
     "users": Rights(_NO_PASSWORD, WRITE, _NO_PASSWORD),
     # What people follow

@@ -8,11 +8,13 @@ from functools import partial
 from typing import Any
 
 from ppcfetch.accounts.account_mail import AccountMail
+from ppcfetch.accounts.address_changes import AddressChanges
 from ppcfetch.accounts.administration import delete_user
 from ppcfetch.accounts.keys import ApiKeys
 from ppcfetch.accounts.links import PasswordLinks
 from ppcfetch.accounts.own_data import read_own_data
 from ppcfetch.accounts.passwords import Passwords
+from ppcfetch.accounts.second_factor import SecondFactors
 from ppcfetch.accounts.sessions import Sessions
 from ppcfetch.accounts.users import EmailAddress, Users
 from ppcfetch.brands.alerts import Alerts
@@ -94,6 +96,8 @@ class Services:
     list_addresses: ListAddresses | None = None
     saved_ads: SavedAds | None = None
     report_choices: ReportChoices | None = None
+    second_factors: SecondFactors | None = None
+    address_changes: AddressChanges | None = None
 
 
 @contextmanager
@@ -153,5 +157,7 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             list_addresses=ListAddresses(writing),
             saved_ads=SavedAds(writing),
             report_choices=ReportChoices(writing),
+            second_factors=SecondFactors(writing),
+            address_changes=AddressChanges(writing),
             limiter_storage=addresses.redis,
         )

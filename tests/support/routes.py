@@ -56,6 +56,8 @@ class Route:
     """What a program says about itself."""
     notes: frozenset[str] = frozenset()
     """The tables that change when it is read: a visit of the watchlist, the last use of a key."""
+    status: int | None = None
+    """The status of a form that the example site refuses: it has no mail and no second factor."""
 
     @property
     def method(self) -> str:
@@ -77,19 +79,31 @@ ROUTES: Mapping[str, Route] = {
     "accounts.show_register": Route("/register"),
     "accounts.send_register": Route(
         "/register",
-        frozenset({"users", "sessions"}),
+        frozenset({"audit", "users", "sessions"}),
         {"email": "eve@mail.example", "password": NEW_PASSWORD},
     ),
     "accounts.show_sign_in": Route("/login"),
     "accounts.send_sign_in": Route(
-        "/login", frozenset({"sessions"}), {"email": ADA.email, "password": PASSWORD}
+        "/login", frozenset({"audit", "sessions"}), {"email": ADA.email, "password": PASSWORD}
     ),
     "accounts.send_sign_out": Route("/logout", frozenset({"sessions"})),
     "accounts.show": Route("/account", is_private=True),
     "accounts.change_password": private(
-        "/account/password", "users", "sessions", current=PASSWORD, password=NEW_PASSWORD
+        "/account/password",
+        "address_changes",
+        "users",
+        "sessions",
+        current=PASSWORD,
+        password=NEW_PASSWORD,
     ),
     "accounts.sign_out_others": private("/account/sign-out-others", "sessions"),
+    "address.request_change": Route(
+        "/account/address", frozenset(), {"current": PASSWORD}, is_private=True, status=422
+    ),
+    "address.show_confirmation": Route(f"/account/address/{LINK}", is_private=True),
+    "address.confirm": private(
+        f"/account/address/{LINK}", "account_mail", "address_changes", "audit", "users"
+    ),
     "api.get_ad": Route(f"/api/v1{AD}"),
     "api.get_advertiser": Route(f"/api/v1/advertisers/{ADVERTISER}"),
     "api.get_advertiser_check": Route(f"/api/v1/advertisers/{CHECKED}/checks/42"),
@@ -177,7 +191,7 @@ ROUTES: Mapping[str, Route] = {
         "/account/delete",
         *("api_keys", "followers", "list_domains", "lists", "sessions", "subscriptions"),
         *("brand_ads", "brand_alerts", "brand_findings", "reports", "users", "visits", "watches"),
-        "offer_links",
+        *("address_changes", "offer_links"),
         current=PASSWORD,
     ),
     "own_account.delete_key": private("/account/keys/1000/delete", "api_keys"),
@@ -265,7 +279,7 @@ ROUTES: Mapping[str, Route] = {
     "passwords.send": Route("/password", frozenset(), {"email": "eve@mail.example"}),
     "passwords.set_new": Route(
         f"/password/{LINK}",
-        frozenset({"password_links", "sessions", "users"}),
+        frozenset({"audit", "password_links", "sessions", "users"}),
         {"password": NEW_PASSWORD},
     ),
     "passwords.show_forgotten": Route("/password"),
@@ -284,6 +298,15 @@ ROUTES: Mapping[str, Route] = {
         **{"client": BUSY, "from": "2024-01-01", "to": "2024-01-31"},
     ),
     "reports.show": Route("/reports/secret"),
+    "second_factor.ask_code": Route("/login/code"),
+    "second_factor.send_code": Route("/login/code", frozenset(), {"code": "123456"}),
+    "second_factor.show": Route("/account/second-factor", is_private=True),
+    "second_factor.turn_on": Route(
+        "/account/second-factor", frozenset(), {"secret": "A" * 32}, is_private=True, status=422
+    ),
+    "second_factor.change": Route(
+        "/account/second-factor/change", frozenset(), is_private=True, status=422
+    ),
     "watch_list.add": private(
         "/watch", "watches", "domains", "fetches", "jobs", domains="new.example"
     ),
@@ -319,6 +342,10 @@ INSERT INTO brand_findings (alert_id, target, named, found_at)
 SELECT id, 'bluebird.example', 'Bluebird', now() FROM alert
 """  # noqa: S608 -- our own ID
 _LINK = "INSERT INTO password_links VALUES (:hash, :user, now() + interval '1 hour')"
+_ADDRESS_LINK = """
+INSERT INTO address_changes (user_id, old_email, new_email, token_hash, expires_at)
+VALUES (:user, :old, 'ada@new.example', :hash, now() + interval '1 hour')
+"""
 
 DOWNLOAD = ROUTES["domains.download"]
 PAGES = tuple(
@@ -354,6 +381,7 @@ def store_examples(site: Site) -> None:
     site.run(_KEY, user=ADA.id, hash=token_hash(KEY))
     site.run(_ALERT, user=ADA.id, domain=DOMAIN.name)
     site.run(_LINK, user=BOB.id, hash=token_hash(LINK))
+    site.run(_ADDRESS_LINK, user=ADA.id, old=ADA.email, hash=token_hash(LINK))
     site.run(
         "INSERT INTO subscriptions (id, user_id, channel, address, rhythm, stop_token, next_at)"
         " VALUES (7, :ada, 'mail', '', 'weekly', 'secret', now())",

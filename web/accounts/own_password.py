@@ -1,8 +1,10 @@
-"""The password that forms ask for again, so that a stolen session cannot do lasting harm."""
+"""The password and the code that forms ask for, so that a stolen session does no lasting harm."""
 
 from flask import request
 
+from ppcfetch.accounts.second_factor import SecondFactors
 from ppcfetch.accounts.users import EmailAddress, User
+from ppcfetch.errors import NotFound
 from ppcfetch.words import _
 from web.http.visitor import services
 
@@ -14,3 +16,11 @@ def knows_password(user: User) -> bool:
     account = services().users.by_email(EmailAddress(user.email))
     given = request.form.get("current", "")
     return services().passwords.verify(account.password_hash if account else None, given)
+
+
+def second_factors() -> SecondFactors:
+    """Return the site's second factors. Raises: NotFound if it was built without them."""
+    found = services().second_factors
+    if found is None:
+        raise NotFound("this site has no second factors")
+    return found

@@ -19,6 +19,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.mail import parse_address
 from ppcfetch.queue.sweep import attempt
 from ppcfetch.words import _, duration
+from web.accounts.own_password import second_factors
 from web.http.notes import Note, leave_note
 from web.http.visitor import services, sign_in, site
 
@@ -71,13 +72,20 @@ def show_new(token: str) -> Answer:
 
 @blueprint.post("/password/<token>")
 def set_new(token: str) -> Answer:
-    """Set the password, which ends all sessions, and begin a new one here."""
+    """Set the password, which ends all sessions, and begin a new one here.
+
+    An account with a second factor also needs a code, or the link changes nothing.
+    """
     passwords, links = services().passwords, services().links
     new = request.form.get("password", "")
     try:
         user = links.owner(token)
+        with_code = second_factors().recovery_codes_left(user.id) is not None
+        method = "password link"
         try:
             passwords.check(new, email=user.email)
+            if with_code:
+                method += " and " + second_factors().use_code(user.id, request.form.get("code", ""))
         except NotAllowedNow as refused:
             return _new_form(user, str(refused))
         links.set_password(token, passwords.hash(new))
@@ -85,7 +93,7 @@ def set_new(token: str) -> Answer:
         return forgotten_form(HTTPStatus.GONE, str(expired))
     structlog.get_logger().info("user.password_changed", user=user.id)
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
-    sign_in(response, user)
+    sign_in(response, user, with_code=with_code, method=method)
     remind_of_keys(response, user)
     return response
 
@@ -115,15 +123,22 @@ def queue_link(email: EmailAddress, *, is_new: bool = False, is_invitation: bool
     queue, send_mail = services().account_mail, services().send_mail
     if queue is None or send_mail is None:
         return False
-    _require_reachable(email)
+    require_reachable(email)
     queue.request(email, is_new=is_new, is_invitation=is_invitation)
-    # The first attempt need not wait for the next round, which also follows if this one is lost.
-    first = partial(queue.send_next, send_mail, site().address)
-    Thread(target=attempt, args=("account mail", first), daemon=True).start()
+    send_queued_mail()
     return True
 
 
-def _require_reachable(email: EmailAddress) -> None:
+def send_queued_mail() -> None:
+    """Try a mail now, in the background. The next round follows anyway, if this attempt is lost."""
+    queue, send_mail = services().account_mail, services().send_mail
+    if queue is not None and send_mail is not None:
+        first = partial(queue.send_next, send_mail, site().address)
+        Thread(target=attempt, args=("account mail", first), daemon=True).start()
+
+
+def require_reachable(email: EmailAddress) -> None:
+    """Accept an address that the mail server can send to. Raises: NotAllowedNow."""
     try:
         parse_address(email.text)
     except ValueError:

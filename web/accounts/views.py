@@ -22,10 +22,12 @@ from ppcfetch.accounts.users import (
 )
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import _, duration
-from web.accounts.own_password import INCORRECT, knows_password
+from web.accounts.own_password import INCORRECT, knows_password, second_factors
 from web.accounts.password_links import SENT, remind_of_keys, send_link
 from web.http.return_path import here
 from web.http.visitor import (
+    await_code,
+    current_session,
     require_user,
     services,
     session_token,
@@ -39,6 +41,9 @@ NOT_CREATED = _("This account could not be created. If you already have one, sig
 DISABLED = _("This account is disabled. Please ask the operators of this site.")
 DONE = {
     "password": _("Password changed. You have been signed out everywhere else."),
+    "address": _("Your address has changed."),
+    "confirmation": _("If that address can be used here, a link to confirm it is on its way."),
+    "factor-off": _("Your second factor is off."),
     "elsewhere": _("You have been signed out everywhere else."),
 }
 MAX_RUNNING = 100
@@ -76,12 +81,17 @@ def send_sign_in() -> Answer:
     is_right = passwords.verify(account.password_hash if account else None, password)
     if account is None or not is_right:
         structlog.get_logger().warning("login.failed")
+        services().sessions.note_wrong_password(account.user.id if account else None)
         return sign_in_form(HTTPStatus.UNPROCESSABLE_ENTITY, WRONG)
     if account.is_disabled:
         return sign_in_form(HTTPStatus.FORBIDDEN, DISABLED)
     if passwords.is_outdated(account.password_hash):
         services().users.set_password(account.user.id, passwords.hash(password))
-    return _begin(account.user)
+    if account.has_second_factor:
+        response = redirect(url_for("second_factor.ask_code", next=here()), HTTPStatus.SEE_OTHER)
+        await_code(response, account.user)
+        return response
+    return finish_sign_in(account.user, "password")
 
 
 @blueprint.get("/register")
@@ -115,7 +125,7 @@ def send_register() -> Answer:
     except NotAllowedNow as refused:
         return register_form(HTTPStatus.UNPROCESSABLE_ENTITY, str(refused))
     structlog.get_logger().info("user.registered", user=user.id)
-    return _begin(user)
+    return finish_sign_in(user, "registration")
 
 
 @blueprint.post("/logout")
@@ -135,7 +145,7 @@ def show() -> Answer:
 @blueprint.post("/account/password")
 def change_password() -> Answer:
     """Change the password, which ends all sessions, and begin a new one here."""
-    user, passwords = require_user(), services().passwords
+    user, session, passwords = require_user(), current_session(), services().passwords
     new = request.form.get("password", "")
     if not knows_password(user):
         return account_page(INCORRECT)
@@ -146,7 +156,7 @@ def change_password() -> Answer:
     services().users.set_password(user.id, passwords.hash(new))
     structlog.get_logger().info("user.password_changed", user=user.id)
     response = redirect(url_for("accounts.show", done="password"), HTTPStatus.SEE_OTHER)
-    sign_in(response, user)
+    sign_in(response, user, with_code=session is not None and session.with_code)
     remind_of_keys(response, user)
     return response
 
@@ -174,9 +184,10 @@ def _allowed(email: EmailAddress, rule: Registration) -> EmailAddress:
     return email
 
 
-def _begin(user: User) -> Answer:
+def finish_sign_in(user: User, method: str, *, with_code: bool = False) -> Answer:
+    """Begin a session, and lead to the page that the person came from."""
     response = redirect(here() or url_for("pages.home"), HTTPStatus.SEE_OTHER)
-    sign_in(response, user)
+    sign_in(response, user, with_code=with_code, method=method)
     structlog.get_logger().info("login.succeeded", user=user.id)
     return response
 
@@ -200,6 +211,8 @@ def account_page(problem: str | None = None, new_key: str | None = None) -> Answ
         problem=problem,
         done=DONE.get(request.args.get("done", "")),
         new_key=new_key,
+        sends_mail=services().send_mail is not None,
+        codes_left=second_factors().recovery_codes_left(require_user().id),
         keys=services().keys.of(require_user().id),
         shortest=MIN_PASSWORD_LENGTH,
         running=services().requesters.active_of(require_user().id, MAX_RUNNING),

@@ -13,7 +13,7 @@ from werkzeug.wrappers import Response
 
 from web.http.return_path import here
 from web.http.targets import is_about_advertiser
-from web.http.visitor import current_user, is_api, keep_private, site, unauthorized
+from web.http.visitor import current_session, current_user, is_api, keep_private, site, unauthorized
 
 PORT = re.compile(r":\d+$")
 
@@ -40,6 +40,8 @@ ALWAYS_OPEN = frozenset(
         "pictures.show",
         "lists.load_offers",
         "reports.show",
+        "second_factor.ask_code",
+        "second_factor.send_code",
     }
 )
 """Also if pages can only be read by people who are signed in.
@@ -90,6 +92,9 @@ SIGNED_IN = frozenset(
         "accounts.change_password",
         "accounts.show",
         "accounts.sign_out_others",
+        "address.confirm",
+        "address.request_change",
+        "address.show_confirmation",
         "api.create_list",
         "api.get_list",
         "api.get_news",
@@ -172,6 +177,9 @@ SIGNED_IN = frozenset(
         "reports.preview",
         "reports.revoke",
         "reports.share",
+        "second_factor.change",
+        "second_factor.show",
+        "second_factor.turn_on",
         "watch_list.add",
         "watch_list.check",
         "watch_list.download",
@@ -180,6 +188,8 @@ SIGNED_IN = frozenset(
         "watch_list.show",
     }
 )
+_SETUP = frozenset({"second_factor.show", "second_factor.turn_on"})
+"""All that is left to somebody who must still set up a second factor."""
 FOR_OPERATORS = "ops"
 """The blueprint whose routes everybody else is refused."""
 
@@ -195,25 +205,41 @@ def install(app: Flask) -> None:
         if request.endpoint not in ANY_NAME and not is_trusted(request.host, site().trusted_hosts):
             raise SecurityError("unknown host name")
 
-    @app.before_request
-    def check_route() -> Response | None:
-        route = request.endpoint
-        if is_api():
-            user = current_user()  # a wrong key is refused, even where none is needed
-            if user is None and route is not None and not _is_open(route):
-                raise unauthorized("This needs an API key. Create one on your account page.")
-        if route is None or _is_open(route):
-            return None
-        keep_private()
-        if request.blueprint == FOR_OPERATORS and (user := current_user()) and user.operator:
-            return None
-        is_known = route in PUBLIC | SIGNED_IN
-        if is_known and current_user():
-            return None
-        page = here()
-        if is_known and page:
-            return redirect(url_for("accounts.show_sign_in", next=page), HTTPStatus.SEE_OTHER)
-        raise Forbidden("sign in first")
+    app.before_request(_check_route)
+
+
+def _check_route() -> Response | None:
+    route = request.endpoint
+    if is_api():
+        user = current_user()  # a wrong key is refused, even where none is needed
+        if user is None and route is not None and not _is_open(route):
+            raise unauthorized("This needs an API key. Create one on your account page.")
+    elif _awaits_setup(route):
+        setup = redirect(url_for("second_factor.show"), HTTPStatus.SEE_OTHER)
+        return None if route in _SETUP else setup
+    if route is None or _is_open(route):
+        return None
+    keep_private()
+    if request.blueprint == FOR_OPERATORS and (user := current_user()) and user.operator:
+        return None
+    is_known = route in PUBLIC | SIGNED_IN
+    if is_known and current_user():
+        return None
+    page = here()
+    if is_known and page:
+        return redirect(url_for("accounts.show_sign_in", next=page), HTTPStatus.SEE_OTHER)
+    raise Forbidden("sign in first")
+
+
+def _awaits_setup(route: str | None) -> bool:
+    """Return whether the visitor must set up a second factor before using a route.
+
+    The start page is open to all, but would look as if signing in had failed.
+    """
+    if route is None or (_is_open(route) and route != "pages.home"):
+        return False
+    session = current_session()
+    return session is not None and session.awaits_setup
 
 
 def _is_open(route: str) -> bool:

@@ -18,7 +18,7 @@ from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.redis.connections import make_pool
 from ppcfetch.words import _, duration
-from web.http.visitor import current_user, key_owner, site
+from web.http.visitor import current_session, current_user, key_owner, site
 
 View = Callable[..., Any]
 
@@ -74,6 +74,12 @@ def user_or_network() -> str:
     return f"user {user.id}" if user else visitor_network()
 
 
+def _session_or_network() -> str:
+    """Return the user also while a second factor is missing: a whole office may be adding one."""
+    session = current_session()
+    return f"user {session.user.id}" if session else visitor_network()
+
+
 def key_or_network() -> str:
     """Return the API key, or the network of a program without one."""
     owner = key_owner()
@@ -97,6 +103,11 @@ ROUTES = (
     ("accounts.send_register", "10 per minute;20 per hour", visitor_network),
     ("accounts.send_register", "20 per hour", account_in_form),
     ("accounts.change_password", "5 per minute;20 per hour", user_or_network),
+    ("address.request_change", "5 per minute;10 per hour", user_or_network),
+    ("address.confirm", "20 per minute", user_or_network),
+    ("second_factor.send_code", "20 per minute;100 per hour", visitor_network),
+    ("second_factor.turn_on", "5 per minute;20 per hour", _session_or_network),
+    ("second_factor.change", "5 per minute;20 per hour", user_or_network),
     ("own_account.delete", "5 per minute;20 per hour", user_or_network),
     ("own_account.create_key", "20 per minute", user_or_network),
     ("passwords.send", "10 per minute;20 per hour", visitor_network),
@@ -156,6 +167,7 @@ ROUTES = (
     ("pages.request_preview", "60 per minute", user_or_network),
     ("pages.request_details", "60 per minute", user_or_network),
     ("ops.change_account", "10 per minute;60 per hour", user_or_network),
+    ("ops.require_second_factor", "10 per minute;60 per hour", user_or_network),
     ("ops.invite", "20 per minute;200 per hour", user_or_network),
     ("api.request_suggestions", "20 per minute;200 per hour", user_or_network),
     ("pages.request_name_search", "20 per minute;200 per hour", user_or_network),

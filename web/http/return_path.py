@@ -19,6 +19,8 @@ SIGNING_IN = frozenset(
         "passwords.set_new",
         "passwords.show_forgotten",
         "passwords.show_new",
+        "second_factor.ask_code",
+        "second_factor.send_code",
     }
 )
 """Pages on the way. They pass on where the person came from."""

@@ -14,6 +14,7 @@ from werkzeug.exceptions import Forbidden, Unauthorized
 from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.accounts.keys import KeyOwner
+from ppcfetch.accounts.sessions import Session
 from ppcfetch.accounts.users import User
 from ppcfetch.counts import FORWARDED, count
 from ppcfetch.wiring.site import Services
@@ -23,6 +24,7 @@ SESSION = "session"
 """The cookie with the session token."""
 API = "/api/v1/"
 """Below this path, only API keys say who somebody is, and errors are written for programs."""
+_TIME_FOR_CODE = timedelta(minutes=10)
 _USUAL_PORTS = {"", "80", "443", "8000"}
 
 
@@ -67,7 +69,9 @@ def set_cookie(response: Answer, name: str, value: str, length: timedelta | None
 
 
 def session_token() -> str:
-    """Return the token in the browser's cookie; empty without one."""
+    """Return the token in the browser's cookie, or the one that it is getting; else empty."""
+    if "new_token" in g:
+        return str(g.new_token)
     # Sessions of earlier releases have no port in their name. Another site's token is just unknown.
     return cookie(SESSION) or request.cookies.get(_name_on_any_port(SESSION), "")
 
@@ -108,16 +112,28 @@ def require_requests() -> User:
     return owner.user
 
 
+def current_session() -> Session | None:
+    """Return the browser's session, which may still lack its second factor.
+
+    This is looked up once per request, and only if there is a token.
+    """
+    if "session" not in g:
+        token = session_token()
+        g.session = services().sessions.find(token) if token else None
+        if g.session is not None:
+            keep_private()
+    found: Session | None = g.session
+    return found
+
+
 def current_user() -> User | None:
-    """Return who is signed in. This is looked up once per request, and only if there is a token."""
+    """Return who is signed in."""
     if is_api():
         owner = key_owner()
         return None if owner is None else owner.user
     if "user" not in g:
-        token = session_token()
-        g.user = services().sessions.user_of(token) if token else None
-        if g.user is not None:
-            keep_private()
+        session = current_session()
+        g.user = session.user if session and session.is_signed_in else None
     found: User | None = g.user
     return found
 
@@ -143,11 +159,22 @@ def keep_private() -> None:
     g.is_private = True
 
 
-def sign_in(response: Answer, user: User) -> None:
-    """Begin a new session, and end the one that the browser had."""
+def sign_in(
+    response: Answer, user: User, *, with_code: bool = False, method: str | None = None
+) -> None:
+    """Begin a new session, and end the one that the browser had. `method` is for the audit log."""
     _end_session()
     length = site().session_length
-    set_cookie(response, SESSION, services().sessions.begin(user.id, length), length)
+    token = services().sessions.begin(user.id, length, with_code=with_code, method=method)
+    set_cookie(response, SESSION, token, length)
+    g.new_token, g.user = token, user  # for a page that is rendered after this
+
+
+def await_code(response: Answer, user: User) -> None:
+    """Begin a short session, which can do nothing but send the code of the second factor."""
+    _end_session()
+    token = services().sessions.begin(user.id, _TIME_FOR_CODE)
+    set_cookie(response, SESSION, token, _TIME_FOR_CODE)
 
 
 def sign_out(response: Answer) -> None:

@@ -9,6 +9,7 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.accounts.undelivered import read_undelivered
 from ppcfetch.archive.pace import Pace
+from ppcfetch.audit import SIGN_INS
 from ppcfetch.catalogue.backlog import describe
 from ppcfetch.operations.alarms import Alarm
 from ppcfetch.operations.console.audit_log import read_audit_log
@@ -56,7 +57,7 @@ def show_overview() -> Response:
         overview=overview,
         concerns=list(_concerns(overview)),
         backlog=describe(overview.backlog),
-        entries=commands().catalogue.read(read_audit_log, RECENT_ACTIONS),
+        entries=commands().catalogue.read(read_audit_log, RECENT_ACTIONS, without=SIGN_INS),
         most=MAX_COUNTED,
         switched_off=list(_switched_off()),
     )

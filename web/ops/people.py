@@ -11,6 +11,7 @@ from ppcfetch.accounts.administration import (
     create_account,
     list_people,
     read_person,
+    reset_second_factor,
     user_target,
 )
 from ppcfetch.accounts.links import invitation_life
@@ -19,7 +20,7 @@ from ppcfetch.accounts.users import Account, EmailAddress
 from ppcfetch.audit import Action
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.words import _
-from web.accounts.own_password import INCORRECT, knows_password
+from web.accounts.own_password import INCORRECT, knows_password, second_factors
 from web.accounts.password_links import queue_link
 from web.http.visitor import require_user, services, site
 from web.ops import blueprint
@@ -34,7 +35,9 @@ CHANGES = {
     Action.DISABLE_USER: _("{} is disabled and was signed out."),
     Action.ENABLE_USER: _("{} can sign in again."),
 }
-NEED_PASSWORD = frozenset({Action.MAKE_OPERATOR, Action.MAKE_COLLEAGUE, Action.SET_PASSWORD})
+NEED_PASSWORD = frozenset(
+    {Action.MAKE_OPERATOR, Action.MAKE_COLLEAGUE, Action.SET_PASSWORD, Action.RESET_SECOND_FACTOR}
+)
 """With these, a stolen session could become a lasting way in."""
 
 
@@ -54,7 +57,8 @@ def list_accounts(problem: str | None = None) -> Response:
         after=people[PAGE_SIZE - 1].email if len(people) > PAGE_SIZE else None,
         email=field("email"),
         site_address=site().address,
-        as_colleague=request.method != "POST" or "colleague" in request.form,
+        is_required=second_factors().is_required(),
+        as_colleague=request.endpoint != "ops.invite" or "colleague" in request.form,
         sends_mail=services().send_mail is not None,
     )
 
@@ -91,6 +95,7 @@ def show_account(person: str, problem: str | None = None) -> Response:
         is_unused=_account(found.email).is_unused,
         is_undelivered=_is_undelivered(found.id),
         entries=entries,
+        sign_ins=commands().audit.about(user_target(found.id), count=10, sign_ins=True),
         sends_mail=services().send_mail is not None,
     )
 
@@ -105,10 +110,26 @@ def change_account(person: str) -> Response:
     if action.action is Action.SET_PASSWORD:
         commands().audit.note(action, user_target(found.id))
         return _hand_over_link(found.email)
+    if action.action is Action.RESET_SECOND_FACTOR:
+        reset_second_factor(commands().writing, EmailAddress(found.email), action)
+        sentence = _("{} has no second factor now, and was signed out.")
+        return done("ops.list_accounts", sentence.format(found.email))
     if action.action not in CHANGES:
         raise BadRequest
     change_user(commands().writing, EmailAddress(found.email), action)
     return done("ops.list_accounts", CHANGES[action.action].format(found.email))
+
+
+@blueprint.post("/second-factor")
+def require_second_factor() -> Response:
+    """Require a second factor of everybody, or stop doing so."""
+    if not knows_password(require_user()):
+        return list_accounts(INCORRECT)
+    if "undo" in request.form:
+        second_factors().set_required(by_this_operator(Action.WAIVE_SECOND_FACTOR))
+        return done("ops.list_accounts", _("A second factor is now optional."))
+    second_factors().set_required(by_this_operator(Action.REQUIRE_SECOND_FACTOR))
+    return done("ops.list_accounts", _("Everybody now needs a second factor."))
 
 
 def _account(email: str) -> Account:

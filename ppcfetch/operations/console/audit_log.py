@@ -1,6 +1,7 @@
 """The audit log in pages, with the addresses of accounts that still exist."""
 
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
@@ -20,7 +21,8 @@ SELECT entry.id, at, coalesce(actor.email, who) AS who, action,
     coalesce(person.email, target) AS target, reason, advertisers.name, author.email AS author
 FROM (
     SELECT * FROM audit
-    WHERE id < :before AND CAST(:action AS text) IN ('', action) ORDER BY id DESC LIMIT :count
+    WHERE id < :before AND CAST(:action AS text) IN ('', action) AND action <> ALL(:without)
+    ORDER BY id DESC LIMIT :count
 ) entry
 LEFT JOIN users actor ON actor.id = CAST(substring(who FROM '^user ([0-9]+)$') AS bigint)
 LEFT JOIN users person ON person.id = CAST(substring(target FROM '^user ([0-9]+)$') AS bigint)
@@ -44,11 +46,16 @@ class LogLine:
 
 
 def read_audit_log(
-    connection: Connection, count: int, *, action: str = "", after: int | None = None
+    connection: Connection,
+    count: int,
+    *,
+    action: str = "",
+    after: int | None = None,
+    without: Sequence[str] = (),
 ) -> list[LogLine]:
     """Return entries newest first, of one action or all; `after` ended the previous page."""
     values = {"count": count, "action": action, "before": after or 2**63 - 1}
-    return list(map(_line, connection.execute(_ENTRIES, values)))
+    return list(map(_line, connection.execute(_ENTRIES, values | {"without": list(without)})))
 
 
 def _line(row: Row[Any]) -> LogLine:

@@ -4,12 +4,14 @@ import re
 from datetime import timedelta
 
 import pytest
+from pyotp import TOTP
 
 from ppcfetch.accounts.keys import ApiKeys
 from ppcfetch.accounts.links import LinkExpired, PasswordLinks
 from ppcfetch.accounts.passwords import Passwords
+from ppcfetch.accounts.second_factor import SecondFactors
 from ppcfetch.accounts.sessions import Sessions
-from ppcfetch.accounts.users import EmailAddress, Users
+from ppcfetch.accounts.users import EmailAddress, User, Users
 from ppcfetch.errors import NotAllowedNow, NotFound
 from tests.contract.cli.commands_rig import Commands
 
@@ -115,3 +117,21 @@ def test_a_mistake_is_named(
 
     assert isinstance(error, kind)
     assert re.search(words, str(error))
+
+
+def test_a_second_factor_is_required_and_reset_and_an_address_changed(commands: Commands) -> None:
+    engine = commands.database.engine
+    sessions, new = Sessions(engine, engine), "ada@new.example"
+    user = commands.json("user", "add", ADA, "--colleague", "--link")["id"]
+    token = sessions.begin(user, timedelta(days=1), with_code=True)
+
+    commands.run("user", "require-second-factor")
+    assert sessions.user_of(token) is None
+    SecondFactors(engine).add(user, "A" * 32, TOTP("A" * 32).now())
+    commands.run("user", "address", ADA, new)
+    assert sessions.user_of(token) == User(user, new, colleague=True)
+    commands.run("user", "reset-second-factor", new)
+    assert sessions.find(token) is None
+    assert [one["second_factor"] for one in commands.json("user", "list")] == [False]
+    assert commands.json("user", "require-second-factor", "--undo") == {"required": False}
+    assert not SecondFactors(engine).is_required()

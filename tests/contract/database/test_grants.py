@@ -31,6 +31,11 @@ FORBIDDEN = [
         for table in ("sessions", "api_keys", "password_links")
         for statement in ("INSERT INTO {} DEFAULT VALUES", "UPDATE {} SET user_id = 1")
     ),
+    ("test_workers", "SELECT secret FROM second_factors"),
+    ("test_workers", "SELECT recovery_hashes FROM second_factors"),
+    ("test_workers", "DELETE FROM second_factors"),
+    ("test_workers", "UPDATE sessions SET with_code = true"),
+    ("test_workers", "INSERT INTO address_changes DEFAULT VALUES"),
     ("test_site", "DELETE FROM ads"),
     ("test_site", "DELETE FROM audit"),
 ]

@@ -93,7 +93,7 @@ def assert_as_its_row_says(site: Site, route: Route) -> None:
     answer = use(ada, route)
     after = everything(site)
 
-    assert answer.status_code in {200, 201, 202, 302, 303}, route
+    assert answer.status_code in {200, 201, 202, 302, 303, route.status}, route
     assert_kept_private(route, answer, is_signed_in=True)
     changed = {table for table in after if after[table] != before[table]}
     assert changed == (route.changes or route.notes), route
