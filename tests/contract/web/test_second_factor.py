@@ -6,13 +6,15 @@ import time
 from base64 import b32decode
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
+from io import BytesIO
 
 import pytest
 from structlog.testing import capture_logs
 
+from ppcfetch.database.backup import back_up, restore
 from ppcfetch.errors import NotAllowedNow
 from tests.support.routes import FEED, KEY, NEW_PASSWORD, ROUTES, store_examples
-from tests.support.site import ADA, BOB, OPERATOR, PASSWORD, send, token_in
+from tests.support.site import ADA, BOB, OPERATOR, PASSWORD, open_test_site, send, token_in
 
 SETUP, CHANGE = "/account/second-factor", "/account/second-factor/change"
 SECRET = "GEZDGNBVGY3TQOJQ" * 2
@@ -241,3 +243,17 @@ def test_sign_ins_are_audited_without_crowding_out_other_actions(site):
     assert "password and recovery code" in operator.get(f"/ops/people/{ADA.id}").text
     assert "Sign in:" not in operator.get("/ops").text
     assert len(ada.get("/account/data.json").json["sign_ins_and_changes"]) == 4
+
+
+@pytest.mark.proof
+def test_a_backup_keeps_second_factors_and_the_requirement(site, empty_database_url, redis_url):
+    recovery, file = give_factor(site)[0], BytesIO()
+    site.services.users.set_inviter(ADA.id, OPERATOR.id)
+    send(site.signed_in(OPERATOR), "/ops/second-factor", "/account", current=PASSWORD)
+
+    back_up(site.engine.url.render_as_string(hide_password=False), file)
+    restore(empty_database_url, BytesIO(file.getvalue()))
+
+    with open_test_site(empty_database_url, redis_url) as restored:
+        assert all(is_signed_in(with_code(restored, code)) for code in (app_code(), recovery))
+        assert not is_signed_in(restored.signed_in(BOB))
