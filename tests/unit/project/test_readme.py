@@ -20,7 +20,9 @@ IGNORED_SETTINGS = {"split_ads", "parts_at_once"}
 """Still accepted, because a release had them."""
 SETTINGS = sorted(set(Settings.model_fields) - IGNORED_SETTINGS)
 SETTING_ROW = re.compile(rf"^\| `{PREFIX}(\w+)` \| (`[^`]+`|–|empty) \| \S.* \|$", re.MULTILINE)
-COMMAND_ROW = re.compile(r"^\| `ppcfetch ([a-z]+(?: [a-z]+)*)([^`]*)` \| \S.* \|$", re.MULTILINE)
+COMMAND_ROW = re.compile(
+    r"^\| `ppcfetch ([a-z][a-z-]*(?: [a-z][a-z-]*)*)([^`]*)` \| \S.* \|$", re.MULTILINE
+)
 MENTIONED = re.compile(r"`(?:\.venv/bin/)?ppcfetch ([^`\n]+)`")
 LINK = re.compile(r"\[([^]\n]+)\]\(([^)\s#]+)(?:#[\w-]+)?\)")
 SECTION_LINK = re.compile(r"\]\(([\w./-]*)#([\w-]+)\)")
@@ -90,7 +92,7 @@ def test_all_arguments_and_options_are_listed(path: str) -> None:
 
 @pytest.mark.parametrize("mentioned", sorted(set(MENTIONED.findall(TEXTS))))
 def test_every_command_in_the_text_exists(mentioned: str) -> None:
-    path = re.match(r"[a-z]+(?: [a-z]+)*", mentioned)
+    path = re.match(r"[a-z][a-z-]*(?: [a-z][a-z-]*)*", mentioned)
 
     assert path
     assert any(
