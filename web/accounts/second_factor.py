@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 
 import pyotp
 from flask import Blueprint, make_response, redirect, render_template, request, url_for
+from markupsafe import Markup
 from werkzeug.exceptions import BadRequest, Forbidden
 from werkzeug.wrappers import Response as Answer
 
@@ -126,13 +127,14 @@ def _secret_in_form() -> str | None:
     return secret if _SECRET.fullmatch(secret) else None
 
 
-def _qr_code(secret: str, user: User) -> str:
+def _qr_code(secret: str, user: User) -> Markup:
     """Return an SVG image that tells an app the secret, the site and the account."""
     import segno  # noqa: PLC0415 - seldom needed, and an idle site should stay small
 
     host = (urlsplit(site().address).hostname or "").replace(":", "")
     uri = pyotp.TOTP(secret).provisioning_uri(user.email, issuer_name=f"ppcfetch {host}")
-    return segno.make_qr(uri).svg_inline(light="#fff", omitsize=True)
+    image = segno.make_qr(uri).svg_inline(light="#fff", omitsize=True)
+    return Markup(image)  # noqa: S704 - only shapes, and none of the text
 
 
 def _recovery_codes(user: User, codes: Sequence[str]) -> Answer:

@@ -76,6 +76,7 @@ def test_turning_it_on_needs_password_and_code_and_ends_other_sessions(site):
     for mistake in ({"current": WRONG}, {"code": WRONG}):
         secret, refused = set_up(ada, **mistake)
         assert (refused.status_code, f'value="{secret}"' in refused.text) == (422, True)
+    assert "<svg " in refused.text
     assert set_up(ada, secret="AAAA")[1].status_code == 400
     assert site.run("SELECT FROM second_factors") == []
     with capture_logs() as events:
