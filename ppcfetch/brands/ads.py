@@ -95,8 +95,8 @@ SELECT :alert, advertiser, creative, word, quote, from_picture, :now, (is_fresh 
         ) ads, LATERAL (
             SELECT max(coalesce(finished_at, :now)) AS at FROM fetches WHERE id = first_fetch_id
         ) found, LATERAL (
-            SELECT max(finished_at) AS at FROM fetches
-            WHERE domain = ads.domain AND id < first_fetch_id AND state = 'done' AND NOT shrunk
+            SELECT max(finished_at) AS at FROM complete_checks
+            WHERE domain = ads.domain AND id < first_fetch_id
         ) compared
     )
 )) IS true

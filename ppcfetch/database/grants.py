@@ -59,10 +59,12 @@ RIGHTS = {
     "takedowns": Rights(READ, READ, READ),
     # Work
     "blocks": Rights(READ, READ, WRITE),
+    "complete_checks": Rights(READ, READ, READ),
     "event_queue": Rights(READ, READ, WRITE),
     "fetch_times": Rights(READ, READ, ADD),
     "fetches": Rights(READ, WRITE, WRITE),
     "followers": Rights(READ, WRITE, WRITE),
+    "incomplete_checks": Rights(READ, READ, READ),
     "jobs": Rights(READ, WRITE, WRITE),
     "page_log": Rights(READ, READ, WRITE),
     "pauses": Rights(READ, WRITE, WRITE),

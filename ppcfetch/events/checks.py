@@ -1,8 +1,8 @@
 """Write the events of a complete check, in the transaction that ends it.
 
-Nothing here reads the table of ads. Saving a page notes its recently started ads in `pending_ads`,
-and `domain_advertisers.state` says what each advertiser was at the last complete check. So what an
-incomplete check has found belongs to the next complete one.
+Only a lasting takedown makes this read the table of ads. Saving a page notes its recently started
+ads in `pending_ads`, and `domain_advertisers.state` says what each advertiser was at the last
+complete check. So what an incomplete check has found belongs to the next complete one.
 
 An ad is new in the check that first finds it, unless it was first shown more than 7 days before the
 previous one: then a more thorough check has found an old ad. A first check is compared with itself.
@@ -33,8 +33,7 @@ SELECT previous.finished_at AS compared_at, (
     WHERE domain = %(domain)s AND id > coalesce(previous.id, 0)
 ) AS new
 FROM (SELECT) one LEFT JOIN (
-    SELECT id, finished_at FROM fetches
-    WHERE domain = %(domain)s AND id < %(fetch)s AND state = 'done' AND NOT shrunk
+    SELECT id, finished_at FROM complete_checks WHERE domain = %(domain)s AND id < %(fetch)s
     ORDER BY id DESC LIMIT 1
 ) previous ON true
 """.encode()
@@ -48,6 +47,21 @@ VALUES (%(domain)s, %(kind)s, %(fetch)s, %(known_at)s, %(day)s, %(ads)s, %(away_
 _REMOVE_ADVERTISERS = b"""
 UPDATE domain_advertisers held SET is_removed = true, state = 'removed', away_since = last_shown
 WHERE domain = %(domain)s AND seen_in IS DISTINCT FROM %(fetch)s
+"""
+
+# The ads that have returned or are new, of the advertisers that the lasting takedown has hit.
+_BACK = b"""
+SELECT CAST(coalesce(sum(listed.ads - held.ads_left), 0) AS bigint) AS ads
+FROM takedowns JOIN domain_advertisers held USING (domain), LATERAL (
+    SELECT count(*) AS ads FROM ads
+    WHERE domain = held.domain AND advertiser_id = held.advertiser_id
+        AND last_fetch_id >= takedowns.fetch_id
+) listed
+WHERE takedowns.domain = %(domain)s AND ads_left IS NOT NULL AND seen_in > takedowns.fetch_id
+"""
+
+_END_TAKEDOWN = b"""
+UPDATE domain_advertisers SET ads_left = NULL WHERE domain = %(domain)s AND ads_left IS NOT NULL
 """
 
 # An advertiser has come if it was not active at the last check, and now would have been. It must
@@ -146,9 +160,9 @@ class CompleteCheck:
     checked_before: datetime | None
     """End of the check before it that reached the end, believed or not."""
     found: int
-    listed_before: int
-    """How many ads the last full walk found."""
-    lost: int
+    listed_before: int = 0
+    """Without effect."""
+    lost: int = 0
 
 
 def write_events(raw: Raw, check: CompleteCheck) -> None:
@@ -188,11 +202,11 @@ def _write_for_domain(raw: Raw, check: CompleteCheck, before: Any, values: dict[
         write(Kind.TRACKING_BEGAN)
     if check.lost:
         ask(raw, _REMOVE_ADVERTISERS, values)
-        if before.taken_down_on is None:
-            first_missed = archive_day(check.checked_before or check.finished_at)
-            write(Kind.TAKEN_DOWN, ads=check.lost, day=min(first_missed, values["today"]))
-    elif before.taken_down_on and (before.new or check.found > check.listed_before):
-        write(Kind.ADS_BACK, away_since=before.taken_down_on)
+        first_missed = archive_day(check.checked_before or check.finished_at)
+        write(Kind.TAKEN_DOWN, ads=check.lost, day=min(first_missed, values["today"]))
+    elif before.taken_down_on and (back := ask(raw, _BACK, values).fetchall()[0].ads):
+        ask(raw, _END_TAKEDOWN, values)
+        write(Kind.ADS_BACK, ads=back, away_since=before.taken_down_on)
 
 
 def _write_for_advertisers(raw: Raw, values: dict[str, Any]) -> None:

@@ -46,9 +46,14 @@ _WEIGHTS = {
 }
 
 
+def warns_of(verdict: Verdict | None) -> bool:
+    """Return whether it is a warning when an advertiser with this verdict pays."""
+    return verdict is Verdict.OTHER
+
+
 def weigh(event: Event) -> Weight:
     """Return how much an event matters to the viewer whose verdict it has."""
-    if event.verdict is Verdict.OTHER and event.kind in _PAYING:
+    if warns_of(event.verdict) and event.kind in _PAYING:
         return Weight.SOMEBODY_ELSE
     if event.verdict is None and event.kind is Kind.ADVERTISER_ACTIVE:
         return Weight.UNREVIEWED_ADVERTISER

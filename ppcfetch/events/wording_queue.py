@@ -77,13 +77,13 @@ CROSS JOIN LATERAL (
     OFFSET 0
 ) kept
 LEFT JOIN LATERAL (
-    SELECT id, finished_at FROM fetches
-    WHERE domain = kept.domain AND id < first_fetch_id AND state = 'done' AND NOT shrunk
+    SELECT id, finished_at FROM complete_checks
+    WHERE domain = kept.domain AND id < first_fetch_id
     ORDER BY id DESC LIMIT 1
 ) base ON true
 LEFT JOIN LATERAL (
-    SELECT id, finished_at FROM fetches
-    WHERE domain = kept.domain AND id >= first_fetch_id AND state = 'done' AND NOT shrunk
+    SELECT id, finished_at FROM complete_checks
+    WHERE domain = kept.domain AND id >= first_fetch_id
     ORDER BY id LIMIT 1
 ) own ON true
 WHERE queued.id = ANY(CAST(:ids AS bigint[]))

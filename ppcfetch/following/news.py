@@ -16,32 +16,30 @@ from ppcfetch.words import _, plain
 BATCH = 500
 """Domains whose checks are read together."""
 
-_COMPLETE = "domain = asked.domain AND state = 'done' AND NOT shrunk"
-
 # Without an earlier check nothing was known, and days are counted from the first one.
-CHECKS = text(f"""
+CHECKS = text("""
 SELECT asked.domain, latest.id AS latest, latest.finished_at AS checked_at, base.known AS base,
     base.finished_at AS compared, base.id = latest.id AND base.choice = 2 AS is_only,
     base.id AS compared_id, failing.since AS failing_since
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 LEFT JOIN LATERAL (
-    SELECT id, finished_at FROM fetches WHERE {_COMPLETE} ORDER BY id DESC LIMIT 1
+    SELECT id, finished_at FROM complete_checks WHERE domain = asked.domain ORDER BY id DESC LIMIT 1
 ) latest ON true
 LEFT JOIN LATERAL (
     SELECT id, finished_at, choice, CASE WHEN choice = 2 AND :with_first THEN 0 ELSE id END AS known
     FROM (
         (
-            SELECT id, finished_at, 1 AS choice FROM fetches
-            WHERE {_COMPLETE} AND finished_at <= :since ORDER BY id DESC LIMIT 1
+            SELECT id, finished_at, 1 AS choice FROM complete_checks
+            WHERE domain = asked.domain AND finished_at <= :since ORDER BY id DESC LIMIT 1
         ) UNION ALL (
-            SELECT id, finished_at, 2 FROM fetches WHERE {_COMPLETE} ORDER BY id LIMIT 1
+            SELECT id, finished_at, 2 FROM complete_checks
+            WHERE domain = asked.domain ORDER BY id LIMIT 1
         )
     ) either ORDER BY choice LIMIT 1
 ) base ON true
 CROSS JOIN LATERAL (
-    SELECT min(finished_at) AS since FROM fetches
+    SELECT min(finished_at) AS since FROM incomplete_checks
     WHERE domain = asked.domain AND id > coalesce(latest.id, 0)
-        AND (state IN ('partial', 'failed') OR shrunk)
 ) failing
 """)
 

@@ -16,6 +16,7 @@ from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.database.rows import as_named_tuples
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
+from ppcfetch.events.ranking import warns_of
 from ppcfetch.events.takedowns import read_takedowns
 from ppcfetch.following.roles import Role
 from ppcfetch.following.summary import ACTIVE_ADS, IS_MISSING, WITH_SUMMARY, Summary, summarise
@@ -199,7 +200,7 @@ class ListedDomain:
     @property
     def is_warning(self) -> bool:
         """Whether somebody else pays at the moment."""
-        return bool(self.active) and self.verdict is Verdict.OTHER
+        return bool(self.active) and warns_of(self.verdict)
 
 
 @dataclass(frozen=True, slots=True)

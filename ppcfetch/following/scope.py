@@ -71,32 +71,42 @@ refreshed `every` so often. A list's own schedule replaces that of its owner's w
 account wants nothing."""
 
 
-def _team_domains_of(person: str) -> str:
-    """Return a query of the domains in the team's lists that are checked automatically.
+def _ways_of(person: str) -> str:
+    """Return a query of each way in which a person follows a domain, and since when.
 
-    The whole team follows those, while their checks are charged to each list's owner.
+    They watch it, have a brand alert for it, or subscribe to a list with it. Or it is in a list
+    that they edit and that is checked automatically, at the cost of the list's owner. The rows of
+    the other lists that they edit are included with `is_followed` false.
     """
     return f"""
-    SELECT domain, added_at, is_rival FROM lists JOIN list_domains ON list_id = lists.id
-    WHERE lists.for_team AND {is_in_team(person)} AND (
-        lists.refresh_every IS NOT NULL
-        OR EXISTS (SELECT FROM list_watches WHERE list_id = lists.id AND user_id = lists.user_id)
-    )
+    SELECT domain, since, is_rival, true AS is_followed
+    FROM ({WATCHED}) watched WHERE watched.user_id = {person}
+    UNION ALL
+    SELECT domain, created_at, false, true FROM brand_alerts alert WHERE alert.user_id = {person}
+    UNION ALL
+    SELECT domain, added_at, is_rival, true
+    FROM subscriptions chosen JOIN ({visible_to(person)}) seen ON seen.id = chosen.list_id
+    JOIN list_domains ON list_domains.list_id = seen.id
+    WHERE chosen.user_id = {person}
+    UNION ALL
+    SELECT domain, added_at, is_rival, is_checked FROM (
+        SELECT id, refresh_every IS NOT NULL OR for_team AND EXISTS (
+            SELECT FROM list_watches WHERE list_id = edited.id AND user_id = edited.user_id
+        ) AS is_checked
+        FROM ({editable_by(person)}) edited OFFSET 0
+    ) own JOIN list_domains ON list_domains.list_id = own.id
     """
 
 
 def followed_by(person: str, list_id: str = "NULL") -> str:
-    """Return a query of a list's domains, or without a list of all that a person or the team watch.
+    """Return a query of a list's domains, or without a list of all that a person follows.
 
-    Each comes once, with the time `since` which it belongs there.
+    The inbox, notifications, feeds, downloads and the API all tell the news of these domains. Each
+    comes once, with the time `since` which it belongs there.
     """
     return f"""
-    SELECT domain, min(coalesce(since, '-infinity')) AS since FROM (
-        SELECT domain, since FROM ({WATCHED}) watched WHERE watched.user_id = {person}
-        UNION ALL
-        SELECT domain, added_at FROM ({_team_domains_of(person)}) teamed
-    ) every
-    WHERE {list_id} IS NULL GROUP BY domain
+    SELECT domain, min(coalesce(since, '-infinity')) AS since FROM ({_ways_of(person)}) ways
+    WHERE {list_id} IS NULL AND is_followed GROUP BY domain
     UNION ALL
     SELECT domain, coalesce(added_at, '-infinity')
     FROM ({visible_to(person)}) seen JOIN list_domains ON list_domains.list_id = seen.id
@@ -105,28 +115,14 @@ def followed_by(person: str, list_id: str = "NULL") -> str:
 
 
 def in_inbox_of(person: str) -> str:
-    """Return a query of the domains that a person's inbox is about, each once.
+    """Return a query of the domains that a person follows or has in a list that they edit.
 
-    In a list that they edit and that is not watched, subscribed to or refreshed, `is_followed` is
-    false: such a domain has no news. `is_client` is false if it is a rival wherever it appears:
-    then its advertisers are not to decide.
+    `is_client` is false if a domain is a rival wherever it appears: then its advertisers are not
+    to decide.
     """
     return f"""
-    SELECT domain, bool_or(is_followed) AS is_followed, NOT bool_and(is_rival) AS is_client FROM (
-        SELECT domain, true AS is_followed, is_rival
-        FROM ({WATCHED}) watched WHERE user_id = {person}
-        UNION ALL
-        SELECT domain, true, is_rival FROM ({_team_domains_of(person)}) teamed
-        UNION ALL
-        SELECT domain, true, false FROM brand_alerts WHERE user_id = {person}
-        UNION ALL
-        SELECT domain, true, is_rival
-        FROM ({listed_for(person)}) listed JOIN subscriptions USING (list_id)
-        WHERE user_id = {person}
-        UNION ALL
-        SELECT domain, refresh_every IS NOT NULL, is_rival
-        FROM ({editable_by(person)}) edited JOIN list_domains ON list_id = edited.id
-    ) every GROUP BY domain
+    SELECT domain, bool_or(is_followed) AS is_followed, NOT bool_and(is_rival) AS is_client
+    FROM ({_ways_of(person)}) ways GROUP BY domain
     """
 
 

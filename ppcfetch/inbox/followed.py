@@ -8,7 +8,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.scope import followed_by, in_inbox_of
+from ppcfetch.following.scope import followed_by
 
 FAILURES = 10
 """Domains that are named as not working."""
@@ -18,15 +18,18 @@ _OLDEST = 100
 
 _SCOPE = planned_once(f"""
 WITH followed AS MATERIALIZED (
-    SELECT domain, checked_at, attempted_at
-    FROM ({in_inbox_of(":viewer")}) own LEFT JOIN domains USING (domain) WHERE is_followed
+    SELECT domain, checked_at, attempted_at, complete_fetch_id
+    FROM ({followed_by(":viewer")}) own LEFT JOIN domains USING (domain)
 ), failed AS MATERIALIZED (
     SELECT followed.domain, id, finished_at, error FROM followed CROSS JOIN LATERAL (
-        SELECT * FROM fetches
-        WHERE domain = followed.domain AND state IN ('done', 'partial', 'failed')
+        SELECT * FROM incomplete_checks
+        WHERE domain = followed.domain AND id > (
+            SELECT coalesce(max(id), 0) FROM complete_checks WHERE domain = followed.domain
+        )
         ORDER BY id DESC LIMIT 1
     ) latest
-    WHERE attempted_at IS DISTINCT FROM checked_at AND (state <> 'done' OR shrunk)
+    WHERE attempted_at IS DISTINCT FROM checked_at
+        OR complete_fetch_id IN (SELECT id FROM fetches WHERE shrunk)
 ), unchecked AS (
     SELECT domain FROM followed WHERE checked_at IS NULL OR checked_at <= :outdated
 )
@@ -104,6 +107,6 @@ def read_scope(
 
 
 def read_domains(connection: Connection, user_id: int, list_id: int | None = None) -> Sequence[str]:
-    """Return the domains of a list that a person sees, or without one all that they watch."""
+    """Return the domains of a list that a person sees, or without one all that they follow."""
     names: str = connection.execute(_DOMAINS, {"viewer": user_id, "list": list_id}).scalar_one()
     return names.split()

@@ -1,4 +1,4 @@
-"""The news of all that a person watches, for files, feeds and the API."""
+"""The news of all that a person follows, for files, feeds and the API."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -75,7 +75,7 @@ def read_news_page(
     *,
     also_since: date | None = None,
 ) -> NewsPage:
-    """Return the news of a list, or of all that a person watches and their brand alerts.
+    """Return the news of a list, or of all that a person follows and their brand alerts.
 
     `since` is the moment that the numbers are compared with. With `also_since`, the past that was
     filled in from that day on is added to the news.

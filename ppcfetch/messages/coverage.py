@@ -81,7 +81,7 @@ class Coverage:
         if self.quiet_advertisers:
             return next(self._quiet())
         if self.has_advertisers:
-            return _("Not everything that you watch was checked.")
+            return _("Not everything that you follow was checked.")
         if not quiet and not self.failing:
             return plural(
                 count,

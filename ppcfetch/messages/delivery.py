@@ -36,7 +36,8 @@ MAX_DELAY = timedelta(hours=1)
 TESTED = finding.TESTED
 
 _TOLD = text("""
-UPDATE subscriptions SET told_until = :until, told_position = greatest(told_position, :position)
+UPDATE subscriptions SET told_until = :until, told_position = greatest(told_position, :position),
+    skipped_domains = CASE WHEN :until < skipped_until THEN skipped_domains ELSE '{}' END
 WHERE id = :id
 """)
 _SENT = text("""

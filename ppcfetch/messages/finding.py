@@ -5,7 +5,7 @@ is read later comes in the next one.
 """
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import cached_property
@@ -21,10 +21,12 @@ from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.words import count_followed
 from ppcfetch.database.snapshot import snapshot
+from ppcfetch.days import RECORDS_BEGIN
 from ppcfetch.domain_name import DomainName
+from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
 from ppcfetch.events.ranking import is_routine, is_warning, merge, rank
-from ppcfetch.events.selection import Span, read_events, read_last_position, with_details
+from ppcfetch.events.selection import REPORTED, Span, read_events, read_last_position, with_details
 from ppcfetch.following.grouping import read_lists_of
 from ppcfetch.following.news import read_domain_statuses, read_now
 from ppcfetch.following.roles import read_rivals, with_roles
@@ -68,6 +70,11 @@ SELECT count(*) AS total, count(*) FILTER (WHERE NOT {is_domain_sql("domain")}) 
 FROM followed
 """)  # noqa: S608 -- our own text
 
+_SKIPPED = text("""
+SELECT skipped_domains, skipped_until FROM subscriptions
+WHERE id = :id AND told_until < skipped_until AND (chosen_at > skipped_until) IS NOT true
+""")
+
 _ALERTS = text(f"""
 SELECT own.id, own.told_position, domain, {IS_FULL} AS is_full
 FROM subscriptions CROSS JOIN LATERAL ({ALERTS}) own JOIN brand_alerts ON brand_alerts.id = own.id
@@ -105,7 +112,19 @@ class _Draft:
         values = {"id": subscription.id, "since": self._since, "after": after, "is_test": is_test}
         self._domains = connection.execute(_DOMAINS, values).one()
         self._alerts = connection.execute(_ALERTS, values).all()
-        self._events = read_events(connection, self._domains.eventful, self._span, self._viewer)
+        skipped = None if is_test else connection.execute(_SKIPPED, values).one_or_none()
+        self._skipped: Mapping[str, datetime] = dict.fromkeys(*skipped) if skipped else {}
+        self._events = self._read_events(REPORTED)
+
+    def _read_events(self, kinds: Collection[Kind]) -> Sequence[Event]:
+        """Return the events to tell, without the backlog of domains that an upgrade has added."""
+        domains = self._domains.eventful
+        events = read_events(self._connection, domains, self._span, self._viewer, kinds=kinds)
+        return [
+            one
+            for one in events
+            if one.known_at > self._skipped.get(one.domain.name, RECORDS_BEGIN)
+        ]
 
     def notice(self) -> Notice | None:
         """Return the notification, or None if none is wanted."""
@@ -174,9 +193,9 @@ class _Draft:
     @cached_property
     def _standing(self) -> Mapping[DomainName, Sequence[Payer]]:
         """The strangers of each domain that the subscription hears of for the first time."""
-        connection, domains = self._connection, self._domains
-        began = read_events(connection, domains.eventful, self._span, kinds=[Kind.TRACKING_BEGAN])
-        untold = {*map(DomainName, domains.added), *(event.domain for event in began)}
+        connection, began = self._connection, self._read_events([Kind.TRACKING_BEGAN])
+        added = (name for name in self._domains.added if name not in self._skipped)
+        untold = {*map(DomainName, added), *(event.domain for event in began)}
         if not untold:
             return {}
         rivals, standing = read_rivals(connection, self._viewer, [*untold]), defaultdict(list)
@@ -279,7 +298,7 @@ class _Draft:
         if self._is_test:
             return _("You asked for this test notification. It covers the last seven days.")
         count, advertisers = self._domains.total, self._domains.advertisers
-        watched = _("you watch {}").format(count_followed(count - advertisers, advertisers))
+        watched = _("you follow {}").format(count_followed(count - advertisers, advertisers))
         if not count:
             watched = _("you have brand alerts")
         if name := self._subscription.list_name:

@@ -80,9 +80,10 @@ SELECT fetches.id, fetches.domain, fetches.finished_at,
     fetches.id IS DISTINCT FROM domains.complete_fetch_id AND EXISTS (
         SELECT FROM fetches AS later
         WHERE later.domain = fetches.domain AND later.id > fetches.id AND (
-            fetches.state <> 'done' OR NOT {is_kept("fetches.domain")} OR later.state = 'done'
-                AND NOT later.shrunk
-                AND later.finished_at < statement_timestamp() - CAST(:age AS interval)
+            fetches.state <> 'done' OR NOT {is_kept("fetches.domain")} OR EXISTS (
+                SELECT FROM complete_checks WHERE id = later.id
+                    AND finished_at < statement_timestamp() - CAST(:age AS interval)
+            )
         )
     ) OR domains.ads = 0
         AND domains.attempted_at < statement_timestamp() - CAST(:age AS interval)

@@ -92,7 +92,7 @@ _NOTABLE = text(f"""
 UNION ALL
 (SELECT {FETCH_COLUMNS} FROM fetches
 WHERE state <> 'active' AND finished_at > statement_timestamp() - CAST(:recent AS interval)
-    AND (state IN ('partial', 'failed') OR shrunk)
+    AND EXISTS (SELECT FROM incomplete_checks WHERE id = fetches.id)
 ORDER BY finished_at DESC, id DESC LIMIT :most)
 """)  # noqa: S608 -- our own names
 

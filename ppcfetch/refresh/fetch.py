@@ -111,7 +111,7 @@ class Fetch:
     in_order: bool = True
     """False once a page broke the archive's order, which makes a refresh a full walk."""
     shrunk: bool = False
-    """Whether a full walk found next to nothing of what was there."""
+    """Whether it found next to none of the many ads that it expected."""
     job_id: int | None = None
     lost: int = 0
     """Ads that are gone from the archive, if it confirmed that next to none are left."""
@@ -187,10 +187,10 @@ def has_shrunk(found: int, before: int) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Shrinkage:
-    """What to make of a full walk that may have found much less than the one before."""
+    """What to make of a check that may have found much less than it expected."""
 
     is_doubted: bool = False
-    """The number of ads from before stays, for the next check to compare with."""
+    """The next check reads everything, and expects the same ads."""
     shrunk: bool = False
     lost: int = 0
 

@@ -31,7 +31,7 @@ SELECT asked.domain, asked.id, all_ads, established_since, has_undated, tracked_
     (SELECT name FROM advertisers WHERE advertiser_id = asked.id) AS name
 FROM asked JOIN whole USING (domain)
 LEFT JOIN LATERAL (
-    SELECT ads, first_shown, last_shown FROM domain_advertisers
+    SELECT ads, first_shown, last_shown, came_later FROM domain_advertisers
     WHERE domain = asked.domain AND advertiser_id = asked.id LIMIT 1
 ) held ON true
 """)
@@ -108,4 +108,5 @@ def _record(row: Row[Any]) -> Record:
         last_shown=row.last_shown,
         established_since=RECORDS_BEGIN if is_beside_undated else row.established_since,
         tracked_since=row.tracked_since,
+        came_later=bool(row.came_later),
     )

@@ -75,6 +75,8 @@ class Record:
     """Of the ads that began over half a year before its last one. Read only if it `may_be_main`."""
     tracked_since: datetime | None = None
     """When the domain's first check was requested."""
+    came_later: bool = False
+    """Whether that check did not find it. The archive lists ads late, so it may be older."""
 
     @property
     def paid_for(self) -> timedelta:
@@ -156,7 +158,7 @@ def suggest(record: Record, other_domains: int) -> Verdict:
     """Return the likeliest verdict, given how many other domains the account pays for."""
     if record.proof:
         return Verdict.OWN
-    if record.is_newcomer:
+    if record.is_newcomer or (record.came_later and not record.is_established):
         is_owner = record.likeness is Likeness.SAME and record.has_most_ads
         return Verdict.OWN if is_owner and record.paid_for >= SETTLED else Verdict.OTHER
     if record.share < LARGE or not (record.is_established or record.likeness is Likeness.SAME):

@@ -354,6 +354,9 @@ ppcfetch/archive/wire/rows.py
 - if self.domain and (mismatch := _mismatch(row, self.domain)):
 + if False:
 ppcfetch/following/scope.py
+* a brand's guardian follows its domain (contract/following/test_year.py)
+- created_at, false, true FROM brand_alerts
++ created_at, false, false FROM brand_alerts
 * a disabled account wants nothing (contract/following/test_year.py)
 - users.id = wishes.user_id AND users.disabled_at IS NULL
 + users.id = wishes.user_id
@@ -377,6 +380,9 @@ ppcfetch/reports/report.py
 - AND (domain = :client OR coalesce(
 + AND (true OR coalesce(
 ppcfetch/events/checks.py
+* a stranger ends no takedown (contract/following/test_year.py)
+- (back := ask(raw, _BACK, values).fetchall()[0].ads)
++ (back := before.new)
 * an advertiser that is listed late is news (contract/following/test_year.py)
 - bool(is_recent or not values["is_first"])
 + bool(is_recent)
@@ -384,8 +390,8 @@ ppcfetch/events/checks.py
 - AND (state = 'quiet' AND last_shown <= away_since) IS NOT true
 + AND true
 * a takedown lasts until ads return (contract/events/test_checks.py)
-- (before.new or check.found > check.listed_before)
-+ True
+- (back := ask(raw, _BACK, values).fetchall()[0].ads)
++ (back := 1)
 * no window hides a new ad (contract/following/test_crowded_year.py)
 - FROM found GROUP BY
 + FROM (SELECT * FROM found ORDER BY creative_id DESC LIMIT 300) found GROUP BY
@@ -393,10 +399,17 @@ ppcfetch/events/past.py
 * the past repeats no ad (contract/events/test_checks.py)
 - UNION ALL SELECT advertiser_id, day, -ads FROM reported
 + UNION ALL SELECT advertiser_id, day, 0 FROM reported
-ppcfetch/refresh/postgres/ends.py
+ppcfetch/refresh/postgres/missing_ads.py
 * a loss of ads is believed the second time (contract/following/test_year.py)
-- was_doubted=row.was_doubted
+- was_doubted=check.was_doubted
 + was_doubted=False
+* ads that aged out are not missed (contract/following/test_year.py)
+- coalesce(last_shown >= asked_at - %(listed_for)s, true)
++ true
+ppcfetch/refresh/missing_ads.py
+* a short check can begin a takedown (contract/following/test_year.py)
+- if every is None:
++ if every is None and not (of_running := Shrinkage()).lost:
 ppcfetch/following/due.py
 * a Stop postpones nobody else's check (contract/following/test_year.py)
 - coalesce(domains.checked_at + rhythm.every

@@ -38,7 +38,7 @@ class Since(Question):
     )
     until: int | None = Field(default=None, ge=0, lt=_LARGEST, description="the last position")
     list: int | None = Field(
-        default=None, ge=1, lt=_LARGEST, description="ID of a list, in place of all that you watch"
+        default=None, ge=1, lt=_LARGEST, description="ID of a list, in place of all you follow"
     )
     page: int = Field(default=1, ge=1, lt=_LARGEST, description="of `events`")
 
@@ -82,7 +82,7 @@ class NewsEvent(Answer):
 
 
 class WatchedNews(Answer):
-    """What is new on your watched domains; those without news are left out."""
+    """What is new on the domains that you follow; those without news are left out."""
 
     since: datetime
     watched: int
@@ -94,7 +94,7 @@ class WatchedNews(Answer):
 
 
 def get_news(question: Since) -> WatchedNews:
-    """Return what is new on the domains that you watch, the most important first."""
+    """Return what is new on the domains that you follow, the most important first."""
     user_id, read = require_user().id, services().catalogue.read
     if question.list:
         services().lists.get(question.list, user_id)  # raises if the person does not see it

@@ -24,8 +24,8 @@ AHEAD = timedelta(days=1)
 
 # The first complete check of a domain has none before it, so nothing is new in it.
 _BEFORE = text("""
-SELECT finished_at FROM fetches
-WHERE domain = :domain AND id < :id AND state = 'done' AND NOT shrunk ORDER BY id DESC LIMIT 1
+SELECT finished_at FROM complete_checks
+WHERE domain = :domain AND id < :id ORDER BY id DESC LIMIT 1
 """)
 
 _ADS = """

@@ -13,21 +13,21 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.events.checks import CompleteCheck, write_events
 from ppcfetch.queue.job import ACTIVE, JobState
 from ppcfetch.queue.postgres.kinds import Kinds, cancel
-from ppcfetch.refresh.fetch import WALK, FetchKind, FetchState, Shrinkage, outcome_of
+from ppcfetch.refresh.fetch import WALK, FetchState, Shrinkage, outcome_of
+from ppcfetch.refresh.postgres.missing_ads import judge_check
 
 # The domains are locked before the first fetch, because the fetches are joined with them.
 _LOCK = b"""
 WITH locked AS MATERIALIZED (
-    SELECT domain, ads, walked_ads, complete_fetch_id, checked_at FROM domains
+    SELECT domain, ads, walked_in, complete_fetch_id, checked_at FROM domains
     WHERE domain IN (SELECT domain FROM fetches WHERE job_id = ANY(CAST(%(jobs)s AS bigint[])))
     ORDER BY domain
     FOR NO KEY UPDATE
 )
 SELECT fetches.id, fetches.state, fetches.kind, fetches.pages, fetches.found,
-    fetches.domain, locked.checked_at,
-    coalesce(locked.walked_ads, locked.ads - fetches.new) AS before,
+    fetches.new, fetches.until, fetches.domain, locked.checked_at, locked.ads, locked.walked_in,
     (
-        SELECT shrunk OR kind = 'full' AND found = 0 AND pages > 0 FROM fetches previous
+        SELECT shrunk OR is_doubted FROM fetches previous
         WHERE previous.id = locked.complete_fetch_id AND previous.id < fetches.id
     ) IS true AS was_doubted,
     jobs.state AS job_state, jobs.error
@@ -49,6 +49,7 @@ WITH over AS (
         finished_at = clock_timestamp(),
         error = ended.error,
         shrunk = ended.shrunk,
+        is_doubted = ended.is_doubted,
         lost = ended.lost,
         unseen = CASE WHEN %(saw_all)s AND ended.state = 'done' AND NOT ended.shrunk
             THEN greatest(domains.ads - fetches.found, 0) END
@@ -61,7 +62,7 @@ WITH over AS (
     WHERE fetches.id = ended.id AND domains.domain = fetches.domain
     RETURNING fetches.id, fetches.domain, fetches.state, fetches.finished_at,
         fetches.total_lower, fetches.total_upper, fetches.found,
-        CASE WHEN fetches.in_order AND NOT ended.shrunk THEN fetches.start_mark END AS mark,
+        CASE WHEN fetches.in_order AND NOT ended.is_doubted THEN fetches.start_mark END AS mark,
         fetches.kind = 'full' AND NOT ended.shrunk AS walked, ended.is_doubted,
         ended.state = 'done' AND fetches.id >= coalesce(domains.complete_fetch_id, 0) AS newest
 )
@@ -75,6 +76,8 @@ UPDATE domains SET
         THEN over.finished_at ELSE domains.walked_at END,
     walked_ads = CASE WHEN over.newest AND over.walked AND NOT over.is_doubted
         THEN over.found ELSE domains.walked_ads END,
+    walked_in = CASE WHEN over.newest AND over.walked AND NOT over.is_doubted
+        THEN over.id ELSE domains.walked_in END,
     total_lower = coalesce(over.total_lower, domains.total_lower),
     total_upper = coalesce(over.total_upper, domains.total_upper)
 FROM over WHERE domains.domain = over.domain
@@ -139,9 +142,7 @@ KINDS: Kinds = {WALK: FetchJobs()}
 def _end(raw: Raw, over: Sequence[Any], *, saw_all: bool) -> None:
     states = [_state_of(row) for row in over]
     sizes = [
-        Shrinkage.of(row.found, row.before, was_doubted=row.was_doubted)
-        if state is FetchState.DONE and row.kind == FetchKind.FULL
-        else Shrinkage()
+        judge_check(raw, row) if state is FetchState.DONE else Shrinkage()
         for row, state in zip(over, states, strict=True)
     ]
     ended = {
@@ -162,7 +163,6 @@ def _end(raw: Raw, over: Sequence[Any], *, saw_all: bool) -> None:
                 finished_at=finished_at[row.id],
                 checked_before=row.checked_at,
                 found=row.found,
-                listed_before=row.before,
                 lost=size.lost,
             )
             write_events(raw, check)

@@ -122,8 +122,9 @@ _ACTIVE_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {ACTIVE.days - 1
 
 _COUNT_ADVERTISERS = b"""
 INSERT INTO domain_advertisers AS stored
-    (domain, advertiser_id, ads, first_shown, last_shown, seen_in)
-SELECT %(domain)s, advertiser_id, ads, first_shown, last_shown, %(fetch)s
+    (domain, advertiser_id, ads, first_shown, last_shown, seen_in, came_later)
+SELECT %(domain)s, advertiser_id, ads, first_shown, last_shown, %(fetch)s,
+    (SELECT checked_at IS NOT NULL FROM domains WHERE domain = %(domain)s)
 FROM json_populate_recordset(NULL::domain_advertisers, %(rows)s)
 ON CONFLICT (domain, advertiser_id) DO UPDATE SET
     ads = stored.ads + excluded.ads,

@@ -5,9 +5,12 @@ from datetime import timedelta
 import pytest
 from sqlalchemy import text
 
+from ppcfetch.domain_name import DomainName
 from ppcfetch.events.kinds import SHOWN
 from ppcfetch.events.past import fill_past
+from ppcfetch.following.news import read_domain_statuses
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
+from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import fetched, row, rows
 
 WHO = "kind, advertiser_id, day, away_since"
@@ -119,6 +122,46 @@ def test_a_takedown_lasts_through_checks_and_retention_until_ads_return(shop, le
         ("ads_back", None, 0, -200),
         ("advertiser_active", "AR02", 0, -201),
     ]
+
+
+@pytest.mark.parametrize(("old", "young", "lost"), [(3, 0, []), (40, 0, []), (40, 2, [(2,)])])
+def test_ads_that_aged_out_are_no_takedown(shop, old, young, lost):
+    ads = [shop.ad(number, -400, -366 if number < old else -300) for number in range(old + young)]
+    shop.check(-9, *ads)
+
+    for day in (-1, 0):
+        shop.check(day)
+
+    assert shop.news("taken_down", "ads") == lost
+    assert rows(shop.engine, "SELECT FROM incomplete_checks") == []
+
+
+@pytest.mark.parametrize("number", [0, 200], ids=["an ad returns", "an ad starts"])
+def test_only_those_who_lost_their_ads_can_end_a_takedown(shop, number):
+    shop.check(-6, *(shop.ad(one, -90, -6) for one in range(150)))
+    shop.check(-5)
+    shop.check(-4)
+    shop.events()
+    stranger = shop.ad(500, -3, -1, "AR07")
+
+    shop.check(-2, stranger)
+    shop.check(-1, stranger)
+
+    assert shop.news(columns="kind") == [("advertiser_active",), ("new_ads",)]
+    with shop.engine.connect() as connection:
+        [status] = read_domain_statuses(connection, [DomainName(SHOES)], shop.at(-3))
+    assert status.active == 1
+
+    shop.check(0, stranger, shop.ad(number, -90, 0))
+    assert shop.news("ads_back", "ads") == [(1,)]
+
+
+def test_a_second_takedown_is_told_while_the_first_lasts(shop):
+    shop.check(-6, shop.ad(1, -90, -6), shop.ad(2, -90, -6))
+    for day, ads in ((-5, ()), (-4, ()), (-3, [shop.ad(3, -3, -3, "AR07")]), (-2, ()), (-1, ())):
+        shop.check(day, *ads)
+
+    assert shop.news("taken_down", "day, ads") == [(-5, 2), (-2, 1)]
 
 
 def test_the_past_of_a_large_domain_is_filled_in_steps_that_others_pass(shop):

@@ -140,6 +140,15 @@ def test_the_first_payer_after_a_check_without_ads_is_a_newcomer(product, name):
     assert (domain.own(), domain.suggested()) == (set(), [Verdict.OTHER])
 
 
+def test_an_account_that_the_first_check_missed_is_not_suggested_as_the_owner(product):
+    domain = Domain(product.postgres.engine, "harbor")
+    domain.check()
+    domain.pays("{} Global Ltd", 1, 2)
+    domain.check()
+
+    assert (domain.own(), domain.suggested()) == (set(), [Verdict.OTHER])
+
+
 @pytest.mark.parametrize(
     ("name", "days", "is_own", "suggested"),
     [

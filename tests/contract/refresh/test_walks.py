@@ -15,8 +15,9 @@ from ppcfetch.refresh.request import Request
 from ppcfetch.walk.checkpoint import Checkpoint
 from tests.contract.database_rig import Rig, an_ad
 
-NOON = datetime(2026, 11, 1, 12, tzinfo=UTC)
 DAY = timedelta(days=1)
+NOON = datetime.now(UTC).replace(hour=12, minute=0, second=0, microsecond=0) - 60 * DAY
+"""Not fixed, since a check does not expect ads that may have aged out."""
 HOUR = timedelta(hours=1)
 SHOP = DomainName("shop.example")
 CLOSE = WalkScope(overlap=HOUR)
@@ -198,3 +199,34 @@ def test_nothing_is_concluded_from_an_answer_with_almost_no_ads(
 
     done = fetch_of(database, walk)
     assert (done.state, done.shrunk, done.unseen) == (FetchState.DONE, shrunk, unseen)
+
+
+@pytest.mark.parametrize("old", [2, 200], ids=["two old ads stay", "many old ads stay"])
+def test_a_short_check_that_misses_the_running_ads_begins_a_takedown(database: Rig, old) -> None:
+    staying = [shown(100 + n, 500 + n) for n in range(old)]
+    read_whole(database, *(shown(n, 1) for n in range(50)), *staying)
+
+    short = refresh(database, page(*staying[:40], more=old > 40))
+    full = read_whole(database, *staying)
+    later = read_whole(database, *staying)
+
+    assert (short.kind, short.shrunk, short.lost) == (FetchKind.REFRESH, True, 0)
+    assert (full.kind, full.shrunk, full.lost) == (FetchKind.FULL, False, 50)
+    assert (later.shrunk, later.lost) == (False, 0)
+
+
+def test_one_running_ad_that_goes_costs_one_full_walk_and_is_no_takedown(database: Rig) -> None:
+    staying = [shown(2, 500), shown(3, 900)]
+    read_whole(database, shown(1, 1), *staying)
+
+    checks = [read_whole(database, *staying) for _ in range(4)]
+
+    assert [one.kind for one in checks] == ["refresh", "full", "refresh", "refresh"]
+    assert {(one.shrunk, one.lost) for one in checks} == {(False, 0)}
+
+
+def test_the_ad_of_a_stranger_does_not_hide_a_takedown(database: Rig) -> None:
+    read_whole(database, shown(1, 1), shown(2, 1))
+    stranger = shown(3, 0, advertiser_id=f"AR{7:020}")
+
+    assert [read_whole(database, stranger).lost for _ in range(3)] == [0, 2, 0]

@@ -24,6 +24,7 @@ class Finding:
 
 @dataclass
 class Alert:
+    made: int = 0
     words: tuple[str, ...] = ()
     day: int = 0
     moment: int = 0

@@ -50,7 +50,7 @@ class Brands(Stage):
     @rule(who=users, words=brand_words)
     def alert_is_saved(self, who, words):
         if self._post(who, f"/brands/{BRAND}/settings", words=", ".join(words)):
-            self.model.alerts.setdefault(who, Alert()).reword(
+            self.model.alerts.setdefault(who, Alert(made=self.model.moment())).reword(
                 words, self.model.today, self.model.moment()
             )
             self.model.plan(who)

@@ -5,12 +5,15 @@ from dataclasses import replace
 from hypothesis import strategies as st
 from hypothesis.stateful import rule
 
+from tests.contract.following.year.installation import BEGINNING, DAY
 from tests.contract.following.year.model import (
     BRAND,
     DOMAINS,
     LARGE,
     STRANGERS,
     TARGETS,
+    YEAR,
+    Walk,
     owner_of,
 )
 from tests.contract.following.year.stage import (
@@ -22,6 +25,11 @@ from tests.contract.following.year.stage import (
     some_domains,
     users,
 )
+
+
+def _first_day_from(moment):
+    """Return the first day whose ads were last shown at or after a moment."""
+    return -((BEGINNING - DAY / 24 - moment) // DAY)
 
 
 class Checks(Stage):
@@ -59,6 +67,36 @@ class Checks(Stage):
         self._check_now(name)
         self.watchlist_is_read(who)
 
+    @rule(name=st.sampled_from(DOMAINS[:-1]), old_ads=st.sampled_from((2, 9)), who=people)
+    def running_ads_are_taken_down(self, name, old_ads, who):
+        """Old ads stay, so short checks end as usual. A stranger comes before the owner is back."""
+        self._check_now(name)
+        for first in range(-29, -27):
+            self.archive.start(name, owner_of(name), self.model.today + first, 1)
+        for _ in range(20):
+            self.archive.start(name, owner_of(name), self.model.today - 20, 60)
+        self._check_now(name)
+        self.archive.take_down(name, self.model.today, old_ads=old_ads)
+        for _ in range(2):
+            self._check_now(name)
+        self.days_pass(1, ("waits",))
+        for advertiser in (STRANGERS[3], owner_of(name)):
+            self.archive.start(name, advertiser, self.model.today, 20)
+            self._check_now(name)
+            self.domain_is_read(who, name)
+        self.warnings_are_compared(who)
+
+    @rule(count=st.sampled_from((3, 20)), who=people)
+    def ads_age_out(self, count, who):
+        name = DOMAINS[-1]
+        for _ in range(count):
+            self.archive.start(name, owner_of(name), -500, 501 + self.model.today - YEAR)
+        self._check_now(name)
+        self.days_pass(2, ("waits",))
+        for _ in range(2):
+            self._check_now(name)
+        self.watchlist_is_read(who)
+
     @rule(name=domains, pick=picks)
     def old_ad_is_opened(self, name, pick):
         self._read(name, list(self.model.domains[name].ads.values())[pick::6])
@@ -87,10 +125,14 @@ class Checks(Stage):
             self.product.fail(lease)
             domain.failing = domain.failing or model.moment()
             return
+        until = _first_day_from(fetch.until) if fetch.kind == "refresh" else None
+        is_short = outcome == "finishes" and until is not None and ads and ads[-1].last < until
+        if is_short:
+            ads = ads[: sum(ad.last >= until for ad in ads) + 1]
         ads = ads if outcome == "finishes" else ads[: len(ads) // 2 + 1]
-        job = self.product.write(lease, ads, is_last=outcome == "finishes")
+        job = self.product.write(lease, ads, is_last=outcome == "finishes", is_short=is_short)
         found, stored, began = self.walks.setdefault(
-            job_id, (set(), len(domain.ads), model.moment())
+            job_id, (set(), set(domain.ads), model.moment())
         )
         for ad in ads:
             found.add(ad.number)
@@ -100,7 +142,10 @@ class Checks(Stage):
         if outcome != "finishes":
             self.leases[job_id] = replace(lease, job=job)
             return
-        domain.complete(model.moment(), model.today, fetch.id, (found, stored))
+        [(mark,)] = self.product.run("SELECT start_mark FROM fetches WHERE id = :id", id=fetch.id)
+        reach = until if is_short else None, mark and _first_day_from(mark - DAY)
+        walk = Walk(fetch.id, _first_day_from(fetch.asked_at) - 1, found, stored, *reach)
+        domain.complete(model.moment(), model.today, walk)
         active = domain.active(model.today)
         window = sorted(active, key=lambda ad: (-ad.last, -ad.first))[: model.most_read]
         self.unread += [(name, ad) for ad in window if ad.number not in model.read]

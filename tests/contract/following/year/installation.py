@@ -30,6 +30,8 @@ from ppcfetch.following.schedule import schedule
 from ppcfetch.following.summary import store_missing
 from ppcfetch.messages.delivery import Outlet, send_message
 from ppcfetch.messages.due import MAX_WAIT, MESSAGE, queue_due
+from ppcfetch.messages.finding import prepare
+from ppcfetch.messages.subscriptions import Choice
 from ppcfetch.operations.shared_settings import note_settings
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
@@ -39,6 +41,7 @@ from ppcfetch.queue.postgres.jobs import PostgresJobs
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.refresh.fetch import WALK
 from ppcfetch.settings import Settings
+from ppcfetch.walk.checkpoint import Checkpoint
 from ppcfetch.walk.postgres.page_write import PostgresPages
 from ppcfetch.wiring.kinds import KINDS
 from ppcfetch.wiring.pacing import plan_of
@@ -175,8 +178,19 @@ class Installation:
     def wait(self, days):
         self.run("UPDATE simulated.clock SET ahead = ahead + :length", length=days * DAY)
 
-    def position(self):
-        return self.run("SELECT last_position()")[0][0]
+    def position(self, days_ago=None):
+        if days_ago is None:
+            return self.run("SELECT last_position()")[0][0]
+        query = "SELECT coalesce(max(position), 0) FROM events WHERE known_at <= now() - :age"
+        return self.run(query, age=days_ago * DAY)[0][0]
+
+    def test_notification(self, person):
+        """Return the domains in the JSON of a test notification about all that a person follows."""
+        subscriptions = self.site.services.subscriptions
+        subscriptions.add(person.id, Choice(), self.webhook("test"))
+        notice = prepare(self.engine, subscriptions.of(person.id)[-1], is_test=True).notice
+        self.run("DELETE FROM subscriptions WHERE address = :to", to=self.webhook("test"))
+        return notice.data
 
     def running(self):
         """Return the active checks by domain."""
@@ -192,7 +206,7 @@ class Installation:
         assert isinstance(lease, Lease), lease
         return lease
 
-    def write(self, lease, ads, *, is_last):
+    def write(self, lease, ads, *, is_last, is_short=False):
         """Save a page of the model's ads; return the job afterwards."""
         found = [
             pages_rig.ad(
@@ -205,6 +219,8 @@ class Installation:
             for ad in ads
         ]
         page = pages_rig.page(*found, cursor=None if is_last else f"after {lease.job.pages}")
+        if is_short:
+            return self.pages.write_page(lease, page, Checkpoint(lap_pages=1, ended=True)).job
         return pages_rig.write(self.pages, lease, page).job
 
     def fail(self, lease):

@@ -20,6 +20,9 @@ WORDS = {
     "other": "Somebody else",
     "unknown": "Not reviewed",
 }
+_WARNING = re.compile(
+    rf"Takedown|Somebody else.*?(?P<other>{'|'.join(ADVERTISERS.values())})(?:,| has \d)"
+)
 
 
 def _table(response):
@@ -89,7 +92,7 @@ def judge_watchlist(model, who, person):
     """The feed, the API and History, for the last week."""
     first = model.today - RECENT + 1
     since, moment = f"{BEGINNING + first * DAY:%F}", model.moment_before(first)
-    watched = model.watched_by(who)
+    watched = model.follows(who)
     lines = _table(person.get(f"/watch.csv?since={since}"))
     expect("the file has every domain", set(lines), set(watched))
     entries = doors.read_feed(person)
@@ -122,9 +125,59 @@ def judge_unread(model, who, person):
     rows = doors.read_inbox(person)
     _judge_order("the inbox", rows[:1] + sorted(rows[1:], key=_is_warning, reverse=True))
     rows = [row for row in rows if not row.startswith("Brand used")]
-    news = [_wanted(model, who, name, model.seen[who]) for name in model.in_inbox_of(who)]
+    news = [_wanted(model, who, name, model.seen[who]) for name in model.follows(who)]
     wanted = tuple(sorted(one for own in news for one in own[kind]) for kind in range(5))
     expect("the inbox has each piece of news once", _told(rows), wanted)
+
+
+def judge_warnings(model, who, person, product):
+    """The inbox, the feed, the file, the API and a notification name the same warnings."""
+    after, moment = product.position(days_ago=RECENT), model.moment_before(model.today - RECENT + 1)
+    events, _ = doors.read_api(person, f"/api/v1/news?after={after}")
+    told = {
+        "the inbox": [
+            (name, row)
+            for row in doors.read_inbox(person, f"/?after={after}")
+            for name in DOMAINS
+            if name in row
+        ],
+        "the feed": [
+            (name, line)
+            for key, lines in doors.read_feed(person).items()
+            for line in lines
+            for name in DOMAINS
+            if f"/{name}/fetches/" in key
+        ],
+        "the file": [
+            (name, sentence)
+            for name, row in _table(person.get(f"/watch.csv?after={after}")).items()
+            for sentence in (row["what_is_new"], *row["also_new"].split(" | "))
+        ],
+        "the API": [(one["domain"], one["sentence"]) for one in events if one["is_warning"]],
+    }
+    wanted = _warnings(model, who, moment)
+    for door, sentences in told.items():
+        found = ((name, _WARNING.match(one)) for name, one in sentences if name in DOMAINS)
+        named = {(name, one["other"] or "Takedown") for name, one in found if one}
+        expect(f"{door} names every warning", named, wanted)
+    named = set()
+    for one in product.test_notification(person):
+        payers = (*one["new_advertisers"], *one["others_with_new_ads"])
+        names = [payer["name"] for payer in payers if payer["account"] == "other"]
+        names += ["Takedown"] * bool(one["lost_ads"])
+        named |= {(one["domain"], name) for name in names if one["domain"] in DOMAINS}
+    expect("a notification names every warning", named, wanted)
+
+
+def _warnings(model, who, moment):
+    """Return each domain with each advertiser that is somebody else and has news, or a takedown."""
+    found = set()
+    for name in model.follows(who).keys() & set(DOMAINS):
+        for before, check in model.domains[name].since(moment):
+            payers = check.came | {ad.advertiser for ad in check.new_since(before)}
+            found |= {(name, one) for one in payers if model.account(who, name, one) == "other"}
+            found |= {(name, "Takedown")} if check.lost else set()
+    return found
 
 
 def _is_warning(sentence):

@@ -122,12 +122,14 @@ class Lists(Stage):
     def verdicts_are_given(self, pick, said):
         paying = [(name, one) for name in DOMAINS for one in self.model.domains[name].paying()]
         for who, verdict in said if paying else ():
-            name, advertiser = sorted(paying)[pick % len(paying)]
-            form = {"advertiser": id_of(advertiser), "verdict": verdict}
-            if self._post(who, f"/domains/{name}/verdicts", **form):
-                self.model.judge(who, name, advertiser, verdict)
+            self._give_verdict(who, *sorted(paying)[pick % len(paying)], verdict)
         for place, kept in enumerate(list(self.model.lists.values())[:1]):
             self.list_is_read(kept.owner, place)
+
+    def _give_verdict(self, who, name, advertiser, verdict):
+        form = {"advertiser": id_of(advertiser), "verdict": verdict}
+        if self._post(who, f"/domains/{name}/verdicts", **form):
+            self.model.judge(who, name, advertiser, verdict)
 
     # Reports, and somebody who wants to change them
 

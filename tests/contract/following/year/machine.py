@@ -13,10 +13,13 @@ from tests.contract.following.year.days import Days
 from tests.contract.following.year.installation import Person
 from tests.contract.following.year.lists import Lists
 from tests.contract.following.year.model import (
+    BRAND,
     DOMAINS,
+    GUARDIAN,
     LARGE,
     OPERATOR,
     PEOPLE,
+    PLANNER,
     STRANGERS,
 )
 from tests.contract.following.year.operators import Operators
@@ -51,6 +54,27 @@ class Year(Checks, Days, Lists, Brands, Operators, Readers, Team):
             self.team_is_formed(rhythm)
         self.hostile_account_acts(("other",) * len(DOMAINS))
 
+    def those_who_watch_nothing_are_warned(self):
+        """Somebody else starts an ad without the brand's word, and a colleague has left."""
+        for who in (GUARDIAN, PLANNER):
+            self.people[who] = Person(self.product.site, who, operator=False)
+        self.alert_is_saved(GUARDIAN, ("Birch", "Maple"))
+        self.list_is_made(PLANNER, DOMAINS[:2])
+        self.list_is_changed(PLANNER, -1, shared=False, daily=True)
+        for who in (GUARDIAN, PLANNER):
+            self.somebody_subscribes(who, -1, "daily", even_if_nothing=False)
+        self.days_pass(1, ("finishes",))
+        self.archive.start(BRAND, STRANGERS[2], self.model.today, 20)
+        self._check_now(BRAND)
+        for who in ("bob", GUARDIAN, PLANNER):
+            self._give_verdict(who, BRAND, STRANGERS[2], "other")
+        if "bob" in self.model.team:
+            self.colleague_comes_or_goes("bob")
+            self._give_verdict("bob", BRAND, STRANGERS[2], "")
+        self.days_pass(1, ("waits",))
+        for who in self.people:
+            self.warnings_are_compared(who)
+
     def teardown(self):
         """Let the rest of the year pass, with a look at the product before and after."""
         if sys.exception() or not self.people:
@@ -65,8 +89,10 @@ class Year(Checks, Days, Lists, Brands, Operators, Readers, Team):
             lambda: self.advertiser_returns(DOMAINS[1], 0, "ada"),
             lambda: self.advertiser_is_listed_late(STRANGERS[2], DOMAINS[1], "ada"),
         )[self.finale]()
-        if self.has_team and "bob" in self.model.team:
-            self.colleague_comes_or_goes("bob")
+        if self.has_team:
+            self.running_ads_are_taken_down(BRAND, 2, "ada")
+            self.ads_age_out(3, "ada")
+            self.those_who_watch_nothing_are_warned()
         self.reading_lags_for_hours(self.chance.choice(DOMAINS[:2]), "bob", 1)
         self.days_pass(7, ("fails",) * len(DOMAINS))
         self.days_pass(7, ("waits",) * len(DOMAINS))

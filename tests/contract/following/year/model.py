@@ -13,6 +13,10 @@ DOMAINS = ("alder.example", "birch.example", "cedar.example", "maple.example")
 STRANGERS = ("Summit Deals", "Harbor Media", "Quartz Ads", "Violet Agency")
 PEOPLE = ("ada", "bob", "olga")
 OPERATOR = "olga"
+GUARDIAN, PLANNER = "gus", "pia"
+"""They watch nothing: one only has a brand alert, the other a list that is checked daily."""
+EVERYBODY = (*PEOPLE, GUARDIAN, PLANNER)
+YEAR = 365
 ACTIVE, RECENT = 30, 7
 LARGE = DOMAINS[2]
 """It has enough ads for their loss to be doubted."""
@@ -76,8 +80,10 @@ class Archive:
                 self.ads[domain][place] = replace(ad, last=today + 20)
                 return
 
-    def take_down(self, domain, today):
-        self.ads[domain] = [ad for ad in self.ads[domain] if ad.first > today]
+    def take_down(self, domain, today, *, old_ads=0):
+        """Remove the ads that have begun, but for some of those that ended a week ago."""
+        old = [ad for ad in self.ads[domain] if ad.last < today - RECENT][:old_ads]
+        self.ads[domain] = [ad for ad in self.ads[domain] if ad.first > today or ad in old]
 
     def listed(self, domain, today):
         """Return what a check finds today, the last shown first."""
@@ -85,7 +91,8 @@ class Archive:
             ad
             for name in DOMAINS
             for ad in self.ads[name]
-            if domain in {name, id_of(ad.advertiser)} and ad.first + ad.late <= today
+            if domain in {name, id_of(ad.advertiser)}
+            and ad.first + ad.late <= today <= ad.last + YEAR
         ]
         return sorted(
             (replace(ad, last=min(ad.last, today)) for ad in ads), key=lambda ad: -ad.last
@@ -100,7 +107,7 @@ class Check:
     day: int
     ads: dict[int, Ad]
     lost: int
-    """The ads of a takedown, unless an earlier one still lasts."""
+    """The ads of a takedown."""
     fetch_id: int
     paying: set[str]
     came: set[str]
@@ -115,6 +122,21 @@ class Check:
         }
 
 
+@dataclass(frozen=True)
+class Walk:
+    """A check that has reached its end."""
+
+    fetch_id: int
+    asked: int
+    found: set[int]
+    stored: set[int]
+    """The ads that were known before it began."""
+    until: int | None
+    """The last day shown down to which a short check had to read. None for a full one."""
+    running_from: int | None
+    """The same day for the next check."""
+
+
 @dataclass
 class Domain:
     """What checks have brought to light."""
@@ -126,8 +148,15 @@ class Domain:
     is_advertiser: bool = False
     day: int | None = None
     """Of the last check that reached the end, even if it was not believed."""
-    size: int | None = None
-    """How many ads the archive is believed to list."""
+    listed: set[int] = field(default_factory=set)
+    """The ads that the archive is believed to list."""
+    known: set[int] | None = None
+    """The ads that were known after the last check that was not doubted."""
+    running_from: int | None = None
+    hit: set[str] = field(default_factory=set)
+    """The advertisers that have lost ads in the takedown that lasts."""
+    left: set[int] = field(default_factory=set)
+    """The ads that it has left."""
     is_doubted: bool = False
     taken_down: int | None = None
     """The day of a takedown that lasts. Only what is shown later is active or new."""
@@ -149,40 +178,58 @@ class Domain:
 
     def see(self, ads):
         self.ads |= {ad.number: ad for ad in ads}
+        self.listed |= {ad.number for ad in ads}
         self.removed -= {ad.advertiser for ad in ads}
 
-    def complete(self, moment, today, fetch_id, walk):
-        """End a check, given the ads it has found and how many were stored before it began."""
-        found, stored = walk
-        before = stored if self.size is None else self.size
-        has_shrunk = before >= 20 and len(found) * 20 < before
-        is_loss = has_shrunk or (before and not found)
-        lost = before - len(found) if is_loss and self.is_doubted else 0
-        day_before = self.day
-        self.day, self.is_doubted = today, (has_shrunk and not lost) or not found
-        has_grown = len(found) > before
-        if lost or not is_loss:
-            self.size = len(found)
-        if lost:
-            gone = {ad.advertiser for ad in self.ads.values()}
-            self.removed |= gone - {self.ads[number].advertiser for number in found}
-        if has_shrunk and not lost:
+    def _miss(self, walk, ads):
+        """Return the missing ones of some ads, whether next to none are left, and of many."""
+        known = walk.stored if self.known is None else self.known
+        expected = [
+            ad
+            for ad in ads
+            if ad.number in known & self.listed
+            and (ad.number in walk.found or ad.last > walk.asked - YEAR + RECENT)
+        ]
+        payers = {ad.advertiser for ad in expected}
+        left = sum(ad.number in walk.found and ad.advertiser in payers for ad in ads)
+        has_shrunk = len(expected) >= 20 and left * 20 < len(expected)
+        missing = [ad for ad in expected if ad.number not in walk.found]
+        return missing, has_shrunk or bool(expected and not left), has_shrunk
+
+    def _judge(self, walk):
+        """Return the ads that a check misses, if it looks like a takedown, and whether of many."""
+        since = self.running_from if walk.until is None else walk.until
+        running = [ad for ad in self.ads.values() if since is not None and ad.last >= since]
+        missing, is_loss, has_shrunk = self._miss(walk, running)
+        if walk.until is None:
+            missing, is_loss, has_all_shrunk = self._miss(walk, self.ads.values())
+            is_loss, has_shrunk = is_loss or has_shrunk, has_shrunk or has_all_shrunk
+        return missing if is_loss else [], has_shrunk
+
+    def complete(self, moment, today, walk):
+        """End a check."""
+        missing, has_shrunk = self._judge(walk)
+        lost, day_before = len(missing) if self.is_doubted else 0, self.day
+        self.day, self.is_doubted = today, bool(missing) and not lost
+        if not self.is_doubted:
+            self.known, self.running_from = set(self.ads), walk.running_from
+            self.listed = set(walk.found) if walk.until is None else self.listed
+        elif has_shrunk:
             self.failing = self.failing or moment
             return
-        is_new_loss = lost and self.taken_down is None
-        has_new = self.checks and len(self.ads) > len(self.checks[-1].ads)
+        if lost:
+            gone = {ad.advertiser for ad in self.ads.values()}
+            self.removed |= gone - {self.ads[number].advertiser for number in walk.found}
+            self.hit |= {ad.advertiser for ad in missing}
+            self.taken_down, self.left = day_before, set(walk.found)
         paying, came, gone = self._changes_of_advertisers()
         returned = None
-        if is_new_loss:
-            self.taken_down = day_before
-        elif self.taken_down is not None and not lost and (has_new or has_grown):
+        if self.hit & {self.ads[number].advertiser for number in self.listed - self.left}:
             ads, quiet = self.checks[-1].ads.values(), self.taken_down - ACTIVE
             returned = came & {ad.advertiser for ad in ads if ad.last > quiet}
-            self.taken_down = None
+            self.taken_down, self.hit = None, set()
         changes = paying, came, gone, returned
-        self.checks.append(
-            Check(moment, today, dict(self.ads), is_new_loss and lost, fetch_id, *changes)
-        )
+        self.checks.append(Check(moment, today, dict(self.ads), lost, walk.fetch_id, *changes))
         self.failing = None
 
     def _changes_of_advertisers(self):
@@ -312,7 +359,7 @@ class Model:
         self.found = {}
         """By number: the first check that found an ad, its target, and the moment it began."""
         self.lists: dict[int, List] = {}
-        self.watches = {who: {} for who in PEOPLE}
+        self.watches = {who: {} for who in EVERYBODY}
         self.subscriptions: dict[str, Subscription] = {}
         self.links: dict[str, Link] = {}
         """By path."""
@@ -343,11 +390,16 @@ class Model:
         for domain in self.domains.values():
             domain.judge_wordings(moment, self.today, set(self.read), self.most_read)
 
-    def in_inbox_of(self, who):
-        own = (one for one in self.subscriptions.values() if one.who == who)
-        daily = (one.domains for one in self.lists.values() if one.daily and one.owner == who)
-        alerted = [BRAND] if who in self.alerts else []
-        return set(self.watched_by(who)).union(*map(self.followed_by, own), *daily, alerted)
+    def follows(self, who):
+        """Return the domains whose news a person gets in every way, each since a moment."""
+        ways = list(self.watched_by(who).items())
+        chosen = {one.list_id for one in self.subscriptions.values() if one.who == who}
+        for key, one in self.lists.items():
+            if (one.daily and one.owner == who) or (key in chosen and one.is_visible_to(who)):
+                ways += one.domains.items()
+        if who in self.alerts:
+            ways.append((BRAND, self.alerts[who].made))
+        return dict(sorted(ways, reverse=True))
 
     def is_recent(self, ad, ends):
         """Return whether an ad was new in a recent check, given the days on which checks ended."""
@@ -451,11 +503,11 @@ class Model:
         return {name: ads for name, ads in news.items() if self.review(who, name) in SUSPECT}
 
     def wanted(self):
-        return set().union(*map(self.wanted_by, PEOPLE))
+        return set().union(*map(self.wanted_by, EVERYBODY))
 
     def followed_by(self, subscription):
         if subscription.list_id is None:
-            return self.watched_by(subscription.who)
+            return self.follows(subscription.who)
         chosen = self.lists[subscription.list_id]
         return chosen.domains if chosen.is_visible_to(subscription.who) else {}
 

@@ -14,7 +14,7 @@ from tests.contract.following.year.installation import DAY, Person
 from tests.contract.following.year.judge import KEPT_DAYS, expect
 from tests.contract.following.year.model import (
     ADVERTISERS,
-    PEOPLE,
+    EVERYBODY,
     TARGETS,
     Domain,
 )
@@ -80,7 +80,7 @@ class Operators(Stage):
         expect("nothing outlives its time", run(_OVERDUE, age=age), [])
         kept = set().union(
             *self.model.watches.values(),
-            *map(self.model.alerted, PEOPLE),
+            *map(self.model.alerted, EVERYBODY),
             *(one.domains for one in self.model.lists.values()),
         )
         for name in set(TARGETS) - kept - {row.domain for row in run("SELECT domain FROM domains")}:

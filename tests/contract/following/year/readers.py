@@ -24,8 +24,12 @@ class Readers(Stage):
     @rule(who=people)
     def watchlist_is_read(self, who):
         self._visit(who)
-        if who not in self.model.disabled and self.model.watched_by(who):
+        if who not in self.model.disabled and self.model.follows(who):
             judge.judge_watchlist(self.model, who, self.people[who])
+
+    def warnings_are_compared(self, who):
+        if who not in self.model.disabled and self.model.follows(who):
+            judge.judge_warnings(self.model, who, self.people[who], self.product)
 
     def _visit(self, who):
         """Look at the inbox, and mostly mark it as read."""

@@ -1,0 +1,83 @@
+"""Count the ads that a check expected and did not find, and note who lost ads in a takedown."""
+
+from typing import Any
+
+from ppcfetch.archive.ad_codes import FORMATS
+from ppcfetch.database.driver import Raw, ask
+from ppcfetch.refresh.fetch import SHRUNK_TO, FetchKind, Shrinkage, WalkScope
+from ppcfetch.refresh.missing_ads import LISTED_FOR, Tally, judge_missing
+
+_MANY = 10_000
+"""From so many ads found again on, the counters alone may rule out a takedown."""
+
+_BELIEVED = b"""
+SELECT id, start_mark FROM complete_checks
+WHERE domain = %(domain)s AND id < %(fetch)s AND NOT is_doubted ORDER BY id DESC LIMIT 1
+"""
+
+# An ad that a doubted check was the first to find is not expected: it may be a stranger's.
+_TALLY = """
+SELECT advertiser_id, count(*) FILTER (WHERE is_expected) AS expected,
+    count(*) FILTER (WHERE is_expected AND NOT is_found) AS missing,
+    count(*) FILTER (WHERE is_found) AS found
+FROM fetches, unnest(CAST(%(formats)s AS smallint[])) AS wanted (format), LATERAL (
+    SELECT advertiser_id, last_fetch_id >= fetches.id AS is_found,
+        first_fetch_id <= %(believed)s AND last_fetch_id >= %(walked_in)s AND (
+            last_fetch_id >= fetches.id OR coalesce(last_shown >= asked_at - %(listed_for)s, true)
+        ) AS is_expected
+    FROM ads WHERE format = wanted.format AND domain = %(domain)s {within}
+    OFFSET 0
+) stored
+WHERE fetches.id = %(fetch)s
+GROUP BY advertiser_id HAVING bool_or(is_expected)
+"""
+_TALLY_ALL = _TALLY.format(within="").encode()
+_TALLY_RUNNING = _TALLY.format(within="AND last_shown >= %(running_from)s").encode()
+
+# Whoever lost ads in an earlier takedown that still lasts can end this one too.
+_NOTE_ADS_LEFT = b"""
+UPDATE domain_advertisers held SET ads_left = (
+    SELECT count(*) FROM ads
+    WHERE domain = held.domain AND advertiser_id = held.advertiser_id
+        AND last_fetch_id >= %(fetch)s
+)
+WHERE domain = %(domain)s
+    AND (ads_left IS NOT NULL OR advertiser_id = ANY(CAST(%(advertisers)s AS text[])))
+"""
+
+
+def judge_check(raw: Raw, check: Any) -> Shrinkage:
+    """Return what to make of a check that has reached its end. Its domain must be locked.
+
+    `check` is the row of its fetch, with `ads`, `walked_in` and `was_doubted` of its domain.
+    """
+    found_again = check.found - check.new
+    if check.found >= check.ads or found_again >= max(_MANY, check.ads * SHRUNK_TO):
+        return Shrinkage()
+    values = {"domain": check.domain, "fetch": check.id}
+    believed = ask(raw, _BELIEVED, values).fetchone()
+    mark, is_short = believed and believed.start_mark, check.kind == FetchKind.REFRESH
+    values |= {
+        "formats": sorted(FORMATS),
+        "believed": believed.id if believed else check.id - 1,
+        "walked_in": check.walked_in or 0,
+        "listed_for": LISTED_FOR,
+        "running_from": check.until if is_short else mark and mark - WalkScope().overlap,
+    }
+    running = ask(raw, _TALLY_RUNNING, values).fetchall()
+    every = None if is_short else ask(raw, _TALLY_ALL, values).fetchall()
+    size = judge_missing(
+        _tally(running), None if every is None else _tally(every), was_doubted=check.was_doubted
+    )
+    if size.lost:
+        advertisers = [row.advertiser_id for row in every or () if row.missing]
+        ask(raw, _NOTE_ADS_LEFT, {**values, "advertisers": advertisers})
+    return size
+
+
+def _tally(advertisers: list[Any]) -> Tally:
+    return Tally(
+        expected=sum(row.expected for row in advertisers),
+        missing=sum(row.missing for row in advertisers),
+        left=sum(row.found for row in advertisers),
+    )
