@@ -21,14 +21,20 @@ from ppcfetch.catalogue.period import Period
 from ppcfetch.database.driver import driver, patient
 from ppcfetch.database.snapshot import snapshot
 from ppcfetch.database.spool import spooled
-from ppcfetch.days import archive_day_sql
+from ppcfetch.days import PACIFIC
 from ppcfetch.domain_name import DomainName
 from ppcfetch.targets import is_domain_sql
 
 LINES = 100
-"""In a part of the file. Joining more at once takes longer."""
+"""Joined at once. Joining more takes longer."""
+_JOINS = 20
+"""In a part of the file. Each part wakes the reader's thread."""
 _HAS_ADS = b"SELECT FROM domains WHERE domain = %(domain)s AND ads > 0"
-_BEGIN = b"SET LOCAL statement_timeout = '30min'; SET LOCAL datestyle = 'ISO'"
+# Days are cast in the session's time zone, since AT TIME ZONE looks the zone up for every value.
+_BEGIN = f"""
+SET LOCAL statement_timeout = '30min'; SET LOCAL datestyle = 'ISO';
+SET LOCAL timezone = '{PACIFIC.key}'; SET LOCAL work_mem = '32MB'
+""".encode()
 # A domain's ads are sorted anyway. A bitmap scan visits each page once, an index scan once per ad.
 _BY_PAGE = b"SET LOCAL enable_indexscan = off"
 
@@ -86,8 +92,9 @@ _FORMULA = r"(?:^|(?<=;))(?=[=+@\t\r-])"
 
 Where a comma separates decimals, a semicolon begins a new cell.
 """
-_DAY = archive_day_sql("ads.{}")
-_IS_LISTED = is_domain_sql("ads.domain")
+_DOMAIN = "coalesce(%(domain)s::text, ads.domain)"
+"""A constant in the export of one domain, so that nothing about it is worked out for each row."""
+_IS_LISTED = is_domain_sql(_DOMAIN)
 
 
 def _safe(source: str) -> str:
@@ -95,7 +102,7 @@ def _safe(source: str) -> str:
 
 
 def _detail(name: str) -> str:
-    return f"page.summary -> '{name}'"
+    return f"ads.summary -> '{name}'"
 
 
 def _spaced(names: str) -> str:
@@ -107,7 +114,7 @@ COLUMNS = (
     Column(
         "domain",
         "where the ad leads",
-        f"CASE WHEN {_IS_LISTED} THEN ads.domain ELSE said.named_domain END",
+        f"CASE WHEN {_IS_LISTED} THEN {_DOMAIN} ELSE ads.named_domain END",
     ),
     Column("advertiser_id", "the archive's ID of the advertiser", "ads.advertiser_id"),
     Column("advertiser", "its name", "advertisers.name", "advertisers.cell"),
@@ -119,36 +126,38 @@ COLUMNS = (
         + " ".join(f"WHEN {code} THEN '{name.value}'" for name, code in FORMAT_CODES.items())
         + " END",
     ),
-    Column("first_shown", "first day it was shown, in Pacific time", _DAY.format("first_shown")),
-    Column("last_shown", "last day it was shown, in Pacific time", _DAY.format("last_shown")),
+    Column(
+        "first_shown", "first day it was shown, in Pacific time", "CAST(ads.first_shown AS date)"
+    ),
+    Column("last_shown", "last day it was shown, in Pacific time", "CAST(ads.last_shown AS date)"),
     Column("days_shown", "number of days on which it was shown", "ads.days_shown"),
-    Column("headline", "headline of the ad", "said.headline", _safe("said.headline")),
-    Column("description", "its other words", "said.description", _safe("said.description")),
-    Column("business", "name that the ad shows", "said.business", _safe("said.business")),
-    Column("landing_page", "address behind a click", "said.landing_url", _safe("said.landing_url")),
-    Column("language", "language of the ad, such as `en`", "said.language"),
+    Column("headline", "headline of the ad", "ads.headline", _safe("ads.headline")),
+    Column("description", "its other words", "ads.description", _safe("ads.description")),
+    Column("business", "name that the ad shows", "ads.business", _safe("ads.business")),
+    Column("landing_page", "address behind a click", "ads.landing_url", _safe("ads.landing_url")),
+    Column("language", "language of the ad, such as `en`", "ads.language"),
     Column(
         "countries",
         "where it was shown, as far as that was looked up",
-        "array_to_string(said.countries, ' ')",
+        "array_to_string(ads.countries, ' ')",
     ),
-    Column("video", "its ID on YouTube", "said.video_id", _safe("said.video_id")),
+    Column("video", "its ID on YouTube", "ads.video_id", _safe("ads.video_id")),
     Column(
         "domain_source",
         "`archive` if the archive lists the ad under `domain`, `ad` if the ad itself names it",
-        f"CASE WHEN {_IS_LISTED} THEN 'archive' WHEN said.named_domain IS NOT NULL THEN 'ad' END",
+        f"CASE WHEN {_IS_LISTED} THEN 'archive' WHEN ads.named_domain IS NOT NULL THEN 'ad' END",
     ),
     Column(
         "platforms",
         "where it is known to have been shown, such as `search`",
-        "said.platforms",
-        "array_to_string(said.platforms, ' ')",
+        "ads.platforms",
+        "array_to_string(ads.platforms, ' ')",
     ),
     Column(
         "impressions",
         "how often it was shown in each country",
         _detail("impressions"),
-        "page.summary ->> 'impressions_text'",
+        "ads.summary ->> 'impressions_text'",
     ),
     *(
         Column(name, meaning, _detail(name), _spaced(_detail(name)))
@@ -157,7 +166,7 @@ COLUMNS = (
             ("audience_excluded", "by what people were excluded from it"),
         )
     ),
-    Column("topic", "Google's label of what it is about", "page.summary ->> 'topic'"),
+    Column("topic", "Google's label of what it is about", "ads.summary ->> 'topic'"),
     Column(
         "legal_name",
         "the advertiser's legal name",
@@ -170,9 +179,7 @@ COLUMNS = (
         "advertisers.verified",
         "CAST(advertisers.verified AS text)",
     ),
-    Column(
-        "display_url", "address that the ad shows", "said.display_url", _safe("said.display_url")
-    ),
+    Column("display_url", "address that the ad shows", "ads.display_url", _safe("ads.display_url")),
     Column(
         "link",
         "the ad's page on this site",
@@ -182,15 +189,8 @@ COLUMNS = (
 
 # The driver puts the values into the text of these statements, so a condition without a value
 # costs nothing.
-_ROWS = f"""
+_MATCHING = f"""
 FROM ads
-LEFT JOIN LATERAL (
-    -- Written once for each advertiser, since PostgreSQL remembers the rows of such a join.
-    SELECT name, {_safe("name")} AS cell, legal_name, {_safe("legal_name")} AS legal_cell, verified
-    FROM advertisers
-    WHERE advertiser_id = ads.advertiser_id
-    OFFSET 0
-) advertisers ON true
 LEFT JOIN ad_content said ON said.domain = ads.domain
     AND said.advertiser_id = ads.advertiser_id AND said.creative_id = ads.creative_id
 LEFT JOIN ad_details page
@@ -205,13 +205,32 @@ WHERE (%(domain)s::text IS NULL AND {_IS_LISTED} OR ads.domain = %(domain)s)
     AND (ads.last_shown < %(period_start)s::timestamptz) IS NOT TRUE
     AND (ads.first_shown > %(period_end)s::timestamptz) IS NOT TRUE
     AND (%(platform)s::text IS NULL OR %(platform)s::text = ANY(said.platforms))
-ORDER BY ads.domain, ads.last_shown DESC NULLS LAST, ads.advertiser_id, ads.creative_id
+"""
+
+# Rows are sorted as they are stored, and only then get names and links: the sort has less
+# to write, and the rest is done while the file is being read. A lateral join keeps the order.
+_ROWS = f"""
+FROM (
+    SELECT ads.last_shown, ads.first_shown, ads.days_shown, ads.format, ads.domain,
+        ads.advertiser_id, ads.creative_id, said.named_domain, said.headline, said.description,
+        said.business, said.landing_url, said.language, said.countries, said.video_id,
+        said.platforms, said.display_url, page.summary
+    {_MATCHING}
+    ORDER BY ads.domain, ads.last_shown DESC NULLS LAST, ads.advertiser_id, ads.creative_id
+) ads
+LEFT JOIN LATERAL (
+    -- Written once for each advertiser, since PostgreSQL remembers the rows of such a join.
+    SELECT name, {_safe("name")} AS cell, legal_name, {_safe("legal_name")} AS legal_cell, verified
+    FROM advertisers
+    WHERE advertiser_id = ads.advertiser_id
+    OFFSET 0
+) advertisers ON true
 """  # noqa: S608 -- our own names
 
 _GAPS = f"""
 SELECT count(*), count(*) FILTER (WHERE %(asked)s::text = ANY(said.platforms || said.looked_up)),
     count(*) FILTER (WHERE ads.first_shown IS NULL OR ads.last_shown IS NULL)
-{_ROWS.rpartition("ORDER BY")[0]}
+{_MATCHING}
 """.encode()
 
 _CSV_CELLS = ", ".join(column.cell or column.source for column in COLUMNS)
@@ -249,13 +268,14 @@ def _copied(engine: Engine, selection: Selection, file_format: FileFormat) -> Ge
             yield ",".join(column.name for column in COLUMNS).encode() + b"\n"
         with cursor.copy(_COPY[file_format].encode(), values) as rows:
             lines = iter(rows)
-            while part := b"".join(islice(lines, LINES)):
+            joined = iter(lambda: b"".join(islice(lines, LINES)), b"")
+            while part := b"".join(islice(joined, _JOINS)):
                 yield part
 
 
 @contextmanager
 def _reading(engine: Engine, selection: Selection) -> Iterator[tuple[Any, dict[str, object]]]:
-    """Yield a cursor that may take long, and the values that `_ROWS` needs."""
+    """Yield a cursor that may take long, and the values that `_MATCHING` needs."""
     values: dict[str, object] = {
         "domain": selection.domain and selection.domain.name,
         "advertiser": selection.advertiser_id,

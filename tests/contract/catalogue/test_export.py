@@ -100,3 +100,22 @@ def test_the_words_of_ads_arrive_unchanged_but_never_as_a_formula(engine: Engine
     assert (sheet["countries"], sheet["format"], sheet["days_shown"]) == ("US DE", "text", "5")
     assert (sheet["last_shown"], boots["last_shown"]) == (f"{NOON:%Y-%m-%d}", "")
     assert boots["advertiser"] == "'+49 30 Boots"
+
+
+def test_ads_are_written_by_domain_and_newest_first_with_pacific_days(engine):
+    store(engine)
+    with engine.begin() as connection:
+        connection.execute(
+            text(
+                "UPDATE ads SET last_shown = timestamptz '2026-07-01 06:59Z'"
+                " + CAST(right(creative_id, 1) AS int) * interval '1 minute'"
+                " WHERE domain = 'shoes.example'"
+            )
+        )
+
+    for file_format in FileFormat:
+        rows = exported(engine, Selection(), file_format)
+
+        assert [row["domain"] for row in rows] == [BOOTS.name] * 2 + [SHOES.name] * 9
+        assert [row["ad_id"] for row in rows[2:]] == [f"CR{n:04}" for n in range(8, -1, -1)]
+        assert [row["last_shown"] for row in rows[-2:]] == ["2026-07-01", "2026-06-30"]
