@@ -5,6 +5,7 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache, cached_property
+from unicodedata import normalize
 
 from ppcfetch.refresh.domain_list.free_text import PLATFORMS, find, is_comment, short, words
 from ppcfetch.refresh.domain_list.rows import Row
@@ -109,7 +110,7 @@ def folded(name: str) -> str:
 
 def says_rival(text: str) -> bool | None:
     """Return True for a word that means rival, False for one that means client, else None."""
-    return _IS_RIVAL.get(folded(text).removesuffix("s"))
+    return _IS_RIVAL.get(folded(normalize("NFKC", text[:MAX_JUDGED])).removesuffix("s"))
 
 
 def find_layout(rows: Sequence[Row], wanted: Collection[str] = ()) -> Layout:

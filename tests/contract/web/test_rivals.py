@@ -111,7 +111,7 @@ def test_adding_a_client_as_a_rival_keeps_its_role_and_the_preview_says_so(site,
         f"Type;Client name;Domain\nCustomer;Shop;{CLIENT}\n COMPETITOR ;Tern;{RIVAL}",
         f"{CLIENT}\tclient\n{RIVAL}\tRivals\n{CLIENT}\trival",
         f"Client,Competitor 1\n{CLIENT},{RIVAL}",
-        f"Client website,Kind\n{CLIENT},Kunde\n{RIVAL},Wettbewerber",
+        f"Client website,Kind\n{CLIENT},Ｋｕｎｄｅ\n{RIVAL},Wettbewerber",
     ],
 )
 def test_a_table_that_says_client_or_rival_is_honoured(ada, table, field):
