@@ -3,10 +3,12 @@
 PpcFetchError
 ├── Retryable(retry_after)      → try again later, with growing delays
 │   ├── ArchiveUnavailable         timeout, refused connection, 404, 5xx, incomplete body
+│   │   └── ArchiveUnreached           no connection, so nothing was sent
 │   ├── MessageNotSent             a mail server or webhook that does not work now
 │   └── NotYet                     nothing is wrong with the job: wait without counting an attempt
 │       ├── NoPermit                   our rate limit: leave the thread, and wait in line
 │       ├── NeedsConsent               the rest is long: a person has to say that it is wanted
+│       ├── AllowanceUsed              the payer's allowance or share of the plan has nothing left
 │       ├── ProviderRefused            our account at a provider allows no search now; not a block
 │       │   ├── PlanUsedUp                 no searches are left until the plan renews
 │       │   ├── HourlyLimitReached         the plan's searches for this hour are used
@@ -17,11 +19,13 @@ PpcFetchError
 │           └── ProxyFailed                the proxy refuses or cannot be reached: pause it as well
 ├── Permanent                   → the job is dead
 │   ├── MessageRefused             a mail server or webhook that will never take this message
+│   ├── CeilingReached             a job that is no check has used all its searches
 │   ├── NotOffered                 the source lacks this feature
 │   ├── ArchiveRejected            400, or a refused cursor: our request is wrong
 │   └── ArchiveChanged             an answer that we do not understand; names the field
 │       └── ArchiveUnreadable          not even readable: dead when it happens again
 ├── PreviewGone                 → note it at the ad, and continue with the next one
+│   └── DetailsFailed              perhaps only this time: note nothing
 ├── PreviewUnreadable           → the same, with the reason
 ├── Unavailable                 → change nothing; the site answers 503
 │   ├── DatabaseUnavailable
@@ -72,6 +76,10 @@ class NeedsConsent(NotYet):
     """The rest would take long, so it waits until a person says that it is wanted."""
 
 
+class AllowanceUsed(NotYet):
+    """The person who pays for a job may use no more searches at the moment."""
+
+
 class NoPermit(NotYet):
     """It is not the job's turn to send a request."""
 
@@ -103,6 +111,10 @@ class KeyRefused(ProviderRefused):
     """The provider does not accept our key."""
 
 
+class ArchiveUnreached(ArchiveUnavailable):
+    """No connection was made, so no request was sent."""
+
+
 class ArchiveThrottled(NotYet):
     """The archive wants fewer requests."""
 
@@ -128,6 +140,10 @@ class Permanent(PpcFetchError):
 
 class MessageRefused(Permanent):
     """The receiver's server refuses this message for good."""
+
+
+class CeilingReached(Permanent):
+    """A job that nobody can be asked about has used the searches that it may."""
 
 
 class NotOffered(Permanent):
@@ -158,6 +174,10 @@ class ArchiveUnreadable(ArchiveChanged):
 
 class PreviewGone(PpcFetchError):
     """The archive no longer serves the preview of an ad."""
+
+
+class DetailsFailed(PreviewGone):
+    """A provider gives no details of an ad, and does not say that the archive has none."""
 
 
 class PreviewUnreadable(PpcFetchError):

@@ -22,6 +22,9 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.catalogue.following.watch_list": "ppcfetch.following.watch_list",
     "ppcfetch.catalogue.lists.rows": "ppcfetch.following.rows",
     "ppcfetch.catalogue.lists.summary": "ppcfetch.following.summary",
+    "ppcfetch.archive.postgres.quota": _now_in(
+        "ppcfetch.retired.spending", "note_purpose", "spend_extra_search", "spend_search"
+    ),
     "ppcfetch.catalogue.news": {
         **_now_in("ppcfetch.retired.news", "DomainNews", "Window", "Wording"),
         "GONE": 20,
@@ -65,6 +68,12 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.following.replaced": _now_in("ppcfetch.retired.news", "Wording"),
     "ppcfetch.following.retired": "ppcfetch.retired.following",
     "ppcfetch.following.verdicts": "ppcfetch.verdicts.store",
+    "ppcfetch.following.cost": _now_in(
+        "ppcfetch.retired.spending", "describe_rest", "searches_for_rest"
+    ),
+    "ppcfetch.following.share": _now_in(
+        "ppcfetch.retired.spending", "cost_sql", "refresh_cost_sql"
+    ),
     "ppcfetch.following.visits": {"PAUSE": "ppcfetch.retired.following"},
     "ppcfetch.following.watch_list": {
         "MOST": 1_000,
@@ -88,6 +97,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.refresh.postgres.lists": "ppcfetch.following.lists",
     "ppcfetch.refresh.postgres.watches": "ppcfetch.following.watches",
     "ppcfetch.refresh.schedule": "ppcfetch.following.schedule",
+    "ppcfetch.permits.line": {"note_search": "ppcfetch.retired.spending"},
     "ppcfetch.wiring.worker": _now_in(
         "ppcfetch.wiring.pacing", "PREVIEWS_AT_ONCE", "SCRIPTS_A_PICTURE"
     ),
@@ -105,6 +115,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "web.buffering_worker": "web.http.buffering_worker",
     "web.cases": "web.brands.cases",
     "web.evidence": "web.brands.evidence",
+    "web.domain_page.freshness": {"with_cost": "ppcfetch.retired.spending"},
     "web.inbox.page": {"CARDS": 4, "MORE_CARDS": 60},
     "web.inbox.retired": "ppcfetch.retired.inbox_page",
     "web.inbox.summary": _now_in(

@@ -38,6 +38,7 @@ TABLES = {
     "saved_ads": "SELECT * FROM saved_ads WHERE user_id = :user ORDER BY id",
     "subscriptions": "SELECT * FROM subscriptions WHERE user_id = :user ORDER BY id",
     "name_searches": "SELECT * FROM suggestion_requests WHERE user_id = :user ORDER BY id",
+    "billed_searches": "SELECT * FROM spending WHERE user_id = :user ORDER BY id",
     "requested_checks": """
         SELECT fetches.id, domain, joined_at FROM followers
         JOIN fetches ON fetches.id = followers.fetch_id

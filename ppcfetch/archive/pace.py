@@ -18,6 +18,9 @@ from ppcfetch.words import _, moment
 NOT_ITS_TURN = "the archive may be asked again in"
 """How the error of a job begins that our own rate limit has postponed."""
 
+ORDINARY_SEARCHES = 20
+"""What a look-up may use of a provider's plan without anybody's agreement, by default."""
+
 _NOTE = text("""
 INSERT INTO facts (name, value) VALUES ('pace', :plan)
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
@@ -65,6 +68,7 @@ class Plan:
     """Whether searches go to a provider. Previews then count against no budget."""
     burst: float | None = None
     """How many searches each bucket of a provider holds."""
+    ordinary_searches: int = ORDINARY_SEARCHES
 
     def within(self, quota: Quota) -> "Plan":
         """Return the limits under a provider's plan, whose hourly limit all egresses share.
@@ -151,6 +155,12 @@ def read_plan(connection: Connection) -> Plan | None:
     """Return the workers' limits, None before any has started."""
     stored: str | None = connection.scalar(_PLAN)
     return None if stored is None else _with_quota(connection, stored)[0]
+
+
+def read_ordinary_searches(connection: Connection) -> int:
+    """Return how many searches the workers allow a job that nobody has agreed to."""
+    stored: str | None = connection.scalar(_PLAN)
+    return msgspec.json.decode(stored, type=Plan).ordinary_searches if stored else ORDINARY_SEARCHES
 
 
 def _with_quota(connection: Connection, stored: str) -> tuple[Plan, Quota | None]:

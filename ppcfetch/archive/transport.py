@@ -13,7 +13,7 @@ import certifi
 
 from ppcfetch import http
 from ppcfetch.archive.egress import Proxy
-from ppcfetch.errors import ArchiveUnavailable, ArchiveUnreadable, ProxyFailed
+from ppcfetch.errors import ArchiveUnavailable, ArchiveUnreached, ArchiveUnreadable, ProxyFailed
 
 MAX_BODY_BYTES = 8 * 1024 * 1024
 """Before and after decompression; a page of a hundred ads has about fifty thousand."""
@@ -130,9 +130,10 @@ class Transport:
     def _error_for(self, failure: http.RequestFailed, host: str) -> Exception:
         if self._proxy and not failure.connected:
             return ProxyFailed(f"the proxy gives no connection: {failure}")
+        error = ArchiveUnavailable if failure.connected else ArchiveUnreached
         if failure.timed_out:
-            return ArchiveUnavailable(f"the archive at {host} did not answer in time")
-        return ArchiveUnavailable(f"the connection to the archive at {host} failed: {failure}")
+            return error(f"the archive at {host} did not answer in time")
+        return error(f"the connection to the archive at {host} failed: {failure}")
 
 
 def _hide(secret: str, text: bytes) -> bytes:

@@ -25,8 +25,10 @@ from ppcfetch.catalogue.words import (
 from ppcfetch.cli.earlier_keys import UNSPLIT_FETCH
 from ppcfetch.cli.terminal import json_option, print_json, print_rows, progress_bar
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.following.cost import describe_rest
-from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState
+from ppcfetch.following.cost import describe_rest_price
+from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState, WalkScope
+from ppcfetch.refresh.postgres.spending import read_price
+from ppcfetch.refresh.price import describe_price
 from ppcfetch.refresh.request import Request, request_refresh
 from ppcfetch.settings import load_settings
 from ppcfetch.targets import parse_target
@@ -41,7 +43,7 @@ POLL_SECONDS = 0.25
 @click.option("--wait", is_flag=True, help="Watch the fetch to its end, then show who advertises.")
 @click.option("--if-stale", is_flag=True, help="Do nothing if the domain is fresh.")
 @click.option("--full", is_flag=True, help="Read all of it again, however much is known.")
-@click.option("--read-all", is_flag=True, help="Continue a first check that has stopped to ask.")
+@click.option("--read-all", is_flag=True, help="Continue a check that has stopped to ask.")
 @json_option
 def fetch(
     domain: str, *, wait: bool, if_stale: bool, full: bool, as_json: bool, read_all: bool = False
@@ -64,6 +66,7 @@ def fetch(
         gives_consent=read_all or None,
     )
     with open_commands(settings) as services:
+        _print_price(services.catalogue, request)
         try:
             result = request_refresh(
                 request, fetches=services.fetches, publisher=services.publisher
@@ -100,6 +103,24 @@ def fetch(
     sys.exit(ended.state is not FetchState.DONE or state.is_unknown_advertiser)
 
 
+def _print_price(catalogue: Catalogue, request: Request) -> None:
+    """Say what a provider will bill, if that is more than for an ordinary look-up."""
+    if catalogue.read(read_quota) is None:
+        return
+    page = catalogue.state(request.domain)
+    running = page.latest if page.latest and page.latest.state is FetchState.ACTIVE else None
+    price = catalogue.read(read_price, request.domain.name, request.reach, running)
+    if running and request.gives_consent and price.needs_agreement:
+        click.echo(describe_rest_price(running, price), err=True)
+    is_new = not running and (request.force or page.freshness.is_stale(page.now, request.window))
+    if is_new and price.needs_agreement:
+        words = f"This check costs {describe_price(price.estimate, price.unattended)}."
+        if price.estimate > price.unattended:
+            words = f"This check needs about {price.estimate:,} searches."
+            words += f" It stops at {price.unattended:,} to ask."
+        click.echo(words, err=True)
+
+
 def _print_requested(fetch: Fetch, *, joined: bool, as_json: bool) -> None:
     if as_json:
         print_json({"fetch": fetch.id, "domain": str(fetch.domain), "joined": joined})
@@ -109,12 +130,15 @@ def _print_requested(fetch: Fetch, *, joined: bool, as_json: bool) -> None:
 
 
 def _question(catalogue: Catalogue, fetch: Fetch) -> str:
-    """Return what to say if the fetch waits until somebody agrees to pay for its rest."""
-    if catalogue.read(read_quota) is None or not catalogue.state(fetch.domain).waiting.for_consent:
+    """Return what to say if the fetch waits until somebody agrees to its rest."""
+    if not catalogue.state(fetch.domain).waiting.for_consent:
         return ""
-    fetch = catalogue.fetch(fetch.id)
+    fetch, cost = catalogue.fetch(fetch.id), ""
+    if catalogue.read(read_quota):
+        price = catalogue.read(read_price, fetch.domain.name, WalkScope(), fetch)
+        cost = f" {describe_rest_price(fetch, price)}"
     how = f"To read it: ppcfetch fetch {fetch.domain} --read-all"
-    return f"The check has stopped at {count_ads(fetch.found)}. {describe_rest(fetch)} {how}"
+    return f"The check has stopped at {count_ads(fetch.found)}.{cost} {how}"
 
 
 def _watch(

@@ -12,10 +12,12 @@ from pathlib import Path
 import click
 
 from ppcfetch.accounts.users import EmailAddress
+from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.cli.terminal import json_option, naming, print_json, progress_bar
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, PpcFetchError, Unavailable
 from ppcfetch.following.cancelling import requester_of
+from ppcfetch.following.cost import read_cost
 from ppcfetch.following.lists import MAX_DOMAINS
 from ppcfetch.following.roles import Role
 from ppcfetch.refresh.domain_list import DomainList, Entry, UnknownColumn
@@ -23,6 +25,7 @@ from ppcfetch.refresh.fetch import FetchReason
 from ppcfetch.refresh.import_domains import Report, import_domains
 from ppcfetch.refresh.list_text import NotText
 from ppcfetch.refresh.postgres.bulk_request import BulkRequest
+from ppcfetch.refresh.price import describe_price
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.commands import CommandServices, open_commands
 from ppcfetch.words import plural
@@ -78,10 +81,14 @@ def import_list(
         wish = BulkRequest(
             FetchReason.IMPORT, settings.stale_after, target.requester, settings.reach
         )
+        is_billed = services.catalogue.read(read_quota) is not None
+        if is_billed:
+            whole = whole or list(entries)
+            _print_price(services, whole, wish)
         size = None if str(file) == "-" else file.stat().st_size
         step = partial(
             import_domains,
-            entries if name is None else whole,
+            entries if name is None and not is_billed else whole,
             wish,
             imports=services.imports,
             publisher=services.publisher,
@@ -94,6 +101,15 @@ def import_list(
         sys.exit(INTERRUPTED if stopped == STOPPED_BY_HAND else 1)
     if not report.valid:
         raise PpcFetchError(_nothing_in(file, entries))
+
+
+def _print_price(services: CommandServices, entries: Sequence[Entry], wish: BulkRequest) -> None:
+    """Say what a provider will bill, before anything is requested."""
+    domains = {entry.domain for entry in entries if entry.domain}
+    cost = services.catalogue.read(read_cost, domains, wish.window, wish.reach)
+    if cost.searches:
+        price = describe_price(min(cost.searches, cost.unattended), cost.unattended)
+        click.echo(f"These checks cost {price}.", err=True)
 
 
 def _watched(

@@ -11,7 +11,7 @@ from ppcfetch.archive.details import AdDetails
 from ppcfetch.archive.placements import ALL_COUNTRIES
 from ppcfetch.content.countries import Placements, add_placements
 from ppcfetch.database.engine import translated
-from ppcfetch.errors import Permanent, PreviewGone
+from ppcfetch.errors import CeilingReached, DetailsFailed, Permanent, PreviewGone
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
 from ppcfetch.walk.fetch_page import ArchiveAccess, ask_archive
@@ -85,6 +85,8 @@ def read_many_details(
         ad, is_last = {"advertiser": task["domain"], "creative": lacking[0]}, len(lacking) == 1
         try:
             details = yield from _ask(run, ad, ad_pages, access)
+        except CeilingReached:
+            raise
         except Permanent as failure:
             if len(left) == 1 or (failure.is_doubtful and not run.lease.job.attempts):
                 raise
@@ -103,6 +105,8 @@ def _ask(
     def request(via: str) -> AdDetails:
         try:
             return ad_pages.details(ad["advertiser"], ad["creative"], via=via)
+        except DetailsFailed as failure:
+            raise Permanent(str(failure)) from failure
         except PreviewGone:
             return AdDetails()  # that nothing is known is worth keeping as well
 

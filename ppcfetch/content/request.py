@@ -10,7 +10,7 @@ from typing import Any
 from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.content.line import LANES, join_line, take_next
-from ppcfetch.content.placements import unknown_placements
+from ppcfetch.content.placements import most_pages, unknown_placements
 from ppcfetch.content.window import (
     AdKey,
     Plan,
@@ -31,6 +31,7 @@ from ppcfetch.queue.ports import Publisher
 from ppcfetch.queue.postgres.admission import admit_committed
 from ppcfetch.queue.postgres.kinds import promote, put
 from ppcfetch.refresh.postgres.budget import BudgetUsed, checks_left, keep_budget
+from ppcfetch.refresh.price import with_margin
 from ppcfetch.words import _, plural
 
 PREVIEWS = "previews"
@@ -159,7 +160,9 @@ def queue_countries(
         job.placements for job in _being_looked_up(connection, domain)
     ):
         requester = _background(COUNTRIES, _checked_for(connection, domain))
-        put(connection, [NewJob(COUNTRIES, {"domain": domain}, domain, requester, Pool.BULK)])
+        most = with_margin(len(placements) * most_pages(window))
+        task = {"domain": domain}
+        put(connection, [NewJob(COUNTRIES, task, domain, requester, Pool.BULK, max_searches=most)])
 
 
 def queue_profile(connection: Connection, advertiser_id: str, person: int | None = None) -> None:
@@ -283,7 +286,9 @@ class ContentRequests:
             _refuse_too_many(connection, person, Pool.BULK)
             wanted = wanted[: _pages_left(connection, person, pages_per_day)]
             task = {"domain": advertiser_id, "creatives": wanted, "person": person}
-            [job_id] = put(connection, [NewJob(COUNTRIES, task, subject, requester, Pool.BULK)])
+            most = with_margin(len(wanted))
+            job = NewJob(COUNTRIES, task, subject, requester, Pool.BULK, max_searches=most)
+            [job_id] = put(connection, [job])
             queue_profile(connection, advertiser_id, person)
         return self._publish(job_id)
 
@@ -312,7 +317,8 @@ class ContentRequests:
             _refuse_too_many(connection, person, Pool.BULK)
             keep_budget(connection, person, pages_per_day)
             task = {"domain": domain.name, "placements": wanted, "ads": ads, "person": person}
-            job = NewJob(COUNTRIES, task, domain.name, _requester(person), Pool.BULK)
+            requester, most = _requester(person), len(wanted) * most_pages(ads)
+            job = NewJob(COUNTRIES, task, domain.name, requester, Pool.BULK, max_searches=most)
             [job_id] = put(connection, [job])
         return self._publish(job_id)
 

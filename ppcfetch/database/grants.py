@@ -60,6 +60,7 @@ RIGHTS = {
     # Work
     "blocks": Rights(READ, READ, WRITE),
     "complete_checks": Rights(READ, READ, READ),
+    "check_sizes": Rights(READ, READ, READ),
     "event_queue": Rights(READ, READ, WRITE),
     "fetch_times": Rights(READ, READ, ADD),
     "fetches": Rights(READ, WRITE, WRITE),
@@ -71,6 +72,7 @@ RIGHTS = {
     "quota": Rights(READ, READ, WRITE),
     "pending_ads": Rights(READ, READ, WRITE),
     "request_count": Rights(READ, READ, WRITE),
+    "spending": Rights(READ, READ, WRITE),
     "suggestion_requests": Rights(READ, ADD, WRITE),
     "turns": Rights(READ, WRITE, WRITE),
     "wording_queue": Rights(READ, ADD, WRITE),

@@ -3,25 +3,20 @@
 from collections.abc import Collection
 from dataclasses import dataclass
 from datetime import timedelta
-from math import ceil
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.share import refresh_cost_sql
-from ppcfetch.refresh.fetch import Fetch
-from ppcfetch.words import _, plural
+from ppcfetch.refresh.fetch import Fetch, WalkScope
+from ppcfetch.refresh.postgres.spending import read_sizes
+from ppcfetch.refresh.price import Price, describe_price, price_check
+from ppcfetch.words import _
 
-_COST = text(f"""
-SELECT count(*) FILTER (WHERE checked_at IS NULL) AS unknown,
-    CAST(coalesce(sum({refresh_cost_sql("asked.domain")}), 0) AS bigint) AS searches
-FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+_OUTDATED = text("""
+SELECT asked.domain FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 LEFT JOIN domains ON domains.domain = asked.domain
 WHERE (checked_at > now() - CAST(:window AS interval)) IS NOT true
-    AND (CAST(:window AS interval) IS NULL OR NOT EXISTS (
-        SELECT FROM fetches WHERE fetches.domain = asked.domain AND state = 'active'
-    ))
+    AND NOT EXISTS (SELECT FROM fetches WHERE fetches.domain = asked.domain AND state = 'active')
 """)
 
 
@@ -30,13 +25,19 @@ class Cost:
     """The searches for one check of each of some domains."""
 
     searches: int
-    """With one for each unknown domain, which is the least."""
+    """The estimate, with one for each unknown domain, which is the least."""
     unknown: int
-    """Domains that were never checked to their end, so that their size is not known."""
+    """Domains whose size is not known."""
+    ceiling: int = 0
+    unattended: int = 0
+    """The ceiling if the API or a command requests the checks."""
 
 
 def read_cost(
-    connection: Connection, domains: Collection[DomainName], window: timedelta | None = None
+    connection: Connection,
+    domains: Collection[DomainName],
+    window: timedelta | None = None,
+    reach: WalkScope | None = None,
 ) -> Cost:
     """Return what the next checks of the domains are expected to cost, but not of fresh ones.
 
@@ -44,19 +45,21 @@ def read_cost(
     cost nothing more; without it, all count.
     """
     names = [domain.name for domain in domains]
-    row = connection.execute(_COST, {"domains": names, "window": window}).one()
-    return Cost(row.searches, row.unknown)
+    if window is not None:
+        names = list(connection.scalars(_OUTDATED, {"domains": names, "window": window}))
+    sizes = read_sizes(connection, names).values()
+    prices = [price_check(size, reach or WalkScope()) for size in sizes]
+    return Cost(
+        searches=sum(price.estimate for price in prices),
+        unknown=sum(size.checked_at is None and not size.ads for size in sizes),
+        ceiling=sum(price.ceiling for price in prices),
+        unattended=sum(price.unattended for price in prices),
+    )
 
 
-def searches_for_rest(fetch: Fetch) -> int | None:
-    """Return about how many searches a first check still needs; None if its size is unknown."""
-    if fetch.total is None or not fetch.total.upper:
-        return None
-    return max(1, ceil((fetch.total.lower + fetch.total.upper) / 2 / PAGE_SIZE) - fetch.pages)
-
-
-def describe_rest(fetch: Fetch) -> str:
-    """Return the same as a sentence."""
-    if searches := searches_for_rest(fetch):
-        return _("The rest costs about {}.").format(plural(searches, "{} search", "{} searches"))
-    return _("The rest costs one search for every 100 ads; their number is unknown.")
+def describe_rest_price(fetch: Fetch, price: Price) -> str:
+    """Return what the rest of a check costs, as a sentence."""
+    if fetch.total is None and not price.needs_agreement:
+        words = _("The number of ads is unknown. The next {} searches read 100 ads each.")
+        return words.format(price.ceiling)
+    return _("The rest costs {}.").format(describe_price(price.estimate, price.ceiling))

@@ -18,6 +18,7 @@ from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.scope import WANTED
 from ppcfetch.refresh.fetch import IN_THE_FUTURE
+from ppcfetch.refresh.postgres.spending import read_allowance
 from ppcfetch.words import _, duration, plural
 
 DAY = timedelta(days=1)
@@ -73,7 +74,11 @@ SELECT greatest(min(due_at) FILTER (WHERE needs_consent IS NOT true), now()) AS 
     max(every) FILTER (WHERE stretch > 1) AS stretched_to,
     max(every) AS longest,
     count(*) FILTER (WHERE NOT needs_consent) AS active,
-    count(*) FILTER (WHERE needs_consent) AS unconfirmed, count(*) AS domains
+    count(*) FILTER (WHERE needs_consent) AS unconfirmed, count(*) AS domains,
+    count(*) FILTER (WHERE EXISTS (SELECT FROM quota) AND (
+        SELECT postpones_full FROM domains JOIN fetches ON fetches.id = complete_fetch_id
+        WHERE domains.domain = fastest.domain
+    )) AS postponed
 FROM (
     SELECT DISTINCT ON (domain) domain, stretch, every,
         min(due_at) OVER (PARTITION BY domain) AS due_at
@@ -110,6 +115,8 @@ class NextCheck:
     """Whether the searches in a provider's plan set the rhythm."""
     held: str = ""
     """Why that plan allows no automatic check now."""
+    postponed: int = 0
+    """How many of them had a short check because their full one did not fit into the share."""
 
     @property
     def is_stretched(self) -> bool:
@@ -129,14 +136,20 @@ class NextCheck:
             when = _("A check is under way.")
         elif wait < SOON:
             when = _("The next check is due.")
-        if not self.unconfirmed:
-            return f"{self._rhythm} {when}"
         waiting = plural(
             self.unconfirmed,
             "{} domain waits until somebody chooses “Read all” on its page.",
             "{} domains wait until somebody chooses “Read all” on their pages.",
         )
-        return f"{self._rhythm} {when} {waiting}"
+        postponed = plural(
+            self.postponed,
+            "The full check of {} domain is postponed: it does not fit your share of the plan."
+            " Short checks go on, and “Check now” on its page shows the price.",
+            "The full checks of {} domains are postponed: they do not fit your share of the plan."
+            " Short checks go on, and “Check now” on their pages shows the price.",
+        )
+        parts = [self._rhythm, when, self.unconfirmed and waiting, self.postponed and postponed]
+        return " ".join(part for part in parts if part)
 
     @property
     def _rhythm(self) -> str:
@@ -173,6 +186,8 @@ def read_next_check(
         return None
     quota = read_quota(connection)
     hold = quota.hold(is_automatic=True) if quota else None
+    if quota and not hold and read_allowance(connection, quota, user_id, None).automatic == 0:
+        hold = Hold.SHARE_USED
     return NextCheck(
         row.at,
         row.now,
@@ -184,4 +199,5 @@ def read_next_check(
         is_all_unconfirmed=row.unconfirmed == row.domains,
         is_billed=quota is not None,
         held=quota.explain(hold) if quota and hold and hold is not Hold.HOURLY else "",
+        postponed=row.postponed,
     )

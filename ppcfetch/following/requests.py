@@ -2,12 +2,13 @@
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
 
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.cancelling import requester_of
+from ppcfetch.following.cost import read_cost
 from ppcfetch.following.lists import PostgresLists
 from ppcfetch.following.rows import Standing, read_list_rows
 from ppcfetch.following.watches import PostgresWatches
@@ -35,6 +36,10 @@ class Requests:
     reach: WalkScope
     at_once: int
     pages_per_day: int | None
+    accepts: int | None = None
+    """The ceiling in searches that the person has been shown for this action."""
+    is_unattended: bool = True
+    """Whether a program acts, so that nobody can be shown a price."""
 
     def check(
         self,
@@ -55,14 +60,24 @@ class Requests:
             limit=self.at_once,
             pages_per_day=self.pages_per_day,
             gives_consent=gives_consent,
+            accepts=self.accepts,
+            is_unattended=self.is_unattended,
         )
         return request_refresh(wanted, fetches=self.fetches, publisher=self.publisher).fetch
 
     def check_outdated(self, domains: Iterable[DomainName], user_id: int) -> None:
         """Check the outdated ones of a few domains at once. Raises: TooManyActive, BudgetUsed."""
-        for domain in domains:
+        asked = list(domains)
+        is_accepted = self._is_accepted(asked, self.window)
+        for domain in asked:
+            own = (
+                self.catalogue.read(read_cost, [domain], self.window, self.reach)
+                if is_accepted
+                else None
+            )
             with suppress(AlreadyFresh):
-                self.check(domain, user_id, gives_consent=False)
+                each = replace(self, accepts=(own and own.ceiling) or None)
+                each.check(domain, user_id, gives_consent=False)
 
     def watch(self, domains: Sequence[DomainName], user_id: int) -> str:
         """Watch a few domains and check the outdated ones; return the refusal, if any."""
@@ -120,6 +135,7 @@ class Requests:
             self.reach,
             asked_by=user_id,
             pages_per_day=self.pages_per_day,
+            is_unattended=self.is_unattended,
         )
 
     def _request_for_list(
@@ -141,4 +157,12 @@ class Requests:
             ) from None
 
     def _request(self, domains: Iterable[DomainName], wish: BulkRequest) -> None:
-        request_domains(domains, wish, imports=self.imports, publisher=self.publisher)
+        asked = list(domains)
+        wish = replace(wish, is_accepted=self._is_accepted(asked, wish.window))
+        request_domains(asked, wish, imports=self.imports, publisher=self.publisher)
+
+    def _is_accepted(self, domains: Sequence[DomainName], window: timedelta) -> bool:
+        """Return whether the ceiling that was shown still covers the checks of the domains."""
+        if self.accepts is None:
+            return False
+        return self.catalogue.read(read_cost, domains, window, self.reach).ceiling <= self.accepts

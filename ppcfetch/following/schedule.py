@@ -51,17 +51,26 @@ def schedule(  # noqa: PLR0913 - all but one are named
     if pauses.pause_of(Pool.BULK) is not None:
         return 0
     pages = pages_per_day and ceil(pages_per_day * SHARE)
-    chosen, paced = watched.plan(every, MAX_PER_ROUND, pages, is_paced=is_paced)
-    wishes = defaultdict[tuple[int, bool], list[DomainName]](list)
+    chosen, paced = watched.plan(every, MAX_PER_ROUND, pages, is_paced=is_paced, reach=reach)
+    wishes = defaultdict[tuple[int, bool, bool], list[DomainName]](list)
     for one in (*chosen, *paced):
-        wishes[one.user_id, one in paced].append(one.domain)
+        wishes[one.user_id, one in paced, one.postpones_full].append(one.domain)
     if not wishes:
         return 0
     reason = FetchReason.SCHEDULE
     window = min(every or DAY, DAY)
     asked, jobs = 0, list[tuple[int, Pool]]()
-    for (person, counts), own in wishes.items():
-        wish = BulkRequest(reason, window, f"{reason}:{person}", reach, person, pages, counts)
+    for (person, counts, postpones), own in wishes.items():
+        wish = BulkRequest(
+            reason,
+            window,
+            f"{reason}:{person}",
+            reach,
+            person,
+            pages,
+            counts,
+            postpones_full=postpones,
+        )
         with suppress(BudgetUsed):
             answer = imports.ask(own, wish)
             asked += len(own) - answer.fresh - answer.active

@@ -14,17 +14,16 @@ from ppcfetch.database.places import count_alone
 from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.following.due import DAY, DUE_TIMES
+from ppcfetch.following.due import DUE_TIMES
 from ppcfetch.following.scope import WANTED, WATCHED
 from ppcfetch.following.share import (
-    AHEAD,
     Debts,
     Due,
-    cost_sql,
     note_billed_stretch,
     note_stretch,
     share_of,
 )
+from ppcfetch.refresh.fetch import WalkScope
 from ppcfetch.refresh.postgres.budget import pages_used
 from ppcfetch.words import _, number
 
@@ -108,7 +107,9 @@ WITH due AS (
     SELECT DISTINCT ON (domain) * FROM due JOIN room USING (user_id) WHERE turn <= checks
     ORDER BY domain, turn, checks DESC, user_id
 )
-SELECT domain, user_id, CASE WHEN is_queued THEN 0 ELSE {cost_sql("charged.domain")} END AS requests
+SELECT domain, user_id, CASE WHEN is_queued THEN 0 ELSE coalesce((
+    SELECT previous_requests FROM check_sizes WHERE domain = charged.domain
+), 1) END AS requests
 FROM charged ORDER BY turn, due_at, domain LIMIT :count
 """)
 
@@ -177,7 +178,13 @@ class PostgresWatches:
         return {one.domain: one.user_id for one in due}
 
     def plan(
-        self, every: timedelta | None, count: int, pages: int | None, *, is_paced: bool
+        self,
+        every: timedelta | None,
+        count: int,
+        pages: int | None,
+        *,
+        is_paced: bool,
+        reach: WalkScope | None = None,
     ) -> tuple[Sequence[Due], Sequence[Due]]:
         """Return what to check now: at a rhythm that somebody chose, and within the watches' share.
 
@@ -188,11 +195,12 @@ class PostgresWatches:
             read = partial(_read_due, connection, every, count, pages)
             pace = read_pace(connection, is_automatic=True)
             if pace.quota:
-                note_billed_stretch(connection, every, pace)
+                shares = note_billed_stretch(connection, every, pace)
                 if pace.continues_at:
                     return (), ()
-                # The hourly limit paces the queue, so a day's checks may start together.
-                return (), _within_share(connection, read, share_of(pace), ahead=DAY)
+                return (), shares.choose(
+                    connection, read, reach or WalkScope(), pace.quota.days_left
+                )
             pace = pace if is_paced else Pace()
             note_stretch(connection, every, share_of(pace))
             if share_of(pace) == inf:
@@ -217,12 +225,12 @@ class PostgresWatches:
 
 
 def _within_share(
-    connection: Connection, read: Callable[..., list[Due]], share: float, ahead: timedelta = AHEAD
+    connection: Connection, read: Callable[..., list[Due]], share: float
 ) -> list[Due]:
     """Return what may start now. A domain that others want too does not wait for a large debt."""
     if not (due := read()):
         return due
-    debts = Debts(connection, share, ahead)
+    debts = Debts(connection, share)
     return debts.choose(read(without=debts.large_debtors) if debts.large_debtors else due)
 
 

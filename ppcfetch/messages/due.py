@@ -118,7 +118,10 @@ EXISTS (
         coalesce(waits_since, now) > next_at + CAST(:pause AS interval)
         OR (domains.checked_at > subscriptions.told_until) IS NOT true
     ) AND (
-        EXISTS (SELECT FROM fetches WHERE domain = domains.domain AND state = 'active')
+        EXISTS (
+            SELECT FROM fetches JOIN jobs ON jobs.id = job_id
+            WHERE fetches.domain = domains.domain AND fetches.state = 'active' AND NOT needs_consent
+        )
         OR domains.checked_at > next_at AND NOT ({_IS_READ})
     )
 )

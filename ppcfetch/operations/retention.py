@@ -41,6 +41,13 @@ DELETE FROM page_log WHERE (job_id, page) IN (
 )
 """)
 
+_SPENDING = text("""
+DELETE FROM spending WHERE id IN (
+    SELECT id FROM spending WHERE sent_at < statement_timestamp() - interval '100 days'
+    ORDER BY sent_at LIMIT :count
+)
+""")
+
 _SESSIONS = text("""
 DELETE FROM sessions WHERE token_hash IN (
     SELECT token_hash FROM sessions
@@ -242,6 +249,7 @@ class Pruner:
             self._prune_fetches,
             partial(self._delete, _SESSIONS, age=timedelta(0)),
             partial(self._delete, _AUDIT, age=keeping.fetches),
+            partial(self._delete, _SPENDING),
             partial(self._delete, _HIDDEN_PICTURES),
             partial(self._delete, _PICTURES, bytes=keeping.picture_bytes),
             partial(self._delete, _EMPTY_DAYS),

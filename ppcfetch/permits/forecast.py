@@ -165,6 +165,11 @@ def _read_jobs(connection: Connection, line: Line, plan: Plan) -> tuple[dict[int
             fetch, pages = fetches.get(claim.job), line.jobs[claim.job].pages
             size = _size_of(fetch) if fetch else pages + 1
             left = max((size or round(usual)) - pages, 1)
+            if plan.is_billed:  # it stops at its ceiling
+                job = line.jobs[claim.job]
+                left = min(
+                    left, max((job.max_searches or plan.ordinary_searches) - job.searches, 1)
+                )
             work[claim.job] = _Work((), left, pages, is_known=size is not None)
         work[claim.job].claims = [*work[claim.job].claims, claim]
     return work, usual

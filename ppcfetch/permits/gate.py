@@ -20,7 +20,7 @@ from ppcfetch.archive.rate_limit.polite import WITHOUT_DATABASE
 from ppcfetch.archive.rate_limit.shared import Free, RedisRateLimiter
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import DatabaseUnavailable, NoPermit
-from ppcfetch.permits.line import Line, anybody_waits, call, note_permit, note_search, read_line
+from ppcfetch.permits.line import Line, anybody_waits, call, note_permit, read_line
 from ppcfetch.permits.rule import OPERATOR, Claim, Urgency
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
@@ -120,8 +120,6 @@ class Gate:
         if isinstance(permit, Permit):
             with suppress(DatabaseUnavailable), translated():
                 note_permit(self._database, line, claim)
-                if self._plan.is_billed:
-                    note_search(self._database, line, claim)
         elif (again := self.buckets.free()) and not again[bucket].permits:
             raise NoPermit  # Otherwise Redis does not know why, and would call the job at once.
         return permit

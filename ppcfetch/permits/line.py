@@ -10,7 +10,7 @@ import msgspec
 from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.archive.pace import Lane, Plan
-from ppcfetch.archive.postgres.quota import note_purpose, read_quota
+from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.archive.postgres.request_count import requests_today
 from ppcfetch.database.driver import ask, lent
 from ppcfetch.permits.rule import Claim, Turns, Urgency, person_of
@@ -22,7 +22,7 @@ LATE_JOBS = 2
 """A pool with as many is paused, busy or gone. One alone may only have lost its message."""
 FIRST_JOBS = {Pool.INTERACTIVE: 100, Pool.BULK: 8}
 """How many jobs of each requester are looked at."""
-_AUTOMATIC = frozenset({"schedule", "suggestions", "countries", "profile"})
+_AUTOMATIC = frozenset({"suggestions", "countries", "profile"})
 """How the requesters of bulk jobs begin that no person has asked for."""
 
 # Ordered, so that the index is used however many rows the planner expects.
@@ -61,6 +61,7 @@ WITH RECURSIVE requesters AS (
     SELECT unnest(CAST(:also AS bigint[]))
 )
 SELECT id, kind, subject, pool, requester, turn, pages, state, admitted, needs_permit, due_at,
+    searches, max_searches, payer, (SELECT reason FROM fetches WHERE job_id = jobs.id) AS reason,
     ARRAY(
         SELECT user_id FROM followers
         WHERE fetch_id = (SELECT id FROM fetches WHERE job_id = jobs.id)
@@ -128,7 +129,7 @@ def read_line(connection: Connection, plan: Plan, also: Collection[int] = ()) ->
     ]
     spent = requests_today(connection, now) if plan.per_day else 0
     if plan.is_billed and (quota := read_quota(connection)):
-        waiting = [row for row in waiting if not quota.hold(is_automatic=_is_automatic(row))]
+        waiting = [row for row in waiting if not quota.hold(is_automatic=is_automatic(row))]
     claims = [
         claim
         for row in waiting
@@ -170,16 +171,11 @@ def note_permit(database: Engine, line: Line, claim: Claim) -> None:
         ask(raw, _NOTE_PERMIT, {"job": claim.job, "turns": turns})
 
 
-def note_search(database: Engine, line: Line, claim: Claim) -> None:
-    """Store whether a claim's search counts against the automatic share of a provider's plan."""
-    job = line.jobs.get(claim.job)
-    with database.begin() as connection:
-        note_purpose(connection, is_automatic=job is not None and _is_automatic(job))
-
-
-def _is_automatic(job: Row[Any]) -> bool:
-    is_unasked = job.pool == Pool.BULK and not job.followers
-    return is_unasked and job.requester.partition(":")[0] in _AUTOMATIC
+def is_automatic(job: Row[Any]) -> bool:
+    """Return whether a job's searches come out of the automatic share of a provider's plan."""
+    if job.reason:
+        return job.reason == "schedule" and job.payer is None
+    return job.pool == Pool.BULK and job.requester.partition(":")[0] in _AUTOMATIC
 
 
 def _has_budget(claim: Claim, pool: Pool, plan: Plan, spent: int) -> bool:

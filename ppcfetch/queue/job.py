@@ -41,6 +41,8 @@ class NewJob:
     checkpoint: Mapping[str, Any] = field(default_factory=dict, hash=False)
     id: int | None = None
     """A number drawn from the jobs' sequence beforehand, if another row has to name the job."""
+    max_searches: int | None = None
+    """How many billed requests it may send, if that is more than for any job."""
 
 
 @dataclass(frozen=True, slots=True)

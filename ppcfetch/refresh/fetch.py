@@ -1,7 +1,7 @@
 """A fetch: one refresh of one domain, as a person sees it."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Any
@@ -59,15 +59,19 @@ class WalkTask:
     domain: DomainName
     is_unconfirmed: bool = False
     """Whether it is the domain's first check, and nobody has chosen to read all of it."""
+    max_pages: int | None = None
+    """Without a provider: how far the allowance of the person who chose to read all goes."""
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> "WalkTask":
         """Return the task that `to_json` made. Raises: KeyError, TypeError, InvalidDomain."""
-        return cls(int(stored["fetch"]), DomainName(stored["domain"]), "unconfirmed" in stored)
+        domain, is_unconfirmed = DomainName(stored["domain"]), "unconfirmed" in stored
+        return cls(int(stored["fetch"]), domain, is_unconfirmed, stored.get("max_pages"))
 
     def to_json(self) -> dict[str, Any]:
         """Return it as the queue stores it."""
         stored = {"fetch": self.fetch_id, "domain": self.domain.name}
+        stored |= {"max_pages": self.max_pages} if self.max_pages else {}
         return stored | {"unconfirmed": True} if self.is_unconfirmed else stored
 
 
@@ -81,6 +85,11 @@ class WalkScope:
     """How old the last full walk may be for a refresh to suffice."""
     overlap: timedelta = timedelta(days=1)
     """How far a refresh reads beyond the mark."""
+
+    @property
+    def without_full_checks(self) -> "WalkScope":
+        """The same, but a refresh suffices wherever one is possible."""
+        return replace(self, full=False, full_every=timedelta.max)
 
 
 @fast_init

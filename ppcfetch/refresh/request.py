@@ -40,7 +40,11 @@ class Request:
     """The most pages that the user's fetches may read, None for no limit."""
     reach: WalkScope = field(default_factory=WalkScope)
     gives_consent: bool | None = None
-    """Whether a first check that waits for consent continues; None: only if searches are free."""
+    """Whether a check that waits for consent continues; None: only if searches are free."""
+    accepts: int | None = None
+    """The ceiling in searches that the person has been shown."""
+    is_unattended: bool = True
+    """Whether a program requests it, so that nobody can be shown a price."""
 
     @property
     def requester(self) -> str:

@@ -1,6 +1,7 @@
 """Ask the archive when the rate limiter allows it, and report the result to it."""
 
 from collections.abc import Callable, Generator
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
@@ -43,6 +44,18 @@ class Gate(Protocol):
         ...
 
 
+class Meter(Protocol):
+    """What counts a provider's searches, and stops a job at its ceiling."""
+
+    def require(self, job: Job) -> None:
+        """Raise unless the job may send another request."""
+        ...
+
+    def charging(self, job: Job) -> AbstractContextManager[None]:
+        """Charge the job with the requests that are sent meanwhile."""
+        ...
+
+
 @dataclass(frozen=True, slots=True)
 class ArchiveAccess:
     """What a request to the archive needs."""
@@ -54,6 +67,8 @@ class ArchiveAccess:
     """The longest wait in a thread, as for a backoff; beyond it the job rests."""
     gate: Gate | None = None
     """None if there is no rate to share out."""
+    meter: Meter | None = None
+    """None if requests are free."""
 
     def acquire(self, job: Job) -> Permit | timedelta:
         """Return a permit, or how long to wait. Raises: NoPermit."""
@@ -83,7 +98,8 @@ def ask_archive(
     while True:
         permit = yield from _wait_for_turn(run, access=access)
         try:
-            answer = _counted(partial(request, via=permit.egress), access.clock)
+            with access.meter.charging(run.lease.job) if access.meter else nullcontext():
+                answer = _counted(partial(request, via=permit.egress), access.clock)
         except Retryable as failure:
             rest = access.rate_limiter.failed(permit, failure)
             if rest is None:
@@ -152,6 +168,8 @@ def _outcome(error: PpcFetchError) -> str:
 
 
 def _wait_for_turn(run: Run, *, access: ArchiveAccess) -> Generator[None, None, Permit]:
+    if access.meter:
+        access.meter.require(run.lease.job)
     clock = access.clock
     began = clock.monotonic()
     while not isinstance(permit := access.acquire(run.lease.job), Permit):

@@ -32,7 +32,7 @@ from ppcfetch.walk.checkpoint import (
     is_suspicious_end,
     keeps_order,
 )
-from ppcfetch.walk.fetch_page import ArchiveAccess, Gate, ask_archive, fetch_page
+from ppcfetch.walk.fetch_page import ArchiveAccess, Gate, Meter, ask_archive, fetch_page
 
 MAX_BARREN_PAGES = 2
 """Pages in a row that may bring no new ad, beyond those that show again what was found before."""
@@ -83,6 +83,7 @@ def run_job(  # noqa: PLR0913 - all but one are named
     ask_above: int | None = None,
     gate: Gate | None = None,
     provider: Provider | None = None,
+    meter: Meter | None = None,
 ) -> Iterator[Progress | None]:
     """Walk a domain from the job's checkpoint to its end.
 
@@ -91,12 +92,14 @@ def run_job(  # noqa: PLR0913 - all but one are named
     An archive without an end is read completely once it has brought as many ads as it counts. If it
     rejects the cursor of a later page, the walk starts again from the top, a few times. The
     first read of a domain that has more than `ask_above` pages rests there until somebody wants it.
+    With a `meter`, only that stops a walk.
     With a `provider`, the walk saves searches as `billing.History` describes.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
-    access = ArchiveAccess(archive, rate_limiter, clock, patience, gate)
+    access = ArchiveAccess(archive, rate_limiter, clock, patience, gate, meter)
     task, before = _task_of(run.lease.job)
-    _require_consent(task, run.lease.job, before, ask_above)  # The last run may have been killed.
+    most = None if meter else ask_above if task.is_unconfirmed else task.max_pages
+    _require_consent(run.lease.job, before, most)  # The last run may have been killed.
     base = Query(task.domain, expects_ads=before.until is not None)
     issuer = provider.name if provider else None
     history = provider and until_answered(run, clock, partial(provider.read_history, task))
@@ -122,7 +125,7 @@ def run_job(  # noqa: PLR0913 - all but one are named
             if page.total is not None and progress.found >= page.total.lower:
                 return
             raise ArchiveChanged(f"{endless} after page {job.pages + 1}", field="2")
-        _require_consent(task, progress.job, after, ask_above)
+        _require_consent(progress.job, after, most)
         before = after
         yield progress
 
@@ -191,10 +194,10 @@ def _why_endless(before: Checkpoint, after: Checkpoint, progress: Progress) -> s
     return ""
 
 
-def _require_consent(task: WalkTask, job: Job, at: Checkpoint, ask_above: int | None) -> None:
-    """Stop a first check that has had its pages, but not its end. Raises: NeedsConsent."""
+def _require_consent(job: Job, at: Checkpoint, most: int | None) -> None:
+    """Stop a free check that has had its pages, but not its end. Raises: NeedsConsent."""
     has_more = at.cursor is not None and not at.lap
-    if task.is_unconfirmed and has_more and ask_above is not None and job.pages >= ask_above:
+    if has_more and most is not None and job.pages >= most:
         message = "there are many more ads: the rest is read when somebody asks for it"
         raise NeedsConsent(message, retry_after=UNTIL_WANTED)
 

@@ -8,6 +8,7 @@ from functools import partial
 from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.egress import Proxy
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
+from ppcfetch.archive.sources.client import Pay
 from ppcfetch.archive.sources.clients import CLIENTS
 from ppcfetch.archive.sources.source import DEADLINE
 from ppcfetch.archive.transport import Transport
@@ -78,6 +79,7 @@ def open_client(
     *,
     connect: Callable[[Proxy | None], Transport] = Transport,
     clock: Clock | None = None,
+    pay: Pay | None = None,
 ) -> ArchiveClient:
     """Return a client of the chosen source at an address; for a provider, a `ProviderClient`.
 
@@ -87,7 +89,7 @@ def open_client(
         raise ConfigurationError("PPCFETCH_ARCHIVE_URL is not set, and no `ppcfetch up` is running")
     control = DomainName.parse(settings.archive_control_domain)
     make = partial(
-        _client_for(settings, archive),
+        _client_for(settings, archive, pay),
         proxies=settings.ways,
         control=control,
         connect=connect,
@@ -106,7 +108,7 @@ def open_client(
     return client
 
 
-def _client_for(settings: Settings, address: str) -> Callable[..., ArchiveClient]:
+def _client_for(settings: Settings, address: str, pay: Pay | None) -> Callable[..., ArchiveClient]:
     is_known = settings.source_address or running.find(settings.data_dir)
     source = find_source(settings) if is_known else None
     if source is None or not source.is_billed:
@@ -117,6 +119,7 @@ def _client_for(settings: Settings, address: str) -> Callable[..., ArchiveClient
         CLIENTS[source.name],
         source,
         source_key(settings, source),
+        pay=pay,
         deadline=deadline,
         stop_within=min(settings.limits.lease / 2, DEADLINE),
     )

@@ -5,7 +5,7 @@ from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
-from ppcfetch.archive.pace import Lane, Plan, note_plan
+from ppcfetch.archive.pace import ORDINARY_SEARCHES, Lane, Plan, note_plan
 from ppcfetch.archive.postgres.blocks import forget_search_blocks
 from ppcfetch.archive.postgres.origin import AdKind, read_origin
 from ppcfetch.archive.postgres.quota import choose_provider, read_quota
@@ -60,6 +60,7 @@ def plan_of(settings: Settings) -> Plan:
         interactive_pages=settings.interactive_pages,
         bulk_pages=settings.budget_of(Pool.BULK).pages,
         is_billed=settings.is_billed,
+        ordinary_searches=settings.ask_above_pages or ORDINARY_SEARCHES,
     )
     reserve = _rules(settings, plan, Lane.SEARCHES).reserve_at(settings.requests_per_second or 0)
     return replace(plan, reserve=reserve)
@@ -78,7 +79,9 @@ def publish_limits(
         if kind and kind is not AdKind.of(find_source(settings)):
             return
         note_plan(connection, plan)
-        if is_changed := choose_provider(connection, settings.source if plan.is_billed else None):
+        provider = settings.source if plan.is_billed else None
+        key = settings.source_key and settings.source_key.get_secret_value()
+        if is_changed := choose_provider(connection, provider, key or None):
             forget_search_blocks(connection)
     if is_changed:
         _buckets(settings, database, redis, clock, lane=Lane.SEARCHES, consumer=consumer).forget()

@@ -38,6 +38,7 @@ from ppcfetch.operations.monitoring.shared_counts import sharing_counts
 from ppcfetch.operations.servers import Verdict, database_facts, examine_servers, redis_facts
 from ppcfetch.operations.shared_settings import note_settings
 from ppcfetch.permits.gate import Gate
+from ppcfetch.permits.meter import Meter
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pauses
 from ppcfetch.queue.postgres.jobs import PostgresJobs
@@ -75,6 +76,7 @@ from ppcfetch.wiring.pacing import (
     Limiters,
     open_gate,
     open_limiters,
+    plan_of,
     publish_limits,
 )
 from ppcfetch.wiring.quota import follow_account
@@ -119,9 +121,15 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
             f"`ppcfetch up` uses {source.title}; so that this worker keeps to its plan too, set"
             f" PPCFETCH_SOURCE={source.name}"
         )
+    if unlisted := [one for one in settings.placements if not source.can_search(one)]:
+        raise ConfigurationError(
+            f"PPCFETCH_COUNTRIES: {source.title} cannot search in {', '.join(unlisted)}"
+        )
     limiters = _limiters(tools)
     rate_limiter = limiters[Lane.SEARCHES]
     gate = _gate(tools) if settings.requests_per_second else None
+    ordinary = plan_of(settings).ordinary_searches
+    meter = Meter(tools.database, ordinary, settings.pages_per_day) if source.is_billed else None
     archive = open_client(
         tools.stack,
         settings,
@@ -129,6 +137,7 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
         rate_limiter,
         connect=tools.connect,
         clock=tools.clock,
+        pay=meter.pay if meter else None,
     )
     tools.stopping.callback(archive.hurry)
     finish = partial(
@@ -145,12 +154,13 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
         clock=tools.clock,
         patience=patience,
         ask_above=settings.ask_above_pages,
+        meter=meter,
         gate=gate,
         provider=Provider(source.name, partial(read_history, tools.database))
         if source.is_billed
         else None,
     )
-    access = ArchiveAccess(archive, rate_limiter, tools.clock, patience, gate)
+    access = ArchiveAccess(archive, rate_limiter, tools.clock, patience, gate, meter)
     countries = partial(
         read_countries,
         access=access,

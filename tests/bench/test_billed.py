@@ -10,7 +10,9 @@ from fixtures.emulator.behaviour import Behaviour
 from fixtures.emulator.providers.billing import Plan
 from ppcfetch.days import archive_today
 from ppcfetch.domain_name import DomainName
-from ppcfetch.refresh.fetch import FetchReason
+from ppcfetch.refresh.fetch import FetchReason, WalkScope
+from ppcfetch.refresh.postgres.spending import read_sizes
+from ppcfetch.refresh.price import price_check
 from ppcfetch.refresh.request import Request
 from tests.bench.test_requests import DOMAINS, fewest_pages
 from tests.contract.archive.paced_rig import PacedWorker
@@ -22,6 +24,8 @@ DAY = timedelta(days=1)
 CHECKS = (("first check", DAY, 1.05), ("daily refresh", timedelta(0), 1.10))
 """How long ago each is, and the most that it may be billed, as a ratio to the fewest searches."""
 SMALLEST_HOURLY_LIMIT = 50
+FULL = WalkScope(full=True)
+ACTIVE = "SELECT subject, needs_consent FROM jobs WHERE state = 'queued'"
 
 
 @pytest.mark.parametrize(
@@ -51,11 +55,14 @@ def test_searches_billed_for_200_domains(database_url, redis_url, source, *, per
             reach = worker.start(**settings, previews=0).read_account().settings.reach
             fewest = sum(fewest_pages(emulator, one, marks, reach.overlap) for one in DOMAINS)
             listed = ads_in(emulator)
+            with worker.engine.connect() as connection:
+                sizes = read_sizes(connection, DOMAINS)
+            prices = {domain: price_check(size, reach) for domain, size in sizes.items()}
 
             for domain in Random(1).sample(DOMAINS, len(DOMAINS)):
                 asked = Request(DomainName(domain), FetchReason.IMPORT, force=True, reach=reach)
                 postgres.fetches.request(asked)
-            worker.finish()
+            read_all(worker)
 
             billed = billing.state()["billed"]
             missing = listed - set(map(tuple, postgres.run("SELECT domain, creative_id FROM ads")))
@@ -63,8 +70,37 @@ def test_searches_billed_for_200_domains(database_url, redis_url, source, *, per
             print(f"  {name}: {ratio}; {len(missing)} of {len(listed):,} ads missing", flush=True)
             assert postgres.run("SELECT DISTINCT state FROM jobs") == [("done",)]
             assert billed <= fewest * most
+            if not ago:
+                assert misestimated(postgres, prices) == {}
             worker.passes(DAY)
         assert missing == set()
+        with worker.engine.connect() as connection:
+            sizes = read_sizes(connection, DOMAINS[::5])
+        for domain in sizes:
+            asked = Request(DomainName(domain), FetchReason.IMPORT, force=True, reach=FULL)
+            postgres.fetches.request(asked)
+        read_all(worker)
+        prices = {domain: price_check(size, FULL) for domain, size in sizes.items()}
+        assert misestimated(postgres, prices) == {}
+
+
+def read_all(worker):
+    """Work until all checks have ended, and agree to every price."""
+    worker.work()
+    while rows := worker.postgres.run(ACTIVE):
+        for domain in (row.subject for row in rows if row.needs_consent):
+            agreed = Request(DomainName(domain), FetchReason.COMMAND, gives_consent=True)
+            worker.postgres.fetches.request(agreed)
+        worker.passes(min(max(worker.work() or timedelta(0), timedelta(0)), DAY / 24))
+
+
+def misestimated(postgres, prices):
+    """Return the estimates and bills that differ by more than a fifth, and two searches."""
+    bills = dict(postgres.run("SELECT subject, searches FROM jobs WHERE kind = 'walk' ORDER BY id"))
+    pairs = {domain: (price.estimate, bills[domain]) for domain, price in prices.items()}
+    estimated, billed = map(sum, zip(*pairs.values(), strict=True))
+    print(f"  estimated {estimated} searches for {len(pairs)} known domains, sent {billed}")
+    return {name: (a, b) for name, (a, b) in pairs.items() if abs(a - b) > max(b / 5, 2)}
 
 
 def ads_in(emulator):

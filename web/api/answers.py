@@ -18,8 +18,8 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds, landing_page
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.days import archive_day
-from ppcfetch.following.cost import searches_for_rest
-from ppcfetch.refresh.fetch import Fetch, FetchState
+from ppcfetch.refresh.fetch import Fetch, FetchState, WalkScope
+from ppcfetch.refresh.price import Price, Size, price_check
 from ppcfetch.verdicts import Verdict
 from web.domain_page.payers import evidence_of
 from web.http.visitor import current_user, may_browse, services
@@ -191,6 +191,9 @@ class Check(Answer):
     searches_needed: int | None = Field(
         default=None,
         description="if `asking`: about how many the rest takes; a provider bills them",
+    )
+    searches_at_most: int | None = Field(
+        default=None, description="if `asking`: the most that a provider bills after `read-all`"
     )
 
 
@@ -376,9 +379,15 @@ def wording_of(same: SameAds) -> Wording:
 
 
 def check_of(
-    fetch: Fetch, *, is_asking: bool = False, is_unknown: bool = False, is_political: bool = False
+    fetch: Fetch,
+    *,
+    is_asking: bool = False,
+    is_unknown: bool = False,
+    is_political: bool = False,
+    rest: Price | None = None,
 ) -> Check:
-    """Return a check as the API shows it."""
+    """Return a check as the API shows it, with the price of its `rest` if it is asking."""
+    rest = (rest or price_check(Size(fetch.asked_at), WalkScope(), fetch)) if is_asking else None
     return Check(
         id=fetch.id,
         domain=fetch.domain.name,
@@ -392,7 +401,8 @@ def check_of(
         error=public_error(fetch.error) or None,
         is_unknown=is_unknown,
         is_political=is_political,
-        searches_needed=searches_for_rest(fetch) if is_asking else None,
+        searches_needed=rest.estimate if rest and fetch.total and fetch.total.upper else None,
+        searches_at_most=rest.ceiling if rest else None,
     )
 
 

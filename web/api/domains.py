@@ -15,6 +15,7 @@ from ppcfetch.catalogue.wordings import by_wording
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, InvalidFilter, NotFound
 from ppcfetch.refresh.fetch import Fetch, FetchState
+from ppcfetch.refresh.postgres.spending import read_price
 from ppcfetch.refresh.request import AlreadyFresh
 from web.api.answers import (
     Ads,
@@ -162,13 +163,13 @@ def start_check(name: DomainName) -> Reply:
 def read_all(domain: str, check: str) -> Check:
     """Continue a check whose `state` is `asking`; any other is returned as it is.
 
-    A provider bills its `searches_needed`. Needs an API key that may request checks.
+    A provider bills up to its `searches_at_most`. Needs an API key that may request checks.
     """
     return confirm_check(DomainName.parse(domain), check)
 
 
 def confirm_check(name: DomainName, check: str) -> Check:
-    """Let a first check of a domain or advertiser read the rest. Raises: NotFound."""
+    """Let a check of a domain or advertiser read the rest. Raises: NotFound."""
     user = require_requests()
     if one_check(name, check).state is CheckState.ASKING:
         with suppress(AlreadyFresh):
@@ -205,12 +206,15 @@ def latest_checks(domain: DomainName) -> list[Check]:
     """Return the latest checks, newest first. Raises: NotFound."""
     page = services().catalogue.progress(domain)
     is_asking = page.waiting.needs_consent(page.now)
+    read = services().catalogue.read
+    rest = read(read_price, domain.name, site().reach, page.latest) if is_asking else None
     return [
         check_of(
             fetch,
             is_asking=is_asking and fetch.state is FetchState.ACTIVE,
             is_unknown=page.is_unknown_advertiser and fetch.state is FetchState.DONE,
             is_political=page.is_political,
+            rest=rest,
         )
         for fetch in page.fetches
     ]

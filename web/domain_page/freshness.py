@@ -22,12 +22,21 @@ from ppcfetch.catalogue.words import (
     public_error,
 )
 from ppcfetch.database.engine import NO_ROOM
-from ppcfetch.following.cost import describe_rest, searches_for_rest
+from ppcfetch.following.cost import describe_rest_price
 from ppcfetch.permits.forecast import Forecast
 from ppcfetch.queue.pause import Pause
 from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState
+from ppcfetch.refresh.postgres.agreement import Rest
+from ppcfetch.refresh.postgres.spending import LIMITS, SHARE_USED
+from ppcfetch.refresh.price import Price, describe_price
 from ppcfetch.words import _, ago, duration, moment, number, plural, roughly
-from web.rendering.costs import count_searches, describe_left, describe_shortfall
+from web.rendering.costs import (
+    count_searches,
+    describe_allowance,
+    describe_hourly_limit,
+    describe_left,
+    describe_shortfall,
+)
 from web.rendering.formatting import plain, time_tag
 
 NOTHING = Markup()
@@ -76,6 +85,8 @@ class Bar:
     is_live: bool = False
     """Whether it will change soon."""
     fetch_id: int | None = None
+    max_searches: int | None = None
+    """The ceiling that it shows, which pressing the button accepts."""
 
     @property
     def spoken(self) -> str:
@@ -85,11 +96,17 @@ class Bar:
 
 
 def bar_for(
-    page: DomainPage, window: timedelta, user: User | None = None, *, requested: bool = False
+    page: DomainPage,
+    window: timedelta,
+    user: User | None = None,
+    *,
+    requested: bool = False,
+    rest: Rest | None = None,
 ) -> Bar:
     """Return the bar for a visitor or a user, who may have requested the active fetch.
 
-    `window` is the age at which a domain becomes stale.
+    `window` is the age at which a domain becomes stale. With a provider, `rest` is that of the
+    active fetch.
     """
     latest = page.latest
     if latest is None or latest.state is not FetchState.ACTIVE:
@@ -98,32 +115,36 @@ def bar_for(
         return _with_button(bar, page, window, user)
     if page.waiting.needs_consent(page.now):
         button = Action.SIGN_IN if user is None else Action.CHECK
-        bar = replace(
-            _with_previews(_asking(page, latest, user), page), action=button, fetch_id=latest.id
-        )
-        return replace(bar, label=_("Sign in to read all") if user is None else _("Read all"))
-    bar = _waiting(page, latest, user) or _running(page, latest)
+        bar = _with_previews(_asking(page, latest, user, rest), page)
+        if user and rest and rest.allowance == 0:
+            button = Action.NOTHING
+        label = _("Sign in to read all") if user is None else _("Read all")
+        return replace(bar, action=button, label=label, fetch_id=latest.id)
+    bar = _waiting(page, latest, user) or _running(page, latest, rest)
     bar = replace(bar, is_live=True, fetch_id=latest.id)
     if user is None:
         return bar
     if requested:
         return replace(bar, action=Action.STOP, label=_("Stop and keep results"))
-    if user.operator:
+    if user.operator and page.waiting.error not in LIMITS:
         return replace(bar, action=Action.END, label=_("Stop for everyone"))
     is_queued = not latest.pages and latest.reason in {FetchReason.IMPORT, FetchReason.SCHEDULE}
     label = _("Check now") if is_queued else _("Keep it running")
-    return replace(bar, action=Action.CHECK, label=label)
-
-
-def with_cost(bar: Bar, page: DomainPage, ask_above: int | None) -> Bar:
-    """Return the bar for billed searches: a large domain shows its cost and waits for a click."""
-    searches = ceil(page.ads / ADS_PER_PAGE)
-    is_large = ask_above is not None and searches >= ask_above
-    is_active = page.latest is not None and page.latest.state is FetchState.ACTIVE
-    if not is_large or is_active or bar.action is not Action.CHECK:
+    bar = replace(bar, action=Action.CHECK, label=label)
+    if not (rest and rest.is_on_offer):
         return bar
-    cost = _("A check can cost about {}.").format(count_searches(searches))
-    return replace(bar, detail=_joined(bar.detail, cost), submits=False)
+    if rest.allowance is not None and rest.allowance < rest.price.estimate:
+        return replace(bar, action=Action.NOTHING)
+    return with_price(bar, rest.price)
+
+
+def with_price(bar: Bar, price: Price, allowance: int | None = None) -> Bar:
+    """Return a bar whose button is billed: a large check shows its price and waits for a click."""
+    if not price.needs_agreement:
+        return bar
+    cost = _("“{}” costs {}.").format(bar.label, describe_price(price.estimate, price.ceiling))
+    detail = _joined(bar.detail, cost, describe_allowance(allowance, price.estimate))
+    return replace(bar, detail=detail, submits=False, max_searches=price.ceiling)
 
 
 def pages_of(fetch: Fetch) -> tuple[int, int]:
@@ -206,6 +227,14 @@ def _waiting(page: DomainPage, fetch: Fetch, user: User | None) -> Bar | None:
         return Bar("resting", _("Waiting for the archive."), detail, needs_care=True)
     if waiting.resumes_at is not None and waiting.resumes_at > page.now:
         retry = _("Trying again in {}.").format(duration(waiting.resumes_at - page.now))
+        if waiting.error in LIMITS:
+            is_share = waiting.error == SHARE_USED
+            headline = (
+                _("Waiting for its share of the plan.")
+                if is_share
+                else _("Waiting for an allowance.")
+            )
+            return Bar("resting", headline, _joined(waiting.error, so_far), needs_care=True)
         if (waiting.error or "").startswith(NO_ROOM):
             headline = _("Our disk is full.")
             return Bar("resting", headline, _joined(retry, so_far), needs_care=True)
@@ -224,12 +253,17 @@ def _waiting(page: DomainPage, fetch: Fetch, user: User | None) -> Bar | None:
     return None
 
 
-def _asking(page: DomainPage, fetch: Fetch, user: User | None) -> Bar:
+def _asking(page: DomainPage, fetch: Fetch, user: User | None, rest: Rest | None) -> Bar:
     """Return the bar of a check whose rest is long, so that somebody has to want it."""
     headline = _("The newest {} have been found.").format(count_ads(fetch.found))
-    if quota := page.waiting.pace.quota:
-        left = describe_left(quota, searches_for_rest(fetch) or 1) if user else ""
-        return Bar("asking", headline, _joined(describe_rest(fetch), left))
+    if rest:
+        price, parts = rest.price, [describe_rest_price(fetch, rest.price)]
+        if user:
+            parts.append(describe_left(page.waiting.pace.quota, price.estimate))
+            parts.append(describe_allowance(rest.allowance, price.estimate))
+        if not fetch.found:
+            headline = _("The check has used its searches without a result.")
+        return Bar("asking", headline, _joined(*parts), max_searches=price.ceiling)
     pages = max(1, pages_of(fetch)[0] - fetch.pages)
     detail = _("The rest takes about {}.").format(count_pages(pages))
     if fetch.started_at and page.waiting.stored_at:
@@ -250,15 +284,20 @@ def _paused(pause: Pause, *, is_operator: bool) -> str:
     return " ".join([*parts, _("This check continues afterwards.")])
 
 
-def _running(page: DomainPage, fetch: Fetch) -> Bar:
+def _running(page: DomainPage, fetch: Fetch, rest: Rest | None) -> Bar:
     if fetch.pages == 0:
         return _starting(page)
     least, most = pages_of(fetch)
     current, pace, forecast = fetch.pages + 1, page.waiting.pace, page.waiting.forecast
     left = _expected(forecast) if forecast else left_of(fetch, page.now, pace)
-    own = 0 if fetch.is_refresh else searches_for_rest(fetch) or 0
-    needed = forecast.requests if forecast and forecast.knows_size else own
-    left = describe_shortfall(pace.quota, needed) or left
+    if rest:
+        own = min(rest.price.estimate, rest.searches_left)
+        if own < rest.price.estimate:
+            stop = _("It may use another {}, and then waits until somebody agrees to the rest.")
+            left = stop.format(count_searches(own))
+        needed = forecast.requests if forecast and forecast.knows_size else own
+        left = describe_shortfall(pace.quota, needed) or left
+        left = f"{describe_hourly_limit(pace.quota)} {left}".strip() if forecast else left
     return Bar(
         state="running",
         headline=_size_of(page, fetch),
@@ -275,7 +314,8 @@ def _starting(page: DomainPage) -> Bar:
         return Bar("starting", headline, _joined(_("The first ads appear in a moment.")))
     when = _("The check starts in about {}.").format(roughly(forecast.next))
     headline = _("Waiting for its turn at the archive.")
-    return Bar("queued", headline, _joined(when, page.waiting.pace.sentence))
+    pace = page.waiting.pace
+    return Bar("queued", headline, _joined(when, describe_hourly_limit(pace.quota), pace.sentence))
 
 
 def _expected(forecast: Forecast) -> str:

@@ -1,11 +1,13 @@
 """People ask where a domain's ads are shown: the form with its cost, and its request."""
 
 from dataclasses import dataclass
+from functools import cache
 from urllib.parse import parse_qsl
 
 from flask import g, request
 
 from ppcfetch.archive.placements import COUNTRY_NAMES, PLATFORM_NAMES, parse_countries
+from ppcfetch.archive.sources.source import Source
 from ppcfetch.catalogue.figures import Figures, Shown
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.content.placements import MOST_ADS, most_pages
@@ -21,6 +23,18 @@ MOST_COUNTRIES = 5
 """Of one request."""
 COUNTRY_OPTIONS = options_of(COUNTRY_NAMES)
 """For a ``<select>``. Written once, since every domain's page has it."""
+
+
+def country_options() -> str:
+    """Return the options of those countries that the site's source can search."""
+    return _options_for(site().source) if site().source.is_billed else COUNTRY_OPTIONS
+
+
+@cache
+def _options_for(source: Source) -> str:
+    return options_of(
+        {code: name for code, name in COUNTRY_NAMES.items() if source.can_search(code)}
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,4 +94,7 @@ def _countries(typed: str) -> list[str]:
         raise InvalidFilter(
             _("Enter 1 to {} countries, such as Germany, US.").format(MOST_COUNTRIES)
         )
+    source = site().source
+    if unlisted := [COUNTRY_NAMES[code] for code in codes if not source.can_search(code)]:
+        raise InvalidFilter(_("{} cannot search in {}.").format(source.title, ", ".join(unlisted)))
     return list(codes)

@@ -12,12 +12,15 @@ from flask import (
     url_for,
 )
 
+from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.payers import twins_among
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
 from ppcfetch.events.history import describe_wording_limit
 from ppcfetch.events.timeline import Recent, read_recent
 from ppcfetch.refresh.fetch import FetchState
+from ppcfetch.refresh.postgres.agreement import read_rest
+from ppcfetch.refresh.postgres.spending import read_allowance, read_price
 from ppcfetch.words import _
 from web.domain_page.cache import data_version, page_cache
 from web.domain_page.chart import chart_of
@@ -32,10 +35,10 @@ from web.domain_page.facets import (
     period_filter,
 )
 from web.domain_page.figures import figures_of
-from web.domain_page.freshness import Action, Bar, bar_for, with_cost
+from web.domain_page.freshness import Action, Bar, bar_for, with_price
 from web.domain_page.paid_domains import paid_domains
 from web.domain_page.payers import VERDICTS, payer_rows
-from web.domain_page.placements import COUNTRY_OPTIONS, offer_of
+from web.domain_page.placements import country_options, offer_of
 from web.domain_page.places import in_place
 from web.domain_page.reading import read_domain
 from web.domain_page.selection import ORDERS, Selection
@@ -101,8 +104,24 @@ def _bar(page: DomainPage) -> Bar:
         and latest.state is FetchState.ACTIVE
         and services().requesters.include(latest.id, user.id)
     )
-    bar = bar_for(page, site().stale_window, user, requested=requested)
-    return with_cost(bar, page, site().ask_above_pages) if site().source.is_billed else bar
+    read, person, per_day = (
+        services().catalogue.read,
+        user.id if user else None,
+        site().pages_per_day,
+    )
+    quota = read(read_quota) if site().source.is_billed else None
+    running = latest if latest and latest.state is FetchState.ACTIVE else None
+    rest = (
+        read(read_rest, quota, running, user_id=person, per_day=per_day)
+        if quota and running
+        else None
+    )
+    bar = bar_for(page, site().stale_window, user, requested=requested, rest=rest)
+    if running or bar.action is not Action.CHECK or not site().source.is_billed:
+        return bar
+    price = read(read_price, page.domain.name, site().reach)
+    left = read(read_allowance, quota, person, per_day).left(price.ordinary) if quota else None
+    return with_price(bar, price, left)
 
 
 def _live(
@@ -181,7 +200,7 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         has_unknown=has_unknown_placement(page, selection),
         offer=offer_of(page, selection),
         is_unknown=partial(is_unknown, page, selection),
-        country_options=COUNTRY_OPTIONS,
+        country_options=country_options(),
         recent=recent,
         wording_limit=describe_wording_limit(site().previews, active),
         is_quiet=partial(_is_quiet, page),

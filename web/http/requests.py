@@ -1,5 +1,7 @@
 """The use cases that start checks, with the limits of this site."""
 
+from flask import request
+
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.errors import ConfigurationError, NotAllowedNow
 from ppcfetch.following.requests import Requests
@@ -9,6 +11,7 @@ from web.http.visitor import services, site
 def requests() -> Requests:
     """Return what forms and API operations call."""
     made, config = services(), site()
+    is_api = request.blueprint == "api"
     return Requests(
         catalogue=made.catalogue,
         lists=made.lists,
@@ -20,6 +23,8 @@ def requests() -> Requests:
         reach=config.reach,
         at_once=config.fetches_at_once,
         pages_per_day=config.pages_per_day,
+        accepts=None if is_api else request.form.get("max_searches", type=int),
+        is_unattended=is_api,
     )
 
 

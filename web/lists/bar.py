@@ -11,7 +11,7 @@ from ppcfetch.following.choice import Tab
 from ppcfetch.following.rows import ListRows
 from ppcfetch.following.table import Totals, totals_of
 from ppcfetch.words import _, ago, number, plural, roughly
-from web.rendering.costs import describe_shortfall
+from web.rendering.costs import describe_hourly_limit, describe_shortfall
 
 MIN_ENDED = 5
 """Checks that must have ended for a pace."""
@@ -85,7 +85,8 @@ def bar_of(
         left = done.format(roughly(forecast)) if forecast else left_of(totals)
         left = describe_shortfall(pace.quota if pace else None, max(requests, running)) or left
         left = "" if pace and pace.continues_at else left
-        details = [pace.sentence if pace else "", left, _("You may close this page.")]
+        hourly = describe_hourly_limit(pace.quota) if pace and forecast else ""
+        details = [pace.sentence if pace else "", hourly, left, _("You may close this page.")]
     elif totals.oldest and totals.now and not unread:
         details = [_("The oldest check ended {}.").format(ago(totals.oldest, totals.now))]
     if not running and (backlog or backlog.words):  # one estimate at a time

@@ -11,6 +11,7 @@ from ppcfetch.accounts.undelivered import read_undelivered
 from ppcfetch.archive.pace import Pace
 from ppcfetch.audit import SIGN_INS
 from ppcfetch.catalogue.backlog import describe
+from ppcfetch.following.spending import read_spending
 from ppcfetch.operations.alarms import Alarm
 from ppcfetch.operations.console.audit_log import read_audit_log
 from ppcfetch.operations.console.overview import MAX_READ, Overview, PoolOverview
@@ -58,6 +59,7 @@ def show_overview() -> Response:
         concerns=list(_concerns(overview)),
         backlog=describe(overview.backlog),
         entries=commands().catalogue.read(read_audit_log, RECENT_ACTIONS, without=SIGN_INS),
+        spending=commands().catalogue.read(read_spending) if site().source.is_billed else None,
         most=MAX_COUNTED,
         switched_off=list(_switched_off()),
     )

@@ -1,12 +1,17 @@
 """What pages say about the searches that an action will cost. Empty without a provider."""
 
 from collections.abc import Collection
+from dataclasses import dataclass
+from datetime import timedelta
 
+from ppcfetch.archive.pace import read_ordinary_searches
 from ppcfetch.archive.postgres.quota import Quota, read_quota
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.brands.suspects import MAX_CHECKED
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.cost import read_cost
+from ppcfetch.following.rows import Standing, read_list_rows
+from ppcfetch.refresh.price import describe_price
 from ppcfetch.words import _, number, plural
 from web.http.visitor import services, site
 
@@ -38,23 +43,74 @@ def describe_shortfall(quota: Quota | None, needed: int) -> str:
     return words.format(count_searches(quota.searches_left))
 
 
+def describe_hourly_limit(quota: Quota | None) -> str:
+    """Return why checks that stand in line for a provider's permits are slow."""
+    if quota is None or not quota.per_hour or quota.hold():
+        return ""
+    return _("The provider’s hourly limit of {} sets the pace.").format(
+        count_searches(quota.per_hour)
+    )
+
+
+def describe_allowance(left: int | None, needed: int) -> str:
+    """Return who may agree to a price, if the person's own allowance does not cover it."""
+    if left is None or left >= needed:
+        return ""
+    if not left:
+        return _("Your allowance is used up. An operator or somebody with searches left can agree.")
+    words = _(
+        "Your allowance has {} left. Then it waits for more, or until an operator or somebody with"
+        " searches left agrees."
+    )
+    return words.format(count_searches(left))
+
+
+@dataclass(frozen=True, slots=True)
+class Quote:
+    """The price of checking some domains, for a form that starts those checks."""
+
+    sentence: str
+    ceiling: int
+    needs_agreement: bool
+
+
+def quote_for(
+    domains: Collection[DomainName | str], window: timedelta | None = None
+) -> Quote | None:
+    """Return the price of checking the outdated ones of these domains; None if that is free."""
+    if not site().source.is_billed:
+        return None
+    read, names = (
+        services().catalogue.read,
+        [DomainName(one) if isinstance(one, str) else one for one in domains],
+    )
+    cost = read(read_cost, names, site().stale_window if window is None else window, site().reach)
+    if not cost.searches:
+        return None
+    ordinary = read(read_ordinary_searches)
+    parts = [_("This costs {}.").format(describe_price(cost.searches, cost.ceiling))]
+    if cost.unknown:
+        new = _(
+            "A new domain counts as one. It takes one for every 100 ads, and stops at {} to ask."
+        )
+        parts.append(new.format(number(ordinary)))
+    parts.append(describe_left(read(read_quota), cost.searches))
+    return Quote(" ".join(parts).strip(), cost.ceiling, cost.searches > ordinary)
+
+
+def quote_for_list(list_id: int, *, failed: bool = False) -> Quote | None:
+    """Return the price of checking a list's outdated domains, or its failed ones again."""
+    if not site().source.is_billed:
+        return None
+    rows = services().catalogue.read(read_list_rows, list_id).rows
+    chosen = [row.domain for row in rows if (row.standing is Standing.FAILED) is failed]
+    return quote_for(chosen, timedelta(0) if failed else None)
+
+
 def cost_of_list(domains: Collection[DomainName]) -> str:
     """Return what it costs to check the outdated ones of these domains."""
-    if not site().source.is_billed:
-        return ""
-    read = services().catalogue.read
-    cost = read(read_cost, domains, site().stale_window)
-    if not cost.searches:
-        return ""
-    words = _("This costs at least {}.") if cost.unknown else _("This costs about {}.")
-    parts = [words.format(count_searches(cost.searches))]
-    if cost.unknown and (pages := site().ask_above_pages):
-        most = _(
-            "A new domain takes one for every 100 ads, and stops at {} until somebody chooses"
-            " “Read all”, so it can be up to about {}."
-        )
-        parts.append(most.format(number(pages), number(cost.searches + cost.unknown * (pages - 1))))
-    return " ".join([*parts, describe_left(read(read_quota), cost.searches)]).strip()
+    quote = quote_for(domains)
+    return quote.sentence if quote else ""
 
 
 def cost_of_alert(domain: DomainName) -> str:
@@ -65,7 +121,9 @@ def cost_of_alert(domain: DomainName) -> str:
     own = _(
         "Each day this costs {} for your domain, and at least one for each of up to {} suspects."
     )
-    searches = count_searches(read(read_cost, [domain]).searches)
+    searches = count_searches(
+        read(read_cost, [domain], None, site().reach.without_full_checks).searches
+    )
     parts = [own.format(searches, number(MAX_CHECKED))]
     if source.offers(Feature.NAME_SEARCH):
         parts.append(_("Searching for look-alikes takes one to four more for each word."))

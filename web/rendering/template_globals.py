@@ -16,7 +16,7 @@ from web.http.notes import take_note
 from web.http.return_path import here
 from web.http.visitor import may_browse, site
 from web.pages.pictures import picture_address
-from web.rendering.costs import cost_of_alert, cost_of_list
+from web.rendering.costs import cost_of_alert, quote_for, quote_for_list
 from web.rendering.formatting import (
     ad_text,
     archive_ad,
@@ -61,7 +61,8 @@ def install(app: Flask) -> None:
         is_quiet=is_quiet,
         kinds=KINDS,
         cost_of_alert=cost_of_alert,
-        cost_of_list=cost_of_list,
+        quote_for=quote_for,
+        quote_for_list=quote_for_list,
         language_tag=language_tag,
         name_or=name_or,
         next_check=next_check,

@@ -1,7 +1,8 @@
 """The searches in a provider's plan: how many are left, and how many automatic checks may use.
 
 The provider's account is read every few minutes, and each search in between is subtracted. A period
-begins with the first reading, and again whenever the plan renews or grows.
+begins with the first reading, and again whenever the plan renews or grows. Another key is
+another account, and starts afresh.
 
 The automatic share is fixed at the start of a period. Four fifths of what is left each day would
 add up to nearly everything, and leave the last days no look-ups. A search is subtracted before it
@@ -11,6 +12,7 @@ is sent, since a provider's counter lags.
 from dataclasses import dataclass, fields
 from datetime import UTC, date, datetime, time, timedelta
 from enum import StrEnum
+from hashlib import sha256
 
 from sqlalchemy import Connection, text
 
@@ -24,14 +26,18 @@ _RESERVE = 0.05
 _LOW = 0.1
 _PERIOD = timedelta(days=30)
 """Of a plan that does not say when it renews."""
+_LONGEST_MONTH = timedelta(days=31)
 _HOURLY_REST = timedelta(minutes=10)
 _COUNTING_ERROR = 10
 """Providers count approximately. Only a larger rise is a new allowance."""
 
 _READ = text("SELECT *, clock_timestamp() AS now FROM quota")
 
-_FORGET_OTHERS = text("DELETE FROM quota WHERE source IS DISTINCT FROM CAST(:source AS text)")
+_FORGET_OTHERS = text("""
+DELETE FROM quota WHERE source IS DISTINCT FROM CAST(:source AS text) OR key_hash <> :key
+""")
 _BEGIN = text("INSERT INTO quota (source) VALUES (:source) ON CONFLICT DO NOTHING")
+_NOTE_KEY = text("UPDATE quota SET key_hash = :key WHERE key_hash IS NULL")
 
 # More often while nothing can be searched, so that work continues soon after a payment.
 _CLAIM_READING = text("""
@@ -49,7 +55,7 @@ UPDATE quota SET
     searches_left = CASE WHEN NOT :is_new AND searched_at > clock_timestamp() - interval '3 minutes'
         THEN least(searches_left, :left) ELSE :left END,
     reported_left = :left, per_month = :per_month, per_hour = :per_hour, renews_on = :renews_on,
-    read_at = clock_timestamp(), refusal = nullif(refusal, 'key')
+    renews_early = :renews_early, read_at = clock_timestamp(), refusal = nullif(refusal, 'key')
 """)
 
 # Failed searches are free, although they were counted when they were sent.
@@ -62,18 +68,13 @@ UPDATE quota SET began_at = clock_timestamp(), ends_at = :ends_at, left_at_start
     automatic = 0
 """)
 
-_SPEND = text("""
-UPDATE quota SET searches_left = searches_left - 1, searched_at = clock_timestamp()
-WHERE searches_left > 0
-""")
+# The next sweep divides the new period's searches.
+_FORGET_SHARES = text("DELETE FROM facts WHERE name IN ('shares', 'stretch')")
 
-_SPEND_EXTRA = text("""
-UPDATE quota SET searches_left = greatest(searches_left - 1, 0), searched_at = clock_timestamp(),
-    automatic = automatic + CAST(was_automatic AS int)
-""")
-
-_NOTE_PURPOSE = text("""
-UPDATE quota SET was_automatic = :is_automatic, automatic = automatic + CAST(:is_automatic AS int)
+_COUNT = text("""
+UPDATE quota SET searches_left = greatest(searches_left - :searches, 0),
+    automatic = greatest(automatic + :automatic, 0), searched_at = clock_timestamp()
+WHERE searches_left > 0 OR :searches < 0
 """)
 
 _NOTE_USED_UP = text("UPDATE quota SET searches_left = 0")
@@ -111,6 +112,13 @@ class Quota:
     """The searches of automatic checks in this period."""
     refusal: str | None
     refused_until: datetime | None
+    began_at: datetime | None = None
+    renews_early: bool = False
+
+    @property
+    def days_left(self) -> float:
+        """Of the period."""
+        return max((self.ends_at or self.now) - self.now, timedelta(hours=1)) / timedelta(days=1)
 
     @property
     def automatic_left(self) -> int:
@@ -121,8 +129,7 @@ class Quota:
     @property
     def automatic_per_day(self) -> float:
         """The same, spread over the rest of the period."""
-        rest = max((self.ends_at or self.now) - self.now, timedelta(hours=1))
-        return self.automatic_left / (rest / timedelta(days=1))
+        return self.automatic_left / self.days_left
 
     @property
     def is_low(self) -> bool:
@@ -191,11 +198,13 @@ def read_quota(connection: Connection) -> Quota | None:
     return Quota(**{field.name: getattr(row, field.name) for field in fields(Quota)})
 
 
-def choose_provider(connection: Connection, source: str | None) -> bool:
-    """Store which provider the workers use, if any; return whether that is a change."""
-    changed = connection.execute(_FORGET_OTHERS, {"source": source}).rowcount
+def choose_provider(connection: Connection, source: str | None, key: str | None = None) -> bool:
+    """Store which provider and key the workers use, if any; return whether that is a change."""
+    chosen = {"source": source, "key": key and sha256(key.encode()).hexdigest()[:16]}
+    changed = connection.execute(_FORGET_OTHERS, chosen).rowcount
     if source is not None:
-        changed += connection.execute(_BEGIN, {"source": source}).rowcount
+        changed += connection.execute(_BEGIN, chosen).rowcount
+        connection.execute(_NOTE_KEY, chosen)
     return changed > 0
 
 
@@ -209,8 +218,11 @@ def note_account(connection: Connection, account: Account) -> None:
     if (before := read_quota(connection)) is None:
         return
     # The hour of a renewal is unknown, so its whole day belongs to the period before.
-    renews_on = account.renews_on
-    if renews_on is not None and renews_on < before.now.astimezone(UTC).date():
+    renews_on, today = account.renews_on, before.now.astimezone(UTC).date()
+    # A monthly plan that is paid by the year may name the end of its year.
+    if renews_on and (
+        renews_on < today or (account.per_month and renews_on > today + _LONGEST_MONTH)
+    ):
         renews_on = None
     left = max(account.searches_left, 0)
     is_new = (
@@ -220,29 +232,22 @@ def note_account(connection: Connection, account: Account) -> None:
         or left > before.reported_left + _COUNTING_ERROR
     )
     reported = {"per_month": account.per_month, "per_hour": account.per_hour, "left": left}
-    connection.execute(_NOTE_ACCOUNT, {**reported, "renews_on": renews_on, "is_new": is_new})
+    renewal = {"renews_on": renews_on, "renews_early": account.renews_early}
+    connection.execute(_NOTE_ACCOUNT, {**reported, **renewal, "is_new": is_new})
     if is_new:
         ends_at = before.now + _PERIOD
         if renews_on is not None:
             ends_at = datetime.combine(renews_on, time.max, UTC)
         connection.execute(_BEGIN_PERIOD, {"ends_at": ends_at})
+        connection.execute(_FORGET_SHARES)
     else:
         connection.execute(_REFUND)
 
 
-def spend_search(connection: Connection) -> bool:
-    """Subtract a search, unless none is left; return whether it was subtracted."""
-    return bool(connection.execute(_SPEND).rowcount)
-
-
-def note_purpose(connection: Connection, *, is_automatic: bool) -> None:
-    """Store whether the search that was just allowed counts against the automatic share."""
-    connection.execute(_NOTE_PURPOSE, {"is_automatic": is_automatic})
-
-
-def spend_extra_search(connection: Connection) -> None:
-    """Subtract a search that followed another at once. It counts like the last one allowed."""
-    connection.execute(_SPEND_EXTRA)
+def count_searches(connection: Connection, searches: int, *, is_automatic: bool) -> bool:
+    """Subtract searches or give some back; return False if none was left to subtract."""
+    counted = {"searches": searches, "automatic": searches if is_automatic else 0}
+    return bool(connection.execute(_COUNT, counted).rowcount)
 
 
 def note_refusal(connection: Connection, hold: Hold, rest: timedelta | None = None) -> None:

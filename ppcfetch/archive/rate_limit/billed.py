@@ -7,24 +7,23 @@ from datetime import timedelta
 import structlog
 
 from ppcfetch.archive.egress import Permit
-from ppcfetch.archive.postgres.blocks import Standing
 from ppcfetch.archive.postgres.quota import (
     Hold,
     claim_reading,
     note_account,
     note_refusal,
     read_quota,
-    spend_extra_search,
-    spend_search,
 )
 from ppcfetch.archive.rate_limit.polite import WITHOUT_DATABASE, PoliteRateLimiter
 from ppcfetch.archive.rate_limit.shared import NO_TIME
 from ppcfetch.archive.sources.source import Account
 from ppcfetch.database.engine import Engine, translated
 from ppcfetch.errors import (
+    AllowanceUsed,
     DatabaseUnavailable,
     HourlyLimitReached,
     KeyRefused,
+    NeedsConsent,
     ProviderRefused,
     Retryable,
 )
@@ -38,7 +37,7 @@ class BilledRateLimiter(PoliteRateLimiter):
     """The protocol `RateLimiter` for the searches of a provider; threads can share it."""
 
     def acquire(self, pool: Pool) -> Permit | timedelta:
-        """Subtract a search and return its permit, or return how long to wait."""
+        """Return a permit, or how long to wait. `permits.meter` counts the search."""
         try:
             with translated(), self._database.connect() as connection:
                 quota = read_quota(connection)
@@ -48,25 +47,14 @@ class BilledRateLimiter(PoliteRateLimiter):
 
     def failed(self, permit: Permit, error: Retryable) -> timedelta | None:
         """Report a failed call. A refusal is no block: its job asks again, and waits in line."""
+        if isinstance(error, NeedsConsent | AllowanceUsed):
+            return None  # the meter's limits say nothing about the egress
         if not isinstance(error, ProviderRefused):
             return super().failed(permit, error)
         self.succeeded(permit)
         with suppress(DatabaseUnavailable):
             _note(self._database, error)
         return NO_TIME
-
-    def charge(self, egress: str) -> None:
-        """Count a search that had to follow another at once."""
-        super().charge(egress)
-        with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
-            spend_extra_search(connection)
-
-    def _admit(self, egress: str, pool: Pool) -> tuple[Standing, timedelta]:
-        standing, wait = super()._admit(egress, pool)
-        if standing.rest or wait:
-            return standing, wait
-        with translated(), self._database.begin() as connection:
-            return standing, NO_TIME if spend_search(connection) else _RETRY
 
 
 def update_quota(database: Engine, read: Callable[[], Account], *, force: bool = False) -> None:

@@ -18,6 +18,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from datetime import timedelta
+from http import HTTPStatus
 from math import inf
 from typing import Any, NoReturn, TypeVar
 from urllib.parse import urlencode
@@ -29,13 +30,16 @@ from ppcfetch.archive.sources.failures import refuse
 from ppcfetch.archive.sources.source import DEADLINE, Account, Feature, Source
 from ppcfetch.archive.suggestions import Suggestions
 from ppcfetch.archive.transport import Request
-from ppcfetch.archive.wire.page import says_nothing
+from ppcfetch.archive.wire.page import MAX_ROWS, says_nothing
 from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveChanged,
     ArchiveUnavailable,
+    ArchiveUnreached,
+    ArchiveUnreadable,
     NotOffered,
     NotYet,
+    ProxyFailed,
 )
 
 _CONTROL_MEMORY = timedelta(hours=1)
@@ -45,22 +49,33 @@ _LONGEST_REST = timedelta(hours=6)
 """While the control query fails. Useless responses are billed too, so the rests grow quickly."""
 _MAX_WASTED = 5
 """Billed responses without a result, since the last one with ads. Then the same rests begin."""
+_MAX_VALUES = 100 * MAX_ROWS
+"""Of a response, counted by commas. Decoding millions of empty rows would take gigabytes."""
 
 _T = TypeVar("_T")
 Parameters = Mapping[str, str | int]
 Get = Callable[[str, Parameters, Callable[[bytes], _T]], _T]
 """Requests a path with parameters, and returns what its last argument reads in the body."""
+Pay = Callable[[int], Callable[[], None]]
+"""Counts the searches of a request or raises, and returns what takes them back."""
 
 
 class ProviderClient(ArchiveClient, ABC):
     """Reads the archive through a provider, and sends the key to the source's address only.
 
-    Every billed request beyond the first of a call is reported to `on_extra`. All methods may
-    raise ProviderRefused, and none raises ArchiveBlocked unless a proxy of ours fails.
+    Every billed request is paid for first, and each beyond the first of a call is reported to
+    `on_extra`. All methods may raise ProviderRefused and the errors of `pay`, and none raises
+    ArchiveBlocked unless a proxy of ours fails.
     """
 
     def __init__(
-        self, source: Source, key: str, *, stop_within: timedelta = DEADLINE, **options: Any
+        self,
+        source: Source,
+        key: str,
+        *,
+        stop_within: timedelta = DEADLINE,
+        pay: Pay | None = None,
+        **options: Any,
     ) -> None:
         """Take the options of `ArchiveClient`; within its `deadline`, a request has the source's.
 
@@ -70,6 +85,7 @@ class ProviderClient(ArchiveClient, ABC):
         super().__init__(source.address, **(defaults | options))
         self.source = source
         self._key = key
+        self._pay = pay
         self._stop_within = stop_within
         self._give_up_at = inf
         self._rest, self._wasted = _FIRST_REST, 0
@@ -174,10 +190,17 @@ class ProviderClient(ArchiveClient, ABC):
             left = min(timedelta(seconds=by - time.monotonic()), self.source.deadline)
             if left <= timedelta(0):
                 raise ArchiveUnavailable(f"no time was left to ask {self.source.title}")
+            searches = self._searches(parameters)
+            refund = self._pay(searches) if self._pay and searches else lambda: None
             try:
                 with egress.transport.exchange(self._request(path, parameters), within=left) as got:
+                    if got.status != HTTPStatus.OK:
+                        refund()
                     refuse(got, provider=self.source.title, now=self._now())
                     return self._read_billed(got.body, read)
+            except (ArchiveUnreached, ProxyFailed):
+                refund()
+                raise
             except ArchiveUnavailable:
                 if self._has_given_up():
                     raise NotYet("its worker stopped before the response came") from None
@@ -185,7 +208,15 @@ class ProviderClient(ArchiveClient, ABC):
 
         return get
 
+    def _searches(self, parameters: Parameters) -> int:
+        """Return how many searches a request is billed as. Reading the account is free."""
+        if "engine" not in parameters:
+            return 0
+        return self.source.profile_cost if "get_advertiser" in parameters else 1
+
     def _read_billed(self, body: bytes, read: Callable[[bytes], _T]) -> _T:
+        if body.count(b",") > _MAX_VALUES:
+            raise ArchiveUnreadable(f"{self.source.title}'s response is too long", field="body")
         try:
             return read(body)
         except ArchiveUnavailable as failure:

@@ -10,6 +10,8 @@ from ppcfetch.words import _
 DEADLINE = timedelta(seconds=30)
 _PROVIDER_DEADLINE = timedelta(seconds=90)
 """A provider retries on its side, and an empty search has taken more than half a minute."""
+_UNLISTED = frozenset({"AF", "AX", "BL", "CU", "IR", "KP", "RS", "RU", "SD", "SS", "SY", "XK"})
+"""Countries that neither provider lists. SerpApi answers a search in one with status 400."""
 
 
 class Feature(Enum):
@@ -60,6 +62,10 @@ class Source:
     def offers(self, feature: Feature) -> bool:
         """Return whether the source has a feature."""
         return feature in self.features
+
+    def can_search(self, placement: str) -> bool:
+        """Return whether a search can be limited to a country, or to a platform."""
+        return not (self.is_billed and placement in _UNLISTED)
 
     def lacking(self, feature: Feature) -> str:
         """Return the sentence that says that a feature is missing; empty if it is offered."""

@@ -13,7 +13,7 @@ from ppcfetch.queue.postgres.kinds import Kinds
 
 _RETRY = text("""
 UPDATE jobs SET state = 'queued', starts = 0, attempts = 0, due_at = clock_timestamp(),
-    finished_at = NULL, discarded_at = NULL, admitted = false,
+    finished_at = NULL, discarded_at = NULL, admitted = false, searches = 0,
     checkpoint = CASE WHEN :from_start THEN '{}' ELSE checkpoint END
 WHERE id = :id AND state = 'dead'
 RETURNING kind, pool

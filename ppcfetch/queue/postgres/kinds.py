@@ -22,19 +22,20 @@ from ppcfetch.queue.worker_ports import Run, until_answered
 _PUT = text("""
 WITH new AS MATERIALIZED (
     SELECT coalesce(id, nextval('jobs_id_seq')) AS id, kind, pool, subject, requester, task,
-        checkpoint
+        checkpoint, max_searches
     FROM jsonb_to_recordset(CAST(:jobs AS jsonb)) AS asked (
-        id bigint, kind text, pool text, subject text, requester text, task jsonb, checkpoint jsonb
+        id bigint, kind text, pool text, subject text, requester text, task jsonb, checkpoint jsonb,
+        max_searches bigint
     )
 ), lines AS MATERIALIZED (
     SELECT pool, requester, next_turn(pool, requester, 0) AS turn
     FROM (SELECT DISTINCT pool, requester FROM new) AS line
 )
 INSERT INTO jobs (id, kind, pool, subject, requester, task, checkpoint, turn, admitted, created_at,
-    due_at)
+    due_at, max_searches)
 SELECT id, kind, pool, subject, requester, task, checkpoint,
     turn + row_number() OVER (PARTITION BY pool, requester ORDER BY id) - 1, false,
-    clock_timestamp(), clock_timestamp()
+    clock_timestamp(), clock_timestamp(), max_searches
 FROM new JOIN lines USING (pool, requester)
 ORDER BY id
 RETURNING id
@@ -194,4 +195,5 @@ def _columns(job: NewJob) -> dict[str, Any]:
         "requester": job.requester,
         "task": dict(job.task),
         "checkpoint": dict(job.checkpoint),
+        "max_searches": job.max_searches,
     }

@@ -14,6 +14,8 @@ from ppcfetch.queue.postgres.kinds import put
 from ppcfetch.refresh.fetch import IN_THE_FUTURE, FetchReason, WalkScope
 from ppcfetch.refresh.postgres.budget import BudgetUsed, checks_left, keep_budget
 from ppcfetch.refresh.postgres.fetches import POOLS, walk_job
+from ppcfetch.refresh.postgres.spending import read_sizes
+from ppcfetch.refresh.price import price_check
 from ppcfetch.words import _, number
 
 _STORED = text("SELECT domain FROM domains WHERE domain = ANY(CAST(:domains AS text[]))")
@@ -100,24 +102,16 @@ UPDATE jobs SET requester = :requester, turn = moved.turn FROM moved WHERE jobs.
 
 # If someone else requests the same domain at this moment, no fetch is added for it.
 _ADD_FETCHES = text("""
-WITH wanted AS (
-    SELECT domains.domain,
-        CASE WHEN :full OR domains.mark IS NULL OR domains.walked_at IS NULL
-            OR clock_timestamp() - domains.walked_at >= CAST(:full_every AS interval)
-            THEN 'full' ELSE 'refresh' END AS kind,
-        domains.mark - CAST(:overlap AS interval) AS until
-    FROM unnest(CAST(:domains AS text[])) AS asked (domain)
-    CROSS JOIN LATERAL (
-        SELECT * FROM domains WHERE domains.domain = asked.domain OFFSET 0
-    ) domains
+INSERT INTO fetches (
+    domain, reason, asked_by, asked_at, kind, until, job_id, is_paced, postpones_full
 )
-INSERT INTO fetches (domain, reason, asked_by, asked_at, kind, until, job_id, is_paced)
-SELECT domain, :reason, CAST(:user AS bigint), clock_timestamp(), kind,
-    CASE kind WHEN 'refresh' THEN until END, nextval('jobs_id_seq'), :is_paced
-FROM wanted ORDER BY domain
+SELECT domain, :reason, CAST(:user AS bigint), clock_timestamp(), kind, until,
+    nextval('jobs_id_seq'), :is_paced, :postpones_full
+FROM unnest(CAST(:domains AS text[]), CAST(:kinds AS text[]), CAST(:ends AS timestamptz[]))
+    AS wanted (domain, kind, until)
+ORDER BY domain
 ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
-RETURNING id, job_id, domain, until,
-    (SELECT checked_at IS NULL FROM domains WHERE domains.domain = fetches.domain) AS is_first
+RETURNING id, job_id, domain, until
 """)
 
 
@@ -137,6 +131,12 @@ class BulkRequest:
     """The most pages that the user's fetches may read, None for no limit."""
     is_paced: bool = False
     """Whether the fetches count against the share of the pace that watches get."""
+    is_unattended: bool = True
+    """Whether a program requests them, so that nobody can be shown a price."""
+    is_accepted: bool = False
+    """Whether the person has been shown the sum of their ceilings."""
+    postpones_full: bool = False
+    """Whether they are short in place of the full checks that are due."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -213,16 +213,24 @@ def _make(connection: Connection, domains: Sequence[str], wish: BulkRequest) -> 
     connection.execute(_ADD_DOMAINS, added)
     if len(connection.execute(_KEEP_DOMAINS, {"domains": domains}).all()) < len(domains):
         connection.execute(_ADD_DOMAINS, added)
+    sizes = read_sizes(connection, domains)
+    reach = wish.reach.without_full_checks if wish.postpones_full else wish.reach
+    prices = {domain: price_check(size, reach) for domain, size in sizes.items()}
     values = {
-        "domains": domains,
+        "domains": list(prices),
+        "kinds": [str(price.kind) for price in prices.values()],
+        "ends": [price.until for price in prices.values()],
         "reason": str(wish.reason),
         "user": wish.asked_by,
         "is_paced": wish.is_paced,
-        "full": wish.reach.full,
-        "full_every": wish.reach.full_every,
-        "overlap": wish.reach.overlap,
+        "postpones_full": wish.postpones_full,
     }
-    rows = connection.execute(_ADD_FETCHES, values).all()
-    pool = POOLS[wish.reason]
-    put(connection, [walk_job(row, pool, wish.requester, is_first=row.is_first) for row in rows])
-    return len(rows)
+    jobs = []
+    for row in connection.execute(_ADD_FETCHES, values).all():
+        price, is_first = prices[row.domain], sizes[row.domain].checked_at is None
+        accepted = price.ceiling if wish.is_accepted else None
+        most = price.allowed(accepted, is_unattended=wish.is_unattended)
+        pool = POOLS[wish.reason]
+        jobs.append(walk_job(row, pool, wish.requester, is_first=is_first, max_searches=most))
+    put(connection, jobs)
+    return len(jobs)

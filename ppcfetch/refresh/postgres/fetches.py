@@ -24,13 +24,14 @@ from ppcfetch.refresh.fetch import (
     FetchReason,
     FetchState,
     Freshness,
-    WalkScope,
     WalkTask,
-    kind_of,
 )
+from ppcfetch.refresh.postgres.agreement import agree, join_billed, join_free
 from ppcfetch.refresh.postgres.budget import keep_budget
 from ppcfetch.refresh.postgres.ends import cancel_fetch
-from ppcfetch.refresh.postgres.requesters import add_consent, add_requester, keep_active
+from ppcfetch.refresh.postgres.requesters import add_requester, keep_active
+from ppcfetch.refresh.postgres.spending import read_sizes
+from ppcfetch.refresh.price import price_check
 from ppcfetch.refresh.request import AlreadyFresh, RefreshResult, Request, TooManyActive
 from ppcfetch.words import _, moment, plural
 
@@ -97,7 +98,7 @@ INSERT INTO domains (domain, title) VALUES (:domain, :title) ON CONFLICT (domain
 """)
 
 _READ_DOMAIN = text("""
-SELECT checked_at, attempted_at, mark, walked_at, clock_timestamp() AS now
+SELECT checked_at, attempted_at, clock_timestamp() AS now
 FROM domains WHERE domain = :domain
 """)
 
@@ -146,7 +147,9 @@ def ask(connection: Connection, request: Request) -> tuple[Row[Any], bool]:
     raise DatabaseUnavailable(f"fetches of {request.domain} begin and end too fast")
 
 
-def walk_job(row: Any, pool: Pool, requester: str, *, is_first: bool = False) -> NewJob:
+def walk_job(
+    row: Any, pool: Pool, requester: str, *, is_first: bool = False, max_searches: int | None = None
+) -> NewJob:
     """Return the job of a new fetch, from a row with its id, job_id, domain and until."""
     until: datetime | None = row.until
     task = WalkTask(row.id, DomainName(row.domain), is_unconfirmed=is_first)
@@ -158,15 +161,17 @@ def walk_job(row: Any, pool: Pool, requester: str, *, is_first: bool = False) ->
         pool=pool,
         checkpoint={"until": until.isoformat()} if until else {},
         id=row.job_id,
+        max_searches=max_searches,
     )
 
 
 def _join(connection: Connection, request: Request, active: Row[Any]) -> None:
     """Add the requester to an active fetch. For a person it is interactive and no longer rests."""
     if POOLS[request.reason] is Pool.INTERACTIVE:
-        consent = request.gives_consent
-        if consent or (consent is None and read_quota(connection) is None):
-            add_consent(connection, active.job_id, request.asked_by)
+        if (quota := read_quota(connection)) is None:
+            join_free(connection, request, active.job_id)
+        elif not join_billed(connection, quota, request, fetch_of(active)):
+            return
         promote(connection, active.job_id, request.requester)
     add_requester(connection, active.id, request.asked_by)
 
@@ -192,31 +197,28 @@ def _refuse_if_needless(connection: Connection, request: Request) -> None:
         )
 
 
-def _reach(domain: Row[Any], reach: WalkScope) -> tuple[FetchKind, datetime | None]:
-    """Return how far the fetch of a domain walks, and where a refresh may stop."""
-    kind = kind_of(
-        domain.mark, domain.walked_at, now=domain.now, full_every=reach.full_every, full=reach.full
-    )
-    return kind, None if kind is FetchKind.FULL else domain.mark - reach.overlap
-
-
 def _make(connection: Connection, request: Request) -> Row[Any] | None:
     """Return the new fetch, None if someone else made one or deleted the domain meanwhile."""
     domain = connection.execute(_KEEP_DOMAIN, {"domain": request.domain.name}).one_or_none()
     if domain is None:
         return None
-    kind, until = _reach(domain, request.reach)
+    size = read_sizes(connection, [request.domain.name])[request.domain.name]
+    price = price_check(size, request.reach)
     values = {
         "domain": request.domain.name,
         "reason": str(request.reason),
         "user": request.asked_by,
-        "kind": str(kind),
-        "until": until,
+        "kind": str(price.kind),
+        "until": price.until,
     }
     row = connection.execute(_ADD_FETCH, values).one_or_none()
     if row is not None:
         pool, is_first = POOLS[request.reason], domain.checked_at is None
-        put(connection, [walk_job(row, pool, request.requester, is_first=is_first)])
+        most = price.allowed(request.accepts, is_unattended=request.is_unattended)
+        job = walk_job(row, pool, request.requester, is_first=is_first, max_searches=most)
+        put(connection, [job])
+        if request.accepts and price.needs_agreement and read_quota(connection):
+            agree(connection, row.job_id, request.asked_by, most)
         if request.asked_by is not None:
             add_requester(connection, row.id, request.asked_by)
     return row

@@ -57,7 +57,8 @@ WHERE id = :job AND (needs_consent OR task ? 'confirmed_by')
 
 _REMOVE_CONSENT = text("""
 UPDATE jobs
-SET task = jsonb_set(task, '{confirmed_by}', (task -> 'confirmed_by') - CAST(:who AS text))
+SET task = jsonb_set(task, '{confirmed_by}', (task -> 'confirmed_by') - CAST(:who AS text)),
+    payer = coalesce(((task -> 'confirmed_by') - CAST(:who AS text)) ->> -1, payer)
 WHERE id = (SELECT job_id FROM fetches WHERE id = :fetch)
     AND (task -> 'confirmed_by') ? CAST(:who AS text)
 RETURNING id
@@ -90,7 +91,7 @@ def add_requester(connection: Connection, fetch_id: int, user_id: int | None) ->
 
 
 def add_consent(connection: Connection, job_id: int, user_id: int | None) -> None:
-    """Note that a person or a command wants all of a first check that has stopped to ask."""
+    """Note that a person or a command wants all of a check that has stopped to ask."""
     who = "command" if user_id is None else str(user_id)
     connection.execute(_ADD_CONSENT, {"job": job_id, "who": who})
 

@@ -1,10 +1,13 @@
 """A site and a worker with an emulated provider, on a clock that tests move."""
 
+import re
 import time
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
 
 from fixtures.emulator.archive import Archive
+from fixtures.emulator.faults import Reply
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.archive.rate_limit.billed import update_quota
 from ppcfetch.days import archive_day
@@ -40,6 +43,28 @@ class ClockedRig(RealRig):
         return time.time() + self.ahead.total_seconds()
 
 
+class ChangingProvider(InProcess):
+    """A provider whose domains can take the ads of others, and whose responses can be lost."""
+
+    def __init__(self, today):
+        super().__init__(today)
+        self.aliases = {}
+        self.losses = []
+        """What to raise, one after the other, once a search has been billed."""
+
+    def answer(self, request):
+        name = next((name for name in self.aliases if f"={name}" in request.url), None)
+        if name:
+            request = replace(request, url=request.url.replace(name, self.aliases[name]))
+        reply = super().answer(request)
+        if self.losses and "engine=" in request.url and reply.status == 200:
+            raise self.losses.pop()
+        if name:
+            body = reply.body.replace(self.aliases[name].encode(), name.encode())
+            return Reply(reply.status, body)
+        return reply
+
+
 class BilledSite:
     """The product with a provider, and Ada who uses it."""
 
@@ -47,7 +72,7 @@ class BilledSite:
         product.begin()
         self.postgres = ClockedRig(product.postgres.url)
         self.postgres.passes(START - datetime.now(UTC))
-        self.emulator = InProcess(START.date())
+        self.emulator = ChangingProvider(START.date())
         self.billing = self.emulator.providers.billing
         self.billing.clock = self.postgres.time
         set_plan(self.emulator, **plan)
@@ -59,7 +84,7 @@ class BilledSite:
         self.site = product.site.variant(
             source=find_source(chosen),
             ask_above_pages=chosen.ask_above_pages,
-            pages_per_day=None,
+            pages_per_day=chosen.pages_per_day,
             reach=chosen.reach,
         )
         for limiter in self.site.app.extensions["limiter"]:
@@ -71,8 +96,9 @@ class BilledSite:
         url = "http://127.0.0.1:1"
         chosen = self.worker.start(**settings_for(self._source, url) | settings).settings
         client = open_client(self.worker.stack, chosen, url, connect=self.emulator.connect)
-        self.read_account = partial(update_quota, self.worker.engine, client.account)
-        self.read_account(force=True)
+        if chosen.is_billed:
+            self.read_account = partial(update_quota, self.worker.engine, client.account)
+            self.read_account(force=True)
 
     @property
     def now(self):
@@ -91,6 +117,16 @@ class BilledSite:
         assert self.ada.post(f"/domains/{domain}/refresh").status_code == 303
         self.worker.work()
 
+    def press(self, domain, person=None):
+        """Send the form of a domain's bar as a browser would; return the ceiling that it showed."""
+        person = person or self.ada
+        page = person.get(f"/domains/{domain}").text
+        fields = dict(re.findall(r'name="(read_all|max_searches)" value="(\w+)"', page))
+        person.post(f"/domains/{domain}/refresh", **fields)
+        if shown := fields.get("max_searches"):
+            assert re.search(f"(at most|The next) {int(shown):,}", page)
+        return shown and int(shown)
+
     def page(self, domain):
         return self.ada.get(f"/domains/{domain}").text
 
@@ -98,8 +134,8 @@ class BilledSite:
         for domain in domains:
             self.site.services.watches.add(self.ada.id, DomainName(domain))
 
-    def next_check(self):
-        return self.site.services.catalogue.read(read_next_check, self.ada.id, DAY)
+    def next_check(self, person=None):
+        return self.site.services.catalogue.read(read_next_check, (person or self.ada).id, DAY)
 
     def states(self):
         rows = self.postgres.run("SELECT domain, state FROM fetches ORDER BY id")
@@ -145,6 +181,7 @@ class BilledSite:
             pauses=self.postgres.pauses,
             reach=settings.reach,
             is_paced=settings.schedule_hours is None,
+            pages_per_day=settings.pages_per_day,
         )
         while sweep():
             pass

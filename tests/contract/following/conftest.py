@@ -1,7 +1,10 @@
 """The product on a database whose clock the tests set."""
 
+from contextlib import ExitStack
+
 import pytest
 
+from tests.contract.following.billed_rig import BilledSite
 from tests.contract.following.year.installation import installed
 from tests.support.servers.embedded import heal
 
@@ -13,3 +16,16 @@ def product(databases, valkey_server):
     with installed(url, valkey_server.url) as made:
         yield made
     databases.drop(url)
+
+
+@pytest.fixture
+def start(product):
+    """Start the product with an emulated provider."""
+    with ExitStack() as stack:
+
+        def started(*arguments, **plan):
+            site = BilledSite(product, *arguments, **plan)
+            stack.enter_context(site.worker.stack)
+            return site
+
+        yield started

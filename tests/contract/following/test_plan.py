@@ -1,6 +1,5 @@
 """With a provider: what is spent, what waits, and what people and operators are told."""
 
-from contextlib import ExitStack
 from datetime import timedelta
 from functools import partial
 
@@ -16,7 +15,7 @@ from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.settings import Settings
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.database_rig import ANNA
-from tests.contract.following.billed_rig import DAY, HOUR, RENEWAL, BilledSite
+from tests.contract.following.billed_rig import DAY, HOUR, RENEWAL
 from tests.contract.following.year.installation import Person
 from tests.support.archives.emulated import LoneRun
 from tests.support.archives.sources import (
@@ -30,18 +29,6 @@ from tests.support.tiers import first_only
 
 MINUTE = timedelta(minutes=1)
 LARGE = "ads-450.example"
-
-
-@pytest.fixture
-def start(product):
-    with ExitStack() as stack:
-
-        def started(*arguments, **plan):
-            site = BilledSite(product, *arguments, **plan)
-            stack.enter_context(site.worker.stack)
-            return site
-
-        yield started
 
 
 def test_a_provider_closes_registration_and_asks_before_long_checks(monkeypatch):
@@ -162,7 +149,7 @@ def test_a_first_check_stops_and_says_what_the_rest_costs(start):
 
     page = site.page(LARGE)
     assert site.billed == 2
-    assert "The rest costs about 3 searches. The plan has 250 searches left." in page
+    assert "The rest costs about 3 searches, at most 5. The plan has 250 searches left." in page
     assert "Not checked again until somebody chooses “Read all”" in page
     assert "under way" not in page
     assert 'name="read_all" value="yes"' in page
@@ -221,7 +208,7 @@ def test_stop_takes_the_rest_away_from_a_worker_that_is_reading_it(start):
     with pytest.raises(LeaseLost):
         list(site.worker.handlers["walk"](run))
     site.passes(DAY, step=DAY)
-    assert site.billed == 3
+    assert site.billed == 2
     assert site.postgres.run("SELECT pages, starts, needs_consent FROM jobs") == [(2, 0, True)]
 
 
@@ -329,7 +316,7 @@ def test_opening_an_outdated_large_domain_does_not_start_its_check(start):
 
     assert "data-refresh" in site.page("ads-7.example")
     assert "data-refresh" not in site.page(LARGE)
-    assert "A check can cost about 5 searches." in site.page(LARGE)
+    assert "“Check now” costs about 6 searches, at most 8." in site.page(LARGE)
 
 
 def test_searches_that_the_provider_did_not_bill_return_to_the_automatic_share(start):
@@ -375,8 +362,8 @@ def test_lists_and_alerts_say_their_cost_before_anything_is_spent(start):
     preview = site.ada.post("/lists/preview", domains="a.example b.example c.example").text
     form = site.ada.get("/brands/a.example").text
 
-    assert "This costs at least 3 searches." in preview
-    assert "up to about 60. The plan has 2 searches left. That is not enough" in preview
+    assert "This costs about 3 searches, at most 60." in preview
+    assert "stops at 20 to ask. The plan has 2 searches left. That is not enough" in preview
     assert "Each day this costs 1 search for your domain" in form
     assert site.billed == 0
 

@@ -7,6 +7,7 @@ from datetime import UTC, date, datetime, timedelta
 
 import pytest
 
+from fixtures.emulator.faults import Reply
 from fixtures.emulator.providers.faults import PROVIDER_FAULTS
 from ppcfetch.archive.ad import Query
 from ppcfetch.archive.sources.source import Account
@@ -22,7 +23,7 @@ from ppcfetch.errors import (
     PlanUsedUp,
     PpcFetchError,
 )
-from tests.support.archives.emulated import advertiser_of, behave
+from tests.support.archives.emulated import InProcess, advertiser_of, behave
 from tests.support.archives.sources import (
     KEY,
     PROVIDERS,
@@ -200,3 +201,14 @@ def test_a_stopping_worker_gives_up_a_slow_request_without_an_attempt(provider, 
         client.hurry()
 
         assert type(page.exception()) is NotYet
+
+
+def test_millions_of_empty_rows_are_refused_before_they_are_built(provider):
+    emulator = InProcess()
+    emulator.answer = lambda _request: Reply(200, b'{"ad_creatives":[' + b"{}," * 10**6 + b"{}]}")
+
+    with (
+        client_of(provider, "http://127.0.0.1:1", connect=emulator.connect) as client,
+        pytest.raises(ArchiveUnreadable, match="response is too long"),
+    ):
+        client.page(SHOP, None)

@@ -11,7 +11,7 @@ from ppcfetch.archive.sources.serpapi import responses
 from ppcfetch.archive.sources.source import Account
 from ppcfetch.archive.sources.values import require_cursor
 from ppcfetch.archive.wire.page import PAGE_SIZE
-from ppcfetch.errors import PreviewGone
+from ppcfetch.errors import DetailsFailed
 from ppcfetch.words import _
 
 _SEARCH = "/search.json"
@@ -22,7 +22,7 @@ class Client(ProviderClient):
     """The client of SerpApi, which repeats a response from its cache for an hour, for free."""
 
     def details(self, advertiser_id: str, creative_id: str, *, via: str | None = None) -> AdDetails:
-        """Return an ad's countries. Raises: PreviewGone; what `page` raises."""
+        """Return an ad's countries. Raises: DetailsFailed; what `page` raises."""
         asked = {
             "engine": f"{_LISTING}_ad_details",
             "advertiser_id": advertiser_id,
@@ -31,7 +31,8 @@ class Client(ProviderClient):
         get: Get[AdDetails | None] = self._getter(*self._begin(via))
         found = get(_SEARCH, asked, responses.read_details)
         if found is None:
-            raise PreviewGone(_("The archive gives no details for this ad."))
+            # Its words for an unknown ad are the same as for a failure.
+            raise DetailsFailed(_("SerpApi gave no details for this ad. Try again later."))
         return found
 
     def advertiser(self, advertiser_id: str, *, via: str | None = None) -> Advertiser | None:

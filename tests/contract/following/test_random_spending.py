@@ -1,0 +1,196 @@
+"""Months of random actions and faults on a provider's plan, judged by the provider's own count."""
+
+from collections import Counter
+from contextlib import suppress
+from functools import partial
+from math import ceil
+from random import Random
+
+import pytest
+
+from ppcfetch.domain_name import DomainName
+from ppcfetch.errors import ArchiveUnavailable
+from tests.contract.following.billed_rig import DAY, HOUR
+from tests.contract.following.year.installation import Person
+from tests.support.archives.sources import set_plan
+
+ORDINARY = 3
+"""Instead of 20, so that a giant has hundreds of ads and not thousands."""
+STEP = 2 * DAY
+STEADY = "ads-7.example"
+"""Watched by somebody who does nothing else."""
+SIZES = ("none-1.example", "ads-5.example", "ads-500.example", "ads-100000.example")
+"""What a domain can turn into: wrongly empty, small, a hundred times that, or without an end."""
+
+
+class Crash(BaseException):
+    """The worker dies after the provider has billed its request."""
+
+
+class Months:
+    """Plays the actions, and keeps what each check was promised and what the provider billed."""
+
+    def __init__(self, start, seed, source, *, plan, per_day):
+        self.random, self.plan, self.per_day = Random(seed), plan, per_day
+        self.settings = {"ask_above_pages": ORDINARY, "pages_per_day": per_day, "full_walk_days": 9}
+        self.site = site = start(source, self.settings, per_month=plan, per_hour=3000)
+        self.people = {"ada": site.ada, "mallory": Person(site.site, "mallory", operator=False)}
+        self.domains = [f"{name}-{number}.example" for name in self.people for number in (1, 2)]
+        site.emulator.aliases = {domain: self.random.choice(SIZES[1:3]) for domain in self.domains}
+        self.ben = Person(site.site, "ben", operator=False)
+        site.site.services.watches.add(self.ben.id, DomainName(STEADY))
+        self.ceilings, self.billed, self.bills = {}, Counter(), []
+        self.agreed_ads, self.keys = Counter(), 0
+        self.count_by_job()
+
+    def count_by_job(self):
+        def counted(walk, run):
+            job, before = run.lease.job, self.site.billed
+            if job.id not in self.ceilings:  # scheduled
+                self.ceilings[job.id] = self.unattended(job.subject)
+            try:
+                yield from walk(run)
+            finally:
+                self.note_bill(job, self.site.billed - before)
+
+        handlers = self.site.worker.handlers
+        handlers["walk"] = partial(counted, handlers["walk"])
+
+    def note_bill(self, job, searches):
+        [(is_automatic,)] = self.site.postgres.run(
+            "SELECT reason = 'schedule' AND NOT EXISTS (SELECT FROM followers WHERE fetch_id = id)"
+            " FROM fetches WHERE job_id = :job",
+            job=job.id,
+        )
+        beyond = min(searches, max(self.billed[job.id] + searches - ORDINARY, 0))
+        self.billed[job.id] += searches
+        person, period = job.subject.partition("-")[0], self.site.quota.began_at
+        self.bills.append((person, self.site.now, period, searches, 0 if is_automatic else beyond))
+        assert self.billed[job.id] <= self.ceilings[job.id], f"{job.subject} passed its ceiling"
+
+    def unattended(self, domain):
+        """Return the most for the largest size that a full check of the domain has found."""
+        [(ads,)] = self.site.postgres.run(
+            "SELECT coalesce(max(found), 0) FROM fetches"
+            " WHERE domain = :domain AND state = 'done' AND kind = 'full'",
+            domain=domain,
+        )
+        return max(ORDINARY, ceil((ceil(ads / 100) + 1) * 4 / 3))
+
+    def active_job(self, domain):
+        rows = self.site.postgres.run(
+            "SELECT job_id FROM fetches WHERE domain = :domain AND state = 'active'", domain=domain
+        )
+        return rows[0][0] if rows else None
+
+    def act(self):
+        domain = self.random.choice(self.domains)
+        person = self.people[domain.partition("-")[0]]
+        actions = [self.press] * 5 + [self.change] * 3
+        actions += [self.forge, self.watch, self.watch, self.call_api, self.lose, self.crash]
+        before = self.active_job(domain)
+        shown = self.random.choice(actions)(person, domain)
+        job = self.active_job(domain)
+        if job and shown:
+            if job == before:
+                self.ceilings.setdefault(job, self.unattended(domain))
+            self.ceilings[job] = max(self.ceilings.get(job, 0), self.billed[job] + shown)
+
+    def press(self, person, domain):
+        return self.site.press(domain, person) or ORDINARY
+
+    def forge(self, person, domain):
+        """Accept any price, so that only the allowance is left to stop it."""
+        person.post(f"/domains/{domain}/refresh", read_all="yes", max_searches=10**9)
+        return 10**9
+
+    def watch(self, person, domain):
+        is_new = self.active_job(domain) is None
+        person.post("/watch", domains=domain)
+        return is_new and ORDINARY
+
+    def call_api(self, person, domain):
+        is_new = self.active_job(domain) is None
+        key = {"Authorization": f"Bearer {person.key}"}
+        person.browser.post(f"/api/v1/domains/{domain}/checks", headers=key)
+        return is_new and self.unattended(domain)
+
+    def change(self, _person, domain):
+        self.site.emulator.aliases[domain] = self.random.choice(SIZES)
+
+    def lose(self, person, domain):
+        self.site.emulator.losses = [ArchiveUnavailable("no answer in time")] * 4
+        return self.press(person, domain)
+
+    def crash(self, person, domain):
+        self.site.emulator.losses = [Crash()]
+        return self.press(person, domain)
+
+    def work(self):
+        with suppress(Crash):
+            self.site.worker.work()
+        self.site.emulator.losses = []
+        self.site.postgres.run(
+            "UPDATE jobs SET state = 'queued', request = NULL, starts = 0 WHERE state = 'running'"
+        )
+
+    def change_key(self):
+        set_plan(self.site.emulator, per_month=self.plan, left=self.plan // 2, per_hour=3000)
+        self.site.start(**self.settings, previews=0, source_key="the-key-of-another-account")
+        self.count_by_job()
+        assert self.site.quota.automatic_left == int(self.plan // 2 * 0.8)
+
+    def live(self, days):
+        site, steps = self.site, int(days * DAY / STEP)
+        new_key = self.random.randrange(steps)
+        for step in range(steps):
+            if step == new_key:
+                self.change_key()
+            for _ in range(2):
+                self.act()
+                self.work()
+            site.worker.passes(STEP)
+            site.read_account()
+            site.schedule()
+            told = site.next_check(self.ben)
+            site.passes(HOUR)
+            after = site.next_check(self.ben)
+            is_late = after.at <= after.now and told.at <= told.now
+            assert after.held or after.is_under_way or not is_late, "a small watch stands still"
+            if after.held:
+                self.judge_hold()
+
+    def judge_hold(self):
+        """The small watch may only wait if it has had its third, or people have used the plan."""
+        quota = self.site.quota
+        own = sum(bill[3] for bill in self.bills if bill[0] == "ads" and bill[2] == quota.began_at)
+        is_drained = quota.searches_left <= quota.left_at_start * 0.05 + 1
+        assert is_drained or own >= quota.left_at_start * 0.8 // 3 - 1
+
+    def judge_allowances(self):
+        for name in self.people:
+            own = [bill[1:] for bill in self.bills if bill[0] == name]
+            for at, period, *_ in own:
+                if self.per_day:
+                    day = sum(searches for when, _, searches, _ in own if at - DAY < when <= at)
+                    assert day <= self.per_day
+                else:
+                    assert sum(bill[3] for bill in own if bill[1] == period) <= self.plan // 10
+
+
+@pytest.mark.parametrize(
+    ("seed", "source", "plan", "per_day", "days"),
+    [
+        (1, "searchapi", 60, None, 34),
+        pytest.param(2, "serpapi", 250, None, 62, marks=pytest.mark.proof),
+        pytest.param(3, "searchapi", 15_000, 6, 62, marks=pytest.mark.proof),
+    ],
+)
+def test_nothing_is_billed_beyond_what_was_shown(start, *, seed, source, plan, per_day, days):
+    months = Months(start, seed, source, plan=plan, per_day=per_day)
+
+    months.live(days)
+
+    months.judge_allowances()
+    assert max(months.billed.values()) > ORDINARY
+    assert sum(bill[0] == "ads" for bill in months.bills) >= days // 5
