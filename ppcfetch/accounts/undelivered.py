@@ -1,25 +1,19 @@
 """Invitations that could not be mailed. Each stays listed after its retries have ended."""
 
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import Any
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine, Row, text
 
 from ppcfetch.accounts.passwords import NO_PASSWORD
 from ppcfetch.database.engine import translated
 
 _NOTE = text("UPDATE users SET invitation_error = :error WHERE id = :user")
 _READ = text("""
-SELECT id, email, invitation_error FROM users
+SELECT id AS user_id, email, invitation_error AS error FROM users
 WHERE invitation_error IS NOT NULL AND password_hash = ANY(:unused) AND disabled_at IS NULL
 ORDER BY id DESC
 """)
-
-
-class _Undelivered(NamedTuple):
-    user_id: int
-    email: str
-    error: str
 
 
 def note_invitation(engine: Engine, user_id: int, error: str | None) -> None:
@@ -28,7 +22,7 @@ def note_invitation(engine: Engine, user_id: int, error: str | None) -> None:
         connection.execute(_NOTE, {"user": user_id, "error": error})
 
 
-def read_undelivered(engine: Engine) -> Sequence[_Undelivered]:
+def read_undelivered(engine: Engine) -> Sequence[Row[Any]]:
     """Return the enabled, unused accounts whose invitation failed. It needs the site's rights."""
     with translated(), engine.connect() as connection:
-        return [_Undelivered(*row) for row in connection.execute(_READ, {"unused": [*NO_PASSWORD]})]
+        return connection.execute(_READ, {"unused": [*NO_PASSWORD]}).all()

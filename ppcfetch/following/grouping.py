@@ -1,9 +1,9 @@
 """Under which list the inbox and notifications show the news of a domain."""
 
 from collections.abc import Collection, Mapping, Sequence
-from typing import NamedTuple
+from typing import Any
 
-from sqlalchemy import Connection
+from sqlalchemy import Connection, Row
 
 from ppcfetch.database.reading import planned_once
 from ppcfetch.following.scope import editable_by, visible_to
@@ -31,16 +31,9 @@ ORDER BY name, id LIMIT :count
 """)
 
 
-class _CheckedList(NamedTuple):
-    id: int
-    name: str
-    domains: int
-
-
-def read_checked_lists(connection: Connection, user_id: int, count: int) -> Sequence[_CheckedList]:
+def read_checked_lists(connection: Connection, user_id: int, count: int) -> Sequence[Row[Any]]:
     """Return the lists that a person or their team watches or has given a schedule, by name."""
-    rows = connection.execute(_CHECKED, {"viewer": user_id, "count": count})
-    return [_CheckedList(*row) for row in rows]
+    return connection.execute(_CHECKED, {"viewer": user_id, "count": count}).all()
 
 
 def read_lists_of(

@@ -1,19 +1,19 @@
 """The secret addresses of a list as its owner sees them: who made each and when, never a secret."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
-from datetime import datetime
 from enum import StrEnum
+from typing import Any, NamedTuple
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine, Row, text
 
 from ppcfetch.database.engine import translated
 from ppcfetch.following.editing import log_edit, require_owner
 
 _PAGE = 30
 
+# The key is the ID of a report, or of the person who made a CSV address.
 _READ = text("""
-SELECT kind, key, email, made.created_at, client FROM (
+SELECT kind, key, email AS author, made.created_at, client FROM (
     SELECT 'report' AS kind, id AS key, user_id, created_at, client
     FROM reports WHERE list_id = :list
     UNION ALL
@@ -42,19 +42,8 @@ _REVOKE = {
 }
 
 
-@dataclass(frozen=True, slots=True)
-class _Address:
-    kind: str
-    key: int
-    """The ID of a report, or of the person who made a CSV address."""
-    author: str
-    created_at: datetime | None
-    client: str | None
-
-
-@dataclass(frozen=True, slots=True)
-class _Page:
-    rows: Sequence[_Address]
+class _Page(NamedTuple):
+    rows: Sequence[Row[Any]]
     number: int
     pages: int
 
@@ -71,9 +60,7 @@ class ListAddresses:
             rows = connection.execute(_READ, {"list": list_id, "owner": user_id}).all()
         pages = -(-len(rows) // _PAGE)
         number = max(min(number, pages), 1)
-        return _Page(
-            [_Address(*row) for row in rows[(number - 1) * _PAGE :][:_PAGE]], number, pages
-        )
+        return _Page(rows[(number - 1) * _PAGE : number * _PAGE], number, pages)
 
     def revoke(self, list_id: int, user_id: int, kind: AddressKind, key: int) -> bool:
         """Delete an address of an own list; return whether it existed.

@@ -90,14 +90,9 @@ def _concerns(overview: Overview) -> Iterator[Concern]:
     paces = (pool.pace for pool in overview.pools if not alarms.keys() & _EXPLAIN_WAITS)
     yield from dict.fromkeys(_of_wait(pace) for pace in paces if pace.continues_at)
     if unsent := read_undelivered(commands().writing):
-        yield Concern(
-            plural(
-                len(unsent), "{} invitation was not delivered", "{} invitations were not delivered"
-            )
-            + ".",
-            sentence(unsent[0].error),
-            link=(_("See the people"), url_for("ops.list_accounts")),
-        )
+        words = plural(len(unsent), "{} invitation has failed.", "{} invitations have failed.")
+        people = _("See the people"), url_for("ops.list_accounts")
+        yield Concern(words, sentence(unsent[0].error), link=people)
     dead = sum(pool.state.dead for pool in overview.pools)
     if dead and "jobs_die" not in alarms:
         words = plural(dead, "{} dead job needs a decision.", "{} dead jobs need a decision.")

@@ -85,7 +85,7 @@ def test_an_undelivered_invitation_stays_listed_until_its_link_is_passed_on(site
 
     listed = text_of(made, OPERATOR, "/ops/people?q=nobody", "#undelivered")
     assert (EVE in listed, refusal in listed) == (True, True)
-    assert "1 invitation was not delivered." in text_of(made, OPERATOR, "/ops", "#concerns")
+    assert "1 invitation has failed." in text_of(made, OPERATOR, "/ops", "#concerns")
 
     operator = made.signed_in(OPERATOR)
     shown = send(operator, f"/ops/people/{eve}", change="set password", current=PASSWORD)
