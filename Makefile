@@ -59,12 +59,13 @@ package: .venv/dev.stamp $(NEWEST_PYTHON) ## try the main job from the built whe
 ha: .venv/dev.stamp .venv/patroni.stamp ## break Patroni, Sentinel and PgBouncer under load, and time the recovery (ONLY=sentinel)
 	@$(BIN)/python -m pytest tests/e2e/availability/failovers.py -q -p no:randomly $(if $(ONLY),-k "$(ONLY)")
 
-check: .venv/dev.stamp ## check spelling, lint, formatting, types, import rules and the catalogue
+check: .venv/dev.stamp ## check spelling, lint, formatting, types, import rules, dead code and the catalogue
 	@$(BIN)/codespell
 	@$(BIN)/ruff check .
 	@$(BIN)/ruff format --check .
 	@$(BIN)/mypy
 	@$(BIN)/lint-imports
+	@$(BIN)/python -m tests.support.dead_code
 	@$(MAKE) words WORDS=--check || { \
 		echo "Sentences have changed: run 'make words' and commit the result." >&2; exit 1; }
 

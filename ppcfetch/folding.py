@@ -10,8 +10,6 @@ import unicodedata
 from collections.abc import Iterator
 from functools import lru_cache
 
-from ppcfetch.comparing.index import words_of
-
 _LETTERS = str.maketrans({"ı": "i", "ł": "l", "ø": "o", "đ": "d", "æ": "ae", "œ": "oe", "ß": "ss"})  # noqa: RUF001 - letters on purpose
 _UNSPACED = re.compile(
     "([\u3040-\u30ff\u3400-\u4dbf\u4e00-\u9fff\uac00-\ud7af\uf900-\ufaff\U00020000-\U0003ffff])"
@@ -37,11 +35,6 @@ def folded_words(text: str) -> Iterator[tuple[str, int, int]]:
             elif word:
                 yield word, begin, end
                 word = ""
-
-
-def searchable(*texts: str | None) -> str:
-    """Return the words of an ad as search has them, without placeholders."""
-    return " ".join(word for text in texts if text for word in words_of(text))
 
 
 @lru_cache(maxsize=10_000)

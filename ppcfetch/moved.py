@@ -18,6 +18,7 @@ def _now_in(module: str, *names: str) -> dict[str, str | int]:
 
 MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.accounts.visits": "ppcfetch.following.visits",
+    "ppcfetch.brands.news": _now_in("ppcfetch.retired.brands", "read_brand_news"),
     "ppcfetch.catalogue.following.feed": "ppcfetch.retired.feed",
     "ppcfetch.catalogue.following.watch_list": "ppcfetch.following.watch_list",
     "ppcfetch.catalogue.lists.rows": "ppcfetch.following.rows",
@@ -33,15 +34,25 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     },
     "ppcfetch.catalogue.news_words": "ppcfetch.retired.news_words",
     "ppcfetch.catalogue.payers": {"MIN_NAME": 4, "LONG_NAME": 9},
+    "ppcfetch.catalogue.read_ads": _now_in("ppcfetch.retired.catalogue", "read_groups"),
     "ppcfetch.catalogue.search.ads": {"MAX_NAMED": "ppcfetch.catalogue.search.filters"},
+    "ppcfetch.catalogue.search.results": _now_in("ppcfetch.retired.catalogue", "look_up"),
+    "ppcfetch.catalogue.several": _now_in("ppcfetch.retired.catalogue", "NEW_AFTER"),
     "ppcfetch.cli.processes": _now_in("ppcfetch.cli.worker", "MAX_SILENCE_SECONDS", "worker"),
     "ppcfetch.cli.terminal": {"new_file": "ppcfetch.cli.files"},
-    "ppcfetch.content.countries": {"PAGE": "ppcfetch.content.placements"},
+    "ppcfetch.content.countries": {
+        "PAGE": "ppcfetch.content.placements",
+        **_now_in("ppcfetch.retired.content", "add_countries"),
+    },
     "ppcfetch.content.screenshots": {"DEADLINE_MS": "ppcfetch.content.ocr.choice"},
+    "ppcfetch.content.store": _now_in("ppcfetch.retired.content", "named_domain"),
     "ppcfetch.content.transcribe": _now_in(
         "ppcfetch.content.transcript", "MAX_MISREAD", "corrected"
     ),
+    "ppcfetch.content.window": _now_in("ppcfetch.retired.content", "lock_content", "forget_others"),
+    "ppcfetch.folding": _now_in("ppcfetch.retired.catalogue", "searchable"),
     "ppcfetch.following.feed": "ppcfetch.retired.feed",
+    "ppcfetch.following.finishing": _now_in("ppcfetch.retired.following", "forecast_of_list"),
     "ppcfetch.following.lists": _now_in("ppcfetch.following.cancelling", "BATCH", "requester_of"),
     "ppcfetch.following.new_wordings": "ppcfetch.retired.new_wordings",
     "ppcfetch.following.news": {
@@ -71,9 +82,10 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.following.cost": _now_in(
         "ppcfetch.retired.spending", "describe_rest", "searches_for_rest"
     ),
-    "ppcfetch.following.share": _now_in(
-        "ppcfetch.retired.spending", "cost_sql", "refresh_cost_sql"
-    ),
+    "ppcfetch.following.share": {
+        "affordable": "ppcfetch.retired.following",
+        **_now_in("ppcfetch.retired.spending", "cost_sql", "refresh_cost_sql"),
+    },
     "ppcfetch.following.visits": {"PAUSE": "ppcfetch.retired.following"},
     "ppcfetch.following.watch_list": {
         "MOST": 1_000,
@@ -88,16 +100,28 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "MAX_FINDINGS": "ppcfetch.messages.notice",
         "brand_notice": "ppcfetch.retired.messages",
     },
-    "ppcfetch.messages.delivery": _now_in("ppcfetch.retired.messages", "AT_ONCE"),
+    "ppcfetch.messages.delivery": {
+        **_now_in("ppcfetch.retired.messages", "AT_ONCE"),
+        "TESTED": "ppcfetch.messages.finding",
+    },
     "ppcfetch.messages.finding": _now_in("ppcfetch.retired.messages", "find_news"),
     "ppcfetch.messages.notice": _now_in("ppcfetch.retired.messages", "compose", "is_worth_telling"),
     "ppcfetch.messages.retired": "ppcfetch.retired.messages",
     "ppcfetch.following.wording_queue": "ppcfetch.events.wording_queue",
     "ppcfetch.messages.webhook_data": _now_in("ppcfetch.retired.messages", "domain_data"),
+    "ppcfetch.messages.writing": {
+        "MENTIONS": "ppcfetch.messages.chat",
+        "TEAMS": "ppcfetch.messages.chat",
+    },
+    "ppcfetch.operations.monitoring.alarm_news": _now_in("ppcfetch.retired.alarm_post", "post"),
     "ppcfetch.refresh.postgres.lists": "ppcfetch.following.lists",
     "ppcfetch.refresh.postgres.watches": "ppcfetch.following.watches",
     "ppcfetch.refresh.schedule": "ppcfetch.following.schedule",
     "ppcfetch.permits.line": {"note_search": "ppcfetch.retired.spending"},
+    "ppcfetch.reports.report": _now_in("ppcfetch.retired.report_choices", "read_choices"),
+    "ppcfetch.suggestions.answers": _now_in("ppcfetch.retired.catalogue", "without_hidden"),
+    "ppcfetch.verdicts.store": _now_in("ppcfetch.retired.verdicts", "unmark_advertiser"),
+    "ppcfetch.wiring.verification": _now_in("ppcfetch.retired.verification", "watch_archive"),
     "ppcfetch.wiring.worker": _now_in(
         "ppcfetch.wiring.pacing", "PREVIEWS_AT_ONCE", "SCRIPTS_A_PICTURE"
     ),
@@ -114,8 +138,18 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     },
     "web.buffering_worker": "web.http.buffering_worker",
     "web.cases": "web.brands.cases",
+    "web.domain_page.history": _now_in(
+        "ppcfetch.retired.domain_page", "MOST_NAMED", "KINDS", "history_of"
+    ),
+    "web.domain_page.story": {
+        "NEWS": "ppcfetch.events.history:HEADLINE_DAYS",
+        "WEEKDAY": "ppcfetch.events.words",
+    },
+    "web.domain_page.views": {"WITHDRAWN": "web.domain_page.render"},
+    "web.domain_page.wordings": _now_in("ppcfetch.retired.domain_page", "sorted_by"),
     "web.evidence": "web.brands.evidence",
     "web.domain_page.freshness": {"with_cost": "ppcfetch.retired.spending"},
+    "web.http.buffering_worker": {"MAX_HEAD_BYTES": "web.http.request_buffer"},
     "web.inbox.page": {"CARDS": 4, "MORE_CARDS": 60},
     "web.inbox.retired": "ppcfetch.retired.inbox_page",
     "web.inbox.summary": _now_in(
@@ -128,6 +162,11 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "MAX_LISTED": 500,
     },
     "web.lists.bar": {"PACE_OF": "ppcfetch.following.table"},
+    "web.lists.changes": _now_in("ppcfetch.retired.list_pages", "request_outdated"),
+    "web.lists.table": {
+        "PAGE": "ppcfetch.following.table",
+        **_now_in("ppcfetch.retired.list_pages", "page_of", "tabs_of"),
+    },
     "web.messages": "web.inbox.messages",
     "web.own_account": "web.accounts.own_account",
     "web.pages.advertiser": {
@@ -139,6 +178,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "web.pages.search": "web.search.views",
     "web.password_links": "web.accounts.password_links",
     "web.pictures": "web.pages.pictures",
+    "web.rendering.costs": _now_in("ppcfetch.retired.list_pages", "cost_of_list"),
     "web.reports": _now_in(
         "web.reports.views", "blueprint", "compose", "preview", "share", "revoke", "show"
     ),

@@ -153,14 +153,6 @@ def read_alert_events(connection: Connection, spans: Mapping[int, Span]) -> list
     ]
 
 
-def read_brand_news(
-    connection: Connection, since: Mapping[int, datetime | None]
-) -> Sequence[BrandNews]:
-    """Return the news of alerts, new ads first. Without a moment, that is all that stands."""
-    spans = {alert: Span(known_after=moment) for alert, moment in since.items()}
-    return [news for _row, news in _read(connection, spans)]
-
-
 def read_brand_feed(
     connection: Connection, user_id: int, age: timedelta, most: int | None = MOST
 ) -> Sequence[Sequence[BrandNews]]:

@@ -135,14 +135,6 @@ def stand_in(domain: DomainName, outline: Outline) -> StoredAd:
     return StoredAd(domain, ad, 0, 0, None, content, tuple(copies))
 
 
-def read_groups(
-    connection: Connection, query: DomainQuery, as_of: AsOf, *, is_short: bool
-) -> Sequence[StoredAd]:
-    """Return the ads of `read_outlines` whole."""
-    outlines = read_outlines(connection, query, as_of, is_short=is_short)
-    return read_whole(connection, query.domain, outlines)
-
-
 def conditions_of(query: DomainQuery, as_of: AsOf) -> tuple[str, dict[str, Any]]:
     """Return SQL for the time, format and advertiser of a query, and the values that it needs."""
     values = {

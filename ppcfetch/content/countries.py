@@ -152,11 +152,6 @@ def add_placements(connection: Connection, domain: str, ads: Mapping[AdKey, Plac
     connection.execute(_STORE, {"domain": domain, "ads": json.dumps(rows)})
 
 
-def add_countries(connection: Connection, domain: str, ads: Mapping[AdKey, Sequence[str]]) -> None:
-    """Add countries to those in which some ads of a domain are known to have been shown."""
-    add_placements(connection, domain, {ad: Placements(codes) for ad, codes in ads.items()})
-
-
 def _store(
     connection: Connection, domain: DomainName, found: Mapping[str, Any], placements: Sequence[str]
 ) -> None:

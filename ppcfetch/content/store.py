@@ -15,7 +15,6 @@ from ppcfetch.catalogue.views import ContentState
 from ppcfetch.comparing.index import vector_of
 from ppcfetch.content.window import DueAd, Priority, lock_advertisers
 from ppcfetch.database.notifications import notify
-from ppcfetch.domain_name import DomainName
 from ppcfetch.folding import wording_key
 from ppcfetch.targets import domain_in
 
@@ -169,11 +168,6 @@ def domain_named_in(values: Mapping[str, Any]) -> str | None:
     """Return the domain that an ad with these words names."""
     named = domain_in(values["display_url"], values["landing_url"])
     return named.name if named else None
-
-
-def named_domain(target: str, values: Mapping[str, Any]) -> str | None:
-    """Return the domain that an ad names, if it is stored under its advertiser and so has none."""
-    return domain_named_in(values) if DomainName(target).advertiser_id else None
 
 
 def says_the_same(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:

@@ -192,7 +192,6 @@ ORDER BY held.first_shown DESC NULLS LAST, held.advertiser_id LIMIT {MAX_ADVERTI
 
 _LOCK = text("SELECT lock_content(CAST(:advertisers AS text[]), true)")
 
-_ALL_ADVERTISERS = text("SELECT advertiser_id FROM domain_advertisers WHERE domain = :domain")
 
 _MARK_OPENED = text(f"""
 INSERT INTO ad_content (domain, advertiser_id, creative_id, asked_at)
@@ -293,11 +292,6 @@ def lock_advertisers(connection: Connection, advertisers: Iterable[str]) -> None
     connection.execute(_LOCK, {"advertisers": list(set(advertisers))})
 
 
-def lock_content(connection: Connection, domain: str) -> None:
-    """Lock all advertisers of a domain, as `lock_advertisers` does."""
-    lock_advertisers(connection, connection.scalars(_ALL_ADVERTISERS, {"domain": domain}))
-
-
 def mark_opened(connection: Connection, domain: str, ads: Collection[AdKey]) -> None:
     """Put the previews of these ads first, however old they are."""
     lock_advertisers(connection, (advertiser for advertiser, _creative in ads))
@@ -313,10 +307,6 @@ def want_pictures_again(connection: Connection, domain: str) -> None:
     """Have the pictures of the first screen read again that were deleted to make room."""
     rows = connection.execute(_NEWEST, {**window_of(domain, SCREEN), **_RETRIES})
     mark_opened(connection, domain, [_key(row) for row in rows if row.is_pruned])
-
-
-def forget_others(connection: Connection, domain: str, window: int) -> None:
-    """Do nothing, for programs that call this: what was read of an ad is kept for good."""
 
 
 def window_of(domain: str, window: int) -> dict[str, object]:

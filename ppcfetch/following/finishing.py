@@ -1,7 +1,5 @@
 """When the checks of a list end, from their places in the line for the rate limit."""
 
-from datetime import timedelta
-
 from sqlalchemy import Connection, text
 
 from ppcfetch.permits.forecast import Forecast, read_forecast
@@ -19,12 +17,6 @@ WITH checks AS MATERIALIZED (
 UNION
 (SELECT id FROM checks WHERE total_upper IS NOT NULL ORDER BY total_upper DESC LIMIT 1)
 """)
-
-
-def forecast_of_list(connection: Connection, list_id: int) -> timedelta | None:
-    """Return how long a list's checks take; None if the rate limit does not decide that."""
-    last = read_last_forecast(connection, list_id)
-    return last.end if last else None
 
 
 def read_last_forecast(connection: Connection, list_id: int) -> Forecast | None:

@@ -311,9 +311,3 @@ def _whole(searches: float) -> int:
 def read_billed_stretch(connection: Connection, user_id: int) -> float:
     """Return by how much a provider's plan stretches a person's rhythms; 1 without one."""
     return connection.scalar(_STRETCH, {"user": str(user_id)}) or 1.0
-
-
-def affordable(connection: Connection, due: Iterable[Due], share: float) -> list[Due]:
-    """Return the checks that may start now, as `Debts.choose` does."""
-    waiting = list(due)
-    return Debts(connection, share).choose(waiting) if waiting and share < inf else waiting

@@ -33,7 +33,6 @@ from ppcfetch.words import _, moment
 FIRST_DELAY = timedelta(minutes=1)
 MAX_DELAY = timedelta(hours=1)
 """Between two attempts. With as many as an outage allows, they last for two days."""
-TESTED = finding.TESTED
 
 _TOLD = text("""
 UPDATE subscriptions SET told_until = :until, told_position = greatest(told_position, :position),

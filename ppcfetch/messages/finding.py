@@ -71,7 +71,7 @@ FROM followed
 """)  # noqa: S608 -- our own text
 
 _SKIPPED = text("""
-SELECT skipped_domains, skipped_until FROM subscriptions
+SELECT unnest(skipped_domains) AS domain, skipped_until FROM subscriptions
 WHERE id = :id AND told_until < skipped_until AND (chosen_at > skipped_until) IS NOT true
 """)
 
@@ -112,8 +112,8 @@ class _Draft:
         values = {"id": subscription.id, "since": self._since, "after": after, "is_test": is_test}
         self._domains = connection.execute(_DOMAINS, values).one()
         self._alerts = connection.execute(_ALERTS, values).all()
-        skipped = None if is_test else connection.execute(_SKIPPED, values).one_or_none()
-        self._skipped: Mapping[str, datetime] = dict.fromkeys(*skipped) if skipped else {}
+        rows = () if is_test else connection.execute(_SKIPPED, values)
+        self._skipped: Mapping[str, datetime] = {row.domain: row.skipped_until for row in rows}
         self._events = self._read_events(REPORTED)
 
     def _read_events(self, kinds: Collection[Kind]) -> Sequence[Event]:

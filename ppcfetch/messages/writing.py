@@ -15,8 +15,6 @@ from ppcfetch.messages.notice import Link, Notice, Row, Section, SharedRow
 from ppcfetch.words import _
 
 WIDTH = 72
-MENTIONS = chat.MENTIONS
-TEAMS = chat.TEAMS
 _WHOLE_WORDS: dict[str, Any] = {"break_long_words": False, "break_on_hyphens": False}
 
 

@@ -68,11 +68,6 @@ SELECT unnest(CAST(:rivals AS text[]))
 EXCEPT SELECT domain FROM ({listed_for(":user")}) listed WHERE list_id = :list
 """)
 
-_CHOICES = text(f"""
-SELECT domain FROM ({listed_for(":user")}) listed
-WHERE list_id = :list ORDER BY domain LIMIT {COMPARED}
-""")
-
 
 @dataclass(frozen=True, slots=True)
 class Brief:
@@ -191,12 +186,6 @@ def read_shown_saved(connection: Connection, brief: Brief) -> Sequence[SavedAd]:
     values = brief.values | {"listed_by": brief.listed_by, "start": brief.period.start}
     named = set(connection.scalars(_NAMED, values)) if brief.saved else set()
     return [one for one in brief.saved if one.domain.name in named]
-
-
-def read_choices(connection: Connection, list_id: int, user_id: int) -> list[DomainName]:
-    """Return the first domains of a list, to choose the client and its rivals from."""
-    names = connection.scalars(_CHOICES, {"list": list_id, "user": user_id})
-    return [DomainName(name) for name in names]
 
 
 def require_rivals(connection: Connection, brief: Brief) -> None:

@@ -1,9 +1,10 @@
 """Retired names of `ppcfetch.following`."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import partial
+from math import inf
 
 from sqlalchemy import Connection, text
 
@@ -12,8 +13,10 @@ from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT
 from ppcfetch.days import ACTIVE, archive_day_sql, start_of_sql
 from ppcfetch.domain_name import DomainName
+from ppcfetch.following.finishing import read_last_forecast
 from ppcfetch.following.news import read_now
 from ppcfetch.following.scope import followed_by
+from ppcfetch.following.share import Debts, Due
 from ppcfetch.following.watch_list import LookUp, read_look_ups
 from ppcfetch.refresh.postgres.budget import pages_read
 from ppcfetch.retired.news import DomainNews
@@ -180,3 +183,15 @@ def read_watch_list(connection: Connection, user_id: int, since: datetime) -> Wa
         count=len(watched),
         look_ups=read_look_ups(connection, user_id),
     )
+
+
+def forecast_of_list(connection: Connection, list_id: int) -> timedelta | None:
+    """Return how long a list's checks take; None if the rate limit does not decide that."""
+    last = read_last_forecast(connection, list_id)
+    return last.end if last else None
+
+
+def affordable(connection: Connection, due: Iterable[Due], share: float) -> list[Due]:
+    """Return the checks that may start now, as `Debts.choose` does."""
+    waiting = list(due)
+    return Debts(connection, share).choose(waiting) if waiting and share < inf else waiting

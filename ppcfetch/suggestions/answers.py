@@ -63,11 +63,6 @@ class NameSearch:
     """Why it waits longer than usual, or why it failed."""
 
 
-def without_hidden(advertisers: str) -> str:
-    """Return the SQL of a JSON list without hidden advertisers, as every stored answer is."""
-    return f"without_hidden({advertisers})"
-
-
 _ANSWERS = sql("""
 SELECT text, read_at, domains, truncated, advertisers
 FROM suggestions WHERE text = ANY(CAST(:texts AS text[])) AND read_at IS NOT NULL

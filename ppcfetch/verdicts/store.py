@@ -168,18 +168,6 @@ def change_own_verdicts(
             _store(connection, domain, advertiser_id, verdict=verdict, user_id=user_id)
 
 
-def unmark_advertiser(engine: Engine, advertiser_id: str, action: OperatorAction) -> int:
-    """Remove everybody's verdict "somebody else" on an advertiser; return how many.
-
-    Raises: NotFound.
-    """
-    with translated(), engine.begin() as connection:
-        removed = remove_marks(connection, advertiser_id, action)
-    if not removed:
-        raise NotFound(f"nobody has marked {advertiser_id} as somebody else")
-    return removed
-
-
 def remove_marks(connection: Connection, advertiser_id: str, action: OperatorAction) -> int:
     """Do what `unmark_advertiser` does inside a transaction; none to remove is no error."""
     removed = connection.execute(_UNMARK, {"advertiser": advertiser_id}).all()

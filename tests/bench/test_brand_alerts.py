@@ -6,8 +6,9 @@ from time import perf_counter
 
 from ppcfetch.brands.alerts import Alerts
 from ppcfetch.brands.chore import update_alerts
-from ppcfetch.brands.news import read_brand_news
+from ppcfetch.brands.news import read_alert_events
 from ppcfetch.domain_name import DomainName
+from ppcfetch.events.selection import Span
 from tests.contract.database_rig import RealRig
 
 STORED, NEW, ROUNDS = 20_000, 1_000, 9
@@ -48,12 +49,14 @@ def fill(rig, ads):
 
 
 def match_and_report(rig, first):
-    since = dict(map(tuple, rig.run("SELECT id, now() FROM brand_alerts")))
+    spans = {
+        key: Span(known_after=now) for key, now in rig.run("SELECT id, now() FROM brand_alerts")
+    }
     rig.run(_ADS, first=first, count=NEW)
     start = perf_counter()
     update_alerts(rig.engine, UNLIMITED)
     with rig.engine.connect() as connection:
-        news = read_brand_news(connection, since)
+        news = [one.finding for one in read_alert_events(connection, spans)]
     seconds = perf_counter() - start
     assert sum(one.new_ads for one in news) == sum(n % 101 == 0 for n in range(first, first + NEW))
     return seconds

@@ -20,7 +20,8 @@ from ppcfetch.catalogue.ads import PageToken
 from ppcfetch.catalogue.export import FileFormat, Selection, export_ads
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.catalogue.search.results import look_up
+from ppcfetch.catalogue.search.query import SearchWords
+from ppcfetch.catalogue.search.results import look_up_words
 from ppcfetch.catalogue.views import AdQuery, AdSort, DomainQuery
 from ppcfetch.database.engine import make_engine
 from ppcfetch.domain_name import DomainName
@@ -107,7 +108,12 @@ def looks(address: str, site: Site, domain: str) -> Iterator[tuple[str, Look]]:
         yield f"deep by {sort.value}", partial(older, catalogue, listed, deep)
         yield f"back by {sort.value}", partial(newer, catalogue, listed, deep)
     yield "progress", partial(catalogue.state, name)
-    yield "words in ads", partial(catalogue.read, look_up, f"jackets domain:{domain}", LIMIT)
+    yield (
+        "words in ads",
+        partial(
+            catalogue.read, look_up_words, SearchWords.parse(f"jackets domain:{domain}"), LIMIT
+        ),
+    )
 
 
 def older(catalogue: Catalogue, query: AdQuery, deep: Iterator[str]) -> object:

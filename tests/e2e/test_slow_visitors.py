@@ -8,7 +8,8 @@ import pytest
 from tests.e2e.loopback import ask
 from tests.e2e.plant import Plant
 from tests.support.waiting import wait_until
-from web.http.buffering_worker import MAX_HEAD_BYTES, SECONDS_TO_SEND
+from web.http.buffering_worker import SECONDS_TO_SEND
+from web.http.request_buffer import MAX_HEAD_BYTES
 
 GET = b"GET /livez HTTP/1.1\r\nHost: localhost\r\n"
 POST = b"POST /login HTTP/1.1\r\nHost: localhost\r\n"

@@ -1,34 +1,20 @@
 """The latest checks of a domain: how each ended, and what it found."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
-from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.catalogue.words import STATES, count_ads
 from ppcfetch.events import event
 from ppcfetch.events.kinds import Kind
-from ppcfetch.events.ranking import merge
-from ppcfetch.events.selection import with_details
-from ppcfetch.events.timeline import read_check_events
-from ppcfetch.events.words import describe, quote
+from ppcfetch.events.words import describe
 from ppcfetch.refresh.fetch import Fetch, FetchState
 from ppcfetch.words import _, plural
-from web.http.visitor import services
-
-MOST_NAMED = 2
-"""Events that `history_of` names for a check."""
-KINDS = {
-    AdFormat.TEXT: _("text ads"),
-    AdFormat.IMAGE: _("image ads"),
-    AdFormat.VIDEO: _("video ads"),
-    AdFormat.UNKNOWN: _("other ads"),
-}
 
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """An event of a check, as `history_of` returns it."""
+    """An event of a check. Only the retired `history_of` fills these in."""
 
     what: str
     advertiser: str
@@ -62,23 +48,8 @@ def checks_of(
     ]
 
 
-def history_of(page: DomainPage, user_id: int | None) -> Sequence[Check]:
-    """Return `checks_of` with the most important events of each, for programs that call this."""
-    read = services().catalogue.read
-    events = read(read_check_events, page)
-    return [
-        replace(check, events=list(map(_named, read(with_details, ranked[:MOST_NAMED]))))
-        for check in checks_of(page, user_id, events)
-        for ranked in [merge(_found_by(check.fetch, events))]
-    ]
-
-
 def _found_by(fetch: Fetch, events: Sequence[event.Event]) -> Sequence[event.Event]:
     return [one for one in events if one.fetch_id == fetch.id]
-
-
-def _named(one: event.Event) -> Event:
-    return Event(describe(one).label, one.advertiser, quote(next(iter(one.shown), None)), one.ads)
 
 
 def _summary(fetch: Fetch, events: Sequence[event.Event], *, is_oldest: bool) -> str:

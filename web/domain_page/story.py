@@ -7,9 +7,8 @@ from ppcfetch.catalogue.figures import RECENT, Figures, Shown
 from ppcfetch.catalogue.views import DomainPage, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.days import archive_day
-from ppcfetch.events import words as event_words
 from ppcfetch.events.event import Event
-from ppcfetch.events.history import HEADLINE_DAYS, first_day_of
+from ppcfetch.events.history import first_day_of
 from ppcfetch.events.kinds import Kind
 from ppcfetch.events.words import Line, describe, name_day
 from ppcfetch.words import _, day, number, plural, shown_day
@@ -17,8 +16,6 @@ from web.domain_page.figures import is_known
 from web.domain_page.selection import Selection
 from web.http.visitor import site
 
-NEWS = HEADLINE_DAYS
-WEEKDAY = event_words.WEEKDAY
 BESIDE = 2
 """Ads beside the sentence."""
 

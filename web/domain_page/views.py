@@ -45,7 +45,6 @@ from web.rendering.formatting import safe_path
 
 FILLS = {"HX-Retarget": "#main", "HX-Reselect": "#main", "HX-Reswap": "outerMorph"}
 """Makes htmx change what differs in the whole page."""
-WITHDRAWN = render.WITHDRAWN
 
 blueprint = Blueprint("domains", __name__)
 

@@ -134,12 +134,6 @@ def _basis(page: DomainPage, selection: Selection) -> str:
     return f"{known} " + plural(unread, "{} has no preview yet.", "{} have no preview yet.")
 
 
-def sorted_by(order: Order, ads: Sequence[SameAds]) -> Sequence[SameAds]:
-    """Return ads in an order. Those that nobody can see yet come last."""
-    rank = _ranking(order)
-    return sorted(ads, key=lambda same: rank(list(map(Outline.of, same.ads))), reverse=True)
-
-
 def _ranking(order: Order) -> Callable[[Alike], tuple[bool, int | datetime]]:
     measure, unknown = _MEASURES.get(order, (latest, LONG_AGO))
 

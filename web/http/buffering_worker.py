@@ -18,13 +18,11 @@ from typing import Any
 from gunicorn.http.parser import RequestParser
 from gunicorn.workers.gthread import TConn, ThreadWorker
 
-from web.http import request_buffer
 from web.http.forms import LARGE_FORMS
 from web.http.request_buffer import RequestBuffer, RequestRefused
 
 SECONDS_TO_SEND = 15
 """How long a visitor may take for a request, and for each further DRAIN_BYTES of a long one."""
-MAX_HEAD_BYTES = request_buffer.MAX_HEAD_BYTES
 MAX_BUFFERED_BYTES = max(LARGE_FORMS.values())
 MAX_WAITING_BYTES = 64 * 2**20
 """Of all unanswered requests of a process together; beyond it only short ones are accepted."""

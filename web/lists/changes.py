@@ -1,13 +1,11 @@
 """The forms on a list's page: check it, cancel that, watch, share, rename and delete it."""
 
-from collections.abc import Iterable
 from datetime import timedelta
 from http import HTTPStatus
 
 from flask import redirect, request, url_for
 from werkzeug.wrappers import Response as Answer
 
-from ppcfetch.domain_name import DomainName
 from ppcfetch.refresh.postgres.bulk_request import BulkRequest
 from ppcfetch.words import _, plural
 from web.http.notes import Note, leave_note
@@ -25,14 +23,6 @@ SHARED = _("Everybody who signs in here can see this list now, but cannot change
 def wish(user_id: int, window: timedelta | None = None) -> BulkRequest:
     """Return what is wanted of the domains of a person's lists; `window` is the usual one."""
     return requests().wish(user_id, window)
-
-
-def request_outdated(domains: Iterable[DomainName], user_id: int) -> str:
-    """Request checks of the outdated ones among some domains.
-
-    Return why not all are checked now, or nothing: the list is stored in any case.
-    """
-    return requests().check_in_bulk(domains, user_id)
 
 
 @blueprint.post("/lists/<int:list_id>/check")

@@ -11,9 +11,8 @@ from ppcfetch.following.choice import RowChoice, Sort, Tab, choose
 from ppcfetch.following.rows import (
     ListedDomain,
     ListRows,
-    with_countries,
 )
-from ppcfetch.following.table import PAGE, Totals, totals_of
+from ppcfetch.following.table import Totals, totals_of
 from ppcfetch.words import _, plural
 from web.domain_page.selection import one_of
 from web.http.visitor import services
@@ -93,17 +92,6 @@ def choice_from(list_id: int, arguments: Mapping[str, str]) -> Choice:
 def chosen(rows: Sequence[ListedDomain], choice: Choice) -> Sequence[ListedDomain]:
     """Return all rows that a choice includes, in its order."""
     return services().catalogue.read(choose, rows, choice)
-
-
-def page_of(rows: Sequence[ListedDomain], choice: Choice) -> Sequence[ListedDomain]:
-    """Return the rows of the chosen page, with countries."""
-    start = (choice.page - 1) * PAGE
-    return services().catalogue.read(with_countries, rows[start : start + PAGE])
-
-
-def tabs_of(rows: Sequence[ListedDomain]) -> Mapping[Tab, int]:
-    """Return how many rows each choice has."""
-    return totals_of(ListRows(None, rows)).tabs
 
 
 def sentence_of(found: ListRows | Totals, counts: Mapping[Tab, int]) -> str:

@@ -107,12 +107,6 @@ def quote_for_list(list_id: int, *, failed: bool = False) -> Quote | None:
     return quote_for(chosen, timedelta(0) if failed else None)
 
 
-def cost_of_list(domains: Collection[DomainName]) -> str:
-    """Return what it costs to check the outdated ones of these domains."""
-    quote = quote_for(domains)
-    return quote.sentence if quote else ""
-
-
 def cost_of_alert(domain: DomainName) -> str:
     """Return what a brand alert for the domain costs a day."""
     source, read = site().source, services().catalogue.read

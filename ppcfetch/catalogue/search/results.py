@@ -70,11 +70,6 @@ class Suggestions:
     """One for each wording."""
 
 
-def look_up(connection: Connection, typed: str, count: int) -> Results:
-    """Return what has these words: domains, advertisers and at most `count` ads."""
-    return look_up_words(connection, SearchWords.parse(typed), count)
-
-
 def look_up_words(connection: Connection, search: SearchWords, count: int) -> Results:
     """Return the same for a search that has been parsed."""
     name = search.name

@@ -68,15 +68,6 @@ def mail(server: MailServer, address: str, news: Mapping[str, object]) -> bool:
     return True
 
 
-def post(address: str, news: Mapping[str, object], *, within: timedelta = POST_DEADLINE) -> bool:
-    """Post news as JSON; return whether it was received, and log why not.
-
-    The deadline is for connecting, sending and the answer together. The address may contain
-    credentials anywhere, so only its host is ever logged.
-    """
-    return AlarmWebhook(address, within=within)(news)
-
-
 @dataclass(slots=True)
 class AlarmWebhook:
     """A `Post` to an address, which is left alone for as long as its Retry-After says."""

@@ -8,7 +8,8 @@ from sqlalchemy import create_engine, event
 from ppcfetch.brands.companies import read_companies
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.search.names import find_domains, similar_domains
-from ppcfetch.catalogue.search.results import look_up, suggest
+from ppcfetch.catalogue.search.query import SearchWords
+from ppcfetch.catalogue.search.results import look_up_words, suggest
 from ppcfetch.catalogue.several import figures_of_all, read_checks
 from ppcfetch.database.engine import make_engine
 from ppcfetch.domain_name import DomainName
@@ -95,7 +96,7 @@ def rows_read(plans, table):
 )
 def test_a_search_without_a_match_reads_no_ads_in_vain(watched, typed):
     def search(catalogue):
-        found = catalogue.read(look_up, typed, 20)
+        found = catalogue.read(look_up_words, SearchWords.parse(typed), 20)
         assert (found.ads.count, found.rephrased) == (0, "boots" if typed == "bootz" else None)
         assert not catalogue.read(suggest, typed).ads
 

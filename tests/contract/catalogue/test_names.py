@@ -7,7 +7,8 @@ import pytest
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.catalogue.search.names import find_advertisers, find_domains, similar_domains
-from ppcfetch.catalogue.search.results import look_up
+from ppcfetch.catalogue.search.query import SearchWords
+from ppcfetch.catalogue.search.results import look_up_words
 from ppcfetch.domain_name import DomainName
 from ppcfetch.refresh.fetch import FetchReason
 from ppcfetch.refresh.postgres.bulk_request import BulkRequest, PostgresImports
@@ -106,7 +107,7 @@ def test_a_misspelled_domain_is_recognized(
 def test_misspelled_words_of_ads_and_names_are_corrected(
     stored: Connection, typed: str, meant: str | None
 ) -> None:
-    assert look_up(stored, typed, 8).rephrased == meant
+    assert look_up_words(stored, SearchWords.parse(typed), 8).rephrased == meant
 
 
 def test_a_requested_domain_is_stored_with_the_name_that_people_write(engine: Engine) -> None:

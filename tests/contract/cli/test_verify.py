@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Iterator
+from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
 
@@ -9,10 +10,13 @@ import pytest
 
 from fixtures.emulator.server import EmulatorServer
 from ppcfetch.archive.egress import DIRECT, Permit
+from ppcfetch.archive.pace import Lane
+from ppcfetch.clock import SystemClock
+from ppcfetch.errors import NotYet
 from ppcfetch.pool import Pool
 from ppcfetch.queue.outcome import Dead
 from ppcfetch.settings import Settings
-from ppcfetch.wiring.verification import watch_archive
+from ppcfetch.wiring.verification import Verifier
 from ppcfetch.wiring.worker import open_worker
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.database_rig import MOMENT
@@ -76,13 +80,37 @@ def test_a_block_is_called_a_block_and_raises_no_alarm(commands, emulator, fault
     assert "does not answer as expected" not in commands.run("status").output
 
 
+class Limiter:
+    """Allows every request or none."""
+
+    def __init__(self, *, is_allowed: bool) -> None:
+        self._answer = Permit(DIRECT) if is_allowed else timedelta(1)
+
+    def acquire(self, _pool):
+        return self._answer
+
+    def is_on_trial(self, *_arguments):
+        return False
+
+    def charge(self, *_arguments): ...
+
+    def succeeded(self, _permit): ...
+
+    def failed(self, _permit, _failure): ...
+
+
+def verify_if_due(settings, engine, *, is_allowed=True):
+    limiters = dict.fromkeys(Lane, Limiter(is_allowed=is_allowed))
+    with suppress(NotYet):
+        Verifier(settings, engine, limiters, SystemClock()).run()
+
+
 @pytest.mark.proof
 def test_workers_verify_once_then_weekly_while_they_check_and_after_a_job_has_died(
     commands: Commands, emulator: EmulatorServer
 ) -> None:
     settings = Settings(archive_url=emulator.url, archive_requests_per_second=10_000)
     rig = commands.database
-    fine: list[Permit] = []
 
     def total() -> int:
         return int(str(emulator.calls.requests()["total"]))
@@ -102,8 +130,7 @@ def test_workers_verify_once_then_weekly_while_they_check_and_after_a_job_has_di
             wait=wait,
         )
         before = total()
-        permit = Permit(DIRECT) if is_allowed else timedelta(1)
-        watch_archive(settings, rig.engine, lambda: permit, fine.append)
+        verify_if_due(settings, rig.engine, is_allowed=is_allowed)
         return total() - before
 
     def requests_after_a_check(wait: timedelta) -> int:
@@ -119,11 +146,9 @@ def test_workers_verify_once_then_weekly_while_they_check_and_after_a_job_has_di
 
     rig.jobs.settle([(rig.lease(rig.queued()), Dead("wrong shape"))])
     assert [requests_after(MOMENT), requests_after(MOMENT)] == [1, 0]
-    assert fine == [Permit(DIRECT)]
 
     behave(emulator, fault="deep_json")
-    rig.jobs.settle([(rig.lease(rig.queued()), Dead("wrong shape"))])
-    assert requests_after(MOMENT) > 1
+    assert requests_after_a_check(timedelta(2)) > 1
     assert "does not answer as expected" in commands.run("status").output
 
     behave(emulator)
@@ -156,7 +181,8 @@ def test_a_provider_is_verified_for_what_it_offers(commands, emulator, tmp_path,
 def test_a_provider_is_never_verified_unasked(commands, emulator):
     settings = Settings(source="serpapi", source_url=emulator.url, source_key="key")
 
-    watch_archive(settings, commands.database.engine, lambda: pytest.fail("it wants a permit"))
+    verify_if_due(settings, commands.database.engine)
+    assert emulator.calls.requests()["total"] == 0
     commands.settings = {"PPCFETCH_SOURCE": "serpapi", "PPCFETCH_SOURCE_URL": emulator.url}
 
     assert "archive's answers" not in commands.findings()

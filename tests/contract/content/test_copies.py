@@ -12,9 +12,10 @@ from ppcfetch.archive.content import AdContent, Words
 from ppcfetch.catalogue.export import FileFormat, Selection
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.catalogue.search.results import look_up
+from ppcfetch.catalogue.search.query import SearchWords
+from ppcfetch.catalogue.search.results import look_up_words
 from ppcfetch.catalogue.views import DomainQuery
-from ppcfetch.content.countries import add_countries
+from ppcfetch.content.countries import Placements, add_placements
 from ppcfetch.content.previews import STEP
 from ppcfetch.content.transcribe import transcribe_next
 from ppcfetch.domain_name import DomainName
@@ -93,7 +94,7 @@ def test_all_agree_without_a_second_request(content, first, second, is_read_betw
         assert not content.backlog(target)
     assert [row.ads for row in page_of(content, ADVERTISER).named.rows] == [1]
     assert catalogue_of(content).read(read_gaps, ADVERTISER).unread == 0
-    found = catalogue_of(content).read(look_up, "quokka", 10).ads
+    found = catalogue_of(content).read(look_up_words, SearchWords.parse("quokka"), 10).ads
     assert [one.domain.name for one in found.ads] == [DOMAIN]
     content.read_all()
     assert content.archive.asked == [asked(1), asked(2)]
@@ -245,7 +246,9 @@ def test_an_ad_that_is_found_while_it_is_written_misses_nothing(content):
         ThreadPoolExecutor(1) as threads,
         waiting_behind(content.postgres, threads, walk) as (connection, start),
     ):
-        add_countries(connection, DOMAIN, {(ADVERTISER, text_ad(1).creative_id): ["DE"]})
+        add_placements(
+            connection, DOMAIN, {(ADVERTISER, text_ad(1).creative_id): Placements(["DE"])}
+        )
         walking = start()
         connection.commit()
         walking.result()

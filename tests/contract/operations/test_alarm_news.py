@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 from structlog.testing import capture_logs
 
-from ppcfetch.operations.monitoring.alarm_news import by_all, post
+from ppcfetch.operations.monitoring.alarm_news import AlarmWebhook, by_all
 from tests.support.servers.raw_server import Connection, serving
 
 
@@ -38,7 +38,7 @@ def test_news_is_posted_as_json() -> None:
 
     with serving(script) as server:
         address = server.address.replace("//", "//user:secret@") + "/hook?token=secret"
-        received = post(address, {"alarm": "cause"})
+        received = AlarmWebhook(address)({"alarm": "cause"})
 
     head, _, body = requests[0].partition(b"\r\n\r\n")
     assert received
@@ -65,7 +65,7 @@ def test_a_failure_is_logged_without_credentials(
 
     with serving(script) as server, capture_logs() as logged:
         address = server.address.replace("//", "//user:secret@") + "/secret?token=secret"
-        received = post(address, {}, within=timedelta(seconds=30 if error else 0.2))
+        received = AlarmWebhook(address, within=timedelta(seconds=30 if error else 0.2))({})
 
     assert not received
     assert [one["event"] for one in logged] == ["alarm.not_posted"]

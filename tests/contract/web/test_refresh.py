@@ -8,7 +8,7 @@ import redis
 from ppcfetch.accounts.users import User
 from ppcfetch.refresh.fetch import FetchReason, FetchState
 from tests.support.site import ADA, ADDRESS, BOB, OPERATOR, Site, a_fetch, an_ad, send
-from web.domain_page.views import WITHDRAWN
+from web.domain_page.render import WITHDRAWN
 
 
 def active(site: Site) -> list[int | None]:

@@ -1,0 +1,17 @@
+"""Retired names of `ppcfetch.brands`."""
+
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+
+from sqlalchemy import Connection
+
+from ppcfetch.brands.news import BrandNews, _read
+from ppcfetch.events.selection import Span
+
+
+def read_brand_news(
+    connection: Connection, since: Mapping[int, datetime | None]
+) -> Sequence[BrandNews]:
+    """Return the news of alerts, new ads first. Without a moment, that is all that stands."""
+    spans = {alert: Span(known_after=moment) for alert, moment in since.items()}
+    return [news for _row, news in _read(connection, spans)]

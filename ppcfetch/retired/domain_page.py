@@ -1,0 +1,50 @@
+"""Retired names of `web.domain_page`."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from ppcfetch.archive.ad import AdFormat
+from ppcfetch.catalogue.views import DomainPage, Outline
+from ppcfetch.catalogue.wordings import SameAds
+from ppcfetch.events import event
+from ppcfetch.events.ranking import merge
+from ppcfetch.events.selection import with_details
+from ppcfetch.events.timeline import read_check_events
+from ppcfetch.events.words import describe, quote
+from ppcfetch.words import _
+from web.domain_page.history import Check, Event, _found_by, checks_of
+from web.domain_page.selection import Order
+from web.domain_page.wordings import _ranking
+from web.http.visitor import services
+
+MOST_NAMED = 2
+"""Events that `history_of` names for a check."""
+
+
+KINDS = {
+    AdFormat.TEXT: _("text ads"),
+    AdFormat.IMAGE: _("image ads"),
+    AdFormat.VIDEO: _("video ads"),
+    AdFormat.UNKNOWN: _("other ads"),
+}
+
+
+def history_of(page: DomainPage, user_id: int | None) -> Sequence[Check]:
+    """Return `checks_of` with the most important events of each, for programs that call this."""
+    read = services().catalogue.read
+    events = read(read_check_events, page)
+    return [
+        replace(check, events=list(map(_named, read(with_details, ranked[:MOST_NAMED]))))
+        for check in checks_of(page, user_id, events)
+        for ranked in [merge(_found_by(check.fetch, events))]
+    ]
+
+
+def _named(one: event.Event) -> Event:
+    return Event(describe(one).label, one.advertiser, quote(next(iter(one.shown), None)), one.ads)
+
+
+def sorted_by(order: Order, ads: Sequence[SameAds]) -> Sequence[SameAds]:
+    """Return ads in an order. Those that nobody can see yet come last."""
+    rank = _ranking(order)
+    return sorted(ads, key=lambda same: rank(list(map(Outline.of, same.ads))), reverse=True)

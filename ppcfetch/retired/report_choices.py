@@ -1,0 +1,18 @@
+"""Retired names of `ppcfetch.reports`."""
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.domain_name import DomainName
+from ppcfetch.following.scope import listed_for
+from ppcfetch.reports.report import COMPARED
+
+_CHOICES = text(f"""
+SELECT domain FROM ({listed_for(":user")}) listed
+WHERE list_id = :list ORDER BY domain LIMIT {COMPARED}
+""")
+
+
+def read_choices(connection: Connection, list_id: int, user_id: int) -> list[DomainName]:
+    """Return the first domains of a list, to choose the client and its rivals from."""
+    names = connection.scalars(_CHOICES, {"list": list_id, "user": user_id})
+    return [DomainName(name) for name in names]
