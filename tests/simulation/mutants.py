@@ -403,7 +403,7 @@ ppcfetch/refresh/postgres/missing_ads.py
 * a loss of ads is believed the second time (contract/following/test_year.py)
 - was_doubted=check.was_doubted
 + was_doubted=False
-* ads that aged out are not missed (contract/following/test_year.py)
+* ads that aged out are not missed (contract/events/test_checks.py)
 - coalesce(last_shown >= asked_at - %(listed_for)s, true)
 + true
 ppcfetch/refresh/missing_ads.py

@@ -6,10 +6,12 @@ from hypothesis import strategies as st
 from hypothesis.stateful import rule
 
 from tests.contract.following.year.installation import BEGINNING, DAY
+from tests.contract.following.year.judge import expect
 from tests.contract.following.year.model import (
     BRAND,
     DOMAINS,
     LARGE,
+    OPERATOR,
     STRANGERS,
     TARGETS,
     YEAR,
@@ -95,6 +97,9 @@ class Checks(Stage):
         self.days_pass(2, ("waits",))
         for _ in range(2):
             self._check_now(name)
+        told = self.people[OPERATOR].get(f"/api/v1/domains/{name}").json["taken_down_on"]
+        is_real = self.model.domains[name].taken_down is not None
+        expect("ads that aged out are no takedown", bool(told), is_real)
         self.watchlist_is_read(who)
 
     @rule(name=domains, pick=picks)

@@ -219,9 +219,15 @@ class Installation:
             for ad in ads
         ]
         page = pages_rig.page(*found, cursor=None if is_last else f"after {lease.job.pages}")
-        if is_short:
-            return self.pages.write_page(lease, page, Checkpoint(lap_pages=1, ended=True)).job
-        return pages_rig.write(self.pages, lease, page).job
+        newest = max((ad.last_shown for ad in found), default=None)
+        walked = Checkpoint(
+            page.next_cursor,
+            newest=newest,
+            lap_pages=1,
+            whole=is_last and not is_short,
+            ended=is_last,
+        )
+        return self.pages.write_page(lease, page, walked).job
 
     def fail(self, lease):
         outcome = decide(ArchiveRejected("refused"), lease.job, max_attempts=8, jitter=1)
