@@ -4,7 +4,7 @@ import json
 import signal
 import sys
 import time
-from functools import partial
+from collections.abc import Callable
 from pathlib import Path
 
 import click
@@ -14,7 +14,6 @@ from ppcfetch.cli.processes import install_ocr_option
 from ppcfetch.embedded.supervisor import Supervisor
 from ppcfetch.settings import Settings, load_settings
 from ppcfetch.wiring.local_stack import LocalStack
-from ppcfetch.wiring.terminal_alarms import TerminalAlarms
 from workers.signals import on_signals
 
 DEMO_EMAIL = "demo@ppcfetch.example"
@@ -56,8 +55,7 @@ def up(
             _welcome(settings, login, emulated=is_demo, began=began)
             if warning:
                 click.secho(f"{click.wrap_text(warning)}\n", bold=True)
-        alarms = TerminalAlarms(addresses.database, settings.sweep_every, click.echo)
-        supervisor.watch(partial(_look_after, stack, alarms))
+        supervisor.watch(_caretaker(stack, addresses.database, settings))
         click.echo("\nStopping …")
     finally:
         stack.stop()
@@ -65,9 +63,18 @@ def up(
     sys.exit(0)
 
 
-def _look_after(stack: LocalStack, alarms: TerminalAlarms) -> None:
-    stack.look_after_servers()
-    alarms.look()
+def _caretaker(stack: LocalStack, database: str, settings: Settings) -> Callable[[], None]:
+    """Return a function that restarts dead servers and prints alarms."""
+    # This import takes half a second, which the servers should not wait for.
+    from ppcfetch.wiring.terminal_alarms import TerminalAlarms
+
+    alarms = TerminalAlarms(database, settings.sweep_every, click.echo)
+
+    def look() -> None:
+        stack.look_after_servers()
+        alarms.look()
+
+    return look
 
 
 def _prepare(settings: Settings, stack: LocalStack) -> tuple[str | None, str | None]:

@@ -8,18 +8,19 @@ from sqlalchemy import Engine, Row, text
 
 from ppcfetch.database.engine import translated
 from ppcfetch.following.editing import log_edit, require_owner
+from ppcfetch.following.scope import editable_by
 
 _PAGE = 30
 
 # The key is the ID of a report, or of the person who made a CSV address.
-_READ = text("""
+_READ = text(f"""
 SELECT kind, key, email AS author, made.created_at, client FROM (
     SELECT 'report' AS kind, id AS key, user_id, created_at, client
     FROM reports WHERE list_id = :list
     UNION ALL
     SELECT 'csv', user_id, user_id, created_at, NULL FROM offer_links WHERE list_id = :list
 ) made JOIN users ON users.id = made.user_id
-WHERE EXISTS (SELECT FROM lists WHERE id = :list AND user_id = :owner)
+WHERE EXISTS (SELECT FROM ({editable_by(":owner")}) own WHERE id = :list AND user_id = :owner)
 ORDER BY made.created_at DESC NULLS LAST, kind, key
 """)
 

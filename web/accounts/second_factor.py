@@ -23,6 +23,7 @@ from web.accounts.views import finish_sign_in
 from web.http.notes import Note, leave_note
 from web.http.return_path import here
 from web.http.visitor import current_session, require_user, services, session_token, sign_in, site
+from web.rendering.formatting import qr_code
 
 _SECRET = re.compile("[A-Z2-7]{32}")
 
@@ -129,12 +130,9 @@ def _secret_in_form() -> str | None:
 
 def _qr_code(secret: str, user: User) -> Markup:
     """Return an SVG image that tells an app the secret, the site and the account."""
-    import segno  # noqa: PLC0415 - seldom needed, and an idle site should stay small
-
     host = (urlsplit(site().address).hostname or "").replace(":", "")
     uri = pyotp.TOTP(secret).provisioning_uri(user.email, issuer_name=f"ppcfetch {host}")
-    image = segno.make_qr(uri).svg_inline(light="#fff", omitsize=True)
-    return Markup(image)  # noqa: S704 - only shapes, and none of the text
+    return qr_code(uri)
 
 
 def _recovery_codes(user: User, codes: Sequence[str]) -> Answer:

@@ -43,6 +43,14 @@ def options_of(names: Mapping[str, str]) -> Markup:
     return Markup().join(Markup('<option value="{}">{}').format(*one) for one in names.items())
 
 
+def qr_code(text: str) -> Markup:
+    """Return a QR code as an SVG image."""
+    import segno  # noqa: PLC0415 - seldom needed, and an idle site should stay small
+
+    image = segno.make_qr(text).svg_inline(light="#fff", omitsize=True)
+    return Markup(image)  # noqa: S704 - only shapes, and none of the text
+
+
 def with_code(text: str) -> Markup:
     """Return our own text with names such as `limit` as code."""
     return Markup(re.sub(r"`([^`]+)`", r"<code>\1</code>", str(escape(text))))  # noqa: S704 - escaped

@@ -266,10 +266,18 @@ def test_a_reader_reads_every_table_but_no_password_hashes_or_webhooks(
     }
 
     tables -= {"subscriptions", "reports", "report_choices", "offer_links", "hidden_names"}
+    tables -= {"address_changes"}
     run(reader, *(f"SELECT count(*) FROM {table}" for table in tables))  # noqa: S608 -- names of ours
 
     assert len(tables) > 10
-    for secret in ("password_hash FROM users", "address FROM subscriptions", "* FROM reports"):
+    for secret in (
+        "password_hash FROM users",
+        "address FROM subscriptions",
+        "* FROM reports",
+        "token_hash FROM address_changes",
+        "secret FROM second_factors",
+        "recovery_hashes FROM second_factors",
+    ):
         with pytest.raises(DatabaseUnavailable, match="permission denied"):
             run(reader, f"SELECT {secret}")
 
