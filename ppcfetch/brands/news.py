@@ -1,6 +1,8 @@
 """What brand alerts have to report, for the inbox, notifications and feeds.
 
 A suspect is reported when it is found, when its first ad with a brand word is, and for each new ad.
+So is an ad that is reworded, or resumed after 30 days. Ads that were read before the words were
+saved, or began more than seven days before that, only join the page.
 """
 
 from collections.abc import Mapping, Sequence

@@ -14,7 +14,10 @@ _DAY = re.compile("[0-9]{4}-[0-9]{2}-[0-9]{2}")
 _QUOTED = 40
 
 LOOKED_AT = 20_000
-"""Ads that a page goes through where neither counters nor an index can tell which ones match."""
+"""Ads that a page goes through where neither counters nor an index can tell which ones match.
+
+A period's count is exact by itself. Combined with a view such as Active, the count covers so many.
+"""
 
 OVERLAPS = """
 (last_shown < CAST(:period_start AS timestamptz)) IS NOT TRUE

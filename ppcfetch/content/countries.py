@@ -2,6 +2,7 @@
 
 A search can be limited to such a placement, and lists the most recently shown ads first, as all
 searches do. So an ad that it has passed without listing it was not shown there.
+An ad that the archive has dropped usually looks the same.
 """
 
 import json

@@ -26,6 +26,9 @@ COMMAND_ROW = re.compile(
 MENTIONED = re.compile(r"`(?:\.venv/bin/)?ppcfetch ([^`\n]+)`")
 LINK = re.compile(r"\[([^]\n]+)\]\(([^)\s#]+)(?:#[\w-]+)?\)")
 SECTION_LINK = re.compile(r"\]\(([\w./-]*)#([\w-]+)\)")
+FIGURES = README.partition("\n## Figures\n")[2].partition("\n## ")[0].split("\n- ")[1:] or [""]
+FIGURE_LINK = re.compile(r"\[([^]]+)\]\(([\w./-]+)#([\w-]+)\)")
+NUMBER = re.compile(r"\d+(?:[.,]\d+)*")
 CODE_LINK = re.compile(r"\[`([A-Za-z_]+)(?:\.([a-z_]+))?(?:\(\))?`\]\((\S+\.py)\)")
 
 
@@ -126,10 +129,33 @@ def test_every_linked_function_is_in_its_file(page: Path) -> None:
     assert [link for link in named if not is_defined(page.parent, *link)] == []
 
 
+@pytest.mark.parametrize("figure", FIGURES, ids=lambda figure: figure.split("**")[1])
+def test_the_figures_of_the_readme_are_those_of_their_source(figure: str) -> None:
+    links = FIGURE_LINK.findall(figure)
+    sources = [text_of(ROOT / file, anchor) for _, file, anchor in links]
+
+    assert links
+    for (words, _, _), source in zip(links, sources, strict=True):
+        is_quoted = re.search(rf"(?<![\d.,]){re.escape(words)}(?![.,]?\d)", source)
+        assert is_quoted or not NUMBER.search(words), words
+    assert set(NUMBER.findall(figure)) <= set(NUMBER.findall(" ".join(sources)))
+
+
+def text_of(page: Path, anchor: str) -> str:
+    """Return a section of a page on one line."""
+    parts = re.split(r"^#+ (.+)$", page.read_text("utf-8"), flags=re.MULTILINE)
+    texts = dict(zip(map(anchor_of, parts[1::2]), parts[2::2], strict=True))
+    return " ".join(texts[anchor].split())
+
+
+def anchor_of(heading: str) -> str:
+    return re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-")
+
+
 def sections(page: Path) -> set[str]:
     """Return the anchors of a page's headings."""
     headings = re.findall(r"^#+ (.+)$", page.read_text("utf-8"), re.MULTILINE)
-    return {re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") for heading in headings}
+    return set(map(anchor_of, headings))
 
 
 def written(default: object) -> str:
