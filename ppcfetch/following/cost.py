@@ -31,6 +31,8 @@ class Cost:
     ceiling: int = 0
     unattended: int = 0
     """The ceiling if the API or a command requests the checks."""
+    ordinary: int = 0
+    """The part of the estimate that needs no agreement."""
 
 
 def read_cost(
@@ -54,6 +56,7 @@ def read_cost(
         unknown=sum(size.checked_at is None and not size.ads for size in sizes),
         ceiling=sum(price.ceiling for price in prices),
         unattended=sum(price.unattended for price in prices),
+        ordinary=sum(min(price.estimate, price.ordinary) for price in prices),
     )
 
 

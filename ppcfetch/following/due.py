@@ -7,7 +7,7 @@ And a person's own Stop holds back their own next check. A time in the future sa
 the clock has been set back: a domain with such a check is due at once.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
@@ -18,7 +18,7 @@ from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.scope import WANTED
 from ppcfetch.refresh.fetch import IN_THE_FUTURE
-from ppcfetch.refresh.postgres.spending import read_allowance
+from ppcfetch.refresh.postgres.spending import LIMITS, SHARE_USED, read_allowance
 from ppcfetch.words import _, duration, plural
 
 DAY = timedelta(days=1)
@@ -68,12 +68,23 @@ WHERE rhythm.every IS NOT NULL
 """
 """When each domain is due for each reason that a person has to want it."""
 
+RUNNING = """
+SELECT fetches.domain, needs_consent,
+    CASE WHEN jobs.error = ANY(CAST(:limits AS text[])) AND due_at > now() THEN jobs.error END
+        AS limited_by
+FROM fetches JOIN jobs ON jobs.id = job_id WHERE fetches.state = 'active'
+"""
+"""The active checks, and for which of the `:limits` of its payer each waits."""
+
 _NEXT = planned_once(f"""
-SELECT greatest(min(due_at) FILTER (WHERE needs_consent IS NOT true), now()) AS at,
+SELECT greatest(
+        min(due_at) FILTER (WHERE needs_consent IS NOT true AND limited_by IS NULL), now()
+    ) AS at,
     now() AS now, min(every) AS every,
     max(every) FILTER (WHERE stretch > 1) AS stretched_to,
     max(every) AS longest,
-    count(*) FILTER (WHERE NOT needs_consent) AS active,
+    count(*) FILTER (WHERE NOT needs_consent AND limited_by IS NULL) AS active,
+    array_remove(array_agg(limited_by), NULL) AS limits,
     count(*) FILTER (WHERE needs_consent) AS unconfirmed, count(*) AS domains,
     count(*) FILTER (WHERE EXISTS (SELECT FROM quota) AND (
         SELECT postpones_full FROM domains JOIN fetches ON fetches.id = complete_fetch_id
@@ -87,10 +98,7 @@ FROM (
         AND (CAST(:domains AS text[]) IS NULL OR domain = ANY(CAST(:domains AS text[])))
     ORDER BY domain, every
 ) fastest
-LEFT JOIN (
-    SELECT fetches.domain, needs_consent FROM fetches JOIN jobs ON jobs.id = job_id
-    WHERE fetches.state = 'active'
-) running USING (domain)
+LEFT JOIN ({RUNNING}) running USING (domain)
 """)
 
 
@@ -117,6 +125,9 @@ class NextCheck:
     """Why that plan allows no automatic check now."""
     postponed: int = 0
     """How many of them had a short check because their full one did not fit into the share."""
+    limits: Sequence[str] = ()
+    """For each check that waits for a limit of its payer, which one."""
+    is_all_waiting: bool = False
 
     @property
     def is_stretched(self) -> bool:
@@ -135,12 +146,8 @@ class NextCheck:
         if self.is_under_way:
             when = _("A check is under way.")
         elif wait < SOON:
-            when = _("The next check is due.")
-        waiting = plural(
-            self.unconfirmed,
-            "{} domain waits until somebody chooses “Read all” on its page.",
-            "{} domains wait until somebody chooses “Read all” on their pages.",
-        )
+            when = "" if self.is_all_waiting else _("The next check is due.")
+        waiting = describe_waiting(self.unconfirmed, self.limits)
         postponed = plural(
             self.postponed,
             "The full check of {} domain is postponed: it does not fit your share of the plan."
@@ -148,7 +155,7 @@ class NextCheck:
             "The full checks of {} domains are postponed: they do not fit your share of the plan."
             " Short checks go on, and “Check now” on their pages shows the price.",
         )
-        parts = [self._rhythm, when, self.unconfirmed and waiting, self.postponed and postponed]
+        parts = [self._rhythm, when, waiting, self.postponed and postponed]
         return " ".join(part for part in parts if part)
 
     @property
@@ -170,6 +177,29 @@ class NextCheck:
         return named.get(self.every) or _("Checked about every {}.").format(duration(self.every))
 
 
+def describe_waiting(unconfirmed: int, limits: Sequence[str]) -> str:
+    """Return how many checks wait for an agreement, a share or an allowance; empty if none."""
+    shares = limits.count(SHARE_USED)
+    allowances = len(limits) - shares
+    for_consent = plural(
+        unconfirmed,
+        "{} domain waits until somebody chooses “Read all” on its page.",
+        "{} domains wait until somebody chooses “Read all” on their pages.",
+    )
+    for_share = plural(
+        shares,
+        "{} check waits for its share of the plan.",
+        "{} checks wait for their share of the plan.",
+    )
+    for_allowance = plural(
+        allowances,
+        "{} check waits for an allowance. Somebody with searches left can continue it.",
+        "{} checks wait for an allowance. Somebody with searches left can continue them.",
+    )
+    parts = [unconfirmed and for_consent, shares and for_share, allowances and for_allowance]
+    return " ".join(part for part in parts if part)
+
+
 def read_next_check(
     connection: Connection,
     user_id: int,
@@ -181,7 +211,8 @@ def read_next_check(
     `every` is the rhythm of watches. What others follow is not considered: that is private.
     """
     names = None if domains is None else [domain.name for domain in domains]
-    row = connection.execute(_NEXT, {"user": user_id, "every": every, "domains": names}).one()
+    values = {"user": user_id, "every": every, "domains": names, "limits": list(LIMITS)}
+    row = connection.execute(_NEXT, values).one()
     if row.every is None:
         return None
     quota = read_quota(connection)
@@ -200,4 +231,6 @@ def read_next_check(
         is_billed=quota is not None,
         held=quota.explain(hold) if quota and hold and hold is not Hold.HOURLY else "",
         postponed=row.postponed,
+        limits=tuple(row.limits),
+        is_all_waiting=row.unconfirmed + len(row.limits) == row.domains,
     )

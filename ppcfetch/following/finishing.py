@@ -2,7 +2,9 @@
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.following.due import RUNNING, describe_waiting
 from ppcfetch.permits.forecast import Forecast, read_forecast
+from ppcfetch.refresh.postgres.spending import LIMITS
 
 # The last to end is the last in line, or the largest.
 _LAST = text("""
@@ -17,6 +19,18 @@ WITH checks AS MATERIALIZED (
 UNION
 (SELECT id FROM checks WHERE total_upper IS NOT NULL ORDER BY total_upper DESC LIMIT 1)
 """)
+
+_WAITING = text(f"""
+SELECT count(*) FILTER (WHERE needs_consent), array_remove(array_agg(limited_by), NULL)
+FROM list_domains JOIN ({RUNNING}) running USING (domain) WHERE list_id = :list
+""")
+
+
+def read_waiting(connection: Connection, list_id: int) -> str:
+    """Return why some checks of a list have no end in sight; empty if none waits."""
+    values = {"list": list_id, "limits": list(LIMITS)}
+    unconfirmed, limits = connection.execute(_WAITING, values).one()
+    return describe_waiting(unconfirmed, limits or ())
 
 
 def read_last_forecast(connection: Connection, list_id: int) -> Forecast | None:

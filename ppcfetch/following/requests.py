@@ -5,6 +5,8 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import timedelta
 
+from ppcfetch.archive.pace import read_ordinary_searches
+from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.cancelling import requester_of
@@ -17,6 +19,7 @@ from ppcfetch.refresh.fetch import Fetch, FetchReason, WalkScope
 from ppcfetch.refresh.import_domains import request_domains
 from ppcfetch.refresh.postgres.budget import BudgetUsed
 from ppcfetch.refresh.postgres.bulk_request import BulkRequest, PostgresImports
+from ppcfetch.refresh.price import describe_price
 from ppcfetch.refresh.request import AlreadyFresh, Fetches, Request, request_refresh
 from ppcfetch.words import _
 
@@ -121,7 +124,8 @@ class Requests:
     def check_in_bulk(self, domains: Iterable[DomainName], user_id: int) -> str:
         """Check the outdated ones of many domains; return the refusal, if any."""
         try:
-            self._request(domains, self.wish(user_id))
+            asked = list(domains)
+            self._request(asked, self._agreed(asked, self.wish(user_id), user_id))
         except BudgetUsed as used:
             return str(used)
         return ""
@@ -145,10 +149,12 @@ class Requests:
         domains: Iterable[DomainName],
         window: timedelta | None = None,
     ) -> None:
-        """Request checks and charge them to the list's owner, whichever editor asks."""
+        """Request checks at the cost of the list's owner. Large ones cost the editor who asks."""
         owner = self.lists.get(list_id, user_id).user_id
+        asked = list(domains)
+        wish = self._agreed(asked, self.wish(owner, window), user_id)
         try:
-            self._request(domains, self.wish(owner, window))
+            self._request(asked, wish)
         except BudgetUsed:
             if owner == user_id:
                 raise
@@ -156,13 +162,23 @@ class Requests:
                 _("This list’s checks count against its owner’s allowance, which is used up.")
             ) from None
 
-    def _request(self, domains: Iterable[DomainName], wish: BulkRequest) -> None:
-        asked = list(domains)
-        wish = replace(wish, is_accepted=self._is_accepted(asked, wish.window))
-        request_domains(asked, wish, imports=self.imports, publisher=self.publisher)
+    def _request(self, domains: Sequence[DomainName], wish: BulkRequest) -> None:
+        request_domains(domains, wish, imports=self.imports, publisher=self.publisher)
+
+    def _agreed(self, domains: Sequence[DomainName], wish: BulkRequest, person: int) -> BulkRequest:
+        return replace(wish, is_accepted=self._is_accepted(domains, wish.window), payer=person)
 
     def _is_accepted(self, domains: Sequence[DomainName], window: timedelta) -> bool:
-        """Return whether the ceiling that was shown still covers the checks of the domains."""
-        if self.accepts is None:
+        """Return whether the ceiling that was shown still covers the checks of the domains.
+
+        Raises: BudgetUsed if it does not, and they cost more than an ordinary look-up.
+        """
+        read = self.catalogue.read
+        if self.is_unattended or read(read_quota) is None:
             return False
-        return self.catalogue.read(read_cost, domains, window, self.reach).ceiling <= self.accepts
+        cost = read(read_cost, domains, window, self.reach)
+        is_covered = cost.ceiling <= (self.accepts or 0)
+        if not is_covered and cost.searches > read(read_ordinary_searches):
+            words = _("No check was started: that now costs {}, which you have not agreed to yet.")
+            raise BudgetUsed(words.format(describe_price(cost.searches, cost.ceiling)))
+        return is_covered

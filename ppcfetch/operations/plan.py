@@ -31,10 +31,11 @@ def finding_of_plan(quota: Quota) -> Finding:
         case Hold.SHARE_USED:
             found = f"automatic checks have used their share of the plan, {left}{renewal}"
             advice = "follow fewer domains, or choose a larger plan"
-        case _ if quota.renews_early:
-            found = f"{title} charges for another month as soon as the plan is used up, {left}"
-            advice = f"switch off automatic early renewal in your account at {title}"
         case _:
             daily = f"{quota.automatic_per_day:,.0f} a day for automatic checks"
-            return good(_CHECK, f"{left}, {daily}{renewal}")
-    return warn(_CHECK, found, advice)
+            found, advice = f"{left}, {daily}{renewal}", ""
+    if quota.renews_early:
+        found += f"; {title} charges for another month as soon as the plan is used up"
+        advice = f"{advice}; also " if advice else ""
+        advice += f"switch off automatic early renewal in your account at {title}"
+    return warn(_CHECK, found, advice) if advice else good(_CHECK, found)

@@ -12,7 +12,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.archive.postgres.quota import count_searches, read_quota
 from ppcfetch.database.engine import translated
@@ -27,7 +27,7 @@ from ppcfetch.errors import (
 from ppcfetch.permits.line import is_automatic
 from ppcfetch.permits.rule import person_of
 from ppcfetch.queue.job import Job
-from ppcfetch.refresh.fetch import UNTIL_WANTED, WALK
+from ppcfetch.refresh.fetch import UNTIL_WANTED, WALK, FetchReason
 from ppcfetch.refresh.postgres.spending import SHARE_USED, read_allowance
 
 _RETRY = timedelta(hours=1)
@@ -42,6 +42,8 @@ FROM jobs LEFT JOIN fetches ON fetches.job_id = jobs.id
 WHERE jobs.id = :job AND fence = :fence AND jobs.state = 'running'
 FOR NO KEY UPDATE OF jobs
 """)
+
+_IS_ACTIVE = text("SELECT disabled_at IS NULL FROM users WHERE id = :user")
 
 # One payment at a time, so that two checks cannot both take a person's last search.
 _LOCK_PLAN = text("SELECT FROM quota FOR UPDATE")
@@ -103,17 +105,19 @@ class Meter:
         row = connection.execute(_JOB, {"job": job.id, "fence": job.fence}).one_or_none()
         if row is None:
             raise LeaseLost(f"job {job.id} has been leased again or cancelled")
+        purpose = "agreed" if row.searches + searches > self._ordinary else "ordinary"
+        purpose = "automatic" if is_automatic(row) else purpose
+        payer = row.payer or (str(row.asked_by) if row.reason else person_of(row.requester))
+        user_id = int(payer) if payer.isdigit() else None
         ceiling = max(row.max_searches or 0, self._ordinary)
+        if purpose == "agreed" and _has_left(connection, row, user_id):
+            ceiling = row.searches
         if row.searches + searches > ceiling:
             used = f"it has used the {ceiling:,} searches that it may"
             if job.kind == WALK:
                 message = f"{used}: the rest is read when somebody agrees to its price"
                 raise NeedsConsent(message, retry_after=UNTIL_WANTED)
             raise CeilingReached(f"{used}: an operator's retry allows as many again")
-        purpose = "agreed" if row.searches + searches > self._ordinary else "ordinary"
-        purpose = "automatic" if is_automatic(row) else purpose
-        payer = row.payer or (str(row.asked_by) if row.reason else person_of(row.requester))
-        user_id = int(payer) if payer.isdigit() else None
         connection.execute(_LOCK_PLAN)
         # While the whole plan allows nothing, the job keeps its place in the line for permits.
         if (quota := read_quota(connection)) and not quota.hold():
@@ -130,3 +134,10 @@ class Meter:
             connection.execute(_COUNT, {"job": job_id, "searches": -searches})
             connection.execute(_ERASE, {"id": record})
             count_searches(connection, -searches, is_automatic=automatic)
+
+
+def _has_left(connection: Connection, job: Row[Any], user_id: int | None) -> bool:
+    """Return whether a job's payer is disabled or deleted, which ends their agreement."""
+    if user_id is None:
+        return job.reason == FetchReason.PERSON and job.payer is None
+    return not connection.scalar(_IS_ACTIVE, {"user": user_id})

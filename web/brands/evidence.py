@@ -12,6 +12,7 @@ from flask import Blueprint, Response, g, redirect, render_template, request, ur
 from werkzeug.utils import secure_filename
 from werkzeug.wrappers import Response as Answer
 
+from ppcfetch.archive.pace import read_ordinary_searches
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.content.request import DETAILS_AT_ONCE
 from ppcfetch.database.spool import spooled
@@ -25,10 +26,13 @@ from ppcfetch.evidence.gaps import (
 )
 from ppcfetch.evidence.kept import MAX_KEPT, read_keeping
 from ppcfetch.evidence.stored import Choice, Subject, read_subject
+from ppcfetch.refresh.price import describe_price, with_margin
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
 from ppcfetch.words import _, number
 from web.http.requests import require_feature
 from web.http.visitor import require_user, services, site
+from web.inbox.selection import whole_number
+from web.rendering.costs import allowance_left
 
 MAX_ADS = 50_000
 """In a download. The command has no limit."""
@@ -69,8 +73,11 @@ def complete(advertiser_id: str) -> Answer:
 def gaps_of(advertiser_id: str, ads: Sequence[str] | None = None) -> Mapping[str, object]:
     """Return what `brands/gaps.html` says about some ads of an advertiser, or all."""
     read = services().catalogue.read
+    gaps = _gaps(advertiser_id, ads)
+    count = len(gaps.next_countries)
     return {
-        "gaps": _gaps(advertiser_id, ads),
+        "gaps": gaps,
+        "price": describe_price(count, max(with_margin(count), read(read_ordinary_searches))),
         "keeping": read(read_keeping, advertiser_id, require_user().id),
         "max_kept": MAX_KEPT,
         "at_once": DETAILS_AT_ONCE,
@@ -82,6 +89,8 @@ def request_missing(advertiser_id: str, ads: Sequence[str] | None = None) -> Non
     gaps, what = _gaps(advertiser_id, ads), request.form.get("what")
     if what == "countries":
         require_feature(Feature.DETAILS)
+    if (shown := whole_number(request.form.get("priced_ads"))) is not None:
+        gaps = replace(gaps, next_countries=gaps.next_countries[:shown])
     content, person = services().content, require_user().id
     try:
         if what != "countries":
@@ -92,9 +101,15 @@ def request_missing(advertiser_id: str, ads: Sequence[str] | None = None) -> Non
 
 
 def _gaps(advertiser_id: str, ads: Sequence[str] | None) -> Gaps:
-    """Return what some ads lack, and what of that the source can give next."""
-    gaps = services().catalogue.read(read_gaps, advertiser_id, ads)
-    return gaps if site().source.offers(Feature.DETAILS) else replace(gaps, next_countries=())
+    """Return what some ads lack, and what of that the source and the allowance can give next."""
+    read, source = services().catalogue.read, site().source
+    gaps, most = read(read_gaps, advertiser_id, ads), None
+    if not source.offers(Feature.DETAILS):
+        most = 0
+    elif source.is_billed:
+        # With none left, the request is refused with the reason.
+        most = allowance_left(read(read_ordinary_searches)) or None
+    return replace(gaps, next_countries=gaps.next_countries[:most])
 
 
 def _subject(advertiser_id: str) -> Subject:

@@ -20,7 +20,7 @@ from ppcfetch.events.history import describe_wording_limit
 from ppcfetch.events.timeline import Recent, read_recent
 from ppcfetch.refresh.fetch import FetchState
 from ppcfetch.refresh.postgres.agreement import read_rest
-from ppcfetch.refresh.postgres.spending import read_allowance, read_price
+from ppcfetch.refresh.postgres.spending import read_price
 from ppcfetch.words import _
 from web.domain_page.cache import data_version, page_cache
 from web.domain_page.chart import chart_of
@@ -52,6 +52,7 @@ from web.domain_page.watching import (
 from web.domain_page.wordings import MOST, Cards, Wordings, cards_of, wordings_of
 from web.http import notes
 from web.http.visitor import cookie, current_user, services, site
+from web.rendering.costs import allowance_left
 from web.rendering.template_globals import is_quiet
 
 WITHDRAWN = _(
@@ -120,8 +121,7 @@ def _bar(page: DomainPage) -> Bar:
     if running or bar.action is not Action.CHECK or not site().source.is_billed:
         return bar
     price = read(read_price, page.domain.name, site().reach)
-    left = read(read_allowance, quota, person, per_day).left(price.ordinary) if quota else None
-    return with_price(bar, price, left)
+    return with_price(bar, price, allowance_left(price.ordinary))
 
 
 def _live(

@@ -58,6 +58,7 @@ def bar_of(
     *,
     forecast: timedelta | None = None,
     requests: int = 0,
+    waiting: str = "",
 ) -> ListBar:
     """Return the bar of a list.
 
@@ -67,6 +68,7 @@ def bar_of(
         pace: whether checks are slowed down or have to wait.
         forecast: when its last check ends, if the rate limit decides that.
         requests: how many are sent until then, if that is known.
+        waiting: which checks wait for an agreement, a share or an allowance.
     """
     totals = totals_of(found, window) if isinstance(found, ListRows) else found
     total, running, unread = totals.tabs[Tab.ALL], totals.running, totals.unread
@@ -83,6 +85,7 @@ def bar_of(
         if unread:  # their size is not known
             done = _("Done in about {}, or later if the remaining domains are large.")
         left = done.format(roughly(forecast)) if forecast else left_of(totals)
+        left = left if forecast or not waiting else ""
         left = describe_shortfall(pace.quota if pace else None, max(requests, running)) or left
         left = "" if pace and pace.continues_at else left
         hourly = describe_hourly_limit(pace.quota) if pace and forecast else ""
@@ -93,7 +96,7 @@ def bar_of(
         details.append(describe(backlog))
     return ListBar(
         headline,
-        " ".join(filter(None, details)),
+        " ".join(filter(None, [waiting, *details])),
         total=total,
         done=total - running,
         read=total - unread,

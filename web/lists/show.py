@@ -8,7 +8,7 @@ from werkzeug.wrappers import Response as Answer
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.export import FileFormat
 from ppcfetch.following.choice import RowChoice
-from ppcfetch.following.finishing import read_last_forecast
+from ppcfetch.following.finishing import read_last_forecast, read_waiting
 from ppcfetch.following.headlines import read_headlines, read_taken_down
 from ppcfetch.following.lists import KeptList
 from ppcfetch.following.rows import backlog_of_list, read_list_rows
@@ -96,7 +96,11 @@ def _bar(list_id: int, totals: Totals) -> ListBar:
     is_paced = pace is not None and pace.per_second
     last = services().catalogue.read(read_last_forecast, list_id) if is_paced else None
     forecast, requests = (last.end, last.requests) if last else (None, 0)
-    return bar_of(totals, site().stale_window, backlog, pace, forecast=forecast, requests=requests)
+    waiting = services().catalogue.read(read_waiting, list_id) if site().source.is_billed else ""
+    window = site().stale_window
+    return bar_of(
+        totals, window, backlog, pace, forecast=forecast, requests=requests, waiting=waiting
+    )
 
 
 def _render(kept: KeptList) -> str:

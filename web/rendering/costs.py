@@ -11,9 +11,10 @@ from ppcfetch.brands.suspects import MAX_CHECKED
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.cost import read_cost
 from ppcfetch.following.rows import Standing, read_list_rows
+from ppcfetch.refresh.postgres.spending import read_allowance
 from ppcfetch.refresh.price import describe_price
 from ppcfetch.words import _, number, plural
-from web.http.visitor import services, site
+from web.http.visitor import current_user, services, site
 
 
 def count_searches(count: int) -> str:
@@ -50,6 +51,14 @@ def describe_hourly_limit(quota: Quota | None) -> str:
     return _("The provider’s hourly limit of {} sets the pace.").format(
         count_searches(quota.per_hour)
     )
+
+
+def allowance_left(ordinary: int) -> int | None:
+    """Return how many searches the visitor can pay for, if `ordinary` ones need no agreement."""
+    read, user = services().catalogue.read, current_user()
+    if user is None or (quota := read(read_quota)) is None:
+        return None
+    return read(read_allowance, quota, user.id, site().pages_per_day).left(ordinary)
 
 
 def describe_allowance(left: int | None, needed: int) -> str:
@@ -95,7 +104,8 @@ def quote_for(
         )
         parts.append(new.format(number(ordinary)))
     parts.append(describe_left(read(read_quota), cost.searches))
-    return Quote(" ".join(parts).strip(), cost.ceiling, cost.searches > ordinary)
+    parts.append(describe_allowance(allowance_left(cost.ordinary), cost.searches))
+    return Quote(" ".join(filter(None, parts)), cost.ceiling, cost.searches > ordinary)
 
 
 def quote_for_list(list_id: int, *, failed: bool = False) -> Quote | None:

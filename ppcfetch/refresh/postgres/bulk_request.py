@@ -114,6 +114,8 @@ ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
 RETURNING id, job_id, domain, until
 """)
 
+_CHARGE = text("UPDATE jobs SET payer = :payer WHERE id = ANY(CAST(:ids AS bigint[]))")
+
 
 @dataclass(frozen=True, slots=True)
 class BulkRequest:
@@ -137,6 +139,8 @@ class BulkRequest:
     """Whether the person has been shown the sum of their ceilings."""
     postpones_full: bool = False
     """Whether they are short in place of the full checks that are due."""
+    payer: int | None = None
+    """Whose allowance pays for those above an ordinary look-up, in place of `asked_by`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -225,12 +229,16 @@ def _make(connection: Connection, domains: Sequence[str], wish: BulkRequest) -> 
         "is_paced": wish.is_paced,
         "postpones_full": wish.postpones_full,
     }
-    jobs = []
+    jobs, large = [], []
     for row in connection.execute(_ADD_FETCHES, values).all():
         price, is_first = prices[row.domain], sizes[row.domain].checked_at is None
         accepted = price.ceiling if wish.is_accepted else None
         most = price.allowed(accepted, is_unattended=wish.is_unattended)
         pool = POOLS[wish.reason]
         jobs.append(walk_job(row, pool, wish.requester, is_first=is_first, max_searches=most))
+        if price.needs_agreement and most > price.ordinary:
+            large.append(row.job_id)
     put(connection, jobs)
+    if large and wish.payer:
+        connection.execute(_CHARGE, {"ids": large, "payer": str(wish.payer)})
     return len(jobs)

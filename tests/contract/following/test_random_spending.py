@@ -1,5 +1,10 @@
-"""Months of random actions and faults on a provider's plan, judged by the provider's own count."""
+"""Months of random actions and faults on a provider's plan, judged by the provider's own count.
 
+With `MONTHS=0:100`, `.venv/bin/pytest` runs a hundred seeds of this file.
+"""
+
+import os
+import re
 from collections import Counter
 from contextlib import suppress
 from functools import partial
@@ -13,6 +18,7 @@ from ppcfetch.errors import ArchiveUnavailable
 from tests.contract.following.billed_rig import DAY, HOUR
 from tests.contract.following.year.installation import Person
 from tests.support.archives.sources import set_plan
+from tests.support.tiers import first_only
 
 ORDINARY = 3
 """Instead of 20, so that a giant has hundreds of ads and not thousands."""
@@ -21,6 +27,9 @@ STEADY = "ads-7.example"
 """Watched by somebody who does nothing else."""
 SIZES = ("none-1.example", "ads-5.example", "ads-500.example", "ads-100000.example")
 """What a domain can turn into: wrongly empty, small, a hundred times that, or without an end."""
+PLANS = ((60, None), (250, None), (15_000, 6), (1000, 6), (15_000, None))
+"""Searches a month, and each person's for a day."""
+SEEDS = range(*map(int, os.environ.get("MONTHS", "0:3").split(":")))
 
 
 class Crash(BaseException):
@@ -88,6 +97,7 @@ class Months:
         person = self.people[domain.partition("-")[0]]
         actions = [self.press] * 5 + [self.change] * 3
         actions += [self.forge, self.watch, self.watch, self.call_api, self.lose, self.crash]
+        actions += [self.make_list, self.make_list, self.stop, self.read_all_by_api]
         before = self.active_job(domain)
         shown = self.random.choice(actions)(person, domain)
         job = self.active_job(domain)
@@ -114,6 +124,26 @@ class Months:
         key = {"Authorization": f"Bearer {person.key}"}
         person.browser.post(f"/api/v1/domains/{domain}/checks", headers=key)
         return is_new and self.unattended(domain)
+
+    def read_all_by_api(self, person, domain):
+        checks = f"/api/v1/domains/{domain}/checks"
+        for check in person.get(checks).json.get("checks", ())[:1]:
+            key = {"Authorization": f"Bearer {person.key}"}
+            person.browser.post(f"{checks}/{check['id']}/read-all", headers=key)
+            return check["searches_at_most"]
+        return None
+
+    def make_list(self, person, domain):
+        """Accept the preview's price, perhaps only after the domain has aged."""
+        preview = person.post("/lists/preview", domains=domain).text
+        shown = int([*re.findall(r"at most (\d+)\.", preview), 0][0])
+        self.site.worker.passes(self.random.choice([0, STEP]) or HOUR / 60)
+        is_new = self.active_job(domain) is None
+        person.post("/lists", name=f"{self.site.now}", domains=domain, max_searches=shown)
+        return is_new and max(shown, ORDINARY)
+
+    def stop(self, person, domain):
+        person.post(f"/domains/{domain}/stop")
 
     def change(self, _person, domain):
         self.site.emulator.aliases[domain] = self.random.choice(SIZES)
@@ -178,16 +208,10 @@ class Months:
                     assert sum(bill[3] for bill in own if bill[1] == period) <= self.plan // 10
 
 
-@pytest.mark.parametrize(
-    ("seed", "source", "plan", "per_day", "days"),
-    [
-        (1, "searchapi", 60, None, 34),
-        pytest.param(2, "serpapi", 250, None, 62, marks=pytest.mark.proof),
-        pytest.param(3, "searchapi", 15_000, 6, 62, marks=pytest.mark.proof),
-    ],
-)
-def test_nothing_is_billed_beyond_what_was_shown(start, *, seed, source, plan, per_day, days):
-    months = Months(start, seed, source, plan=plan, per_day=per_day)
+@pytest.mark.parametrize("seed", first_only(SEEDS))
+def test_nothing_is_billed_beyond_what_was_shown(start, seed):
+    (plan, per_day), days = PLANS[seed % len(PLANS)], 62 if seed else 34
+    months = Months(start, seed, ("searchapi", "serpapi")[seed % 2], plan=plan, per_day=per_day)
 
     months.live(days)
 

@@ -43,6 +43,9 @@ def test_a_paid_searchapi_plan_is_used_and_its_early_renewal_is_warned_of(start)
 
     assert (site.states(), site.quota.searches_left) == ({"ads-7.example": "done"}, 5199)
     assert "charges for another month as soon as the plan is used up" in site.doctor()
+    set_plan(site.emulator, per_month=10_000, left=500, renews_early=True)
+    site.read_account(force=True)
+    assert re.search("about to run out.*charges for another month", site.doctor())
 
 
 def test_a_check_after_a_wrong_empty_response_stops_like_any_look_up(start):
@@ -143,9 +146,96 @@ def test_a_list_shows_the_price_of_the_full_check_that_is_due(start):
     [(list_id,)] = site.postgres.run("SELECT id FROM lists")
     assert "about 8 searches, at most 11" in site.ada.get(f"/lists/{list_id}").text
     before = site.billed
-    site.ada.post(f"/lists/{list_id}/check", max_searches=4)  # from an outdated page
+    from_an_old_page = site.ada.post(f"/lists/{list_id}/check", max_searches=10)
     site.worker.work()
-    assert site.billed - before == 3
+    assert "that now costs about 8 searches, at most 11" in from_an_old_page.text
+    assert site.billed == before
+
+
+def test_watching_a_large_domain_starts_no_check_whose_price_was_not_shown(start):
+    site = start("serpapi", ASKS_AT_3)
+    read_whole(site, LARGE)
+    site.worker.passes(31 * DAY)
+    site.read_account()
+
+    site.ada.post("/watch", domains=LARGE)
+
+    assert site.postgres.run("SELECT state FROM fetches") == [("done",)]
+    inbox = site.ada.get("/").text
+    assert "No check was started: that now costs about 8 searches, at most 11" in inbox
+    site.passes(HOUR)
+    assert site.postgres.run("SELECT state FROM fetches") == [("done",)] * 2
+
+
+def test_a_colleague_agrees_to_a_list_with_their_own_allowance_and_it_says_so(start):
+    site = start("serpapi", ASKS_AT_3, per_month=20, per_hour=500)
+    olga = Person(site.site, "olga", operator=True)
+    site.postgres.run("UPDATE users SET colleague = true")
+    olga.post("/lists", name="Shops", domains=LARGE, team="yes")
+    site.worker.work()
+    site.press(LARGE, olga)
+    site.worker.work()
+    site.passes(31 * DAY, step=31 * DAY)
+    [(list_id,)] = site.postgres.run("SELECT id FROM lists")
+    before, address = site.billed, f"/lists/{list_id}"
+    assert "Your allowance has 5 searches left." in site.ada.get(address).text
+
+    site.ada.post(f"{address}/check", max_searches=11)
+    site.worker.work()
+    site.watch([LARGE])
+
+    assert site.billed - before == 3 + 2
+    assert "1 check waits for an allowance." in site.ada.get(address).text
+    assert site.next_check().sentence.endswith(
+        "day. 1 check waits for an allowance. Somebody with searches left can continue it."
+    )
+
+
+@pytest.mark.parametrize("leaves", ["DELETE FROM users", "UPDATE users SET disabled_at = now()"])
+def test_an_agreement_ends_with_its_account(start, leaves):
+    site = start("serpapi", ASKS_AT_3, per_month=250)
+    site.look_up(LARGE)
+    site.press(LARGE)
+
+    site.postgres.run(leaves)
+    site.worker.work()
+
+    assert site.billed == 3
+    assert site.press(LARGE, Person(site.site, "ben", operator=False)) == 6
+    site.worker.work()
+    assert site.states() == {LARGE: "done"}
+
+
+def test_completing_evidence_shows_its_ceiling_and_keeps_to_the_allowance(start):
+    site = start("serpapi", ASKS_AT_3, per_month=60, per_hour=500)
+    site.look_up("solo-30.example")
+    [(advertiser,)] = site.postgres.run("SELECT DISTINCT advertiser_id FROM ads")
+    address = f"/advertisers/{advertiser}/evidence"
+    read = "SELECT searches, state FROM jobs WHERE kind = 'countries' ORDER BY id"
+
+    assert "of 9 ads cost about 9 searches, at most 12." in site.ada.get(address).text
+    site.ada.post(address, what="countries", priced_ads=2)
+    site.worker.work()
+    site.ada.post(address, what="countries", priced_ads=30)
+    site.worker.work()
+
+    assert site.postgres.run(read) == [(2, "done"), (9, "done")]
+
+
+def test_countries_that_always_time_out_end_at_the_number_that_was_shown(start):
+    site = start("serpapi", ASKS_AT_3)
+    site.look_up("ads-250.example")
+    page = site.ada.get("/domains/ads-250.example?country=DE").text
+    [(ads, shown)] = re.findall(
+        r'name="count" value="(\d+)".*?up to (\d+) searches', page, re.DOTALL
+    )
+    before = site.billed
+    site.emulator.losses = [ArchiveUnavailable("it did not answer in time")] * 50
+
+    site.ada.post("/domains/ads-250.example/placements", countries="DE", count=ads)
+    site.passes(DAY, step=DAY)
+
+    assert 50 - len(site.emulator.losses) == int(shown) >= site.billed - before
 
 
 def test_programs_get_the_ceiling_of_the_agreed_size_and_no_more(start, product, tmp_path):

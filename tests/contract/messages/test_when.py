@@ -58,6 +58,15 @@ def test_a_check_under_way_is_waited_for_only_if_it_is_missed(
     assert was_due(reader, late) == (0 if waits else 1)
 
 
+def test_a_check_that_waits_for_read_all_is_not_waited_for(reader):
+    reader.checked(SHOP, 9, OWN)
+    reader.subscribed()
+    reader.postgres.ask(SHOP)
+    reader.postgres.run("UPDATE jobs SET needs_consent = true WHERE state = 'queued'")
+
+    assert was_due(reader, timedelta()) == 1
+
+
 def test_a_check_that_does_not_end_is_waited_for_an_hour(reader):
     reader.checked(SHOP, 9, OWN)
     reader.subscribed()

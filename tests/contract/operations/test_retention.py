@@ -53,6 +53,17 @@ def test_the_page_log_is_deleted_first_then_ended_jobs(postgres: RealRig) -> Non
     assert postgres.job(job_id) is None
 
 
+def test_billed_searches_are_kept_for_a_hundred_days(postgres: RealRig) -> None:
+    postgres.run(
+        "INSERT INTO spending (sent_at, purpose, searches)"
+        " SELECT now() - days * interval '1 day', 'agreed', days FROM unnest(ARRAY[99, 101]) days"
+    )
+
+    postgres.due.prune()
+
+    assert postgres.run("SELECT searches FROM spending") == [(99,)]
+
+
 def test_dead_jobs_are_kept_as_long_as_their_fetch(postgres: RealRig) -> None:
     complete(postgres)
     _, job_id = failed(postgres)

@@ -71,7 +71,7 @@ def test_serpapi_gives_countries_and_a_legal_name_but_no_audience(site, worker):
     check(ada, worker)
     page = an_ad_page(site)
     assert "Find out" in buttons(ada, page)
-    assert "searches at SerpApi" in words(ada, EVIDENCE)
+    assert "At SerpApi, the countries of" in words(ada, EVIDENCE)
 
     send(ada, f"{page}/details", page)
     worker.finish()
