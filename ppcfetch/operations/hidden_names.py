@@ -9,7 +9,7 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.audit import OperatorAction, note
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotFound
-from ppcfetch.following.scope import WATCHED
+from ppcfetch.messages.due import DOMAINS
 from ppcfetch.suggestions.forgetting import hide_suggested
 
 # Waits for all who are writing names, and has later ones wait: see `hidden_pattern`.
@@ -27,13 +27,14 @@ SELECT target, true FROM brand_findings WHERE target = :advertiser AND name IS N
 ON CONFLICT DO NOTHING
 """)
 # A message that waits for another attempt has its text in the checkpoint. It is written anew.
-# Its notes name watched advertisers without their IDs.
+# Its notes name followed advertisers without their IDs.
 _REWRITE_MESSAGES = text(f"""
 UPDATE jobs SET checkpoint = '{{}}' WHERE id IN (
     SELECT id FROM jobs
     WHERE kind = 'message' AND (state = 'queued' OR state = 'dead') AND (
         strpos(CAST(checkpoint AS text), :advertiser) > 0 OR requester IN (
-            SELECT 'message:' || user_id FROM ({WATCHED}) watched WHERE domain = :advertiser
+            SELECT 'message:' || user_id FROM subscriptions CROSS JOIN LATERAL ({DOMAINS}) followed
+            WHERE domain = :advertiser
         )
     )
     ORDER BY id FOR UPDATE

@@ -11,6 +11,7 @@ import pytest
 from sqlalchemy import text as sql
 
 from ppcfetch.audit import Action, OperatorAction
+from ppcfetch.domain_name import DomainName
 from ppcfetch.messages.rhythm import Rhythm
 from ppcfetch.messages.subscriptions import Choice, Subscriptions
 from ppcfetch.operations.hidden_names import hide_name
@@ -282,4 +283,24 @@ def test_a_name_that_is_hidden_during_an_outage_is_not_sent_after_it(reader, box
 
     (mail,) = box.mails
     assert f"{person.advertiser_id}," in body(mail)
+    assert "Doe" not in body(mail)
+
+
+def test_a_hidden_name_leaves_the_notes_of_all_who_follow_its_advertiser(reader, box):
+    person = new_ad(1, "Pat Doe")
+    reader.checked(SHOP, 9, person, watched=False)
+    reader.postgres.lists.create(reader.person, "People", [DomainName(person.advertiser_id)])
+    reader.postgres.run("UPDATE lists SET refresh_every = '1 day'")
+    reader.subscribed(Choice(even_if_nothing=True))
+    box.refusal = "451 down"
+    reader.comes_due()
+    reader.works()
+    assert reader.postgres.run("SELECT FROM jobs WHERE CAST(checkpoint AS text) ~ 'Doe'")
+
+    action = OperatorAction("root", Action.HIDE_NAME)
+    hide_name(reader.postgres.engine, person.advertiser_id, action, hidden=True)
+    box.refusal = ""
+    reader.works()
+
+    (mail,) = box.mails
     assert "Doe" not in body(mail)
