@@ -33,6 +33,9 @@ class Weight(IntEnum):
     ROUTINE = auto()
 
 
+WARNS = Verdict.OTHER
+"""The verdict that makes a paying advertiser a warning: in events, and in the rows of tables."""
+
 _PAYING = frozenset({Kind.ADVERTISER_ACTIVE, Kind.NEW_ADS, Kind.BRAND})
 _WEIGHTS = {
     Kind.BRAND: Weight.BRAND,
@@ -46,14 +49,9 @@ _WEIGHTS = {
 }
 
 
-def warns_of(verdict: Verdict | None) -> bool:
-    """Return whether it is a warning when an advertiser with this verdict pays."""
-    return verdict is Verdict.OTHER
-
-
 def weigh(event: Event) -> Weight:
     """Return how much an event matters to the viewer whose verdict it has."""
-    if warns_of(event.verdict) and event.kind in _PAYING:
+    if event.verdict is WARNS and event.kind in _PAYING:
         return Weight.SOMEBODY_ELSE
     if event.verdict is None and event.kind is Kind.ADVERTISER_ACTIVE:
         return Weight.UNREVIEWED_ADVERTISER

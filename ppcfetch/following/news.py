@@ -16,6 +16,12 @@ from ppcfetch.words import _, plain
 BATCH = 500
 """Domains whose checks are read together."""
 
+MAY_BE_FAILING = """(
+    domains.attempted_at IS DISTINCT FROM domains.checked_at
+    OR domains.complete_fetch_id IN (SELECT id FROM fetches WHERE shrunk)
+)"""
+"""A quick test before `incomplete_checks`: the last check of a row of `domains` may be there."""
+
 # Without an earlier check nothing was known, and days are counted from the first one.
 CHECKS = text("""
 SELECT asked.domain, latest.id AS latest, latest.finished_at AS checked_at, base.known AS base,

@@ -16,7 +16,7 @@ from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.database.rows import as_named_tuples
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotFound
-from ppcfetch.events.ranking import warns_of
+from ppcfetch.events.ranking import WARNS
 from ppcfetch.events.takedowns import read_takedowns
 from ppcfetch.following.roles import Role
 from ppcfetch.following.summary import ACTIVE_ADS, IS_MISSING, WITH_SUMMARY, Summary, summarise
@@ -59,7 +59,7 @@ _SOME_ROWS = text(f"{_ROWS} AND listed.domain = ANY(CAST(:domains AS text[]))")
 # The largest first. Only of somebody else are the active ads counted.
 _SAID = text(f"""
 SELECT domain, advertiser_id, verdict, advertisers.name,
-    CASE verdict WHEN 'other' THEN {ACTIVE_ADS} END AS active
+    CASE verdict WHEN '{WARNS}' THEN {ACTIVE_ADS} END AS active
 FROM ({seen_verdicts("domain = ANY(CAST(:domains AS text[]))")}) said
 JOIN domain_advertisers held USING (domain, advertiser_id)
 JOIN domains USING (domain)
@@ -200,7 +200,7 @@ class ListedDomain:
     @property
     def is_warning(self) -> bool:
         """Whether somebody else pays at the moment."""
-        return bool(self.active) and warns_of(self.verdict)
+        return bool(self.active) and self.verdict is WARNS
 
 
 @dataclass(frozen=True, slots=True)

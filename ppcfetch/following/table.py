@@ -10,6 +10,7 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.events.ranking import WARNS
 from ppcfetch.following.choice import RowChoice, Sort, Tab, choose, is_in
 from ppcfetch.following.rows import (
     LISTED,
@@ -53,7 +54,7 @@ _COUNTS = ", ".join(f"count(*) FILTER (WHERE {condition})" for condition in _TAB
 _TABLE = f"""
 WITH said AS (
     SELECT domain, array_agg(advertiser_id) AS judged,
-        array_agg(advertiser_id) FILTER (WHERE verdict = 'other') AS others
+        array_agg(advertiser_id) FILTER (WHERE verdict = '{WARNS}') AS others
     FROM ({seen_verdicts("domain IN (SELECT domain FROM list_domains WHERE list_id = :list)")}) seen
     GROUP BY domain
 ), every AS MATERIALIZED (

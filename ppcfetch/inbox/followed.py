@@ -8,6 +8,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
+from ppcfetch.following.news import MAY_BE_FAILING
 from ppcfetch.following.scope import followed_by
 
 FAILURES = 10
@@ -21,15 +22,14 @@ WITH followed AS MATERIALIZED (
     SELECT domain, checked_at, attempted_at, complete_fetch_id
     FROM ({followed_by(":viewer")}) own LEFT JOIN domains USING (domain)
 ), failed AS MATERIALIZED (
-    SELECT followed.domain, id, finished_at, error FROM followed CROSS JOIN LATERAL (
+    SELECT domains.domain, id, finished_at, error FROM followed domains CROSS JOIN LATERAL (
         SELECT * FROM incomplete_checks
-        WHERE domain = followed.domain AND id > (
-            SELECT coalesce(max(id), 0) FROM complete_checks WHERE domain = followed.domain
+        WHERE domain = domains.domain AND id > (
+            SELECT coalesce(max(id), 0) FROM complete_checks WHERE domain = domains.domain
         )
         ORDER BY id DESC LIMIT 1
     ) latest
-    WHERE attempted_at IS DISTINCT FROM checked_at
-        OR complete_fetch_id IN (SELECT id FROM fetches WHERE shrunk)
+    WHERE {MAY_BE_FAILING}
 ), unchecked AS (
     SELECT domain FROM followed WHERE checked_at IS NULL OR checked_at <= :outdated
 )

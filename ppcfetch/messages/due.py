@@ -11,6 +11,7 @@ from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.database.engine import translated
 from ppcfetch.events.wording_queue import IS_UPGRADING
+from ppcfetch.following.news import MAY_BE_FAILING
 from ppcfetch.following.scope import alerts_of, followed_by
 from ppcfetch.following.stoppages import why_checks_stopped
 from ppcfetch.messages.rhythm import PAUSE, Rhythm, next_time
@@ -41,12 +42,6 @@ IS_UNTOLD = "greatest(wanted.since, subscriptions.chosen_at) >= subscriptions.to
 
 HAS_EVENTS = "EXISTS (SELECT FROM events WHERE domain = domains.domain AND position > {after})"
 """Whether anything has happened to a row of `domains`. Not all of that need be worth telling."""
-
-MAY_BE_FAILING = """(
-    domains.attempted_at IS DISTINCT FROM domains.checked_at
-    OR domains.complete_fetch_id IN (SELECT id FROM fetches WHERE shrunk)
-)"""
-"""Whether the last check of a row of `domains` ended early, or is not believed."""
 
 _FOLLOWED = f"FROM ({DOMAINS}) AS wanted JOIN domains ON domains.domain = wanted.domain"
 _PENDING = f"""

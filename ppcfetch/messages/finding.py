@@ -28,19 +28,12 @@ from ppcfetch.events.kinds import Kind
 from ppcfetch.events.ranking import is_routine, is_warning, merge, rank
 from ppcfetch.events.selection import REPORTED, Span, read_events, read_last_position, with_details
 from ppcfetch.following.grouping import read_lists_of
-from ppcfetch.following.news import read_domain_statuses, read_now
+from ppcfetch.following.news import MAY_BE_FAILING, read_domain_statuses, read_now
 from ppcfetch.following.roles import read_rivals, with_roles
 from ppcfetch.following.stoppages import read_stoppages
 from ppcfetch.following.strangers import read_strangers
 from ppcfetch.messages.coverage import Coverage
-from ppcfetch.messages.due import (
-    ALERTS,
-    DOMAINS,
-    HAS_EVENTS,
-    IS_UNTOLD,
-    MAY_BE_FAILING,
-    REMIND_EVERY,
-)
+from ppcfetch.messages.due import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD, REMIND_EVERY
 from ppcfetch.messages.layout import Item, choose, lay_out, standing_event, worded
 from ppcfetch.messages.notice import MAX_DOMAINS, MAX_FINDINGS, Notice, isolate
 from ppcfetch.messages.rhythm import Rhythm, is_time_zone

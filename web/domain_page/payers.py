@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from ppcfetch.catalogue.payers import ELSEWHERE, Evidence, Payer
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.events.ranking import warns_of
+from ppcfetch.events.ranking import WARNS
 from ppcfetch.verdicts.words import VERDICTS as VERDICTS  # noqa: PLC0414 - also imported from here
 from ppcfetch.verdicts.words import facts_of
 from ppcfetch.words import _, day, number
@@ -53,7 +53,7 @@ def payer_rows(page: DomainPage, selection: Selection, user_id: int | None) -> S
 
 
 def _is_warning(payer: Payer) -> bool:
-    return warns_of(payer.verdict) and payer.figures.active > 0
+    return payer.verdict is WARNS and payer.figures.active > 0
 
 
 def evidence_of(payer: Payer, user_id: int | None, *, with_others: bool = True) -> str:
