@@ -357,6 +357,9 @@ ppcfetch/following/scope.py
 * a brand's guardian follows its domain (contract/following/test_year.py)
 - created_at, false, true FROM brand_alerts
 + created_at, false, false FROM brand_alerts
+* the owner of a scheduled list follows its domains (contract/following/test_year.py)
+- SELECT id, refresh_every IS NOT NULL OR for_team
++ SELECT id, for_team AND refresh_every IS NOT NULL OR for_team
 * a disabled account wants nothing (contract/following/test_year.py)
 - users.id = wishes.user_id AND users.disabled_at IS NULL
 + users.id = wishes.user_id
@@ -403,7 +406,7 @@ ppcfetch/refresh/postgres/missing_ads.py
 * a loss of ads is believed the second time (contract/following/test_year.py)
 - was_doubted=check.was_doubted
 + was_doubted=False
-* ads that aged out are not missed (contract/events/test_checks.py)
+* ads that aged out are not missed (contract/following/test_year.py)
 - coalesce(last_shown >= asked_at - %(listed_for)s, true)
 + true
 ppcfetch/refresh/missing_ads.py
@@ -477,6 +480,61 @@ ppcfetch/verdicts/rule.py
 * a name counts only with a history (contract/following/test_newcomers.py)
 - self.share and self.is_established and not self.is_newcomer
 + self.share and not (self.follows_established and self.is_newcomer)
+* an account that the first check missed is not suggested (contract/following/test_newcomers.py)
+- or (record.came_later and not record.is_established)
++ or False
+ppcfetch/following/roles.py
+* a client's stranger ranks before a rival (contract/messages/test_layout.py)
+- read_rivals(connection, user_id, [*urgent]) if urgent else ())
++ ())
+ppcfetch/operations/alarms.py
+* an overdue backup is an alarm (contract/cli/test_upkeep.py)
+- read_backup_problem(connection, overdue) if overdue else None
++ None
+ppcfetch/cli/database.py
+* a failed backup is an alarm (contract/cli/test_upkeep.py)
+- note_failed_backup(url, str(failure))
++ pass
+ppcfetch/following/stoppages.py
+* the inbox says why checks have stopped (contract/web/test_stoppages.py)
+- if pace.block or pace.hold in _HOLDS else
++ if pace.block else
+ppcfetch/messages/delivery.py
+* a dead mail server is noted (contract/messages/test_stoppages.py)
+- "is_failing": is_ours
++ "is_failing": False
+ppcfetch/accounts/account_mail.py
+* an undelivered invitation is listed (contract/web/test_stoppages.py)
+- account.user.id, error)
++ account.user.id, "")
+ppcfetch/following/lists.py
+* a watch changes no role in a list (contract/web/test_rivals.py)
+- UPDATE watches SET is_rival
++ WITH lists AS (UPDATE list_domains SET is_rival = :is_rival) UPDATE watches SET is_rival
+ppcfetch/reports/list_addresses.py
+* an owner revokes a colleague's link (contract/web/test_team.py)
+- DELETE FROM reports WHERE
++ DELETE FROM reports WHERE user_id = (SELECT user_id FROM lists WHERE id = :list) AND
+ppcfetch/verdicts/store.py
+* the team keeps a leaver's verdict (contract/web/test_team.py)
+- connection.execute(_LEAVE_TO_TEAM, values)
++ pass
+ppcfetch/following/requests.py
+* a list's checks are charged to its owner (contract/web/test_team.py)
+- self.wish(owner, window)
++ self.wish(user_id, window)
+web/templates/lists/offers.html
+* a CSV address says that it serves any period (contract/web/test_team.py)
+- offers, of any period
++ offers of the last 30 days
+web/inbox/page.py
+* the inbox names watched lists (contract/web/test_rivals.py)
+- watched_lists=watched_lists[:listed]
++ watched_lists=()
+web/templates/inbox/decide.html
+* two cards fit on the first screen (browser/test_inbox.py)
+- is_brief=whole != "decisions"
++ is_brief=false
 ppcfetch/following/share.py
 * a large check delays only its owner (contract/refresh/test_due.py)
 - for debt in self._owed.values() if debt < self._large)

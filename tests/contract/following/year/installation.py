@@ -185,12 +185,12 @@ class Installation:
         return self.run(query, age=days_ago * DAY)[0][0]
 
     def test_notification(self, person):
-        """Return the domains in the JSON of a test notification about all that a person follows."""
+        """Return a test notification about all that a person follows."""
         subscriptions = self.site.services.subscriptions
         subscriptions.add(person.id, Choice(), self.webhook("test"))
         notice = prepare(self.engine, subscriptions.of(person.id)[-1], is_test=True).notice
         self.run("DELETE FROM subscriptions WHERE address = :to", to=self.webhook("test"))
-        return notice.data
+        return notice
 
     def running(self):
         """Return the active checks by domain."""

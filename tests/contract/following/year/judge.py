@@ -8,6 +8,7 @@ from itertools import chain
 from lxml import html
 
 from tests.contract.following.year import doors
+from tests.contract.following.year.alert import SUSPECT
 from tests.contract.following.year.doors import expect
 from tests.contract.following.year.installation import BEGINNING, DAY
 from tests.contract.following.year.model import ADVERTISERS, BRAND, DOMAINS, RECENT, wording_of
@@ -23,6 +24,7 @@ WORDS = {
 _WARNING = re.compile(
     rf"Takedown|Somebody else.*?(?P<other>{'|'.join(ADVERTISERS.values())})(?:,| has \d)"
 )
+_FINDING = re.compile(rf"({'|'.join((*ADVERTISERS.values(), *DOMAINS))}) (?:uses|has) “")
 
 
 def _table(response):
@@ -161,12 +163,30 @@ def judge_warnings(model, who, person, product):
         named = {(name, one["other"] or "Takedown") for name, one in found if one}
         expect(f"{door} names every warning", named, wanted)
     named = set()
-    for one in product.test_notification(person):
+    for one in product.test_notification(person).data:
         payers = (*one["new_advertisers"], *one["others_with_new_ads"])
         names = [payer["name"] for payer in payers if payer["account"] == "other"]
         names += ["Takedown"] * bool(one["lost_ads"])
         named |= {(one["domain"], name) for name in names if one["domain"] in DOMAINS}
     expect("a notification names every warning", named, wanted)
+
+
+def judge_findings(model, who, person, product):
+    """The same doors name all suspects of a brand alert that is less than a week old."""
+    events, _ = doors.read_api(person, "/api/v1/news?after=0")
+    row = _table(person.get("/watch.csv?after=0"))[BRAND]
+    told = {
+        "the inbox": doors.read_inbox(person, "/?after=0"),
+        "the feed": chain(*doors.read_feed(person).values()),
+        "the file": (row["what_is_new"], *row["also_new"].split(" | ")),
+        "the API": [one["sentence"] for one in events if one["is_warning"]],
+    }
+    wanted = {name for name in model.alerts[who].shown() if model.review(who, name) in SUSPECT}
+    for door, sentences in told.items():
+        named = {found[1] for found in map(_FINDING.search, sentences) if found}
+        expect(f"{door} names every finding", named, wanted)
+    named = {one["name"] for one in product.test_notification(person).findings}
+    expect("a notification names every finding", named, wanted)
 
 
 def _warnings(model, who, moment):

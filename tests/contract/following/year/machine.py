@@ -74,6 +74,7 @@ class Year(Checks, Days, Lists, Brands, Operators, Readers, Team):
         self.days_pass(1, ("waits",))
         for who in self.people:
             self.warnings_are_compared(who)
+        judge.judge_findings(self.model, GUARDIAN, self.people[GUARDIAN], self.product)
 
     def teardown(self):
         """Let the rest of the year pass, with a look at the product before and after."""

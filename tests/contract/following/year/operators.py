@@ -71,7 +71,8 @@ class Operators(Stage):
         )
         pinned = set(run(evidence))
         fresh = run("SELECT hash FROM pictures WHERE stored_at > now() - :day", day=DAY)
-        policy = RetentionPolicy(age, age, age, picture_bytes=len(pictures.union(fresh) - pinned))
+        room = len(pictures.union(fresh) - pinned) * 100 // 99  # pruning frees 1 % more
+        policy = RetentionPolicy(age, age, age, picture_bytes=room)
         Pruner(self.product.engine, policy).prune(DAY)
         expect("wanted pictures go last", set(run(shown, names=wanted)), pictures)
         expect("pictures of somebody else stay", set(run(evidence)), pinned)

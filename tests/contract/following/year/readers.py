@@ -26,6 +26,7 @@ class Readers(Stage):
         self._visit(who)
         if who not in self.model.disabled and self.model.follows(who):
             judge.judge_watchlist(self.model, who, self.people[who])
+        self.warnings_are_compared(who)
 
     def warnings_are_compared(self, who):
         if who not in self.model.disabled and self.model.follows(who):
