@@ -70,7 +70,7 @@ FROM jobs WHERE id = ANY(ARRAY(SELECT id FROM chosen)) AND state IN ('queued', '
 """)
 
 _CALL = text("""
-UPDATE jobs SET admitted = true, due_at = clock_timestamp()
+UPDATE jobs SET admitted = true, due_at = statement_timestamp()
 WHERE id = ANY(ARRAY(
     SELECT id FROM jobs
     WHERE id = ANY(CAST(:ids AS bigint[])) AND state = 'queued' AND needs_permit AND NOT admitted
@@ -158,8 +158,9 @@ def claims_of(job: Row[Any], plan: Plan, pages: int | None = None) -> Sequence[C
 
 
 def call(connection: Connection, job_ids: Collection[int]) -> Sequence[tuple[int, Pool]]:
-    """Admit jobs whose permits are free; return those that have to be published."""
-    return [(row.id, Pool(row.pool)) for row in connection.execute(_CALL, {"ids": list(job_ids)})]
+    """Admit jobs whose permits are free; return those that have to be published, in order."""
+    called = {row.id: Pool(row.pool) for row in connection.execute(_CALL, {"ids": list(job_ids)})}
+    return [(job, called[job]) for job in job_ids if job in called]
 
 
 def note_permit(database: Engine, line: Line, claim: Claim) -> None:

@@ -28,7 +28,7 @@ from tests.support.stage import StageClock
 
 NEXT = """
 SELECT id, pool FROM jobs WHERE state = 'queued' AND admitted AND due_at <= clock_timestamp()
-ORDER BY kind <> 'walk', due_at LIMIT 1
+ORDER BY kind <> 'walk', due_at, id LIMIT 1
 """
 DUE_IN = """
 SELECT min(due_at) - clock_timestamp() FROM jobs WHERE state = 'queued' AND NOT needs_permit
