@@ -1,4 +1,4 @@
-"""Feeds of what is new: for a domain, and for all that a person watches. Atom or JSON Feed."""
+"""Feeds of what is new: for a domain, and for all that a person follows. Atom or JSON Feed."""
 
 import json
 import re
