@@ -503,10 +503,10 @@ ppcfetch/messages/delivery.py
 * a dead mail server is noted (contract/messages/test_stoppages.py)
 - "is_failing": is_ours
 + "is_failing": False
-ppcfetch/accounts/account_mail.py
+ppcfetch/accounts/undelivered.py
 * an undelivered invitation is listed (contract/web/test_stoppages.py)
-- account.user.id, error)
-+ account.user.id, "")
+- WHERE invitation_error IS NOT NULL
++ WHERE false
 ppcfetch/following/lists.py
 * a watch changes no role in a list (contract/web/test_rivals.py)
 - UPDATE watches SET is_rival

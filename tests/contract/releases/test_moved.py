@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 
 from ppcfetch.moved import MOVED
-from ppcfetch.retired import following as retired
 from tests.contract.releases import python_names
 from tests.support.source import ROOT
 
@@ -88,14 +87,6 @@ def test_the_product_and_its_tests_import_no_old_name():
     ]
 
     assert used == []
-
-
-def test_retired_statements_still_run(engine):
-    asked = {"domains": ["shop.example"], "bases": [0], "latest": [1], "starts": [None]}
-    with engine.connect() as connection:
-        for statement in (retired.OLD_WORDINGS, retired.NOT_ALL_READ):
-            found = connection.execute(statement, {**asked, "quiet": [None], "formats": [1]})
-            assert found.all() == []
 
 
 def test_a_release_records_the_names_that_are_new(tmp_path):

@@ -66,3 +66,11 @@ def test_the_functions_that_releases_offered_read_the_same_events(site):
     assert [bool(news.newcomers) for news in pages[0]] == [True] * 20 + [False] * 10
     assert len({news.domain for rows in pages for news in rows}) == len(entries) == 40
     assert {(one.news.new, len(one.news.wordings)) for one in entries} == {(1, 1)}
+
+
+def test_retired_statements_still_run(engine):
+    asked = {"domains": ["shop.example"], "bases": [0], "latest": [1], "starts": [None]}
+    with engine.connect() as connection:
+        for statement in (following.OLD_WORDINGS, following.NOT_ALL_READ):
+            found = connection.execute(statement, {**asked, "quiet": [None], "formats": [1]})
+            assert found.all() == []

@@ -88,15 +88,16 @@ class Checks(Stage):
             self.domain_is_read(who, name)
         self.warnings_are_compared(who)
 
-    @rule(count=st.sampled_from((3, 20)), who=people)
+    @rule(count=st.sampled_from((3, 60)), who=people)
     def ads_age_out(self, count, who):
+        """Only the monthly full checks read so far back: one finds the ads, the next does not."""
         name = DOMAINS[-1]
         for _ in range(count):
-            self.archive.start(name, owner_of(name), -500, 501 + self.model.today - YEAR)
-        self._check_now(name)
-        self.days_pass(2, ("waits",))
-        for _ in range(2):
-            self._check_now(name)
+            self.archive.start(name, owner_of(name), -500, 550 + self.model.today - YEAR)
+        for _month in range(2):
+            self.days_pass(31, ("waits",))
+            for _ in range(2):
+                self._check_now(name)
         told = self.people[OPERATOR].get(f"/api/v1/domains/{name}").json["taken_down_on"]
         is_real = self.model.domains[name].taken_down is not None
         expect("ads that aged out are no takedown", bool(told), is_real)

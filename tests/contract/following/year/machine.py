@@ -92,7 +92,7 @@ class Year(Checks, Days, Lists, Brands, Operators, Readers, Team):
         )[self.finale]()
         if self.has_team:
             self.running_ads_are_taken_down(BRAND, 2, "ada")
-            self.ads_age_out(20, "ada")
+            self.ads_age_out(60, "ada")
             self.those_who_watch_nothing_are_warned()
         self.reading_lags_for_hours(self.chance.choice(DOMAINS[:2]), "bob", 1)
         self.days_pass(7, ("fails",) * len(DOMAINS))
