@@ -539,6 +539,43 @@ ppcfetch/following/share.py
 * a large check delays only its owner (contract/refresh/test_due.py)
 - for debt in self._owed.values() if debt < self._large)
 + for debt in self._owed.values())
+* a full check that does not fit is postponed (contract/following/test_spending.py)
+- is not short.kind and not fits
++ is not short.kind and False
+ppcfetch/archive/sources/searchapi/responses.py
+* a paid plan's allowance counts as left (contract/following/test_spending.py)
+- count_of(plan.searches_left)
++ count_of(plan.remaining_credits)
+ppcfetch/permits/meter.py
+* a later check has a ceiling like the first (contract/following/test_random_spending.py)
+- if row.searches + searches > ceiling:
++ if row.searches + searches > ceiling and job.task.get("unconfirmed"):
+ppcfetch/refresh/postgres/spending.py
+* reading all keeps to the daily allowance (contract/following/test_spending.py)
+- (self.today, _DAY_USED),
++ (None, _DAY_USED),
+* a person agrees to a tenth of the plan (contract/following/test_random_spending.py)
+- // _AGREED_PART
++ // 1
+* a watched giant stops at its watcher's share (contract/following/test_spending.py)
+- (self.automatic if purpose == "automatic" else None, SHARE_USED),
++ (None, SHARE_USED),
+ppcfetch/following/cost.py
+* a list's price is that of the check that is due (contract/following/test_spending.py)
+- price_check(size, reach or WalkScope())
++ price_check(size, WalkScope().without_full_checks)
+ppcfetch/refresh/postgres/agreement.py
+* taking a scheduled check over needs its price (contract/following/test_spending.py)
+- if accepted is None and price.needs_agreement and not request.is_unattended:
++ if False:
+ppcfetch/archive/sources/client.py
+* a search that times out is counted (contract/following/test_random_spending.py)
+- except (ArchiveUnreached, ProxyFailed):
++ except (ArchiveUnavailable, ProxyFailed):
+ppcfetch/archive/postgres/quota.py
+* another key starts afresh (contract/following/test_spending.py)
+- OR key_hash <> :key
++ OR false AND key_hash <> :key
 """
 
 ALL = tuple(read(SAFEGUARDS))
