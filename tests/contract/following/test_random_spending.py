@@ -27,7 +27,7 @@ STEADY = "ads-7.example"
 """Watched by somebody who does nothing else."""
 SIZES = ("none-1.example", "ads-5.example", "ads-500.example", "ads-100000.example")
 """What a domain can turn into: wrongly empty, small, a hundred times that, or without an end."""
-PLANS = ((60, None), (250, None), (15_000, 6), (1000, 6), (15_000, None))
+PLANS = ((60, None), (250, None), (15_000, 6), (1000, 6), (500, None))
 """Searches a month, and each person's for a day."""
 SEEDS = range(*map(int, os.environ.get("MONTHS", "0:3").split(":")))
 
@@ -191,11 +191,12 @@ class Months:
                 self.judge_hold()
 
     def judge_hold(self):
-        """The small watch may only wait if it has had its third, or people have used the plan."""
+        """The small watch may only wait if it has had a third of what look-ups have left over."""
         quota = self.site.quota
         own = sum(bill[3] for bill in self.bills if bill[0] == "ads" and bill[2] == quota.began_at)
-        is_drained = quota.searches_left <= quota.left_at_start * 0.05 + 1
-        assert is_drained or own >= quota.left_at_start * 0.8 // 3 - 1
+        usable = quota.searches_left - int(quota.left_at_start * 0.05)
+        for_watches = min(quota.left_at_start * 0.8, quota.automatic + usable)
+        assert usable <= 0 or own >= for_watches // 3 - 1
 
     def judge_allowances(self):
         for name in self.people:
