@@ -9,6 +9,7 @@ from ppcfetch.database.grants import Part, grant
 from tests.support.servers.embedded import libpq
 
 _CHANGING_ROLES = Lock()
+_IS_GRANTED = "SELECT 1 WHERE has_table_privilege(%s, to_regclass('jobs'), 'INSERT')"
 
 
 def as_login(url, part):
@@ -19,5 +20,6 @@ def as_login(url, part):
             if server.info.server_version >= 160_000:
                 server.execute("SET scram_iterations = 1")  # a third of the cost of connecting
             server.execute(f"CREATE ROLE {login} LOGIN PASSWORD 'any'")
-        grant(url, login, Part(part))
+        if not server.execute(_IS_GRANTED, [login]).fetchone():
+            grant(url, login, Part(part))  # makes every connection plan its statements again
     return make_url(url).set(username=login, password="any").render_as_string(hide_password=False)

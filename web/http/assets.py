@@ -7,6 +7,7 @@ import gzip
 import hashlib
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -69,7 +70,12 @@ def hashed_addresses() -> Mapping[str, str]:
 def _read(file: Path) -> StaticFile:
     body = file.read_bytes()
     caching = CHECKED if file.name in PLAIN_NAMES else FOREVER
-    return StaticFile(TYPES[file.suffix], caching, body, gzip.compress(body, mtime=0))
+    return StaticFile(TYPES[file.suffix], caching, body, _compressed(body))
+
+
+@cache
+def _compressed(body: bytes) -> bytes:
+    return gzip.compress(body, mtime=0)
 
 
 def _address(file: Path) -> str:
