@@ -5,10 +5,11 @@ from statistics import mean
 from tests.bench.test_requests import DOMAINS
 from tests.contract.following.billed_rig import HOUR, RENEWAL, BilledSite
 from tests.contract.following.test_month import live_a_month
-from tests.contract.following.year.installation import installed
+from tests.contract.following.year.installation import installed, prepare_for_installing
 
 
 def test_200_domains_are_checked_daily(empty_database_url, redis_url):
+    prepare_for_installing(empty_database_url)
     with installed(empty_database_url, redis_url) as product:
         site = BilledSite(product, per_month=15_000, renews_on=RENEWAL)
         with site.worker.stack:

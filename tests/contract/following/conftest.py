@@ -5,14 +5,14 @@ from contextlib import ExitStack
 import pytest
 
 from tests.contract.following.billed_rig import BilledSite
-from tests.contract.following.year.installation import installed
+from tests.contract.following.year.installation import installed, prepare_for_installing
 from tests.support.servers.embedded import heal
 
 
 @pytest.fixture(scope="module")
 def product(databases, valkey_server):
     heal(valkey_server)
-    url = databases.empty()
+    url = databases.prepared(prepare_for_installing)
     with installed(url, valkey_server.url) as made:
         yield made
     databases.drop(url)

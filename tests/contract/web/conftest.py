@@ -5,14 +5,20 @@ from collections.abc import Iterator
 import pytest
 
 from ppcfetch.embedded.valkey import EmbeddedValkey
-from tests.support.servers.embedded import Databases, flush, heal
+from tests.support.logins import as_login
+from tests.support.servers.embedded import Databases, flush, heal, migrate
 from tests.support.site import Site, open_test_site
+
+
+def _migrate_and_grant(url: str) -> None:
+    migrate(url)
+    as_login(url, "site")
 
 
 @pytest.fixture(scope="module")
 def shared_site(databases: Databases, valkey_server: EmbeddedValkey) -> Iterator[Site]:
     """One site for a module: clearing it costs less than creating another."""
-    url = databases.migrated()
+    url = databases.prepared(_migrate_and_grant)
     with open_test_site(url, valkey_server.url) as site:
         yield site
     databases.drop(url)

@@ -4,7 +4,7 @@ import os
 import shutil
 import signal
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from importlib import import_module
 from itertools import count
@@ -131,6 +131,7 @@ class Databases:
         self.server = server
         self._numbers = count(1)
         self._migrated = False
+        self._prepared: dict[object, str] = {}
 
     def empty(self) -> str:
         """Create a database without tables; return its address."""
@@ -143,6 +144,14 @@ class Databases:
             migrate(self._create(TEMPLATE, template="template0"))
             self._migrated = True
         return self._create(f"test_{next(self._numbers)}", template=TEMPLATE)
+
+    def prepared(self, prepare: Callable[[str], object]) -> str:
+        """Create a database as `prepare` leaves an empty one, which it is called for only once."""
+        if prepare not in self._prepared:
+            url = self.empty()
+            prepare(url)
+            self._prepared[prepare] = url
+        return self.copy(self._prepared[prepare])
 
     def copy(self, url: str) -> str:
         """Copy a database that nobody is connected to; return the address of the copy."""

@@ -78,7 +78,11 @@ CREATE FUNCTION simulated.now() RETURNS timestamptz LANGUAGE plpgsql STABLE AS
 CREATE FUNCTION simulated.statement_timestamp() RETURNS timestamptz LANGUAGE plpgsql STABLE AS
     'BEGIN RETURN pg_catalog.statement_timestamp() + (SELECT ahead FROM simulated.clock); END';
 GRANT USAGE ON SCHEMA simulated TO PUBLIC;
-GRANT SELECT ON simulated.clock TO PUBLIC;
+GRANT SELECT ON simulated.clock TO PUBLIC
+"""
+
+# A copy of a database does not get these.
+_USE_CLOCK = """
 ALTER DATABASE {name} SET search_path = public, simulated, pg_catalog;
 ALTER DATABASE {name} SET timezone = 'UTC';
 ALTER DATABASE {name} SET plan_cache_mode = force_generic_plan
@@ -317,16 +321,27 @@ class Installation:
 
 def migrate_with_clock(url):
     """Create the tables in an empty database, whose time `simulated.clock` then sets."""
-    postgres = RealRig(url)
-    postgres.run(_CLOCK.format(name=postgres.engine.url.database))
-    postgres.close()
+    _run(url, f"{_CLOCK}; {_USE_CLOCK}")
     migrate(url)
+
+
+def _run(url, script):
+    postgres = RealRig(url)
+    postgres.run(script.format(name=postgres.engine.url.database))
+    postgres.close()
+
+
+def prepare_for_installing(url):
+    """Give an empty database its clock, its tables and both logins."""
+    migrate_with_clock(url)
+    for part in ("site", "workers"):
+        as_login(url, part)
 
 
 @contextmanager
 def installed(url, redis_url):
-    """Yield the product on an empty database."""
-    migrate_with_clock(url)
+    """Yield the product on a database that `prepare_for_installing` made, or on a copy of one."""
+    _run(url, _USE_CLOCK)
     postgres = RealRig(url)
     with open_test_site(url, redis_url) as site, HTTPServer(("127.0.0.1", 0), Receiver) as receiver:
         Thread(target=receiver.serve_forever, args=(0.05,), daemon=True).start()
