@@ -279,6 +279,15 @@ BEGIN
 END
 $$;
 
+CREATE FUNCTION hide_in_phrase() RETURNS trigger
+    LANGUAGE plpgsql
+    AS $$
+BEGIN
+    NEW.text := coalesce(without_name(NEW.text, hidden_pattern(NEW.advertiser_id)), NEW.text);
+    RETURN NEW;
+END
+$$;
+
 CREATE FUNCTION inherit_content() RETURNS trigger
     LANGUAGE plpgsql
     SET enable_seqscan TO 'off'
@@ -463,8 +472,10 @@ CREATE FUNCTION queue_wording() RETURNS trigger
     LANGUAGE plpgsql
     AS $$
 BEGIN
-    INSERT INTO wording_queue (domain, advertiser_id, creative_id)
-    VALUES (NEW.domain, NEW.advertiser_id, NEW.creative_id);
+    INSERT INTO wording_queue (domain, advertiser_id, creative_id, is_past)
+    VALUES (NEW.domain, NEW.advertiser_id, NEW.creative_id, (
+        OLD.picture = NEW.picture AND (OLD.picture_text IS NOT NULL OR OLD.source = 'picture')
+    ) IS true);
     RETURN NULL;
 END
 $$;
@@ -495,6 +506,8 @@ BEGIN
     WHERE target = advertiser;
     UPDATE ad_content SET business = business
     WHERE domain = ANY(targets) AND advertiser_id = advertiser;
+    UPDATE phrases SET text = text
+    WHERE domain = ANY(targets) AND advertiser_id = advertiser AND text ~* pattern;
     UPDATE ad_details SET details = details WHERE advertiser_id = advertiser;
     UPDATE suggestions SET advertisers = advertisers
     WHERE advertisers @> jsonb_build_array(jsonb_build_object('advertiser_id', advertiser));
@@ -660,6 +673,33 @@ CREATE TABLE ad_details (
 COMMENT ON TABLE ad_details IS 'what the archive''s own page of an ad says: countries, variants, audience';
 
 COMMENT ON COLUMN ad_details.summary IS 'what exports give of the details';
+
+CREATE TABLE ad_versions (
+    id bigint NOT NULL,
+    fetch_id bigint NOT NULL,
+    recorded_at timestamp with time zone DEFAULT now() NOT NULL,
+    edited_on date,
+    replaced_on date,
+    domain text NOT NULL COLLATE "C",
+    advertiser_id text NOT NULL COLLATE "C",
+    creative_id text NOT NULL COLLATE "C",
+    pending text,
+    picture bytea,
+    phrase_ids integer[] NOT NULL,
+    offer_topics integer[] NOT NULL,
+    offer_phrase_ids integer[] NOT NULL,
+    CONSTRAINT ad_versions_pending_check CHECK ((pending = ANY (ARRAY['news'::text, 'inherited'::text, 'past'::text])))
+);
+
+COMMENT ON TABLE ad_versions IS 'the phrases that each preview of an ad showed; kept for good';
+
+COMMENT ON COLUMN ad_versions.edited_on IS 'the day of the check that saw it; null for the first';
+
+COMMENT ON COLUMN ad_versions.pending IS 'how its moves are to be told; null once they are events';
+
+COMMENT ON COLUMN ad_versions.picture IS 'what the words were read from; null for exact words';
+
+ALTER TABLE ad_versions ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY;
 
 CREATE TABLE address_changes (
     id bigint NOT NULL,
@@ -1120,7 +1160,7 @@ CREATE TABLE event_queue (
 
 COMMENT ON TABLE event_queue IS 'days whose events a sweep has yet to derive';
 
-COMMENT ON COLUMN event_queue.task IS 'past: ads and advertisers; endings: wordings that ended';
+COMMENT ON COLUMN event_queue.task IS 'past: ads and advertisers; endings: the moves of phrases';
 
 COMMENT ON COLUMN event_queue.news_from IS 'events of this day or later are news; null: none are';
 
@@ -1140,7 +1180,9 @@ CREATE TABLE events (
     advertiser_id text COLLATE "C",
     creative_ids text[] DEFAULT '{}'::text[] NOT NULL COLLATE "C",
     old_creative_id text COLLATE "C",
-    is_offer boolean DEFAULT false NOT NULL
+    is_offer boolean DEFAULT false NOT NULL,
+    move jsonb,
+    is_superseded boolean DEFAULT false NOT NULL
 );
 
 COMMENT ON TABLE events IS 'what checks and readings have found; see ppcfetch/events/kinds.py';
@@ -1155,7 +1197,11 @@ COMMENT ON COLUMN events.day IS 'when it happened';
 
 COMMENT ON COLUMN events.is_news IS 'false if it was filled in afterwards';
 
-COMMENT ON COLUMN events.is_offer IS 'the headline of a wording has a price or a discount';
+COMMENT ON COLUMN events.is_offer IS 'the words make an offer';
+
+COMMENT ON COLUMN events.move IS 'what happened to a phrase; see ppcfetch/phrases/moves.py';
+
+COMMENT ON COLUMN events.is_superseded IS 'about a whole headline: still news, but in no period';
 
 ALTER TABLE events ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY;
 
@@ -1422,6 +1468,24 @@ CREATE TABLE pending_ads (
 
 COMMENT ON TABLE pending_ads IS 'recently started ads that were found since the last complete check';
 
+CREATE TABLE phrases (
+    domain text NOT NULL COLLATE "C",
+    id integer NOT NULL,
+    topic integer NOT NULL,
+    is_exact boolean NOT NULL,
+    is_variant boolean NOT NULL,
+    advertiser_id text NOT NULL COLLATE "C",
+    place text NOT NULL,
+    text text NOT NULL,
+    terms jsonb
+);
+
+COMMENT ON TABLE phrases IS 'parts of headlines, sentences and further titles; kept for good';
+
+COMMENT ON COLUMN phrases.topic IS 'the first phrase that said the same, or made the same offer';
+
+COMMENT ON COLUMN phrases.terms IS 'what the phrase offers; see ppcfetch/prices/terms.py';
+
 CREATE TABLE picture_addresses (
     address bytea NOT NULL,
     picture bytea NOT NULL,
@@ -1527,7 +1591,8 @@ CREATE TABLE report_choices (
     title text NOT NULL,
     sender text NOT NULL,
     unticked text[] DEFAULT '{}'::text[] NOT NULL COLLATE "C",
-    chosen_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL
+    chosen_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    client_name text DEFAULT ''::text NOT NULL
 );
 
 COMMENT ON TABLE report_choices IS 'what a person last chose for the report to a client';
@@ -1549,7 +1614,9 @@ CREATE TABLE reports (
     with_changes boolean DEFAULT false NOT NULL,
     title text DEFAULT ''::text NOT NULL,
     notes jsonb DEFAULT '{}'::jsonb NOT NULL,
-    findings text[] DEFAULT '{}'::text[] NOT NULL COLLATE "C"
+    findings text[] DEFAULT '{}'::text[] NOT NULL COLLATE "C",
+    client_name text DEFAULT ''::text NOT NULL,
+    unticked text[] DEFAULT '{}'::text[] NOT NULL COLLATE "C"
 );
 
 COMMENT ON TABLE reports IS 'secret links to client reports; a revoked one is deleted';
@@ -1563,6 +1630,8 @@ COMMENT ON COLUMN reports.with_changes IS 'whether it lists events; earlier link
 COMMENT ON COLUMN reports.notes IS 'the IDs of the ticked saved ads, each with its note of that time';
 
 COMMENT ON COLUMN reports.findings IS 'the ticked advertisers and domains that used the brand';
+
+COMMENT ON COLUMN reports.unticked IS 'rows about rivals that the author has left out';
 
 ALTER TABLE reports ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -1876,13 +1945,13 @@ CREATE TABLE wording_queue (
     is_past boolean DEFAULT false NOT NULL
 );
 
-COMMENT ON TABLE wording_queue IS 'ads with their first words, until it is known whether these are new';
+COMMENT ON TABLE wording_queue IS 'ads with new words, until these are stored as phrases';
 
 COMMENT ON COLUMN wording_queue.retry_at IS 'null: no sweep has taken it yet';
 
 COMMENT ON COLUMN wording_queue.is_inherited IS 'an earlier release may have told its wording with its fetch';
 
-COMMENT ON COLUMN wording_queue.is_past IS 'an earlier release has decided whether it is news';
+COMMENT ON COLUMN wording_queue.is_past IS 'no news: the words were read again, or before an upgrade';
 
 ALTER TABLE wording_queue ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY;
 
@@ -1913,6 +1982,9 @@ ALTER TABLE ONLY ad_days
 
 ALTER TABLE ONLY ad_details
     ADD CONSTRAINT ad_details_pkey PRIMARY KEY (advertiser_id, creative_id);
+
+ALTER TABLE ONLY ad_versions
+    ADD CONSTRAINT ad_versions_pkey PRIMARY KEY (id);
 
 ALTER TABLE ONLY address_changes
     ADD CONSTRAINT address_changes_pkey PRIMARY KEY (id);
@@ -2028,6 +2100,9 @@ ALTER TABLE ONLY password_links
 ALTER TABLE ONLY pauses
     ADD CONSTRAINT pauses_pkey PRIMARY KEY (pool);
 
+ALTER TABLE ONLY phrases
+    ADD CONSTRAINT phrases_pkey PRIMARY KEY (domain, id);
+
 ALTER TABLE ONLY picture_addresses
     ADD CONSTRAINT picture_addresses_pkey PRIMARY KEY (address);
 
@@ -2137,11 +2212,15 @@ CREATE INDEX ad_content_to_transcribe_by_domain ON ad_content USING btree (domai
 
 CREATE INDEX ad_content_with_countries ON ad_content USING btree (domain) INCLUDE (countries) WHERE (countries IS NOT NULL);
 
-CREATE INDEX ad_content_with_numbers ON ad_content USING btree (domain, advertiser_id, "left"(wording, 100)) WHERE (headline ~ '[0-9]'::text);
-
 CREATE INDEX ad_days_empty ON ad_days USING btree (domain) WHERE ((started = 0) AND (ended = 0));
 
 CREATE INDEX ad_details_by_time ON ad_details USING btree (read_at);
+
+CREATE INDEX ad_versions_by_ad ON ad_versions USING btree (domain, creative_id);
+
+CREATE INDEX ad_versions_pending ON ad_versions USING btree (domain) WHERE (pending IS NOT NULL);
+
+CREATE INDEX ad_versions_with_offers ON ad_versions USING btree (domain) WHERE (offer_topics <> '{}'::integer[]);
 
 CREATE INDEX address_changes_by_user ON address_changes USING btree (user_id);
 
@@ -2317,6 +2396,8 @@ CREATE TRIGGER hide_name BEFORE INSERT OR UPDATE OF quote ON brand_ads FOR EACH 
 
 CREATE TRIGGER hide_name BEFORE INSERT OR UPDATE OF name, named ON brand_findings FOR EACH ROW EXECUTE FUNCTION hide_in_copy();
 
+CREATE TRIGGER hide_name BEFORE INSERT OR UPDATE OF text ON phrases FOR EACH ROW EXECUTE FUNCTION hide_in_phrase();
+
 CREATE TRIGGER hide_name BEFORE INSERT OR UPDATE OF advertisers ON suggestions FOR EACH ROW EXECUTE FUNCTION hide_in_copy();
 
 CREATE TRIGGER inherit_content AFTER INSERT ON ads REFERENCING NEW TABLE AS added FOR EACH STATEMENT EXECUTE FUNCTION inherit_content();
@@ -2327,7 +2408,7 @@ CREATE TRIGGER jobs_have_arrived AFTER INSERT ON jobs FOR EACH ROW WHEN ((new.fe
 
 CREATE TRIGGER jobs_wait BEFORE UPDATE ON jobs FOR EACH ROW WHEN (((new.state = 'queued'::text) AND (NOT new.admitted) AND (NOT new.needs_permit) AND ((old.state <> 'queued'::text) OR old.admitted OR (old.pool <> new.pool)))) EXECUTE FUNCTION jobs_wait();
 
-CREATE TRIGGER queue_late_wording AFTER UPDATE ON ad_content FOR EACH ROW WHEN (((old.wording IS NULL) AND (new.wording IS NOT NULL) AND (((old.picture = new.picture) AND (old.picture_text IS NOT NULL)) IS NOT TRUE))) EXECUTE FUNCTION queue_wording();
+CREATE TRIGGER queue_late_wording AFTER UPDATE ON ad_content FOR EACH ROW WHEN (((new.wording IS NOT NULL) AND ((old.wording IS NULL) OR (new.headline IS DISTINCT FROM old.headline) OR (new.description IS DISTINCT FROM old.description) OR (new.sitelinks <> old.sitelinks)))) EXECUTE FUNCTION queue_wording();
 
 CREATE TRIGGER queue_read AFTER INSERT ON ad_content FOR EACH ROW WHEN (((new.source IS NOT NULL) OR (new.picture_text IS NOT NULL))) EXECUTE FUNCTION queue_for_brands();
 
@@ -2345,7 +2426,7 @@ CREATE TRIGGER revise AFTER UPDATE ON advertisers FOR EACH ROW WHEN (((old.name 
 
 CREATE TRIGGER revise AFTER INSERT OR DELETE ON domain_advertisers FOR EACH ROW EXECUTE FUNCTION revise('all');
 
-CREATE TRIGGER revise AFTER INSERT OR UPDATE OF ads, is_doubted ON events FOR EACH ROW EXECUTE FUNCTION revise('domain');
+CREATE TRIGGER revise AFTER INSERT OR UPDATE OF ads, is_doubted, move ON events FOR EACH ROW EXECUTE FUNCTION revise('domain');
 
 CREATE TRIGGER share_added AFTER INSERT ON ad_content FOR EACH ROW WHEN ((pg_trigger_depth() = 0)) EXECUTE FUNCTION share_content();
 

@@ -50,6 +50,9 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "ppcfetch.content.transcript", "MAX_MISREAD", "corrected"
     ),
     "ppcfetch.content.window": _now_in("ppcfetch.retired.content", "lock_content", "forget_others"),
+    "ppcfetch.events.older_ads": _now_in("ppcfetch.retired.wordings", "is_rereading", "without"),
+    "ppcfetch.events.wording_queue": {"REREADING": "ppcfetch.events.moves"},
+    "ppcfetch.events.wordings": "ppcfetch.retired.wordings",
     "ppcfetch.folding": _now_in("ppcfetch.retired.catalogue", "searchable"),
     "ppcfetch.following.feed": "ppcfetch.retired.feed",
     "ppcfetch.following.finishing": _now_in("ppcfetch.retired.following", "forecast_of_list"),
@@ -118,8 +121,10 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.refresh.postgres.watches": "ppcfetch.following.watches",
     "ppcfetch.refresh.schedule": "ppcfetch.following.schedule",
     "ppcfetch.permits.line": {"note_search": "ppcfetch.retired.spending"},
+    "ppcfetch.prices.offers": _now_in("ppcfetch.retired.offers", "amounts_of_offer", "is_discount"),
     "ppcfetch.reports.report": _now_in("ppcfetch.retired.report_choices", "read_choices"),
     "ppcfetch.suggestions.answers": _now_in("ppcfetch.retired.catalogue", "without_hidden"),
+    "ppcfetch.verdicts.accounts": _now_in("ppcfetch.retired.verdicts", "read_verdicts"),
     "ppcfetch.verdicts.store": _now_in("ppcfetch.retired.verdicts", "unmark_advertiser"),
     "ppcfetch.wiring.verification": _now_in("ppcfetch.retired.verification", "watch_archive"),
     "ppcfetch.wiring.worker": _now_in(

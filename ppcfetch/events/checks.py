@@ -20,7 +20,7 @@ from ppcfetch.events.kinds import SHOWN, Kind
 PAST = timedelta(days=365)
 """How far before a domain's first check its events are filled in."""
 UNSHOWN = timedelta(days=7)
-"""A wording has ended when no ad has shown it for this long."""
+"""A phrase has ended when no ad has shown it for this long."""
 
 _DAY = timedelta(days=1)
 
@@ -142,11 +142,7 @@ VALUES (%(domain)s, 'past', %(past_from)s, %(today)s) {MERGE}
 _QUEUE_ENDINGS = f"""
 INSERT INTO event_queue (domain, task, first_day, last_day, news_from)
 SELECT %(domain)s, 'endings', %(next_day)s, %(today)s, %(next_day)s
-WHERE EXISTS (
-    SELECT FROM ad_days
-    WHERE domain = %(domain)s AND advertiser_id = '' AND ended > 0
-        AND day BETWEEN %(next_day)s - {UNSHOWN.days} AND %(today)s - {UNSHOWN.days}
-) AND EXISTS (SELECT FROM ad_content WHERE domain = %(domain)s) {MERGE}
+WHERE EXISTS (SELECT FROM ad_versions WHERE domain = %(domain)s) {MERGE}
 """.encode()
 
 

@@ -84,16 +84,17 @@ def work_through(
             if domain is None:
                 return steps
             with connection.begin():
-                steps += _take_step(connection, {"task": task, "domain": domain}, step)
+                steps += take_step(connection, {"task": task, "domain": domain}, step)
             if time.monotonic() >= end:
                 return steps
 
 
-def _take_step(
+def take_step(
     connection: Connection,
     key: dict[str, str],
     step: Callable[[Connection, QueuedDays], date | None],
 ) -> bool:
+    """Take one step for a domain and a task, unless another sweep does; return if it led on."""
     row = connection.execute(_LOCK, key).one_or_none()
     if row is None or (reached := step(connection, QueuedDays(*row))) is None:
         return False

@@ -9,6 +9,7 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.kinds import Kind
 from ppcfetch.frozen import fast_init
+from ppcfetch.phrases.moves import Move
 from ppcfetch.verdicts import Verdict
 
 
@@ -66,6 +67,15 @@ class Event:
 
     concerns_client: bool = False
     """Whether it is a warning or a stranger at a client of the viewer; see `with_clients`."""
+
+    move: Move | None = None
+    is_owners: bool = True
+    """Whether the advertiser of a move speaks for the domain's owner; see `speaks_for_owner`."""
+    # Only `selection.with_details` fills in these:
+    phrase: str = ""
+    old_phrase: str = ""
+    variants: Sequence[str] = ()
+    """The first phrases of the other `parts`."""
 
     @property
     def count(self) -> int:

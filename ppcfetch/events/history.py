@@ -26,12 +26,17 @@ SELECT EXISTS (
     SELECT FROM preview_backlog WHERE domain = ANY(CAST(:domains AS text[])) AND ads > 0
 ) OR EXISTS (
     SELECT FROM wording_queue WHERE domain = ANY(CAST(:domains AS text[]))
+) OR EXISTS (
+    SELECT FROM ad_versions WHERE domain = ANY(CAST(:domains AS text[])) AND pending IS NOT NULL
 )
 """)
 
 _NEIGHBOURS = text("""
-SELECT (SELECT max(day) FROM events WHERE domain = :domain AND day < :first) AS earlier,
-    (SELECT min(day) FROM events WHERE domain = :domain AND day > :last) AS later
+SELECT
+    (SELECT max(day) FROM events WHERE domain = :domain AND day < :first AND NOT is_superseded)
+        AS earlier,
+    (SELECT min(day) FROM events WHERE domain = :domain AND day > :last AND NOT is_superseded)
+        AS later
 """)
 
 

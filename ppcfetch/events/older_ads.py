@@ -5,8 +5,7 @@ same. Of a large domain they never all are, so there it is enough that the most 
 are read unasked, and the news says so.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
-from copy import copy
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 
@@ -16,7 +15,7 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS
 from ppcfetch.catalogue.same_wording import Question
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.catalogue.wordings import SameAds, wordings
+from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.days import ACTIVE, archive_day, start_of
 
 EVER = datetime(9000, 1, 1, tzinfo=UTC)
@@ -124,16 +123,6 @@ def read_ready(connection: Connection, asked: Sequence[NewAds]) -> Mapping[str, 
     return {row.domain: row.read_ads for row in connection.execute(_READY, values)}
 
 
-def is_rereading(connection: Connection, new: NewAds) -> bool:
-    """Return whether equal pictures of the domain may still have been read differently."""
-    readers = {one.content.read_by for one in new.ads}
-    models = [reader.partition("/")[0] for reader in readers if reader]
-    return bool(connection.scalar(_IS_REREADING, {"domain": new.domain, "models": models}))
-
-
-def without(every: Sequence[SameAds], others: Iterable[StoredAd]) -> list[SameAds]:
-    """Return the wordings that none of the other ads has."""
-    # Copies, since the others may be among these ads.
-    merged = wordings([*(same.ads[0] for same in every), *map(copy, others)])
-    alone = {id(same.ads[0]) for same in merged if len(same.ads) == 1}
-    return [same for same in every if id(same.ads[0]) in alone]
+def awaits_rereading(connection: Connection, domain: str, models: Sequence[str]) -> bool:
+    """Return whether older pictures may be read again, given the models that read new ones."""
+    return bool(connection.scalar(_IS_REREADING, {"domain": domain, "models": list(models)}))

@@ -10,6 +10,7 @@ from ppcfetch.days import ACTIVE
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
+from ppcfetch.phrases.moves import MANY, MoveKind, weigh_move
 from ppcfetch.verdicts import Verdict
 
 _Key = TypeVar("_Key", bound=Hashable)
@@ -55,9 +56,24 @@ def weigh(event: Event) -> Weight:
         return Weight.SOMEBODY_ELSE
     if event.verdict is None and event.kind is Kind.ADVERTISER_ACTIVE:
         return Weight.UNREVIEWED_ADVERTISER
+    if event.move:
+        if is_minor(event):
+            return Weight.OTHER
+        is_current = event.is_offer and event.kind is not Kind.WORDING_ENDED
+        return Weight.CHANGED if is_current else Weight.NEW_WORDING
     if event.is_offer and event.kind is Kind.WORDING_NEW:
         return Weight.NEW_OFFER
     return _WEIGHTS.get(event.kind, Weight.OTHER)
+
+
+def is_minor(event: Event) -> bool:
+    """Return whether an event is a small or doubtful move, or the move of a reseller."""
+    return event.move is not None and (event.move.is_minor or not event.is_owners)
+
+
+def is_feed(event: Event) -> bool:
+    """Return whether an event stands for many small price moves, as a product feed makes them."""
+    return event.move is not None and event.move.kind is MoveKind.SMALL_CHANGES
 
 
 def is_warning(event: Event) -> bool:
@@ -86,25 +102,28 @@ def is_routine(event: Event) -> bool:
 
 
 def rank(events: Iterable[Event]) -> list[Event]:
-    """Return the events, the worst first; of equal weight, those with the most ads, the latest.
+    """Return the events, the worst first; of equal weight, the biggest move, most ads, the latest.
 
     Of the advertisers that are somebody else, the newcomers lead, the latest first.
     """
 
-    def order(one: Event) -> tuple[bool, Weight, int, int, int, str, int]:
+    def order(one: Event) -> tuple[bool, Weight, float, int, int, str, int]:
         weight, age = weigh(one), -one.day.toordinal()
         is_newcomer = one.kind is Kind.ADVERTISER_ACTIVE and one.away_since is None
-        lead = age if is_newcomer and weight is Weight.SOMEBODY_ELSE else 0
+        lead: float = age if is_newcomer and weight is Weight.SOMEBODY_ELSE else 0
+        if one.move:
+            lead = -weigh_move(one.move)
         return not one.concerns_client, weight, lead, -one.ads, age, one.domain.name, one.id
 
     return sorted(events, key=order)
 
 
-def merge(events: Iterable[Event]) -> list[Event]:
+def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
     """Return the events ranked, with the new ads of all days and checks put together.
 
     They go with their advertiser if it became active, or if it is somebody else. The rest become
     one event for each domain. Ads that are back stand for the advertisers that returned with them.
+    If it `folds_moves`, so do the variants of one phrase, and a domain's many small price moves.
     Merge before `selection.with_details`, and only once.
     """
     latest_first = sorted(_merge_returns(events), key=lambda one: (one.day, one.id), reverse=True)
@@ -120,7 +139,24 @@ def merge(events: Iterable[Event]) -> list[Event]:
         if event.kind is Kind.NEW_ADS:
             key = event.domain.name, event.advertiser_id
             groups[key if key in groups or is_warning(event) else (key[0], None)].append(event)
+    merged = list(_fold_moves(merged)) if folds_moves else merged
     return rank([*merged, *map(_together, groups.values())])
+
+
+def set_aside(ranked: Sequence[Event]) -> tuple[list[Event], list[Event]]:
+    """Return the events that get a row, and the minor moves that are only counted.
+
+    The first few minor moves get a row if there is no bigger move.
+    """
+    has_major = any(one.move and not is_minor(one) for one in ranked)
+    aside = list(filter(is_minor, ranked))[0 if has_major else MANY :]
+    ids = set(map(id, aside))
+    return [one for one in ranked if id(one) not in ids], aside
+
+
+def biggest_move(events: Iterable[Event]) -> Event | None:
+    """Return the move that a page opens with, if any move is not minor."""
+    return next(iter(rank(one for one in events if one.move and not is_minor(one))), None)
 
 
 def group(ranked: Iterable[Event], key: Callable[[Event], _Key]) -> dict[_Key, list[Event]]:
@@ -129,6 +165,38 @@ def group(ranked: Iterable[Event], key: Callable[[Event], _Key]) -> dict[_Key, l
     for event in ranked:
         groups.setdefault(key(event), []).append(event)
     return groups
+
+
+def _fold_moves(events: Iterable[Event]) -> Iterator[Event]:
+    rows: dict[tuple[Hashable, MoveKind | int], list[Event]] = defaultdict(list)
+    for event in events:
+        move, place = event.move, (event.domain.name, event.is_owners)
+        if move and move.is_small:
+            rows[place, MoveKind.SMALL_CHANGES].append(event)
+        elif (
+            move
+            and event.kind is not Kind.WORDING_ENDED
+            and not (move.old_topic and not move.family)
+        ):
+            rows[place, move.family or move.topic].append(event)
+        else:
+            yield event
+    for (_place, row), own in rows.items():
+        first, *others = parts = rank(own)
+        is_feed = row is MoveKind.SMALL_CHANGES
+        if first.move is None or len(parts) < (MANY if is_feed else 2):
+            yield from parts
+            continue
+        move = (
+            replace(first.move, kind=MoveKind.SMALL_CHANGES, old_phrase_id=None)
+            if is_feed
+            else first.move
+        )
+        # The ads of an offer's variants are among those of the offer.
+        apart = [one for one in others if one.move and one.move.topic != move.topic]
+        latest = max(one.known_at for one in parts)
+        ads = first.ads + sum(one.ads for one in (others if move.is_minor else apart))
+        yield replace(first, parts=parts, move=move, ads=ads, known_at=latest)
 
 
 def _merge_returns(events: Iterable[Event]) -> Iterator[Event]:

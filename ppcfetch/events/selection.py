@@ -11,6 +11,7 @@ from functools import cache
 from itertools import islice
 from typing import Any
 
+import msgspec
 from sqlalchemy import Connection, TextClause, text
 
 from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ads
@@ -20,23 +21,28 @@ from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
+from ppcfetch.events.phrase_store import read_phrases_by_key
+from ppcfetch.phrases.moves import Move
 from ppcfetch.verdicts import Verdict
-from ppcfetch.verdicts.accounts import read_verdicts
+from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.verdicts.store import MARKED_OTHER, Key
 from ppcfetch.words import plain
 
 REPORTED = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
 """The stored kinds that are worth telling."""
 _KINDS = {kind.value: kind for kind in Kind}
+_MOVES = msgspec.json.Decoder(Move)
+_VARIANTS = 5
+"""Further phrases that a row names."""
 
 # The names come as one text and through a subquery: thousands of them would take longer to send
 # and to plan with than to look up.
 _OF_DOMAINS = "domain = ANY(CAST((SELECT string_to_array(:domains, ' ')) AS text[]))"
 # The columns are the first fields of `Event`. Reading them by position takes a third of the time.
-_DOMAIN, _ADVERTISER = 1, 7
+_DOMAIN, _ADVERTISER, _MOVE = 1, 7, 15
 _EVENTS = f"""
 SELECT kind, domain, day, known_at, id, position, fetch_id, advertiser_id, ads, creative_ids,
-    old_creative_id, away_since, read_ads, is_doubted, is_offer
+    old_creative_id, away_since, read_ads, is_doubted, is_offer, CAST(move AS text)
 FROM events
 WHERE {_OF_DOMAINS} AND kind = ANY(CAST(:kinds AS text[])) AND {{limits}}
 """
@@ -50,7 +56,7 @@ WITH chosen AS ({_EVENTS}), arrivals AS (
 SELECT * FROM chosen WHERE kind <> '{Kind.NEW_ADS}'
 UNION ALL
 SELECT kind, domain, max(day), max(known_at), max(id), max(position), min(fetch_id), advertiser_id,
-    CAST(sum(ads) AS bigint), CAST(ARRAY[] AS text[]), NULL, NULL, NULL, false, false
+    CAST(sum(ads) AS bigint), CAST(ARRAY[] AS text[]), NULL, NULL, NULL, false, false, NULL
 FROM chosen WHERE kind = '{Kind.NEW_ADS}'
 GROUP BY kind, domain, advertiser_id,
     fetch_id > CAST((SELECT checks FROM arrivals) -> (domain || ' ' || advertiser_id) AS bigint)
@@ -103,7 +109,7 @@ class Span:
     """Which events are wanted: those within every limit that is given.
 
     Limits of position or of `known_after` select only news. Days alone also select the past that
-    was filled in afterwards.
+    was filled in afterwards, which has taken the place of events about whole headlines.
     """
 
     after: int | None = None
@@ -137,9 +143,9 @@ def read_events(
     rows = connection.execute(statement, values).all() if values["domains"] else ()
     keys = {(row[_DOMAIN], row[_ADVERTISER]) for row in rows}
     payers = [(domain, payer) for domain, payer in keys if payer not in {None, domain}]
-    verdicts = read_verdicts(connection, payers, viewer)
+    verdicts, owners = read_verdicts_and_owners(connection, payers, viewer)
     names = {domain: DomainName(domain) for domain, _payer in keys}
-    return [_event(row, names, verdicts) for row in rows]
+    return [_event(row, names, verdicts, owners) for row in rows]
 
 
 def read_last_position(connection: Connection) -> int:
@@ -165,6 +171,7 @@ def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) 
     old = {key for key in map(_old_key, events) if key}
     stored = read_ads_by_key(connection, old.union(*wanted))
     labels = _read_labels(connection, events)
+    phrases = read_phrases_by_key(connection, {key for one in events for key in _phrase_keys(one)})
     return [
         replace(
             event,
@@ -172,25 +179,47 @@ def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) 
             advertiser=labels.get(event.advertiser_id or "") or event.advertiser_id or "",
             shown=[stored[key] for key in keys if key in stored],
             old=stored.get(old_key) if (old_key := _old_key(event)) else None,
+            phrase=said[0] if said else "",
+            old_phrase=said[-1] if event.move and event.move.old_phrase_id else "",
+            variants=said[1 : min(event.count, _VARIANTS + 1)],
         )
         for event, keys in zip(events, wanted, strict=True)
+        for said in [[plain(phrases[key].text) for key in _phrase_keys(event)]]
     ]
 
 
 @cache
 def _statement(template: str, *limits: str, routine: bool = True) -> TextClause:
     within = " AND ".join(_LIMITS[name] for name in limits) or "true"
+    if not {"after", "known_after"}.intersection(limits):
+        within += " AND NOT is_superseded"
     if not routine:
         within += f" AND {_NOT_ROUTINE.format(limits=within)}"
     return text(template.format(limits=within))
 
 
 def _event(
-    row: Sequence[Any], names: Mapping[str, DomainName], verdicts: Mapping[Key, Verdict | None]
+    row: Sequence[Any],
+    names: Mapping[str, DomainName],
+    verdicts: Mapping[Key, Verdict | None],
+    owners: Collection[Key],
 ) -> Event:
-    kind, domain, *others = row
-    others.append(verdicts.get((domain, row[_ADVERTISER])))
-    return Event(_KINDS[kind], names[domain], *others)
+    kind, domain, *others = row[:_MOVE]
+    key = domain, row[_ADVERTISER]
+    others.append(verdicts.get(key))
+    if row[_MOVE] is None:
+        return Event(_KINDS[kind], names[domain], *others)
+    about = {"move": _MOVES.decode(row[_MOVE]), "is_owners": key in owners or key not in verdicts}
+    return Event(_KINDS[kind], names[domain], *others, **about)  # type: ignore[arg-type]
+
+
+def _phrase_keys(event: Event) -> list[tuple[str, int]]:
+    """Return the keys of an event's phrase, of its first variants, and of its old phrase."""
+    if event.move is None:
+        return []
+    moves = [one.move for one in (event.parts or [event])[: _VARIANTS + 1] if one.move]
+    ids = [*(one.phrase_id for one in moves), event.move.old_phrase_id]
+    return [(event.domain.name, one) for one in ids if one]
 
 
 def _old_key(event: Event) -> _AdKey | None:

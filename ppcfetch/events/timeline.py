@@ -81,7 +81,7 @@ def read_timeline(
 ) -> Timeline:
     """Return a page of events, or the nearest page that there is."""
     span = Span(first_day=period.first, last_day=period.last)
-    events = by_day(merge(read_events(connection, [domain], span, viewer)))
+    events = by_day(merge(read_events(connection, [domain], span, viewer), folds_moves=False))
     pages = max(-(-len(events) // _PAGE), 1)
     page = min(max(page, 1), pages)
     ends = period.first or date.min, period.last or date.max

@@ -11,7 +11,9 @@ from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
-from ppcfetch.events.ranking import is_warning
+from ppcfetch.events.move_words import name_move, notes_on_move, quote_move
+from ppcfetch.events.ranking import is_feed, is_warning
+from ppcfetch.phrases.keys import key_of
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.words import VERDICTS
 from ppcfetch.words import LOCALE, _, day, number, plain, plural
@@ -47,7 +49,7 @@ def describe(event: Event, now: datetime | None = None) -> Line:
 
     Without `now`, the words stay true at any later time, and leave the event's day to the caller.
     """
-    line = _WORDS[event.kind](event, archive_day(now) if now else None)
+    line = (_move if event.move else _WORDS[event.kind])(event, archive_day(now) if now else None)
     return replace(
         line,
         is_warning=is_warning(event),
@@ -85,6 +87,12 @@ def quote(ad: StoredAd | None) -> str:
 def quote_words(headline: str | None, description: str | None) -> str:
     """Return an ad's headline on one line, or its description if it has no headline."""
     return plain(" ".join((headline or description or "").split()))
+
+
+def still_shows(event: Event, ad: StoredAd) -> bool:
+    """Return whether an ad's headline or description has an event's phrase, despite any edit."""
+    words = ad.content.words
+    return key_of(event.phrase) in key_of(f"{words.headline or ''} {words.description or ''}")
 
 
 def path_of(event: Event) -> str:
@@ -140,6 +148,20 @@ def _wording(event: Event, words: str, rest: str) -> Line:
         rest += _(" (only about {} of the active ads are read)").format(number(event.read_ads))
     path = f"/ads/{ad.ad.advertiser_id}/{ad.ad.creative_id}" if ad else ""
     return Line(words, quote(ad) or _("(its words are not stored)"), rest, path=path)
+
+
+def _move(event: Event, today: date | None) -> Line:
+    notes = [count_ads(event.ads), *notes_on_move(event)]
+    if event.away_since:
+        notes.append(_("last seen {}").format(name_day(event.away_since, today)))
+    if event.move and event.move.is_inferred:
+        notes.append(_("day inferred from the ad’s start"))
+    rest = "".join(f", {one}" for one in notes)
+    if event.is_doubted and event.count == 1:
+        rest += _(" (read from one picture)")
+    line = _wording(event, f"{name_move(event)}:", rest)
+    path = f"{path_of(event)}/history" if is_feed(event) else line.path
+    return replace(line, subject=quote_move(event), was=event.old_phrase, path=path)
 
 
 def _new_wording(event: Event, _today: date | None) -> Line:

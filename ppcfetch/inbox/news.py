@@ -8,7 +8,7 @@ from sqlalchemy import Connection
 from ppcfetch.brands.news import read_brand_events
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
-from ppcfetch.events.ranking import group, is_routine, is_warning, merge
+from ppcfetch.events.ranking import biggest_move, group, is_routine, is_warning, merge
 from ppcfetch.events.selection import (
     REPORTED,
     Span,
@@ -57,6 +57,8 @@ class InboxNews:
     """Those on later pages."""
     began: Sequence[Event]
     """The first checks within the span, before which less is known."""
+    opening: Event | None = None
+    """The biggest move, with its details."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,13 +93,14 @@ def read_inbox_news(
     lists = [ListNews(*place, own) for place, own in group(events, place_of).items()]
     shown, later, pages = _page(lists, selection.page)
     detailed = iter(with_details(connection, [event for one in shown for event in one.events]))
-    last = read_last_position(connection)
+    last, biggest = read_last_position(connection), biggest_move(events)
     return InboxNews(
         position=last if span.until is None else min(last, span.until),
         events=events,
         lists=[replace(one, events=[next(detailed) for _ in one.events]) for one in shown],
         pages=pages,
         later=later,
+        opening=biggest and with_details(connection, [biggest])[0],
         began=sorted(
             (one for one in found if one.kind is Kind.TRACKING_BEGAN),
             key=lambda one: (-one.day.toordinal(), one.domain.name),

@@ -16,8 +16,8 @@ from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
-from ppcfetch.events.ranking import is_routine, is_warning
-from ppcfetch.events.words import Line, describe, path_of
+from ppcfetch.events.ranking import is_feed, is_routine, is_warning, set_aside
+from ppcfetch.events.words import Line, describe, path_of, still_shows
 from ppcfetch.messages.notice import (
     MAX_DOMAINS,
     MAX_LINES,
@@ -84,8 +84,9 @@ def worded(item: Item, now: datetime) -> Item:
 def choose(ranked: Iterable[Item]) -> list[Item]:
     """Return the items that a notification has room for. No domain crowds out the others."""
     used = Counter[tuple[str, ...]]()
-    chosen = []
-    for item in ranked:
+    chosen, items = [], list(ranked)
+    aside = set(map(id, set_aside([item.event for item in items])[1]))
+    for item in (one for one in items if id(one.event) not in aside):
         limits: dict[tuple[str, ...], int] = {(item.shared_label,): MAX_DOMAINS}
         if item.shared_label:
             limits["shared", item.shared_label, item.list_name] = MAX_NAMES
@@ -169,7 +170,7 @@ def _links(first: Item, items: Sequence[Item]) -> tuple[Link, ...]:
     news = _news(first)
     if first.line.advertiser_id and event.ads:
         words = _("See the {}").format(count_ads(event.ads))
-    elif event.shown and not is_routine(event):
+    elif event.shown and not is_routine(event) and not is_feed(event):
         words = _("See the ad")
     else:
         words = _("See the advertiser") if event.domain.advertiser_id else _("See the domain")
@@ -246,6 +247,7 @@ def _quoted_ad(event: Event) -> AdText | None:
             path=f"/ads/{found.target.name}/{found.quote.creative_id}",
         )
     worded = (one for one in event.shown if one.content.words.headline and not is_routine(event))
+    worded = (one for one in worded if still_shows(event, one))
     return next(map(_ad_text, worded), None)
 
 

@@ -22,7 +22,7 @@ from ppcfetch.messages.layout import standing_event
 from ppcfetch.messages.notice import MAX_NAMES
 from ppcfetch.words import plain
 
-_WORDINGS = frozenset({Kind.WORDING_NEW, Kind.WORDING_CHANGED})
+_BEGINNINGS = frozenset({Kind.WORDING_NEW, Kind.WORDING_CHANGED})
 _ARRIVALS = frozenset({Kind.ADVERTISER_ACTIVE, Kind.ADVERTISER_QUIET})
 
 
@@ -105,20 +105,28 @@ def _read_wordings(
     connection: Connection, events: Sequence[Event]
 ) -> Mapping[str, Sequence[Mapping[str, Any]]]:
     """Return the new and changed wordings of each domain, with what they have replaced."""
-    worded = with_details(connection, [one for one in events if one.kind in _WORDINGS], SHOWN)
+    worded = with_details(connection, [one for one in events if one.kind in _BEGINNINGS], SHOWN)
     by_domain = group((one for one in worded if one.shown), lambda one: one.domain.name)
     new = {name: [SameAds(tuple(one.shown)) for one in own] for name, own in by_domain.items()}
     return {
         name: [
             {
-                "text": quote(same.face),
-                "replaces": quote(one.old) if one.old else ended and quote(ended.face),
+                "text": one.phrase or quote(same.face),
+                "replaces": _replaced(one, same, ended),
                 "ads": len(same.ads),
+                "move": one.move and one.move.kind.value,
             }
             for one, same, ended in zip(by_domain[name], new[name], replaced, strict=True)
         ]
         for name, replaced in read_replaced(connection, new).items()
     }
+
+
+def _replaced(event: Event, same: SameAds, ended: SameAds | None) -> str | None:
+    """Return the words before a change, or the headline that ended when a whole new one began."""
+    if event.old_phrase or event.old:
+        return event.old_phrase or quote(event.old)
+    return quote(ended.face) if ended and event.phrase in {"", quote(same.face)} else None
 
 
 def finding_data(news: BrandNews) -> Mapping[str, Any]:

@@ -34,11 +34,30 @@ _ALSO_WORDS = frozenset(
 """Codes that ads more often use for something else: TOP 10."""
 _THOUSANDTHS = frozenset({"BHD", "JOD", "KWD", "OMR", "TND", "DT", "د.ب.", "د.ك.", "د.ت.", "ر.ع."})
 """Currencies with three decimal places."""
+_LENGTHS = frozenset({"100", "150", "200", "250", "300", "500", "1000"})
+"""With these numbers, Ft more often means feet than forints."""
 _FORMATS = ("en", "de", "en_IN")
 """Locales whose number formats cover all others, once spaces and apostrophes are gone."""
 
 _SPACE = "[ \u00a0\u202f]"
-_NUMBER = rf"(?<![\d.,])(?:\d{{1,3}}(?:(?:{_SPACE}|['’])\d{{3}})+(?!\d)|\d+)(?:[.,٫٬]\d+)*"
+# Digits that end a name, as in "S24 899 €", begin no group of thousands.
+_GROUPED = rf"(?:(?<![A-Za-z])|(?<=Rp|Rs|RM|kr))\d{{1,3}}(?:(?:{_SPACE}|['’])\d{{3}})+(?!\d)"
+_NUMBER = rf"(?<!\d)(?<!\d[.,])(?:{_GROUPED}|\d+)(?:[.,٫٬]\d+)*"
+_FACTORS = {
+    **dict.fromkeys(("k", "rb", "ribu", "千", "천"), 10**3),
+    **dict.fromkeys(("万", "萬", "만"), 10**4),
+    **dict.fromkeys(("lakh", "lakhs"), 10**5),
+    **dict.fromkeys(("m", "mio", "million", "jt", "juta"), 10**6),
+    **dict.fromkeys(("cr", "crore"), 10**7),
+    **dict.fromkeys(("億", "亿", "억"), 10**8),
+    **dict.fromkeys(("bn", "billion"), 10**9),
+}
+_FACTOR = (
+    r"(?i:k|m|bn| ?(?:rb|ribu|jt|juta|lakhs?|cr|crore|mio|[mb]illion))(?![^\W\d]|²)"
+    r"|[千万萬億亿천만억]"
+)
+_PENCE = r"(?<![\w.,£])(?P<pence>[1-9]\d?)p\b"
+_KRONOR = rf"(?P<kronor>{_NUMBER}):[-–](?!\d)"
 _DIGIT = re.compile(r"\d")
 _NO_CENTS = r"(?:[.,:][-–]{1,2}(?!\d))?"
 _PERCENT = "[%٪％]"
@@ -63,14 +82,26 @@ def find_amounts(text: str) -> Iterator[Amount]:
     """Yield the prices and percentages of a text in their order."""
     position = 0
     while _DIGIT.search(text, position) and (found := _pattern().search(text, position)):
-        number = found["after_unit"] or found["before_unit"]
-        unit = re.sub(_PERCENT, PERCENT, found["leading"] or found["trailing"])
-        value = _value_of(number, unit)
-        if value is None or not _is_plausible(number, unit, is_leading=bool(found["leading"])):
-            position = found.end("leading" if found["leading"] else "before_unit")
-            continue
-        yield Amount(found[0], value, unit, found.start(), found.end())
-        position = found.end()
+        if amount := _amount_of(found):
+            yield amount
+            position = found.end()
+        else:
+            position = max(found.end("leading"), found.end("before_unit"), found.start() + 1)
+
+
+def _amount_of(found: re.Match[str]) -> Amount | None:
+    if found["pence"]:
+        return Amount(found[0], Decimal(found["pence"]) / 100, "£", *found.span())
+    number = found["after_unit"] or found["before_unit"] or found["kronor"]
+    unit = re.sub(_PERCENT, PERCENT, found["leading"] or found["trailing"] or ":-")
+    if cents := found["cents"]:
+        number = f"{number.replace('.', '')},{cents}"
+    value = _value_of(number, unit)
+    if value is None or not _is_plausible(number, unit, is_leading=bool(found["leading"])):
+        return None
+    if factor := found["factor"] or found["early_factor"]:
+        value = Decimal(f"{(value * _FACTORS[factor.strip().casefold()]).normalize():f}")
+    return Amount(found[0], value, unit, *found.span())
 
 
 @cache
@@ -83,8 +114,11 @@ def _pattern() -> re.Pattern[str]:
     named = "|".join(map(_as_word, sorted(symbols, key=lambda one: (-len(one), one))))
     # In "3 for 2 $5" and "Save 20 %15", a sign that touches the next number belongs to that one.
     return re.compile(
-        rf"(?P<leading>{named}|{_PERCENT}(?=\d)){_SPACE}?(?P<after_unit>{_NUMBER}){_NO_CENTS}"
-        rf"|(?P<before_unit>{_NUMBER}){_NO_CENTS}{_SPACE}?(?P<trailing>{named}|{_PERCENT})(?!\d)"
+        rf"(?P<leading>{named}|{_PERCENT}(?=\d)){_SPACE}?(?P<after_unit>{_NUMBER})"
+        rf"(?:(?P<factor>{_FACTOR})|{_NO_CENTS})"
+        rf"|(?<![A-Z])(?P<before_unit>{_NUMBER})(?:(?P<early_factor>{_FACTOR})|{_NO_CENTS})"
+        rf"{_SPACE}?(?P<trailing>{named}|{_PERCENT})(?:(?<=\d€)(?P<cents>\d\d))?(?!\d)"
+        rf"|{_PENCE}|{_KRONOR}"
     )
 
 
@@ -109,6 +143,8 @@ def _is_plausible(number: str, unit: str, *, is_leading: bool) -> bool:
         return True
     if unit == "CAD" or (unit == "R" and is_leading):
         return len(number) > len("15") or (unit == "CAD" and not is_leading)
+    if unit == "Ft" and len(number) > len("99") and not is_leading:
+        return number[-1] in "09" and number not in _LENGTHS
     is_size = not is_leading and (len(letters) == 1 or letters == "KM")
     return not is_size and bool(_HAS_CENTS_OR_THOUSANDS.search(number))
 

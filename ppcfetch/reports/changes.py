@@ -1,8 +1,8 @@
 """What a client's rivals did in a period, in words that the client knows."""
 
-from collections import Counter, defaultdict
-from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from collections import Counter
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import date
 from enum import IntEnum, auto
 
@@ -12,12 +12,13 @@ from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
-from ppcfetch.events.ranking import rank
-from ppcfetch.events.selection import REPORTED, Span, read_events, with_details
+from ppcfetch.events.move_words import name_move, notes_on_move, quote_move, tell_move
+from ppcfetch.events.ranking import group, is_minor, merge
+from ppcfetch.events.selection import REPORTED, read_events, with_details
 from ppcfetch.events.takedowns import read_takedowns
-from ppcfetch.events.words import quote
-from ppcfetch.prices.offers import is_discount
-from ppcfetch.reports.offers import Offer, OfferState, read_offers
+from ppcfetch.events.words import still_shows
+from ppcfetch.phrases.moves import MoveKind
+from ppcfetch.reports.offers import Offer, OfferState, is_within, read_offers_with, span_of_moves
 from ppcfetch.reports.period import Period
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _
@@ -27,12 +28,14 @@ _LISTED = 6
 _OF_FURTHER_RIVALS = 2
 _FILLED = 3
 """Offers that merely run are listed until a rival has so many lines."""
+_FOLDED = 20
+"""Further changes of a rival that open on the page, if the rival is shown in detail."""
 _KINDS = REPORTED - {Kind.NEW_ADS, Kind.ADVERTISER_QUIET}
 """The comparison stands for the other kinds."""
 
 
 class ChangeKind(IntEnum):
-    """What a rival did, the most important first."""
+    """What a rival did."""
 
     TAKEDOWN = auto()
     ADS_BACK = auto()
@@ -50,10 +53,18 @@ class ChangeKind(IntEnum):
     RUNNING_OFFER = auto()
 
 
+_OF_MOVES = {
+    MoveKind.PRICE_CUT: ChangeKind.PRICE_CUT,
+    MoveKind.LOWER_PRICE: ChangeKind.PRICE_CUT,
+    MoveKind.PRICE_RISE: ChangeKind.PRICE_RISE,
+    MoveKind.HIGHER_PRICE: ChangeKind.PRICE_RISE,
+    MoveKind.BIGGER_DISCOUNT: ChangeKind.BIGGER_DISCOUNT,
+    MoveKind.SMALLER_DISCOUNT: ChangeKind.SMALLER_DISCOUNT,
+}
 _OF_OFFERS = {
-    OfferState.NEW: ChangeKind.NEW_OFFER,
-    OfferState.ENDED: ChangeKind.ENDED_OFFER,
-    OfferState.RUNNING: ChangeKind.RUNNING_OFFER,
+    Kind.WORDING_CHANGED: ChangeKind.CHANGED_OFFER,
+    Kind.WORDING_NEW: ChangeKind.NEW_OFFER,
+    Kind.WORDING_ENDED: ChangeKind.ENDED_OFFER,
 }
 _OF_EVENTS = {
     Kind.TAKEN_DOWN: ChangeKind.TAKEDOWN,
@@ -78,7 +89,16 @@ class Change:
     ad_key: tuple[str, str, str] | None = None
     """An ad that shows it."""
     paid_by: str = ""
-    """Who pays for that ad, unless it is known to be the rival or its partner."""
+    """Who pays for that ad, unless that advertiser speaks for the rival."""
+    key: str = ""
+    """Names the row for an author who unticks it."""
+    label: str = ""
+    """A more exact word than that for its kind."""
+    note: str = ""
+    sentence: str = ""
+    """The whole change in words, if the change is a major move."""
+    place: int = 0
+    """Its rank among the changes of all rivals."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,9 +108,16 @@ class Changes:
     domain: DomainName
     listed: Sequence[Change]
     counts: Mapping[ChangeKind, int]
-    """Of all its changes, listed or not, except those that somebody else pays for."""
+    """Of all its changes, listed or not, except minor ones."""
     more: int
     """How many are not listed."""
+    further: Sequence[Change] = ()
+    """The first of those."""
+
+    @property
+    def key_of_further(self) -> str:
+        """Names all changes that are not listed, for an author who unticks them."""
+        return f"{self.domain.name}/further"
 
 
 def read_changes(
@@ -105,103 +132,123 @@ def read_changes(
 
     An earlier takedown that still lasts is among the changes, since it explains the figures.
     """
-    span = Span(first_day=period.first, last_day=period.last)
-    events = read_events(connection, rivals, span, author, kinds=_KINDS)
-    events += [one for one in read_takedowns(connection, rivals) if one.day < period.first]
-    found: dict[DomainName, list[Event | Offer]] = defaultdict(list)
-    for event in rank(filter(_is_told, events)):
-        found[event.domain].append(event)
-    for offer in read_offers(connection, rivals, period, author):
-        found[offer.domain].append(offer)
-    listed = {
-        domain: _first(own, _LISTED if domain in in_detail else _OF_FURTHER_RIVALS)
+    every = read_events(connection, rivals, span_of_moves(period), author, kinds=_KINDS)
+    offers = read_offers_with(connection, rivals, period, author, events=every)
+    lasting = [one for one in read_takedowns(connection, rivals) if one.day < period.first]
+    ranked = _ranked([*lasting, *(one for one in every if is_within(one, period))])
+    found = group(ranked, lambda one: one.domain)
+    most = {one: _LISTED if one in in_detail else _OF_FURTHER_RIVALS for one in rivals}
+    shown = [
+        one
         for domain, own in found.items()
-    }
-    shown = [one for some in listed.values() for one in some if isinstance(one, Event)]
-    details = map(_of_event, with_details(connection, shown))
-    changes = [
-        _changes(
-            domain,
-            [next(details) if isinstance(one, Event) else _of_offer(one) for one in some],
-            found[domain],
-        )
-        for domain, some in listed.items()
+        for one in own[: most[domain] + _FOLDED * (domain in in_detail)]
     ]
-    return sorted(changes, key=lambda one: (one.listed[0].kind, one.domain.name))
+    by_topic = {(one.domain, one.topic): one for one in offers}
+    places = {one.id: place for place, one in enumerate(ranked)}
+    rows = {domain: list[Change]() for domain in (*found, *sorted(rivals, key=str))}
+    running = {domain: list[Change]() for domain in rivals}
+    for event in with_details(connection, shown):
+        change = _of_event(event, by_topic.get(_topic(event)))
+        rows[event.domain].append(replace(change, place=places[event.id]))
+    for offer in sorted(offers, key=lambda one: -one.ads):
+        is_wanted = offer.state is OfferState.RUNNING and len(running[offer.domain]) < _FILLED
+        if is_wanted and not offer.paid_by:
+            running[offer.domain].append(_of_offer(offer))
+    return [
+        _changes(domain, found.get(domain, ()), own, running[domain], most=most[domain])
+        for domain, own in rows.items()
+        if own or running[domain]
+    ]
 
 
-def _is_told(event: Event) -> bool:
-    """Offers come from their own table. A rival's own account, or one that is back, is no news."""
-    if event.kind is Kind.ADVERTISER_ACTIVE:
-        return event.away_since is None and event.verdict is not Verdict.OWN
-    return event.kind in _OF_EVENTS and not event.is_offer
+def without_unticked(changes: Changes, unticked: Collection[str]) -> Changes:
+    """Return a rival's changes without some rows. No row that the author has not seen moves up."""
+    listed = [one for one in changes.listed if one.key not in unticked]
+    further = [one for one in changes.further if one.key not in unticked]
+    counts = Counter(changes.counts)
+    if changes.key_of_further in unticked:
+        return Changes(changes.domain, listed, counts & Counter(one.kind for one in listed), 0)
+    counts -= Counter(one.kind for one in changes.listed if one.key in unticked)
+    more = changes.more - len(changes.further) + len(further)
+    return Changes(changes.domain, listed, counts, more, further)
 
 
-def _first(found: Sequence[Event | Offer], most: int) -> Sequence[Event | Offer]:
-    """Return the most important. Many of one kind hide no price cut, sale or new headline."""
-    turns: dict[ChangeKind, int] = defaultdict(int)
-    early: list[Event | Offer] = []
-    late: list[Event | Offer] = []
-    for one in sorted(found, key=_kind):
-        kind = _kind(one)
-        turns[kind] += 1
-        is_late = turns[kind] > _OF_FURTHER_RIVALS or kind > ChangeKind.NEW_HEADLINE
-        (late if is_late else early).append(one)
-    changed = len(found) - turns[ChangeKind.RUNNING_OFFER]
-    return sorted([*early, *late][: min(most, max(changed, _FILLED))], key=_kind)
+def _ranked(events: Iterable[Event]) -> Sequence[Event]:
+    """Return a row for each change. An offer that has begun and ended has one row.
+
+    A new advertiser is a warning to a brand's guardian, but to a client it is less than a move.
+    """
+    told = list(filter(_is_told, events))
+    began = {_topic(one) for one in told if one.kind is not Kind.WORDING_ENDED}
+    rows = merge(
+        one for one in told if not one.away_since or not one.move or _topic(one) not in began
+    )
+    return sorted(rows, key=lambda one: (is_minor(one), one.kind is Kind.ADVERTISER_ACTIVE))
 
 
 def _changes(
-    domain: DomainName, listed: Sequence[Change], found: Sequence[Event | Offer]
+    domain: DomainName,
+    events: Sequence[Event],
+    rows: Sequence[Change],
+    running: Sequence[Change],
+    *,
+    most: int,
 ) -> Changes:
-    changed = [one for one in found if _kind(one) is not ChangeKind.RUNNING_OFFER]
-    counts = Counter(_kind(one) for one in changed if not _is_by_other(one))
-    return Changes(domain, listed, counts, max(0, len(changed) - len(listed)))
+    major = [one for one in events if not is_minor(one)]
+    count = min(most, len(major))
+    listed = [*rows[:count], *running[: max(0, min(most, _FILLED) - count)]]
+    counts = Counter(_kind(one) for one in major if one.verdict is not Verdict.OTHER)
+    return Changes(domain, listed, counts, len(events) - count, rows[count:])
 
 
-def _is_by_other(one: Event | Offer) -> bool:
-    return one.is_by_other if isinstance(one, Offer) else one.verdict is Verdict.OTHER
+def _is_told(event: Event) -> bool:
+    """A rival's own account, or one that is back, is no news."""
+    if event.kind is Kind.ADVERTISER_ACTIVE:
+        return event.away_since is None and event.verdict is not Verdict.OWN
+    return event.move is not None or event.kind in {Kind.TAKEN_DOWN, Kind.ADS_BACK}
 
 
-def _kind(one: Event | Offer) -> ChangeKind:
-    if isinstance(one, Event):
-        return _OF_EVENTS[one.kind]
-    if one.state is not OfferState.CHANGED:
-        return _OF_OFFERS[one.state]
-    old, new = one.values
-    if one.is_doubted or not old or not new or old.value == new.value or old.unit != new.unit:
-        return ChangeKind.CHANGED_OFFER
-    if is_discount(one.headline, new):
-        return ChangeKind.BIGGER_DISCOUNT if new.value > old.value else ChangeKind.SMALLER_DISCOUNT
-    return ChangeKind.PRICE_RISE if new.value > old.value else ChangeKind.PRICE_CUT
+def _topic(event: Event) -> tuple[DomainName, int]:
+    return event.domain, event.move.topic if event.move else 0
+
+
+def _kind(event: Event) -> ChangeKind:
+    if event.move and event.is_offer:
+        return _OF_MOVES.get(event.move.kind, _OF_OFFERS[event.kind])
+    return _OF_EVENTS[event.kind]
 
 
 def _of_offer(offer: Offer) -> Change:
-    days = {OfferState.ENDED: offer.last_day, OfferState.RUNNING: None}
+    ad_key = offer.domain.name, offer.advertiser_id, offer.creative_id
+    key = f"{offer.domain.name}/{offer.topic}"
     return Change(
-        _kind(offer),
-        offer.headline,
-        days.get(offer.state, offer.first_day),
-        offer.was,
-        offer.is_doubted,
-        offer,
-        (offer.domain.name, offer.advertiser_id, offer.creative_id),
-        offer.paid_by,
+        ChangeKind.RUNNING_OFFER, offer.headline, None, offer=offer, ad_key=ad_key, key=key
     )
 
 
-def _of_event(event: Event) -> Change:
-    kind, ad = _kind(event), next(iter(event.shown), None)
+def _of_event(event: Event, offer: Offer | None) -> Change:
+    kind, key = _kind(event), f"{event.domain.name}/event{event.id}"
     if kind is ChangeKind.TAKEDOWN:
         gone = _("{} removed from Google’s archive").format(count_ads(event.ads))
-        return Change(kind, gone, event.day)
+        return Change(kind, gone, event.day, key=key)
     if kind is ChangeKind.ADS_BACK:
         back = _("{} in Google’s archive again").format(count_ads(event.ads))
-        return Change(kind, back, event.day)
-    key = (ad.domain.name, ad.ad.advertiser_id, ad.ad.creative_id) if ad else None
-    if kind is ChangeKind.NEW_ADVERTISER:
-        return Change(kind, event.advertiser, event.day, ad_key=key)
-    was = quote(event.old) if kind is ChangeKind.CHANGED_HEADLINE else ""
-    paid_by = event.advertiser if event.verdict in {Verdict.OTHER, None} else ""
-    day = event.away_since or event.day
-    return Change(kind, quote(ad), day, was, event.is_doubted, ad_key=key, paid_by=paid_by)
+        return Change(kind, back, event.day, key=key)
+    ad = next((one for one in event.shown if still_shows(event, one)), None)
+    ad_key = (ad.domain.name, ad.ad.advertiser_id, ad.ad.creative_id) if ad else None
+    if event.move is None:
+        return Change(kind, event.advertiser, event.day, ad_key=ad_key, key=key)
+    return Change(
+        kind,
+        quote_move(event),
+        event.away_since or event.day,
+        event.old_phrase,
+        event.is_doubted,
+        offer,
+        ad_key,
+        "" if event.is_owners else event.advertiser,
+        key=f"{event.domain.name}/{event.move.family or event.move.topic}",
+        label=name_move(event) if event.is_offer else "",
+        note=", ".join(notes_on_move(replace(event, is_owners=True))),
+        sentence="" if is_minor(event) else tell_move(event),
+    )

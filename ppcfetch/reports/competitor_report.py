@@ -13,7 +13,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.events.history import is_unfinished
 from ppcfetch.events.selection import read_ads_by_key
 from ppcfetch.reports.brand_use import BrandUse, read_brand_uses
-from ppcfetch.reports.changes import Change, ChangeKind, Changes, read_changes
+from ppcfetch.reports.changes import Change, ChangeKind, Changes, read_changes, without_unticked
 from ppcfetch.reports.period import DAY, Period
 from ppcfetch.reports.report import RIVALS, Brief, Report, read_shown_saved, read_standings
 from ppcfetch.reports.trends import Trend, read_trends
@@ -63,6 +63,8 @@ class CompetitorReport:
     examples: Sequence[Example]
     is_unfinished: bool
     """Whether ads of its domains are still being read, or their past filled in."""
+    choices: Sequence[Changes] = ()
+    """The changes with the rows that the author has unticked."""
 
     @property
     def counts(self) -> Counter[ChangeKind]:
@@ -75,9 +77,9 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
     basis = read_standings(connection, brief)
     domains = [one.domain for one in basis.standings]
     rivals = [one for one in domains if one != brief.client]
-    changes = read_changes(
-        connection, rivals, brief.period, brief.user_id, in_detail=rivals[:RIVALS]
-    )
+    every = read_changes(connection, rivals, brief.period, brief.user_id, in_detail=rivals[:RIVALS])
+    ticked = (without_unticked(one, brief.unticked) for one in every)
+    changes = [one for one in ticked if one.listed or one.more]
     detailed = [one for one in changes if one.domain in rivals[:RIVALS]]
     saved = read_shown_saved(connection, brief)
     keys = {change.ad_key for one in detailed for change in one.listed if change.ad_key}
@@ -95,6 +97,7 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
         examples=[Example(ads[one.key], one.note) for one in saved if one.key in ads]
         or _pick(list(shown.values())),
         is_unfinished=is_unfinished(connection, domains),
+        choices=every,
     )
 
 
@@ -111,7 +114,7 @@ def _showing(changes: Changes, ads: _Ads) -> Sequence[Example]:
 def _pick(shown: Sequence[Sequence[Example]]) -> Sequence[Example]:
     """Return ads with what is new, other than each rival's first. The rivals take turns."""
     turns = [
-        (turn, one.change.kind, place, one)
+        (turn, one.change.place, place, one)
         for place, own in enumerate(shown)
         for turn, one in enumerate(own[1:])
         if one.change and one.change.kind <= ChangeKind.NEW_HEADLINE

@@ -36,10 +36,11 @@ WHERE list_id = :list AND domain = :client FOR SHARE
 _CREATE = text(f"""
 INSERT INTO reports (
     user_id, list_id, client, first_day, last_day, rivals, sender, comment, with_changes,
-    title, notes, findings
+    title, notes, findings, client_name, unticked
 )
 SELECT :user, :list, :client, :first, :last, CAST(:rivals AS text[]), :sender, :comment, :changes,
-    :title, CAST(:notes AS jsonb), CAST(:findings AS text[])
+    :title, CAST(:notes AS jsonb), CAST(:findings AS text[]), :client_name,
+    CAST(:unticked AS text[])
 WHERE (SELECT count(*) FROM reports WHERE user_id = :user AND list_id = :list) < {MAX_LINKS}
 """)
 
@@ -79,6 +80,8 @@ class ReportLinks:
             "title": brief.title,
             "notes": json.dumps({one.id: one.note for one in brief.saved}),
             "findings": sorted(brief.findings),
+            "client_name": brief.client_name,
+            "unticked": sorted(brief.unticked),
             "first": brief.period.first,
             "last": brief.period.last,
         }
@@ -128,4 +131,6 @@ def _brief(row: Row[Any], saved: Sequence[SavedAd] = ()) -> Brief:
         title=row.title,
         saved=saved,
         findings=frozenset(row.findings),
+        client_name=row.client_name,
+        unticked=frozenset(row.unticked),
     )

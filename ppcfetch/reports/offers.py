@@ -1,98 +1,69 @@
-"""The offers of some domains in a period: headlines with a price or a discount.
+"""The offers of some domains in a period.
 
-The ads say which offers ran. The events say which of them are new, changed or ended, so this table
-agrees with the inbox.
+The versions of the ads say which offers ran. The events say which of them are new, changed or
+ended, so this table agrees with the inbox. Both were worked out when the words arrived.
 """
 
-import json
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import date
 from enum import StrEnum
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
-from ppcfetch.catalogue.wordings import headline_key
 from ppcfetch.database.reading import planned_once
 from ppcfetch.database.rows import as_named_tuples
-from ppcfetch.days import archive_day_sql, start_of
+from ppcfetch.days import archive_day_sql
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.checks import UNSHOWN
-from ppcfetch.events.kinds import Kind
+from ppcfetch.events.event import Event
+from ppcfetch.events.kinds import WORDINGS, Kind
+from ppcfetch.events.phrase_store import read_phrases_by_key
+from ppcfetch.events.selection import Span, read_events
 from ppcfetch.events.takedowns import read_takedowns
-from ppcfetch.events.words import quote_words
 from ppcfetch.frozen import fast_init
+from ppcfetch.phrases.history import LAG
+from ppcfetch.phrases.moves import LINGERING, Move, MoveKind
+from ppcfetch.phrases.phrasebook import Phrase
+from ppcfetch.phrases.splitting import Place
 from ppcfetch.prices.amounts import Amount
-from ppcfetch.prices.offers import amounts_of_offer, is_offer
+from ppcfetch.prices.terms import AmountRole, Term, Terms, changed_terms, read_terms
 from ppcfetch.reports.period import Period
 from ppcfetch.verdicts import Verdict
-from ppcfetch.verdicts.accounts import read_verdicts
+from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.words import plain
 
-_HEADLINES = text("""
-SELECT asked.domain, (
-    SELECT json_agg(headline) FROM (
-        SELECT DISTINCT headline COLLATE "C" AS headline FROM ad_content
-        WHERE domain = asked.domain AND wording IS NOT NULL AND headline IS NOT NULL
-    ) read
-) AS headlines
-FROM unnest(CAST(:domains AS text[])) AS asked (domain)
-""")
-
-# The headlines of each domain are the keys of a JSON object, so each ad needs only one look-up.
-# Ads from before the period count only for the day on which the headline began.
+# Ads from before the period count only for the day on which the offer began.
 _SHOWN = planned_once(f"""
 SELECT asked.domain, shown.*,
     (SELECT name FROM advertisers WHERE advertiser_id = shown.advertiser_id) AS name
-FROM jsonb_each(CAST(:headlines AS jsonb)) AS asked (domain, headlines)
+FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 CROSS JOIN LATERAL (
-    SELECT said.headline, said.advertiser_id, count(*) FILTER (WHERE last_shown >= :start) AS ads,
-        {archive_day_sql("min(first_shown)")} AS first_day,
-        {archive_day_sql("max(last_shown)")} AS last_day,
-        (array_agg(said.creative_id ORDER BY last_shown DESC, said.creative_id))[1] AS creative_id
+    SELECT topic, advertiser_id, min(first_day) AS first_day, max(last_day) AS last_day,
+        count(DISTINCT creative_id) FILTER (WHERE last_day >= :first) AS ads,
+        max(last_day) FILTER (WHERE replaced_on IS NULL) AS current_day,
+        (array_agg(creative_id ORDER BY last_day DESC, creative_id))[1] AS creative_id,
+        mode() WITHIN GROUP (ORDER BY phrase_id) FILTER (WHERE last_day >= :first) AS phrase_id,
+        array_agg(DISTINCT phrase_id) FILTER (WHERE last_day >= :first) AS phrase_ids
     FROM (
-        SELECT advertiser_id, creative_id, headline FROM ad_content
-        WHERE domain = asked.domain AND wording IS NOT NULL AND asked.headlines ? headline
-        OFFSET 0
-    ) said
+        SELECT * FROM ad_versions WHERE domain = asked.domain AND offer_topics <> '{{}}' OFFSET 0
+    ) version
     CROSS JOIN LATERAL (
-        SELECT first_shown, last_shown FROM ads
-        WHERE domain = asked.domain AND advertiser_id = said.advertiser_id
-            AND creative_id = said.creative_id
+        SELECT coalesce(edited_on, {archive_day_sql("first_shown")}) AS first_day,
+            greatest(edited_on, least({archive_day_sql("last_shown")}, replaced_on - 1)) AS last_day
+        FROM ads
+        WHERE domain = asked.domain AND advertiser_id = version.advertiser_id
+            AND creative_id = version.creative_id AND last_shown IS NOT NULL
         OFFSET 0
     ) ad
-    WHERE last_shown IS NOT NULL AND (first_shown >= :after) IS NOT true
-    GROUP BY said.headline, said.advertiser_id
-    HAVING max(last_shown) >= :start
+    CROSS JOIN unnest(offer_topics, offer_phrase_ids) AS offer (topic, phrase_id)
+    WHERE (first_day > :last) IS NOT true
+    GROUP BY topic, advertiser_id
+    HAVING max(last_day) >= :first
 ) shown
-ORDER BY ads DESC, headline, advertiser_id
-""")
-
-# `is_offer` is not used, since a picture may have been read better after its event. An end is only
-# known some days after it happened.
-_EVENTS = planned_once(f"""
-SELECT events.domain, kind, day, away_since, is_doubted, said.headline,
-    old.headline AS old_headline, old.description AS old_description,
-    old.creative_id IS NOT NULL AS has_old
-FROM events
-CROSS JOIN LATERAL (
-    SELECT headline FROM ad_content
-    WHERE domain = events.domain AND advertiser_id = events.advertiser_id
-        AND creative_id = events.creative_ids[1]
-    OFFSET 0
-) said
-LEFT JOIN LATERAL (
-    SELECT creative_id, headline, description FROM ad_content
-    WHERE domain = events.domain AND advertiser_id = events.advertiser_id
-        AND creative_id = events.old_creative_id
-    OFFSET 0
-) old ON true
-WHERE events.domain = ANY(CAST(:domains AS text[])) AND day BETWEEN :first AND :known_by
-    AND coalesce(away_since, day) BETWEEN :first AND :last
-    AND kind IN ('{Kind.WORDING_NEW}', '{Kind.WORDING_CHANGED}', '{Kind.WORDING_ENDED}')
-ORDER BY day, id
+ORDER BY ads DESC, topic, advertiser_id
 """)
 
 
@@ -108,126 +79,199 @@ class OfferState(StrEnum):
 @fast_init
 @dataclass(frozen=True, slots=True)
 class Offer:
-    """A headline with a price or a discount, and all ads of a domain that have it."""
+    """One offer of a domain, however many ads and phrases carry it."""
 
     domain: DomainName
     state: OfferState
     headline: str
+    """The phrase that makes the offer, from any part of an ad."""
     ads: int
     """Those that ran in the period."""
     first_day: date | None
-    """When it was first shown. For a change, when the new value was."""
+    """When it was first seen. For a change, when the new value was."""
     last_day: date
-    """When it was last shown, which may be after the period."""
+    """When it was last seen, which may be after the period."""
     has_ended: bool
-    """Whether that was in the period, and it has not been shown since."""
+    """Whether that was in the period, and it has not been seen since."""
     advertiser_id: str
     """With `creative_id`, an ad that has it."""
     creative_id: str
     is_by_other: bool = False
     """Whether that advertiser is somebody else than the domain's owner, for the viewer."""
     paid_by: str = ""
-    """That advertiser's name, unless it is known to be the owner or a partner."""
+    """That advertiser's name, unless the advertiser speaks for the owner."""
     was: str = ""
-    """The headline before the change."""
+    """The phrase before the change."""
     was_since: date | None = None
     is_doubted: bool = False
     """Whether a number of the change was read from just one picture."""
+    topic: int = 0
+    place: Place = Place.HEADLINE
+    terms: Terms | None = None
+    old_terms: Terms | None = None
+    move: Move | None = None
+    """The latest move that the offer has made in the period."""
+    variants: Sequence[str] = ()
+    """Its phrases with further subjects, such as other towns."""
 
     @property
     def values(self) -> tuple[Amount | None, Amount | None]:
         """The amount before a change, if any, and the present one."""
-        before, now = amounts_of_offer(self.was), amounts_of_offer(self.headline)
-        changed = (
-            pair for pair in zip(before, now, strict=False) if pair[0].value != pair[1].value
-        )
-        return next(changed, (next(iter(before), None), next(iter(now), None)))
+        before, now = self._main_terms()
+        return before.amount if before else None, now.amount if now else None
+
+    @property
+    def amount_role(self) -> AmountRole | None:
+        """What the amounts of `values` mean."""
+        now = self._main_terms()[1]
+        return now.role if now else None
+
+    def _main_terms(self) -> tuple[Term | None, Term | None]:
+        # Only an offer that another program has made lacks its terms.
+        new = self.terms or read_terms(self.headline)
+        old = self.old_terms or (read_terms(self.was) if self.was else None)
+        if old and new and (pairs := changed_terms(old, new)):
+            return pairs[0]
+        return None, next(iter(new.amounts), None) if new else None
 
 
 def read_offers(
     connection: Connection, domains: Sequence[DomainName], period: Period, viewer: int | None
 ) -> list[Offer]:
     """Return the offers that ran in a period: by state, then the latest to begin or end first."""
-    read = connection.execute(_HEADLINES, {"domains": [one.name for one in domains]})
-    every = {name: dict.fromkeys(filter(is_offer, own or ())) for name, own in read}
-    headlines = {name: own for name, own in every.items() if own}
-    days = {"first": period.first, "last": period.last, "known_by": period.last + UNSHOWN}
-    events = _by_domain(connection.execute(_EVENTS, {"domains": list(headlines), **days}).all())
-    taken_down = {one.domain.name: one.day for one in read_takedowns(connection, headlines)}
-    limits = {"start": period.start, "after": start_of(period.after)}
-    wanted = json.dumps(headlines, ensure_ascii=False)
-    shown = _by_domain(connection.execute(_SHOWN, {"headlines": wanted, **limits}).all())
-    payers = {(domain, row.advertiser_id) for domain, rows in shown.items() for row in rows}
-    verdicts = read_verdicts(connection, [key for key in payers if key[0] != key[1]], viewer)
-    offers = [
-        offer
-        for domain, rows in shown.items()
-        for offer in _offers(
-            DomainName(domain),
-            rows,
-            events[domain],
-            verdicts=verdicts,
-            period=period,
-            taken_down=taken_down.get(domain),
-        )
-    ]
-    return sorted(offers, key=_order)
+    events = read_events(connection, domains, span_of_moves(period), viewer, kinds=WORDINGS)
+    return read_offers_with(connection, domains, period, viewer, events=events)
 
 
-def _by_domain(rows: Sequence[Row[Any]]) -> Mapping[str, Sequence[Row[Any]]]:
-    found = defaultdict(list)
-    for row in as_named_tuples(rows):
-        found[row.domain].append(row)
-    return found
+def span_of_moves(period: Period) -> Span:
+    """Return the days of the events that say what became of a period's offers."""
+    return Span(first_day=period.first - LINGERING, last_day=period.last + UNSHOWN)
+
+
+def is_within(event: Event, period: Period) -> bool:
+    """Return whether an event happened in a period. An end is only known some days later."""
+    day = event.away_since if event.move and event.away_since else event.day
+    return period.first <= day <= period.last
+
+
+def read_offers_with(
+    connection: Connection,
+    domains: Sequence[DomainName],
+    period: Period,
+    viewer: int | None,
+    *,
+    events: Sequence[Event],
+) -> list[Offer]:
+    """Return the same as `read_offers`, given the events in the `span_of_moves`."""
+    days = {"first": period.first, "last": period.last}
+    found = connection.execute(_SHOWN, {"domains": [one.name for one in domains], **days})
+    rows = list(as_named_tuples(found.all()))
+    shown: dict[str, dict[int, list[Row[Any]]]] = defaultdict(lambda: defaultdict(list))
+    for row in rows:
+        shown[row.domain][row.topic].append(row)
+    keys = {(row.domain, one) for row in rows for one in row.phrase_ids}
+    moves: dict[str, list[Event]] = defaultdict(list)
+    for event in sorted(events, key=lambda one: (one.day, one.id)):
+        domain, move = event.domain.name, event.move
+        if move and event.is_offer and domain in shown:
+            moves[domain].append(event)
+            keys |= {(domain, one) for one in (move.phrase_id, move.old_phrase_id) if one}
+    payers = {(row.domain, row.advertiser_id) for row in rows if row.domain != row.advertiser_id}
+    facts = _Facts(
+        period,
+        read_phrases_by_key(connection, keys),
+        *read_verdicts_and_owners(connection, payers, viewer),
+        {one.domain.name: one.day for one in read_takedowns(connection, shown)},
+    )
+    every = (_offers(domain, own, moves[domain], facts) for domain, own in shown.items())
+    return sorted((offer for own in every for offer in own), key=_order)
+
+
+@dataclass(frozen=True, slots=True)
+class _Facts:
+    period: Period
+    phrases: Mapping[tuple[str, int], Phrase]
+    verdicts: Mapping[tuple[str, str], Verdict | None]
+    owners: Collection[tuple[str, str]]
+    taken_down: Mapping[str, date]
+
+    def is_owners(self, row: Row[Any]) -> bool:
+        return (row.domain, row.advertiser_id) in self.owners or row.domain == row.advertiser_id
 
 
 def _offers(
-    domain: DomainName,
-    rows: Sequence[Row[Any]],
-    events: Sequence[Row[Any]],
-    *,
-    verdicts: Mapping[tuple[str, str], Verdict | None],
-    period: Period,
-    taken_down: date | None,
+    domain: str, shown: Mapping[int, Sequence[Row[Any]]], events: Sequence[Event], facts: _Facts
 ) -> Iterator[Offer]:
     """Yield a domain's offers. One that a change has replaced, and that has ended, is left out."""
-    by_headline = defaultdict(list)
-    for row in rows:
-        by_headline[headline_key(row.headline)].append(row)
-    keyed = [(headline_key(one.headline), one) for one in events]
-    began = {key: one for key, one in keyed if one.kind != Kind.WORDING_ENDED}
-    ended = {key: one.away_since for key, one in keyed if one.kind == Kind.WORDING_ENDED}
-    replaced = {headline_key(one.old_headline) for one in began.values() if one.has_old}
-    for key, same in by_headline.items():
-        event, last_day = began.get(key), max(row.last_day for row in same)
-        is_gone = taken_down is not None and last_day <= taken_down <= period.last
-        has_ended = is_gone or ended.get(key) == last_day
-        if has_ended and key in replaced and event is None:
+    period, began, ended, replaced = facts.period, {}, {}, set()
+    for event, move in ((one, one.move) for one in events if one.move):
+        if move.old_topic and move.kind is not MoveKind.VARIANT and event.day <= period.last:
+            replaced.add(move.old_topic)
+        if is_within(event, period) and event.kind is Kind.WORDING_ENDED:
+            ended[move.topic] = event
+        elif is_within(event, period) and move.family != move.topic:
+            began[move.topic] = event
+    newest = max(row.last_day for rows in shown.values() for row in rows)
+    for topic, rows in shown.items():
+        offer, start, end = _running(rows, facts), began.get(topic), ended.get(topic)
+        current = max(row.current_day or date.min for row in rows)
+        is_replaced = topic in replaced and current < newest - LAG and offer.last_day <= period.last
+        if is_replaced and not start:
             continue
-        change = event if event and event.kind == Kind.WORDING_CHANGED and event.has_old else None
-        before = by_headline.get(headline_key(change.old_headline), ()) if change else ()
-        verdict = verdicts.get((domain.name, same[0].advertiser_id), Verdict.OWN)
-        first_day = event.day if event else _first_day(same)
-        state = OfferState.ENDED if has_ended else OfferState.RUNNING
-        # Its event waits until the domain's older ads are read.
-        if event or period.first <= (first_day or date.min):
-            state = OfferState.CHANGED if change else OfferState.NEW
-        yield Offer(
-            domain=domain,
-            state=state,
-            headline=plain(" ".join(same[0].headline.split())),
-            ads=sum(row.ads for row in same),
-            first_day=first_day,
-            last_day=last_day,
-            has_ended=has_ended,
-            advertiser_id=same[0].advertiser_id,
-            creative_id=same[0].creative_id,
-            is_by_other=verdict is Verdict.OTHER,
-            paid_by=plain(same[0].name) if verdict in {Verdict.OTHER, None} else "",
-            was=quote_words(change.old_headline, change.old_description) if change else "",
-            was_since=_first_day(before),
-            is_doubted=bool(event and event.is_doubted),
-        )
+        is_gone = offer.last_day <= facts.taken_down.get(domain, date.max) <= period.last
+        if is_replaced or is_gone or (end and end.away_since == offer.last_day):
+            offer = replace(
+                offer, state=OfferState.ENDED, has_ended=True, move=end.move if end else None
+            )
+        yield _begun(offer, start, shown, facts) if start else offer
+
+
+def _running(rows: Sequence[Row[Any]], facts: _Facts) -> Offer:
+    """Return an offer without a move. The owner's ads stand for it, if the owner has any."""
+    main = max(rows, key=facts.is_owners)
+    phrase = facts.phrases[main.domain, main.phrase_id]
+    others = (facts.phrases[main.domain, one] for one in main.phrase_ids if one != phrase.id)
+    return Offer(
+        domain=DomainName(main.domain),
+        state=OfferState.RUNNING,
+        headline=plain(phrase.text),
+        ads=sum(row.ads for row in rows),
+        first_day=_first_day(rows),
+        last_day=max(row.last_day for row in rows),
+        has_ended=False,
+        advertiser_id=main.advertiser_id,
+        creative_id=main.creative_id,
+        is_by_other=facts.verdicts.get((main.domain, main.advertiser_id)) is Verdict.OTHER,
+        paid_by="" if facts.is_owners(main) else plain(main.name) or main.advertiser_id,
+        topic=main.topic,
+        place=phrase.place,
+        terms=phrase.terms,
+        variants=[plain(one.text) for one in others if one.is_variant],
+    )
+
+
+def _begun(
+    offer: Offer, event: Event, shown: Mapping[int, Sequence[Row[Any]]], facts: _Facts
+) -> Offer:
+    """Return an offer with the words and the day of the move that has launched or changed it."""
+    if (move := event.move) is None:
+        return offer
+    phrase = facts.phrases[event.domain.name, move.phrase_id]
+    old = facts.phrases.get((event.domain.name, move.old_phrase_id or 0))
+    return replace(
+        offer,
+        state=OfferState.CHANGED if old else OfferState.NEW,
+        headline=plain(phrase.text),
+        first_day=event.day,
+        was=plain(old.text) if old else "",
+        was_since=_first_day(shown.get(move.old_topic or 0, ())),
+        is_doubted=event.is_doubted,
+        place=phrase.place,
+        terms=phrase.terms,
+        old_terms=old.terms if old else None,
+        move=move,
+        variants=[one for one in offer.variants if one != plain(phrase.text)],
+    )
 
 
 def _first_day(rows: Sequence[Row[Any]]) -> date | None:

@@ -9,10 +9,19 @@ from ppcfetch.brands.news import read_brand_events
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.history import is_unfinished
-from ppcfetch.events.ranking import is_routine, is_warning, merge, with_clients
-from ppcfetch.events.selection import Span, read_events, with_details
+from ppcfetch.events.kinds import WORDINGS
+from ppcfetch.events.ranking import (
+    biggest_move,
+    is_feed,
+    is_minor,
+    is_routine,
+    is_warning,
+    merge,
+    with_clients,
+)
+from ppcfetch.events.selection import REPORTED, Span, read_events, with_details
 from ppcfetch.following.roles import Roles, read_roles
-from ppcfetch.reports.offers import Offer, read_offers
+from ppcfetch.reports.offers import Offer, is_within, read_offers, read_offers_with, span_of_moves
 from ppcfetch.reports.period import Period
 from ppcfetch.reports.report import COMPARED
 from ppcfetch.reports.trends import Trend, read_trends
@@ -49,6 +58,8 @@ class Overview:
     pages: int
     is_unfinished: bool
     """Whether ads are still being read, or the past filled in."""
+    opening: Event | None = None
+    """The biggest move of a rival, with its details."""
 
 
 def read_list_offers(
@@ -65,17 +76,25 @@ def read_overview(
     connection: Connection, list_id: int, period: Period, viewer: int, *, page: int = 1
 ) -> Overview:
     """Return the overview of a list that the viewer is known to see."""
-    listed = read_list_offers(connection, list_id, period, viewer)
-    every = {*listed.roles.clients, *listed.roles.rivals}
-    compared = _compared(listed.roles)
+    roles = read_roles(connection, list_id)
+    every, compared, rivals = {*roles.clients, *roles.rivals}, _compared(roles), set(roles.rivals)
     span, in_table = Span(first_day=period.first, last_day=period.last), set(compared)
-    events = read_events(connection, every, span, viewer, summed=True, routine=False)
+    moves = read_events(connection, every, span_of_moves(period), viewer, kinds=WORDINGS)
+    offers = read_offers_with(connection, compared, period, viewer, events=moves)
+    listed = ListOffers(roles, offers, len(every) - len(compared))
+    kinds = REPORTED - WORDINGS
+    events = read_events(connection, every, span, viewer, kinds=kinds, summed=True, routine=False)
+    events += [one for one in moves if is_within(one, period)]
     events += [one for one in read_brand_events(connection, viewer, span) if one.domain in every]
+    merged = merge(with_clients(events, rivals))
+    # The row for many small changes stands here, since the table has a row for each price.
     ranked = [
         one
-        for one in merge(with_clients(events, set(listed.roles.rivals)))
-        if not is_routine(one) and not (one.is_offer and one.domain in in_table)
+        for one in merged
+        if not is_routine(one) and (is_feed(one) or not (one.is_offer and one.domain in in_table))
     ]
+    ranked.sort(key=is_minor)
+    biggest = biggest_move(one for one in merged if one.domain in rivals)
     pages = max(1, -(-len(ranked) // _EVENTS))
     page = min(max(1, page), pages)
     trends = read_trends(connection, compared[:_SIDE_BY_SIDE], period)
@@ -88,6 +107,7 @@ def read_overview(
         page=page,
         pages=pages,
         is_unfinished=is_unfinished(connection, compared),
+        opening=biggest and with_details(connection, [biggest])[0],
     )
 
 

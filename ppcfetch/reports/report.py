@@ -91,6 +91,10 @@ class Brief:
     """The ticked saved ads, with the notes that the client is to read."""
     findings: Collection[str] = ()
     """The ticked advertisers and domains that used the brand."""
+    client_name: str = ""
+    """What the report calls the client. If empty, it uses the domain."""
+    unticked: Collection[str] = ()
+    """The keys of the rows about rivals that are left out."""
 
     @property
     def values(self) -> dict[str, object]:
@@ -199,6 +203,12 @@ def require_rivals(connection: Connection, brief: Brief) -> None:
 def parse_title(typed: str) -> str:
     """Return a title on one line. Raises: NotAllowedNow."""
     return parse_line(typed, MAX_TITLE, _("The title has {} characters, but at most {} fit."))
+
+
+def parse_client_name(typed: str) -> str:
+    """Return the client's name on one line. Raises: NotAllowedNow."""
+    refusal = _("The client’s name has {} characters, but at most {} fit.")
+    return parse_line(typed, MAX_TITLE, refusal)
 
 
 def parse_sender(typed: str) -> str:

@@ -1,11 +1,22 @@
 """Retired names of `ppcfetch.verdicts`."""
 
-from sqlalchemy import Engine
+from collections.abc import Collection, Mapping
+
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.audit import OperatorAction
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotFound
-from ppcfetch.verdicts.store import remove_marks
+from ppcfetch.verdicts import Verdict
+from ppcfetch.verdicts.accounts import read_verdicts_and_owners
+from ppcfetch.verdicts.store import Key, remove_marks
+
+
+def read_verdicts(
+    connection: Connection, keys: Collection[Key], viewer: int | None
+) -> Mapping[Key, Verdict | None]:
+    """Return whose account each of some advertisers is for a viewer."""
+    return read_verdicts_and_owners(connection, keys, viewer)[0]
 
 
 def unmark_advertiser(engine: Engine, advertiser_id: str, action: OperatorAction) -> int:

@@ -11,7 +11,7 @@ from ppcfetch.database.rows import as_named_tuples
 from ppcfetch.days import RECORDS_BEGIN
 from ppcfetch.domain_name import DomainName
 from ppcfetch.verdicts.names import likeness
-from ppcfetch.verdicts.rule import ESTABLISHED, YEAR, Account, Record, Verdict
+from ppcfetch.verdicts.rule import ESTABLISHED, YEAR, Account, Record, Verdict, speaks_for_owner
 from ppcfetch.verdicts.store import Key, read_flagged, read_given_verdicts, read_said
 
 _RECORDS = planned_once("""
@@ -57,13 +57,20 @@ def read_accounts(
     return seen_by(connection, read_records(connection, keys), viewer)
 
 
-def read_verdicts(
+def read_verdicts_and_owners(
     connection: Connection, keys: Collection[Key], viewer: int | None
-) -> Mapping[Key, Verdict | None]:
-    """Return only the verdicts of `read_accounts`, which is quicker for reviewed advertisers."""
+) -> tuple[Mapping[Key, Verdict | None], Collection[Key]]:
+    """Return the verdicts, and the advertisers that speak for their domain's owner.
+
+    This is quicker than `read_accounts` for reviewed advertisers.
+    """
     given = read_given_verdicts(connection, keys, viewer)
     records = read_records(connection, [key for key in keys if key not in given])
-    return given | {key: Account(record).verdict for key, record in records.items()}
+    verdicts = given | {key: Account(record).verdict for key, record in records.items()}
+    shares = {key: record.share for key, record in records.items()}
+    return verdicts, {
+        key for key, one in verdicts.items() if speaks_for_owner(one, shares.get(key, 0))
+    }
 
 
 def seen_by(

@@ -23,6 +23,8 @@ AGENCY = 3
 """Other domains from which on a large payer is more likely an agency than the owner."""
 LARGE = 0.1
 """The share of a domain's ads that makes a payer large."""
+_MAIN = 1 / 3
+"""The share of a domain's ads that makes an unreviewed payer one of the main payers."""
 
 
 class Verdict(StrEnum):
@@ -152,6 +154,11 @@ class Account:
 def whose(said: Verdict | None, *, is_proven: bool) -> Verdict | None:
     """Return whose account it is, given the verdict that counts and whether it has a `proof`."""
     return said or (Verdict.OWN if is_proven else None)
+
+
+def speaks_for_owner(verdict: Verdict | None, share: float) -> bool:
+    """Return whether an advertiser's offers are the owner's, given its share of the ads."""
+    return verdict is not Verdict.OTHER if verdict else share >= _MAIN
 
 
 def suggest(record: Record, other_domains: int) -> Verdict:

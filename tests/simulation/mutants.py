@@ -424,16 +424,14 @@ ppcfetch/events/older_ads.py
 * no wording waits for a deleted picture (contract/events/test_wordings.py)
 - OR picture IS NULL OR old.format
 + OR old.format
-ppcfetch/events/wording_queue.py
+ppcfetch/events/moves.py
 * a wording waits for the older ads (contract/following/test_late_wordings.py)
-- waiting += found
-+ pass
-ppcfetch/events/wordings.py
+- if not (is_all_read or read_ready(connection, [older])):
++ if False:
+ppcfetch/phrases/judging.py
 * a wording is told once (contract/events/test_wordings.py)
-- without(every, map(stored_ad, reported))
--     fresh = without(unreported, read_older(connection, list
-+ every
-+     fresh = without(unreported, read_older(connection, list
+- elif not earlier:
++ else:
 ppcfetch/brands/ads.py
 * an ad that is resumed is new again (contract/following/test_brand_alerts.py)
 - WHERE excluded.is_new AND

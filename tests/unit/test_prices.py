@@ -7,7 +7,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ppcfetch.prices.amounts import SYMBOLS_FILE, find_amounts
-from ppcfetch.prices.offers import amounts_of_offer, is_offer
+from ppcfetch.prices.offers import is_offer
+from ppcfetch.prices.terms import read_terms
 from tests.support.currencies import symbols
 
 
@@ -49,26 +50,63 @@ from tests.support.currencies import symbols
         ("خصم ٣٠٪", "٣٠٪", "30"),
         ("100% Wool, 20% Off", "20%", "20"),
         ("First Month 100% Off", "100%", "100"),
+        ("Was $279 Now $254", "$254", "254"),
+        ("Statt 99 € nur 79 €", "79 €", "79"),
+        ("Homes From $450K", "$450K", "450000"),
+        ("Villas at £1.5m", "£1.5m", "1500000"),
+        ("Kaos Rp 99rb", "Rp 99rb", "99000"),
+        ("Galaxy S24 899 €", "899 €", "899"),
+        ("Montres à 19€99", "19€99", "19.99"),
+        ("新車198万円から", "198万円", "1980000"),
+        ("운동화 2만원", "2만원", "20000"),
+        ("Save 50p", "50p", "0.5"),
+        ("Pizza 990 Ft", "990 Ft", "990"),
+        ("Skor 499:-", "499:-", "499"),
+        ("82％OFFで交換", "82％", "82"),
     ],
 )
 def test_an_offer_has_its_amount(headline, written, value):
-    [amount] = amounts_of_offer(headline)
+    [term] = read_terms(headline).amounts
 
-    assert (amount.written, amount.value) == (written, Decimal(value))
-
-
-@pytest.mark.parametrize(
-    "headline",
-    ["Half Price Tents", "Socks: 3 for 2", "Buy One Get One Free", "全场8折", "2x1 en Gafas"],
-)
-def test_some_discounts_have_no_amount(headline):
-    assert (is_offer(headline), amounts_of_offer(headline)) == (True, ())
+    assert (term.amount.written, term.amount.value) == (written, Decimal(value))
 
 
 @pytest.mark.parametrize(
     "headline",
     [
-        *("100% Wool", "100% Wool Sale", "Sale: 95% Cotton", "70% Cocoa - Sale", "0% Finance"),
+        *("Half Price Tents", "Socks: 3 for 2", "Buy One Get One Free", "全场8折", "2x1 en Gafas"),
+        *("100% Wool Sale", "Sale: 95% Cotton", "70% Cocoa - Sale", "Black Friday Deals"),
+        *("Start your 7-day free trial", "Try it 7-days free", "Watch free for a week"),
+    ],
+)
+def test_some_discounts_have_no_amount(headline):
+    assert read_terms(headline).amounts == ()
+
+
+@pytest.mark.parametrize(
+    ("text", "roles"),
+    [
+        ("£10 off Boots", ["discount"]),
+        ("Save up to £10", ["discount"]),
+        ("Sale: Boots £89", ["price"]),
+        ("20% Off Boots From $59", ["discount", "price"]),
+        ("$10 Off Orders Over $50", ["discount", "threshold"]),
+        ("Free Shipping Over $50", ["threshold"]),
+        ("Gratis Versand ab 50 €", ["threshold"]),
+        ("Free Delivery, Sofas From £499", ["price"]),
+        ("Beds Under $500", ["price"]),
+    ],
+)
+def test_the_words_beside_an_amount_give_it_its_role(text, roles):
+    assert [one.role for one in read_terms(text).amounts] == roles
+
+
+@pytest.mark.parametrize(
+    "headline",
+    [
+        *("100% Wool", "0% Finance", "Flats for Sale", "Win $5,000", "Earn $25/hr", "100 Ft Hoses"),
+        *("Loans up to £25,000", "$2 Billion Recovered", "Save $100s/mo", "$150 minimum order"),
+        *("4.6 (2.9K) · $$ · Open", "30 Days Free Returns", "1080p Cameras"),
         *(
             "Compare 40 Office Plants",
             "40% Office Space",
@@ -93,6 +131,7 @@ def test_other_numbers_make_no_offer(headline):
 
 @given(st.text("0123456789.,'% -€$£KRrs٣²", max_size=30))
 def test_any_text_gives_amounts_that_are_in_it(text):
+    read_terms(text)
     for amount in find_amounts(text):
         assert text[amount.start : amount.end] == amount.written
 

@@ -14,6 +14,7 @@ from ppcfetch.events.words import describe
 from ppcfetch.following.watch_list import read_since
 from ppcfetch.inbox.news import Selection
 from ppcfetch.inbox.watched import NewsPage, read_news_page
+from ppcfetch.phrases.moves import MoveKind
 from ppcfetch.verdicts import Verdict
 from web.api.answers import Answer
 from web.api.questions import Question
@@ -79,6 +80,9 @@ class NewsEvent(Answer):
     is_warning: bool
     is_doubted: bool = Field(description="a changed number was read from just one picture")
     sentence: str
+    move: MoveKind | None = Field(
+        default=None, description="what happened to a phrase; later releases may add kinds"
+    )
 
 
 class WatchedNews(Answer):
@@ -154,4 +158,5 @@ def _event(event: Event) -> NewsEvent:
         is_warning=line.is_warning,
         is_doubted=event.is_doubted,
         sentence=str(line),
+        move=event.move.kind if event.move else None,
     )

@@ -5,6 +5,9 @@ from datetime import date
 from pydantic import Field
 
 from ppcfetch.following.roles import Role
+from ppcfetch.phrases.moves import MoveKind
+from ppcfetch.phrases.splitting import Place
+from ppcfetch.prices.terms import AmountRole
 from ppcfetch.reports.offers import OfferState
 from ppcfetch.reports.overview import read_list_offers
 from web.api.answers import Answer
@@ -25,18 +28,18 @@ class OfferPeriod(Question):
 
 
 class ListOffer(Answer):
-    """A headline with a price or a discount."""
+    """One offer of a domain, however many ads and phrases carry it."""
 
     domain: str
     role: Role
     state: OfferState
-    headline: str
+    headline: str = Field(description="the phrase that makes the offer")
     value: float | None = Field(description="its amount; null for an offer such as 3 for 2")
     unit: str | None = Field(description="`%`, or the currency as the ad writes it")
     old_headline: str | None = Field(description="before the change")
     old_value: float | None
     is_doubted: bool = Field(description="a number of the change was read from just one picture")
-    ads: int = Field(description="ads with this headline that ran in the period")
+    ads: int = Field(description="ads with this offer that ran in the period")
     first_shown: date | None
     last_shown: date
     has_ended: bool = Field(description="also true for a new offer that ended in the period")
@@ -44,6 +47,9 @@ class ListOffer(Answer):
     advertiser_id: str
     creative_id: str
     url: str = Field(description="the page of that ad")
+    amount_role: AmountRole | None = Field(default=None, description="what `value` means")
+    move: MoveKind | None = Field(default=None, description="later releases may add kinds")
+    found_in: Place = Field(default=Place.HEADLINE, description="where the phrase stands in its ad")
 
 
 class Offers(Answer):

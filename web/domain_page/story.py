@@ -10,7 +10,7 @@ from ppcfetch.days import archive_day
 from ppcfetch.events.event import Event
 from ppcfetch.events.history import first_day_of
 from ppcfetch.events.kinds import Kind
-from ppcfetch.events.words import Line, describe, name_day
+from ppcfetch.events.words import Line, describe, name_day, still_shows
 from ppcfetch.words import _, day, number, plural, shown_day
 from web.domain_page.figures import is_known
 from web.domain_page.selection import Selection
@@ -118,9 +118,10 @@ def _usual(page: DomainPage, total: Figures, selection: Selection) -> Story:
 
 def _named_by(event: Event) -> Sequence[SameAds]:
     """Return those ads of an event that can be seen; of a change, one from after and before."""
-    if event.old:
-        return [SameAds((stored,)) for stored in (*event.shown[:1], event.old)]
-    return fold_ads(filter(_is_visible, event.shown))[:BESIDE]
+    shown = [one for one in event.shown if still_shows(event, one)]
+    if event.old and event.old.ad.creative_id not in event.creative_ids:
+        return [SameAds((stored,)) for stored in (*shown[:1], event.old)]
+    return fold_ads(filter(_is_visible, shown))[:BESIDE]
 
 
 def _is_visible(stored: StoredAd) -> bool:

@@ -129,7 +129,7 @@ def _basis(page: DomainPage, selection: Selection) -> str:
     unread = ads - sum(len(one.ids) for one in choice.outlines if one.state != waiting)
     if page.backlog.words and not page.backlog:
         known += " " + _("Nothing is reading the words in pictures at the moment.")
-    if unread <= 0:
+    if unread <= 0 or page.backlog:  # The page counts what is still to be read in its bar.
         return known
     return f"{known} " + plural(unread, "{} has no preview yet.", "{} have no preview yet.")
 

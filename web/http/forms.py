@@ -23,7 +23,7 @@ MASK_BYTES = 32
 LARGE_FORMS = dict.fromkeys(
     ("lists.add", "lists.create", "lists.preview", "lists.remove", "lists.set_role"),
     2 * 1024 * 1024,
-)
+) | dict.fromkeys(("reports.preview", "reports.share"), 512 * 1024)
 """The most bytes of the forms that may be larger than others, by route."""
 SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS"})
 BY_LINK = frozenset({"messages.stop"})

@@ -21,7 +21,7 @@ from web.lists.periods import period_of
 _COLUMNS = (
     *("domain", "role", "state", "headline", "value", "unit", "old_headline", "old_value"),
     *("is_doubted", "ads", "first_shown", "last_shown", "has_ended", "by_somebody_else"),
-    *("advertiser_id", "creative_id", "url"),
+    *("advertiser_id", "creative_id", "url", "amount_role", "move", "found_in"),
 )
 
 _Cell = str | int | bool | Decimal | date | None
@@ -71,6 +71,7 @@ def rows_of(listed: ListOffers) -> Sequence[Mapping[str, _Cell]]:
             *(offer.first_day, offer.last_day, offer.has_ended, offer.is_by_other),
             *(offer.advertiser_id, offer.creative_id),
             f"{site().address}/ads/{offer.advertiser_id}/{offer.creative_id}",
+            *(offer.amount_role, offer.move.kind if offer.move else None, offer.place),
         )
         rows.append(dict(zip(_COLUMNS, cells, strict=True)))
     return rows

@@ -1,7 +1,7 @@
 """What the page of a list with rivals needs above its table: sentences, charts and links."""
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 
 from babel.dates import format_date, format_interval
@@ -11,8 +11,11 @@ from flask import request, url_for
 from ppcfetch.catalogue.wordings import changes
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.events.history import describe_wording_limit
+from ppcfetch.events.move_words import name_variants, tell_move
+from ppcfetch.events.ranking import set_aside
 from ppcfetch.events.words import describe
 from ppcfetch.following.lists import KeptList
+from ppcfetch.phrases.moves import MANY, weigh_move
 from ppcfetch.reports.offers import Offer, OfferState
 from ppcfetch.reports.overview import Overview, read_overview
 from ppcfetch.reports.period import Period
@@ -28,8 +31,8 @@ STATES = {
     OfferState.RUNNING: _("Running"),
     OfferState.ENDED: _("Ended"),
 }
-_OFFERS = 15
-"""Of each state. The file has all."""
+_OPEN, _FOLDED = 8, 200
+"""Offers that the page shows, and further ones that open on it. The file has all."""
 
 
 def overview_of(kept: KeptList) -> Mapping[str, object]:
@@ -43,6 +46,7 @@ def overview_of(kept: KeptList) -> Mapping[str, object]:
     found = services().catalogue.read(read_overview, kept.id, period, user.id, page=page)
     secret = offer_links().secret_of(kept.id, user.id) if kept.can_edit else None
     most = max((trend.active for trend in found.trends.values() if trend), default=0)
+    ranked = _ranked(found.listed.offers)
     return {
         "overview": found,
         "periods": named_periods(),
@@ -50,10 +54,15 @@ def overview_of(kept: KeptList) -> Mapping[str, object]:
         "period_name": name_period(period),
         "charted_name": name_period(period.charted),
         "within": partial(_within, kept.id),
+        "opening": tell_move(found.opening) if found.opening else "",
         "summary": _summary(found),
-        "offers": {state: _of_state(found.listed.offers, state) for state in OfferState},
+        "offers": _by_state(ranked[:_OPEN]),
+        "folded_offers": _by_state(ranked[_OPEN : _OPEN + _FOLDED]),
+        "more_offers": len(ranked[_OPEN:]),
+        "set_aside": set_aside,
+        "name_variants": name_variants,
         "states": STATES,
-        "most_offers": _OFFERS,
+        "most_folded": _FOLDED,
         "offers_left_out": describe_left_out(found.listed),
         "offers_address": secret and f"{site().address}/reports/{secret}/offers.csv",
         "wording_limit": describe_wording_limit(site().previews, most),
@@ -77,18 +86,39 @@ def _within(list_id: int, period: Period, endpoint: str = "lists.show", **more: 
     return url_for(endpoint, **query)  # type: ignore[arg-type]
 
 
-def _of_state(offers: Sequence[Offer], state: OfferState) -> Sequence[Offer]:
-    return [offer for offer in offers if offer.state is state]
+def _by_state(offers: Sequence[Offer]) -> Mapping[OfferState, Sequence[Offer]]:
+    return {state: [one for one in offers if one.state is state] for state in OfferState}
+
+
+def _ranked(offers: Sequence[Offer]) -> Sequence[Offer]:
+    """Return the major moves first, the biggest first, then running offers, then minor moves."""
+    minor = _minor_among(offers)
+    return sorted(
+        offers,
+        key=lambda one: (id(one) in minor, -weigh_move(one.move) if one.move else 0, -one.ads),
+    )
+
+
+def _minor_among(offers: Sequence[Offer]) -> Collection[int]:
+    """Return the `id` of each offer of a reseller, with a doubtful move, or in a product feed."""
+    small = Counter(one.domain for one in offers if one.move and one.move.is_small)
+    return {
+        id(one)
+        for one in offers
+        if one.paid_by
+        or (one.move and one.move.is_minor)
+        or (one.move and one.move.is_small and small[one.domain] >= MANY)
+    }
 
 
 def _summary(found: Overview) -> str:
     """Return what the rivals did themselves: a reseller's offer, or a takedown, is not that."""
-    rivals = set(found.listed.roles.rivals)
+    rivals, minor = set(found.listed.roles.rivals), _minor_among(found.listed.offers)
     gone = {domain for domain, trend in found.trends.items() if trend and trend.is_taken_down}
     counts = Counter(
         offer.state
         for offer in found.listed.offers
-        if offer.domain in rivals and not offer.is_by_other
+        if offer.domain in rivals and id(offer) not in minor
         if not (offer.state is OfferState.ENDED and offer.domain in gone)
     )
     words = {

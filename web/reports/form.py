@@ -17,15 +17,26 @@ from ppcfetch.reports.brand_use import read_brand_uses
 from ppcfetch.reports.choices import ReportChoices
 from ppcfetch.reports.links import Link
 from ppcfetch.reports.period import Period
-from ppcfetch.reports.report import COMPARED, Brief, parse_comment, parse_sender, parse_title
+from ppcfetch.reports.report import (
+    COMPARED,
+    Brief,
+    parse_client_name,
+    parse_comment,
+    parse_sender,
+    parse_title,
+)
 from ppcfetch.reports.saved_ads import SavedAd
-from ppcfetch.words import _, plural
+from ppcfetch.words import _, number, plural
 from web.http.visitor import require_user, services
 from web.lists.saved_ads import saved_ads
 from web.pages.ad import title_of
 
 _OFFERED, _TICKED = 100, 12
 """Findings that have a box, and those of them that are ticked at first."""
+_UNTICKED = 5_000
+"""What is remembered as unticked for one client."""
+_ROW = re.compile(r"[\w.-]{1,253}/\w{1,30}", re.ASCII)
+"""The key of a row about a rival."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,6 +89,7 @@ def fill_in(
     form = MultiDict({"client": client, "from": str(usual.first), "to": str(usual.last)})
     if not is_posted:
         form["title"] = last.title if last else ""
+        form["client_name"] = (last and last.client_name) or _suggested_name(client, clients)
         form["sender"] = last.sender if last else report_choices().latest_sender(user.id)
         if "rival" not in sent and "rivals" not in sent:
             rivals = last.rivals if last else roles.rivals[: COMPARED - 1]
@@ -112,6 +124,7 @@ def brief_of(list_id: int, form: MultiDict[str, str]) -> Brief:
         sender=parse_sender(form.get("sender", "")),
         comment=parse_comment(form.get("comment", "")),
         title=parse_title(form.get("title", "")),
+        client_name=parse_client_name(form.get("client_name", "")),
     )
 
 
@@ -130,7 +143,11 @@ def read_ticks(
     found = read(read_brand_uses, brief)
     uses = {one.target: one for one in found[:_OFFERED]}
     ticked = set(form.getlist("ticked"))
-    left_out = {*unticked, *set(form.getlist("was_ticked")) & {*saved, *uses}} - ticked
+    offered = set(form.getlist("was_ticked"))
+    rows = set(filter(_ROW.fullmatch, offered))
+    left_out = {*unticked, *offered & {*saved, *uses, *rows}} - ticked
+    if len(left_out) > _UNTICKED:
+        raise NotAllowedNow(_("At most {} rows can be unticked.").format(number(_UNTICKED)))
     ads = read(read_ads_by_key, [one.key for one in saved.values()])
     if suggests:
         recent = {
@@ -143,6 +160,7 @@ def read_ticks(
             brief,
             saved=[one for key, one in saved.items() if key in ticked],
             findings=ticked & set(uses),
+            unticked=set(filter(_ROW.fullmatch, left_out)),
         ),
         saved=[
             Box(key, title_of(ads[one.key]), one.domain.unicode, key in ticked)
@@ -170,6 +188,11 @@ def require_same_notes(brief: Brief, form: MultiDict[str, str]) -> None:
     shown = form.get("note_hashes", "").split()
     if shown and any(_note_hash(one) not in shown for one in brief.saved):
         raise NotAllowedNow(_("A note has changed meanwhile. Read it, then create the link again."))
+
+
+def _suggested_name(client: str, clients: Sequence[DomainName]) -> str:
+    known = next((one for one in clients if client in {one.name, one.unicode}), None)
+    return report_choices().suggest_name(known) if known else ""
 
 
 def _belongs(saved: SavedAd, stored: StoredAd | None, period: Period) -> bool:

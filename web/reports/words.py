@@ -25,11 +25,11 @@ _LABELS = {
     ChangeKind.SMALLER_DISCOUNT: _("Smaller discount"),
     ChangeKind.CHANGED_OFFER: _("Offer changed"),
     ChangeKind.NEW_OFFER: _("New offer"),
-    ChangeKind.CHANGED_HEADLINE: _("Headline changed"),
-    ChangeKind.NEW_HEADLINE: _("New headline"),
+    ChangeKind.CHANGED_HEADLINE: _("Message changed"),
+    ChangeKind.NEW_HEADLINE: _("New message"),
     ChangeKind.ENDED_OFFER: _("Offer ended"),
     ChangeKind.NEW_ADVERTISER: _("New advertiser"),
-    ChangeKind.ENDED_HEADLINE: _("Headline ended"),
+    ChangeKind.ENDED_HEADLINE: _("Message ended"),
     ChangeKind.RUNNING_OFFER: _("Still running"),
 }
 
@@ -39,7 +39,7 @@ def words_of(report: CompetitorReport) -> Mapping[str, object]:
     brief, period = report.brief, report.brief.period
     usual = _("{} and its rivals on Google") if brief.rivals else _("Google ads to {}")
     return {
-        "report_title": brief.title or usual.format(brief.client.unicode),
+        "report_title": brief.title or usual.format(brief.client_name or brief.client.unicode),
         "period_name": name_period(period),
         "summary": _summary(report),
         "labels": _LABELS,
@@ -68,14 +68,17 @@ def _summary(report: CompetitorReport) -> Sequence[str]:
         altered and plural(altered, "changed {} offer", "changed {} offers"),
     ]
     lesser = [
-        headlines and plural(headlines, "tried {} new headline", "tried {} new headlines"),
+        headlines and plural(headlines, "tried {} new message", "tried {} new messages"),
         ended and plural(ended, "ended {} offer", "ended {} offers"),
     ]
     said = [one for one in did if one] or [one for one in lesser if one]
     removed = sum(
         first.kind is ChangeKind.TAKEDOWN and (first.day or date.min) >= period.first
-        for first in (one.listed[0] for one in report.changes)
+        for first in (one.listed[0] for one in report.changes if one.listed)
     )
+    moves = [one for rival in report.changes for one in rival.listed if one.sentence]
+    biggest = min(moves, key=lambda one: one.place, default=None)
+    is_only = len(moves) == counts.total() == 1
     used = sum(bool(one.ads) for one in report.brand_uses)
     gone = plural(
         removed, "The ads of {} rival were removed.", "The ads of {} rivals were removed."
@@ -83,8 +86,10 @@ def _summary(report: CompetitorReport) -> Sequence[str]:
     brand = plural(
         used, "Your brand was used by {} advertiser.", "Your brand was used by {} advertisers."
     )
+    in_all = _("In all, your rivals {}.") if biggest else _("Your rivals {}.")
     sentences = [
-        _("Your rivals {}.").format(format_list(said, locale=LOCALE)) if said else "",
+        biggest.sentence if biggest else "",
+        in_all.format(format_list(said, locale=LOCALE)) if said and not is_only else "",
         gone if removed else "",
         brand if used else "",
     ]

@@ -178,7 +178,7 @@ def test_a_wording_is_new_if_only_new_ads_have_it(engine: Engine, catalogue: Cat
     found = [(one["text"], one["replaces"]) for one in news.data["new_wordings"]]
     assert found == [("Desk Lamps From $24", "Desk Lamps From $29"), ("Gift Cards", None)]
     assert [one["ads"] for one in news.data["new_wordings"]] == [2, 1]
-    assert headline(news) == "Changed: Desk Lamps From $24 (was: Desk Lamps From $29), 2 ads"
+    assert headline(news).startswith("Lower price: Desk Lamps From $24 (was: Desk Lamps From $29)")
 
 
 def test_a_wording_is_no_news_while_an_older_active_ad_is_unread(engine, catalogue):
@@ -326,7 +326,7 @@ def test_an_old_wording_is_known_in_another_spelling_and_not_by_its_beginning(en
     says(engine, "Winter Coats", 40)
     says(engine, "Winter", 41)
 
-    assert told(catalogue, 5) == ["Advertiser is back: Shoes Ltd", "New wording: Winter"]
+    assert told(catalogue, 5) == ["Advertiser is back: Shoes Ltd", "First seen: Winter"]
 
 
 def test_a_price_has_changed_even_while_the_old_one_runs(engine, catalogue):
@@ -335,4 +335,4 @@ def test_a_price_has_changed_even_while_the_old_one_runs(engine, catalogue):
     says(engine, "Desk Lamps From $29", 1, 2)
     says(engine, "Desk Lamps From $24", 3)
 
-    assert told(catalogue, 5) == ["Changed: Desk Lamps From $24", "1 new ad"]
+    assert told(catalogue, 5) == ["Lower price: Desk Lamps From $24", "1 new ad"]

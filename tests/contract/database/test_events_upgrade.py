@@ -97,6 +97,8 @@ def test_an_upgrade_delivers_what_was_owed_and_fills_in_the_rest(engine, empty_d
         ("wording_changed", ["CR0003"], "CR0001"),
     ]
     assert rows(engine, FEED_IDS_NOW) == served
+    changes = "SELECT is_news FROM events WHERE kind = 'wording_changed' AND NOT is_superseded"
+    assert rows(engine, changes) == [{"is_news": False}], "a period has the change once"
     offer = row(engine, "SELECT creative_ids FROM events WHERE is_offer AND is_news")
     assert offer == {"creative_ids": ["CR0003"]}
     assert row(engine, "SELECT domain, ads FROM takedowns") == {"domain": "gone.example", "ads": 30}
@@ -104,6 +106,8 @@ def test_an_upgrade_delivers_what_was_owed_and_fills_in_the_rest(engine, empty_d
         ("advertiser_active", []),
         ("new_ads", [1]),
         ("wording_new", [1]),
+        ("wording_new", [2]),
+        ("wording_changed", [3]),
     ]
 
     shop.check(0, shop.ad(1, -90, 0))

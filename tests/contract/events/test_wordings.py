@@ -85,7 +85,7 @@ def test_a_wording_ends_once_when_none_of_its_ads_was_shown_for_seven_days(shop)
         shop.sweep()
         ended.append(shop.news("wording%", "kind, day, away_since, creative_ids"))
 
-    assert ended == [[], [], [("wording_ended", -3, -10, [2])], [], []]
+    assert ended == [[], [], [("wording_ended", -3, -10, [1, 2])], [], []]
 
 
 def test_a_wording_does_not_end_while_an_unread_ad_may_have_it(shop):
@@ -130,7 +130,6 @@ def test_the_wordings_of_a_first_check_are_its_past(shop):
     assert shop.events("wording%", f"{NAMED}, position") == [
         ("wording_new", -100, [2], None, None),
         ("wording_changed", -21, [3], 2, None),
-        ("wording_ended", -13, [2], None, None),
         ("wording_new", -2, [5], None, None),
     ]
     shop.says("Boots", 6)  # Somebody opens an old ad.

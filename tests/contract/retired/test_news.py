@@ -4,13 +4,23 @@ from dataclasses import replace
 from datetime import timedelta
 
 from ppcfetch.events.kinds import Kind
+from ppcfetch.events.selection import Span, read_ads_by_key, read_events
 from ppcfetch.following.news import read_now
-from ppcfetch.retired import following
+from ppcfetch.retired import following, offers, wordings
 from ppcfetch.retired.inbox import read_followed, read_own_feed
 from ppcfetch.retired.messages import domain_data
 from ppcfetch.retired.news import Window, read_news
 from ppcfetch.retired.news_words import headline, is_warning
-from tests.contract.catalogue.test_news import SHOES, STRANGER, ago, checked, mark, says, started
+from tests.contract.catalogue.test_news import (
+    SHOES,
+    STRANGER,
+    ago,
+    checked,
+    mark,
+    run,
+    says,
+    started,
+)
 from tests.support.followed import store_followed
 from tests.support.site import ADA
 from tests.support.stored_events import store_event
@@ -37,11 +47,12 @@ def test_the_old_form_of_a_webhook_equals_the_one_made_of_events(engine):
         old = [read_news(connection, [SHOES], ago(days))[0] for days in (20, 9, 5, 1)]
         data = [read_told(connection, SHOES, ago(days)).data for days in (20, 9, 5, 1)]
 
-    assert list(map(domain_data, old)) == data
+    moves = [said.pop("move") for one in data for said in one["new_wordings"]]
+    assert (list(map(domain_data, old)), set(moves)) == (data, {"lower_price", "new_phrase"})
     unused = {"advertiser_id", "read_ads", "unreadable_since", "standing"}
     assert {key for key, value in data[1].items() if not value and "more" not in key} == unused
     assert [is_warning(news) for news in old] == [True, True, True, False]
-    assert headline(old[3], ago(0)).startswith("Changed: Desk Lamps From $24")
+    assert headline(old[3], ago(0)).startswith("Lower price: Desk Lamps From $24")
 
 
 def test_more_new_ads_than_are_looked_at_are_still_counted(engine):
@@ -74,3 +85,27 @@ def test_retired_statements_still_run(engine):
         for statement in (following.OLD_WORDINGS, following.NOT_ALL_READ):
             found = connection.execute(statement, {**asked, "quiet": [None], "formats": [1]})
             assert found.all() == []
+
+
+def test_the_questions_about_one_headline_use_its_terms():
+    discount, price = offers.amounts_of_offer(headline := "£10 off Boots From £59")
+
+    assert [offers.is_discount(headline, one) for one in (discount, price)] == [True, False]
+
+
+def test_the_steps_that_compared_headlines_write_moves(engine):
+    checked(engine, 10, started(60, 1))
+    says(engine, "Desk Lamps From $29", 1)
+    checked(engine, 1, started(60, 1), started(3, 2))
+    says(engine, "Desk Lamps From $24", 2)
+    run(engine, "DELETE FROM ad_versions WHERE creative_id = 'CR0002'")
+    run(engine, "DELETE FROM events WHERE kind = 'wording_changed'")
+
+    with engine.begin() as connection:
+        ads = read_ads_by_key(connection, [(SHOES.name, "AR01", "CR0002")]).values()
+        wordings.write_past(
+            connection, list(ads), {"domain": SHOES.name, "fetch": 1, "known_at": ago(0)}
+        )
+        changed = read_events(connection, [SHOES], Span(), kinds=[Kind.WORDING_CHANGED])
+
+    assert [one.move.kind for one in changed] == ["lower_price"]

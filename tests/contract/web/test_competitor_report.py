@@ -9,17 +9,17 @@ from werkzeug.datastructures import MultiDict
 
 from ppcfetch.days import archive_today
 from ppcfetch.domain_name import DomainName
-from ppcfetch.prices.offers import amounts_of_offer, is_discount
 from ppcfetch.reports.period import Period
 from ppcfetch.reports.report import NAMED
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_offers import CLIENT, GONE, RIVAL, ago, store_agency, texts
 from tests.support.site import ADA, BOB, send
+from tests.support.wordings import judge_now
 
 FORM = "/lists/5/report"
 OAK, STRANGER = f"AR{1:020}", f"AR{9:020}"
 SALE, WIDE = (ad(number).creative_id for number in (104, 108))
-WORKING_WORDS = r"(?i)review|verdict|wording|somebody else|own account|check|words known|domain\b"
+WORKING_WORDS = r"(?i)\breview|verdict|wording|somebody else|own account|check|words known|domain\b"
 _ALERT = """
 WITH alert AS (
     INSERT INTO brand_alerts (user_id, domain, words, searches)
@@ -89,14 +89,15 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
     ]
     assert texts(client, link, ".lead") == [
         (
-            "Your rivals launched 1 offer and cut 2 prices. The ads of 1 rival were removed."
-            " Your brand was used by 2 advertisers."
+            "oak.example cut a price: Wool Socks: 3 for £21 (was: Wool Socks: 3 for £27)."
+            " In all, your rivals launched 1 offer and cut 2 prices."
+            " The ads of 1 rival were removed. Your brand was used by 2 advertisers."
         )
     ]
     assert texts(client, link, ".moves h3") == [GONE, RIVAL]
-    assert texts(client, link, ".moves li > p")[2:6] == [
-        "Boots From £119 £89",
-        "Wool Socks: 3 for £27 £21",
+    assert texts(client, link, ".moves li > p")[1:5] == [
+        "Wool Socks: 3 for £27 £21 \N{MINUS SIGN}22%",
+        "Boots From £119 £89 \N{MINUS SIGN}25%",
         "January Sale: 40% Off",
         "Wide Feet Welcome",
     ]
@@ -213,12 +214,76 @@ def test_an_ad_saved_before_the_period_is_ticked_only_for_its_own(site, ada):
     assert ">Old<" in press(ada, page, "Show report", **earlier).text
 
 
-@pytest.mark.parametrize(
-    ("headline", "is_taken_off"),
-    [("£10 off Boots", True), ("Save up to £10", True), ("Sale: Boots £89", False)],
-)
-def test_a_larger_sum_off_is_no_price_rise(headline, is_taken_off):
-    assert is_discount(headline, amounts_of_offer(headline)[0]) is is_taken_off
+def row_key(page, words):
+    labels = BeautifulSoup(page.text, "lxml").select("#rows label")
+    return next(one.input["value"] for one in labels if words in one.text)
+
+
+def test_an_unticked_row_stays_out_of_the_link_the_sentences_and_the_next_report(site, ada):
+    page = ada.get(FORM)
+
+    link = link_of(ada, page, without={row_key(page, "Wool Socks")})
+
+    [lead] = texts(site.visitor(), link, ".lead")
+    assert lead.startswith("oak.example shows a lower price: Boots From £89")
+    assert "cut 1 price" in lead
+    assert "Wool Socks" not in site.visitor().get(link).text
+    assert "Wool Socks" not in texts(ada, FORM, ".report")[0]
+
+    press(ada, ada.get(FORM), "Show report", ticked=row_key(page, "Wool Socks"))
+    assert "Wool Socks" in texts(ada, FORM, ".report")[0]
+    assert "Wool Socks" not in site.visitor().get(link).text
+
+
+def test_what_is_not_listed_is_counted_opens_and_can_be_unticked(site, ada):
+    payer = {"advertiser_id": OAK, "first_shown": ago(2), "last_shown": ago(0)}
+    ads = [ad(700 + number, **payer) for number in range(22)]
+    fetched(site.engine, *ads, domain=RIVAL)
+    for number, one in enumerate(ads):
+        site.say(one, domain=RIVAL, headline=f"Model {number + 10} for £{100 + 7 * number}")
+    judge_now(site.engine)
+    page = ada.get(FORM)
+
+    assert texts(ada, FORM, ".moves details summary, .moves details > p") == [
+        *("21 further changes", "And 1 more.")
+    ]
+    assert len(texts(ada, FORM, ".moves details li")) == 20
+    link = link_of(ada, page, without={row_key(page, "21 further")})
+    assert "further change" not in site.visitor().get(link).text
+
+
+def test_more_unticked_rows_than_are_remembered_are_refused(ada):
+    def untick(count):
+        page = ada.get(FORM)
+        token = BeautifulSoup(page.text, "lxml").select_one("[name=csrf_token]")["value"]
+        rows = [f"{RIVAL}/x{number}" for number in range(count)]
+        return ada.post(FORM, data={"csrf_token": token, "was_ticked": rows})
+
+    assert "At most 5,000 rows" in untick(5_001).text
+    assert untick(5_000).status_code == 200
+
+
+def test_the_client_has_the_name_of_its_ads_until_the_author_confirms_another(site, ada):
+    site.run("UPDATE ad_content SET business = 'FIR' WHERE advertiser_id = :id", id=f"AR{0:020}")
+    site.run(
+        "UPDATE ad_content SET business = 'Voucher Fox' WHERE advertiser_id = :id", id=STRANGER
+    )
+    assert texts(ada, FORM, ".report h1") == ["FIR and its rivals on Google"]
+    assert "101 characters" in press(ada, ada.get(FORM), "Show report", client_name="x" * 101).text
+
+    link = link_of(ada, client_name="<b>Fir</b> & Co")
+
+    for browser, address in ((ada, FORM), (site.visitor(), link)):
+        assert texts(browser, address, ".report h1") == ["<b>Fir</b> & Co and its rivals on Google"]
+
+
+def test_a_link_says_that_rows_may_change_while_ads_are_read(site, ada):
+    link = link_of(ada)
+    assert "rows may change" in site.visitor().get(link).text
+
+    judge_now(site.engine)
+
+    assert "rows may change" not in site.visitor().get(link).text
 
 
 def test_a_resellers_offer_is_not_passed_off_as_the_rivals(site, ada):
@@ -226,10 +291,12 @@ def test_a_resellers_offer_is_not_passed_off_as_the_rivals(site, ada):
     theirs = ad(950, first_shown=ago(2), last_shown=ago(0), **payer)
     fetched(site.engine, theirs, domain=RIVAL)
     site.say(theirs, domain=RIVAL, headline="Oak Boots 55% Off")
+    judge_now(site.engine)
 
-    lines = texts(site.visitor(), link_of(ada), ".moves li > p")
+    lines = texts(site.visitor(), link_of(ada), ".moves details li > p")
 
-    assert [one for one in lines if "paid" in one] == ["Oak Boots 55% Off paid for by Voucher Fox"]
+    assert lines == ["Oak Boots 55% Off paid for by Voucher Fox"]
+    assert "ivals launched 1 offer" in texts(ada, FORM, ".report .lead")[0]
     assert "Oak Boots 55% Off paid for by Voucher Fox" in texts(ada, "/lists/5", ".offer")
 
     send(ada, "/decisions", "/account", only=f"other payer/{RIVAL}/{STRANGER}")

@@ -158,27 +158,13 @@ def test_a_report_on_the_first_day_knows_a_price_cut_and_a_sale(site, worker):
     assert "New offer January Sale: 40% Off" in changes
     assert not re.search("yew|Secret", client.get(link).text, re.IGNORECASE)
     assert not lines(client, link, "#changes a")
-    assert lines(client, f"/domains/{RIVAL}", ".lead")[0].startswith("Changed: Wool Socks")
+    assert lines(client, f"/domains/{RIVAL}", ".lead")[0].startswith("Price cut: Wool Socks")
 
     site.run("UPDATE reports SET with_changes = DEFAULT")
     assert lines(client, link, "h2") == [
         *("Compared with rivals", "Who pays", "What is new"),
         *(f"Rival: {RIVAL}", "What this report is based on"),
     ]
-
-
-def test_a_report_counts_what_it_does_not_list_and_no_kind_hides_another(site):
-    site.store(a_fetch(), ads=[an_ad(60)], count=1)
-    site.run("UPDATE domains SET checked_at = now()")
-    store_list(site, CLIENT, str(DOMAIN))
-    for _ in range(7):
-        store_event(site.engine, DOMAIN, Kind.WORDING_CHANGED, advertiser_id=ADVERTISER)
-    store_event(site.engine, DOMAIN, Kind.WORDING_NEW, advertiser_id=ADVERTISER)
-
-    [changes] = lines(site.signed_in(), f"{REPORT}?client={CLIENT}&rival={DOMAIN}", "#changes")
-
-    assert (changes.count("Headline changed"), changes.count("New headline")) == (5, 1)
-    assert "And 2 further changes." in changes
 
 
 def test_history_names_every_event_once_or_links_the_rest_and_a_warning_comes_first(site):

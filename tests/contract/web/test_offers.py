@@ -91,15 +91,12 @@ def test_the_file_has_each_offer_once_with_its_state_and_values(ada):
     ]
     sale = rows[0]
     assert (sale["role"], sale["unit"], sale["ads"]) == ("rival", "%", "2")
+    assert [(one["amount_role"], one["move"], one["found_in"]) for one in rows[:3]] == [
+        ("discount", "new_offer", "headline"),
+        ("price", "lower_price", "headline"),
+        ("price", "price_cut", "headline"),
+    ]
     assert sale["first_shown"] == str(archive_day(ago(3)))
-
-
-def test_an_offer_ends_also_if_its_price_was_read_only_after_the_event(site, ada):
-    site.run("UPDATE events SET is_offer = false")
-
-    states = {one["headline"]: one["state"] for one in rows_in(ada.get("/lists/5/offers.csv"))}
-
-    assert states["Cyber Week: 25% Off"] == "ended"
 
 
 def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
@@ -110,12 +107,15 @@ def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
         f"Rival {GONE} 0 active Takedown",
         f"Rival {RIVAL} 8 active 5 new",
     ]
-    said = "1 warning. Rivals launched 1 offer, changed 2 offers and ended 1 offer."
+    said = (
+        "1 warning. oak.example cut a price: Wool Socks: 3 for £21 (was: Wool Socks: 3 for £27)."
+        " Rivals launched 1 offer, changed 2 offers and ended 1 offer."
+    )
     assert texts(ada, page, "#summary")[0].endswith(said), "a takedown is not the rival's doing"
     assert texts(ada, page, ".inbox-events b")[0] == "Takedown"
     assert "Wide Feet Welcome" in texts(ada, page, ".inbox-events a")
     assert "January Sale" not in texts(ada, page, ".inbox-events")[0], "it is in the table"
-    assert texts(ada, page, ".offers del") == ["£119", "£27"]
+    assert texts(ada, page, ".offers del") == ["£27", "£119"]
     assert FORMULA in texts(ada, page, ".offers a")
 
 
@@ -135,14 +135,16 @@ def test_an_earlier_period_knows_nothing_of_what_came_later(site, ada):
     assert (found["first_day"], found["warning"]) == (str(period["from"]), None)
 
 
-def test_an_offer_is_new_before_its_event_is_written_and_the_page_says_more_may_follow(site, ada):
+def test_an_offer_is_not_called_new_until_the_older_ads_are_read_and_the_page_says_more_may_follow(
+    site, ada
+):
     payer = {"advertiser_id": f"AR{1:020}", "first_shown": ago(2), "last_shown": ago(0)}
     fetched(site.engine, ad(900, **payer), ad(901, **payer), domain="a.example")
     site.say(ad(900, **payer), domain="a.example", headline="Tents From £99")
     site.run("INSERT INTO list_domains VALUES (5, 'a.example')")
-    site.run("DELETE FROM event_queue")
+    judge_now(site.engine)
 
-    assert "Tents From £99" in texts(ada, "/lists/5", ".offers .new a")
+    assert "Tents From £99" in texts(ada, "/lists/5", ".offers .running a")
     assert "more may follow" in ada.get("/lists/5").text
 
 
@@ -218,10 +220,11 @@ def test_a_secret_address_works_until_it_is_replaced_or_its_owner_leaves(site, a
 
 def test_what_is_beyond_a_limit_is_counted_or_on_the_next_page(site, ada):
     payer = {"advertiser_id": f"AR{9:020}", "first_shown": ago(300), "last_shown": ago(0)}
-    ads = [ad(900 + number, **payer) for number in range(16)]
+    ads = [ad(900 + number, **payer) for number in range(201)]
     fetched(site.engine, *ads, domain="a.example")
     for number, one in enumerate(ads):
-        site.say(one, domain="a.example", headline=f"Tent {'x' * number} for £9")
+        site.say(one, domain="a.example", headline=f"Tent {number} for £{number + 9}")
+    judge_now(site.engine)
     names = [f"z{number:03}.example" for number in range(COMPARED - 3)]
     site.run(
         "INSERT INTO list_domains (list_id, domain, is_rival)"
@@ -234,7 +237,12 @@ def test_what_is_beyond_a_limit_is_counted_or_on_the_next_page(site, ada):
 
     page = ada.get("/lists/5").text
 
-    for said in ("186 more domains are below", "4 more are in the CSV", "1 domain is left out"):
+    for said in (
+        "186 more domains are below",
+        "201 more offers",
+        "1 more is in the CSV",
+        "1 domain is left out",
+    ):
         assert said in page
     assert len(texts(ada, "/lists/5?changes=2", ".inbox-events li")) == 1
     assert "1 domain is left out" in rows_in(ada.get("/lists/5/offers.csv"))[-1]["headline"]

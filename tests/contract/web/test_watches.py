@@ -144,6 +144,7 @@ def test_typed_domains_are_watched_and_checked(site: Site) -> None:
 
 def test_the_list_can_be_downloaded(site: Site) -> None:
     site.run("UPDATE ad_content SET headline = '=1+1'")
+    site.run("UPDATE phrases SET text = '=1+1'")
     watched(site, DOMAIN.name, "never.example")
 
     file = site.signed_in().get(f"/watch.csv?since={NOW.date() - 8 * DAY}")

@@ -1,0 +1,48 @@
+"""Find phrases that differ in one slot, such as "Watch <a show> Online" or "Brand - <a town>"."""
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterator, Mapping
+
+from ppcfetch.phrases.history import History, Sighting
+from ppcfetch.phrases.keys import words_of
+from ppcfetch.phrases.moves import MANY
+from ppcfetch.phrases.splitting import Place
+
+_SLOT = 4
+"""The most words in a slot."""
+_FRAME = 2
+"""The fewest words around a slot."""
+
+
+def find_families(history: History) -> Mapping[int, int]:
+    """Return for each topic with such variants the first topic among them. Offers have none."""
+    members: defaultdict[Hashable, list[int]] = defaultdict(list)
+    for topic, sightings in sorted(history.sightings.items()):
+        if sightings and not sightings[0].phrase.terms:
+            for frame in set(_frames(history, sightings)):
+                members[frame].append(topic)
+    families: dict[int, int] = {}
+    for topics in sorted(members.values(), key=lambda own: (-len(own), own[0])):
+        if len(topics) >= MANY:
+            families |= {topic: families.get(topic, topics[0]) for topic in topics}
+    return families
+
+
+def _frames(history: History, sightings: list[Sighting]) -> Iterator[Hashable]:
+    phrase = sightings[0].phrase
+    words = tuple(words_of(phrase.text))
+    for length in range(1, min(_SLOT, len(words) - _FRAME, (len(words) + 1) // 2) + 1):
+        for start in range(len(words) - length + 1):
+            yield words[:start], words[start + length :]
+    if phrase.place is Place.HEADLINE and len(words) < _SLOT:
+        before = {_topic_before(history, one) for one in sightings}
+        if len(before) == 1 and None not in before:
+            yield before.pop()
+
+
+def _topic_before(history: History, sighting: Sighting) -> int | None:
+    """Return the topic of the short phrase, such as a brand, that stands before another."""
+    ids = list(sighting.version.phrase_ids)
+    place = ids.index(sighting.phrase.id)
+    before = history.phrases[ids[place - 1]]
+    return before.topic if place and len(before.text.split()) < _SLOT else None

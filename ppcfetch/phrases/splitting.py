@@ -1,0 +1,78 @@
+"""Split an ad into phrases: the parts of its headline, its sentences and its further titles."""
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+
+_LONGEST = 300
+"""Characters of a phrase. Google allows 90, so a longer text is treated as cut short."""
+_PLACEHOLDER = re.compile(r"\{[^:{}]{3,30}:([^{}]*)\}?")
+_DOTS = re.compile(r"(?<!\[)(?:…|[.,]?\.[.,]?\.+|,\.,?(?= |$))")
+_IN_HEADLINE = re.compile(r" [-–—] | ?[|\uff5c] ?| [-–—](?=…)")
+# OCR loses a space beside a dash, and reads a bar as a letter.
+_IN_MISREAD_HEADLINE = re.compile(rf"{_IN_HEADLINE.pattern}| l |(?<=\S)[-–] (?![a-z&])| [-–](?=\D)")
+_ABBREVIATIONS = "Rs Fr St Dr Mr Mrs No Nr Reg reg ca vs inkl incl zzgl approx Min min mtl"
+_SENTENCE_END = re.compile(
+    "".join(rf"(?<!\b{one}\.)" for one in _ABBREVIATIONS.split())
+    + r"(?<!\b[A-Za-z]\.)(?<=[.!?])(?: |(?=[A-Z][a-z ]))|(?<=[。\uff01\uff1f])| · | \| "
+)
+_NUMBER_IN_PICTURE = re.compile(
+    r"(?<=[$£€])[\dOlIS.,]*\d[\dOlIS]*\b|\b(?:[lI]?\d[\dOlIS.,]*|[lIS][\dO]+)(?= ?(?:[%€]|kr\b))"
+    r"|(?<=[A-Z]{3} )[\dOlIS.,]*\d[\dOlIS]*\b|\b(?:l\d|\d+[Ol]\d|\d+O)[\dOl]*\b"
+)
+_AS_DIGITS = str.maketrans("OlIS", "0115")
+
+
+class Place(StrEnum):
+    """Where a phrase stands in an ad."""
+
+    HEADLINE = "headline"
+    DESCRIPTION = "description"
+    TITLE = "further title"
+
+
+@dataclass(frozen=True, slots=True)
+class Piece:
+    """A phrase as one preview shows it. The text of a phrase that is cut short ends in `…`."""
+
+    text: str
+    place: Place
+    is_exact: bool
+    """False if the text was read from a picture."""
+
+
+def split_ad(
+    headline: str | None, description: str | None, titles: Sequence[str], *, is_exact: bool
+) -> list[Piece]:
+    """Return the phrases of an ad in their order."""
+    parts = (
+        (Place.HEADLINE, [headline], _IN_HEADLINE if is_exact else _IN_MISREAD_HEADLINE),
+        (Place.DESCRIPTION, [description], _SENTENCE_END),
+        (Place.TITLE, titles, _IN_HEADLINE),
+    )
+    return [
+        Piece(phrase if is_exact else _with_digits(phrase), place, is_exact)
+        for place, texts, separator in parts
+        for text in texts
+        for phrase in _split(text or "", separator)
+    ]
+
+
+def is_cut(text: str) -> bool:
+    """Return whether a phrase is cut short."""
+    return text.endswith("…")
+
+
+def _split(text: str, separator: re.Pattern[str]) -> Iterator[str]:
+    whole = _DOTS.sub("…\n", " ".join(_PLACEHOLDER.sub(r"\1", text).split()))
+    for line in whole.split("\n"):
+        for part in separator.split(line):
+            phrase = part.strip().removesuffix(".").removesuffix(",")
+            if any(map(str.isalnum, phrase)):
+                yield phrase if len(phrase) <= _LONGEST else f"{phrase[:_LONGEST]}…"
+
+
+def _with_digits(text: str) -> str:
+    """Return a text in which "$8O" is "$80" again."""
+    return _NUMBER_IN_PICTURE.sub(lambda found: found[0].translate(_AS_DIGITS), text)

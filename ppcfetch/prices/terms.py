@@ -1,0 +1,216 @@
+"""What a phrase offers: amounts with their roles, a sale, a free trial or a bundle.
+
+The words beside an amount decide its role. An amount whose role is in doubt is left out, so
+"100% wool", "Win $5,000" and "$150 minimum order" offer nothing.
+"""
+
+import re
+from dataclasses import dataclass
+from decimal import Decimal
+from enum import StrEnum
+
+from ppcfetch.prices.amounts import PERCENT, Amount, find_amounts
+
+
+def _words(pattern: str) -> re.Pattern[str]:
+    return re.compile(pattern, re.IGNORECASE)
+
+
+# Whole words, then beginnings of words, then those of scripts without spaces or with prefixes.
+_DISCOUNT = _words(
+    r"(?<![a-z])(?:[o0]ff|sale|less|dto|spar|spare|spara|sparen|rea|ale|soldes|saldi)(?![a-z])"
+    r"|\b(?:save|saving|discount|cheaper|reduc|reduz|réduc|rab+at|remise|économis|günstiger"
+    r"|nachlass|descuent|descont|descompt|ahorr|economiz|rebaja|scont|risparmi|korting|bespaar"
+    r"|taniej|zniżk|obniżk|slev|zľav|popust|kedvezmény|indirim|alennu|afsláttur|cashback|diskon"
+    r"|diskaun|hemat|giảm|скидк|знижк|отстъпк|έκπτωσ|cash back|promo)"
+    r"|割引|引き|オフ|還元|折扣|优惠|優惠|할인|세일|ลด|خصم|تخفيض|تخفیف|وفر|הנחה|छूट"
+)
+_NEAR_BEFORE = re.compile(r"(?:[^\s|]+\s+){0,5}[^\s|]*$")
+_NEAR_AFTER = re.compile(r"\s*(?:[^\s|,.:!–-]+\s*){0,2}")
+_HIGHEST = 90
+"""A higher percentage is a discount only if the next word says so: "Sale: 95% Cotton" is none."""
+_MINUS = re.compile(r"(?:^|[\s(:])[-−–]$")
+_SAVE = _words(
+    r"\b(?:save|savings?|spar|spare|spara|sparen|discount|rab+at+|remise|économisez|ahorra"
+    r"|risparmia|bespaar|скидк\w+)(?: (?:up|to|over|of|an|extra|you|sie|jetzt|bis|zu|von|de|hasta"
+    r"|jusqu.à|fino|a|tot|до|more|than))* ?$"
+)
+_OFF = _words(
+    r" ?(?:de |di |in )?(?:(?:[o0]ff|dto|sparen)(?![a-z])|discount|cheaper|savings?|cash ?back"
+    r"|rab+at|remise|réduc|günstiger|nachlass|descuent|descont|scont|korting|taniej|voucher"
+    r"|gutschein|coupon|割引|引き?|オフ|할인)"
+)
+_FORMER = _words(
+    r"\b(?:was|were|statt|anstatt|vorher|uvp|rrp|msrp|reg|regularly|usually|normally|previously"
+    r"|(?:down|reduced|cut) from|instead of|list price|au lieu de|antes|avant|prima|anziché)\W*$"
+)
+_NO_OFFER = _words(
+    r"\b(?:win|won|prizes?|jackpot|earn|salary|loans?|borrow|recovered|raised|donated|saved"
+    r"|insured|cover up|worth|valued?|funding|gewinn\w*|verdien\w*|gehalt|kredit\w*|gespendet"
+    r"|spenden|versichert|gagne\w*|gana|préstamos?|billion)\b"
+)
+_OVER = _words(r"\b(?:over|above|orders?(?: of| from)?|spend|über|plus de|superiores a|boven)\W*$")
+_FROM = r"\b(?:from|ab|dès|à partir de|desde|da|vanaf|od|över)\W*$"
+_DELIVERY = r"(?:shipping|delivery|versand\w*|liefer\w+|livraison|envío|spedizione|verzending)"
+_FROM_ORDER = _words(rf"(?:{_DELIVERY}(?: \w+)?|off|rabatt) {_FROM}")
+_MINIMUM = _words(r"\bmin(?:imum|\.|dest\w+)|bestellwert|einkauf|d.achat|\bor more\b")
+_FREE = _words(r"\bfree\b|gratis|kostenlos|kostenfrei|gratuit|offerte|無料")
+_PER = _words(
+    r" ?(?:/ ?|(?:a|per|pro|im|par|al) )(?:(?P<month>m[oe]\w*|mth)|(?P<year>y(?:ea)?r|jahr|an)"
+    r"|(?P<week>w(?:ee)?k|woche))\b"
+)
+_UP_TO = _words(r"\bup ?to\b|\bbis ?zu\b|jusqu|\bhasta\b|fino a|\btot\b|\bдо\b|最大|최대")
+
+_LENGTH = r"(?P<count>\d+|\ba|\bone|\bfirst)[ -]?(?P<unit>day|tag|jour|día|week|woche|month|monat)"
+_DAYS = {"w": 7, "m": 30}
+_TRIAL = _words(
+    r"free ?trial|free for (?:\d+|a|one) ?(?:day|week|month)|\b(?:day|week|month)s? (?:for )?free\b"
+    r"(?! (?:return|deliver|ship|cancel))|\btry\b.{0,30}\bfree\b(?! (?:return|deliver|ship))"
+    r"|test\w*.{0,25}(?:kostenlos|gratis)|(?:kostenlos|gratis).{0,20}test|essai gratuit"
+    r"|prueba gratis|prova gratuita|無料体験|무료 ?체험"
+)
+_FOR = _words(r"\b([2-9]) ?(?:for|f[üu]r|pour|por) ?([1-8])\b(?![.,]\d| ?[%€])|\b([23])x([12])\b")
+_GET = _words(r"\bbuy (one|two|\d),? get (one|\d)\b")
+_TWO_FOR_ONE = _words(r"\bBOGOF?\b|[买買]一送一|\b1\+1\b")
+_PART = _words(
+    r"\bhalf[ -]price\b|halbe[nr] Preis|moitié prix|mitad de precio|半額|半[价價]|\d[折割]"
+)
+_SIZE = re.compile(r"[.,]\d| ?c?m\b")
+SALE = _words(
+    r"(?<!for )(?<!of )\b(?:sale|soldes|saldi|rebajas|uitverkoop)\b(?! of)|(?:aus|schluss)verkauf"
+    r"|(?<=black )friday|(?<=cyber )(?:monday|week)|セール|세일"
+)
+"""The word that ends the name of a sale."""
+_REACH = 40
+"""Characters beside an amount that are looked at."""
+
+
+class AmountRole(StrEnum):
+    """What an amount means to the buyer."""
+
+    PRICE = "price"
+    DISCOUNT = "discount"
+    THRESHOLD = "threshold"
+    """What one has to spend to get something."""
+
+
+class OfferKind(StrEnum):
+    """What an offer consists of."""
+
+    AMOUNT = "amount"
+    SALE = "sale"
+    TRIAL = "trial"
+    BUNDLE = "bundle"
+    """Such as "3 for 2" or "half price"."""
+
+
+@dataclass(frozen=True, slots=True)
+class Term:
+    """An amount of an offer."""
+
+    role: AmountRole
+    amount: Amount
+
+
+@dataclass(frozen=True, slots=True)
+class Terms:
+    """All that one phrase offers."""
+
+    kind: OfferKind
+    amounts: tuple[Term, ...] = ()
+    detail: str = ""
+    """The period of a recurring price, the days of a trial, or a bundle such as `3/2`."""
+    former: Amount | None = None
+    """An earlier price that the phrase names itself."""
+    is_up_to: bool = False
+
+    @property
+    def signature(self) -> tuple[object, ...]:
+        """What is equal for all ways to write the same terms."""
+        amounts = ((one.role, one.amount.value, one.amount.unit) for one in self.amounts)
+        return self.kind, self.detail, frozenset(amounts)
+
+    def of_role(self, role: AmountRole) -> list[Amount]:
+        """Return the amounts with a role, in the order of the text."""
+        return [one.amount for one in self.amounts if one.role is role]
+
+
+def read_terms(text: str) -> Terms | None:
+    """Return what a phrase offers, or None if it is no offer."""
+    amounts: list[Term] = []
+    former, per, found = None, "", list(find_amounts(text))
+    for place, amount in enumerate(found):
+        start = found[place - 1].end if place and amount.unit != PERCENT else 0
+        before = text[max(start, amount.start - _REACH) : amount.start]
+        after = text[amount.end : amount.end + _REACH]
+        if amount.unit != PERCENT and _FORMER.search(before):
+            former = amount
+        elif role := _role_of(amount, before, after):
+            amounts.append(Term(role, amount))
+            if role is AmountRole.PRICE and (period := _PER.match(after)):
+                per = period.lastgroup or ""
+    roles = {one.role for one in amounts}
+    if roles - {AmountRole.THRESHOLD} or (roles and _FREE.search(text)):
+        return Terms(OfferKind.AMOUNT, tuple(amounts), per, former, bool(_UP_TO.search(text)))
+    return _without_amount(text)
+
+
+def changed_terms(old: Terms, new: Terms) -> list[tuple[Term, Term]]:
+    """Return the pairs of amounts with the same role and unit whose values differ, prices first."""
+    pairs = [
+        (Term(role, before), Term(role, now))
+        for role in AmountRole
+        for before, now in zip(old.of_role(role), new.of_role(role), strict=False)
+    ]
+    return [
+        (before, now)
+        for before, now in pairs
+        if before.amount.unit == now.amount.unit and before.amount.value != now.amount.value
+    ]
+
+
+def _role_of(amount: Amount, before: str, after: str) -> AmountRole | None:
+    if amount.unit == PERCENT:
+        return AmountRole.DISCOUNT if _is_discount(amount.value, before, after) else None
+    if re.match(r"['’]?s\b", after) or not amount.value:
+        return None
+    if _OFF.match(after) or _SAVE.search(before) or _MINUS.search(before):
+        return AmountRole.DISCOUNT
+    words_before, words_after = " ".join(before.split()[-3:]), " ".join(after.split()[:3])
+    if _NO_OFFER.search(f"{words_before} {amount.written} {words_after}"):
+        return None
+    is_minimum = _MINIMUM.search(f"{words_before} {words_after}")
+    if is_minimum or _OVER.search(before) or _FROM_ORDER.search(before):
+        return AmountRole.THRESHOLD
+    return AmountRole.PRICE
+
+
+def _is_discount(percent: Decimal, before: str, after: str) -> bool:
+    if percent > _HIGHEST:
+        return percent <= 100 and bool(_DISCOUNT.match(after.lstrip()))  # noqa: PLR2004 - all
+    near = (_NEAR_BEFORE.search(before), _NEAR_AFTER.match(after))
+    return bool(_MINUS.search(before) or any(one and _DISCOUNT.search(one[0]) for one in near))
+
+
+def _without_amount(text: str) -> Terms | None:
+    if bundle := _bundle_in(text):
+        return Terms(OfferKind.BUNDLE, detail=bundle)
+    if _TRIAL.search(text):
+        length = re.search(_LENGTH, text, re.IGNORECASE)
+        if length is None:
+            return Terms(OfferKind.TRIAL)
+        count = int(length["count"][:4]) if length["count"].isdecimal() else 1
+        return Terms(OfferKind.TRIAL, detail=str(count * _DAYS.get(length["unit"][0].lower(), 1)))
+    return Terms(OfferKind.SALE) if SALE.search(text) else None
+
+
+def _bundle_in(text: str) -> str:
+    if (found := _FOR.search(text)) and not _SIZE.match(text, found.end()):
+        gets, pays = filter(None, found.groups())
+        return f"{gets}/{pays}" if int(pays) < int(gets) <= 3 * int(pays) else ""
+    if found := _GET.search(text):
+        paid, free = (int({"one": "1", "two": "2"}.get(one.lower(), one)) for one in found.groups())
+        return f"{paid + free}/{paid}"
+    if found := _PART.search(text):
+        return found[0] if found[0][0].isdecimal() else "half"
+    return "2/1" if _TWO_FOR_ONE.search(text) else ""

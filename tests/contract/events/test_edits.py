@@ -1,0 +1,165 @@
+"""Words that change under one ID have a history, and events keep the words of their time."""
+
+import json
+from datetime import timedelta
+
+import pytest
+from sqlalchemy import create_engine
+
+from ppcfetch.database import migrate
+from ppcfetch.events.ranking import merge
+from ppcfetch.events.selection import Span, read_events, with_details
+from ppcfetch.events.words import describe
+from ppcfetch.folding import wording_key
+from tests.contract.events.events_rig import SHOES, Shop
+from tests.contract.pages_rig import rows
+
+NEWS = Span(after=0)
+CUT = "Tents From $60 (was: Tents From $80)"
+
+
+def edit(shop, number, headline):
+    shop.run(
+        "UPDATE ad_content SET headline = :headline, wording = :key WHERE creative_id = :id",
+        headline=headline,
+        key=wording_key(headline, None),
+        id=f"CR{number:04}",
+    )
+
+
+def told(shop, span=NEWS, *, whole=False):
+    """Return the sentences about words after a sweep, the most important first."""
+    shop.sweep()
+    with shop.engine.connect() as connection:
+        events = merge(one for one in read_events(connection, [SHOES], span) if "word" in one.kind)
+        lines = [describe(one) for one in with_details(connection, events)]
+    return [str(one) if whole else str(one).removesuffix(one.rest) for one in lines]
+
+
+def test_an_edit_is_news_on_the_day_of_its_check_and_leaves_earlier_events_their_words(shop):
+    shop.check(-9, shop.ad(1, -900, -9))
+    shop.says("Boots", 1)
+    shop.check(-6, shop.ad(1, -900, -6), shop.ad(2, -6, -6))
+    shop.says("Tents From $80", 2)
+    shop.sweep()
+    shop.events()
+    shop.check(-3, shop.ad(1, -900, -3), shop.ad(2, -6, -3))
+
+    edit(shop, 2, "Tents From $60")
+
+    assert told(shop) == [f"Price cut: {CUT}", "New offer: Tents From $80"]
+    assert shop.news("wording%") == [("wording_changed", -3)]
+
+
+def test_a_lower_price_becomes_a_cut_and_a_resumed_ad_brings_the_old_price_back(shop):
+    shop.check(-12, shop.ad(1, -90, -12))
+    shop.says("Tents From $80", 1)
+    shop.check(-10, shop.ad(1, -90, -11), shop.ad(2, -10, -10))
+    shop.says("Tents From $60", 2)
+    assert told(shop) == [f"Lower price: {CUT}"]
+
+    shop.check(-6, shop.ad(1, -90, -11), shop.ad(2, -10, -6))
+    assert told(shop) == [f"Price cut: {CUT}"]
+
+    for day in (-1, 0):
+        shop.check(day, shop.ad(1, -90, day), shop.ad(2, -10, -5))
+        assert told(shop)[1:] == ["Price rise: Tents From $80 (was: Tents From $60)"]
+
+
+def test_a_picture_that_is_read_better_is_no_news_and_corrects_the_offer(shop):
+    shop.check(-3, shop.ad(1, -90, -3))
+    shop.says("Tents From $20", 1, in_picture="a")
+    shop.sweep()
+    shop.check(0, shop.ad(1, -90, 0))
+
+    edit(shop, 1, "Tents From $70")
+
+    assert told(shop) == []
+    shown = "SELECT text FROM ad_versions JOIN phrases ON phrases.id = ANY(offer_phrase_ids)"
+    assert rows(shop.engine, shown) == [{"text": "Tents From $70"}]
+
+
+def test_a_feed_and_a_slot_are_one_row_each_below_a_real_cut(shop):
+    towns = ["Leeds", "Derby", "Exeter", "Truro", "Ely", "Bath", "York", "Wells"]
+    old = [shop.ad(number, -90, 0) for number in range(1, 6)]
+    shop.check(-3, *old)
+    shop.says("Tents From $80", 1)
+    shop.says("Visit Us in Hull", 2)
+    for number in (3, 4, 5):
+        shop.says(f"Model {number} Boots $200", number)
+    shop.sweep()
+    shop.check(0, *old, *(shop.ad(10 + place, 0, 0) for place in range(len(towns))))
+    edit(shop, 1, "Tents From $60")
+    for number in (3, 4, 5):
+        edit(shop, number, f"Model {number} Boots $197")
+    for place, town in enumerate(towns):
+        shop.says(f"Visit Us in {town}", 10 + place)
+
+    cut, feed, slot = told(shop, whole=True)
+
+    assert cut == f"Price cut: {CUT}, 1 ad, \N{MINUS SIGN}25%"
+    assert feed.startswith("Small changes: 3 prices, 3 ads, such as Model")
+    assert slot.startswith("New variant: Visit Us in")
+    assert (slot.count("·"), slot.endswith("and 2 more")) == (4, True)
+
+
+def test_hiding_a_name_erases_it_from_events_and_makes_no_old_phrase_new(shop):
+    name = {"advertiser_name": "Jane Doe"}
+    shop.check(-20, shop.ad(1, -90, -20, **name))
+    shop.says("Boots", 1)
+    shop.check(-18, shop.ad(1, -90, -18, **name), shop.ad(2, -18, -18, **name))
+    shop.says("Lessons With Jane Doe", 2)
+    assert told(shop) == ["New wording: Lessons With Jane Doe"]
+
+    shop.run("UPDATE advertisers SET hidden = true")
+    shop.check(0, *(shop.ad(number, first, 0) for number, first in ((1, -90), (2, -18), (3, 0))))
+    shop.says("Lessons With Jane Doe", 3)
+
+    assert told(shop) == ["New wording: Lessons With […]"]
+    assert not rows(shop.engine, "SELECT FROM phrases WHERE CAST(phrases AS text) ~* 'jane'")
+
+
+@pytest.fixture
+def shop_of_0_5(empty_database_url):
+    """An ad that was edited five days ago, and an event about its headline that is still owed."""
+    migrate.upgrade(empty_database_url, to="0042")
+    shop = Shop(create_engine(empty_database_url))
+    said = {"headline": "Tents From $80", "words_from": "script", "until": shop.at(-5).isoformat()}
+    for statement in (
+        "INSERT INTO domains (domain, checked_at, complete_fetch_id) VALUES (:domain, now(), 1)",
+        (
+            "INSERT INTO fetches (domain, state, reason, finished_at)"
+            " VALUES (:domain, 'done', 'schedule', now())"
+        ),
+        "INSERT INTO advertisers (advertiser_id) VALUES ('AR01')",
+        "INSERT INTO domain_advertisers (domain, advertiser_id, ads) VALUES (:domain, 'AR01', 1)",
+        (
+            "INSERT INTO ads VALUES (:domain, 'AR01', 'CR0001', 1, now() - interval '900d',"
+            " now(), 9,"
+            " 0, NULL, NULL, NULL, 1, 1)"
+        ),
+        (
+            "INSERT INTO ad_content (domain, advertiser_id, creative_id, state, source, headline,"
+            " wording, earlier) VALUES (:domain, 'AR01', 'CR0001', 'read', 'script',"
+            " 'Tents From $60', 'tents', CAST(:earlier AS jsonb))"
+        ),
+        (
+            "INSERT INTO events (domain, kind, fetch_id, day, advertiser_id, creative_ids) VALUES"
+            " (:domain, 'tracking_began', 1, current_date - 20, NULL, '{}'),"
+            " (:domain, 'wording_new', 1, current_date - 9, 'AR01', '{CR0001}')"
+        ),
+    ):
+        shop.run(statement, domain=SHOES, earlier=json.dumps([said]))
+    yield shop
+    shop.engine.dispose()
+
+
+def test_an_upgrade_keeps_what_is_owed_notifies_nobody_and_rewrites_the_past(
+    shop_of_0_5, empty_database_url
+):
+    migrate.upgrade(empty_database_url)
+    month = Span(first_day=shop_of_0_5.at(0).date() - timedelta(days=30))
+
+    assert told(shop_of_0_5) == ["New wording: Tents From $60"]
+    assert told(shop_of_0_5, month) == [f"Price cut: {CUT}"]
+    assert shop_of_0_5.events("wording_changed") == [("wording_changed", -5)]

@@ -1,0 +1,184 @@
+"""Which changes of an ad's words are moves, and what they are called."""
+
+from dataclasses import replace
+from datetime import date, timedelta
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from ppcfetch.phrases.findings import Findings
+from ppcfetch.phrases.history import History, Version
+from ppcfetch.phrases.judging import Judge
+from ppcfetch.phrases.moves import Move, MoveKind, weigh_move
+from ppcfetch.phrases.phrasebook import Phrasebook
+from ppcfetch.phrases.splitting import split_ad
+
+START, DAY = date(2026, 1, 1), timedelta(days=1)
+
+
+def moves_of(*days, is_exact=True):
+    """Return the moves of the last day. Each day maps ads to their words, or lists new ads' words.
+
+    Words are a headline, or a tuple of headline, description and further titles.
+    """
+    phrases, versions, findings, current = {}, [], Findings(()), {}
+    for number, ads in enumerate(days):
+        today, judged, book = START + number * DAY, len(versions), Phrasebook(phrases.values())
+        named = (
+            ads if isinstance(ads, dict) else {f"{number} {at}": one for at, one in enumerate(ads)}
+        )
+        for ad, words in named.items():
+            texts = (words, None, ()) if isinstance(words, str) else words
+            pieces = [("AR1", one) for one in split_ad(*texts, is_exact=is_exact)]
+            found = book.read(pieces, is_news=bool(number))
+            if ad in current:
+                versions[current[ad]] = replace(versions[current[ad]], is_current=False)
+            ids = [phrase.id for one in pieces for phrase in found[one]]
+            picture = None if is_exact else bytes([len(versions)])
+            versions.append(
+                Version("AR1", ad, ids, today, today, is_edit=ad in current, picture=picture)
+            )
+            current[ad] = len(versions) - 1
+        phrases |= {one.id: one for one in book.added}
+        versions = [replace(one, last_day=today) if one.is_current else one for one in versions]
+        history = History(phrases, today)
+        for version in versions[:judged]:
+            history.add(version)
+        judge = Judge(history, findings, START)
+        new = judge.judge(versions[judged:], is_inferred=False)
+        judge.revise()
+    return [one.move for one in new]
+
+
+def kinds_of(*days, **options):
+    return [one.kind.value for one in moves_of(*days, **options)]
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        ("10% Off First Order - Comfy Sofas", "Comfy Sofas | 10% Off First Order"),
+        ("20% Off Beds - Ends in 7 Days", "20% Off Beds - Ends in 1 Day"),
+        ("20% Off Beds, 7 Days Left", "20% Off Beds, 6 Days Left"),
+        ("Sale Ends 12 December", "Sale Ends 19 December"),
+        ("Rated 4.8 by 12,431 Customers", "Rated 4.7 by 12,568 Customers"),
+        ("Best CRM 2026", "Best CRM 2027"),
+        ("Caps From $29", "Caps From $29.00"),
+        ("Same-Day Delivery - Tents From $80", "Tents From $80 - Same-Day Deli…"),
+        ("Same-Day Delivery - Tents From $80", "Same-Day Delivery - Tents From $8…"),
+        ("Same-Day Delivery Availa…", "Same-Day Delivery Available"),
+        ("Comfy Sofas", "{KeyWord:Comfy Sofas}"),
+        (("Sofas", "Get up to 70% off sofas.", ()), ("Sofas", "Get up to 70% off…", ())),
+        (("Sofas", None, ["Bedroom Sets From $99"]), ("Sofas", None, ["Bedroom Sets Fr"])),
+        ("Start Your 7-Day Free Trial", "Watch Free for a Week"),
+        ("Socks: 3 for 2", "Buy 2 Get 1 Free on Socks"),
+        ("Harvest Sale Now On", "Don't Miss the Harvest Sale"),
+    ],
+)
+def test_noise_is_no_move(before, after):
+    assert kinds_of({"a": before}, {"a": after}) == kinds_of([before], [after]) == []
+
+
+@pytest.mark.parametrize(
+    "misread",
+    [
+        *("Tents Frorn $80 | Made to Last", "Tents From S80 | Made to Last"),
+        *("Tents From $8O | Made to Last", "Tents From $80 I Made to Last"),
+        *("TentsFrom $80 | Made to Lost", "Tenks From $80 -Made to Last"),
+    ],
+)
+def test_a_misread_picture_is_no_move(misread):
+    assert kinds_of({"a": "Tents From $80 | Made to Last"}, {"a": misread}, is_exact=False) == []
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "kind", "size"),
+    [
+        ("Tents From $80", "Tents From $60", "price_cut", 0.25),
+        ("20% Off Boots From $50", "20% Off Boots From $40", "price_cut", 0.2),
+        ("Montres à 20€00", "Montres à 24€50", "price_rise", 0.225),
+        ("Sofas Only £800", "Sofas: Was £800 Now £600", "price_cut", 0.25),
+        ("Socks From $12 - Free Returns", "Free Returns - Shop Socks for $9", "price_cut", 0.25),
+        ("Tents $1.99", "Tents $199", "offer_changed", 0),
+        ("Save 20% on Beds", "Beds 35% Off", "bigger_discount", 0.15),
+        ("£20 Off Beds", "£10 Off Beds", "smaller_discount", 0.5),
+        ("$10 Off Orders Over $50", "$10 Off Orders Over $75", "offer_changed", 0),
+        ("Free Shipping Over $50", "Free Shipping Over $30", "offer_changed", 0),
+        ("7-Day Free Trial", "14-Day Free Trial", "offer_changed", 0),
+        ("55 Inch TV From $429", "43 Inch TV From $319", "new_offer", 0),
+        ("Plans From $9/mo", "Plans From $90/year", "new_offer", 0),
+        ("Tents From $80", "Tents From €60", "new_offer", 0),
+        ("Summer Sofa Sale", "Winter Sofa Sale", "new_offer", 0.15),
+        ("Sofas", ("Sofas", "Now 40% off all beds.", ()), "new_offer", 0.4),
+        ("Sofas", ("Sofas", None, ["Beds From $199"]), "new_offer", 0),
+        ("Meet the Pixel 9", "Meet the Pixel 10", "phrase_changed", 0),
+    ],
+)
+def test_an_edit_gets_its_name_and_size(before, after, kind, size):
+    assert [(one.kind, one.size) for one in moves_of({"a": before}, {"a": after})] == [(kind, size)]
+
+
+def test_a_lower_price_is_no_cut_while_the_old_price_runs():
+    assert kinds_of(["Tents From $80"], ["Tents From $60"]) == ["lower_price"]
+
+
+def test_a_price_between_two_running_prices_has_no_direction():
+    assert kinds_of(["Tents $80", "Tents $60"], ["Tents $70"]) == ["offer_changed"]
+
+
+def test_an_earlier_price_that_returns_is_a_change():
+    days = ({"a": f"Tents From ${price}"} for price in (80, 60, 60, 80))
+
+    assert kinds_of(*days) == ["price_rise"]
+
+
+def test_a_digit_that_may_be_misread_is_minor_until_a_second_picture_shows_it():
+    first = {"a": "Tents From $80", "b": "Tents From $80"}
+    misread = {"a": "Tents From $30"}
+
+    assert kinds_of(first, misread, is_exact=False) == ["perhaps_changed"]
+    assert kinds_of(first, misread, {"a": "Tents From $80"}, is_exact=False) == []
+    assert kinds_of(first, misread, {"b": "Tents From $30"}, is_exact=False) == ["price_cut"]
+
+
+def test_a_change_has_no_direction_if_a_misread_digit_could_reverse_it():
+    before, after = {"a": "Chairs £381"}, {"a": "Chairs £377"}
+
+    assert kinds_of(before, after) == ["price_cut"]
+    assert kinds_of(before, after, is_exact=False) == ["offer_changed"]
+
+
+def test_one_sale_in_many_phrases_is_one_move():
+    sale = [("Beds", "Get up to 70% off sofas.", ()), ("Beds", None, ["Decor Up to 70% off"])]
+
+    assert kinds_of(["Beds"], [*sale, "Up to 70% Off Everything"]) == ["new_offer"]
+
+
+@pytest.mark.parametrize("frame", ["Watch {} on Telly", "Sofas in {} From £499", "Telly - {}"])
+def test_phrases_that_differ_in_one_slot_are_variants(frame):
+    known = [frame.format(one) for one in ("Leeds", "Derby")]
+
+    moves = moves_of(known, [frame.format(one) for one in ("Exeter", "Milton Keynes")])
+
+    assert [one.kind for one in moves] == [MoveKind.VARIANT] * 2
+    assert len({one.family for one in moves}) == 1
+
+
+def test_a_move_weighs_by_kind_size_and_reach_and_no_minor_move_outweighs_a_major():
+    def weight(kind, size=0, share=0):
+        return weigh_move(Move(kind, 1, 1, size=size, share=share))
+
+    cut = MoveKind.PRICE_CUT
+    assert (
+        weight(cut, 0.25, 0.5) > weight(cut, 0.25) > weight(cut, 0.06) > weight(MoveKind.NEW_OFFER)
+    )
+    assert weight(MoveKind.NEW_OFFER, 0.4, 0.5) > weight(cut, 0.06)
+    assert weight(MoveKind.OFFER_ENDED) > weight(MoveKind.RARE_PHRASE, 1, 1)
+
+
+@given(st.lists(st.lists(st.text("Sale ab$%0138.,-|…{}:I", max_size=14), max_size=3), max_size=3))
+def test_words_that_were_shown_before_are_never_a_new_phrase(days):
+    every = [words for ads in days for words in ads]
+
+    assert not {"new_phrase", "rare_phrase"} & set(kinds_of([], *days, every, is_exact=False))
