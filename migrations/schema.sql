@@ -688,14 +688,14 @@ CREATE TABLE ad_versions (
     phrase_ids integer[] NOT NULL,
     offer_topics integer[] NOT NULL,
     offer_phrase_ids integer[] NOT NULL,
-    CONSTRAINT ad_versions_pending_check CHECK ((pending = ANY (ARRAY['news'::text, 'inherited'::text, 'past'::text])))
+    CONSTRAINT ad_versions_pending_check CHECK ((pending = ANY (ARRAY['news'::text, 'inherited'::text, 'first'::text, 'past'::text])))
 );
 
 COMMENT ON TABLE ad_versions IS 'the phrases that each preview of an ad showed; kept for good';
 
 COMMENT ON COLUMN ad_versions.edited_on IS 'the day of the check that saw it; null for the first';
 
-COMMENT ON COLUMN ad_versions.pending IS 'how its moves are to be told; null once they are events';
+COMMENT ON COLUMN ad_versions.pending IS 'how its moves are to be told, see ppcfetch/events/moves.py';
 
 COMMENT ON COLUMN ad_versions.picture IS 'what the words were read from; null for exact words';
 

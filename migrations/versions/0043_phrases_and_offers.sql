@@ -25,7 +25,7 @@ CREATE TABLE ad_versions (
     domain text COLLATE "C" NOT NULL,
     advertiser_id text COLLATE "C" NOT NULL,
     creative_id text COLLATE "C" NOT NULL,
-    pending text CHECK (pending IN ('news', 'inherited', 'past')),
+    pending text CHECK (pending IN ('news', 'inherited', 'first', 'past')),
     picture bytea,
     phrase_ids integer[] NOT NULL,
     offer_topics integer[] NOT NULL,
@@ -33,7 +33,7 @@ CREATE TABLE ad_versions (
 );
 COMMENT ON TABLE ad_versions IS 'the phrases that each preview of an ad showed; kept for good';
 COMMENT ON COLUMN ad_versions.edited_on IS 'the day of the check that saw it; null for the first';
-COMMENT ON COLUMN ad_versions.pending IS 'how its moves are to be told; null once they are events';
+COMMENT ON COLUMN ad_versions.pending IS 'how its moves are to be told, see ppcfetch/events/moves.py';
 COMMENT ON COLUMN ad_versions.picture IS 'what the words were read from; null for exact words';
 CREATE INDEX ad_versions_by_ad ON ad_versions (domain, creative_id);
 CREATE INDEX ad_versions_pending ON ad_versions (domain) WHERE pending IS NOT NULL;

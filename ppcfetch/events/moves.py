@@ -2,6 +2,12 @@
 
 The versions that a check has found are judged once the older active ads have been read, since any
 of those may say the same. Nothing waits for a picture that was pruned unread.
+
+Until a version is judged, its column `pending` says how its moves are told:
+- `news`: a check has seen the ad begin or change.
+- `first`: the ad began in the week before the domain's first check. Only major offers are news.
+- `past`: the moves are inferred from the dates of ads, and are no news.
+- `inherited`: a release before 0.5 may have told the ad, so its moves take the position of then.
 """
 
 from collections import defaultdict
@@ -30,6 +36,7 @@ REREADING = timedelta(days=7)
 _PAST_WAITS = timedelta(days=1)
 """How long the past waits for the domain's other ads to be read."""
 _DAY = timedelta(days=1)
+_INFERRED = frozenset({"past", "first"})
 
 _DOMAIN = text(f"""
 SELECT complete_fetch_id, checked_at, clock_timestamp() AS now, began.day AS tracked_from,
@@ -148,12 +155,15 @@ def write_moves(connection: Connection, queued: QueuedDays) -> date | None:
     usual["read_ads"] = all_read.get(queued.domain)
     found: list[tuple[Finding, Mapping[str, Any]]] = []
     for check in ready:
-        own = usual | {"fetch": check.fetch_id, "is_news": check.pending != "past"}
+        own = usual | {"fetch": check.fetch_id, "is_news": check.pending not in _INFERRED}
         if check.pending == "inherited":
             own["known_at"] = check.found_at or domain.now
             own["position"] = connection.scalar(_POSITION_THEN, own)
         versions = waiting[check.pending, check.fetch_id]
-        found += [(one, own) for one in judge.judge(versions, is_inferred=not own["is_news"])]
+        for one in judge.judge(versions, is_inferred=not own["is_news"]):
+            is_major_offer = history.phrases[one.move.phrase_id].terms and not one.move.is_minor
+            is_told = check.pending == "first" and is_major_offer
+            found.append((one, own | {"is_news": True} if is_told else own))
         connection.execute(_MARK_JUDGED, own | {"pending": check.pending})
     if is_done:
         found += [
@@ -181,7 +191,7 @@ def _ready_among(
 ) -> Iterator[Row[Any]]:
     """Yield the groups of versions that can be judged: the past first, then check by check."""
     checks = []
-    for check in (one for one in pending if one.pending != "past"):
+    for check in (one for one in pending if one.pending not in _INFERRED):
         older = every
         if check.base and check.found_at:
             # The clock may have been set back.
@@ -195,7 +205,7 @@ def _ready_among(
             if awaits_rereading(connection, every.domain, models.all()):
                 break
         checks.append(check)
-    for past in (one for one in pending if one.pending == "past"):
+    for past in (one for one in pending if one.pending in _INFERRED):
         if checks or is_all_read or past.recorded_at <= domain.now - _PAST_WAITS:
             yield past
     yield from checks

@@ -11,7 +11,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Engine, Row, text
 
-from ppcfetch.catalogue.figures import ACTIVE, new_from
+from ppcfetch.catalogue.figures import ACTIVE, RECENT, new_from
 from ppcfetch.database.engine import translated
 from ppcfetch.days import archive_day
 from ppcfetch.events.day_queue import BACKOFF, IS_DUE, MERGE, take_step, work_through
@@ -153,13 +153,23 @@ def judge_domain(connection: Connection, domain: str, ids: Sequence[int]) -> int
 def _new_words(row: Row[Any], held: Row[Any]) -> NewWords:
     past = Telling(held.fetch_id, "past")
     first = Telling(row.fetch_id, "inherited" if row.is_inherited else "news")
+    if not _is_news(row, held.now):
+        first = Telling(held.fetch_id, "first") if _is_of_first_week(row, held) else past
     return NewWords(
         row.advertiser_id,
         row.creative_id,
-        if_first=first if _is_news(row, held.now) else past,
+        if_first=first,
         if_edit=past if row.is_past else Telling(held.complete_fetch_id, "news"),
         seen_on=archive_day(row.seen_at),
     )
+
+
+def _is_of_first_week(row: Row[Any], held: Row[Any]) -> bool:
+    """Return whether a recent first check found an ad that had begun in the week before it."""
+    if row.is_past or row.is_inherited or row.first_shown is None:
+        return False
+    is_recent = row.fetch_id == held.fetch_id and row.found_at > held.now - RECENT
+    return bool(is_recent and row.first_shown >= new_from(row.found_at))
 
 
 def _is_news(row: Row[Any], now: datetime) -> bool:

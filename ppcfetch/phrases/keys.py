@@ -19,6 +19,7 @@ _RUNNING_NUMBER = re.compile(
     r"|\b\d+(?= (?:reviews|ratings|stars|left|customers|bewertungen|sterne|kunden|avis)\b)",
     re.IGNORECASE,
 )
+_NO_DIGITS = re.compile(r"\D")
 _GLUED = re.compile(r"(?<=[a-z]{2})(?=[A-Z])")
 _MIN_NEAR = 6
 """Letters from which on two keys may differ in one."""
@@ -85,9 +86,12 @@ def is_near(one: str, other: str) -> bool:
     return same + _common(one[same:][::-1], other[same:][::-1]) >= longer - 1
 
 
-def digits_of(text: str) -> str:
-    """Return the digits of a phrase that are no year, rating or countdown."""
-    return re.sub(r"\D", "", _RUNNING_NUMBER.sub("", text))
+def digits_of(text: str, terms: Terms | None) -> str:
+    """Return the digits of a phrase's amounts, and its others that are no running number."""
+    for amount in _amounts_of(terms):
+        # Between letters, no amount is taken for a year or a count.
+        text = text.replace(amount, f" x{_NO_DIGITS.sub('', amount)}x ")
+    return _NO_DIGITS.sub("", _RUNNING_NUMBER.sub("", text))
 
 
 def _common(one: str, other: str) -> int:
@@ -97,10 +101,15 @@ def _common(one: str, other: str) -> int:
 
 
 def _without_amounts(text: str, terms: Terms | None) -> str:
-    amounts = [*(one.amount for one in terms.amounts), terms.former] if terms else []
-    for written in sorted((one.written for one in amounts if one), key=len, reverse=True):
-        text = text.replace(written, " ")
+    for amount in _amounts_of(terms):
+        text = text.replace(amount, " ")
     return text
+
+
+def _amounts_of(terms: Terms | None) -> list[str]:
+    """Return the amounts as they are written, the longest first."""
+    amounts = [*(one.amount for one in terms.amounts), terms.former] if terms else []
+    return sorted((one.written for one in amounts if one), key=len, reverse=True)
 
 
 def _telling(words: Iterable[str]) -> frozenset[str]:

@@ -207,9 +207,7 @@ def _signature(phrase: Phrase) -> Hashable:
 
 def _ends(phrase: Phrase) -> list[Hashable]:
     """Return two labels, of which one misread letter leaves at least one as it is."""
-    amounts = phrase.terms.amounts if phrase.terms else ()
-    large = "".join(one.amount.written for one in amounts if not digits_of(one.amount.written))
-    digits, key = digits_of(phrase.text) + re.sub(r"\D", "", large), key_of(phrase.text)
+    digits, key = digits_of(phrase.text, phrase.terms), key_of(phrase.text)
     return [("start", digits, key[:_END]), ("end", digits, key[-_END:])]
 
 

@@ -31,6 +31,7 @@ WIDTH, MARGIN = 1100, 20
 _IDLE = f"""
 SELECT NOT EXISTS (
     {steps.BUSY} UNION ALL SELECT FROM ad_content WHERE to_transcribe AND picture IS NOT NULL
+    UNION ALL SELECT FROM ad_versions WHERE pending IS NOT NULL
 )
 """  # noqa: S608 - our own statement
 

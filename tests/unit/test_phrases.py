@@ -119,6 +119,13 @@ def test_an_edit_gets_its_name_and_size(before, after, kind, size):
     assert [(one.kind, one.size) for one in moves_of({"a": before}, {"a": after})] == [(kind, size)]
 
 
+@pytest.mark.parametrize("frame", ["Sofas From £{:,}", "Sofas {} kr", "Free Delivery Over ${}+"])
+def test_an_amount_in_a_picture_is_not_taken_for_a_count(frame):
+    [move] = moves_of({"a": frame.format(2400)}, {"a": frame.format(1550)}, is_exact=False)
+
+    assert move.old_phrase_id == 1
+
+
 def test_a_lower_price_is_no_cut_while_the_old_price_runs():
     assert kinds_of(["Tents From $80"], ["Tents From $60"]) == ["lower_price"]
 

@@ -135,3 +135,13 @@ def test_the_wordings_of_a_first_check_are_its_past(shop):
     shop.says("Boots", 6)  # Somebody opens an old ad.
     shop.sweep()
     assert shop.events("wording%") == []
+
+
+@pytest.mark.parametrize(("first_day", "is_news"), [(-6, True), (-7, False)])
+def test_a_first_check_tells_the_offers_of_the_week_before_it(shop, first_day, is_news):
+    shop.check(0, shop.ad(1, -90, first_day), shop.ad(2, first_day, 0))
+    shop.says("Tents from $99", 1)
+    shop.says("Tents from $79", 2)
+    shop.sweep()
+
+    assert shop.events("wording_changed", "is_news, move -> 'is_inferred'") == [(is_news, True)]
