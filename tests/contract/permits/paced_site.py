@@ -18,6 +18,7 @@ from redis.commands.core import Script
 from ppcfetch.archive.ad import ArchivePage, TotalRange
 from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.suggestions import Suggestions
+from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.database.driver import lent
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import ArchiveBlocked
@@ -271,7 +272,7 @@ class PacedSite(Scheduler):
         postgres, settings = self.postgres, self.settings
         domains = [DomainName(ask.name) for ask in asks]
         requests = Requests(
-            catalogue=None,
+            catalogue=Catalogue(postgres.engine),
             lists=postgres.lists,
             watches=postgres.watches,
             fetches=postgres.fetches,
