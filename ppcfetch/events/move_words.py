@@ -20,7 +20,7 @@ _WORDS = {
     MoveKind.NEW_OFFER: (_("New offer"), _("{} launched an offer: {}")),
     MoveKind.OFFER_ENDED: (_("Offer ended"), _("{} ended an offer: {}")),
     MoveKind.NEW_PHRASE: (_("New wording"), _("{} has a new message: {}")),
-    MoveKind.SMALL_CHANGES: (_("Small changes"), _("{} made small changes to {}")),
+    MoveKind.SMALL_CHANGES: (_("Small changes"), ""),
     MoveKind.PERHAPS_CHANGED: (_("Perhaps changed"), ""),
     MoveKind.OFFER_UNSEEN: (_("No longer seen"), ""),
     MoveKind.RARE_PHRASE: (_("First seen"), ""),
@@ -68,7 +68,7 @@ def name_variants(phrase: str, variants: Iterable[str], count: int) -> str:
 
 
 def tell_move(event: Event) -> str:
-    """Return a sentence about a move, with its domain; nothing for a doubtful move."""
-    was = _(" (was: {})").format(event.old_phrase) if event.old_phrase else ""
+    """Return a sentence about a move, with its domain; nothing for a minor move."""
     sentence = _WORDS[event.move.kind][1] if event.move and event.is_owners else ""
-    return sentence and sentence.format(event.title, quote_move(event) + was) + "."
+    was = _(" (was: “{}”)").format(event.old_phrase) if event.old_phrase else ""
+    return sentence and sentence.format(event.title, f"“{event.phrase}”{was}") + "."

@@ -31,7 +31,7 @@ STATES = {
     OfferState.RUNNING: _("Running"),
     OfferState.ENDED: _("Ended"),
 }
-_OPEN, _FOLDED = 8, 200
+_OPEN, _FOLDED = 10, 200
 """Offers that the page shows, and further ones that open on it. The file has all."""
 
 

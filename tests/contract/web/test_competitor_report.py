@@ -89,7 +89,8 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
     ]
     assert texts(client, link, ".lead") == [
         (
-            "oak.example cut a price: Wool Socks: 3 for £21 (was: Wool Socks: 3 for £27)."
+            "oak.example cut a price: “Wool Socks: 3 for £21”"
+            " (was: “Wool Socks: 3 for £27”)."
             " In all, your rivals launched 1 offer and cut 2 prices."
             " The ads of 1 rival were removed. Your brand was used by 2 advertisers."
         )
@@ -225,7 +226,7 @@ def test_an_unticked_row_stays_out_of_the_link_the_sentences_and_the_next_report
     link = link_of(ada, page, without={row_key(page, "Wool Socks")})
 
     [lead] = texts(site.visitor(), link, ".lead")
-    assert lead.startswith("oak.example shows a lower price: Boots From £89")
+    assert lead.startswith("oak.example shows a lower price: “Boots From £89”")
     assert "cut 1 price" in lead
     assert "Wool Socks" not in site.visitor().get(link).text
     assert "Wool Socks" not in texts(ada, FORM, ".report")[0]

@@ -108,7 +108,8 @@ def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
         f"Rival {RIVAL} 8 active 5 new",
     ]
     said = (
-        "1 warning. oak.example cut a price: Wool Socks: 3 for £21 (was: Wool Socks: 3 for £27)."
+        "1 warning. oak.example cut a price: “Wool Socks: 3 for £21”"
+            " (was: “Wool Socks: 3 for £27”)."
         " Rivals launched 1 offer, changed 2 offers and ended 1 offer."
     )
     assert texts(ada, page, "#summary")[0].endswith(said), "a takedown is not the rival's doing"
@@ -220,7 +221,7 @@ def test_a_secret_address_works_until_it_is_replaced_or_its_owner_leaves(site, a
 
 def test_what_is_beyond_a_limit_is_counted_or_on_the_next_page(site, ada):
     payer = {"advertiser_id": f"AR{9:020}", "first_shown": ago(300), "last_shown": ago(0)}
-    ads = [ad(900 + number, **payer) for number in range(201)]
+    ads = [ad(900 + number, **payer) for number in range(203)]
     fetched(site.engine, *ads, domain="a.example")
     for number, one in enumerate(ads):
         site.say(one, domain="a.example", headline=f"Tent {number} for £{number + 9}")
