@@ -68,6 +68,6 @@ def finding_of(
 ) -> Finding:
     """Return a finding that quotes the best of some sightings. Its ads are not counted yet."""
     phrase = best_phrase(shown)
-    move = Move(kind, phrase.id, phrase.topic, family=family, size=round(size, 4))
+    move = Move(kind, phrase.id, phrase.topic, family=family, size=round(min(size, 100), 4))
     quoted = next(one.version.creative_id for one in shown if one.phrase is phrase)
     return Finding(move, day, phrase.advertiser_id, creative_ids=[quoted])
