@@ -64,7 +64,7 @@ def name_variants(phrase: str, variants: Iterable[str], count: int) -> str:
         for other in variants
     ]
     rest = _(" and {} more").format(number(count - len(slots))) if count > len(slots) else ""
-    return _("also: {}").format(" · ".join(slots)) + rest
+    return _("also: {}").format(" · ".join(dict.fromkeys(slots))) + rest
 
 
 def tell_move(event: Event) -> str:

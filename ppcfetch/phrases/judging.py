@@ -118,7 +118,8 @@ class Judge:
         is_unlike_known = phrase.is_exact or len(words - self._words) >= min(len(words), 2)
         is_launched = phrase.place is Place.HEADLINE and not shown[0].version.is_edit
         is_clear = _is_widespread(shown) or (is_launched and is_unlike_known)
-        is_major = is_clear and not is_told and not is_cut(phrase.text)
+        # Without earlier ads, every phrase is new and none is a move.
+        is_major = is_clear and bool(self._words) and not is_told and not is_cut(phrase.text)
         return finding_of(MoveKind.NEW_PHRASE if is_major else MoveKind.RARE_PHRASE, day, shown)
 
     def _kind_of_ending(self, topic: int, final: list[Sighting]) -> MoveKind | None:
@@ -205,4 +206,5 @@ def _is_widespread(shown: list[Sighting]) -> bool:
     """Return whether enough ads show a phrase to rule out a misreading and a chance preview."""
     is_headline = any(one.phrase.place is Place.HEADLINE for one in shown)
     ads = len({one.version.ad for one in shown})
-    return is_certain(shown) and ads >= (MANY - 1 if is_headline else MANY)
+    is_sentence = len(words_of(shown[0].phrase.text)) >= MANY
+    return is_certain(shown) and (ads > 1 if is_headline else ads >= MANY and is_sentence)

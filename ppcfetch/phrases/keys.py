@@ -32,6 +32,7 @@ enjoy save saving savings off up extra start starts starting started price price
 huge sale deal deals offer offers discount hurry ends end left last limited time down reduced free
 when spend over under per each mo month monthly year yr week low available discover find grab
 sitewide storewide selected select across range code use don t miss today great best out rrp
+items products
 der die das den dem ein eine unser unsere ihr ihre sie wir es und auf ab bis zu fur mit im am bei
 von vom nur schon jetzt noch alle alles statt gibt kosten kostet rabatt sparen spare sichern
 entdecken kaufen gratis kostenlos grossen einkauf bestellwert monat angebot nicht verpassen

@@ -33,7 +33,7 @@ def _frames(history: History, sightings: list[Sighting]) -> Iterator[Hashable]:
     words = tuple(words_of(phrase.text))
     for length in range(1, min(_SLOT, len(words) - _FRAME, (len(words) + 1) // 2) + 1):
         for start in range(len(words) - length + 1):
-            yield words[:start], words[start + length :]
+            yield phrase.place, words[:start], words[start + length :]
     if phrase.place is Place.HEADLINE and len(words) < _SLOT:
         before = {_topic_before(history, one) for one in sightings}
         if len(before) == 1 and None not in before:

@@ -156,6 +156,14 @@ def test_a_change_has_no_direction_if_a_misread_digit_could_reverse_it():
     assert kinds_of(before, after, is_exact=False) == ["offer_changed"]
 
 
+def test_a_new_message_is_major_but_no_label_and_nothing_in_a_domains_first_ads():
+    listing = ("Corner Shop", "4.6 (2.9K) · Open", ())
+
+    assert set(kinds_of([listing] * 3)) == {"rare_phrase"}
+    assert set(kinds_of(["Corner Shop"], [listing] * 3)) == {"rare_phrase"}
+    assert kinds_of(["Corner Shop"], ["We Deliver - Corner Shop"]) == ["new_phrase"]
+
+
 def test_one_sale_in_many_phrases_is_one_move():
     sale = [("Beds", "Get up to 70% off sofas.", ()), ("Beds", None, ["Decor Up to 70% off"])]
 

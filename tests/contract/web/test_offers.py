@@ -109,7 +109,7 @@ def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
     ]
     said = (
         "1 warning. oak.example cut a price: “Wool Socks: 3 for £21”"
-            " (was: “Wool Socks: 3 for £27”)."
+        " (was: “Wool Socks: 3 for £27”)."
         " Rivals launched 1 offer, changed 2 offers and ended 1 offer."
     )
     assert texts(ada, page, "#summary")[0].endswith(said), "a takedown is not the rival's doing"
