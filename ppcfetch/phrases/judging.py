@@ -41,7 +41,11 @@ class Judge:
         found: list[Finding] = []
         in_order = sorted(versions, key=lambda one: one.first_day)
         for day, own in groupby(in_order, key=lambda one: one.first_day):
+            # The earliest ads that the archive still lists were not the first to say their words.
+            is_earliest = is_inferred and not self._words
             for finding in self._judge_day(day, list(own)):
+                if is_earliest and finding.move.kind is MoveKind.NEW_PHRASE:
+                    finding.move = replace(finding.move, kind=MoveKind.RARE_PHRASE)
                 is_dated = any(
                     one.is_edit for one, _ in self._shown(finding) if one.first_day == day
                 )
@@ -118,8 +122,7 @@ class Judge:
         is_unlike_known = phrase.is_exact or len(words - self._words) >= min(len(words), 2)
         is_launched = phrase.place is Place.HEADLINE and not shown[0].version.is_edit
         is_clear = _is_widespread(shown) or (is_launched and is_unlike_known)
-        # Without earlier ads, every phrase is new and none is a move.
-        is_major = is_clear and bool(self._words) and not is_told and not is_cut(phrase.text)
+        is_major = is_clear and not is_told and not is_cut(phrase.text)
         return finding_of(MoveKind.NEW_PHRASE if is_major else MoveKind.RARE_PHRASE, day, shown)
 
     def _kind_of_ending(self, topic: int, final: list[Sighting]) -> MoveKind | None:
@@ -206,5 +209,5 @@ def _is_widespread(shown: list[Sighting]) -> bool:
     """Return whether enough ads show a phrase to rule out a misreading and a chance preview."""
     is_headline = any(one.phrase.place is Place.HEADLINE for one in shown)
     ads = len({one.version.ad for one in shown})
-    is_sentence = len(words_of(shown[0].phrase.text)) >= MANY
+    is_sentence = sum(map(str.isalpha, shown[0].phrase.text.split())) >= MANY
     return is_certain(shown) and (ads > 1 if is_headline else ads >= MANY and is_sentence)

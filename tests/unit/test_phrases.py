@@ -46,7 +46,7 @@ def moves_of(*days, is_exact=True):
         for version in versions[:judged]:
             history.add(version)
         judge = Judge(history, findings, START)
-        new = judge.judge(versions[judged:], is_inferred=False)
+        new = judge.judge(versions[judged:], is_inferred=not number)
         judge.revise()
     return [one.move for one in new]
 
