@@ -4,6 +4,8 @@ The environment variable PPCFETCH_CRASH_AT, for tests only, holds `point:action[
 joined by commas. Points are `before/<port>.<method>`, `after/<port>.<method>` and
 `commit/<port>.<method>` (the statements were sent, the commit was not). The product itself does not
 know about it: the ports are wrapped when the worker is opened.
+
+The sweep of words has `commit/<write>` and `committed/<write>` around each transaction in `WRITES`.
 """
 
 import os
@@ -17,7 +19,7 @@ from typing import Any
 
 import click
 import structlog
-from sqlalchemy import Engine, event
+from sqlalchemy import Connection, Engine, event
 
 from ppcfetch import logs
 from ppcfetch.errors import StreamUnavailable
@@ -44,6 +46,13 @@ WATCHED = (
     "publisher",
     "maintenance",
 )
+WRITES = {
+    "words.take": "UPDATE wording_queue SET retry_at",
+    "words.store": "INSERT INTO ad_versions",
+    "endings.take": "UPDATE event_queue SET retry_at",
+    "endings.store": "UPDATE ad_versions SET pending",
+}
+"""Each transaction of `judge_wordings`, by the first of these statements that changes a row."""
 
 
 class Trap:
@@ -70,7 +79,10 @@ class Trap:
         structlog.get_logger().info(REACHED, point=point, action=action)
         if action == LOSE:
             raise StreamUnavailable("the answer was lost on purpose")
-        os.kill(os.getpid(), SIGNALS[action])
+        if action == "stop":  # Sent to the process, it would let this thread run on for a moment.
+            signal.pthread_kill(threading.get_ident(), SIGNALS[action])
+        else:
+            os.kill(os.getpid(), SIGNALS[action])
 
     def around(self, call: str, method: Callable[..., Any]) -> Callable[..., Any]:
         """Return the method with a point before and one after it.
@@ -96,6 +108,30 @@ class Trap:
         call = getattr(self._inside, "call", "")
         if call:
             self.at(f"commit/{call}")
+
+
+class Writes:
+    """Has a point before and after the commit of each transaction in `WRITES`."""
+
+    def __init__(self, trap: Trap) -> None:
+        self._trap = trap
+        self._open: dict[Connection, str] = {}
+        event.listen(Engine, "after_cursor_execute", self._note, named=True)
+        event.listen(Engine, "commit", self._commits)
+        event.listen(Engine, "rollback", lambda connection: self._open.pop(connection, None))
+
+    def _note(self, conn: Connection, cursor: Any, statement: str, **rest: Any) -> None:
+        is_past = "past" in str(rest["parameters"]) and "event_queue" in statement
+        for name, start in WRITES.items():
+            if statement.lstrip().startswith(start) and cursor.rowcount and not is_past:
+                self._open.setdefault(conn, name)
+
+    def _commits(self, connection: Connection) -> None:
+        if name := self._open.pop(connection, None):
+            self._trap.at(f"commit/{name}")
+            # SQLAlchemy has no event after a commit. Its own commit then finds nothing to do.
+            connection.connection.commit()
+            self._trap.at(f"committed/{name}")
 
 
 class Watched:
@@ -128,6 +164,7 @@ def worker(pool: str, threads: int) -> int:
     """Run like `ppcfetch worker` until the point is reached."""
     trap = Trap(os.environ[VARIABLE])
     event.listen(Engine, "commit", trap.commits)
+    Writes(trap)
     logs.configure(pool=pool)
     return run_worker(
         load_settings(), pool=Pool(pool), threads=threads, opening=partial(watching, trap)
