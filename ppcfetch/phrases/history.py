@@ -14,7 +14,7 @@ LAG = timedelta(days=3)
 """The archive may list a running ad as last shown this long ago."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, eq=False)
 class Version:
     """The words that one preview of an ad showed."""
 
@@ -90,7 +90,7 @@ def best_phrase(sightings: Sequence[Sighting]) -> Phrase:
     """Return the phrase to quote: a whole one, as most ads show it, best in a headline."""
     counts = Counter(one.phrase.id for one in sightings)
     return max(
-        (one.phrase for one in sightings),
+        {one.phrase.id: one.phrase for one in sightings}.values(),
         key=lambda one: (
             one.terms is not None,
             not is_cut(one.text),

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
 from functools import cached_property
-from itertools import groupby
+from itertools import chain, groupby
 
 from ppcfetch.days import RECENT
 from ppcfetch.phrases.findings import Finding, Findings, finding_of
@@ -39,16 +39,21 @@ class Judge:
     def judge(self, versions: Iterable[Version], *, is_inferred: bool) -> list[Finding]:
         """Add versions of ads to the history, and return the moves that they show."""
         found: list[Finding] = []
+        sightings = self._history.sightings
         in_order = sorted(versions, key=lambda one: one.first_day)
         for day, own in groupby(in_order, key=lambda one: one.first_day):
             # The earliest ads that the archive still lists were not the first to say their words.
             is_earliest = is_inferred and not self._words
-            for finding in self._judge_day(day, list(own)):
+            of_day = self._judge_day(day, list(own))
+            dated = {
+                topic
+                for topic in {one.move.topic for one in of_day}
+                if any(one.is_edit and one.first_day == day for one, _ in sightings[topic])
+            }
+            for finding in of_day:
                 if is_earliest and finding.move.kind is MoveKind.NEW_PHRASE:
                     finding.move = replace(finding.move, kind=MoveKind.RARE_PHRASE)
-                is_dated = any(
-                    one.is_edit for one, _ in self._shown(finding) if one.first_day == day
-                )
+                is_dated = finding.move.topic in dated
                 finding.move = replace(finding.move, is_inferred=is_inferred and not is_dated)
                 found.append(self._found.note(finding))
         return found
@@ -100,12 +105,12 @@ class Judge:
         for topic, own in shown.items() if day >= self._first_day else ():
             earlier = history.sightings[topic][: -len(own)]
             if any(one.phrase.terms for one in own):
-                replaced = [old for one in own if (old := before[one.version.ad])]
+                replaced = {old for one in own if (old := before[one.version.ad])}
                 found += self.offers.judge(day, own, earlier, replaced)
             elif not earlier:
                 phrases.append(own)
         self.offers.doubt(found)
-        told = {_ads_of(shown[one.move.topic]) for one in found}
+        told = {_ads_of(shown[topic]) for topic in {one.move.topic for one in found}}
         for own in sorted(phrases, key=_prominence):
             found.append(self._judge_phrase(day, own, is_told=_ads_of(own) in told))
             if not found[-1].move.is_minor:
@@ -140,9 +145,10 @@ class Judge:
         return MoveKind.PHRASE_ENDED if is_headline and has_stopped else None
 
     def _revise(self, finding: Finding) -> None:
-        move, sightings, shown = finding.move, self._history.sightings, self._shown(finding)
-        if move.kind is MoveKind.VARIANT and move.family == move.topic:
-            shown = [one for one in shown if one.phrase.id == move.phrase_id]
+        move, sightings = finding.move, self._history.sightings
+        is_variant = move.kind is MoveKind.VARIANT and move.family == move.topic
+        every = self._by_phrase[move.phrase_id] if is_variant else sightings[move.topic]
+        shown = [one for one in every if one.version.last_day >= finding.day]
         ads = finding.ads
         self._count(finding, [one.version for one in shown])
         if move.old_topic:
@@ -161,9 +167,12 @@ class Judge:
     def _families(self) -> Mapping[int, int]:
         return find_families(self._history)
 
-    def _shown(self, finding: Finding) -> list[Sighting]:
-        sightings = self._history.sightings[finding.move.topic]
-        return [one for one in sightings if one.version.last_day >= finding.day]
+    @cached_property
+    def _by_phrase(self) -> Mapping[int, list[Sighting]]:
+        found = defaultdict(list)
+        for one in chain.from_iterable(self._history.sightings.values()):
+            found[one.phrase.id].append(one)
+        return found
 
     def _count(self, finding: Finding, versions: list[Version]) -> None:
         ads = dict.fromkeys(

@@ -46,7 +46,7 @@ class OfferJudge:
                 self._filed[label][phrase.topic] = None
 
     def judge(
-        self, day: date, shown: list[Sighting], earlier: list[Sighting], replaced: list[Version]
+        self, day: date, shown: list[Sighting], earlier: list[Sighting], replaced: set[Version]
     ) -> list[Finding]:
         """Return the moves that an offer makes by appearing in some versions of ads.
 
@@ -118,7 +118,7 @@ class OfferJudge:
                 finding.move = replace(move, kind=MoveKind.OFFER_CHANGED, size=0)
 
     def _replaced_by(
-        self, day: date, shown: list[Sighting], replaced: list[Version]
+        self, day: date, shown: list[Sighting], replaced: set[Version]
     ) -> list[list[Sighting]]:
         """Return the sightings of the offers that a new offer may replace, the likeliest first."""
         history, best = self._history, best_phrase(shown)
@@ -170,7 +170,9 @@ class OfferJudge:
         is_in_place: bool = False,
     ) -> Finding:
         phrase = best_phrase(shown)
-        alike = [one for one in old if one.phrase.shape == phrase.shape]
+        olds = {one.phrase.id: one.phrase for one in old}.values()
+        of_shape = {one.id for one in olds if one.shape == phrase.shape}
+        alike = [one for one in old if one.phrase.id in of_shape]
         was = best_phrase(alike or old)
         kind, size = name_change(_terms(was), _terms(phrase))
         running = [own for own in others if last_seen(own) >= day]

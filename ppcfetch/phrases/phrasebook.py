@@ -148,8 +148,9 @@ class Phrasebook:
         if new.shape and (alike := self._under(("shape", new.shape, signature))):
             return alike[0]
         for one in chain(*map(self._under, _ends(new))):
-            is_alike = is_near(key_of(one.text), key) or is_near(shape_of(one.text, None), shape)
-            if is_alike and not (one.is_exact and new.is_exact):
+            if one.is_exact and new.is_exact:
+                continue
+            if is_near(key_of(one.text), key) or is_near(shape_of(one.text, None), shape):
                 return one
         longer = (
             one for one in self._under(("cut", key[:_LONG])) if key.startswith(key_of(one.text))
