@@ -35,11 +35,11 @@ def check(installation, domain, ads):
         lease = replace(lease, job=job)
 
 
-def say(installation, ads):
-    """Every other headline differs only in a number, and the rest only in a word."""
+def say(installation, ads, headlines=None):
+    """By default, every other headline differs only in a number, and the rest only in a word."""
     numbers = [ad.number for ad in ads]
     words = [str(number).translate(LETTERS if number % 2 else {}) for number in numbers]
-    headlines = [f"Winter offer {word}" for word in words]
+    headlines = headlines or [f"Winter offer {word}" for word in words]
     installation.run(
         _SAY,
         ids=[f"CR{ad.number:04}" for ad in ads],

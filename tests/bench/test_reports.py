@@ -11,6 +11,7 @@ from tests.bench.huge import HUGE, SMALL, load
 from tests.bench.test_pages import times
 from tests.support.routes import store_list
 from tests.support.site import ADA, open_test_site
+from tests.support.wordings import judge_now
 
 LIMIT, FEWER = 1.5, 20_000
 PAGES = {"page": "/lists/5", "offers": "/lists/5/offers.csv", "report": "/lists/5/report"}
@@ -19,8 +20,7 @@ _USER = (
     "INSERT INTO users (id, email, password_hash) VALUES (:id, :email, '') ON CONFLICT DO NOTHING"
 )
 
-# What checks would have written: each advertiser's new ads of each day, who came and who went
-# quiet, and a new headline every other day.
+# What checks would have written: each advertiser's new ads of each day, and who came and went.
 _EVENTS = """
 INSERT INTO events
     (domain, kind, advertiser_id, day, known_at, ads, creative_ids, fetch_id, is_news)
@@ -36,15 +36,45 @@ FROM (
     UNION ALL
     SELECT domain, 'advertiser_quiet', advertiser_id, CAST(last_shown AS date) + 30, 0, '{}'
     FROM domain_advertisers
-    UNION ALL
-    SELECT domain, 'wording_new', advertiser_id,
-        current_date - 2 * CAST(row_number() OVER (PARTITION BY domain) AS integer), 1,
-        ARRAY[creative_id]
-    FROM ad_content WHERE headline IS NOT NULL
 ) happened JOIN (SELECT domain, complete_fetch_id FROM domains) checked USING (domain)
 WHERE day BETWEEN current_date - CAST(:days AS integer) AND current_date - 1
 ORDER BY day
 """
+
+_BEGIN = """
+INSERT INTO events (domain, kind, day, known_at, ads, fetch_id, is_news)
+SELECT domain, 'tracking_began', day, day, ads, complete_fetch_id, false
+FROM domains, coalesce(current_date - CAST(:days AS integer)) day
+"""
+
+_QUEUE = """
+INSERT INTO wording_queue (domain, advertiser_id, creative_id, is_past)
+SELECT domain, advertiser_id, creative_id, true FROM ad_content WHERE wording IS NOT NULL
+"""
+
+# The sweep stores phrases and versions. Their moves are planted: a new headline every other day.
+_MOVES = """
+INSERT INTO events (
+    domain, kind, advertiser_id, day, known_at, ads, creative_ids, fetch_id, is_news, is_offer, move
+)
+SELECT domain, 'wording_new', advertiser_id, day, day, 1, ARRAY[creative_id], fetch_id,
+    day > current_date - 7, is_offer, jsonb_build_object(
+        'kind', CASE WHEN is_offer THEN 'new_offer' ELSE 'new_phrase' END,
+        'phrase_id', phrase_id, 'topic', topic
+    )
+FROM (
+    SELECT domain, shown.*, id AS phrase_id, topic, terms IS NOT NULL AS is_offer,
+        current_date - 2 * CAST(rank() OVER (PARTITION BY domain ORDER BY id) AS integer) AS day
+    FROM phrases CROSS JOIN LATERAL (
+        SELECT advertiser_id, creative_id, fetch_id FROM ad_versions
+        WHERE domain = phrases.domain AND phrase_ids[1] = phrases.id LIMIT 1
+    ) shown
+    WHERE id = topic
+) launched
+WHERE day >= current_date - CAST(:days AS integer) ORDER BY day
+"""
+
+_FORGET = "TRUNCATE events, event_queue, wording_queue, phrases, ad_versions"
 
 _OFFERS = "UPDATE ad_content SET headline = replace(headline, :old, :new) WHERE headline LIKE '%0'"
 
@@ -54,25 +84,33 @@ def agency(url, redis_url, days):
     """Yield an author whose list has the large domain, and leave the shared database as it was."""
     with open_test_site(url, redis_url) as site:
         site.run(_USER, id=ADA.id, email=ADA.email)
-        site.run("DELETE FROM events")
-        site.run(_EVENTS, days=days)
         site.run(_OFFERS, old="of kind ", new="from £")
+        site.run(_FORGET)
+        site.run(_BEGIN, days=days)
+        site.run(_QUEUE)
+        judge_now(site.engine)
+        site.run("DELETE FROM events WHERE move IS NOT NULL")
+        site.run("UPDATE ad_versions SET pending = NULL")
+        site.run(_EVENTS, days=days)
+        site.run(_MOVES, days=days)
         store_list(site, HUGE, SMALL)
         with site.engine.begin() as connection:
             store_summaries(connection, [HUGE, SMALL])  # as the end of a check does
-        site.run("ANALYZE events, ad_content")
+        site.run("ANALYZE events, ad_content, phrases, ad_versions")
         try:
             yield site
         finally:
             site.run("DELETE FROM lists WHERE id = 5")
-            site.run("DELETE FROM events")
             site.run(_OFFERS, old="from £", new="of kind ")
+            site.run(_FORGET)
 
 
 def look(site, browser, path):
     for limiter in site.app.extensions["limiter"]:
         limiter.reset()
-    assert browser.get(path).status_code == 200
+    response = browser.get(path)
+    assert response.status_code == 200
+    return response.text
 
 
 @pytest.fixture(scope="module")
@@ -98,6 +136,7 @@ def test_two_million_ads_and_a_year_against_20_000_and_a_week(sites, page, role)
         )
         looks.append(partial(look, site, site.signed_in(), PAGES[page]))
 
+    assert role == "client" or all("Jackets from £" in one() for one in looks)
     few, many = map(median, times(*looks))
 
     print(

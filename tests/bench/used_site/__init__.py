@@ -84,6 +84,13 @@ FROM list_domains, LATERAL (
 UPDATE wording_queue SET queued_at = now() - interval '2 days'
 """
 
+# Until then, the past of a domain waits for ads that are not read.
+_A_DAY_LATER = """
+UPDATE ad_versions SET recorded_at = now() - interval '2 days' WHERE pending IS NOT NULL;
+UPDATE event_queue SET retry_at = NULL;
+ANALYZE phrases, ad_versions
+"""
+
 
 def load_site(url, markets=MARKETS, now=None):
     """Fill an empty database, and bring it to the newest schema."""
@@ -126,6 +133,8 @@ def upgrade_site(url):
         connection.execute("ANALYZE")
         for chore in (fill_past, judge_wordings):
             chore(engine, timedelta(hours=1))
+        connection.execute(_A_DAY_LATER)
+        judge_wordings(engine, timedelta(hours=1))
         while store_missing(engine):
             pass
         connection.execute("VACUUM ANALYZE")
