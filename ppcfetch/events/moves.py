@@ -13,7 +13,7 @@ Until a version is judged, its column `pending` says how its moves are told:
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from datetime import date, timedelta
+from datetime import date, datetime, timedelta
 from typing import Any
 
 import msgspec
@@ -88,8 +88,9 @@ SELECT EXISTS (
 """)
 
 _VERSIONS = text(f"""
-SELECT advertiser_id, creative_id, phrase_ids, picture, edited_on, replaced_on, pending, fetch_id,
-    {archive_day_sql("first_shown")} AS first_day, {archive_day_sql("last_shown")} AS last_day
+SELECT id, advertiser_id, creative_id, phrase_ids, picture, edited_on, replaced_on, pending,
+    fetch_id, {archive_day_sql("first_shown")} AS first_day,
+    {archive_day_sql("last_shown")} AS last_day
 FROM ad_versions
 CROSS JOIN LATERAL (
     SELECT first_shown, last_shown FROM ads
@@ -127,10 +128,10 @@ UPDATE events SET ads = :ads, creative_ids = CAST(:creatives AS text[]), is_doub
 WHERE id = :id
 """)
 
-_MARK_JUDGED = text("""
-UPDATE ad_versions SET pending = NULL
-WHERE domain = :domain AND pending = :pending AND fetch_id = :fetch
-""")
+_MARK_JUDGED = text("UPDATE ad_versions SET pending = NULL WHERE id = ANY(CAST(:ids AS bigint[]))")
+
+_Waiting = Mapping[tuple[str, int], Mapping[int, Version]]
+"""Versions by their `pending`, their check and their ID."""
 
 
 def write_moves(connection: Connection, queued: QueuedDays) -> date | None:
@@ -154,17 +155,16 @@ def write_moves(connection: Connection, queued: QueuedDays) -> date | None:
     usual = values | {"known_at": domain.now, "position": None, "fetch": domain.complete_fetch_id}
     usual["read_ads"] = all_read.get(queued.domain)
     found: list[tuple[Finding, Mapping[str, Any]]] = []
-    for check in ready:
+    for check, versions in _in_order(ready, pending, waiting):
         own = usual | {"fetch": check.fetch_id, "is_news": check.pending not in _INFERRED}
         if check.pending == "inherited":
             own["known_at"] = check.found_at or domain.now
             own["position"] = connection.scalar(_POSITION_THEN, own)
-        versions = waiting[check.pending, check.fetch_id]
-        for one in judge.judge(versions, is_inferred=not own["is_news"]):
+        for one in judge.judge(versions.values(), is_inferred=not own["is_news"]):
             is_major_offer = history.phrases[one.move.phrase_id].terms and not one.move.is_minor
             is_told = check.pending == "first" and is_major_offer
             found.append((one, own | {"is_news": True} if is_told else own))
-        connection.execute(_MARK_JUDGED, own | {"pending": check.pending})
+        connection.execute(_MARK_JUDGED, {"ids": list(versions)})
     if is_done:
         found += [
             (one, usual | {"is_news": not one.move.is_inferred})
@@ -194,10 +194,7 @@ def _ready_among(
     for check in (one for one in pending if one.pending not in _INFERRED):
         older = every
         if check.base and check.found_at:
-            # The clock may have been set back.
-            older = replace(
-                every, base=check.base, start=new_from(min(check.compared, check.found_at))
-            )
+            older = replace(every, base=check.base, start=_new_from(check))
         if not (is_all_read or read_ready(connection, [older])):
             break
         if check.pending == "news" and (check.found_at or domain.now) > domain.now - REREADING:
@@ -205,17 +202,41 @@ def _ready_among(
             if awaits_rereading(connection, every.domain, models.all()):
                 break
         checks.append(check)
-    for past in (one for one in pending if one.pending in _INFERRED):
-        if checks or is_all_read or past.recorded_at <= domain.now - _PAST_WAITS:
-            yield past
+    past = [one for one in pending if one.pending in _INFERRED]
+    if checks or is_all_read or any(one.recorded_at <= domain.now - _PAST_WAITS for one in past):
+        yield from past
     yield from checks
 
 
-def _read_history(
-    connection: Connection, domain: str, today: date
-) -> tuple[History, Mapping[tuple[str, int], Sequence[Version]]]:
-    """Return the judged history, and the other versions by their `pending` and their check."""
-    history, waiting = History(read_phrases(connection, domain), today), defaultdict(list)
+def _in_order(
+    ready: Sequence[Row[Any]], pending: Sequence[Row[Any]], waiting: _Waiting
+) -> Iterator[tuple[Row[Any], Mapping[int, Version]]]:
+    """Yield the versions of the ready groups.
+
+    An ad that a later check has found, and that is not older than waiting news, comes after it.
+    """
+    news = [one for one in pending if one.pending not in _INFERRED and one.base and one.found_at]
+    past, later = dict[int, Version](), dict[int, Version]()
+    for group in (one for one in ready if one.pending == "past"):
+        is_later = news and group.fetch_id > news[0].fetch_id
+        start = archive_day(_new_from(news[0])) if is_later else date.max
+        for key, version in waiting[group.pending, group.fetch_id].items():
+            (later if version.first_day >= start else past)[key] = version
+    if past:
+        yield ready[0], past
+    yield from ((one, waiting[one.pending, one.fetch_id]) for one in ready if one.pending != "past")
+    if later and len(ready) == len(pending):
+        yield ready[0], later
+
+
+def _new_from(check: Row[Any]) -> datetime:
+    return new_from(min(check.compared, check.found_at))  # The clock may have been set back.
+
+
+def _read_history(connection: Connection, domain: str, today: date) -> tuple[History, _Waiting]:
+    """Return the judged history, and the versions that wait."""
+    history = History(read_phrases(connection, domain), today)
+    waiting = defaultdict[tuple[str, int], dict[int, Version]](dict)
     for row in connection.execute(_VERSIONS, {"domain": domain}):
         first = row.edited_on or row.first_day or date.min + PAST
         last = min(row.last_day or first, row.replaced_on - _DAY if row.replaced_on else date.max)
@@ -226,7 +247,7 @@ def _read_history(
             picture=row.picture,
         )
         if row.pending:
-            waiting[row.pending, row.fetch_id].append(version)
+            waiting[row.pending, row.fetch_id][row.id] = version
         else:
             history.add(version)
     return history, waiting

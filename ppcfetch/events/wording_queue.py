@@ -151,7 +151,7 @@ def judge_domain(connection: Connection, domain: str, ids: Sequence[int]) -> int
 
 
 def _new_words(row: Row[Any], held: Row[Any]) -> NewWords:
-    past = Telling(held.fetch_id, "past")
+    past = Telling(row.fetch_id or held.fetch_id, "past")
     first = Telling(row.fetch_id, "inherited" if row.is_inherited else "news")
     if not _is_news(row, held.now):
         first = Telling(held.fetch_id, "first") if _is_of_first_week(row, held) else past

@@ -145,3 +145,15 @@ def test_a_first_check_tells_the_offers_of_the_week_before_it(shop, first_day, i
     shop.sweep()
 
     assert shop.events("wording_changed", "is_news, move -> 'is_inferred'") == [(is_news, True)]
+
+
+def test_an_ad_that_is_listed_late_does_not_silence_the_news_of_an_earlier_check(shop):
+    shop.check(-20, shop.ad(1, -90, -20))
+    shop.check(-18, shop.ad(1, -90, -18), shop.ad(2, -18, -18))
+    shop.check(-1, shop.ad(1, -90, -1), shop.ad(2, -18, -1))
+    shop.check(0, shop.ad(1, -90, 0), shop.ad(2, -18, 0), shop.ad(3, -15, 0))
+    shop.says("Boots", 2, 3)
+    shop.says("Tents", 1)
+    shop.sweep()
+
+    assert shop.news("wording%", "day, ads") == [(-18, 2)]
