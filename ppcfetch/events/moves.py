@@ -128,6 +128,12 @@ UPDATE events SET ads = :ads, creative_ids = CAST(:creatives AS text[]), is_doub
 WHERE id = :id
 """)
 
+# Judging takes about a millisecond for each version, during which the transaction is idle.
+_ALLOW_TIME = text("""
+SELECT set_config(name, CAST(CAST(setting AS bigint) + 20 * :versions AS text), true)
+FROM pg_settings WHERE name = 'idle_in_transaction_session_timeout' AND setting <> '0'
+""")
+
 _MARK_JUDGED = text("UPDATE ad_versions SET pending = NULL WHERE id = ANY(CAST(:ids AS bigint[]))")
 
 _Waiting = Mapping[tuple[str, int], Mapping[int, Version]]
@@ -149,6 +155,7 @@ def write_moves(connection: Connection, queued: QueuedDays) -> date | None:
         return None
     is_done = bool(all_read) and len(ready) == len(pending)
     history, waiting = _read_history(connection, queued.domain, archive_day(domain.checked_at))
+    connection.execute(_ALLOW_TIME, {"versions": sum(map(len, waiting.values()))})
     stored = connection.execute(_FINDINGS, values)
     findings = [Finding(msgspec.json.decode(move, type=Move), *rest) for move, *rest in stored]
     judge = Judge(history, Findings(findings), domain.tracked_from - PAST)
