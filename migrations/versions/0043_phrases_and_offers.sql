@@ -40,8 +40,22 @@ CREATE INDEX ad_versions_pending ON ad_versions (domain) WHERE pending IS NOT NU
 CREATE INDEX ad_versions_with_offers ON ad_versions (domain) WHERE offer_topics <> '{}';
 
 CREATE FUNCTION hide_in_phrase() RETURNS trigger LANGUAGE plpgsql AS $$
+DECLARE
+    pattern constant text := hidden_pattern(NEW.advertiser_id);
+    part text;
 BEGIN
-    NEW.text := coalesce(without_name(NEW.text, hidden_pattern(NEW.advertiser_id)), NEW.text);
+    IF pattern IS NULL THEN
+        RETURN NEW;
+    END IF;
+    NEW.text := without_name(NEW.text, pattern);
+    -- A name with a dash or a full stop in it was split, and its parts end or begin phrases.
+    FOR part IN
+        SELECT regexp_replace(btrim(piece, ' .'), '\W+', '\\W*', 'g')
+        FROM hidden_names, regexp_split_to_table(name, ' [-\u2013\u2014\u00B7] |\||[.!?] ') piece
+        WHERE advertiser_id = NEW.advertiser_id AND piece <> name AND piece ~ '\w'
+    LOOP
+        NEW.text := without_name(NEW.text, format('^%1$s\M|\m%1$s$', part));
+    END LOOP;
     RETURN NEW;
 END
 $$;
@@ -73,19 +87,23 @@ BEGIN
     UPDATE ad_content SET business = business
     WHERE domain = ANY(targets) AND advertiser_id = advertiser;
     UPDATE phrases SET text = text
-    WHERE domain = ANY(targets) AND advertiser_id = advertiser AND text ~* pattern;
+    WHERE domain = ANY(targets) AND advertiser_id = advertiser;
     UPDATE ad_details SET details = details WHERE advertiser_id = advertiser;
     UPDATE suggestions SET advertisers = advertisers
     WHERE advertisers @> jsonb_build_array(jsonb_build_object('advertiser_id', advertiser));
 END
 $$;
 
--- Words that change under one ID are queued too. A picture that is read again is no news.
+-- Words that change under one ID are queued too. A picture that is read again is no news, nor is
+-- a name that is hidden.
 CREATE OR REPLACE FUNCTION queue_wording() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO wording_queue (domain, advertiser_id, creative_id, is_past)
     VALUES (NEW.domain, NEW.advertiser_id, NEW.creative_id, (
         OLD.picture = NEW.picture AND (OLD.picture_text IS NOT NULL OR OLD.source = 'picture')
+        OR CASE WHEN TG_OP = 'UPDATE' AND strpos(CAST(words_of(NEW) AS text), U&'[\2026]') > 0 THEN
+            words_without_name(words_of(OLD), hidden_pattern(NEW.advertiser_id)) = words_of(NEW)
+        END
     ) IS true);
     RETURN NULL;
 END

@@ -31,7 +31,7 @@ CROSS JOIN LATERAL (
 
 _WORDS = text("""
 SELECT said.*, current.id AS version_id, current.picture AS version_picture,
-    current.phrase_ids, current.pending
+    current.phrase_ids
 FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
     AS asked (advertiser, creative)
 CROSS JOIN LATERAL (
@@ -88,7 +88,8 @@ class NewWords:
     advertiser_id: str
     creative_id: str
     if_first: Telling
-    if_edit: Telling
+    if_edit: Telling | None
+    """None if other words only correct the current version, as a better reading does."""
     seen_on: date
     """The day of the check that saw the words."""
 
@@ -109,7 +110,7 @@ def record_words(connection: Connection, domain: str, ads: Sequence[NewWords]) -
     found: dict[tuple[str, Piece], Sequence[Phrase]] = {}
     pieces = defaultdict[bool, list[tuple[str, Piece]]](list)
     for row, ad, previews in read:
-        is_news = (ad.if_edit if row.version_id else ad.if_first).pending != "past"
+        is_news = bool(ad.if_edit) if row.version_id else ad.if_first.pending != "past"
         pieces[is_news] += [(ad.advertiser_id, piece) for one in previews for piece in one.pieces]
     for is_news in (False, True):
         found |= book.read(pieces[is_news], is_news=is_news)
@@ -119,18 +120,19 @@ def record_words(connection: Connection, domain: str, ads: Sequence[NewWords]) -
     versions = []
     for row, ad, previews in read:
         edited_on = ad.seen_on if row.version_id else None
+        telling = ad.if_edit if row.version_id else ad.if_first
         for preview in previews:
             said = _columns(
                 one for piece in preview.pieces for one in found[ad.advertiser_id, piece]
             )
-            if row.version_id and _is_same_preview(row, ad, said):
+            if telling is None or (row.version_id and _is_same_preview(row, said)):
                 connection.execute(_CORRECT, {"id": row.version_id, **said})
                 break
             if row.version_id:
                 connection.execute(_REPLACE, {"id": row.version_id, "day": ad.seen_on})
             versions.append(
                 {"advertiser_id": ad.advertiser_id, "creative_id": ad.creative_id, **said}
-                | (ad.if_edit if row.version_id else ad.if_first)._asdict()
+                | telling._asdict()
                 | {"edited_on": edited_on, "replaced_on": preview.until}
                 | {"picture": None if preview.picture is None else f"\\x{preview.picture.hex()}"}
             )
@@ -166,11 +168,11 @@ def _previews(row: Row[Any]) -> Iterator[_Preview]:
     yield _Preview(pieces, None if is_exact else row.picture or b"")
 
 
-def _is_same_preview(row: Row[Any], ad: NewWords, said: Mapping[str, list[int]]) -> bool:
-    """Return whether the words only correct an ad's current version, as a better reading does."""
+def _is_same_preview(row: Row[Any], said: Mapping[str, list[int]]) -> bool:
+    """Return whether an ad still has the preview of its current version."""
     if row.source == Source.SCRIPT:
         return row.version_picture is None and said["phrase_ids"] == row.phrase_ids
-    return row.version_picture == row.picture or (not row.picture and ad.if_edit.pending == "past")
+    return bool(row.version_picture == row.picture)
 
 
 def _columns(phrases: Iterable[Phrase]) -> dict[str, list[int]]:

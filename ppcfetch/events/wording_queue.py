@@ -56,7 +56,8 @@ LIMIT 1
 
 _QUEUED = text("""
 SELECT queued.id, queued.advertiser_id, queued.creative_id, is_inherited, is_past, first_shown,
-    first_fetch_id, least(queued_at, (SELECT finished_at FROM fetches WHERE id = last_fetch_id))
+    last_shown, first_fetch_id,
+    least(queued_at, (SELECT finished_at FROM fetches WHERE id = last_fetch_id))
         AS seen_at,
     own.id AS fetch_id, own.finished_at AS found_at, base.id AS base, base.finished_at AS compared
 FROM wording_queue queued
@@ -155,11 +156,12 @@ def _new_words(row: Row[Any], held: Row[Any]) -> NewWords:
     first = Telling(row.fetch_id, "inherited" if row.is_inherited else "news")
     if not _is_news(row, held.now):
         first = Telling(held.fetch_id, "first") if _is_of_first_week(row, held) else past
+    has_stopped = row.last_shown is not None and row.last_shown < row.seen_at - RECENT
     return NewWords(
         row.advertiser_id,
         row.creative_id,
         if_first=first,
-        if_edit=past if row.is_past else Telling(held.complete_fetch_id, "news"),
+        if_edit=None if row.is_past or has_stopped else Telling(held.complete_fetch_id, "news"),
         seen_on=archive_day(row.seen_at),
     )
 

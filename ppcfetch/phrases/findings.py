@@ -36,7 +36,7 @@ class Findings:
         self.began: dict[int, Finding] = {}
         """The last finding with which each topic began."""
         self.replaced_on: dict[int, date] = {}
-        self.ended_on: dict[int, date] = {}
+        self.ended: dict[int, Finding] = {}
         for finding in stored:
             self.note(finding)
 
@@ -45,7 +45,7 @@ class Findings:
         move = finding.move
         self.every.append(finding)
         if finding.away_since:
-            self.ended_on[move.topic] = finding.away_since
+            self.ended[move.topic] = finding
         elif move.family != move.topic or move.kind is not MoveKind.VARIANT:
             self.began[move.topic] = finding
         if move.old_topic and move.kind is not MoveKind.VARIANT:

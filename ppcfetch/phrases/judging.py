@@ -64,7 +64,8 @@ class Judge:
         for topic, sightings in list(self._history.sightings.items()):
             last = last_seen(sightings) if sightings else date.max - unshown
             is_due = self._first_day <= last + unshown <= self._history.today
-            if is_due and self._found.ended_on.get(topic, date.min) < last:
+            end = self._found.ended.get(topic)
+            if is_due and (end is None or end.day < last + unshown):
                 final = [one for one in sightings if one.version.last_day > last - unshown]
                 if kind := self._kind_of_ending(topic, final):
                     finding = finding_of(kind, last + unshown, final)

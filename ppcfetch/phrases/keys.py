@@ -1,4 +1,4 @@
-"""What is compared of a phrase: its key, its shape, and the subject of its offer."""
+"""What is compared of a phrase: its key, shape and outline, and the subject of its offer."""
 
 import re
 from collections.abc import Iterable
@@ -11,14 +11,20 @@ _SIGNS = str.maketrans({"$": "s", "£": "e", "€": "e", "™": ""})
 _ALIKE = str.maketrans("a0i1c5f", "oollest")
 _TIME = r"(?:days?|hours?|hrs?|minutes?|mins?|tagen?|tag|stunden?|jours?|heures?|días?|horas?)"
 _MONTH = r"(?:jan|feb|m[aä]r|apr|ma[iy]|ju[nl]|aug|sep|o[ck]t|nov|de[cz])[a-z]*"
+_DEADLINE = re.compile(
+    rf"\b(?:in|only|last|final|noch|dans|en) \d+ ?{_TIME}\b|\b\d+ ?{_TIME}(?= (?:left|to go|only))"
+    r"|\b(?:today|tonight|tomorrow|heute|morgen)\b"
+    rf"|\b\d\d?(?:th|st|nd|rd|\.)? {_MONTH}\b|\b{_MONTH} \d\d?(?:th|st|nd|rd)?\b",
+    re.IGNORECASE,
+)
 _RUNNING_NUMBER = re.compile(
-    rf"(?:\bin )?\b(?:\d+ ?{_TIME}|today|tonight|tomorrow|heute|morgen)\b"  # countdowns
-    rf"|\b\d\d?(?:th|st|nd|rd|\.)? {_MONTH}\b|\b{_MONTH} \d\d?(?:th|st|nd|rd)?\b"  # dates
+    rf"{_DEADLINE.pattern}|\b\d+ ?{_TIME}\b"
     r"|\b\d[.,]\d(?!\d)K?|\(\d[\d.,]*K?\)"  # ratings
     r"|\b\d{1,3}(?:[.,\s]\d{3})+\b|\b\d{4,}\b|\b\d+K?\+"  # years and counts
     r"|\b\d+(?= (?:reviews|ratings|stars|left|customers|bewertungen|sterne|kunden|avis)\b)",
     re.IGNORECASE,
 )
+"""Beside the same amounts these are noise. Beside others they may be a size or a model."""
 _NO_DIGITS = re.compile(r"\D")
 _GLUED = re.compile(r"(?<=[a-z]{2})(?=[A-Z])")
 _MIN_NEAR = 6
@@ -26,15 +32,15 @@ _MIN_NEAR = 6
 
 # Words that say nothing about what is on offer.
 _FILLERS = """
-a an the our your you we us my all any every everything and or of on in at to for from with by as
+a an the our your you we us my all any every and or of on in at to for from with by as
 is are was were be has have it its this that only just now get buy shop order orders online take
 enjoy save saving savings off up extra start starts starting started price prices priced new big
 huge sale deal deals offer offers discount hurry ends end left last limited time down reduced free
 when spend over under per each mo month monthly year yr week low available discover find grab
-sitewide storewide selected select across range code use don t miss today great best out rrp
+selected select code use don t miss today great best out rrp
 items products
 der die das den dem ein eine unser unsere ihr ihre sie wir es und auf ab bis zu fur mit im am bei
-von vom nur schon jetzt noch alle alles statt gibt kosten kostet rabatt sparen spare sichern
+von vom nur schon jetzt noch alle statt gibt kosten kostet rabatt sparen spare sichern
 entdecken kaufen gratis kostenlos grossen einkauf bestellwert monat angebot nicht verpassen
 le la les des du de sur pour et nos votre partir seulement jusqu remise el los las en desde solo
 hasta descuento por y il da di su fino sconto vanaf voor op tot korting
@@ -42,6 +48,9 @@ hasta descuento por y il da di su fino sconto vanaf voor op tot korting
 _SYNONYMS = (
     (r"shipping|delivery|versand\w*|liefer\w+", "delivery"),
     (r"first order|new customers?|sign up|neukunden|erste\w* bestellung|anmelden", "welcome"),
+    (r"sitewide|storewide|across the range|alles", "everything"),
+    (r"code \w+", "code"),
+    (r"(?:from|von) (\w+) (?:to|nach) (\w+)", r"\1\2"),  # A route has a direction.
 )
 
 
@@ -53,7 +62,13 @@ def key_of(text: str) -> str:
 
 @lru_cache(maxsize=50_000)
 def shape_of(text: str, terms: Terms | None) -> str:
-    """Return a phrase's key without its amounts, and without years, ratings and countdowns."""
+    """Return a phrase's key without its amounts and its deadline."""
+    return key_of(_DEADLINE.sub(" ", _without_amounts(text, terms)))
+
+
+@lru_cache(maxsize=50_000)
+def outline_of(text: str, terms: Terms | None) -> str:
+    """Return the same, also without years, ratings and counts."""
     return key_of(_RUNNING_NUMBER.sub(" ", _without_amounts(text, terms)))
 
 
@@ -67,7 +82,7 @@ def subject_of(text: str, terms: Terms) -> frozenset[str]:
         text = name if _telling(words_of(name)) else text
     elif terms.kind is OfferKind.BUNDLE:
         text = re.sub(r"(?i)\b(?:\d|one|two|half|bogof?)\b", " ", text)
-    text = _GLUED.sub(" ", _RUNNING_NUMBER.sub(" ", _without_amounts(text, terms)))
+    text = _GLUED.sub(" ", _DEADLINE.sub(" ", _without_amounts(text, terms)))
     for pattern, word in _SYNONYMS:
         text = re.sub(rf"(?i)\b(?:{pattern})\b", word, text)
     return _telling(words_of(text))
@@ -118,3 +133,5 @@ def _telling(words: Iterable[str]) -> frozenset[str]:
 
 
 _FILLER_KEYS = frozenset(words_of(_FILLERS))
+EVERYTHING = _telling(words_of("everything"))
+"""The subject of an offer for a whole shop."""

@@ -19,7 +19,7 @@ from ppcfetch.phrases.changes import (
 )
 from ppcfetch.phrases.findings import Finding, Findings, finding_of
 from ppcfetch.phrases.history import History, Sighting, Version, best_phrase, is_certain, last_seen
-from ppcfetch.phrases.keys import is_near
+from ppcfetch.phrases.keys import EVERYTHING, is_near
 from ppcfetch.phrases.moves import MANY, PRICE_MOVES, SETTLED, SMALL, MoveKind
 from ppcfetch.phrases.phrasebook import Phrase
 from ppcfetch.prices.terms import AmountRole, Terms, changed_terms
@@ -56,7 +56,7 @@ class OfferJudge:
         payer, topic = phrase.advertiser_id, phrase.topic
         # A reseller's offer is news again when a larger account takes it up.
         earlier = [one for one in earlier if active[one.phrase.advertiser_id] >= active[payer]]
-        is_new = not earlier or last_seen(earlier) < day - ACTIVE
+        is_new = not earlier or last_seen(earlier) < day - ACTIVE or self._has_ended(earlier, day)
         is_confirmed = self._found.is_suspect(topic) and is_certain([*earlier, *shown])
         is_unbroken = any(
             one in replaced or one.last_day >= (day - _DAY if one.is_current else day)
@@ -64,7 +64,9 @@ class OfferJudge:
         )
         if is_new or is_confirmed or not is_unbroken:
             olds = self._replaced_by(day, shown, replaced)
-            if olds and (is_new or is_confirmed or self._has_returned(shown, earlier, olds[0])):
+            if olds and (
+                is_new or is_confirmed or self._has_returned(shown, earlier, olds[0], replaced)
+            ):
                 change = self._change(day, shown, *olds, is_in_place=bool(replaced))
                 return [] if is_confirmed and change.move.is_minor else [change]
         if is_new and phrase.terms:
@@ -82,9 +84,10 @@ class OfferJudge:
         history, found = self._history, []
         for topic, cut in list(self._found.began.items()):
             old = cut.move.old_topic
-            if old is None or cut.move.kind not in SETTLED.values():
+            # A picture that is read better can take a topic's only sighting away.
+            shown = history.sightings.get(topic)
+            if not shown or old is None or cut.move.kind not in SETTLED.values():
                 continue
-            shown = history.sightings[topic]
             resumed = [
                 one
                 for one in history.sightings[old]
@@ -116,6 +119,12 @@ class OfferJudge:
                 for read, other in ((new, old), (old, new))
             ):
                 finding.move = replace(move, kind=MoveKind.OFFER_CHANGED, size=0)
+
+    def _has_ended(self, earlier: list[Sighting], day: date) -> bool:
+        """Return whether people were told that an offer has ended, and it was not seen since."""
+        end = self._found.ended.get(earlier[0].phrase.topic)
+        is_told = end is not None and end.move.kind is MoveKind.OFFER_ENDED
+        return is_told and end is not None and last_seen(earlier) < end.day <= day
 
     def _replaced_by(
         self, day: date, shown: list[Sighting], replaced: set[Version]
@@ -149,17 +158,21 @@ class OfferJudge:
         return [own for _order, own in sorted(found, key=lambda one: one[0], reverse=True)]
 
     def _has_returned(
-        self, shown: list[Sighting], earlier: list[Sighting], other: list[Sighting]
+        self,
+        shown: list[Sighting],
+        earlier: list[Sighting],
+        other: list[Sighting],
+        replaced: set[Version],
     ) -> bool:
-        """Return whether a known offer is back, after a move to another offer had ended it."""
-        version, topic = other[0].version, other[0].phrase.topic
+        """Return whether a known offer is back in the place of another offer."""
+        payer, topic = other[0].phrase.advertiser_id, other[0].phrase.topic
+        is_gone = self._history.is_gone(topic, payer, shown[0].version.first_day)
+        if is_gone and any(one.version in replaced for one in other):
+            return True
         move = self._found.began.get(topic)
         if move is None or move.move.old_topic is None or move.day < last_seen(earlier) - _DAY:
             return False
-        is_new_ad = not all(one.version.is_edit for one in shown)
-        return is_new_ad or self._history.is_gone(
-            topic, version.advertiser_id, shown[0].version.first_day
-        )
+        return is_gone or not all(one.version.is_edit for one in shown)
 
     def _change(
         self,
@@ -213,7 +226,12 @@ def _labels(phrase: Phrase) -> list[Hashable]:
     """Return what an offer has in common with the offers that it may replace."""
     prices = [*_terms(phrase).of_role(AmountRole.PRICE), _terms(phrase).former]
     halves = ("start", phrase.shape[:6]), ("end", phrase.shape[-6:])
-    return [phrase.subject, phrase.shape, *halves, *(one.value for one in prices if one)]
+    return [
+        phrase.subject - EVERYTHING,
+        phrase.shape,
+        *halves,
+        *(one.value for one in prices if one),
+    ]
 
 
 def _names_price(new: Phrase, old: Phrase) -> bool:
@@ -226,7 +244,7 @@ def _replaces(new: Phrase, old: Phrase, *, is_gone: bool) -> bool:
     """Return whether two offers have the same subject and other terms."""
     if not can_replace(_terms(old), _terms(new)):
         return False
-    if not new.subject and not old.subject:
+    if new.subject | old.subject <= EVERYTHING and not new.subject & old.subject:
         is_price = bool(_terms(new).of_role(AmountRole.PRICE))
         return is_gone or not _terms(new).amounts or (new.shape == old.shape and not is_price)
     if new.subject == old.subject or new.shape == old.shape:

@@ -11,8 +11,9 @@ from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 
-from ppcfetch.phrases.keys import digits_of, is_near, key_of, shape_of, subject_of
+from ppcfetch.phrases.keys import digits_of, is_near, key_of, outline_of, shape_of, subject_of
 from ppcfetch.phrases.splitting import Piece, Place, is_cut
+from ppcfetch.prices.amounts import PERCENT
 from ppcfetch.prices.terms import AmountRole, OfferKind, Terms, read_terms
 
 _RECENT = 200
@@ -114,7 +115,7 @@ class Phrasebook:
         self._last_id = max(self._last_id, phrase.id)
         self._exact[phrase.advertiser_id, phrase.text, phrase.place] = phrase
         self._by_key.setdefault(key_of(phrase.text), phrase)
-        labels: list[Hashable] = [("shape", phrase.shape, _signature(phrase)), *_ends(phrase)]
+        labels: list[Hashable] = [_outline(phrase), *_ends(phrase)]
         if terms := phrase.terms:
             labels += [("offer", phrase.shape), ("subject", phrase.subject), terms.kind]
             labels += [terms.signature, (terms.signature, phrase.subject)]
@@ -141,16 +142,16 @@ class Phrasebook:
 
     def _same_words(self, new: Phrase) -> Phrase | None:
         """Return a phrase that differs only in spelling, a misread letter or a running number."""
-        key, shape, signature = key_of(new.text), shape_of(new.text, None), _signature(new)
+        key, outline, signature = key_of(new.text), outline_of(new.text, None), _signature(new)
         same = self._by_key.get(key)
         if same and not (same.is_exact and new.is_exact and _signature(same) != signature):
             return same
-        if new.shape and (alike := self._under(("shape", new.shape, signature))):
+        if (outline or new.terms) and (alike := self._under(_outline(new))):
             return alike[0]
         for one in chain(*map(self._under, _ends(new))):
-            if one.is_exact and new.is_exact:
+            if (one.is_exact and new.is_exact) or not _is_same_kind(one, new):
                 continue
-            if is_near(key_of(one.text), key) or is_near(shape_of(one.text, None), shape):
+            if is_near(key_of(one.text), key) or is_near(outline_of(one.text, None), outline):
                 return one
         longer = (
             one for one in self._under(("cut", key[:_LONG])) if key.startswith(key_of(one.text))
@@ -204,6 +205,20 @@ class Phrasebook:
 
 def _signature(phrase: Phrase) -> Hashable:
     return phrase.terms.signature if phrase.terms else None
+
+
+def _outline(phrase: Phrase) -> Hashable:
+    return "outline", outline_of(phrase.text, phrase.terms), _signature(phrase)
+
+
+def _is_same_kind(one: Phrase, other: Phrase) -> bool:
+    """Return whether two offers differ in nothing that one misread letter could not explain."""
+    if one.terms is None or other.terms is None:
+        return True
+    ours, theirs = ({term.amount.unit for term in own.amounts} for own in (one.terms, other.terms))
+    is_trial = OfferKind.TRIAL in {one.terms.kind, other.terms.kind}
+    is_other_length = is_trial and one.terms.detail and one.terms.detail != other.terms.detail
+    return (PERCENT in ours) == (PERCENT in theirs) and not (is_other_length and other.terms.detail)
 
 
 def _ends(phrase: Phrase) -> list[Hashable]:

@@ -47,13 +47,13 @@ _FACTORS = {
     **dict.fromkeys(("k", "rb", "ribu", "千", "천"), 10**3),
     **dict.fromkeys(("万", "萬", "만"), 10**4),
     **dict.fromkeys(("lakh", "lakhs"), 10**5),
-    **dict.fromkeys(("m", "mio", "million", "jt", "juta"), 10**6),
+    **dict.fromkeys(("m", "mio", "mio.", "million", "jt", "juta"), 10**6),
     **dict.fromkeys(("cr", "crore"), 10**7),
     **dict.fromkeys(("億", "亿", "억"), 10**8),
     **dict.fromkeys(("bn", "billion"), 10**9),
 }
 _FACTOR = (
-    r"(?i:k|m|bn| ?(?:rb|ribu|jt|juta|lakhs?|cr|crore|mio|[mb]illion))(?![^\W\d]|²)"
+    r"(?ai:k|m|bn| ?(?:rb|ribu|jt|juta|lakhs?|cr|crore|mio\.?|[mb]illion))(?![^\W\d]|²)"
     r"|[千万萬億亿천만억]"
 )
 _PENCE = r"(?<![\w.,£])(?P<pence>[1-9]\d?)p\b"

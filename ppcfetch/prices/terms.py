@@ -5,6 +5,7 @@ The words beside an amount decide its role. An amount whose role is in doubt is 
 """
 
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 from enum import StrEnum
@@ -33,40 +34,57 @@ _MINUS = re.compile(r"(?:^|[\s(:])[-−–]$")
 _SAVE = _words(
     r"\b(?:save|savings?|spar|spare|spara|sparen|discount|rab+at+|remise|économisez|ahorra"
     r"|risparmia|bespaar|скидк\w+)(?: (?:up|to|over|of|an|extra|you|sie|jetzt|bis|zu|von|de|hasta"
-    r"|jusqu.à|fino|a|tot|до|more|than))* ?$"
+    r"|jusqu.à|fino|a|tot|до|more|than))* ?$|\b(?:get|receive)(?: up to)? $"
 )
 _OFF = _words(
-    r" ?(?:de |di |in )?(?:(?:[o0]ff|dto|sparen)(?![a-z])|discount|cheaper|savings?|cash ?back"
+    r" ?(?:de |di |in )?(?:(?:[o0]ff|dto|sparen)(?!-?[a-z])|discount|cheaper|savings?|cash ?back"
     r"|rab+at|remise|réduc|günstiger|nachlass|descuent|descont|scont|korting|taniej|voucher"
-    r"|gutschein|coupon|割引|引き?|オフ|할인)"
+    r"|bonus|credit|gift card|gutschein|coupon|割引|引き?|オフ|할인)"
 )
 _FORMER = _words(
-    r"\b(?:was|were|statt|anstatt|vorher|uvp|rrp|msrp|reg|regularly|usually|normally|previously"
-    r"|(?:down|reduced|cut) from|instead of|list price|au lieu de|antes|avant|prima|anziché)\W*$"
+    r"\b(?:was|were|statt|anstatt|vorher|uvp|rrp|m?s?rp|reg|regular|regularly|usually|normally"
+    r"|previously|(?:down|reduced|cut) from|instead of|(?:list|original|regular) price|compare at"
+    r"|au lieu de|antes|avant|prima|anziché)\W*$"
 )
+_DOWN_TO = _words(r"\W*(?:(?:to|now|por|auf|voor|nur|jetzt|only)\W*)*")
+"""What stands between a former price and a lower one."""
 _NO_OFFER = _words(
-    r"\b(?:win|won|prizes?|jackpot|earn|salary|loans?|borrow|recovered|raised|donated|saved"
-    r"|insured|cover up|worth|valued?|funding|gewinn\w*|verdien\w*|gehalt|kredit\w*|gespendet"
-    r"|spenden|versichert|gagne\w*|gana|préstamos?|billion)\b"
+    r"\b(?:win|won|prizes?|jackpot|earn|salary|jobs?|loans?|borrow|recovered|raised|donated?|saved"
+    r"|insured|worth|funding|gewinn\w*|verdien\w*|gehalt|kredit\w*|gespendet|spenden|versichert"
+    r"|gagne\w*|gana|préstamos?|billion)\b"
 )
-_OVER = _words(r"\b(?:over|above|orders?(?: of| from)?|spend|über|plus de|superiores a|boven)\W*$")
-_FROM = r"\b(?:from|ab|dès|à partir de|desde|da|vanaf|od|över)\W*$"
-_DELIVERY = r"(?:shipping|delivery|versand\w*|liefer\w+|livraison|envío|spedizione|verzending)"
-_FROM_ORDER = _words(rf"(?:{_DELIVERY}(?: \w+)?|off|rabatt) {_FROM}")
-_MINIMUM = _words(r"\bmin(?:imum|\.|dest\w+)|bestellwert|einkauf|d.achat|\bor more\b")
-_FREE = _words(r"\bfree\b|gratis|kostenlos|kostenfrei|gratuit|offerte|無料")
+_NO_PRICE_BEFORE = _words(r"\b(?:up ?to|bis zu|valued at|make|paying)\W*$")
+_NO_PRICE_AFTER = re.compile(
+    r"['’]?s\b|[A-Z]\b| (?:L|[Mm]il)\b|(?i: (?:in |life )?(?:cover|coverage|insurance|assets|down|due|deposit)\b)"
+)
+_NO_DISCOUNT = _words(r" ?(?:apr|apy|interest|financ|zins)")
+_OVER = _words(
+    r"\b(?:over|above|orders?(?: of| from)?|spend|bet|über|över|plus de|superiores a|acima de"
+    r"|sopra i|boven)\W*$"
+)
+_FROM = r"(?:from|ab|dès|[àa] partir de|desde|da|vanaf|od|on|bei)\W*$"
+_DELIVERY = (
+    r"(?:shipping|delivery|versand\w*|liefer\w+|livraison|envío|spedizione|verzending|frete|frakt"
+    r"|dostawa)"
+)
+_FREE = _words(r"\b(?:free|fri)\b|gr[aá]tis|kostenlos|kostenfrei|gratuit|offerte|darmow|無料")
+_DELIVERED_FROM = _words(rf"{_DELIVERY}(?: (?:{_FREE.pattern})\w*)? (?:{_FROM}|$)")
+_OFF_FROM = _words(r"\b(?:off from|rabatt ab)\W*$")
+_MINIMUM = _words(r"\bmin(?:imum|\.|dest\w+)|bestellwert|einkauf|d.achat|\bor more\b|以上")
 _PER = _words(
-    r" ?(?:/ ?|(?:a|per|pro|im|par|al) )(?:(?P<month>m[oe]\w*|mth)|(?P<year>y(?:ea)?r|jahr|an)"
-    r"|(?P<week>w(?:ee)?k|woche))\b"
+    r"(?:/\w+)?? ?(?:/ ?|(?:a|per|pro|im|par|al) |(?=\w+ly))(?:(?P<month>m[oe]\w*|mth)"
+    r"|(?P<year>y(?:ea)?r(?:ly)?|jahr|an)|(?P<week>w(?:ee)?k(?:ly)?|woche)|(?P<day>day|night|tag))\b"
 )
 _UP_TO = _words(r"\bup ?to\b|\bbis ?zu\b|jusqu|\bhasta\b|fino a|\btot\b|\bдо\b|最大|최대")
 
 _LENGTH = r"(?P<count>\d+|\ba|\bone|\bfirst)[ -]?(?P<unit>day|tag|jour|día|week|woche|month|monat)"
 _DAYS = {"w": 7, "m": 30}
+# In "gluten free bread" or "days free parking", something else is free.
+_ITSELF_FREE = r"free(?=\W*$|[,.!:]|\W*(?:for|today|now|on|with|when|then|and)\b)"
 _TRIAL = _words(
-    r"free ?trial|free for (?:\d+|a|one) ?(?:day|week|month)|\b(?:day|week|month)s? (?:for )?free\b"
-    r"(?! (?:return|deliver|ship|cancel))|\btry\b.{0,30}\bfree\b(?! (?:return|deliver|ship))"
-    r"|test\w*.{0,25}(?:kostenlos|gratis)|(?:kostenlos|gratis).{0,20}test|essai gratuit"
+    r"free ?trial|free for (?:\d+|a|one) ?(?:day|week|month)"
+    rf"|\b(?:(?:day|week|month)s? (?:for )?|try\b.{{0,30}} ){_ITSELF_FREE}"
+    r"|teste.{0,25}(?:kostenlos|gratis)|(?:kostenlos|gratis).{0,20}teste|essai gratuit"
     r"|prueba gratis|prova gratuita|無料体験|무료 ?체험"
 )
 _FOR = _words(r"\b([2-9]) ?(?:for|f[üu]r|pour|por) ?([1-8])\b(?![.,]\d| ?[%€])|\b([23])x([12])\b")
@@ -143,9 +161,9 @@ def read_terms(text: str) -> Terms | None:
         start = found[place - 1].end if place and amount.unit != PERCENT else 0
         before = text[max(start, amount.start - _REACH) : amount.start]
         after = text[amount.end : amount.end + _REACH]
-        if amount.unit != PERCENT and _FORMER.search(before):
+        if _is_former(text, amount, before, found[place + 1 : place + 2]):
             former = amount
-        elif role := _role_of(amount, before, after):
+        elif role := _role_of(text, amount, before, after):
             amounts.append(Term(role, amount))
             if role is AmountRole.PRICE and (period := _PER.match(after)):
                 per = period.lastgroup or ""
@@ -169,20 +187,31 @@ def changed_terms(old: Terms, new: Terms) -> list[tuple[Term, Term]]:
     ]
 
 
-def _role_of(amount: Amount, before: str, after: str) -> AmountRole | None:
+def _is_former(text: str, amount: Amount, before: str, following: Sequence[Amount]) -> bool:
+    is_lowered = any(
+        one.unit == amount.unit
+        and one.value < amount.value
+        and _DOWN_TO.fullmatch(text, amount.end, one.start)
+        and not _OFF.match(text, one.end)
+        for one in following
+    )
+    return amount.unit != PERCENT and (is_lowered or bool(_FORMER.search(before)))
+
+
+def _role_of(text: str, amount: Amount, before: str, after: str) -> AmountRole | None:
     if amount.unit == PERCENT:
-        return AmountRole.DISCOUNT if _is_discount(amount.value, before, after) else None
-    if re.match(r"['’]?s\b", after) or not amount.value:
+        is_discount = _is_discount(amount.value, before, after) and not _NO_DISCOUNT.match(after)
+        return AmountRole.DISCOUNT if is_discount else None
+    if _NO_PRICE_AFTER.match(after) or not amount.value:
         return None
-    if _OFF.match(after) or _SAVE.search(before) or _MINUS.search(before):
+    beside = " ".join([*before.split()[-3:], amount.written, *after.split()[:3]])
+    if _OFF.match(after) or _SAVE.search(before) or _MINUS.search(text[: amount.start]):
         return AmountRole.DISCOUNT
-    words_before, words_after = " ".join(before.split()[-3:]), " ".join(after.split()[:3])
-    if _NO_OFFER.search(f"{words_before} {amount.written} {words_after}"):
+    if _NO_OFFER.search(beside) or _NO_PRICE_BEFORE.search(before):
         return None
-    is_minimum = _MINIMUM.search(f"{words_before} {words_after}")
-    if is_minimum or _OVER.search(before) or _FROM_ORDER.search(before):
-        return AmountRole.THRESHOLD
-    return AmountRole.PRICE
+    is_for_delivery = _FREE.search(text) and _DELIVERED_FROM.search(before)
+    is_over = _MINIMUM.search(beside) or _OVER.search(before) or _OFF_FROM.search(before)
+    return AmountRole.THRESHOLD if is_over or is_for_delivery else AmountRole.PRICE
 
 
 def _is_discount(percent: Decimal, before: str, after: str) -> bool:

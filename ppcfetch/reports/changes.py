@@ -220,7 +220,7 @@ def _kind(event: Event) -> ChangeKind:
 
 def _of_offer(offer: Offer) -> Change:
     ad_key = offer.domain.name, offer.advertiser_id, offer.creative_id
-    key = f"{offer.domain.name}/{offer.topic}"
+    key = f"{offer.domain.name}/running{offer.topic}"
     return Change(
         ChangeKind.RUNNING_OFFER, offer.headline, None, offer=offer, ad_key=ad_key, key=key
     )
@@ -247,7 +247,7 @@ def _of_event(event: Event, offer: Offer | None) -> Change:
         offer,
         ad_key,
         "" if event.is_owners else event.advertiser,
-        key=f"{event.domain.name}/{event.move.family or event.move.topic}",
+        key=f"{event.domain.name}/{event.kind}{event.move.family or event.move.topic}",
         label=name_move(event) if event.is_offer else "",
         note=", ".join(notes_on_move(replace(event, is_owners=True))),
         sentence="" if is_minor(event) else tell_move(event),

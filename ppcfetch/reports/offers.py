@@ -132,7 +132,9 @@ class Offer:
         old = self.old_terms or (read_terms(self.was) if self.was else None)
         if old and new and (pairs := changed_terms(old, new)):
             return pairs[0]
-        return None, next(iter(new.amounts), None) if new else None
+        if new is None or not new.amounts or len(new.of_role(new.amounts[0].role)) > 1:
+            return None, None  # Of two prices, neither is the offer's value.
+        return None, new.amounts[0]
 
 
 def read_offers(

@@ -107,6 +107,13 @@ def test_a_misread_picture_is_no_move(misread):
         ("Free Shipping Over $50", "Free Shipping Over $30", "offer_changed", 0),
         ("7-Day Free Trial", "14-Day Free Trial", "offer_changed", 0),
         ("55 Inch TV From $429", "43 Inch TV From $319", "new_offer", 0),
+        ("7 Day Cruise From $499", "3 Day Cruise From $299", "new_offer", 0),
+        ("RTX 4090 From $1,599", "RTX 4070 From $599", "new_offer", 0),
+        ("Fly From Rome to Oslo £49", "Fly From Oslo to Rome £79", "new_offer", 0),
+        ("Whey 2.5kg £39", "Whey 1.5kg £25", "new_offer", 0),
+        ("20% Off Boots", "20% Off Everything", "new_offer", 0.2),
+        ("20% Off Sitewide", "Take 30% Off Everything", "bigger_discount", 0.1),
+        ("20% Off Boots With Code FALL", "30% Off Boots With Code SNOW", "bigger_discount", 0.1),
         ("Plans From $9/mo", "Plans From $90/year", "new_offer", 0),
         ("Tents From $80", "Tents From €60", "new_offer", 0),
         ("Summer Sofa Sale", "Winter Sofa Sale", "new_offer", 0.15),
@@ -124,6 +131,23 @@ def test_an_amount_in_a_picture_is_not_taken_for_a_count(frame):
     [move] = moves_of({"a": frame.format(2400)}, {"a": frame.format(1550)}, is_exact=False)
 
     assert move.old_phrase_id == 1
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [("7 Day Free Trial", "30 Day Free Trial"), ("Save $20 on Tents", "Save 20% on Tents")],
+)
+def test_other_terms_in_a_picture_are_no_misread_letter(before, after):
+    [move] = moves_of({"a": before}, {"a": after}, is_exact=False)
+
+    assert not move.is_minor
+
+
+def test_a_price_that_was_tried_in_one_ad_is_a_cut_when_all_ads_take_it():
+    usual, low = "Tents From $80", "Tents From $60"
+    days = {"a": usual, "b": usual}, {"a": low}, {"a": usual}, {}, {"a": low, "b": low}
+
+    assert kinds_of(*days) == ["price_cut"]
 
 
 def test_a_lower_price_is_no_cut_while_the_old_price_runs():

@@ -52,6 +52,8 @@ from tests.support.currencies import symbols
         ("First Month 100% Off", "100%", "100"),
         ("Was $279 Now $254", "$254", "254"),
         ("Statt 99 € nur 79 €", "79 €", "79"),
+        ("From $279 to $254", "$254", "254"),
+        ("De R$ 199 por R$ 149", "R$ 149", "149"),
         ("Homes From $450K", "$450K", "450000"),
         ("Villas at £1.5m", "£1.5m", "1500000"),
         ("Kaos Rp 99rb", "Rp 99rb", "99000"),
@@ -95,6 +97,17 @@ def test_some_discounts_have_no_amount(headline):
         ("Gratis Versand ab 50 €", ["threshold"]),
         ("Free Delivery, Sofas From £499", ["price"]),
         ("Beds Under $500", ["price"]),
+        ("Flower Delivery From $29", ["price"]),
+        ("Best Value Plans From $10", ["price"]),
+        ("$1M Life Insurance From $15/mo", ["price"]),
+        ("$49 Off-Peak Tickets", ["price"]),
+        ("Plans $10-$20", ["price", "price"]),
+        ("Get $200 Bonus", ["discount"]),
+        ("Bet £10 Get £30", ["threshold", "discount"]),
+        ("Free Shipping on $50+", ["threshold"]),
+        ("Envío gratis a partir de 30€", ["threshold"]),
+        ("Fri frakt över 499 kr", ["threshold"]),
+        ("3,980円以上で送料無料", ["threshold"]),
     ],
 )
 def test_the_words_beside_an_amount_give_it_its_role(text, roles):
@@ -107,6 +120,12 @@ def test_the_words_beside_an_amount_give_it_its_role(text, roles):
         *("100% Wool", "0% Finance", "Flats for Sale", "Win $5,000", "Earn $25/hr", "100 Ft Hoses"),
         *("Loans up to £25,000", "$2 Billion Recovered", "Save $100s/mo", "$150 minimum order"),
         *("4.6 (2.9K) · $$ · Open", "30 Days Free Returns", "1080p Cameras"),
+        *(
+            "Trusted With $5B",
+            "Claims Up To £10,000",
+            "Save With 4.5% APY",
+            "Try Gluten Free Bread",
+        ),
         *(
             "Compare 40 Office Plants",
             "40% Office Space",
@@ -131,7 +150,7 @@ def test_other_numbers_make_no_offer(headline):
 
 @given(st.text("0123456789.,'% -€$£KRrs٣²", max_size=30))
 def test_any_text_gives_amounts_that_are_in_it(text):
-    read_terms(text)
+    read_terms(f"{text} MİO €")
     for amount in find_amounts(text):
         assert text[amount.start : amount.end] == amount.written
 

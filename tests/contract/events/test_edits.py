@@ -79,6 +79,57 @@ def test_a_picture_that_is_read_better_is_no_news_and_corrects_the_offer(shop):
     assert rows(shop.engine, shown) == [{"text": "Tents From $70"}]
 
 
+def test_a_cut_whose_only_picture_is_read_better_does_not_stop_the_sweep(shop):
+    shop.check(-12, shop.ad(1, -90, -12))
+    shop.says("Tents From $80", 1)
+    shop.check(-5, shop.ad(1, -90, -10), shop.ad(2, -9, -5))
+    shop.says("Tents From $60", 2, in_picture="b")
+    shop.sweep()
+
+    edit(shop, 2, "Tents From $50")
+
+    assert told(shop) == [f"Price cut: {CUT}"]
+    assert rows(shop.engine, "SELECT FROM wording_queue") == []
+
+
+def test_an_offer_that_returns_after_its_end_is_new_again(shop):
+    shop.check(-25, shop.ad(1, -90, -25))
+    shop.says("40% Off Sitewide", 1)
+    shop.sweep()
+    shop.check(-15, shop.ad(1, -90, -24))
+    assert told(shop) == ["Offer ended: 40% Off Sitewide"]
+
+    shop.check(0, shop.ad(1, -90, -24), shop.ad(2, -1, 0))
+    shop.says("40% Off Sitewide", 2)
+
+    assert told(shop)[0] == "New offer: 40% Off Sitewide"
+
+
+@pytest.mark.parametrize(("last_day", "news"), [(-7, [f"Price cut: {CUT}"]), (-8, [])])
+def test_an_edit_of_an_ad_that_has_stopped_is_no_news(shop, last_day, news):
+    shop.check(-1, shop.ad(1, -90, last_day))
+    shop.says("Tents From $80", 1)
+    shop.sweep()
+    shop.check(0, shop.ad(1, -90, last_day))
+
+    edit(shop, 1, "Tents From $60")
+
+    assert [one for one in told(shop) if "$60" in one] == news
+
+
+@pytest.mark.parametrize("name", ["Jane Doe - Realtor", "Jane Doe Bros. Realtor"])
+def test_a_hidden_name_that_was_split_into_two_phrases_is_erased_from_both(shop, name):
+    shop.check(-5, shop.ad(1, -90, -5, advertiser_name=name))
+    shop.says(f"Ask {name} Now", 1)
+    shop.run("UPDATE ad_content SET description = :said", said=f"Call {name} for 20% off.")
+    shop.sweep()
+
+    shop.run("UPDATE advertisers SET hidden = true")
+
+    assert told(shop, Span(first_day=shop.at(-30).date())) == []
+    assert not rows(shop.engine, "SELECT text FROM phrases WHERE text ~* 'jane|realtor'")
+
+
 def test_a_feed_and_a_slot_are_one_row_each_below_a_real_cut(shop):
     towns = ["Leeds", "Derby", "Exeter", "Truro", "Ely", "Bath", "York", "Wells"]
     old = [shop.ad(number, -90, 0) for number in range(1, 6)]
