@@ -91,7 +91,7 @@ class OfferJudge:
             resumed = [
                 one
                 for one in history.sightings[old]
-                if one.version.last_day > max(one.version.first_day, last_seen(shown))
+                if _last_listed(one.version) > last_seen(shown)
                 if history.is_running(one.version) and one.phrase.advertiser_id == cut.advertiser_id
             ]
             if resumed and (old not in self._found.began or self._found.began[old].day < cut.day):
@@ -214,6 +214,12 @@ class OfferJudge:
             )
             for read, other in ((new, old), (old, new))
         )
+
+
+def _last_listed(version: Version) -> date:
+    """Return the last day of a version's ad. A fresh edit is dated by its check, a day later."""
+    is_fresh = version.is_edit and version.first_day == version.last_day
+    return version.last_day - _DAY if is_fresh else version.last_day
 
 
 def _terms(phrase: Phrase) -> Terms:

@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping
 
+from ppcfetch.folding import fold
 from ppcfetch.phrases.history import History, Sighting
 from ppcfetch.phrases.keys import words_of
 from ppcfetch.phrases.moves import MANY
@@ -15,7 +16,7 @@ _FRAME = 2
 
 
 def find_families(history: History) -> Mapping[int, int]:
-    """Return for each topic with such variants the first topic among them. Offers have none."""
+    """Return for each topic with such variants the first topic among them. No slot has digits."""
     members: defaultdict[Hashable, list[int]] = defaultdict(list)
     for topic, sightings in sorted(history.sightings.items()):
         if sightings and not sightings[0].phrase.terms:
@@ -31,9 +32,11 @@ def find_families(history: History) -> Mapping[int, int]:
 def _frames(history: History, sightings: list[Sighting]) -> Iterator[Hashable]:
     phrase = sightings[0].phrase
     words = tuple(words_of(phrase.text))
+    has_digits = [not word.isalpha() for word in fold(phrase.text).split()]
     for length in range(1, min(_SLOT, len(words) - _FRAME, (len(words) + 1) // 2) + 1):
         for start in range(len(words) - length + 1):
-            yield phrase.place, words[:start], words[start + length :]
+            if not any(has_digits[start : start + length]):
+                yield phrase.place, words[:start], words[start + length :]
     if phrase.place is Place.HEADLINE and len(words) < _SLOT:
         before = {_topic_before(history, one) for one in sightings}
         if len(before) == 1 and None not in before:

@@ -55,7 +55,8 @@ _NO_OFFER = _words(
 )
 _NO_PRICE_BEFORE = _words(r"\b(?:up ?to|bis zu|valued at|make|paying)\W*$")
 _NO_PRICE_AFTER = re.compile(
-    r"['’]?s\b|[A-Z]\b| (?:L|[Mm]il)\b|(?i: (?:in |life )?(?:cover|coverage|insurance|assets|down|due|deposit)\b)"
+    r"['’]?s\b|[A-Z]\b| (?:L|[Mm]il)\b"
+    r"|(?i: (?:in |life )?(?:cover|coverage|insurance|assets|down|due|deposit)\b)"
 )
 _NO_DISCOUNT = _words(r" ?(?:apr|apy|interest|financ|zins)")
 _OVER = _words(
