@@ -60,7 +60,7 @@ def headline_among(events: Iterable[Event], takedowns: Sequence[Event], on: date
     """
     if takedowns:
         return takedowns[0]
-    recent = (one for one in events if on - one.day < HEADLINE_DAYS)
+    recent = (one for one in events if on - one.day < HEADLINE_DAYS and not _is_lesser(one))
     certain = merge(one for one in recent if one.kind is not Kind.TAKEN_DOWN and not one.is_doubted)
     back_in = max((one.fetch_id for one in certain if one.kind is Kind.ADS_BACK), default=0)
     current = (one for one in certain if one.fetch_id >= back_in or is_warning(one))
@@ -108,6 +108,11 @@ def describe_wording_limit(previews: int, active: int) -> str:
         return _("Changes of wording are not tracked: this site reads only ads that are opened.")
     limit = _("Changes of wording may be missing: this site reads at most {} ads of a domain.")
     return limit.format(number(previews))
+
+
+def _is_lesser(event: Event) -> bool:
+    """Return whether a move can be no headline, so that nothing has to be merged with it."""
+    return event.move is not None and not event.is_offer
 
 
 def _days_of(event: Event) -> str:

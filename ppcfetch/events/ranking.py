@@ -182,7 +182,7 @@ def _fold_moves(events: Iterable[Event]) -> Iterator[Event]:
         else:
             yield event
     for (_place, row), own in rows.items():
-        first, *others = parts = rank(own)
+        first, *others = parts = rank(own) if len(own) > 1 else own
         is_feed = row is MoveKind.SMALL_CHANGES
         if first.move is None or len(parts) < (MANY if is_feed else 2):
             yield from parts

@@ -241,5 +241,10 @@ def read_ads_by_key(connection: Connection, keys: Collection[_AdKey]) -> Mapping
 def _read_labels(connection: Connection, events: Sequence[Event]) -> Mapping[str, str]:
     """Return what to call the advertisers of some events, also those in place of a domain."""
     ids = {key for one in events for key in (one.advertiser_id, one.domain.advertiser_id) if key}
+    return read_advertiser_names(connection, ids)
+
+
+def read_advertiser_names(connection: Connection, ids: Collection[str]) -> Mapping[str, str]:
+    """Return what to call some advertisers. The name of a hidden one is empty."""
     rows = connection.execute(_NAMES, {"ids": list(ids)}) if ids else ()
     return {key: plain(name) for key, name in rows} | dict(read_twins(connection, ids))

@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
 from enum import IntEnum, auto
+from itertools import chain
 
 from sqlalchemy import Connection
 
@@ -28,7 +29,7 @@ _LISTED = 6
 _OF_FURTHER_RIVALS = 2
 _FILLED = 3
 """Offers that merely run are listed until a rival has so many lines."""
-_FOLDED = 20
+_FOLDED = 10
 """Further changes of a rival that open on the page, if the rival is shown in detail."""
 _KINDS = REPORTED - {Kind.NEW_ADS, Kind.ADVERTISER_QUIET}
 """The comparison stands for the other kinds."""
@@ -138,16 +139,21 @@ def read_changes(
     ranked = _ranked([*lasting, *(one for one in every if is_within(one, period))])
     found = group(ranked, lambda one: one.domain)
     most = {one: _LISTED if one in in_detail else _OF_FURTHER_RIVALS for one in rivals}
+    detailed = [(own, most[domain]) for domain, own in found.items() if domain in in_detail]
+    brief = (own[: most[domain]] for domain, own in found.items() if domain not in in_detail)
+    # Only the rows that may be listed in detail get an ad beside them.
+    with_ads = [one for own, count in detailed for one in own[:count] if not is_minor(one)]
+    ids = {one.id for one in with_ads}
+    others = chain(*(own[: count + _FOLDED] for own, count in detailed), *brief)
     shown = [
-        one
-        for domain, own in found.items()
-        for one in own[: most[domain] + _FOLDED * (domain in in_detail)]
+        *with_details(connection, with_ads),
+        *with_details(connection, [one for one in others if one.id not in ids], ads=0),
     ]
     by_topic = {(one.domain, one.topic): one for one in offers}
     places = {one.id: place for place, one in enumerate(ranked)}
     rows = {domain: list[Change]() for domain in (*found, *sorted(rivals, key=str))}
     running = {domain: list[Change]() for domain in rivals}
-    for event in with_details(connection, shown):
+    for event in shown:
         change = _of_event(event, by_topic.get(_topic(event)))
         rows[event.domain].append(replace(change, place=places[event.id]))
     for offer in sorted(offers, key=lambda one: -one.ads):

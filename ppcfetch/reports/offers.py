@@ -21,7 +21,7 @@ from ppcfetch.events.checks import UNSHOWN
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import WORDINGS, Kind
 from ppcfetch.events.phrase_store import read_phrases_by_key
-from ppcfetch.events.selection import Span, read_events
+from ppcfetch.events.selection import Span, read_advertiser_names, read_events
 from ppcfetch.events.takedowns import read_takedowns
 from ppcfetch.frozen import fast_init
 from ppcfetch.phrases.history import LAG
@@ -37,8 +37,7 @@ from ppcfetch.words import plain
 
 # Ads from before the period count only for the day on which the offer began.
 _SHOWN = planned_once(f"""
-SELECT asked.domain, shown.*,
-    (SELECT name FROM advertisers WHERE advertiser_id = shown.advertiser_id) AS name
+SELECT asked.domain, shown.*
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 CROSS JOIN LATERAL (
     SELECT topic, advertiser_id, min(first_day) AS first_day, max(last_day) AS last_day,
@@ -171,18 +170,26 @@ def read_offers_with(
     shown: dict[str, dict[int, list[Row[Any]]]] = defaultdict(lambda: defaultdict(list))
     for row in rows:
         shown[row.domain][row.topic].append(row)
-    keys = {(row.domain, one) for row in rows for one in row.phrase_ids}
+    payers = {(row.domain, row.advertiser_id) for row in rows if row.domain != row.advertiser_id}
+    verdicts, owners = read_verdicts_and_owners(connection, payers, viewer)
+    for own in shown.values():
+        for same in own.values():
+            # The owner's ads stand for an offer, if the owner has any.
+            same.sort(key=lambda row: _is_others(row, owners))
+    first = (same[0] for own in shown.values() for same in own.values())
+    keys = {(row.domain, one) for row in first for one in row.phrase_ids}
     moves: dict[str, list[Event]] = defaultdict(list)
     for event in sorted(events, key=lambda one: (one.day, one.id)):
         domain, move = event.domain.name, event.move
         if move and event.is_offer and domain in shown:
             moves[domain].append(event)
             keys |= {(domain, one) for one in (move.phrase_id, move.old_phrase_id) if one}
-    payers = {(row.domain, row.advertiser_id) for row in rows if row.domain != row.advertiser_id}
     facts = _Facts(
         period,
         read_phrases_by_key(connection, keys),
-        *read_verdicts_and_owners(connection, payers, viewer),
+        verdicts,
+        owners,
+        read_advertiser_names(connection, {key[1] for key in payers if key not in owners}),
         {one.domain.name: one.day for one in read_takedowns(connection, shown)},
     )
     every = (_offers(domain, own, moves[domain], facts) for domain, own in shown.items())
@@ -195,10 +202,8 @@ class _Facts:
     phrases: Mapping[tuple[str, int], Phrase]
     verdicts: Mapping[tuple[str, str], Verdict | None]
     owners: Collection[tuple[str, str]]
+    names: Mapping[str, str]
     taken_down: Mapping[str, date]
-
-    def is_owners(self, row: Row[Any]) -> bool:
-        return (row.domain, row.advertiser_id) in self.owners or row.domain == row.advertiser_id
 
 
 def _offers(
@@ -213,9 +218,10 @@ def _offers(
             ended[move.topic] = event
         elif is_within(event, period) and move.family != move.topic:
             began[move.topic] = event
+    name = DomainName(domain)
     newest = max(row.last_day for rows in shown.values() for row in rows)
     for topic, rows in shown.items():
-        offer, start, end = _running(rows, facts), began.get(topic), ended.get(topic)
+        offer, start, end = _running(name, rows, facts), began.get(topic), ended.get(topic)
         current = max(row.current_day or date.min for row in rows)
         is_replaced = topic in replaced and current < newest - LAG and offer.last_day <= period.last
         if is_replaced and not start:
@@ -228,13 +234,18 @@ def _offers(
         yield _begun(offer, start, shown, facts) if start else offer
 
 
-def _running(rows: Sequence[Row[Any]], facts: _Facts) -> Offer:
-    """Return an offer without a move. The owner's ads stand for it, if the owner has any."""
-    main = max(rows, key=facts.is_owners)
+def _is_others(row: Row[Any], owners: Collection[tuple[str, str]]) -> bool:
+    return (row.domain, row.advertiser_id) not in owners and row.domain != row.advertiser_id
+
+
+def _running(domain: DomainName, rows: Sequence[Row[Any]], facts: _Facts) -> Offer:
+    """Return an offer without a move, as the advertiser of the first row shows it."""
+    main = rows[0]
+    payer = facts.names.get(main.advertiser_id) or main.advertiser_id
     phrase = facts.phrases[main.domain, main.phrase_id]
     others = (facts.phrases[main.domain, one] for one in main.phrase_ids if one != phrase.id)
     return Offer(
-        domain=DomainName(main.domain),
+        domain=domain,
         state=OfferState.RUNNING,
         headline=plain(phrase.text),
         ads=sum(row.ads for row in rows),
@@ -244,7 +255,7 @@ def _running(rows: Sequence[Row[Any]], facts: _Facts) -> Offer:
         advertiser_id=main.advertiser_id,
         creative_id=main.creative_id,
         is_by_other=facts.verdicts.get((main.domain, main.advertiser_id)) is Verdict.OTHER,
-        paid_by="" if facts.is_owners(main) else plain(main.name) or main.advertiser_id,
+        paid_by=payer if _is_others(main, facts.owners) else "",
         topic=main.topic,
         place=phrase.place,
         terms=phrase.terms,

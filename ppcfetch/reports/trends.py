@@ -4,12 +4,10 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, timedelta
-from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.figures import AsOf
-from ppcfetch.database.rows import as_named_tuples
 from ppcfetch.days import ACTIVE, archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.takedowns import read_takedowns
@@ -58,8 +56,8 @@ def read_trends(
     first = period.charted.first
     days = defaultdict(list)
     counted = connection.execute(_DAYS, {"domains": list(checked), "after": first - ACTIVE})
-    for row in as_named_tuples(counted.all()):
-        days[row.domain].append(row)
+    for domain, day, started, ended in counted:
+        days[domain].append((day, started, ended))
     taken_down = {one.domain.name: one.day for one in read_takedowns(connection, checked)}
     trends = {}
     for name, last in checked.items():
@@ -67,15 +65,18 @@ def read_trends(
         gone = taken_down.get(name, date.max)
         trends[DomainName(name)] = Trend(
             weeks=[(day, _active_on(day, days[name], gone)) for day in weeks],
-            new=sum(row.started for row in days[name] if period.first <= row.day <= period.last),
+            new=sum(
+                started for day, started, _ in days[name] if period.first <= day <= period.last
+            ),
             is_taken_down=gone <= period.last,
         )
     return trends
 
 
-def _active_on(day: date, days: Sequence[Row[Any]], taken_down: date) -> int:
+def _active_on(day: date, days: Sequence[tuple[date, int, int]], taken_down: date) -> int:
     """Count like `figures.SUMS`: what was shown lately, less what began later."""
     quiet = AsOf(day, day, taken_down if taken_down <= day else None).quiet
-    shown: int = sum(row.ended for row in days if row.day > quiet)
-    later: int = sum(row.started for row in days if row.day > day)
-    return shown - later
+    active = 0
+    for when, started, ended in days:
+        active += (ended if when > quiet else 0) - (started if when > day else 0)
+    return active

@@ -31,8 +31,8 @@ STATES = {
     OfferState.RUNNING: _("Running"),
     OfferState.ENDED: _("Ended"),
 }
-_OPEN, _FOLDED = 10, 200
-"""Offers that the page shows, and further ones that open on it. The file has all."""
+_FIRST, _ALL = 10, 200
+"""Offers that the page shows at first, and when asked for more. The file has all."""
 
 
 def overview_of(kept: KeptList) -> Mapping[str, object]:
@@ -46,7 +46,7 @@ def overview_of(kept: KeptList) -> Mapping[str, object]:
     found = services().catalogue.read(read_overview, kept.id, period, user.id, page=page)
     secret = offer_links().secret_of(kept.id, user.id) if kept.can_edit else None
     most = max((trend.active for trend in found.trends.values() if trend), default=0)
-    ranked = _ranked(found.listed.offers)
+    ranked, shown = _ranked(found.listed.offers), _ALL if args.get("offers") == "all" else _FIRST
     return {
         "overview": found,
         "periods": named_periods(),
@@ -56,13 +56,12 @@ def overview_of(kept: KeptList) -> Mapping[str, object]:
         "within": partial(_within, kept.id),
         "opening": tell_move(found.opening) if found.opening else "",
         "summary": _summary(found),
-        "offers": _by_state(ranked[:_OPEN]),
-        "folded_offers": _by_state(ranked[_OPEN : _OPEN + _FOLDED]),
-        "more_offers": len(ranked[_OPEN:]),
+        "offers": _by_state(ranked[:shown]),
+        "more_offers": len(ranked[shown:]),
+        "has_all_offers": shown == _ALL,
         "set_aside": set_aside,
         "name_variants": name_variants,
         "states": STATES,
-        "most_folded": _FOLDED,
         "offers_left_out": describe_left_out(found.listed),
         "offers_address": secret and f"{site().address}/reports/{secret}/offers.csv",
         "wording_limit": describe_wording_limit(site().previews, most),

@@ -238,7 +238,7 @@ def test_an_unticked_row_stays_out_of_the_link_the_sentences_and_the_next_report
 
 def test_what_is_not_listed_is_counted_opens_and_can_be_unticked(site, ada):
     payer = {"advertiser_id": OAK, "first_shown": ago(2), "last_shown": ago(0)}
-    ads = [ad(700 + number, **payer) for number in range(22)]
+    ads = [ad(700 + number, **payer) for number in range(12)]
     fetched(site.engine, *ads, domain=RIVAL)
     for number, one in enumerate(ads):
         site.say(one, domain=RIVAL, headline=f"Model {number + 10} for £{100 + 7 * number}")
@@ -246,10 +246,10 @@ def test_what_is_not_listed_is_counted_opens_and_can_be_unticked(site, ada):
     page = ada.get(FORM)
 
     assert texts(ada, FORM, ".moves details summary, .moves details > p") == [
-        *("21 further changes", "And 1 more.")
+        *("11 further changes", "And 1 more.")
     ]
-    assert len(texts(ada, FORM, ".moves details li")) == 20
-    link = link_of(ada, page, without={row_key(page, "21 further")})
+    assert len(texts(ada, FORM, ".moves details li")) == 10
+    link = link_of(ada, page, without={row_key(page, "11 further")})
     assert "further change" not in site.visitor().get(link).text
 
 

@@ -221,7 +221,7 @@ def test_a_secret_address_works_until_it_is_replaced_or_its_owner_leaves(site, a
 
 def test_what_is_beyond_a_limit_is_counted_or_on_the_next_page(site, ada):
     payer = {"advertiser_id": f"AR{9:020}", "first_shown": ago(300), "last_shown": ago(0)}
-    ads = [ad(900 + number, **payer) for number in range(203)]
+    ads = [ad(900 + number, **payer) for number in range(193)]
     fetched(site.engine, *ads, domain="a.example")
     for number, one in enumerate(ads):
         site.say(one, domain="a.example", headline=f"Tent {number} for £{number + 9}")
@@ -240,11 +240,11 @@ def test_what_is_beyond_a_limit_is_counted_or_on_the_next_page(site, ada):
 
     for said in (
         "186 more domains are below",
-        "201 more offers",
-        "1 more is in the CSV",
+        "191 more offers",
         "1 domain is left out",
     ):
         assert said in page
+    assert texts(ada, "/lists/5?offers=all", "#more-offers") == ["1 more is in the CSV"]
     assert len(texts(ada, "/lists/5?changes=2", ".inbox-events li")) == 1
     assert "1 domain is left out" in rows_in(ada.get("/lists/5/offers.csv"))[-1]["headline"]
 
