@@ -697,6 +697,8 @@ CREATE TABLE ad_versions (
     recorded_at timestamp with time zone DEFAULT now() NOT NULL,
     edited_on date,
     replaced_on date,
+    ad_began_on date,
+    ad_stopped_on date,
     domain text NOT NULL COLLATE "C",
     advertiser_id text NOT NULL COLLATE "C",
     creative_id text NOT NULL COLLATE "C",
@@ -711,6 +713,8 @@ CREATE TABLE ad_versions (
 COMMENT ON TABLE ad_versions IS 'the phrases that each preview of an ad showed; kept for good';
 
 COMMENT ON COLUMN ad_versions.edited_on IS 'the day of the check that saw it; null for the first';
+
+COMMENT ON COLUMN ad_versions.ad_stopped_on IS 'with ad_began_on, a copy for offers of stopped ads';
 
 COMMENT ON COLUMN ad_versions.pending IS 'how its moves are to be told, see ppcfetch/events/moves.py';
 

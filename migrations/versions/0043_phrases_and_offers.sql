@@ -22,6 +22,8 @@ CREATE TABLE ad_versions (
     recorded_at timestamp with time zone NOT NULL DEFAULT now(),
     edited_on date,
     replaced_on date,
+    ad_began_on date,
+    ad_stopped_on date,
     domain text COLLATE "C" NOT NULL,
     advertiser_id text COLLATE "C" NOT NULL,
     creative_id text COLLATE "C" NOT NULL,
@@ -33,6 +35,7 @@ CREATE TABLE ad_versions (
 );
 COMMENT ON TABLE ad_versions IS 'the phrases that each preview of an ad showed; kept for good';
 COMMENT ON COLUMN ad_versions.edited_on IS 'the day of the check that saw it; null for the first';
+COMMENT ON COLUMN ad_versions.ad_stopped_on IS 'with ad_began_on, a copy for offers of stopped ads';
 COMMENT ON COLUMN ad_versions.pending IS 'how its moves are to be told, see ppcfetch/events/moves.py';
 COMMENT ON COLUMN ad_versions.picture IS 'what the words were read from; null for exact words';
 CREATE INDEX ad_versions_by_ad ON ad_versions (domain, creative_id);

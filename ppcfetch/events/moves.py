@@ -89,7 +89,8 @@ SELECT EXISTS (
 
 _VERSIONS = text(f"""
 SELECT id, advertiser_id, creative_id, phrase_ids, picture, edited_on, replaced_on, pending,
-    fetch_id, {archive_day_sql("first_shown")} AS first_day,
+    fetch_id, ad_stopped_on, offer_topics <> '{{}}' AS has_offers,
+    {archive_day_sql("first_shown")} AS first_day,
     {archive_day_sql("last_shown")} AS last_day
 FROM ad_versions
 CROSS JOIN LATERAL (
@@ -135,6 +136,14 @@ FROM pg_settings WHERE name = 'idle_in_transaction_session_timeout' AND setting 
 """)
 
 _MARK_JUDGED = text("UPDATE ad_versions SET pending = NULL WHERE id = ANY(CAST(:ids AS bigint[]))")
+
+# Lists then need not look up the ads that have stopped, which in time are most.
+_NOTE_STOPPED = text("""
+UPDATE ad_versions SET ad_began_on = began, ad_stopped_on = stopped
+FROM unnest(CAST(:ids AS bigint[]), CAST(:began AS date[]), CAST(:stopped AS date[]))
+    AS noted (id, began, stopped)
+WHERE ad_versions.id = noted.id
+""")
 
 _Waiting = Mapping[tuple[str, int], Mapping[int, Version]]
 """Versions by their `pending`, their check and their ID."""
@@ -244,7 +253,9 @@ def _read_history(connection: Connection, domain: str, today: date) -> tuple[His
     """Return the judged history, and the versions that wait."""
     history = History(read_phrases(connection, domain), today)
     waiting = defaultdict[tuple[str, int], dict[int, Version]](dict)
-    for row in connection.execute(_VERSIONS, {"domain": domain}):
+    rows = connection.execute(_VERSIONS, {"domain": domain}).all()
+    _note_stopped(connection, [row for row in rows if row.has_offers], today)
+    for row in rows:
         first = row.edited_on or row.first_day or date.min + PAST
         last = min(row.last_day or first, row.replaced_on - _DAY if row.replaced_on else date.max)
         version = Version(
@@ -258,6 +269,15 @@ def _read_history(connection: Connection, domain: str, today: date) -> tuple[His
         else:
             history.add(version)
     return history, waiting
+
+
+def _note_stopped(connection: Connection, rows: Sequence[Row[Any]], today: date) -> None:
+    days = (
+        (row, row.last_day if (row.last_day or today) < today - UNSHOWN else None) for row in rows
+    )
+    if changed := [(row.id, row.first_day, day) for row, day in days if day != row.ad_stopped_on]:
+        ids, began, stopped = map(list, zip(*changed, strict=True))
+        connection.execute(_NOTE_STOPPED, {"ids": ids, "began": began, "stopped": stopped})
 
 
 def _columns(finding: Finding, history: History) -> dict[str, Any]:

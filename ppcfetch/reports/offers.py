@@ -50,12 +50,17 @@ CROSS JOIN LATERAL (
         SELECT * FROM ad_versions WHERE domain = asked.domain AND offer_topics <> '{{}}' OFFSET 0
     ) version
     CROSS JOIN LATERAL (
-        SELECT coalesce(edited_on, {archive_day_sql("first_shown")}) AS first_day,
-            greatest(edited_on, least({archive_day_sql("last_shown")}, replaced_on - 1)) AS last_day
-        FROM ads
-        WHERE domain = asked.domain AND advertiser_id = version.advertiser_id
-            AND creative_id = version.creative_id AND last_shown IS NOT NULL
-        OFFSET 0
+        SELECT coalesce(edited_on, began) AS first_day,
+            greatest(edited_on, least(shown, replaced_on - 1)) AS last_day
+        FROM (
+            SELECT ad_began_on, ad_stopped_on WHERE ad_stopped_on IS NOT NULL
+            UNION ALL
+            SELECT {archive_day_sql("first_shown")}, {archive_day_sql("last_shown")} FROM ads
+            WHERE domain = asked.domain AND advertiser_id = version.advertiser_id
+                AND creative_id = version.creative_id AND last_shown IS NOT NULL
+                AND version.ad_stopped_on IS NULL
+            OFFSET 0
+        ) days (began, shown)
     ) ad
     CROSS JOIN unnest(offer_topics, offer_phrase_ids) AS offer (topic, phrase_id)
     WHERE (first_day > :last) IS NOT true

@@ -256,3 +256,14 @@ def test_a_new_offer_is_called_so_and_ranks_above_a_new_wording(ada):
 
     assert any("New offer: January Sale" in one for one in labels)
     assert inbox.index("New offer") < inbox.index("New wording")
+
+
+def test_an_offer_runs_again_when_its_ad_is_resumed(site, ada):
+    payer = {"advertiser_id": f"AR{1:020}", "advertiser_name": "oak Ltd"}
+    site.run("UPDATE fetches SET finished_at = finished_at - interval '1 day'")
+    fetched(site.engine, ad(107, first_shown=ago(150), last_shown=ago(0), **payer), domain=RIVAL)
+    judge_now(site.engine)
+
+    states = {one["headline"]: one["state"] for one in rows_in(ada.get("/lists/5/offers.csv"))}
+
+    assert states["Summer Sale: 10% Off"] == "running"
