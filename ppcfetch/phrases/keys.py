@@ -13,15 +13,15 @@ _TIME = r"(?:days?|hours?|hrs?|minutes?|mins?|tagen?|tag|stunden?|jours?|heures?
 _MONTH = r"(?:jan|feb|m[aä]r|apr|ma[iy]|ju[nl]|aug|sep|o[ck]t|nov|de[cz])[a-z]*"
 _DEADLINE = re.compile(
     rf"\b(?:in|only|last|final|noch|dans|en) \d+ ?{_TIME}\b|\b\d+ ?{_TIME}(?= (?:left|to go|only))"
-    r"|\b(?:today|tonight|tomorrow|heute|morgen)\b"
+    r"|\b\d+(?= (?:\w+ )?left\b)|\b(?:today|tonight|tomorrow|heute|morgen)\b"
     rf"|\b\d\d?(?:th|st|nd|rd|\.)? {_MONTH}\b|\b{_MONTH} \d\d?(?:th|st|nd|rd)?\b",
     re.IGNORECASE,
 )
 _RUNNING_NUMBER = re.compile(
     rf"{_DEADLINE.pattern}|\b\d+ ?{_TIME}\b"
-    r"|\b\d[.,]\d(?!\d)K?|\(\d[\d.,]*K?\)"  # ratings
+    r"|\b\d[.,]\d(?!\d| ?%)K?|\(\d[\d.,]*K?\)"  # ratings
     r"|\b\d{1,3}(?:[.,\s]\d{3})+\b|\b\d{4,}\b|\b\d+K?\+"  # years and counts
-    r"|\b\d+(?= (?:reviews|ratings|stars|left|customers|bewertungen|sterne|kunden|avis)\b)",
+    r"|\b\d+(?= (?:reviews|ratings|stars|customers|bewertungen|sterne|kunden|avis)\b)",
     re.IGNORECASE,
 )
 """Beside the same amounts these are noise. Beside others they may be a size or a model."""

@@ -69,6 +69,8 @@ class OfferJudge:
             ):
                 change = self._change(day, shown, *olds, is_in_place=bool(replaced))
                 return [] if is_confirmed and change.move.is_minor else [change]
+        if is_new and phrase.terms and (old := self._reworded(phrase, replaced, day)):
+            return [finding_of(MoveKind.OFFER_CHANGED, day, shown).replacing(old)]
         if is_new and phrase.terms:
             return [finding_of(MoveKind.NEW_OFFER, day, shown, size=size_of_launch(phrase.terms))]
         known = {one.phrase.id for one in earlier}
@@ -119,6 +121,18 @@ class OfferJudge:
                 for read, other in ((new, old), (old, new))
             ):
                 finding.move = replace(move, kind=MoveKind.OFFER_CHANGED, size=0)
+
+    def _reworded(self, new: Phrase, replaced: set[Version], day: date) -> Sighting | None:
+        """Return an offer that has left an edited ad for one that may have the same subject."""
+        history = self._history
+        for version in sorted(replaced, key=lambda one: one.ad)[:_LATEST]:
+            for topic, old in history.topics_in(version).items():
+                if old.terms and can_replace(old.terms, _terms(new)):
+                    is_part = new.subject <= old.subject or old.subject <= new.subject
+                    is_alike = old.terms.detail or (is_part and new.subject and old.subject)
+                    if is_alike and history.is_gone(topic, old.advertiser_id, day):
+                        return Sighting(version, old)
+        return None
 
     def _has_ended(self, earlier: list[Sighting], day: date) -> bool:
         """Return whether people were told that an offer has ended, and it was not seen since."""

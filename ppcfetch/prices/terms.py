@@ -53,7 +53,11 @@ _NO_OFFER = _words(
     r"|insured|worth|funding|gewinn\w*|verdien\w*|gehalt|kredit\w*|gespendet|spenden|versichert"
     r"|gagne\w*|gana|préstamos?|billion)\b"
 )
-_NO_PRICE_BEFORE = _words(r"\b(?:up ?to|bis zu|valued at|make|paying)\W*$")
+_NO_PRICE_BEFORE = _words(r"\b(?:up ?to|bis zu|valued at|make|paying)\W*$|\bwe (?:buy|pay)\b")
+_COVER = _words(r"\b(?:cover|liability|insurance|deckung)")
+_INSURED = 50_000
+"""Beside those words, a larger sum is what is insured."""
+_CLAIM = _words(r"(?<!new )\b(?:customers|clients|members|users|drivers) save\b")
 _NO_PRICE_AFTER = re.compile(
     r"['’]?s\b|[A-Z]\b| (?:L|[Mm]il)\b"
     r"|(?i: (?:in |life )?(?:cover|coverage|insurance|assets|down|due|deposit)\b)"
@@ -83,7 +87,7 @@ _DAYS = {"w": 7, "m": 30}
 # In "gluten free bread" or "days free parking", something else is free.
 _ITSELF_FREE = r"free(?=\W*$|[,.!:]|\W*(?:for|today|now|on|with|when|then|and)\b)"
 _TRIAL = _words(
-    r"free ?trial|free for (?:\d+|a|one) ?(?:day|week|month)"
+    r"free ?trial|(?:week|month)s? on us|free for (?:\d+|a|one) ?(?:day|week|month)"
     rf"|\b(?:(?:day|week|month)s? (?:for )?|try\b.{{0,30}} ){_ITSELF_FREE}"
     r"|teste.{0,25}(?:kostenlos|gratis)|(?:kostenlos|gratis).{0,20}teste|essai gratuit"
     r"|prueba gratis|prova gratuita|無料体験|무료 ?체험"
@@ -96,8 +100,8 @@ _PART = _words(
 )
 _SIZE = re.compile(r"[.,]\d| ?c?m\b")
 SALE = _words(
-    r"(?<!for )(?<!of )\b(?:sale|soldes|saldi|rebajas|uitverkoop)\b(?! of)|(?:aus|schluss)verkauf"
-    r"|(?<=black )friday|(?<=cyber )(?:monday|week)|セール|세일"
+    r"(?<!for )(?<!of )\b(?:sale|soldes|saldi|rebajas|uitverkoop|clearance|blowout)\b(?! of)"
+    r"|(?:aus|schluss)verkauf|(?<=black )friday|(?<=cyber )(?:monday|week)|セール|세일"
 )
 """The word that ends the name of a sale."""
 _REACH = 40
@@ -204,6 +208,10 @@ def _role_of(text: str, amount: Amount, before: str, after: str) -> AmountRole |
         is_discount = _is_discount(amount.value, before, after) and not _NO_DISCOUNT.match(after)
         return AmountRole.DISCOUNT if is_discount else None
     if _NO_PRICE_AFTER.match(after) or not amount.value:
+        return None
+    if (amount.value > _INSURED and _COVER.search(before)) or (
+        _CLAIM.search(before) and _PER.match(after)
+    ):
         return None
     beside = " ".join([*before.split()[-3:], amount.written, *after.split()[:3]])
     if _OFF.match(after) or _SAVE.search(before) or _MINUS.search(text[: amount.start]):

@@ -44,7 +44,7 @@ CROSS JOIN LATERAL (
         count(DISTINCT creative_id) FILTER (WHERE last_day >= :first) AS ads,
         max(last_day) FILTER (WHERE replaced_on IS NULL) AS current_day,
         (array_agg(creative_id ORDER BY last_day DESC, creative_id))[1] AS creative_id,
-        mode() WITHIN GROUP (ORDER BY phrase_id) FILTER (WHERE last_day >= :first) AS phrase_id,
+        (array_agg(phrase_id ORDER BY last_day DESC, replaced_on DESC, phrase_id))[1] AS phrase_id,
         array_agg(DISTINCT phrase_id) FILTER (WHERE last_day >= :first) AS phrase_ids
     FROM (
         SELECT * FROM ad_versions WHERE domain = asked.domain AND offer_topics <> '{{}}' OFFSET 0

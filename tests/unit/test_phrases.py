@@ -63,6 +63,7 @@ def kinds_of(*days, **options):
         ("20% Off Beds, 7 Days Left", "20% Off Beds, 6 Days Left"),
         ("Sale Ends 12 December", "Sale Ends 19 December"),
         ("Rated 4.8 by 12,431 Customers", "Rated 4.7 by 12,568 Customers"),
+        ("Only 12 Slots Left", "Only 4 Slots Left"),
         ("Best CRM 2026", "Best CRM 2027"),
         ("Caps From $29", "Caps From $29.00"),
         ("Same-Day Delivery - Tents From $80", "Tents From $80 - Same-Day Deli…"),
@@ -119,6 +120,9 @@ def test_a_misread_picture_is_no_move(misread):
         ("Summer Sofa Sale", "Winter Sofa Sale", "new_offer", 0.15),
         ("Sofas", ("Sofas", "Now 40% off all beds.", ()), "new_offer", 0.4),
         ("Sofas", ("Sofas", None, ["Beds From $199"]), "new_offer", 0),
+        ("Training £40 per Session", "Training: Save £10, Now £30", "offer_changed", 0),
+        ("Membership £30 a Month", "Join Today for £22 a Month", "offer_changed", 0),
+        ("Finance at 9.9% APR", "Finance at 6.9% APR", "phrase_changed", 0),
         ("Meet the Pixel 9", "Meet the Pixel 10", "phrase_changed", 0),
     ],
 )

@@ -77,7 +77,13 @@ def test_an_offer_has_its_amount(headline, written, value):
     "headline",
     [
         *("Half Price Tents", "Socks: 3 for 2", "Buy One Get One Free", "全场8折", "2x1 en Gafas"),
-        *("100% Wool Sale", "Sale: 95% Cotton", "70% Cocoa - Sale", "Black Friday Deals"),
+        *(
+            "100% Wool Sale",
+            "Sale: 95% Cotton",
+            "70% Cocoa - Sale",
+            "Black Friday Deals",
+            "January Clearance",
+        ),
         *("Start your 7-day free trial", "Try it 7-days free", "Watch free for a week"),
     ],
 )
@@ -125,6 +131,9 @@ def test_the_words_beside_an_amount_give_it_its_role(text, roles):
             "Claims Up To £10,000",
             "Save With 4.5% APY",
             "Try Gluten Free Bread",
+            "Liability Cover from £5m",
+            "We Buy Your Phone for £300",
+            "Customers Save $4,200 a Year",
         ),
         *(
             "Compare 40 Office Plants",

@@ -161,6 +161,8 @@ class Questions:
         if user:
             kept = old.password if old and old.user == user else None
             password = self._ask_secret("Password at the mail server", "PPCFETCH_MAIL_URL", kept)
+            if not password:
+                raise ConfigurationError(f"Give a password, or {_NO_MAIL} as the user name.")
         if before and old and (old.user, old.password) == (user, password):
             return before
         has_tls = old.tls if old else server.endswith(f":{PORTS['smtps']}")
@@ -190,7 +192,7 @@ class Questions:
         if not self.is_interactive:
             return self._ask(question, for_scripts, kept)
         question += " (hidden; Enter keeps it)" if kept else " (hidden)"
-        return str(click.prompt(question, default=kept, hide_input=True, show_default=False))
+        return str(click.prompt(question, default=kept or "", hide_input=True, show_default=False))
 
     def _say(self, introduction: str) -> None:
         if self.is_interactive:

@@ -267,3 +267,12 @@ def test_an_offer_runs_again_when_its_ad_is_resumed(site, ada):
     states = {one["headline"]: one["state"] for one in rows_in(ada.get("/lists/5/offers.csv"))}
 
     assert states["Summer Sale: 10% Off"] == "running"
+
+
+def test_a_running_offer_has_its_latest_words(site, ada):
+    for day in (24, 31):
+        said = f"Resole Any Pair for £65 Until {day} Dec"
+        site.run("UPDATE ad_content SET headline = :said WHERE headline LIKE 'Resole%'", said=said)
+        judge_now(site.engine)
+
+    assert [one for one in texts(ada, "/lists/5", ".offers a") if "Resole" in one] == [said]
