@@ -134,7 +134,7 @@ DROP TRIGGER revise ON events;
 CREATE TRIGGER revise AFTER INSERT OR UPDATE OF ads, is_doubted, move ON events
 FOR EACH ROW EXECUTE FUNCTION revise('domain');
 
-UPDATE wording_queue SET is_past = true WHERE NOT is_inherited;
+-- Words that are still queued are news that is owed. All others are judged again, as the past.
 INSERT INTO wording_queue (domain, advertiser_id, creative_id, is_past)
 SELECT * FROM (
     SELECT domain, advertiser_id, creative_id, true FROM ad_content WHERE wording IS NOT NULL

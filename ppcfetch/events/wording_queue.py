@@ -90,6 +90,14 @@ _PUT_BACK = text("""
 UPDATE wording_queue SET retry_at = NULL WHERE id = ANY(CAST(:ids AS bigint[])) AND is_inherited
 """)
 
+# What has to wait was not told by an earlier release either. Only what waits from earlier checks
+# may have been, before an unread ad was listed.
+_UNTOLD = text("""
+UPDATE ad_versions SET pending = 'news'
+WHERE domain = :domain AND pending = 'inherited'
+    AND fetch_id IN (SELECT id FROM fetches WHERE domain = :domain AND finished_at >= :checked_at)
+""")
+
 _END = text("DELETE FROM wording_queue WHERE id = ANY(CAST(:ids AS bigint[]))")
 
 
@@ -148,6 +156,8 @@ def judge_domain(connection: Connection, domain: str, ids: Sequence[int]) -> int
         )
         connection.execute(_END, {"ids": done})
         take_step(connection, {"task": "endings", "domain": domain}, write_moves)
+        if any(row.is_inherited for row in rows):
+            connection.execute(_UNTOLD, {"domain": domain, "checked_at": held.checked_at})
     return len(done)
 
 
