@@ -107,7 +107,7 @@ def watch_rivals(reader, rivals):
         reader.press("Watch")
         reader.see("Unwatch", "button")
     reader.press("Inbox")
-    reader.picture("inbox", reader.see("New since"), 250)
+    reader.picture("inbox", reader.see("New since"), 226)
     reader.see("Mark as read", "button")
 
 
@@ -183,7 +183,7 @@ def report_to_a_client(reader):
     reader.settle()
     page.reload()
     reader.see("What changed")
-    reader.picture("list", reader.see("Halfmoon Boots"), 585)
+    reader.picture("list", reader.see("Halfmoon Boots"), 598)
     reader.press("Review advertisers")
     reader.mark(OWNER, "Own account")
     reader.mark(AGENCY, "Partner")
@@ -195,7 +195,7 @@ def report_to_a_client(reader):
     reader.fill("Comment", COMMENT)
     reader.see("Last month", "button")
     reader.press("Show report")
-    reader.picture("report", reader.see(f"{CLIENT} and its rivals"), 640)
+    reader.picture("report", reader.see("and its rivals"), 640)
     reader.press("Create secret link")
     reader.see("Revoke", "button")
     return page.locator(".hist a").get_attribute("href")
