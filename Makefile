@@ -20,6 +20,7 @@ MICROMAMBA := $(shell command -v micromamba)
 SERVERS := $(if $(MICROMAMBA),$(CONDA_FORGE:%=.venv/conda/%.stamp))
 # The same as in tests/support/pythons.py.
 NEWEST_PYTHON := $(if $(MICROMAMBA),.venv/conda/python-3.15.stamp)
+PROOF_NEEDS := .venv/dev.stamp .venv/ocr/installed.lock .venv/fuzz.stamp
 COMPILE := $(BIN)/uv --quiet --no-config --system-certs pip compile --universal \
 	--python-version 3.11 --fork-strategy fewest --no-strip-extras --no-annotate --generate-hashes \
 	--custom-compile-command "make lock"
@@ -45,7 +46,7 @@ setup: .venv/runtime.stamp ## change from the demo to real ads, your own account
 test: .venv/dev.stamp ## run the tests, or one file or folder of them (T=tests/unit/queue)
 	@$(PYTEST) $(if $(T),$(T) -m "not bench",$(PARALLEL) --ignore tests/bench -m "not proof")
 
-proof: .venv/dev.stamp .venv/ocr/installed.lock .venv/fuzz.stamp ## run the long tests: crashes, chaos, deployments, sabotage, Debian's Redis
+proof: $(PROOF_NEEDS) ## run the long tests: crashes, chaos, deployments, sabotage, Debian's Redis
 	@$(PYTEST) $(PARALLEL) -m "proof or hypothesis" --hypothesis-profile thorough --ignore tests/e2e/test_chaos.py
 	@$(PYTEST) tests/e2e/test_chaos.py -m proof
 
@@ -53,7 +54,7 @@ servers: .venv/dev.stamp $(SERVERS) ## test the stream and the rate limit on oth
 	@ALL_SERVERS=1 $(PYTEST) $(PARALLEL) tests/contract -k "redis-server- or valkey-server-" \
 		--hypothesis-profile thorough
 
-package: .venv/dev.stamp $(NEWEST_PYTHON) ## try the main job from the built wheel, also on the newest Python, and from a fresh clone
+package: .venv/dev.stamp $(NEWEST_PYTHON) ## try the main job from the built wheel on the newest Python, and from a fresh clone
 	@$(PYTEST) tests/e2e/installed_package.py tests/e2e/fresh_clone.py
 
 ha: .venv/dev.stamp .venv/patroni.stamp ## break Patroni, Sentinel and PgBouncer under load, and time the recovery (ONLY=sentinel)
@@ -75,10 +76,13 @@ bench: .venv/dev.stamp ## compare speeds with a minimal program measured in the 
 simulate: .venv/dev.stamp ## replay one simulated run and print what happened (SEED=7)
 	@$(BIN)/python -m tests.simulation --seed $(or $(SEED),0)
 
-soak: .venv/dev.stamp servers ## run thousands of simulations and crashes, and publish the figures (SEEDS=10000 FIRST=0 CHAOS=100 DEPLOYS=20 MINUTES=60)
+soak: $(PROOF_NEEDS) servers ## run thousands of simulations and crashes, and publish the figures (SEEDS=10000 FIRST=0 CHAOS=100 DEPLOYS=20 MINUTES=60)
 	@mkdir -p var $(dir $(or $(JSON),var/soak.json))
 	@$(BIN)/python -m tests.simulation --first $(or $(FIRST),0) --seeds $(or $(SEEDS),10000) \
 		--json $(or $(JSON),var/soak.json)
+	@SOAK=1 $(MAKE) package
+	@SOAK=1 $(PYTEST) $(PARALLEL) -m proof --ignore tests/e2e/test_crash_matrix.py \
+		--ignore tests/e2e/test_deploys.py --ignore tests/e2e/test_chaos.py
 	@SOAK=1 FIGURES=var/matrix.json DEPLOYS=$(or $(DEPLOYS),20) $(BIN)/python -m pytest \
 		tests/e2e/test_crash_matrix.py tests/e2e/test_deploys.py
 	@$(BIN)/python -m tests.e2e.chaos --schedules $(or $(CHAOS),100) --json var/chaos.json

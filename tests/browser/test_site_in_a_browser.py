@@ -16,6 +16,7 @@ from tests.browser.conftest import Window
 from tests.e2e.plant import Plant
 from tests.support.routes import ADDRESSES, store_list
 from tests.support.site import ADA, ADDRESS, ADVERTISER, DOMAIN, NOW, PASSWORD, Site, a_fetch, an_ad
+from tests.support.tiers import sample
 from tests.support.waiting import wait_until
 
 RUNNING = a_fetch(
@@ -43,7 +44,7 @@ STATES = (
 LOOKS = [("light", 1200), ("dark", 1200), ("light", 600), ("light", 390), ("dark", 320)]
 """Colours and widths; 600 is 1200 at 200 % zoom."""
 RULES = {
-    "signed in": {("light", 1200): None, ("dark", 320): OF_APPEARANCE},
+    "signed in": {("light", 1200): None} | sample({}, soak={("dark", 320): OF_APPEARANCE}),
     "visitor": {("dark", 320): None},
 }
 """Where axe runs on every page; None means all rules. A domain's page gets them in all looks."""

@@ -1,6 +1,5 @@
 """One crash of a worker: another worker finishes its jobs, and the result is compared."""
 
-import os
 import signal
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -21,11 +20,11 @@ from tests.e2e.crashing_worker import REACHED, VARIABLE
 from tests.e2e.nursery import Nursery
 from tests.e2e.plant import Plant, Process, assert_truth
 from tests.e2e.true_events import wrong_events
+from tests.support.tiers import IS_SOAK
 from tests.support.waiting import PATIENCE, wait_until
 
 LEASE_SECONDS = 1.0
 SLEEP_LEASES = 3
-IS_SOAK = os.environ.get("SOAK") == "1"
 MAX_LEASES = 12 if IS_SOAK else PATIENCE / LEASE_SECONDS
 """On an idle machine everything ends within five. Only `make soak` expects such a machine."""
 MAX_STARTS = 5

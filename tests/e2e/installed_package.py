@@ -13,9 +13,10 @@ from tests.contract.releases.test_moved import PROGRAM
 from tests.e2e.test_up import Up
 from tests.e2e.visitor import Visitor
 from tests.support.evidence import files_in
-from tests.support.pythons import newest_python
+from tests.support.pythons import has_newest_python, newest_python
 from tests.support.servers.embedded import short_folder
 from tests.support.source import ROOT
+from tests.support.tiers import IS_SOAK
 from tests.support.waiting import wait_until
 
 DOMAIN = "ads-250.example"
@@ -25,7 +26,13 @@ def run(*command, **options):
     return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True, **options).stdout
 
 
-@pytest.fixture(params=["this Python", "the newest Python"])
+def pythons():
+    """Return where to install the wheel. The fresh clone already installs on this Python."""
+    both = ["this Python", "the newest Python"]
+    return both[1:] if has_newest_python() and not IS_SOAK else both
+
+
+@pytest.fixture(params=pythons())
 def installed(request):
     """Return a folder with an environment in which pip has installed our wheel.
 

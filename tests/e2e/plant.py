@@ -116,7 +116,7 @@ class Plant:
             "PPCFETCH_PREVIEWS_PER_SECOND": "10000",
             "PPCFETCH_PREVIEWS": "0",
             "PPCFETCH_SECRET_KEY": SECRET,
-            "PPCFETCH_SWEEP_SECONDS": "0.5",
+            "PPCFETCH_SWEEP_SECONDS": "1.5",
             "PPCFETCH_INTERACTIVE_PAGES": "100000",
             "PPCFETCH_INTERACTIVE_SECONDS": "3600",
             **self.settings,

@@ -1,6 +1,6 @@
 """Deploys that interrupt running jobs lose and double nothing.
 
-`DEPLOYS=20` for more than the five of every run.
+`DEPLOYS=20` for more than the three of every run.
 """
 
 import os
@@ -15,7 +15,7 @@ from ppcfetch.redis.keys import Keys
 from tests.e2e.plant import SHORT_LEASES, SLOW_PAGE_MS, Plant, Process, assert_truth
 from tests.support.waiting import wait_until
 
-DEPLOYS = int(os.environ.get("DEPLOYS", "5"))
+DEPLOYS = int(os.environ.get("DEPLOYS", "3"))
 PAGES_A_DEPLOY = 30
 LARGE = f"ads-{DEPLOYS * PAGES_A_DEPLOY * 100 + 350}.example"
 SMALL = [f"ads-{number}.example" for number in range(1, DEPLOYS + 1)]

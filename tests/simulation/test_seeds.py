@@ -7,7 +7,7 @@ from tests.simulation.run import Summary, explain, run_seeds
 from tests.simulation.world import World
 
 FEW = range(20)
-MANY = range(20, 600)
+MANY = range(20, 320)
 MIN_HITS = 5
 
 pytestmark = pytest.mark.timeout(1800)

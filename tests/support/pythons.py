@@ -9,11 +9,17 @@ from tests.support.source import ROOT
 
 VERSIONS = ("3.11", "3.12", "3.13", "3.14", "3.15")
 OLDEST, NEWEST = VERSIONS[0], VERSIONS[-1]
+_NEWEST_PROGRAM = ROOT / f".venv/conda/python-{NEWEST}/bin/python"
+
+
+def has_newest_python():
+    """Return whether `make package` has installed the newest Python."""
+    return not IS_BARE and _NEWEST_PROGRAM.is_file()
 
 
 def newest_python():
     """Return the program that `make package` takes from conda-forge, or skip the test."""
-    program = ROOT / f".venv/conda/python-{NEWEST}/bin/python"
+    program = _NEWEST_PROGRAM
     if IS_BARE or not (program.is_file() or shutil.which("micromamba")):
         # Also with REQUIRE_ALL=1, because Debian has no package of it.
         pytest.skip(f"micromamba is not installed, so Python {NEWEST} is not tested")

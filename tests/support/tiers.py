@@ -1,8 +1,16 @@
-"""Divide the repetitions of a test between `make test` and `make proof`."""
+"""Divide the repetitions of a test between `make test`, `make proof` and `make soak`."""
 
+import os
 from collections.abc import Iterable
 
 import pytest
+
+IS_SOAK = os.environ.get("SOAK") == "1"
+
+
+def sample(usual, *, soak):
+    """Return the size or the cases of a test: the larger sample only during `make soak`."""
+    return soak if IS_SOAK else usual
 
 
 def first_only(values: Iterable[object], count: int = 1) -> list[object]:

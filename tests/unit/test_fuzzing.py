@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.programs import require
+from tests.support.tiers import sample
 
 ROOT = Path(__file__).parents[2]
 RUNS = {
@@ -27,9 +28,10 @@ FROM_A_SMALL_PARENT = ("sh", "-c", '"$@"; exit $?', "sh")
 @pytest.mark.parametrize("reader", RUNS)
 def test_a_search_for_bad_input_finds_none(reader: str, tmp_path: Path) -> None:
     require("atheris, which `make proof` installs,", found=(ROOT / ".venv/fuzz/atheris").is_dir())
+    runs = sample(RUNS[reader] // 4, soak=RUNS[reader])
     limits = [
         "-seed=1",
-        f"-runs={RUNS[reader]}",
+        f"-runs={runs}",
         "-max_len=20000",
         "-timeout=60",
         "-rss_limit_mb=1024",
@@ -53,4 +55,4 @@ def test_a_search_for_bad_input_finds_none(reader: str, tmp_path: Path) -> None:
     )
 
     assert ran.returncode == 0, ran.stderr[-3000:]
-    assert f"Done {RUNS[reader]} runs" in ran.stderr
+    assert f"Done {runs} runs" in ran.stderr

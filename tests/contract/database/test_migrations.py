@@ -18,7 +18,7 @@ from ppcfetch.operations.servers import database_facts
 from tests.contract.database_rig import RealRig
 from tests.support.schema import FILE, dump
 from tests.support.servers.embedded import Databases, libpq
-from tests.support.tiers import first_only
+from tests.support.tiers import first_only, sample
 
 ROWS_OF_THE_FIRST_REVISION = """
 INSERT INTO domains (domain) VALUES ('shop.example'), ('xn--bcher-kva.example');
@@ -54,7 +54,10 @@ def test_the_schema_file_shows_the_newest_tables(database_url: str) -> None:
     assert migrate.revision(database_url) == migrate.head()
 
 
-@pytest.mark.parametrize("earlier", first_only(migrate.revisions()))
+RELEASED = ("0001", "0003", "0012", "0022", "0034", "0042")
+
+
+@pytest.mark.parametrize("earlier", first_only(sample(RELEASED, soak=migrate.revisions())))
 def test_every_earlier_revision_can_be_upgraded(empty_database_url: str, earlier: str) -> None:
     migrate.upgrade(empty_database_url, to=earlier)
 

@@ -18,7 +18,7 @@ from ppcfetch.errors import ArchiveUnavailable
 from tests.contract.following.billed_rig import DAY, HOUR
 from tests.contract.following.year.installation import Person
 from tests.support.archives.sources import set_plan
-from tests.support.tiers import first_only
+from tests.support.tiers import first_only, sample
 
 ORDINARY = 3
 """Instead of 20, so that a giant has hundreds of ads and not thousands."""
@@ -29,7 +29,7 @@ SIZES = ("none-1.example", "ads-5.example", "ads-500.example", "ads-100000.examp
 """What a domain can turn into: wrongly empty, small, a hundred times that, or without an end."""
 PLANS = ((60, None), (250, None), (15_000, 6), (1000, 6), (500, None))
 """Searches a month, and each person's for a day."""
-SEEDS = range(*map(int, os.environ.get("MONTHS", "0:3").split(":")))
+SEEDS = range(*map(int, os.environ.get("MONTHS", sample("0:2", soak="0:5")).split(":")))
 
 
 class Crash(BaseException):

@@ -11,12 +11,12 @@ import pytest
 from hypothesis.stateful import run_state_machine_as_test
 
 from tests.contract.following.year.machine import Year
-from tests.support.tiers import first_only
+from tests.support.tiers import first_only, sample
 
 SHORT = 1
 LONG = 30
 """Seeds of `make mutants`. Later ones take fewer steps, so that a thousand are affordable."""
-SEEDS = range(*map(int, os.environ.get("YEARS", "0:8").split(":")))
+SEEDS = range(*map(int, os.environ.get("YEARS", sample("0:4", soak="0:30")).split(":")))
 ONE_RUN = hypothesis.settings(
     max_examples=1,
     phases=[hypothesis.Phase.generate],

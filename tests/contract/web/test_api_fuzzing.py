@@ -7,6 +7,7 @@ from hypothesis import HealthCheck, given, settings
 
 from tests.support.routes import KEY, store_examples
 from tests.support.site import Site
+from tests.support.tiers import sample
 from web.api import OPERATIONS
 
 if TYPE_CHECKING:
@@ -14,7 +15,7 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.proof, pytest.mark.timeout(600)]
 
-EXAMPLES = 50
+EXAMPLES = sample(15, soak=50)
 CASES = [
     *((one.name, "positive") for one in OPERATIONS),
     *((one.name, "negative") for one in OPERATIONS if one.question),
