@@ -24,7 +24,10 @@ YEARS = "0:30"
 """The same for the simulated year."""
 MAX_RUN_SECONDS = 600
 """A run without end counts as noticed. Slow tests get three times what they took untouched."""
-COPIED = ("ppcfetch", "web", "workers", "migrations", "fixtures", "tests", "docs", "pyproject.toml")
+COPIED = (
+    "ppcfetch", "web", "workers", "migrations", "fixtures", "tests", "docs", "deploy",
+    "pyproject.toml",
+)  # fmt: skip
 NOTICED = re.compile(r"^(?:(seed \d+); replay|(?:FAILED|ERROR) (\S+))", re.MULTILINE)
 
 
