@@ -89,4 +89,4 @@ def test_a_person_signs_in_sees_a_domain_fill_and_shares_a_report(window, plant,
     assert link.startswith(f"{site}/reports/")
     assert failed == [f"{site}/domains/{DOMAIN}"], "404 until its first check"
     assert {cookie["path"] for cookie in page.context.cookies()} == {"/ads"}
-    assert link.rpartition("/")[2] not in (nginx.folder / "access.log").read_text()
+    assert "/ads/" not in (nginx.folder / "access.log").read_text()
