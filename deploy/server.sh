@@ -186,7 +186,9 @@ END
 }
 
 restore_backup() {
-    [ -n "$backup" ] && ! has_tables || return 0
+    ! has_tables || return 0
+    rm -f "$RESTORED" # An earlier restore has failed, or was refused.
+    [ -n "$backup" ] || return 0
     step "Restoring $backup"
     checksum "$backup" >"$RESTORED"
     ppcfetch restore "$backup"
