@@ -9,6 +9,7 @@ from pathlib import Path
 
 import click
 
+from ppcfetch.accounts.address_changes import AddressChanges
 from ppcfetch.accounts.first_operator import first_operator, set_up_operator
 from ppcfetch.accounts.users import EmailAddress, Users
 from ppcfetch.archive.postgres.origin import AdKind, read_kind
@@ -96,6 +97,10 @@ def _ask_and_save(questions: Questions, stored: SettingsFile, stack: ExitStack) 
     url, database = open_database()
     if engine is None:
         migrate.upgrade(url)
+    before = questions.old_address
+    if before and (old := Users(database).by_email(EmailAddress(before))):
+        moving = by_this_user(Action.CHANGE_ADDRESS, "ppcfetch setup")
+        AddressChanges(database).change(old.user, address, moving)
     action = by_this_user(Action.ADD_USER, "ppcfetch setup")
     click.echo(set_up_operator(database, address, password, action, demo=DEMO_EMAIL))
     if settings.database_url is None:

@@ -47,6 +47,9 @@ class Questions:
     is_interactive: bool
     answers: dict[str, str | None] = field(default_factory=dict)
     """The settings to save; None removes one."""
+    old_address: str | None = field(default=None, init=False)
+    """The address of the account that is to get the new address."""
+    _typed_server: str | None = field(default=None, init=False)
 
     def settings(self, **trial: str | None) -> Settings:
         """Return the settings with the answers so far and these, and without those still to ask.
@@ -89,6 +92,12 @@ class Questions:
             return typed
 
         address, is_known = self._repeat(try_address)
+        if operator and not is_known:
+            question = f"Is that the new address of {operator}? No adds a second operator"
+            if self.is_interactive and click.confirm(question, default=None):
+                self.old_address = operator
+                return address, None
+            click.echo(f"{operator} stays an operator; `ppcfetch user address` changes an address.")
         return address, None if is_known else self._repeat(try_password)
 
     def ask_for_mail(self, own: EmailAddress) -> None:
@@ -127,18 +136,24 @@ class Questions:
             url = self._ask_for_mail_url(before, own) if self.is_interactive else before
         if url in {None, _NO_MAIL}:
             self.answers |= dict.fromkeys(_MAIL)
+            click.echo("No mail will be sent.")
             return
         default = self.saved.get("mail_from", own.text)
         sender = sender or self._ask("Send mail from", "--mail-from", default)
         trial = {"mail_url": url, "mail_from": sender}
         # Whoever sets up mail gets the alarms; a later choice to get none is kept.
         alarms = self._current("alarm_mail") or (None if before else own.text)
-        others = {"alarm_mail": alarms}
+        others = {"alarm_mail": own.text if alarms and alarms == self.old_address else alarms}
         if (settings := self.settings()).mail_needs_site_url:
-            others["site_url"] = settings.links_to
+            question = "Address of the site, for links in mail"
+            site = self._ask(question, "PPCFETCH_SITE_URL", settings.links_to)
+            self.answers["site_url"] = self.settings(site_url=site).site_url
         settings = self.settings(**trial, **others)
         if not self._is_saved(trial):
             click.echo(send_test_mail(settings, own.text))
+        click.echo(f"Links in mail begin with {settings.links_to} (PPCFETCH_SITE_URL).")
+        if settings.alarm_mail:
+            click.echo(f"Alarms go to {settings.alarm_mail} (PPCFETCH_ALARM_MAIL).")
         self.answers |= trial | others
 
     def _ask_for_mail_url(self, before: str | None, own: EmailAddress) -> str:
@@ -148,11 +163,12 @@ class Questions:
             old = None
         shown = f"{old.host}:{old.port}" if old else _NO_MAIL
         question = f"Mail server, such as smtp.agency.example:587, or {_NO_MAIL}"
-        server = self._ask(question, "PPCFETCH_MAIL_URL", shown)
+        server = self._ask(question, "PPCFETCH_MAIL_URL", self._typed_server or shown)
         if server.lower() == _NO_MAIL:
             return _NO_MAIL
         if "@" in server or "/" in server:
             raise ConfigurationError("Give only the mail server's name, and perhaps its port.")
+        self._typed_server = server  # After a failure, Enter must not turn mail off.
         if server != shown:
             old = None
         question = f"User name at the mail server, or {_NO_MAIL}"

@@ -23,6 +23,7 @@ pytestmark = pytest.mark.filterwarnings("ignore:Requiring AUTH")
 
 OWN, PASSWORD = "ann@agency.example", "a plain sentence of words"
 SCRIPT = {"source": "serpapi", "source_key": KEY, "user_email": OWN, "user_password": PASSWORD}
+SITE, MENDED = "https://ppc.agency.example", "anne@agency.example"
 ACCOUNTS = "SELECT email, operator, disabled_at IS NOT NULL FROM users ORDER BY id"
 
 
@@ -101,17 +102,19 @@ def test_each_wrong_answer_gets_its_cause_and_another_try(folder):
         done = folder.type(
             "bing", "serpapi", "wrong-key", "serpapi", KEY,
             "ann", DEMO_EMAIL, OWN, "short", PASSWORD, "another", PASSWORD, PASSWORD,
-            "smtp://host", "127.0.0.1:1", "none", "",
-            server, mail.USER, "wrong", "", server, mail.USER, mail.PASSWORD, "",
+            "smtp://host", "127.0.0.1:1", "none", "", "no address", "", "none", "", SITE,
+            server, mail.USER, "wrong", "", "", mail.USER, mail.PASSWORD, "",
         )  # fmt: skip
 
     causes = [line for line in done.stderr.splitlines() if line.startswith("That did not work")]
     expected = [
         "must be one of", "does not accept the key", "not a valid e-mail", "the demo's address",
-        "at least 12", "passwords differ", "only the mail server's name", "refused", "535",
+        "at least 12", "passwords differ", "only the mail server's name", "SITE_URL", "refused",
+        "535",
     ]  # fmt: skip
     assert [part for part, cause in zip(expected, causes, strict=True) if part not in cause] == []
     assert (done.exit_code, box.recipients) == (0, [OWN])
+    assert load_settings().site_url == SITE
     assert not [secret for secret in (KEY, PASSWORD, mail.PASSWORD) if secret in done.output]
 
 
@@ -127,8 +130,28 @@ def test_a_second_run_changes_one_answer_and_keeps_the_rest(folder, provider):
     assert folder.file.read_text() == first.replace(KEY, "new-key")
     assert (len(box.mails), len(folder.accounts())) == (1, 1)
 
-    folder.script("--no-mail")
+    assert "No mail will be sent." in folder.script("--no-mail").output
     assert "MAIL" not in folder.file.read_text()
+
+
+def test_a_second_run_mends_a_mistyped_address_also_for_alarms(folder):
+    with mail.mailbox() as box:
+        folder.script(**SCRIPT, mail_url=f"smtp://127.0.0.1:{box.port}")
+        done = folder.type("", "", MENDED, "y", "", "", MENDED)
+
+    assert folder.accounts() == [(MENDED, True, False)]
+    assert (load_settings().alarm_mail, box.recipients) == (MENDED, [OWN, MENDED])
+    assert f"Alarms go to {MENDED}" in done.output
+
+
+def test_a_second_operator_is_added_only_with_a_word_about_the_first(folder):
+    folder.script(**SCRIPT)
+
+    typed = folder.type("", "", MENDED, "n", PASSWORD, PASSWORD, "")
+    scripted = folder.script(**SCRIPT | {"user_email": "bob@agency.example"})
+
+    assert [operator for _, operator, _ in folder.accounts()] == [True] * 3
+    assert all(f"{OWN} stays an operator" in one.output for one in (typed, scripted))
 
 
 def test_a_provider_that_is_down_blocks_only_a_change_of_the_source(folder):
