@@ -15,7 +15,6 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from itertools import product
-from pathlib import Path
 from queue import SimpleQueue
 from threading import Lock
 from typing import Any, get_type_hints
@@ -33,6 +32,7 @@ from tests.e2e.nursery import Nursery
 from tests.e2e.plant import Plant
 from tests.support.archives.emulated import advertiser_of
 from tests.support.servers.embedded import Databases, flush, heal
+from tests.support.source import ROOT
 from tests.support.tiers import IS_SOAK
 
 LANES = 3
@@ -169,7 +169,7 @@ def _keep(cases: list[Case], failed: dict[str, str]) -> None:
     points = len({case.point for case in cases})
     figures = {"points": points, "crashes": len(cases), "failed": len(failed)}
     if file := os.environ.get("FIGURES"):
-        Path(file).write_text(f"{json.dumps(figures, indent=2)}\n", encoding="utf-8")
+        (ROOT / file).write_text(f"{json.dumps(figures, indent=2)}\n", encoding="utf-8")
 
 
 def _protocols() -> dict[str, Any]:
