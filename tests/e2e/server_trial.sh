@@ -1,0 +1,118 @@
+#!/bin/sh
+# Follow docs/servers.md on a fresh Debian 12 in a container, and check the site that results.
+# Pebble issues the certificate and the emulator is the provider. It tries the last commit.
+#
+# Run it with `make server`; CI does not. It needs root, Debian's debootstrap and systemd-container,
+# access to Debian's and Python's packages (MIRROR and PIP_INDEX_URL choose other servers), and 2 GB.
+# The container shares this machine's network, where the ports below must be free and others can
+# reach nginx. The container and its files are removed at the end.
+set -eu
+cd "$(dirname "$0")/../.."
+
+ports='80 443 5432 6379 6380 8000 14000 15000'
+site=ppc.agency.example email=operator@agency.example password=long-enough-for-a-trial
+acme=https://localhost:14000/dir
+
+fail() { echo "FAILED: $*" >&2 && exit 1; }
+step() { printf '\n#### %s\n' "$*"; }
+inside() { nsenter --target "$init" --all env -i HOME=/root LANG=C.UTF-8 PATH=/usr/local/bin:/usr/sbin:/usr/bin "$@"; }
+visit() { inside curl -fsS -m 30 --cacert /root/issuer.pem -b /root/cookies -c /root/cookies "$@"; }
+certificate() { inside openssl s_client -connect $site:443 </dev/null 2>/dev/null | openssl x509 -noout -serial; }
+has_new_certificate() { now=$(certificate) && [ "$now" != "$before" ]; }
+has_booted() { init=$(pgrep -P "$container" -x systemd) && inside systemctl is-active multi-user.target; }
+wait_for() {
+    for _ in $(seq 60); do "$@" >/dev/null 2>&1 && return || sleep 1; done
+    tail "$work"/*.log >&2
+    fail "waited a minute for: $*"
+}
+
+# An empty model makes the installer skip both OCR engines.
+run_installer() {
+    inside TESSDATA_PREFIX=/root/ocr PIP_CERT=/etc/ssl/certs/ca-certificates.crt \
+        ${PIP_INDEX_URL:+"PIP_INDEX_URL=$PIP_INDEX_URL"} \
+        PPCFETCH_SOURCE=serpapi PPCFETCH_SOURCE_URL="$archive" PPCFETCH_SOURCE_KEY=any-key \
+        PPCFETCH_USER_EMAIL=$email PPCFETCH_USER_PASSWORD=$password \
+        /opt/ppcfetch/source/deploy/install --site $site --acme-server $acme </dev/null
+}
+
+check_site() {
+    inside rm -f /root/cookies
+    token=$(visit https://$site/login | sed -n 's/.*name="csrf_token" value="\([^"]*\)".*/\1/p')
+    [ -n "$token" ] || fail "there is no sign-in form over https with Pebble's certificate"
+    visit -o /dev/null -e https://$site/login -d "csrf_token=$token" -d email=$email -d password=$password https://$site/login
+    [ "$(visit -o /dev/null -w '%{http_code}' https://$site/ops)" = 200 ] || fail "the operator cannot sign in"
+    for unit in ppcfetch-web ppcfetch-worker@interactive ppcfetch-worker@bulk; do
+        inside systemctl is-active --quiet $unit || fail "$unit is not active"
+    done
+    inside sh -c 'ppcfetch restore --check /var/backups/ppcfetch-?' || fail "there is no sound backup"
+}
+
+clean_up() {
+    for pid in $container $emulator; do kill "$pid" 2>/dev/null || true; done
+    wait
+    rm -rf --one-file-system "$work"
+}
+
+[ "$(id -u)" -eq 0 ] || fail "this needs root"
+for program in debootstrap systemd-nspawn; do
+    command -v $program >/dev/null || fail "this needs: apt-get install debootstrap systemd-container"
+done
+for port in $ports; do [ -z "$(ss -Hltn "sport = :$port")" ] || fail "port $port is in use"; done
+work=$(mktemp -d) container='' emulator=''
+root=$work/root
+trap clean_up EXIT
+trap 'exit 1' HUP INT TERM
+
+step "Making a fresh Debian 12"
+debootstrap --variant=minbase --include=systemd-sysv,dbus,iproute2,ca-certificates,curl,git,pebble \
+    bookworm "$root" ${MIRROR:+"$MIRROR"} >"$work/debootstrap.log" 2>&1 || fail "$(tail "$work/debootstrap.log")"
+git clone --quiet --depth 1 "file://$PWD" "$root/opt/ppcfetch/source"
+install -D /dev/null "$root/root/ocr/Latin.traineddata"
+echo "127.0.0.1 localhost trial $site" >"$root/etc/hosts"
+# Reach packages as this machine does, and trust Pebble's own address.
+apt-config dump | grep -Ei '^Acquire::https?::Proxy' >"$root/etc/apt/apt.conf.d/proxy" || true
+cp -rL /usr/local/share/ca-certificates "$root/usr/local/share"
+openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -addext subjectAltName=DNS:localhost \
+    -keyout "$root/root/pebble.key" -out "$root/usr/local/share/ca-certificates/pebble.crt" 2>/dev/null
+cat >"$root/root/pebble.json" <<END
+{"pebble": {"listenAddress": "127.0.0.1:14000", "managementListenAddress": "127.0.0.1:15000", "httpPort": 80,
+  "certificate": "/usr/local/share/ca-certificates/pebble.crt", "privateKey": "/root/pebble.key"}}
+END
+
+step "Starting the container, Pebble and the emulator"
+systemd-nspawn --quiet --boot --directory "$root" --machine trial --register=no --keep-unit \
+    --resolv-conf=copy-host --link-journal=no --console=pipe </dev/null >"$work/container.log" 2>&1 &
+container=$!
+.venv/bin/ppcfetch archive serve --host 127.0.0.1 --port 0 >"$work/emulator.log" 2>&1 &
+emulator=$!
+wait_for has_booted
+inside update-ca-certificates >/dev/null
+inside systemd-run --quiet -E PEBBLE_VA_NOSLEEP=1 -E PEBBLE_WFE_NONCEREJECT=0 pebble -config /root/pebble.json
+wait_for inside curl -fsS -o /root/issuer.pem https://localhost:15000/roots/0
+wait_for grep http://127.0.0.1 "$work/emulator.log"
+archive=$(grep -om1 'http://127.0.0.1:[0-9]*' "$work/emulator.log")
+
+step "Installing"
+run_installer || fail "the installer failed"
+check_site
+
+step "Installing again"
+cp "$root/etc/ppcfetch/settings" "$work/settings"
+run_installer || fail "the second run failed"
+cmp "$root/etc/ppcfetch/settings" "$work/settings" || fail "the second run changed the settings"
+check_site
+
+step "Looking for a secret link in the logs of nginx"
+for scheme in http https; do
+    visit --no-fail -o /dev/null -w "$scheme: %{http_code}\n" $scheme://$site/password/some-secret-word
+done
+inside test -d /var/log/nginx || fail "nginx has no logs"
+! inside grep -r some-secret-word /var/log/nginx || fail "nginx has logged the link"
+
+step "Renewing the certificate"
+before=$(certificate)
+inside certbot renew --quiet --force-renewal --no-random-sleep-on-renew || fail "the renewal failed"
+wait_for has_new_certificate
+check_site
+
+step "The trial has passed"
