@@ -32,7 +32,7 @@ TESSERACT := $(OPTIONAL) -r requirements-read.lock 2>.venv/tesseract.log \
 .DEFAULT_GOAL := help
 CATALOGUE := ppcfetch/locale/en/LC_MESSAGES/messages.po
 
-.PHONY: help run setup test check package proof server servers ha bench simulate soak mutants schema words screenshots lock clean
+.PHONY: help run setup test check package proof trial servers ha bench simulate soak mutants schema words screenshots lock clean
 
 help: ## list these commands
 	@sed -n 's/^\([a-z]*\):.*## /  make \1	/p' Makefile
@@ -57,7 +57,7 @@ servers: .venv/dev.stamp $(SERVERS) ## test the stream and the rate limit on oth
 package: .venv/dev.stamp $(NEWEST_PYTHON) ## try the main job from the built wheel on the newest Python, and from a fresh clone
 	@$(PYTEST) tests/e2e/installed_package.py tests/e2e/fresh_clone.py
 
-server: .venv/runtime.stamp ## try deploy/install --site on a fresh Debian 12 in a container (as root)
+trial: .venv/runtime.stamp ## try deploy/install --site on a fresh Debian 12 in a container (as root)
 	@tests/e2e/server_trial.sh
 
 ha: .venv/dev.stamp .venv/patroni.stamp ## break Patroni, Sentinel and PgBouncer under load, and time the recovery (ONLY=sentinel)

@@ -2,7 +2,7 @@
 # Follow docs/servers.md on a fresh Debian 12 in a container, and check the site that results.
 # Pebble issues the certificate and the emulator is the provider. It tries the last commit.
 #
-# Run it with `make server`; CI does not. It needs root, Debian's debootstrap and systemd-container,
+# Run it with `make trial`; CI does not. It needs root, Debian's debootstrap and systemd-container,
 # access to Debian's and Python's packages (MIRROR and PIP_INDEX_URL choose other servers), and 2 GB.
 # The container shares this machine's network, where the ports below must be free and others can
 # reach nginx. The container and its files are removed at the end.
