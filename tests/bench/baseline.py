@@ -5,8 +5,6 @@
 
 import os
 import subprocess
-import tarfile
-from io import BytesIO
 
 from tests.support.source import ROOT
 
@@ -16,6 +14,6 @@ BASELINE = os.environ.get("BASELINE", "de73b86c")
 def unpack_baseline(folder):
     """Write the files of the baseline's commit into this folder, and return the folder."""
     tree = subprocess.check_output(["git", "archive", BASELINE], cwd=ROOT)
-    with tarfile.open(fileobj=BytesIO(tree)) as files:
-        files.extractall(folder, filter="data")
+    folder.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["tar", "-x", "-C", folder], input=tree, check=True)
     return folder
