@@ -117,7 +117,7 @@ COLUMNS = (
         f"CASE WHEN {_IS_LISTED} THEN {_DOMAIN} ELSE ads.named_domain END",
     ),
     Column("advertiser_id", "the archive's ID of the advertiser", "ads.advertiser_id"),
-    Column("advertiser", "its name", "advertisers.name", "advertisers.cell"),
+    Column("advertiser", "its name", "ads.name", "ads.name_cell"),
     Column("ad_id", "the archive's ID of the ad", "ads.creative_id"),
     Column(
         "format",
@@ -167,17 +167,12 @@ COLUMNS = (
         )
     ),
     Column("topic", "Google's label of what it is about", "ads.summary ->> 'topic'"),
-    Column(
-        "legal_name",
-        "the advertiser's legal name",
-        "advertisers.legal_name",
-        "advertisers.legal_cell",
-    ),
+    Column("legal_name", "the advertiser's legal name", "ads.legal_name", "ads.legal_cell"),
     Column(
         "is_verified",
         "whether Google marks the advertiser as verified",
-        "advertisers.verified",
-        "CAST(advertisers.verified AS text)",
+        "ads.verified",
+        "CAST(ads.verified AS text)",
     ),
     Column("display_url", "address that the ad shows", "ads.display_url", _safe("ads.display_url")),
     Column(
@@ -190,7 +185,6 @@ COLUMNS = (
 # The driver puts the values into the text of these statements, so a condition without a value
 # costs nothing.
 _MATCHING = f"""
-FROM ads
 LEFT JOIN ad_content said ON said.domain = ads.domain
     AND said.advertiser_id = ads.advertiser_id AND said.creative_id = ads.creative_id
 LEFT JOIN ad_details page
@@ -207,31 +201,34 @@ WHERE (%(domain)s::text IS NULL AND {_IS_LISTED} OR ads.domain = %(domain)s)
     AND (%(platform)s::text IS NULL OR %(platform)s::text = ANY(said.platforms))
 """
 
-# Rows are sorted as they are stored, and only then get names and links: the sort has less
-# to write, and the rest is done while the file is being read. A lateral join keeps the order.
+# Rows are sorted as they are stored, and only then get days and links: the sort has less to write,
+# and the rest is done while the file is being read. Names are joined before the sort, where
+# PostgreSQL expects advertisers to repeat and so remembers the cells of each.
 _ROWS = f"""
 FROM (
     SELECT ads.last_shown, ads.first_shown, ads.days_shown, ads.format, ads.domain,
         ads.advertiser_id, ads.creative_id, said.named_domain, said.headline, said.description,
         said.business, said.landing_url, said.language, said.countries, said.video_id,
-        said.platforms, said.display_url, page.summary
+        said.platforms, said.display_url, page.summary, payer.*
+    FROM ads
+    LEFT JOIN LATERAL (
+        SELECT name, {_safe("name")} AS name_cell, legal_name,
+            {_safe("legal_name")} AS legal_cell, verified
+        FROM advertisers
+        WHERE advertiser_id = ads.advertiser_id
+        OFFSET 0
+    ) payer ON true
     {_MATCHING}
     ORDER BY ads.domain, ads.last_shown DESC NULLS LAST, ads.advertiser_id, ads.creative_id
 ) ads
-LEFT JOIN LATERAL (
-    -- Written once for each advertiser, since PostgreSQL remembers the rows of such a join.
-    SELECT name, {_safe("name")} AS cell, legal_name, {_safe("legal_name")} AS legal_cell, verified
-    FROM advertisers
-    WHERE advertiser_id = ads.advertiser_id
-    OFFSET 0
-) advertisers ON true
 """  # noqa: S608 -- our own names
 
 _GAPS = f"""
 SELECT count(*), count(*) FILTER (WHERE %(asked)s::text = ANY(said.platforms || said.looked_up)),
     count(*) FILTER (WHERE ads.first_shown IS NULL OR ads.last_shown IS NULL)
+FROM ads
 {_MATCHING}
-""".encode()
+""".encode()  # noqa: S608 -- our own names
 
 _CSV_CELLS = ", ".join(column.cell or column.source for column in COLUMNS)
 _JSON_FIELDS = ", ".join(f"{column.source} AS {column.name}" for column in COLUMNS)
