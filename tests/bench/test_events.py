@@ -16,9 +16,9 @@ from ppcfetch.database.engine import make_engine
 from ppcfetch.events.past import fill_past
 from ppcfetch.folding import wording_key
 from tests.bench.baseline import BASELINE, unpack_baseline
-from tests.bench.huge import HUGE
+from tests.bench.huge import ADS, HUGE
 from tests.contract.events.events_rig import Shop
-from tests.contract.pages_rig import ad, fetched, row
+from tests.contract.pages_rig import ad, lease_of, page, row, walk
 from tests.e2e.plant import Plant
 from tests.support.servers.embedded import flush
 from tests.support.source import ROOT
@@ -33,6 +33,7 @@ WHERE id > %s HAVING bool_and(state = 'done')
 ADS_READ = """
 SELECT seq_tup_read + idx_tup_fetch AS ads FROM pg_stat_user_tables WHERE relname = 'ads'
 """
+FOUND = "UPDATE fetches SET found = :found WHERE job_id = :job"
 OUTDATE = """
 UPDATE domains SET checked_at = now() - interval '2d', attempted_at = now() - interval '2d'
 RETURNING 1
@@ -94,30 +95,50 @@ def test_a_check_against_the_release_before_events(plants, load, latency):
     assert not latency or median(ratios) < LIMIT
 
 
-def test_ending_a_check_of_two_million_ads_reads_none_of_them(address):
-    engine = make_engine(address, application="bench", pool_size=1, lease=timedelta(seconds=60))
-    now = datetime.now(UTC)
+@pytest.fixture
+def huge(databases, address):
+    """Return an engine on a copy of the database with two million ads."""
+    url = databases.copy(address)
+    engine = make_engine(url, application="bench", pool_size=1, lease=timedelta(seconds=60))
+    yield engine
+    engine.dispose()
+    databases.drop(url)
+
+
+def end_check(engine, name, *, found_before):
+    """Save the last page of a check of the large domain; return how many ads that has read."""
 
     def ads_read():
         with engine.begin() as connection:
             connection.execute(text("SELECT pg_stat_force_next_flush()"))
         return row(engine, ADS_READ)["ads"]
 
+    lease, now = lease_of(engine, HUGE), datetime.now(UTC)
     with engine.begin() as connection:
-        connection.execute(text("UPDATE domains SET walked_ads = 0"))  # A few ads are no loss.
-    for number, name in enumerate(("first", "second")):
-        before, begun = ads_read(), perf_counter()
-        fetched(engine, ad(number, first_shown=now, last_shown=now), domain=HUGE)
-        print(f"\nending the {name} check of two million ads: {perf_counter() - begun:.2f} s")
-        assert ads_read() == before
+        connection.execute(text(FOUND), {"found": found_before, "job": lease.job.id})
+    before, begun = ads_read(), perf_counter()
+    walk(engine, lease, [page(ad(lease.job.id, first_shown=now, last_shown=now), cursor=None)])
+    print(f"\nending {name} of two million ads: {perf_counter() - begun:.2f} s")
+    return ads_read() - before
+
+
+def test_a_takedown_of_two_million_ads_counts_them_once_for_each_check(huge):
+    for name in ("a doubted check", "a takedown"):
+        assert end_check(huge, name, found_before=0) < 1.1 * ADS  # The running ones count twice.
+
+    assert row(huge, "SELECT count(ads_left) FROM domain_advertisers")["count"] > 1000
+
+
+def test_ending_a_check_that_has_found_two_million_ads_reads_none_of_them(huge):
+    for name in ("the first check", "the second check"):
+        assert end_check(huge, name, found_before=ADS) == 0
 
     steps, begun = [], perf_counter()
-    while fill_past(engine, timedelta(0)):
+    while fill_past(huge, timedelta(0)):
         steps.append(perf_counter() - begun - sum(steps))
-    size = row(engine, SIZE)
+    size = row(huge, SIZE)
     print(f"its past: {len(steps)} steps, {sum(steps):.0f} s, the longest {max(steps):.1f} s,")
     print(f"{size['rows']:,} events, {size['bytes'] / 2**20:,.0f} MiB")
-    engine.dispose()
 
 
 @pytest.mark.parametrize("every", [7, 1], ids=["weekly", "daily"])

@@ -1,5 +1,6 @@
 """Count the ads that a check expected and did not find, and note who lost ads in a takedown."""
 
+import json
 from typing import Any
 
 from ppcfetch.archive.ad_codes import FORMATS
@@ -29,18 +30,15 @@ FROM fetches, unnest(CAST(%(formats)s AS smallint[])) AS wanted (format), LATERA
     OFFSET 0
 ) stored
 WHERE fetches.id = %(fetch)s
-GROUP BY advertiser_id HAVING bool_or(is_expected)
+GROUP BY advertiser_id
 """
 _TALLY_ALL = _TALLY.format(within="").encode()
 _TALLY_RUNNING = _TALLY.format(within="AND last_shown >= %(running_from)s").encode()
 
 # Whoever lost ads in an earlier takedown that still lasts can end this one too.
 _NOTE_ADS_LEFT = b"""
-UPDATE domain_advertisers held SET ads_left = (
-    SELECT count(*) FROM ads
-    WHERE domain = held.domain AND advertiser_id = held.advertiser_id
-        AND last_fetch_id >= %(fetch)s
-)
+UPDATE domain_advertisers
+SET ads_left = coalesce(CAST(CAST(%(found)s AS jsonb) ->> advertiser_id AS bigint), 0)
 WHERE domain = %(domain)s
     AND (ads_left IS NOT NULL OR advertiser_id = ANY(CAST(%(advertisers)s AS text[])))
 """
@@ -71,7 +69,8 @@ def judge_check(raw: Raw, check: Any) -> Shrinkage:
     )
     if size.lost:
         advertisers = [row.advertiser_id for row in every or () if row.missing]
-        ask(raw, _NOTE_ADS_LEFT, {**values, "advertisers": advertisers})
+        found = json.dumps({row.advertiser_id: row.found for row in every or ()})
+        ask(raw, _NOTE_ADS_LEFT, {**values, "advertisers": advertisers, "found": found})
     return size
 
 
@@ -79,5 +78,5 @@ def _tally(advertisers: list[Any]) -> Tally:
     return Tally(
         expected=sum(row.expected for row in advertisers),
         missing=sum(row.missing for row in advertisers),
-        left=sum(row.found for row in advertisers),
+        left=sum(row.found for row in advertisers if row.expected),
     )
