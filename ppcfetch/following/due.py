@@ -7,6 +7,7 @@ And a person's own Stop holds back their own next check. A time in the future sa
 the clock has been set back: a domain with such a check is due at once.
 """
 
+import json
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -76,6 +77,7 @@ FROM fetches JOIN jobs ON jobs.id = job_id WHERE fetches.state = 'active'
 """
 """The active checks, and for which of the `:limits` of its payer each waits."""
 
+# The domains are the keys of an object, which is searched faster than an array.
 _NEXT = planned_once(f"""
 SELECT greatest(
         min(due_at) FILTER (WHERE needs_consent IS NOT true AND limited_by IS NULL), now()
@@ -95,7 +97,7 @@ FROM (
         min(due_at) OVER (PARTITION BY domain) AS due_at
     FROM ({DUE_TIMES}) times
     WHERE user_id = :user
-        AND (CAST(:domains AS text[]) IS NULL OR domain = ANY(CAST(:domains AS text[])))
+        AND (CAST(:domains AS jsonb) IS NULL OR CAST(:domains AS jsonb) ? domain)
     ORDER BY domain, every
 ) fastest
 LEFT JOIN ({RUNNING}) running USING (domain)
@@ -210,7 +212,7 @@ def read_next_check(
 
     `every` is the rhythm of watches. What others follow is not considered: that is private.
     """
-    names = None if domains is None else [domain.name for domain in domains]
+    names = None if domains is None else json.dumps({one.name: None for one in domains})
     values = {"user": user_id, "every": every, "domains": names, "limits": list(LIMITS)}
     row = connection.execute(_NEXT, values).one()
     if row.every is None:
