@@ -181,8 +181,9 @@ def read_offers_with(
         for same in own.values():
             # The owner's ads stand for an offer, if the owner has any.
             same.sort(key=lambda row: _is_others(row, owners))
-    first = (same[0] for own in shown.values() for same in own.values())
+    first = [same[0] for own in shown.values() for same in own.values()]
     keys = {(row.domain, one) for row in first for one in row.phrase_ids}
+    named = {row.advertiser_id for row in first if _is_others(row, owners)}
     moves: dict[str, list[Event]] = defaultdict(list)
     for event in sorted(events, key=lambda one: (one.day, one.id)):
         domain, move = event.domain.name, event.move
@@ -194,7 +195,7 @@ def read_offers_with(
         read_phrases_by_key(connection, keys),
         verdicts,
         owners,
-        read_advertiser_names(connection, {key[1] for key in payers if key not in owners}),
+        read_advertiser_names(connection, named),
         {one.domain.name: one.day for one in read_takedowns(connection, shown)},
     )
     every = (_offers(domain, own, moves[domain], facts) for domain, own in shown.items())
