@@ -32,7 +32,7 @@ run_installer() {
         ${PIP_INDEX_URL:+"PIP_INDEX_URL=$PIP_INDEX_URL"} \
         PPCFETCH_SOURCE=serpapi PPCFETCH_SOURCE_URL="$archive" PPCFETCH_SOURCE_KEY=any-key \
         PPCFETCH_USER_EMAIL=$email PPCFETCH_USER_PASSWORD=$password \
-        /opt/ppcfetch/source/deploy/install --site $site --acme-server $acme </dev/null
+        /opt/ppcfetch/source/deploy/install --site $site --acme-server $acme "$@" </dev/null
 }
 
 check_site() {
@@ -45,6 +45,17 @@ check_site() {
         inside systemctl is-active --quiet $unit || fail "$unit is not active"
     done
     inside sh -c 'ppcfetch restore --check /var/backups/ppcfetch-?' || fail "there is no sound backup"
+}
+
+sql() { inside runuser -u postgres -- psql -XAtq "$@" 2>/dev/null; }
+first_account() { sql ppcfetch -c 'SELECT min(created_at) FROM users'; }
+drop_database() {
+    inside systemctl stop ppcfetch-web.socket ppcfetch-web 'ppcfetch-worker@*'
+    sql -c 'DROP DATABASE ppcfetch WITH (FORCE)'
+}
+refuses_backup() {
+    ! run_installer --restore "$1" >"$work/restore.log" 2>&1 || fail "$1 counts as restored"
+    grep "$2" "$work/restore.log" || fail "$(tail "$work/restore.log")"
 }
 
 clean_up() {
@@ -113,6 +124,20 @@ step "Renewing the certificate"
 before=$(certificate)
 inside certbot renew --quiet --force-renewal --no-random-sleep-on-renew || fail "the renewal failed"
 wait_for has_new_certificate
+check_site
+
+step "Refusing a damaged backup, also after a run without it"
+inside sh -c 'cp /var/backups/ppcfetch-? /root/backup && head -c 2000 /root/backup >/root/damaged'
+before=$(first_account)
+drop_database
+refuses_backup /root/damaged damaged
+run_installer || fail "the run after a failed restore failed"
+refuses_backup /root/damaged 'already has data'
+
+step "Beginning with a backup, twice"
+drop_database
+for _ in 1 2; do run_installer --restore /root/backup || fail "the restore failed"; done
+[ "$(first_account)" = "$before" ] || fail "the backup's account is missing"
 check_site
 
 step "The trial has passed"
