@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import timedelta
+from functools import cache
 from pathlib import Path
 from threading import BoundedSemaphore, Lock
 
@@ -53,11 +54,10 @@ class Passwords:
     """
 
     def __init__(self, *, at_once: int = AT_ONCE, patience: timedelta = _PATIENCE) -> None:
-        self._hasher = PasswordHasher(time_cost=PASSES, memory_cost=MEMORY_KIB, parallelism=LANES)
+        self._hasher = _new_hasher()
         self._seats = BoundedSemaphore(at_once)
         self._patience = patience
-        # Used if there is no account, so that the duration reveals nothing.
-        self._unused = self._hasher.hash("a password that no account has")
+        self._unused = _unused_hash()
 
     def check(self, password: str, *, email: str) -> None:
         """Accept a new password for this address. Raises: NotAllowedNow with the reason."""
@@ -108,6 +108,16 @@ class Passwords:
             yield
         finally:
             self._seats.release()
+
+
+def _new_hasher() -> PasswordHasher:
+    return PasswordHasher(time_cost=PASSES, memory_cost=MEMORY_KIB, parallelism=LANES)
+
+
+@cache
+def _unused_hash() -> str:
+    """Return the hash to verify if there is no account, so that the duration reveals nothing."""
+    return _new_hasher().hash("a password that no account has")
 
 
 def is_common(password: str) -> bool:
