@@ -268,7 +268,6 @@ class _Conversation(smtplib.SMTP):
 
     def __init__(self, server: MailServer, within: timedelta) -> None:
         self._server = server
-        self._context = ssl.create_default_context(cafile=server.certificates)
         self._wire: socket.socket | None = None
         self._end = Timer(within.total_seconds(), self._hang_up)
         self._end.daemon = True
@@ -283,12 +282,15 @@ class _Conversation(smtplib.SMTP):
             self.close()
             raise
 
+    def _tls_context(self) -> ssl.SSLContext:
+        return ssl.create_default_context(cafile=self._server.certificates)
+
     def _get_socket(self, host: str, port: int, timeout: float) -> socket.socket:
         plain = socket.create_connection((host, port), timeout)
         self._wire = plain.dup()  # TLS will replace the socket, but not the connection
         self._end.start()
         if self._server.tls:
-            return self._context.wrap_socket(plain, server_hostname=host)
+            return self._tls_context().wrap_socket(plain, server_hostname=host)
         return plain
 
     def introduce(self) -> None:
@@ -296,7 +298,7 @@ class _Conversation(smtplib.SMTP):
         self.ehlo_or_helo_if_needed()
         is_safe = self._server.tls or _is_loopback(self._server.host)
         if not self._server.tls and self.has_extn("starttls"):
-            self.starttls(context=self._context)
+            self.starttls(context=self._tls_context())
             self.ehlo_or_helo_if_needed()
             is_safe = True
         if self._server.user:
