@@ -28,9 +28,10 @@ DECLARE
     each record;
 BEGIN
     SET LOCAL session_replication_role = replica;  -- in any order, whatever refers to what
-    FOR each IN SELECT tablename AS name FROM pg_tables WHERE schemaname = 'public' LOOP
-        CONTINUE WHEN each.name IN ('alembic_version', 'facts');
-        CONTINUE WHEN pg_relation_size(format('%I', each.name)) = 0;
+    FOR each IN SELECT relname AS name FROM pg_class
+        WHERE relnamespace = 'public'::regnamespace AND relkind = 'r'
+            AND relname NOT IN ('alembic_version', 'facts') AND pg_relation_size(oid) > 0
+    LOOP
         EXECUTE format('DELETE FROM %I', each.name);
     END LOOP;
     DELETE FROM facts WHERE name <> 'epoch';
@@ -38,10 +39,7 @@ END $$
 """)
 """For a few rows this is ten times as fast as TRUNCATE."""
 
-_RESTART_IDS = text("""
-SELECT setval(format('%I', sequencename)::regclass, :first, false)
-FROM pg_sequences WHERE schemaname = 'public'
-""")
+_RESTART_IDS = text("SELECT setval(seqrelid, :first, false) FROM pg_sequence")
 
 
 def migrate(url: str) -> None:
