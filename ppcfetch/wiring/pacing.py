@@ -141,11 +141,14 @@ def _buckets(
 def _provider_limits(
     database: Engine, plan: Plan, rules: RateRules
 ) -> tuple[float | None, RateRules]:
-    """Return the rate and the rules of searches, as the provider's account allows them now."""
+    """Return the rate and the rules of searches, as the provider's account allows them now.
+
+    An unread account holds all searches. It gets no rate, since a guess would size the bucket.
+    """
     with translated(), database.connect() as connection:
         quota = read_quota(connection)
-    if quota is None:
-        return plan.rates[Lane.SEARCHES], rules
+    if quota is None or quota.ends_at is None:
+        return None, rules
     plan = plan.within(quota)
     reserve = plan.reserve / (plan.burst or 1)
     rules = replace(rules, burst=plan.burst, reserve=reserve, starts_full=True)

@@ -112,7 +112,8 @@ class RedisRateLimiter:
         Args:
             rate_per_second: of each egress; None means no limit except for the breakers.
             asker: a name that this process keeps after a restart.
-            read_limits: returns the current rate and rules, if they can change.
+            read_limits: returns the current rate and rules, if they can change. While it returns no
+                rate, it is asked for each call.
         """
         self._scripts = Scripts(client, RATE_LIMIT)
         self._keys = keys
@@ -228,10 +229,12 @@ class RedisRateLimiter:
 
     def _bucket(self, pool: Pool) -> list[Argument]:
         """Return what the scripts need to know about a pool's use of a bucket."""
-        if self._read_limits and self._clock.monotonic() >= self._limits_until:
-            self._limits_until = self._clock.monotonic() + RETRY_SECONDS
+        is_due = self._rate is None or self._clock.monotonic() >= self._limits_until
+        if self._read_limits and is_due:
             with suppress(DatabaseUnavailable):
                 self._rate, self._rules = self._read_limits()
+            # Set last, or another thread would size the bucket before the limits are known.
+            self._limits_until = self._clock.monotonic() + RETRY_SECONDS
         rate, rules = self._rate or 0.0, self._rules
         reserve = rules.reserve_at(rate) if pool is Pool.BULK else 0.0
         burst = rules.burst or burst_of(rate)

@@ -13,6 +13,7 @@ from ppcfetch.operations.plan import finding_of_plan
 from ppcfetch.pool import Pool
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.settings import Settings
+from ppcfetch.wiring import pacing
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.database_rig import ANNA
 from tests.contract.following.billed_rig import DAY, HOUR, RENEWAL
@@ -267,6 +268,39 @@ def test_a_list_leaves_two_fifths_of_the_burst_to_look_ups(start):
         site.look_up(f"ads-{number}.example")
 
     assert site.billed == 10
+
+
+def test_work_that_comes_before_the_account_is_read_gets_the_plans_whole_burst(start):
+    site = start(per_month=1000, per_hour=200)
+    site.postgres.run("DELETE FROM quota")
+    site.worker.start(**settings_for("serpapi", "http://127.0.0.1:1"), previews=0)
+    make_list(site, "ads-7.example", "ads-8.example")
+    site.worker.work()
+    assert site.billed == 0
+
+    site.read_account(force=True)
+    site.worker.passes(timedelta(seconds=10))
+    site.worker.work()
+
+    assert site.billed == 2
+    assert site.worker.gate.buckets.free()[Pool.INTERACTIVE].permits == 100 - 2
+
+
+def test_a_second_thread_does_not_shrink_the_burst_while_the_first_reads_the_plan(
+    start, monkeypatch
+):
+    site = start(per_month=1000, per_hour=200)
+    buckets, seen = site.worker.gate.buckets, []
+
+    def read_after_another_thread(connection):
+        monkeypatch.undo()
+        seen.append(buckets.free())
+        return pacing.read_quota(connection)
+
+    monkeypatch.setattr(pacing, "read_quota", read_after_another_thread)
+    seen.append(buckets.free())
+
+    assert [free[Pool.INTERACTIVE].permits for free in seen] == [100, 100]
 
 
 def test_a_program_that_repeats_its_request_does_not_buy_the_rest(start):
