@@ -16,7 +16,9 @@ from tests.support.servers.embedded import require
 from tests.support.site import Site, open_test_site
 from tests.support.waiting import PATIENCE
 
-CHROMIUM = Path("/usr/bin/chromium")
+_HEADLESS_SHELL = Path("/usr/bin/chromium-headless-shell")
+CHROMIUM = _HEADLESS_SHELL if _HEADLESS_SHELL.is_file() else Path("/usr/bin/chromium")
+"""The shell is the same engine without the browser's windows, and takes half the CPU time."""
 FLAGS = (
     "--no-sandbox",
     "--disable-gpu",
@@ -50,7 +52,7 @@ class SilentHandler(WSGIRequestHandler):
 @pytest.fixture(scope="session")
 def browser() -> Iterator[Browser]:
     """The browser of this test process. Each test opens its own window."""
-    require("Debian's chromium", found=CHROMIUM.is_file())
+    require("Debian's chromium or chromium-headless-shell", found=CHROMIUM.is_file())
     with sync_playwright() as playwright:
         started = playwright.chromium.launch(executable_path=CHROMIUM, args=list(FLAGS))
         yield started
