@@ -50,6 +50,7 @@ class Questions:
     old_address: str | None = field(default=None, init=False)
     """The address of the account that is to get the new address."""
     _typed_server: str | None = field(default=None, init=False)
+    _typed_user: str | None = field(default=None, init=False)
 
     def settings(self, **trial: str | None) -> Settings:
         """Return the settings with the answers so far and these, and without those still to ask.
@@ -118,6 +119,8 @@ class Questions:
             kept = self.saved.get("source_key") if before in {name, ""} else None
             question = f"API key of your {SOURCES[name].title} account"
             key = given.get("source_key") or self._ask_secret(question, "PPCFETCH_SOURCE_KEY", kept)
+            if not key.strip():
+                raise ConfigurationError(f"{SOURCES[name].title} needs a key, and none was given.")
         trial = {"source": name, "source_key": key and key.strip()}
         trial["source_url"] = self._current("source_url")
         settings = self.settings(**trial)
@@ -168,11 +171,20 @@ class Questions:
             return _NO_MAIL
         if "@" in server or "/" in server:
             raise ConfigurationError("Give only the mail server's name, and perhaps its port.")
+        try:
+            MailServer.parse(f"smtp://{server}", own.text)
+        except ValueError:
+            raise ConfigurationError(
+                "After the name and a colon comes a port up to 65535."
+            ) from None
         self._typed_server = server  # After a failure, Enter must not turn mail off.
         if server != shown:
             old = None
         question = f"User name at the mail server, or {_NO_MAIL}"
-        user = self._ask(question, "PPCFETCH_MAIL_URL", (old.user or _NO_MAIL) if old else own.text)
+        usual = (old.user or _NO_MAIL) if old else own.text
+        user = self._typed_user = self._ask(
+            question, "PPCFETCH_MAIL_URL", self._typed_user or usual
+        )
         user, password = "" if user.lower() == _NO_MAIL else user, ""
         if user:
             kept = old.password if old and old.user == user else None

@@ -100,17 +100,18 @@ def test_each_wrong_answer_gets_its_cause_and_another_try(folder):
     with mail.mailbox(auth=True) as box:
         server = f"127.0.0.1:{box.port}"
         done = folder.type(
-            "bing", "serpapi", "wrong-key", "serpapi", KEY,
+            "bing", "serpapi", "", "serpapi", "wrong-key", "serpapi", KEY,
             "ann", DEMO_EMAIL, OWN, "short", PASSWORD, "another", PASSWORD, PASSWORD,
-            "smtp://host", "127.0.0.1:1", "none", "", "no address", "", "none", "", SITE,
-            server, mail.USER, "wrong", "", "", mail.USER, mail.PASSWORD, "",
+            "smtp://host", "127.0.0.1:99999", "127.0.0.1:1", "none", "", "no address",
+            "", "", "", SITE,
+            server, mail.USER, "wrong", "", "", "", mail.PASSWORD, "",
         )  # fmt: skip
 
     causes = [line for line in done.stderr.splitlines() if line.startswith("That did not work")]
     expected = [
-        "must be one of", "does not accept the key", "not a valid e-mail", "the demo's address",
-        "at least 12", "passwords differ", "only the mail server's name", "SITE_URL", "refused",
-        "535",
+        "must be one of", "none was given", "does not accept the key", "not a valid e-mail",
+        "the demo's address", "at least 12", "passwords differ", "only the mail server's name",
+        "port up to 65535", "SITE_URL", "refused", "535",
     ]  # fmt: skip
     assert [part for part, cause in zip(expected, causes, strict=True) if part not in cause] == []
     assert (done.exit_code, box.recipients) == (0, [OWN])
