@@ -4,11 +4,12 @@ import os
 import signal
 from collections.abc import Iterator
 from datetime import timedelta
+from itertools import count
 
 import pytest
 
 from ppcfetch.archive.egress import DIRECT, Permit
-from ppcfetch.archive.rate_limit.shared import RedisRateLimiter
+from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
 from ppcfetch.embedded.valkey import EmbeddedValkey
 from ppcfetch.errors import ArchiveThrottled, ArchiveUnavailable
 from ppcfetch.pool import Pool
@@ -179,3 +180,26 @@ def calls(rig: RealRig) -> int:
     """Return how many scripts the server has run."""
     stats = rig.client.info("commandstats")
     return sum(int(one["calls"]) for name, one in stats.items() if name.startswith("cmdstat_eval"))
+
+
+def test_a_call_while_the_limits_are_being_read_does_not_shrink_the_bucket(redis_url, clock):
+    redis, readings, seen = connect(redis_url, block=NO_WAIT), count(), []
+
+    def read_limits():
+        if next(readings) == 0:
+            seen.append(limiter.free())  # as another thread would
+        return 0.01, RateRules(burst=100, starts_full=True)
+
+    limiter = RedisRateLimiter(
+        redis.rest,
+        Keys(),
+        egresses=[DIRECT],
+        rate_per_second=1,
+        clock=clock,
+        asker="a",
+        read_limits=read_limits,
+    )
+    seen.append(limiter.free())
+    redis.close()
+
+    assert [free[Pool.INTERACTIVE].permits for free in seen] == [100, 100]

@@ -13,7 +13,6 @@ from ppcfetch.operations.plan import finding_of_plan
 from ppcfetch.pool import Pool
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.settings import Settings
-from ppcfetch.wiring import pacing
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.database_rig import ANNA
 from tests.contract.following.billed_rig import DAY, HOUR, RENEWAL
@@ -284,23 +283,6 @@ def test_work_that_comes_before_the_account_is_read_gets_the_plans_whole_burst(s
 
     assert site.billed == 2
     assert site.worker.gate.buckets.free()[Pool.INTERACTIVE].permits == 100 - 2
-
-
-def test_a_second_thread_does_not_shrink_the_burst_while_the_first_reads_the_plan(
-    start, monkeypatch
-):
-    site = start(per_month=1000, per_hour=200)
-    buckets, seen = site.worker.gate.buckets, []
-
-    def read_after_another_thread(connection):
-        monkeypatch.undo()
-        seen.append(buckets.free())
-        return pacing.read_quota(connection)
-
-    monkeypatch.setattr(pacing, "read_quota", read_after_another_thread)
-    seen.append(buckets.free())
-
-    assert [free[Pool.INTERACTIVE].permits for free in seen] == [100, 100]
 
 
 def test_a_program_that_repeats_its_request_does_not_buy_the_rest(start):
