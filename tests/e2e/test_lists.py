@@ -10,6 +10,7 @@ from tests.e2e.loopback import ask
 from tests.e2e.plant import Plant
 from tests.e2e.visitor import PASSWORD
 from tests.support.servers.mail import mailbox
+from tests.support.tiers import sample
 from tests.support.waiting import wait_until
 
 
@@ -41,7 +42,7 @@ def test_pasted_domains_fill_a_table_that_can_be_taken_away(plant: Plant, tmp_pa
     import duckdb  # late, like pandas: each test process would need a second for them
     import pandas as pd
 
-    ann, size, pages = plant.visitor(), 200, 2
+    ann, size, pages = plant.visitor(), sample(101, soak=200), 2
     text = "; ".join(f"https://www.ads-{ads}.example/shop" for ads in range(size))
 
     address = ann.create_list("Shops", text)

@@ -10,6 +10,7 @@ import pytest
 
 from tests.e2e.loopback import ask
 from tests.e2e.plant import Plant
+from tests.support.tiers import sample
 
 # As systemd starts a service with a socket: it is file 3, and named in these variables.
 AS_SYSTEMD = "exec 3<&0 </dev/null; LISTEN_FDS=1 LISTEN_PID=$$ exec {} -m ppcfetch web"
@@ -31,7 +32,7 @@ def test_every_request_during_a_restart_is_answered(plant: Plant) -> None:
 
         def visit() -> int:
             answers = 0
-            while not restarted.is_set():
+            while not restarted.wait(sample(0.02, soak=0)):
                 ask(page).raise_for_status()
                 answers += 1
             return answers

@@ -13,6 +13,7 @@ from ppcfetch.content.model import has_rapid_wheels
 from tests.support.programs import require
 from tests.support.pythons import NEWEST, OLDEST, VERSIONS
 from tests.support.source import ROOT
+from tests.support.tiers import sample
 
 PLATFORMS = {
     "x86_64-manylinux_2_28": {"sys_platform": "linux", "platform_machine": "x86_64"},
@@ -36,7 +37,7 @@ def optional_parts(**environment):
 
 
 @pytest.mark.proof
-@pytest.mark.parametrize(("version", "platform"), TARGETS)
+@pytest.mark.parametrize(("version", "platform"), sample(TARGETS[1::3], soak=TARGETS))
 def test_the_locks_resolve_to_wheels(version, platform, tmp_path):
     names = {"local", "dev"} | optional_parts(python_version=version, **PLATFORMS[platform])
     command = [Path(sys.executable).with_name("uv"), *DRY_RUN.split(), "--require-hashes"]

@@ -20,6 +20,7 @@ from ppcfetch.wiring.verification import Verifier
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.operations.test_alarms import problems
 from tests.support.archives.emulated import behave, running_emulator
+from tests.support.tiers import sample
 
 MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
 REFUSED = ArchiveBlocked("the archive refuses this address (403)")
@@ -50,15 +51,15 @@ def forget(worker, **settings):
     worker.start(**settings)
 
 
+BLOCKS = [
+    ("captcha_redirect", KINDS, True),
+    ("html_429", KINDS, False),
+    ("empty_object", (SEARCHES, QUESTIONS), True),
+]
+
+
 @pytest.mark.proof
-@pytest.mark.parametrize(
-    "case",
-    [
-        ("captcha_redirect", KINDS, True),
-        ("html_429", KINDS, False),
-        ("empty_object", (SEARCHES, QUESTIONS), True),
-    ],
-)
+@pytest.mark.parametrize("case", sample(BLOCKS[:1], soak=BLOCKS))
 def test_a_block_of_a_day_costs_at_most_ten_requests_and_loses_nothing(worker, postgres, case):
     fault, kinds, forgets = case
     calls = worker.start(previews=3).emulator.calls

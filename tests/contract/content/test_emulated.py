@@ -23,6 +23,7 @@ from ppcfetch.domain_name import DomainName
 from tests.contract.content.content_rig import Content, picture
 from tests.support.archives.emulated import NOW, SEED, TODAY, InProcess
 from tests.support.programs import require
+from tests.support.tiers import sample
 
 DEMO = "bluebird-outdoor.example"
 
@@ -90,7 +91,7 @@ def test_a_poster_is_requested_from_only_one_of_its_hosts(postgres):
 
 
 @pytest.mark.proof
-@pytest.mark.parametrize("name", [TESSERACT, RAPID])
+@pytest.mark.parametrize("name", sample([TESSERACT], soak=[TESSERACT, RAPID]))
 def test_a_sample_of_the_demo_domain_gets_its_true_headlines(postgres, name):
     ads, _, _ = check_headlines(postgres, name, every=12)
 

@@ -29,7 +29,7 @@ SIZES = ("none-1.example", "ads-5.example", "ads-500.example", "ads-100000.examp
 """What a domain can turn into: wrongly empty, small, a hundred times that, or without an end."""
 PLANS = ((60, None), (250, None), (15_000, 6), (1000, 6), (500, None))
 """Searches a month, and each person's for a day."""
-SEEDS = range(*map(int, os.environ.get("MONTHS", sample("0:2", soak="0:5")).split(":")))
+SEEDS = range(*map(int, os.environ.get("MONTHS", sample("0:1", soak="0:5")).split(":")))
 
 
 class Crash(BaseException):

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.proof, pytest.mark.timeout(600)]
 
-EXAMPLES = sample(15, soak=50)
+EXAMPLES = sample(8, soak=50)
 CASES = [
     *((one.name, "positive") for one in OPERATIONS),
     *((one.name, "negative") for one in OPERATIONS if one.question),

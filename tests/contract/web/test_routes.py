@@ -13,7 +13,7 @@ from werkzeug.test import TestResponse
 from ppcfetch.redis.keys import Keys
 from tests.support.routes import ADDRESSES, KEY, PAGES, ROUTES, Route, store_examples
 from tests.support.site import ADDRESS, ADVERTISER, Site, token_in
-from tests.support.tiers import first_only
+from tests.support.tiers import first_only, sample
 from web.http.permissions import PUBLIC, SIGNED_IN
 from web.http.visitor import API
 
@@ -142,7 +142,7 @@ def crawl(browser: FlaskClient) -> set[str]:
 
 
 @pytest.mark.proof
-@pytest.mark.parametrize("signed_in", [False, True])
+@pytest.mark.parametrize("signed_in", sample([True], soak=[False, True]))
 def test_opening_pages_changes_no_row_and_publishes_nothing(
     site: Site, redis_url: str, *, signed_in: bool
 ) -> None:
