@@ -1,6 +1,7 @@
 """The rate limit shared by all workers: each egress has a token bucket and a circuit breaker.
 
-While Redis is unavailable, each process limits itself to its share of the rate.
+While Redis is unavailable, each process limits itself to its share of the rate. Searches at a
+provider wait instead.
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -35,6 +36,7 @@ MIN_PART = 1 / 64
 HEADROOM = 0.25
 MAX_REASON_LENGTH = 200
 NO_TIME = timedelta(0)
+_RETRY = timedelta(seconds=RETRY_SECONDS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,6 +131,7 @@ class RedisRateLimiter:
         self._is_clean = False
         self._read_limits = read_limits
         self._limits_until = -1.0
+        self._knows_limits = read_limits is None
 
     @property
     def trial(self) -> timedelta:
@@ -140,6 +143,8 @@ class RedisRateLimiter:
 
         An egress that has to be tried comes first, then the one with the most calls left.
         """
+        if not self._update_limits():
+            return _RETRY
         if self._rate is None and self._clock.monotonic() < self._free_until:
             return Permit(self._egresses[self._random_index(len(self._egresses))])
         awake = self._local.awake()
@@ -150,7 +155,8 @@ class RedisRateLimiter:
         first = self._random_index(len(awake))
         reply = self._run("acquire", keys, [*self._bucket(pool), str(pool), self._asker, first])
         if reply is None:
-            return self._local.acquire()
+            # One process alone cannot keep to limits that span an hour.
+            return _RETRY if self._read_limits else self._local.acquire()
         wait_ms, number, is_clean, askers = reply
         self._local.shared_by(askers)
         self._set_clean(is_clean=bool(is_clean) and rest is None)
@@ -160,7 +166,9 @@ class RedisRateLimiter:
         return wait if rest is None else min(wait, rest)
 
     def free(self) -> dict[Pool, Free] | None:
-        """Return what each pool could acquire, or None while Redis is unavailable."""
+        """Return what each pool could acquire, or None without Redis or the limits."""
+        if not self._update_limits():
+            return None
         keys = list(map(self._keys.pace, self._egresses))
         reply = self._run("free", keys, self._bucket(Pool.BULK))
         if reply is None:
@@ -224,17 +232,21 @@ class RedisRateLimiter:
 
     def charge(self, egress: str) -> None:
         """Count a call that was made without a permit."""
-        if self._rate:
+        if self._update_limits() and self._rate:
             self._run("charge", [self._keys.pace(egress)], self._bucket(Pool.INTERACTIVE)[:2])
+
+    def _update_limits(self) -> bool:
+        """Read limits that can change; return whether they are known, as a bucket needs them."""
+        is_current = self._knows_limits and self._clock.monotonic() < self._limits_until
+        if self._read_limits and not (is_current and self._rate):
+            self._limits_until = self._clock.monotonic() + RETRY_SECONDS
+            with suppress(DatabaseUnavailable):
+                self._rate, self._rules = self._read_limits()
+                self._knows_limits = True
+        return self._knows_limits
 
     def _bucket(self, pool: Pool) -> list[Argument]:
         """Return what the scripts need to know about a pool's use of a bucket."""
-        is_due = self._rate is None or self._clock.monotonic() >= self._limits_until
-        if self._read_limits and is_due:
-            with suppress(DatabaseUnavailable):
-                self._rate, self._rules = self._read_limits()
-            # Set last, or another thread would size the bucket before the limits are known.
-            self._limits_until = self._clock.monotonic() + RETRY_SECONDS
         rate, rules = self._rate or 0.0, self._rules
         reserve = rules.reserve_at(rate) if pool is Pool.BULK else 0.0
         burst = rules.burst or burst_of(rate)
