@@ -172,11 +172,11 @@ class Questions:
         if "@" in server or "/" in server:
             raise ConfigurationError("Give only the mail server's name, and perhaps its port.")
         try:
-            MailServer.parse(f"smtp://{server}", own.text)
+            MailServer.parse(f"smtp://{server}", "any@mail.example")
         except ValueError:
-            raise ConfigurationError(
-                "After the name and a colon comes a port up to 65535."
-            ) from None
+            raise ConfigurationError("Give a name, and after a colon a port up to 65535.") from None
+        if server != self._typed_server:
+            self._typed_user = None
         self._typed_server = server  # After a failure, Enter must not turn mail off.
         if server != shown:
             old = None
