@@ -130,7 +130,7 @@ step "Refusing a damaged backup, also after a run without it"
 inside sh -c 'cp /var/backups/ppcfetch-? /root/backup && head -c 2000 /root/backup >/root/damaged'
 before=$(first_account)
 drop_database
-refuses_backup /root/damaged damaged
+refuses_backup /root/damaged 'incomplete or damaged'
 run_installer || fail "the run after a failed restore failed"
 refuses_backup /root/damaged 'already has data'
 
