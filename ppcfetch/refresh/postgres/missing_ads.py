@@ -21,19 +21,23 @@ _TALLY = """
 SELECT advertiser_id, count(*) FILTER (WHERE is_expected) AS expected,
     count(*) FILTER (WHERE is_expected AND NOT is_found) AS missing,
     count(*) FILTER (WHERE is_found) AS found
-FROM fetches, unnest(CAST(%(formats)s AS smallint[])) AS wanted (format), LATERAL (
+FROM fetches, {formats} LATERAL (
     SELECT advertiser_id, last_fetch_id >= fetches.id AS is_found,
         first_fetch_id <= %(believed)s AND last_fetch_id >= %(walked_in)s AND (
             last_fetch_id >= fetches.id OR coalesce(last_shown >= asked_at - %(listed_for)s, true)
         ) AS is_expected
-    FROM ads WHERE format = wanted.format AND domain = %(domain)s {within}
+    FROM ads WHERE domain = %(domain)s {within}
     OFFSET 0
 ) stored
 WHERE fetches.id = %(fetch)s
 GROUP BY advertiser_id
 """
-_TALLY_ALL = _TALLY.format(within="").encode()
-_TALLY_RUNNING = _TALLY.format(within="AND last_shown >= %(running_from)s").encode()
+_TALLY_ALL = _TALLY.format(formats="", within="").encode()
+# The index of days begins with the format.
+_TALLY_RUNNING = _TALLY.format(
+    formats="unnest(CAST(%(formats)s AS smallint[])) AS wanted (format),",
+    within="AND format = wanted.format AND last_shown >= %(running_from)s",
+).encode()
 
 # Whoever lost ads in an earlier takedown that still lasts can end this one too.
 _NOTE_ADS_LEFT = b"""
