@@ -28,7 +28,7 @@ FROM_A_SMALL_PARENT = ("sh", "-c", '"$@"; exit $?', "sh")
 @pytest.mark.parametrize("reader", RUNS)
 def test_a_search_for_bad_input_finds_none(reader: str, tmp_path: Path) -> None:
     require("atheris, which `make proof` installs,", found=(ROOT / ".venv/fuzz/atheris").is_dir())
-    runs = sample(RUNS[reader] // 10, soak=RUNS[reader])
+    runs = sample(RUNS[reader] // 4, soak=RUNS[reader])
     limits = [
         "-seed=1",
         f"-runs={runs}",
