@@ -50,16 +50,17 @@ end
 class PacedWorker(StageClock):
     """One thread of a worker, and its clock. Time passes by moving stored times into the past."""
 
-    def __init__(self, postgres, redis_url, emulator=None):
+    def __init__(self, postgres, redis_url, emulator=None, engine=None):
         super().__init__()
         self.postgres = postgres
         self.emulator = emulator or InProcess()
         self.stack = ExitStack()
-        self.engine = make_engine(
+        self.engine = engine or make_engine(
             as_login(postgres.url, "workers"), application="paced", pool_size=3
         )
         self.redis = connect(redis_url, block=timedelta(0))
-        self.stack.callback(self.engine.dispose)
+        if engine is None:
+            self.stack.callback(self.engine.dispose)
         self.stack.callback(self.redis.close)
 
     def start(self, **settings):

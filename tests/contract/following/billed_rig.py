@@ -76,7 +76,8 @@ class BilledSite:
         self.billing = self.emulator.providers.billing
         self.billing.clock = self.postgres.time
         set_plan(self.emulator, **plan)
-        self.worker = PacedWorker(self.postgres, product.redis_url, self.emulator)
+        # The product's connections have already planned the workers' statements.
+        self.worker = PacedWorker(self.postgres, product.redis_url, self.emulator, product.engine)
         self.worker.stack.callback(self.postgres.close)
         self._source = source
         self.start(**{"previews": 0, **dict(settings)})
