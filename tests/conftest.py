@@ -108,7 +108,10 @@ def _own_surroundings(tmp_path_factory: pytest.TempPathFactory) -> None:
         folder = tmp_path_factory.mktemp("path")
         link_all_but_optional(folder)
         os.environ["PATH"] = str(folder)
-    share_compiled_templates(tmp_path_factory.mktemp("templates"))
+    own = tmp_path_factory.getbasetemp()
+    templates = (own.parent if "PYTEST_XDIST_WORKER" in os.environ else own) / "templates"
+    templates.mkdir(exist_ok=True)  # All test processes of a run share it.
+    share_compiled_templates(templates)
 
 
 @pytest.fixture(autouse=True)
