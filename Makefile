@@ -47,8 +47,7 @@ test: .venv/dev.stamp ## run the tests, or one file or folder of them (T=tests/u
 	@$(PYTEST) $(if $(T),$(T) -m "not bench",$(PARALLEL) --ignore tests/bench -m "not proof")
 
 proof: $(PROOF_NEEDS) ## run the long tests: crashes, chaos, deployments, sabotage, Debian's Redis
-	@$(PYTEST) $(PARALLEL) -m "proof or hypothesis" --hypothesis-profile thorough --ignore tests/e2e/test_chaos.py
-	@$(PYTEST) tests/e2e/test_chaos.py -m proof
+	@$(PYTEST) $(PARALLEL) -m "proof or hypothesis" --hypothesis-profile thorough
 
 servers: .venv/dev.stamp $(SERVERS) ## test the stream and the rate limit on other versions of Redis and Valkey
 	@ALL_SERVERS=1 $(PYTEST) $(PARALLEL) tests/contract -k "redis-server- or valkey-server-" \
