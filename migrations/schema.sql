@@ -1767,7 +1767,8 @@ CREATE TABLE reports (
     notes jsonb DEFAULT '{}'::jsonb NOT NULL,
     findings text[] DEFAULT '{}'::text[] NOT NULL COLLATE "C",
     client_name text DEFAULT ''::text NOT NULL,
-    unticked text[] DEFAULT '{}'::text[] NOT NULL COLLATE "C"
+    unticked text[] DEFAULT '{}'::text[] NOT NULL COLLATE "C",
+    ticked text[]
 );
 
 COMMENT ON TABLE reports IS 'secret links to client reports; a revoked one is deleted';

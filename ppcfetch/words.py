@@ -109,6 +109,12 @@ def plain(text: str | None, longest: int = MAX_NAME_LENGTH) -> str:
     return cleaned if len(cleaned) <= longest else cleaned[: longest - 1] + "…"
 
 
+def isolate(text: str) -> str:
+    """Return text that cannot reorder the rest of its line, also if it runs from right to left."""
+    is_mixed = any(unicodedata.bidirectional(letter) in {"R", "AL", "AN"} for letter in text)
+    return f"\N{FIRST STRONG ISOLATE}{text}\N{POP DIRECTIONAL ISOLATE}" if is_mixed else text
+
+
 def with_one_full_stop(sentence: str) -> str:
     """Return a sentence that may end with a name such as "Pte. Ltd."."""
     return sentence.removesuffix(".") if sentence.endswith("..") else sentence

@@ -1,11 +1,13 @@
 """What people call the targets of checks. Advertisers with equal names get a part of their ID."""
 
+from collections import Counter
 from collections.abc import Collection, Mapping
 
 from sqlalchemy import Connection, text
 
 from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
+from ppcfetch.verdicts.names import brand_name
 from ppcfetch.words import _, plain
 
 ID_DIGITS = 6
@@ -20,6 +22,16 @@ WHERE advertiser_id = ANY(CAST(:ids AS text[])) AND name_key(name) = (
     SELECT name_key(name) FROM advertisers WHERE name_key(name) >= name_key(named.name)
     ORDER BY 1 OFFSET 1 LIMIT 1
 )
+""")
+
+_LARGEST_PAYERS = planned_once("""
+SELECT asked.domain, (SELECT name FROM advertisers WHERE advertiser_id = payer.advertiser_id)
+FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+CROSS JOIN LATERAL (
+    SELECT advertiser_id, ads FROM domain_advertisers WHERE domain = asked.domain
+    ORDER BY ads DESC, advertiser_id LIMIT 5
+) payer
+ORDER BY payer.ads DESC, payer.advertiser_id
 """)
 
 
@@ -56,3 +68,23 @@ def read_titles(
         target: twins.get(target.name) or plain(names.get(target.name)) or target.unicode
         for target in targets
     }
+
+
+def read_brand_names(connection: Connection, domains: Collection[DomainName]) -> Mapping[str, str]:
+    """Return what people call the business behind each domain, such as Quillbase.
+
+    That is the part of an advertiser's name that spells the domain. A domain stands for itself if
+    no name does, or if another of these domains would have the same name.
+    """
+    titles = {one.name: one.unicode for one in domains}
+    rows = connection.execute(_LARGEST_PAYERS, {"domains": list(titles)}) if titles else ()
+    names: dict[str, str] = {}
+    for domain, payer in rows:
+        if (
+            name := payer
+            if DomainName(domain).advertiser_id
+            else brand_name(payer, DomainName(domain))
+        ):
+            names.setdefault(domain, plain(name))
+    used = Counter(name.casefold() for name in names.values())
+    return titles | {domain: name for domain, name in names.items() if used[name.casefold()] == 1}

@@ -9,7 +9,9 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.kinds import Kind
 from ppcfetch.frozen import fast_init
+from ppcfetch.news_kinds import NEWS, NewsKind
 from ppcfetch.phrases.moves import Move
+from ppcfetch.phrases.phrase import Phrase
 from ppcfetch.verdicts import Verdict
 
 
@@ -78,6 +80,23 @@ class Event:
     """The first phrases of the other `parts`."""
     former_topics: Sequence[int] = ()
     """Those of its phrase under earlier rules."""
+    brand: str = ""
+    """What people call the business behind the domain."""
+    phrases: Sequence[Phrase] = ()
+    """Its phrase as it was read, and the old phrase if there is one."""
+
+    steps: Sequence["Event"] = ()
+    """All moves of one offer in their order, if the event is the first of them and tells all."""
+
+    @property
+    def row(self) -> NewsKind:
+        """How its kind is ranked and told."""
+        return NEWS[self.move.kind if self.move else self.kind]
+
+    @property
+    def latest(self) -> "Event":
+        """The last step of its story, or else the event itself."""
+        return self.steps[-1] if self.steps else self
 
     @property
     def count(self) -> int:

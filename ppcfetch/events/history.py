@@ -63,7 +63,8 @@ def headline_among(events: Iterable[Event], takedowns: Sequence[Event], on: date
     if takedowns:
         return takedowns[0]
     recent = (one for one in events if on - one.day < HEADLINE_DAYS and not _is_lesser(one))
-    certain = merge(one for one in recent if one.kind is not Kind.TAKEN_DOWN and not one.is_doubted)
+    certain = merge(one for one in recent if one.kind is not Kind.TAKEN_DOWN)
+    certain = [one for one in certain if not one.is_doubted]
     back_in = max((one.fetch_id for one in certain if one.kind is Kind.ADS_BACK), default=0)
     current = (one for one in certain if one.fetch_id >= back_in or is_warning(one))
     return next((one for one in current if weigh(one) <= Weight.CHANGED), None)
@@ -118,7 +119,7 @@ def _is_lesser(event: Event) -> bool:
 
 
 def _days_of(event: Event) -> str:
-    first = first_day_of(event)
-    if first == event.day:
-        return day(event.day)
-    return str(format_interval(first, event.day, "yMMMd", locale=LOCALE))
+    first, last = first_day_of(event), event.latest.day
+    if first == last:
+        return day(last)
+    return str(format_interval(first, last, "yMMMd", locale=LOCALE))

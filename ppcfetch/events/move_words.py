@@ -1,41 +1,67 @@
-"""The words for moves of phrases and offers: labels, notes and whole sentences."""
+"""A move as a sentence with the advertiser first: "Quillbase cut Plans from $83 to $67 a month"."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from datetime import date, timedelta
+
+from babel.dates import format_date
+from babel.lists import format_list
 
 from ppcfetch.catalogue.wordings import changes
+from ppcfetch.catalogue.words import count_ads
 from ppcfetch.events.event import Event
+from ppcfetch.events.line import DOUBT_MARK, Line, fill_in
 from ppcfetch.events.ranking import is_feed, is_summary
+from ppcfetch.events.stories import CUTS
+from ppcfetch.news_kinds import NEWS
 from ppcfetch.phrases.moves import PRICE_MOVES, MoveKind
-from ppcfetch.words import _, number, plural
+from ppcfetch.phrases.things import name_thing, says_sale
+from ppcfetch.prices.terms import AmountRole, changed_terms
+from ppcfetch.words import LOCALE, _, isolate, number, plain, plural
 
-# The label, and the sentence for a domain and a phrase.
-_WORDS = {
-    MoveKind.PRICE_CUT: (_("Price cut"), _("{} cut a price: {}")),
-    MoveKind.LOWER_PRICE: (_("Lower price"), _("{} shows a lower price: {}")),
-    MoveKind.PRICE_RISE: (_("Price rise"), _("{} raised a price: {}")),
-    MoveKind.HIGHER_PRICE: (_("Higher price"), _("{} shows a higher price: {}")),
-    MoveKind.BIGGER_DISCOUNT: (_("Bigger discount"), _("{} offers a bigger discount: {}")),
-    MoveKind.SMALLER_DISCOUNT: (_("Smaller discount"), _("{} offers a smaller discount: {}")),
-    MoveKind.OFFER_CHANGED: (_("Offer changed"), _("{} changed an offer: {}")),
-    MoveKind.NEW_OFFER: (_("New offer"), _("{} launched an offer: {}")),
-    MoveKind.OFFER_ENDED: (_("Offer ended"), _("{} ended an offer: {}")),
-    MoveKind.NEW_PHRASE: (_("New wording"), _("{} has a new message: {}")),
-    MoveKind.SMALL_CHANGES: (_("Small changes"), ""),
-    MoveKind.EARLIER_PHRASES: (_("Earlier wordings"), ""),
-    MoveKind.PERHAPS_CHANGED: (_("Perhaps changed"), ""),
-    MoveKind.OFFER_UNSEEN: (_("No longer seen"), ""),
-    MoveKind.RARE_PHRASE: (_("First seen"), ""),
-    MoveKind.VARIANT: (_("New variant"), ""),
-    MoveKind.PHRASE_CHANGED: (_("Changed"), ""),
-    MoveKind.PHRASE_ENDED: (_("Wording ended"), ""),
-}
 _MINUS = "\N{MINUS SIGN}"
-_DOWN = frozenset({MoveKind.PRICE_CUT, MoveKind.LOWER_PRICE})
+_PERIODS = {"week": _("{} a week"), "month": _("{} a month"), "year": _("{} a year")}
+_DAYS = _("one day, two days, three days, four days, five days, six days, seven days").split(", ")
+_STEPS = 3
+"""Later steps that a story names. Of more, it counts all but the last."""
+
+
+def describe_move(event: Event, today: date | None = None) -> Line:
+    """Return an event that has a move and its details as a sentence, without its links.
+
+    Without `today`, days have their year.
+    """
+    amounts = _amounts(event)
+    thing = _thing(event) if event.row.named and amounts else ""
+    sentence = event.row.named if thing else event.row.sentence
+    if "{now}" in sentence and not amounts:  # Newer rules no longer read an amount there.
+        sentence = NEWS[MoveKind.OFFER_CHANGED].sentence
+    what = quote_move(event) if is_summary(event) else thing or _quoted(event.phrase)
+    line = fill_in(sentence, what, who=_who(event), old=_quoted(event.old_phrase), **amounts)
+    size = size_of(event) if amounts else ""
+    rest = f"{line.rest} ({size})" if size else line.rest
+    return replace(
+        line,
+        rest=rest + _when(event, today) + _others(event),
+        is_sentence=True,
+        has_days=bool(event.steps or event.away_since),
+        evidence=_evidence(event) if "{now}" in sentence else "",
+        note=_note(event),
+        is_doubted=event.is_doubted and not is_summary(event),
+    )
+
+
+def tell_move(event: Event) -> str:
+    """Return a sentence that a page can open with; nothing for a minor move."""
+    if not event.move or event.move.is_minor or not event.is_owners:
+        return ""
+    line = describe_move(event, event.latest.day)
+    return f"{line.sentence}.{DOUBT_MARK if line.is_doubted else ''}"
 
 
 def name_move(event: Event) -> str:
     """Return the label of an event's move, such as "Price cut"."""
-    return _WORDS[event.move.kind][0] if event.move else ""
+    return event.row.label if event.move else ""
 
 
 def quote_move(event: Event) -> str:
@@ -47,31 +73,129 @@ def quote_move(event: Event) -> str:
     return event.phrase
 
 
-def notes_on_move(event: Event) -> Iterator[str]:
-    """Yield the size of a move, its variants, and its advertiser unless that is the owner."""
+def size_of(event: Event) -> str:
+    """Return by how much a price has moved, such as "+28%"; nothing for other moves."""
     move = event.move
-    if move and move.kind in PRICE_MOVES and (percent := round(100 * move.size)):
-        yield f"{_MINUS if move.kind in _DOWN else '+'}{number(percent)}%"
-    if is_summary(event):
-        yield _("such as {}").format(event.phrase)
-    elif event.variants:
-        yield name_variants(event.phrase, event.variants, event.count - 1)
-    if not event.is_owners:
-        yield _("paid for by {}").format(event.advertiser)
+    if not move or move.kind not in PRICE_MOVES - {MoveKind.PRICE_RESTORED}:
+        return ""
+    percent = round(100 * move.size)
+    return f"{_MINUS if move.kind in CUTS else '+'}{number(percent)}%" if percent else ""
 
 
 def name_variants(phrase: str, variants: Iterable[str], count: int) -> str:
     """Return the words in which some of `count` other phrases differ from a phrase."""
-    slots = [
-        " ".join(one.text.strip() for one in changes(phrase, other) if not one.was) or other
-        for other in variants
-    ]
+    slots = _slots(phrase, variants)
     rest = _(" and {} more").format(number(count - len(slots))) if count > len(slots) else ""
     return _("also: {}").format(" · ".join(dict.fromkeys(slots))) + rest
 
 
-def tell_move(event: Event) -> str:
-    """Return a sentence about a move, with its domain; nothing for a minor move."""
-    sentence = _WORDS[event.move.kind][1] if event.move and event.is_owners else ""
-    was = _(" (was: “{}”)").format(event.old_phrase) if event.old_phrase else ""
-    return sentence and sentence.format(event.title, f"“{event.phrase}”{was}") + "."
+def _who(event: Event) -> str:
+    brand = event.brand or event.title
+    if event.is_owners:
+        return brand
+    return _("{}, which advertises {},").format(isolate(event.advertiser), isolate(brand))
+
+
+def _quoted(phrase: str) -> str:
+    return f"“{isolate(phrase)}”"
+
+
+def _thing(event: Event) -> str:
+    """Return what both phrases of a change are for, or "" if their words leave any doubt."""
+    new, old = event.phrases
+    return plain(name_thing(new)) if new.subject == old.subject else ""
+
+
+def _amounts(event: Event) -> Mapping[str, str]:
+    """Return `was` and `now` for the amount that a move has changed; nothing if there is none."""
+    terms = [one.terms for one in event.phrases if one.terms]
+    if not (terms[1:] and (pairs := changed_terms(terms[1], terms[0]))):
+        return {}
+    new, old = terms
+    was, now = (plain(one.amount.written) for one in pairs[0])
+    if pairs[0][0].role is AmountRole.DISCOUNT:
+        was, now = _up_to(was, is_up_to=old.is_up_to), _up_to(now, is_up_to=new.is_up_to)
+    elif new.detail in _PERIODS:
+        now = _PERIODS[new.detail].format(now)
+    return {"was": was, "now": now}
+
+
+def _up_to(amount: str, *, is_up_to: bool) -> str:
+    return _("up to {}").format(amount) if is_up_to else amount
+
+
+def _when(event: Event, today: date | None) -> str:
+    """Return when an offer was last seen, or what became of it after its first step."""
+    if event.away_since:
+        return _(", last seen on {}").format(_date(event.away_since, today))
+    if not event.steps:
+        return ""
+    _first, *later = event.steps
+    end = later[0]
+    is_restored = end.row is NEWS[MoveKind.PRICE_RESTORED]
+    if len(later) == 1 and (is_restored or end.away_since):
+        last = max(event.day, end.away_since or end.day - timedelta(days=1))
+        days = _how_long(event.day, last, today)
+        if not is_restored:
+            return _(", which ran for {}").format(days)
+        is_sale = any(map(says_sale, event.phrases[:1]))
+        return (_(" in a sale of {}") if is_sale else _(" for {}")).format(days)
+    steps = [_step(one, today) for one in later]
+    if len(steps) > _STEPS:
+        steps[:-1] = [plural(len(steps) - 1, "changed it {} time", "changed it {} times")]
+    return _(" on {}, then {}").format(_date(event.day, today), format_list(steps, locale=LOCALE))
+
+
+def _step(event: Event, today: date | None) -> str:
+    amounts = _amounts(event)
+    step = event.row.step if amounts or event.away_since else NEWS[MoveKind.OFFER_CHANGED].step
+    words = step.format(what=_quoted(event.phrase), now=isolate(amounts.get("now", "")))
+    return _("{} on {}").format(words, _date(event.away_since or event.day, today))
+
+
+def _how_long(first: date, last: date, today: date | None) -> str:
+    """Return a number of days with their dates: "four days, 12 to 15 January"."""
+    days = (last - first).days + 1
+    length = _DAYS[days - 1] if days <= len(_DAYS) else plural(days, "{} day", "{} days")
+    if first == last:
+        return f"{length}, {_date(last, today)}"
+    start = str(first.day) if first.replace(day=1) == last.replace(day=1) else _date(first, last)
+    return _("{}, {} to {}").format(length, start, _date(last, today))
+
+
+def _date(when: date, today: date | None) -> str:
+    pattern = "d MMMM" if today and today.year == when.year else "d MMMM y"
+    return str(format_date(when, pattern, locale=LOCALE))
+
+
+def _others(event: Event) -> str:
+    """Return what else a row stands for: an example of many moves, or a phrase's variants."""
+    if is_summary(event):
+        return _(", such as {}").format(_quoted(event.phrase))
+    if not event.variants:
+        return ""
+    slots = _slots(event.phrase, event.variants)
+    named = [isolate(one) for one in dict.fromkeys(slots)]
+    if more := event.count - 1 - len(slots):
+        named.append(_("{} more").format(number(more)))
+    return _("; likewise for {}").format(format_list(named, locale=LOCALE))
+
+
+def _slots(phrase: str, variants: Iterable[str]) -> Sequence[str]:
+    return [
+        " ".join(one.text.strip() for one in changes(phrase, other) if not one.was) or other
+        for other in variants
+    ]
+
+
+def _evidence(event: Event) -> str:
+    return f"{_quoted(event.old_phrase)} → {_quoted(event.phrase)}"
+
+
+def _note(event: Event) -> str:
+    if is_summary(event):
+        return ""
+    notes = [count_ads(event.ads)]
+    if event.move and event.move.is_inferred:
+        notes.append(_("day inferred from the ad’s start"))
+    return ", ".join(notes)

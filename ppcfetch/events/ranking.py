@@ -3,51 +3,24 @@
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
-from enum import IntEnum, auto
 from typing import TypeVar
 
 from ppcfetch.days import ACTIVE
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
+from ppcfetch.events.stories import join_steps
+from ppcfetch.news_kinds import Weight as Weight  # noqa: PLC0414 - offered here too
 from ppcfetch.phrases.moves import MANY, Move, MoveKind, weigh_move
 from ppcfetch.verdicts import Verdict
 
 _Key = TypeVar("_Key", bound=Hashable)
 
 
-class Weight(IntEnum):
-    """How much an event matters, the worst first."""
-
-    SOMEBODY_ELSE = auto()
-    BRAND = auto()
-    TAKEDOWN = auto()
-    UNREVIEWED_ADVERTISER = auto()
-    ADS_BACK = auto()
-    KNOWN_ADVERTISER = auto()
-    CHANGED = auto()
-    NEW_OFFER = auto()
-    NEW_WORDING = auto()
-    OTHER = auto()
-    """Any kind without a weight of its own."""
-    GONE_QUIET = auto()
-    ROUTINE = auto()
-
-
 WARNS = Verdict.OTHER
 """The verdict that makes a paying advertiser a warning: in events, and in the rows of tables."""
 
 _PAYING = frozenset({Kind.ADVERTISER_ACTIVE, Kind.NEW_ADS, Kind.BRAND})
-_WEIGHTS = {
-    Kind.BRAND: Weight.BRAND,
-    Kind.TAKEN_DOWN: Weight.TAKEDOWN,
-    Kind.ADVERTISER_ACTIVE: Weight.KNOWN_ADVERTISER,
-    Kind.ADS_BACK: Weight.ADS_BACK,
-    Kind.WORDING_CHANGED: Weight.CHANGED,
-    Kind.WORDING_NEW: Weight.NEW_WORDING,
-    Kind.ADVERTISER_QUIET: Weight.GONE_QUIET,
-    Kind.NEW_ADS: Weight.ROUTINE,
-}
 
 
 def weigh(event: Event) -> Weight:
@@ -56,14 +29,11 @@ def weigh(event: Event) -> Weight:
         return Weight.SOMEBODY_ELSE
     if event.verdict is None and event.kind is Kind.ADVERTISER_ACTIVE:
         return Weight.UNREVIEWED_ADVERTISER
-    if event.move:
-        if is_minor(event):
-            return Weight.OTHER
-        is_current = event.is_offer and event.kind is not Kind.WORDING_ENDED
-        return Weight.CHANGED if is_current else Weight.NEW_WORDING
-    if event.is_offer and event.kind is Kind.WORDING_NEW:
+    if is_minor(event):
+        return Weight.OTHER
+    if event.is_offer and event.kind is Kind.WORDING_NEW and event.move is None:
         return Weight.NEW_OFFER
-    return _WEIGHTS.get(event.kind, Weight.OTHER)
+    return min(one.row.weight for one in event.steps or (event,))
 
 
 def is_minor(event: Event) -> bool:
@@ -119,7 +89,7 @@ def rank(events: Iterable[Event]) -> list[Event]:
         is_newcomer = one.kind is Kind.ADVERTISER_ACTIVE and one.away_since is None
         lead: float = age if is_newcomer and weight is Weight.SOMEBODY_ELSE else 0
         if one.move:
-            lead = -weigh_move(one.move)
+            lead = -max(weigh_move(step.move) for step in one.steps or (one,) if step.move)
         return not one.concerns_client, weight, lead, -one.ads, age, one.domain.name, one.id
 
     return sorted(events, key=order)
@@ -130,7 +100,8 @@ def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
 
     They go with their advertiser if it became active, or if it is somebody else. The rest become
     one event for each domain. Ads that are back stand for the advertisers that returned with them.
-    If it `folds_moves`, so do the variants of one phrase, and a domain's many small price moves.
+    If it `folds_moves`, so do the variants of one phrase, and a domain's many small price moves,
+    and the steps of an offer become its story.
     The minor moves of phrases that no check saw, as before tracking began, are always one event.
     Merge before `selection.with_details`, and only once.
     """
@@ -148,7 +119,7 @@ def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
             key = event.domain.name, event.advertiser_id
             groups[key if key in groups or is_warning(event) else (key[0], None)].append(event)
     merged = list(_fold_earlier_phrases(merged))
-    merged = list(_fold_moves(merged)) if folds_moves else merged
+    merged = list(_fold_moves(join_steps(merged))) if folds_moves else merged
     return rank([*merged, *map(_together, groups.values())])
 
 
@@ -198,10 +169,12 @@ def _fold_earlier_phrases(events: Iterable[Event]) -> Iterator[Event]:
 def _fold_moves(events: Iterable[Event]) -> Iterator[Event]:
     rows: dict[tuple[Hashable, MoveKind | int], list[Event]] = defaultdict(list)
     for event in events:
-        move, place = event.move, (event.domain.name, event.is_owners)
+        # Variants share a row only if their stories are the same.
+        story = tuple((one.row, one.day) for one in event.steps)
+        move, place = event.move, (event.domain.name, event.is_owners, story)
         if event.parts:
             yield event
-        elif move and move.is_small:
+        elif move and move.is_small and not story:
             rows[place, MoveKind.SMALL_CHANGES].append(event)
         elif (
             move

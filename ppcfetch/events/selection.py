@@ -15,13 +15,14 @@ import msgspec
 from sqlalchemy import Connection, TextClause, text
 
 from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ads
-from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.catalogue.titles import read_brand_names, read_twins
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
 from ppcfetch.events.phrase_store import read_phrases_by_key
+from ppcfetch.events.stories import with_restored_prices
 from ppcfetch.phrases.moves import Move
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
@@ -145,7 +146,7 @@ def read_events(
     payers = [(domain, payer) for domain, payer in keys if payer not in {None, domain}]
     verdicts, owners = read_verdicts_and_owners(connection, payers, viewer)
     names = {domain: DomainName(domain) for domain, _payer in keys}
-    return [_event(row, names, verdicts, owners) for row in rows]
+    return with_restored_prices(connection, [_event(row, names, verdicts, owners) for row in rows])
 
 
 def read_last_position(connection: Connection) -> int:
@@ -164,6 +165,16 @@ def read_tracking_began(
 
 def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) -> list[Event]:
     """Return the events with their names, and each with at most this many of its ads."""
+    steps = [step for one in events for step in one.steps]
+    detailed = _with_own_details(connection, [*events, *steps], ads)
+    rest = iter(detailed[len(events) :])
+    return [
+        replace(one, steps=[next(rest) for _ in one.steps]) if one.steps else one
+        for one in detailed[: len(events)]
+    ]
+
+
+def _with_own_details(connection: Connection, events: Sequence[Event], ads: int) -> list[Event]:
     wanted = [
         [(event.domain.name, *key) for key in islice(dict.fromkeys(event.ad_keys), ads)]
         for event in events
@@ -171,6 +182,9 @@ def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) 
     old = {key for key in map(_old_key, events) if key}
     stored = read_ads_by_key(connection, old.union(*wanted))
     labels = _read_labels(connection, events)
+    brands = read_brand_names(
+        connection, {one.domain for one in events if "{who}" in one.row.sentence}
+    )
     phrases = read_phrases_by_key(connection, {key for one in events for key in _phrase_keys(one)})
     return [
         replace(
@@ -183,6 +197,8 @@ def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) 
             old_phrase=said[-1] if event.move and event.move.old_phrase_id else "",
             variants=said[1 : min(event.count, _VARIANTS + 1)],
             former_topics=[one for phrase in own[:1] for one in phrase.former_topics],
+            brand=brands.get(event.domain.name, ""),
+            phrases=[own[0], own[-1]] if event.move and event.move.old_phrase_id else own[:1],
         )
         for event, keys in zip(events, wanted, strict=True)
         for own in [[phrases[key] for key in _phrase_keys(event)]]

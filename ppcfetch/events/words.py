@@ -1,7 +1,7 @@
 """The sentences about events, for pages, feeds, notifications, files and the API."""
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import date, datetime, timedelta
 
 from babel.dates import format_date
@@ -11,7 +11,9 @@ from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
-from ppcfetch.events.move_words import name_move, notes_on_move, quote_move
+from ppcfetch.events.line import Line as Line  # noqa: PLC0414 - offered here too
+from ppcfetch.events.line import fill_in
+from ppcfetch.events.move_words import describe_move
 from ppcfetch.events.ranking import is_feed, is_summary, is_warning
 from ppcfetch.phrases.keys import key_of
 from ppcfetch.verdicts import Verdict
@@ -22,34 +24,13 @@ WEEKDAY = timedelta(days=6)
 """More recent days are called by their weekday."""
 
 
-@dataclass(frozen=True, slots=True)
-class Line:
-    """An event in words. A sentence begins with `event`, and a row of a table with `label`."""
-
-    event: str
-    subject: str = ""
-    """A name, a headline or a number of ads. Often an advertiser has written it."""
-    rest: str = ""
-    was: str = ""
-    """What the subject has replaced."""
-    advertiser_id: str | None = None
-    """The advertiser that the subject names."""
-    is_warning: bool = False
-    label: str = ""
-    path: str = ""
-    """The page of the site that shows the subject."""
-
-    def __str__(self) -> str:
-        was = _(" (was: {})").format(self.was) if self.was else ""
-        return f"{self.event} {self.subject}{was}{self.rest}".strip()
-
-
 def describe(event: Event, now: datetime | None = None) -> Line:
     """Return an event that has its details in words.
 
     Without `now`, the words stay true at any later time, and leave the event's day to the caller.
     """
-    line = (_move if event.move else _WORDS[event.kind])(event, archive_day(now) if now else None)
+    today = archive_day(now) if now else None
+    line = (_move if event.move else _WITH_MORE_WORDS.get(event.kind, _of_ads))(event, today)
     return replace(
         line,
         is_warning=is_warning(event),
@@ -120,7 +101,7 @@ def _active(event: Event, today: date | None) -> Line:
         words = _("Somebody else pays again:") if is_other else _("Advertiser is back:")
         rest = _(", {} after a pause since {}").format(ads, name_day(event.away_since, today))
     else:
-        words = _("Somebody else pays:") if is_other else _("New advertiser:")
+        words = _("Somebody else pays:") if is_other else _opening(event)
         rest = _(", {} since {}").format(ads, name_day(event.day, today)) if today else f", {ads}"
     if is_other:
         return _advertiser(event, words, rest, VERDICTS[Verdict.OTHER])
@@ -128,7 +109,7 @@ def _active(event: Event, today: date | None) -> Line:
 
 
 def _quiet(event: Event, _today: date | None) -> Line:
-    line = _advertiser(event, _("Gone quiet:"), _whose(event))
+    line = _advertiser(event, _opening(event), _whose(event))
     return replace(line, path=line.path.replace("?", "?shown=all&"))
 
 
@@ -140,43 +121,46 @@ def _new_ads(event: Event, _today: date | None) -> Line:
     ads = plural(event.ads, "{} new ad", "{} new ads")
     if event.verdict is Verdict.OTHER:
         return _advertiser(event, _("Somebody else:"), _(" has {}").format(ads))
-    return Line("", ads, label=_("New ads"), path=f"{path_of(event)}?sort=newest#ads")
+    return Line("", ads, label=event.row.label, path=f"{path_of(event)}?sort=newest#ads")
 
 
 def _wording(event: Event, words: str, rest: str) -> Line:
-    ad = next(iter(event.shown), None)
-    if event.read_ads is not None:
-        rest += _(" (only about {} of the active ads are read)").format(number(event.read_ads))
-    path = f"/ads/{ad.ad.advertiser_id}/{ad.ad.creative_id}" if ad else ""
-    return Line(words, quote(ad) or _("(its words are not stored)"), rest, path=path)
+    rest += f" ({_read_ads(event)})" if event.read_ads is not None else ""
+    said = quote(next(iter(event.shown), None)) or _("(its words are not stored)")
+    return Line(words, said, rest, path=_path_of_ad(event))
+
+
+def _read_ads(event: Event) -> str:
+    if event.read_ads is None:
+        return ""
+    return _("only about {} of the active ads are read").format(number(event.read_ads))
+
+
+def _path_of_ad(event: Event) -> str:
+    ad = next((one.ad for one in event.shown), None)
+    return f"/ads/{ad.advertiser_id}/{ad.creative_id}" if ad else ""
 
 
 def _move(event: Event, today: date | None) -> Line:
-    if is_summary(event) and not is_feed(event):
-        rest = "".join(f", {one}" for one in notes_on_move(event))
-        return Line(f"{name_move(event)}:", quote_move(event), rest, path=f"{path_of(event)}#ads")
-    notes = [count_ads(event.ads), *notes_on_move(event)]
-    if event.away_since:
-        notes.append(_("last seen {}").format(name_day(event.away_since, today)))
-    if event.move and event.move.is_inferred:
-        notes.append(_("day inferred from the ad’s start"))
-    rest = "".join(f", {one}" for one in notes)
-    if event.is_doubted and event.count == 1:
-        rest += _(" (read from one picture)")
-    line = _wording(event, f"{name_move(event)}:", rest)
-    path = f"{path_of(event)}/history" if is_feed(event) else line.path
-    return replace(line, subject=quote_move(event), was=event.old_phrase, path=path)
+    line = describe_move(event, today)
+    notes = line.note, _read_ads(event)
+    path = _path_of_ad(event)
+    if is_summary(event):
+        path = path_of(event) + ("/history" if is_feed(event) else "#ads")
+    elif path and event.old and event.old.ad.creative_id != event.shown[0].ad.creative_id:
+        path += f"?before={event.old.ad.creative_id}"
+    return replace(line, label=event.row.label, path=path, note=", ".join(filter(None, notes)))
 
 
 def _new_wording(event: Event, _today: date | None) -> Line:
-    words = _("New offer:") if event.is_offer else _("New wording:")
+    words = _("New offer:") if event.is_offer else _opening(event)
     if event.old:
         words = _("Reworded:")
     return replace(_wording(event, words, f", {count_ads(event.ads)}"), was=quote(event.old))
 
 
 def _changed_wording(event: Event, _today: date | None) -> Line:
-    words, rest = _("Changed:"), f", {count_ads(event.ads)}"
+    words, rest = _opening(event), f", {count_ads(event.ads)}"
     if event.is_doubted:
         words = _("Perhaps changed:")
         rest += _(" (a number was read from just one picture, and may be wrong)")
@@ -186,38 +170,34 @@ def _changed_wording(event: Event, _today: date | None) -> Line:
 def _ended_wording(event: Event, today: date | None) -> Line:
     last = event.away_since
     rest = _(", last shown {}").format(name_day(last, today)) if last else ""
-    return _wording(event, _("Offer ended:") if event.is_offer else _("Wording ended:"), rest)
+    return _wording(event, _("Offer ended:") if event.is_offer else _opening(event), rest)
 
 
-def _taken_down(event: Event, _today: date | None) -> Line:
-    return Line(_("Takedown:"), count_ads(event.ads), _(" no longer in the archive, in two checks"))
+def _of_ads(event: Event, _today: date | None) -> Line:
+    line = fill_in(event.row.sentence, count_ads(event.ads), who=event.brand or event.title)
+    return replace(line, label=event.row.label, is_sentence="{who}" in event.row.sentence)
 
 
-def _ads_back(event: Event, _today: date | None) -> Line:
-    return Line(_("Ads are back:"), count_ads(event.ads), _(" in the archive again"))
-
-
-def _tracking_began(event: Event, _today: date | None) -> Line:
-    return Line(_("Tracking began:"), count_ads(event.ads), _(" found in the first check"))
+def _opening(event: Event) -> str:
+    """Return the words of a kind's sentence before its subject."""
+    return fill_in(event.row.sentence, "").event
 
 
 def _brand(event: Event, _today: date | None) -> Line:
     found, path = event.finding, f"/brands/{event.domain.name}"
     if found is None:
-        return Line(_("Brand used:"), event.title, path=path)
+        return Line(_opening(event), event.title, path=path)
     path += f"/suspects/{found.target.name}"
-    return Line(_("Brand used:"), found.label, f" {found.claim}", path=path)
+    return Line(_opening(event), found.label, f" {found.claim}", path=path)
 
 
-_WORDS: Mapping[Kind, Callable[[Event, date | None], Line]] = {
-    Kind.TRACKING_BEGAN: _tracking_began,
+_WITH_MORE_WORDS: Mapping[Kind, Callable[[Event, date | None], Line]] = {
     Kind.ADVERTISER_ACTIVE: _active,
     Kind.ADVERTISER_QUIET: _quiet,
     Kind.NEW_ADS: _new_ads,
     Kind.WORDING_NEW: _new_wording,
     Kind.WORDING_CHANGED: _changed_wording,
     Kind.WORDING_ENDED: _ended_wording,
-    Kind.TAKEN_DOWN: _taken_down,
-    Kind.ADS_BACK: _ads_back,
     Kind.BRAND: _brand,
 }
+"""The kinds whose subject is no number of ads, or whose words depend on a verdict."""

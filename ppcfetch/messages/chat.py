@@ -77,6 +77,8 @@ class RankedLine:
     rank: int
     heading: str = ""
     is_warning: bool = False
+    evidence: str = ""
+    """Only mail has room for it."""
 
 
 @dataclass(frozen=True, slots=True)

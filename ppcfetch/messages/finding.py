@@ -25,7 +25,7 @@ from ppcfetch.days import RECORDS_BEGIN
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
-from ppcfetch.events.ranking import is_routine, is_warning, merge, rank
+from ppcfetch.events.ranking import is_minor, is_routine, is_warning, merge, rank
 from ppcfetch.events.selection import REPORTED, Span, read_events, read_last_position, with_details
 from ppcfetch.following.grouping import read_lists_of
 from ppcfetch.following.news import MAY_BE_FAILING, read_domain_statuses, read_now
@@ -34,7 +34,7 @@ from ppcfetch.following.stoppages import read_stoppages
 from ppcfetch.following.strangers import read_strangers
 from ppcfetch.messages.coverage import Coverage
 from ppcfetch.messages.due import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD, REMIND_EVERY
-from ppcfetch.messages.layout import Item, choose, lay_out, standing_event, worded
+from ppcfetch.messages.layout import Item, choose, describe_lesser, lay_out, standing_event, worded
 from ppcfetch.messages.notice import MAX_DOMAINS, MAX_FINDINGS, Notice, isolate
 from ppcfetch.messages.rhythm import Rhythm, is_time_zone
 from ppcfetch.messages.subscriptions import Channel, Subscription, describe_rhythm
@@ -131,7 +131,8 @@ class _Draft:
         if not (items or coverage.newly_failing or is_wanted or stoppages or self._is_test):
             return None
         if items:
-            notice = replace(self._laid_out(), notes=coverage.notes())
+            notice = self._laid_out()
+            notice = replace(notice, notes=(*notice.notes, *coverage.notes()))
         elif stoppages:
             subject = _("Something has stopped working") if of_site else self._watches.subject
             notice = Notice(subject, stoppages[0], is_warning=bool(of_site or self._watches.late))
@@ -151,7 +152,7 @@ class _Draft:
             position=self.position,
             watch_position=self._watches.position,
         )
-        return notice if items else self._with_list_name(notice)
+        return notice if notice.list_name else self._with_list_name(notice)
 
     def _stoppages(self) -> Sequence[str]:
         """Return what has stopped. Without news, that is worth one notification a day."""
@@ -231,7 +232,10 @@ class _Draft:
             worded(replace(item, event=event, is_rival=event.domain in rivals), self.now)
             for item, event in zip(chosen, events, strict=True)
         ]
-        return lay_out(shown, len(self._items) - len(shown))
+        told = set(map(id, chosen))
+        rest = [item.event for item in self._items if id(item) not in told]
+        notice = lay_out(shown, sum(not (is_minor(one) or is_routine(one)) for one in rest))
+        return replace(notice, notes=(*notice.notes, *filter(None, [describe_lesser(rest)])))
 
     def _coverage(self) -> Coverage:
         domains, zone = self._domains, self._subscription.time_zone

@@ -6,6 +6,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
+from babel.lists import format_list
+
 from ppcfetch.brands.findings import Review
 from ppcfetch.brands.news import BrandNews
 from ppcfetch.catalogue.payers import Payer
@@ -16,7 +18,8 @@ from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
-from ppcfetch.events.ranking import is_feed, is_routine, is_warning, set_aside
+from ppcfetch.events.line import DOUBT_MARK, DOUBT_NOTE
+from ppcfetch.events.ranking import is_feed, is_minor, is_routine, is_warning, set_aside
 from ppcfetch.events.words import Line, describe, path_of, still_shows
 from ppcfetch.messages.notice import (
     MAX_DOMAINS,
@@ -32,7 +35,7 @@ from ppcfetch.messages.notice import (
     isolate,
 )
 from ppcfetch.verdicts import Verdict
-from ppcfetch.words import _, number, plain, plural, with_one_full_stop
+from ppcfetch.words import LOCALE, _, number, plain, plural, with_one_full_stop
 
 _SUSPECTED = {Verdict.OTHER, None}
 
@@ -82,9 +85,13 @@ def worded(item: Item, now: datetime) -> Item:
 
 
 def choose(ranked: Iterable[Item]) -> list[Item]:
-    """Return the items that a notification has room for. No domain crowds out the others."""
+    """Return the items that a notification has room for. No domain crowds out the others.
+
+    Ordinary new ads get a row only if there is nothing else to tell.
+    """
     used = Counter[tuple[str, ...]]()
     chosen, items = [], list(ranked)
+    items = [one for one in items if not is_routine(one.event)] or items
     aside = set(map(id, set_aside([item.event for item in items])[1]))
     for item in (one for one in items if id(one.event) not in aside):
         limits: dict[tuple[str, ...], int] = {(item.shared_label,): MAX_DOMAINS}
@@ -98,6 +105,18 @@ def choose(ranked: Iterable[Item]) -> list[Item]:
     return chosen
 
 
+def describe_lesser(left_out: Sequence[Event]) -> str:
+    """Return how many minor changes and new ads have no row; nothing if there are none."""
+    minor = sum(one.count for one in left_out if is_minor(one))
+    ads = sum(one.new_ads for one in left_out if is_routine(one))
+    counts = [
+        plural(minor, "{} minor change", "{} minor changes") if minor else "",
+        plural(ads, "{} new ad", "{} new ads") if ads else "",
+    ]
+    said = format_list(list(filter(None, counts)), locale=LOCALE)
+    return _("Your inbox also has {}.").format(said) if said else ""
+
+
 def lay_out(items: Sequence[Item], left_out: int = 0) -> Notice:
     """Return a notice about at least one item. They are ranked, and have their words.
 
@@ -105,22 +124,37 @@ def lay_out(items: Sequence[Item], left_out: int = 0) -> Notice:
     is new follows at once and takes the subject.
     """
     first = items[0]
+    if all(is_minor(item.event) for item in items):
+        return _with_rows(items, (), left_out)
     newest = next(filter(_is_first_report, items), first) if _is_repeated(first) else first
     leads = [first] if newest is first else [first, newest]
-    others = len(items) - 1 + left_out
+    others = len(items) - 1
     subject = _subject(newest)
     if others:
         more = plural(others, "plus {} more update", "plus {} more updates")
         subject = f"{subject}, {more}"
-    named = (one for item in items for one in (item.event.advertiser_id, item.event.domain.name))
-    return Notice(
-        subject,
-        " ".join(_sentence(item, is_elsewhere=item.list_name != first.list_name) for item in leads),
+    return replace(
+        _with_rows(items, leads, left_out),
+        subject=subject,
+        lead=" ".join(
+            _sentence(one, is_elsewhere=one.list_name != first.list_name) for one in leads
+        ),
         is_warning=is_warning(first.event),
-        ad=_quoted_ad(first.event),
+        ad=_quoted_ad(first.event.latest),
+        evidence=_evidence(first),
         links=_links(first, items),
         list_name=isolate(first.list_name),
+    )
+
+
+def _with_rows(items: Sequence[Item], leads: Sequence[Item], left_out: int) -> Notice:
+    """Return a notice with the rows of some items, and with words for when none of them leads."""
+    named = (one for item in items for one in (item.event.advertiser_id, item.event.domain.name))
+    return Notice(
+        _("Only minor changes"),
+        _("There were only minor changes."),
         sections=_sections(items, leads),
+        notes=(DOUBT_NOTE,) if any(item.line.is_doubted for item in items) else (),
         more=plural(left_out, "See {} more update", "See {} more updates") if left_out else "",
         advertisers=tuple(sorted({one for one in named if one and one.startswith("AR")})),
     )
@@ -141,13 +175,14 @@ def _is_first_report(item: Item) -> bool:
 
 def _subject(item: Item) -> str:
     news = _news(item)
-    is_short = item.event.kind not in {Kind.NEW_ADS, Kind.BRAND}
+    is_short = item.event.kind not in {Kind.NEW_ADS, Kind.BRAND} and not news.is_sentence
     words = _about(item, replace(news, rest="") if is_short else replace(news, rest=item.line.rest))
     return f"[{isolate(item.list_name)}] {words}" if item.list_name else words
 
 
 def _sentence(item: Item, *, is_elsewhere: bool) -> str:
     words = with_one_full_stop(f"{_about(item, replace(_news(item), rest=item.line.rest))}.")
+    words += DOUBT_MARK if item.line.is_doubted else ""
     return f"[{isolate(item.list_name)}] {words}" if is_elsewhere and item.list_name else words
 
 
@@ -156,7 +191,14 @@ def _about(item: Item, news: News) -> str:
     if is_routine(item.event):
         by = _("{} by {}") if item.event.domain.advertiser_id else _("{} for {}")
         return by.format(news, news.place)
-    return str(news) if item.line.subject == item.event.title else f"{news} ({news.place})"
+    names_place = news.is_sentence or item.line.subject == item.event.title
+    return str(news) if names_place else f"{news} ({news.place})"
+
+
+def _evidence(item: Item) -> str:
+    """Return what stands below a sentence: the ads' words, a note, and the domain."""
+    parts = item.line.evidence, item.line.note, isolate(item.event.title)
+    return " · ".join(filter(None, parts)) if item.line.is_sentence else ""
 
 
 def _links(first: Item, items: Sequence[Item]) -> tuple[Link, ...]:
@@ -217,7 +259,9 @@ def _news(item: Item) -> News:
     return News(
         line.event,
         tuple(changes(line.was, subject) if line.was else whole),
-        rest,
+        rest + (DOUBT_MARK if line.is_doubted else ""),
+        is_sentence=line.is_sentence,
+        evidence=_evidence(item),
         label=line.label,
         path=path,
         place=isolate(event.title),

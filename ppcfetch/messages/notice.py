@@ -4,7 +4,6 @@ A notice is stored with its job, so that a notification that is sent again says 
 no secrets and no addresses of the site. One that an earlier release has stored must stay readable.
 """
 
-import unicodedata
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Self
@@ -13,6 +12,7 @@ import msgspec
 
 from ppcfetch.catalogue.wordings import Change
 from ppcfetch.words import _
+from ppcfetch.words import isolate as isolate  # noqa: PLC0414 - offered here too
 
 MAX_DOMAINS = 50
 """Domains that have data of their own, and rows that are shown."""
@@ -23,12 +23,6 @@ MAX_LINES = 5
 MAX_NAMES = 10
 """Names in one sentence or row."""
 MAX_WORDS = 300
-
-
-def isolate(text: str) -> str:
-    """Return text that cannot reorder the rest of its line, also if it runs from right to left."""
-    is_mixed = any(unicodedata.bidirectional(letter) in {"R", "AL", "AN"} for letter in text)
-    return f"\N{FIRST STRONG ISOLATE}{text}\N{POP DIRECTIONAL ISOLATE}" if is_mixed else text
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,6 +62,9 @@ class News:
     """Whether the notification's first sentences say it too."""
     rank: int = 0
     """Its place among the news of all sections."""
+    is_sentence: bool = False
+    """Whether its words say who did it, so that `place` only follows them."""
+    evidence: str = ""
 
     def __str__(self) -> str:
         now = "".join(piece.text for piece in self.pieces if piece.now).strip()
@@ -140,6 +137,8 @@ class Notice:
     """The IDs of those that it names, so that it is written anew when one's name is hidden."""
     watch_position: int = 0
     """Of the last notice about a watch that it covers."""
+    evidence: str = ""
+    """The ads' own words behind the first sentence, and their domain."""
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> Self:

@@ -1,5 +1,6 @@
 """The news of a notification as JSON, for the programs behind webhooks."""
 
+from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
@@ -14,15 +15,18 @@ from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import SHOWN, Kind
 from ppcfetch.events.ranking import group, is_warning, rank
 from ppcfetch.events.selection import with_details
-from ppcfetch.events.words import quote
+from ppcfetch.events.words import describe, quote
 from ppcfetch.following.news import DomainStatus
 from ppcfetch.following.replaced import read_replaced
 from ppcfetch.following.strangers import read_chosen_payers
 from ppcfetch.messages.layout import standing_event
 from ppcfetch.messages.notice import MAX_NAMES
+from ppcfetch.news_kinds import NEWS
 from ppcfetch.words import plain
 
-_BEGINNINGS = frozenset({Kind.WORDING_NEW, Kind.WORDING_CHANGED})
+_WORDINGS = "new_wordings"
+_OF_THEIR_OWN = frozenset({_WORDINGS, "new_ads", "new_advertisers", "lost_ads", "gone_quiet"})
+"""Fields with a shape of their own. Every other field lists its events in one way."""
 _ARRIVALS = frozenset({Kind.ADVERTISER_ACTIVE, Kind.ADVERTISER_QUIET})
 
 
@@ -50,14 +54,18 @@ def read_domains_data(
         for domain, payer in read_chosen_payers(connection, list(named), viewer, with_quiet=True)
     }
     wordings, by_domain = _read_wordings(connection, ranked), group(ranked, lambda one: one.domain)
+    listed = _read_listed(connection, ranked, domains)
     return tuple(
-        _domain_data(
-            status,
-            by_domain.get(status.domain, ()),
-            payers,
-            wordings.get(status.domain.name, ()),
-            standing=standing.get(status.domain, ()),
-        )
+        {
+            **_domain_data(
+                status,
+                by_domain.get(status.domain, ()),
+                payers,
+                wordings.get(status.domain.name, ()),
+                standing=standing.get(status.domain, ()),
+            ),
+            **listed[status.domain],
+        }
         for status in statuses
     )
 
@@ -101,11 +109,39 @@ def _domain_data(
     }
 
 
+def _read_listed(
+    connection: Connection, events: Sequence[Event], domains: Iterable[DomainName]
+) -> Mapping[DomainName, Mapping[str, Any]]:
+    """Return each domain's fields that list events, each with a count of those that are cut."""
+    fields = sorted({row.webhook_field for row in NEWS.values()} - _OF_THEIR_OWN - {""})
+    found = group(events, lambda one: (one.domain, one.row.webhook_field))
+    every = {(one, field): found.get((one, field), []) for one in domains for field in fields}
+    first = [one for own in every.values() for one in own[:MAX_NAMES]]
+    detailed = iter(with_details(connection, first))
+    listed: dict[DomainName, dict[str, Any]] = defaultdict(dict)
+    for (domain, field), own in every.items():
+        listed[domain][field] = [_event_data(next(detailed)) for _ in own[:MAX_NAMES]]
+        listed[domain][f"more_{field}"] = len(own[MAX_NAMES:])
+    return listed
+
+
+def _event_data(event: Event) -> Mapping[str, Any]:
+    return {
+        "day": event.day.isoformat(),
+        "ads": event.ads,
+        "text": event.phrase or quote(next(iter(event.shown), None)) or None,
+        "move": event.move and event.move.kind.value,
+        "sentence": str(describe(event)),
+    }
+
+
 def _read_wordings(
     connection: Connection, events: Sequence[Event]
 ) -> Mapping[str, Sequence[Mapping[str, Any]]]:
     """Return the new and changed wordings of each domain, with what they have replaced."""
-    worded = with_details(connection, [one for one in events if one.kind in _BEGINNINGS], SHOWN)
+    worded = with_details(
+        connection, [one for one in events if one.row.webhook_field == _WORDINGS], SHOWN
+    )
     by_domain = group((one for one in worded if one.shown), lambda one: one.domain.name)
     new = {name: [SameAds(tuple(one.shown)) for one in own] for name, own in by_domain.items()}
     return {
@@ -115,6 +151,7 @@ def _read_wordings(
                 "replaces": _replaced(one, same, ended),
                 "ads": len(same.ads),
                 "move": one.move and one.move.kind.value,
+                "sentence": str(describe(one)),
             }
             for one, same, ended in zip(by_domain[name], new[name], replaced, strict=True)
         ]

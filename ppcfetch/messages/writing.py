@@ -37,13 +37,13 @@ class Places:
 
 def write_text(notice: Notice, places: Places) -> str:
     """Return a message as plain text."""
-    parts = [_fill(_sentence(notice))]
+    parts = [_fill(_sentence(notice)) + _below(notice.evidence)]
     if notice.ad:
         said = filter(None, (notice.ad.headline, notice.ad.description))
         parts.append("\n".join(indent(_fill(words, WIDTH - 4), "    ") for words in said))
     parts.append(_links_as_text(notice.links, places))
     for title, own in groupby(_lines(notice), lambda line: line.heading):
-        lines = (fill(line.text, WIDTH, subsequent_indent="    ", **_WHOLE_WORDS) for line in own)
+        lines = map(_line_as_text, own)
         parts += [f"\n{title}\n{'=' * min(len(title), WIDTH)}" if title else "", "\n".join(lines)]
     parts.append(_links_as_text(_closing_links(notice), places))
     parts += map(_fill, notice.notes)
@@ -99,6 +99,15 @@ def _fill(words: str, width: int = WIDTH) -> str:
     return fill(words, width, **_WHOLE_WORDS)
 
 
+def _line_as_text(line: chat.RankedLine) -> str:
+    return fill(line.text, WIDTH, subsequent_indent="    ", **_WHOLE_WORDS) + _below(line.evidence)
+
+
+def _below(evidence: str) -> str:
+    """Return the lines that quote the ads under a sentence."""
+    return "\n" + indent(_fill(evidence, WIDTH - 4), "  | ") if evidence else ""
+
+
 def _closing_links(notice: Notice) -> Sequence[Link]:
     """Return the link to all news, which says how much the notification leaves out."""
     return [Link(notice.more or _("Open your inbox"), notice.path)] if notice.path else []
@@ -126,7 +135,13 @@ def _lines(notice: Notice) -> Sequence[chat.RankedLine]:
     lines = [chat.RankedLine(_row_as_text(row), 0, notice.heading) for row in notice.rows]
     for section in notice.sections:
         lines += [
-            chat.RankedLine(f"{one.place}: {one}", one.rank, section.title, one.is_warning)
+            chat.RankedLine(
+                str(one) if one.is_sentence else f"{one.place}: {one}",
+                one.rank,
+                section.title,
+                one.is_warning,
+                one.evidence,
+            )
             for one in section.news
             if not one.is_lead
         ]

@@ -9,36 +9,31 @@ from itertools import chain
 
 from sqlalchemy import Connection
 
-from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
-from ppcfetch.events.kinds import Kind
-from ppcfetch.events.move_words import name_move, notes_on_move, quote_move, tell_move
+from ppcfetch.events.kinds import WORDINGS, Kind
+from ppcfetch.events.line import Line
+from ppcfetch.events.move_words import describe_move, quote_move, size_of, tell_move
 from ppcfetch.events.ranking import group, is_minor, merge
-from ppcfetch.events.selection import REPORTED, read_events, with_details
+from ppcfetch.events.selection import read_events, with_details
 from ppcfetch.events.takedowns import read_takedowns
-from ppcfetch.events.words import still_shows
-from ppcfetch.phrases.moves import MoveKind
-from ppcfetch.reports.offers import Offer, OfferState, is_within, read_offers_with, span_of_moves
+from ppcfetch.events.words import describe, still_shows
+from ppcfetch.news_kinds import NEWS
+from ppcfetch.reports.offers import Offer, is_within, span_of_moves
 from ppcfetch.reports.period import Period
 from ppcfetch.verdicts import Verdict
-from ppcfetch.words import _
 
 _LISTED = 6
 """Changes that a rival lists if it is shown in detail."""
 _OF_FURTHER_RIVALS = 2
-_FILLED = 3
-"""Offers that merely run are listed until a rival has so many lines."""
 _FOLDED = 10
 """Further changes of a rival that open on the page, if the rival is shown in detail."""
-_KINDS = REPORTED - {Kind.NEW_ADS, Kind.ADVERTISER_QUIET}
-"""The comparison stands for the other kinds."""
 _OF_BEGINNINGS = (Kind.WORDING_NEW, Kind.WORDING_CHANGED, "running")
 """In the keys of the rows about one offer. New rules may turn one of these rows into another."""
 
 
 class ChangeKind(IntEnum):
-    """What a rival did."""
+    """What a rival did, for programs. The product follows `news_kinds.NEWS`."""
 
     TAKEDOWN = auto()
     ADS_BACK = auto()
@@ -54,28 +49,19 @@ class ChangeKind(IntEnum):
     NEW_ADVERTISER = auto()
     ENDED_HEADLINE = auto()
     RUNNING_OFFER = auto()
+    OTHER = auto()
 
 
-_OF_MOVES = {
-    MoveKind.PRICE_CUT: ChangeKind.PRICE_CUT,
-    MoveKind.LOWER_PRICE: ChangeKind.PRICE_CUT,
-    MoveKind.PRICE_RISE: ChangeKind.PRICE_RISE,
-    MoveKind.HIGHER_PRICE: ChangeKind.PRICE_RISE,
-    MoveKind.BIGGER_DISCOUNT: ChangeKind.BIGGER_DISCOUNT,
-    MoveKind.SMALLER_DISCOUNT: ChangeKind.SMALLER_DISCOUNT,
-}
-_OF_OFFERS = {
-    Kind.WORDING_CHANGED: ChangeKind.CHANGED_OFFER,
-    Kind.WORDING_NEW: ChangeKind.NEW_OFFER,
-    Kind.WORDING_ENDED: ChangeKind.ENDED_OFFER,
-}
-_OF_EVENTS = {
-    Kind.TAKEN_DOWN: ChangeKind.TAKEDOWN,
-    Kind.ADS_BACK: ChangeKind.ADS_BACK,
-    Kind.WORDING_CHANGED: ChangeKind.CHANGED_HEADLINE,
-    Kind.WORDING_NEW: ChangeKind.NEW_HEADLINE,
-    Kind.WORDING_ENDED: ChangeKind.ENDED_HEADLINE,
-    Kind.ADVERTISER_ACTIVE: ChangeKind.NEW_ADVERTISER,
+_CHANGE_KINDS: Mapping[str, ChangeKind] = {
+    **{kind.name.lower(): kind for kind in ChangeKind},
+    "taken_down": ChangeKind.TAKEDOWN,
+    "lower_price": ChangeKind.PRICE_CUT,
+    "higher_price": ChangeKind.PRICE_RISE,
+    "price_restored": ChangeKind.ENDED_OFFER,
+    "offer_changed": ChangeKind.CHANGED_OFFER,
+    "new_phrase": ChangeKind.NEW_HEADLINE,
+    "offer_ended": ChangeKind.ENDED_OFFER,
+    "advertiser_active": ChangeKind.NEW_ADVERTISER,
 }
 
 
@@ -96,14 +82,15 @@ class Change:
     key: str = ""
     """Names the row for an author who unticks it."""
     label: str = ""
-    """A more exact word than that for its kind."""
     note: str = ""
     sentence: str = ""
     """The whole change in words, if the change is a major move."""
     place: int = 0
     """Its rank among the changes of all rivals."""
     former_keys: Collection[str] = ()
-    """What `key` may have been before the rules for phrases changed."""
+    """What `key` may have been before the rules for phrases changed, or as a row of its own."""
+    line: Line = Line("")  # noqa: RUF009 - it is frozen
+    """The words that the client reads."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,38 +124,25 @@ def read_changes(
 
     An earlier takedown that still lasts is among the changes, since it explains the figures.
     """
-    every = read_events(connection, rivals, span_of_moves(period), author, kinds=_KINDS)
-    offers = read_offers_with(connection, rivals, period, author, events=every)
+    kinds = WORDINGS.union(kind for kind in Kind if NEWS[kind].is_reported)
+    every = read_events(connection, rivals, span_of_moves(period), author, kinds=kinds)
     lasting = [one for one in read_takedowns(connection, rivals) if one.day < period.first]
     ranked = _ranked([*lasting, *(one for one in every if is_within(one, period))])
     found = group(ranked, lambda one: one.domain)
-    most = {one: _LISTED if one in in_detail else _OF_FURTHER_RIVALS for one in rivals}
-    detailed = [(own, most[domain]) for domain, own in found.items() if domain in in_detail]
-    brief = (own[: most[domain]] for domain, own in found.items() if domain not in in_detail)
-    # Only the rows that may be listed in detail get an ad beside them.
-    with_ads = [one for own, count in detailed for one in own[:count] if not is_minor(one)]
-    ids = {one.id for one in with_ads}
-    others = chain(*(own[: count + _FOLDED] for own, count in detailed), *brief)
+    # Only the rows that are listed in detail get an ad beside them.
+    detailed = [own for domain, own in found.items() if domain in in_detail]
+    brief = (own[:_OF_FURTHER_RIVALS] for domain, own in found.items() if domain not in in_detail)
+    others = chain(*(own[_LISTED : _LISTED + _FOLDED] for own in detailed), *brief)
     shown = [
-        *with_details(connection, with_ads),
-        *with_details(connection, [one for one in others if one.id not in ids], ads=0),
+        *with_details(connection, [one for own in detailed for one in own[:_LISTED]]),
+        *with_details(connection, list(others), ads=0),
     ]
-    by_topic = {(one.domain, one.topic): one for one in offers}
     places = {one.id: place for place, one in enumerate(ranked)}
-    rows = {domain: list[Change]() for domain in (*found, *sorted(rivals, key=str))}
-    running = {domain: list[Change]() for domain in rivals}
-    for event in shown:
-        change = _of_event(event, by_topic.get(_topic(event)))
-        rows[event.domain].append(replace(change, place=places[event.id]))
-    for offer in sorted(offers, key=lambda one: -one.ads):
-        is_wanted = offer.state is OfferState.RUNNING and len(running[offer.domain]) < _FILLED
-        if is_wanted and not offer.paid_by:
-            running[offer.domain].append(_of_offer(offer))
-    return [
-        _changes(domain, found.get(domain, ()), own, running[domain], most=most[domain])
-        for domain, own in rows.items()
-        if own or running[domain]
-    ]
+    rows = {
+        domain: [replace(_of_event(one, period), place=places[one.id]) for one in own]
+        for domain, own in group(shown, lambda one: one.domain).items()
+    }
+    return [_changes(domain, own, rows[domain]) for domain, own in found.items()]
 
 
 def with_unticked_keys(changes: Changes, unticked: Collection[str]) -> Changes:
@@ -189,99 +163,77 @@ def without_unticked(changes: Changes, unticked: Collection[str]) -> Changes:
     counts = Counter(changes.counts)
     if changes.key_of_further in unticked:
         return Changes(changes.domain, listed, counts & Counter(one.kind for one in listed), 0)
-    counts -= Counter(one.kind for one in changes.listed if one.key in unticked)
+    counts -= Counter(
+        one.kind for one in (*changes.listed, *changes.further) if one.key in unticked
+    )
     more = changes.more - len(changes.further) + len(further)
     return Changes(changes.domain, listed, counts, more, further)
 
 
+def unconfirmed_keys(every: Iterable[Changes]) -> set[str]:
+    """Return the keys of the rows that a report has only if its author ticks them."""
+    return {one.key for own in every for one in (*own.listed, *own.further) if one.is_doubted}
+
+
 def _ranked(events: Iterable[Event]) -> Sequence[Event]:
-    """Return a row for each change. An offer that has begun and ended has one row.
+    """Return a row for each major change, the unconfirmed ones last.
 
     A new advertiser is a warning to a brand's guardian, but to a client it is less than a move.
     """
-    told = list(filter(_is_told, events))
-    began = {_topic(one) for one in told if one.kind is not Kind.WORDING_ENDED}
-    rows = merge(
-        one for one in told if not one.away_since or not one.move or _topic(one) not in began
-    )
-    return sorted(rows, key=lambda one: (is_minor(one), one.kind is Kind.ADVERTISER_ACTIVE))
+    rows = [one for one in merge(filter(_is_told, events)) if not is_minor(one)]
+    return sorted(rows, key=lambda one: (one.is_doubted, one.kind is Kind.ADVERTISER_ACTIVE))
 
 
-def _changes(
-    domain: DomainName,
-    events: Sequence[Event],
-    rows: Sequence[Change],
-    running: Sequence[Change],
-    *,
-    most: int,
-) -> Changes:
-    major = [one for one in events if not is_minor(one)]
-    count = min(most, len(major))
-    listed = [*rows[:count], *running[: max(0, min(most, _FILLED) - count)]]
-    counts = Counter(_kind(one) for one in major if one.verdict is not Verdict.OTHER)
-    return Changes(domain, listed, counts, len(events) - count, rows[count:])
+def _changes(domain: DomainName, events: Sequence[Event], rows: Sequence[Change]) -> Changes:
+    counts = Counter(_kind(one) for one in events if one.verdict is not Verdict.OTHER)
+    listed = rows[:_LISTED]
+    return Changes(domain, listed, counts, len(events) - len(listed), rows[_LISTED:])
 
 
 def _is_told(event: Event) -> bool:
     """A rival's own account, or one that is back, is no news."""
     if event.kind is Kind.ADVERTISER_ACTIVE:
         return event.away_since is None and event.verdict is not Verdict.OWN
-    return event.move is not None or event.kind in {Kind.TAKEN_DOWN, Kind.ADS_BACK}
-
-
-def _topic(event: Event) -> tuple[DomainName, int]:
-    return event.domain, event.move.topic if event.move else 0
+    return event.row.is_reported
 
 
 def _kind(event: Event) -> ChangeKind:
-    if event.move and event.is_offer:
-        return _OF_MOVES.get(event.move.kind, _OF_OFFERS[event.kind])
-    return _OF_EVENTS[event.kind]
+    return _CHANGE_KINDS.get(event.move.kind if event.move else event.kind, ChangeKind.OTHER)
 
 
-def _of_offer(offer: Offer) -> Change:
-    ad_key = offer.domain.name, offer.advertiser_id, offer.creative_id
-    return Change(
-        ChangeKind.RUNNING_OFFER,
-        offer.headline,
-        None,
-        offer=offer,
-        ad_key=ad_key,
-        key=f"{offer.domain.name}/running{offer.topic}",
-        former_keys=_former_keys(offer.domain, offer.former_topics, _OF_BEGINNINGS),
-    )
-
-
-def _former_keys(domain: DomainName, topics: Iterable[int], kinds: Sequence[str]) -> list[str]:
-    return [f"{domain.name}/{kind}{topic}" for topic in sorted(topics) for kind in kinds]
-
-
-def _of_event(event: Event, offer: Offer | None) -> Change:
-    kind, key = _kind(event), f"{event.domain.name}/event{event.id}"
-    if kind is ChangeKind.TAKEDOWN:
-        gone = _("{} removed from Google’s archive").format(count_ads(event.ads))
-        return Change(kind, gone, event.day, key=key)
-    if kind is ChangeKind.ADS_BACK:
-        back = _("{} in Google’s archive again").format(count_ads(event.ads))
-        return Change(kind, back, event.day, key=key)
-    ad = next((one for one in event.shown if still_shows(event, one)), None)
-    ad_key = (ad.domain.name, ad.ad.advertiser_id, ad.ad.creative_id) if ad else None
+def _key(event: Event) -> str:
     if event.move is None:
-        return Change(kind, event.advertiser, event.day, ad_key=ad_key, key=key)
+        return f"{event.domain.name}/event{event.id}"
+    return f"{event.domain.name}/{event.kind}{event.move.family or event.move.topic}"
+
+
+def _former_keys(event: Event) -> list[str]:
+    kinds = [event.kind] if event.away_since else _OF_BEGINNINGS
+    topics = sorted(event.former_topics)
+    return [f"{event.domain.name}/{kind}{topic}" for topic in topics for kind in kinds]
+
+
+def _of_event(event: Event, period: Period) -> Change:
+    # The author's verdicts are not for the client.
+    line = (
+        describe_move(event, period.last) if event.move else describe(replace(event, verdict=None))
+    )
+    # An offer that has ended has no ad to show.
+    last = event.latest
+    ad = next((one for one in last.shown if still_shows(last, one) and not last.away_since), None)
     return Change(
-        kind,
-        quote_move(event),
-        event.away_since or event.day,
+        _kind(event),
+        quote_move(event) or line.subject,
+        event.away_since if event.move and event.away_since else event.day,
         event.old_phrase,
         event.is_doubted,
-        offer,
-        ad_key,
-        "" if event.is_owners else event.advertiser,
-        key=f"{event.domain.name}/{event.kind}{event.move.family or event.move.topic}",
-        label=name_move(event) if event.is_offer else "",
-        note=", ".join(notes_on_move(replace(event, is_owners=True))),
-        sentence="" if is_minor(event) else tell_move(event),
-        former_keys=_former_keys(
-            event.domain, event.former_topics, [event.kind] if event.away_since else _OF_BEGINNINGS
-        ),
+        ad_key=(ad.domain.name, ad.ad.advertiser_id, ad.ad.creative_id) if ad else None,
+        key=_key(event),
+        label=event.row.label,
+        note=size_of(event),
+        sentence=tell_move(event),
+        former_keys=[
+            key for one in event.steps or (event,) for key in (_key(one), *_former_keys(one))
+        ],
+        line=line,
     )

@@ -1,14 +1,15 @@
 """The report that an agency sends: what rivals did, who used the brand, figures and examples."""
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field
 from datetime import date, datetime
 
 from sqlalchemy import Connection
 
+from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.days import archive_day
+from ppcfetch.days import RECENT, archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.history import is_unfinished
 from ppcfetch.events.selection import read_ads_by_key
@@ -18,6 +19,7 @@ from ppcfetch.reports.changes import (
     ChangeKind,
     Changes,
     read_changes,
+    unconfirmed_keys,
     with_unticked_keys,
     without_unticked,
 )
@@ -72,6 +74,10 @@ class CompetitorReport:
     """Whether ads of its domains are still being read, or their past filled in."""
     choices: Sequence[Changes] = ()
     """The changes with the rows that the author has unticked."""
+    names: Mapping[str, str] = field(default_factory=dict)
+    """What people call each domain."""
+    left_out: Collection[str] = ()
+    """The keys of the rows that are unticked, or unconfirmed and not ticked."""
 
     @property
     def counts(self) -> Counter[ChangeKind]:
@@ -85,18 +91,29 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
     domains = [one.domain for one in basis.standings]
     rivals = [one for one in domains if one != brief.client]
     every = read_changes(connection, rivals, brief.period, brief.user_id, in_detail=rivals[:RIVALS])
-    ticked = (without_unticked(one, brief.unticked) for one in every)
+    unconfirmed = (
+        set() if brief.ticked is None else unconfirmed_keys(every).difference(brief.ticked)
+    )
+    left_out = unconfirmed.union(brief.unticked)
+    ticked = (without_unticked(one, left_out) for one in every)
     changes = [one for one in ticked if one.listed or one.more]
     detailed = [one for one in changes if one.domain in rivals[:RIVALS]]
     saved = read_shown_saved(connection, brief)
     keys = {change.ad_key for one in detailed for change in one.listed if change.ad_key}
     ads = read_ads_by_key(connection, keys | {one.key for one in saved})
-    shown = {one.domain: _showing(one, ads) for one in detailed}
+    # A featured ad still ran in the last days of the period.
+    since = min(brief.period.last, archive_day(basis.made_at)) - RECENT
+    current = {key: one for key, one in ads.items() if _ran_since(one, since)}
+    shown = {one.domain: _showing(one, current) for one in detailed}
     return CompetitorReport(
         brief=brief,
         made_at=basis.made_at,
         changes=changes,
-        faces={domain: own[0].ad for domain, own in shown.items() if own},
+        faces={
+            one.domain: own[0].ad
+            for one in detailed
+            if (own := shown[one.domain]) and own[0].change is one.listed[0]
+        },
         brand_uses=read_brand_uses(connection, brief, brief.findings),
         compared=_compare(connection, basis),
         unchecked=basis.unchecked,
@@ -105,7 +122,13 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
         or _pick(list(shown.values())),
         is_unfinished=is_unfinished(connection, domains),
         choices=[with_unticked_keys(one, brief.unticked) for one in every],
+        names=read_brand_names(connection, domains),
+        left_out=left_out,
     )
+
+
+def _ran_since(stored: StoredAd, day: date) -> bool:
+    return stored.ad.last_shown is None or archive_day(stored.ad.last_shown) >= day
 
 
 def _showing(changes: Changes, ads: _Ads) -> Sequence[Example]:
@@ -124,7 +147,7 @@ def _pick(shown: Sequence[Sequence[Example]]) -> Sequence[Example]:
         (turn, one.change.place, place, one)
         for place, own in enumerate(shown)
         for turn, one in enumerate(own[1:])
-        if one.change and one.change.kind <= ChangeKind.NEW_HEADLINE
+        if one.change and one.change.sentence
     ]
     return [one for *_order, one in sorted(turns, key=lambda one: one[:3])[:_EXAMPLES]]
 

@@ -36,11 +36,11 @@ WHERE list_id = :list AND domain = :client FOR SHARE
 _CREATE = text(f"""
 INSERT INTO reports (
     user_id, list_id, client, first_day, last_day, rivals, sender, comment, with_changes,
-    title, notes, findings, client_name, unticked
+    title, notes, findings, client_name, unticked, ticked
 )
 SELECT :user, :list, :client, :first, :last, CAST(:rivals AS text[]), :sender, :comment, :changes,
     :title, CAST(:notes AS jsonb), CAST(:findings AS text[]), :client_name,
-    CAST(:unticked AS text[])
+    CAST(:unticked AS text[]), CAST(:ticked AS text[])
 WHERE (SELECT count(*) FROM reports WHERE user_id = :user AND list_id = :list) < {MAX_LINKS}
 """)
 
@@ -82,6 +82,7 @@ class ReportLinks:
             "findings": sorted(brief.findings),
             "client_name": brief.client_name,
             "unticked": sorted(brief.unticked),
+            "ticked": None if brief.ticked is None else sorted(brief.ticked),
             "first": brief.period.first,
             "last": brief.period.last,
         }
@@ -133,4 +134,5 @@ def _brief(row: Row[Any], saved: Sequence[SavedAd] = ()) -> Brief:
         findings=frozenset(row.findings),
         client_name=row.client_name,
         unticked=frozenset(row.unticked),
+        ticked=None if row.ticked is None else frozenset(row.ticked),
     )

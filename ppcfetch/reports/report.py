@@ -95,6 +95,8 @@ class Brief:
     """What the report calls the client. If empty, it uses the domain."""
     unticked: Collection[str] = ()
     """The keys of the rows about rivals that are left out."""
+    ticked: Collection[str] | None = None
+    """The keys of the unconfirmed rows that are let in. Links of earlier releases have all."""
 
     @property
     def values(self) -> dict[str, object]:

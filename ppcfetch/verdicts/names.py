@@ -23,6 +23,8 @@ MIN_LETTERS = 3
 """A shorter name proves nothing."""
 MIN_SHARED = 4
 """Letters of a first word that makes a name similar to a domain that begins or ends with it."""
+_ACRONYM = 4
+"""Letters up to which a name in capitals stays in capitals."""
 
 # What cleanco lacks: other scripts, a few countries, and forms that are written out.
 _MORE_FORMS = (
@@ -81,6 +83,24 @@ def likeness(name: str | None, domain: DomainName) -> Likeness:
         for spelling in (written, written.translate(_SPELLED_OUT))
     )
     return found if len(label) >= MIN_LETTERS else min(found, Likeness.SIMILAR)
+
+
+@lru_cache(maxsize=10_000)
+def brand_name(name: str | None, domain: DomainName) -> str:
+    """Return the words of an advertiser's name that spell a domain, or "" if it has none.
+
+    "Tarn & Tor Ltd" gives "Tarn & Tor" for tarn-and-tor.example.
+    """
+    if likeness(name, domain) < Likeness.BEGINS:
+        return ""
+    words = plain(name).split()
+    wanted = _joined(domain.unicode), _joined(domain.unicode.partition(".")[0])
+    for spell in (str.lower, lambda word: word.lower().translate(_SPELLED_OUT)):
+        spelled = [_joined(spell(word)) for word in words]
+        for start, end in (run for text in wanted for run in _runs(spelled, text)):
+            found = " ".join(words[start:end]).strip(" ,.-")
+            return found.title() if found.isupper() and len(found) > _ACRONYM else found
+    return ""
 
 
 def _likeness(words: Sequence[str], label: str, whole: str, ordinary: Collection[str]) -> Likeness:

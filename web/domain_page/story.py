@@ -85,14 +85,16 @@ def _news(page: DomainPage, event: Event, selection: Selection) -> Story:
     if event.kind is Kind.TAKEN_DOWN:
         address = selection.link(shown=Shown.EARLIER)
     since = _("Since {}").format(name_day(first_day_of(event), archive_day(page.now)))
+    has_its_days = line.has_days or (event.kind is Kind.ADVERTISER_ACTIVE and not event.away_since)
+    others = _beside(page, event.advertiser_id) or _beside(page)
     return Story(
         line.event,
         line.subject,
         address,
         is_warning=line.is_warning,
-        ads=_named_by(event) or _beside(page, event.advertiser_id) or _beside(page),
+        ads=_named_by(event.latest) or ([] if event.move else others),
         line=line,
-        since="" if event.kind is Kind.ADVERTISER_ACTIVE and not event.away_since else since,
+        since="" if has_its_days else since,
     )
 
 
@@ -119,7 +121,7 @@ def _usual(page: DomainPage, total: Figures, selection: Selection) -> Story:
 def _named_by(event: Event) -> Sequence[SameAds]:
     """Return those ads of an event that can be seen; of a change, one from after and before."""
     shown = [one for one in event.shown if still_shows(event, one)]
-    if event.old and event.old.ad.creative_id not in event.creative_ids:
+    if shown and event.old and event.old.ad.creative_id not in event.creative_ids:
         return [SameAds((stored,)) for stored in (*shown[:1], event.old)]
     return fold_ads(filter(_is_visible, shown))[:BESIDE]
 

@@ -14,10 +14,12 @@ from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.backlog import read_backlog
 from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.catalogue.words import KINDS, describe_first_day
 from ppcfetch.content.store import MAX_EARLIER
 from ppcfetch.content.window import unread_among
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.events.selection import read_ads_by_key
 from ppcfetch.words import UNKNOWN, _, country, day, moment, number, shown_day, with_one_full_stop
 from web.http.requests import require_feature
 from web.http.visitor import may_browse, require_user, services
@@ -73,6 +75,7 @@ def ad(advertiser_id: str, creative_id: str) -> str:
         "pages/ad.html",
         page=page,
         stored=stored,
+        before=_before(page, request.args.get("before", "")),
         stage=stage,
         resumes_at=resumes_at if stage == "resting" else None,
         is_unread=page.lacks_words or read(unread_among, domain, [(advertiser_id, creative_id)]),
@@ -117,6 +120,16 @@ def request_details(advertiser_id: str, creative_id: str) -> Answer:
     require_feature(Feature.DETAILS)
     services().content.request_details(advertiser, creative, require_user().id)
     return redirect(g.back, HTTPStatus.SEE_OTHER)
+
+
+def _before(page: AdPage, creative_id: str) -> SameAds | None:
+    """Return the ad of the same advertiser that a row of news compares this ad with."""
+    if not (creative_id.isascii() and creative_id.isalnum()):
+        return None
+    payer = page.newest.ad.advertiser_id
+    keys = [(one.domain.name, payer, creative_id) for one in (page.newest, *page.sightings)]
+    found = services().catalogue.read(read_ads_by_key, keys)
+    return next((SameAds((one,)) for one in found.values()), None)
 
 
 def title_of(stored: StoredAd) -> str:

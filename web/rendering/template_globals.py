@@ -9,6 +9,7 @@ from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.words import FORMATS, KINDS, count_ads, public_error
 from ppcfetch.days import archive_day, archive_today
+from ppcfetch.events.line import DOUBT_NOTE
 from ppcfetch.wiring.addresses import is_local_link
 from ppcfetch.words import CATALOGUED, _, ago, country, day, duration, number, plural
 from web.http.forms import form_token
@@ -46,6 +47,7 @@ def install(app: Flask) -> None:
     app.jinja_env.globals["_"] = app.jinja_env.globals["gettext"]  # Jinja's alias is slower
     app.jinja_env.filters["country"] = country
     app.jinja_env.globals.update(
+        DOUBT_NOTE=DOUBT_NOTE,
         ad_text=ad_text,
         ago=ago,
         archive_ad=archive_ad,

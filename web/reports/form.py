@@ -148,6 +148,9 @@ def read_ticks(
     left_out = {*unticked, *offered & {*saved, *uses, *rows}} - ticked
     if len(left_out) > _UNTICKED:
         raise NotAllowedNow(_("At most {} rows can be unticked.").format(number(_UNTICKED)))
+    rows_ticked = set(filter(_ROW.fullmatch, ticked))
+    if len(rows_ticked) > _UNTICKED:
+        raise NotAllowedNow(_("At most {} rows can be ticked.").format(number(_UNTICKED)))
     ads = read(read_ads_by_key, [one.key for one in saved.values()])
     if suggests:
         recent = {
@@ -161,6 +164,7 @@ def read_ticks(
             saved=[one for key, one in saved.items() if key in ticked],
             findings=ticked & set(uses),
             unticked=set(filter(_ROW.fullmatch, left_out)),
+            ticked=rows_ticked,
         ),
         saved=[
             Box(key, title_of(ads[one.key]), one.domain.unicode, key in ticked)

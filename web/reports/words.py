@@ -8,30 +8,15 @@ from functools import partial
 from babel.dates import format_date
 from babel.lists import format_list
 
-from ppcfetch.catalogue.wordings import changes
-from ppcfetch.reports.changes import ChangeKind
+from ppcfetch.reports.changes import ChangeKind, unconfirmed_keys
 from ppcfetch.reports.competitor_report import CompetitorReport
 from ppcfetch.reports.period import Period
-from ppcfetch.words import LOCALE, _, plural
+from ppcfetch.words import LOCALE, _, isolate, plural
 from web.lists.overview import name_period
-from web.rendering.charts import offer_bars, sparkline
+from web.rendering.charts import sparkline
 
-_LABELS = {
-    ChangeKind.TAKEDOWN: _("Ads removed"),
-    ChangeKind.ADS_BACK: _("Ads are back"),
-    ChangeKind.PRICE_CUT: _("Price cut"),
-    ChangeKind.BIGGER_DISCOUNT: _("Bigger discount"),
-    ChangeKind.PRICE_RISE: _("Price rise"),
-    ChangeKind.SMALLER_DISCOUNT: _("Smaller discount"),
-    ChangeKind.CHANGED_OFFER: _("Offer changed"),
-    ChangeKind.NEW_OFFER: _("New offer"),
-    ChangeKind.CHANGED_HEADLINE: _("Message changed"),
-    ChangeKind.NEW_HEADLINE: _("New message"),
-    ChangeKind.ENDED_OFFER: _("Offer ended"),
-    ChangeKind.NEW_ADVERTISER: _("New advertiser"),
-    ChangeKind.ENDED_HEADLINE: _("Message ended"),
-    ChangeKind.RUNNING_OFFER: _("Still running"),
-}
+_NAMED = 4
+"""Further rivals that the first sentences name."""
 
 
 def words_of(report: CompetitorReport) -> Mapping[str, object]:
@@ -39,14 +24,15 @@ def words_of(report: CompetitorReport) -> Mapping[str, object]:
     brief, period = report.brief, report.brief.period
     usual = _("{} and its rivals on Google") if brief.rivals else _("Google ads to {}")
     return {
-        "report_title": brief.title or usual.format(brief.client_name or brief.client.unicode),
+        "report_title": brief.title
+        or usual.format(
+            brief.client_name or report.names.get(brief.client.name) or brief.client.unicode
+        ),
         "period_name": name_period(period),
+        "rows": [one for rival in report.changes for one in (*rival.listed, *rival.further)],
+        "unconfirmed": len(unconfirmed_keys(report.choices).intersection(report.left_out)),
         "summary": _summary(report),
-        "labels": _LABELS,
-        "change_kinds": ChangeKind,
         "sparkline": partial(sparkline, period=period),
-        "offer_bars": partial(offer_bars, period=period),
-        "changes": changes,
         "short_day": partial(_short_day, period),
         "around": _around,
         "in_a_row": partial(format_list, locale=LOCALE),
@@ -54,31 +40,14 @@ def words_of(report: CompetitorReport) -> Mapping[str, object]:
 
 
 def _summary(report: CompetitorReport) -> Sequence[str]:
-    counts, period = report.counts, report.brief.period
-    raised = counts[ChangeKind.BIGGER_DISCOUNT]
-    offers, cuts = counts[ChangeKind.NEW_OFFER], counts[ChangeKind.PRICE_CUT]
-    rises, headlines = counts[ChangeKind.PRICE_RISE], counts[ChangeKind.NEW_HEADLINE]
-    altered = counts[ChangeKind.SMALLER_DISCOUNT] + counts[ChangeKind.CHANGED_OFFER]
-    ended = counts[ChangeKind.ENDED_OFFER]
-    did = [
-        offers and plural(offers, "launched {} offer", "launched {} offers"),
-        cuts and plural(cuts, "cut {} price", "cut {} prices"),
-        raised and plural(raised, "increased {} discount", "increased {} discounts"),
-        rises and plural(rises, "raised {} price", "raised {} prices"),
-        altered and plural(altered, "changed {} offer", "changed {} offers"),
-    ]
-    lesser = [
-        headlines and plural(headlines, "tried {} new message", "tried {} new messages"),
-        ended and plural(ended, "ended {} offer", "ended {} offers"),
-    ]
-    said = [one for one in did if one] or [one for one in lesser if one]
+    period = report.brief.period
     removed = sum(
         first.kind is ChangeKind.TAKEDOWN and (first.day or date.min) >= period.first
         for first in (one.listed[0] for one in report.changes if one.listed)
     )
     moves = [one for rival in report.changes for one in rival.listed if one.sentence]
     biggest = min(moves, key=lambda one: one.place, default=None)
-    is_only = len(moves) == counts.total() == 1
+    busy = [rival for rival in report.changes if any(one.sentence for one in rival.listed)]
     used = sum(bool(one.ads) for one in report.brand_uses)
     gone = plural(
         removed, "The ads of {} rival were removed.", "The ads of {} rivals were removed."
@@ -86,14 +55,23 @@ def _summary(report: CompetitorReport) -> Sequence[str]:
     brand = plural(
         used, "Your brand was used by {} advertiser.", "Your brand was used by {} advertisers."
     )
-    in_all = _("In all, your rivals {}.") if biggest else _("Your rivals {}.")
+    others = [report.names[one.domain.name] for one in busy if biggest not in one.listed]
     sentences = [
         biggest.sentence if biggest else "",
-        in_all.format(format_list(said, locale=LOCALE)) if said and not is_only else "",
+        _others_moved(others),
         gone if removed else "",
         brand if used else "",
     ]
     return [one for one in sentences if one] or [_own_ads(report)]
+
+
+def _others_moved(names: Sequence[str]) -> str:
+    if len(names) > _NAMED:
+        return plural(
+            len(names), "{} other rival changed its ads.", "{} other rivals changed their ads."
+        )
+    said = format_list(list(map(isolate, names)), locale=LOCALE)
+    return _("There is also news of {}.").format(said) if names else ""
 
 
 def _own_ads(report: CompetitorReport) -> str:

@@ -5,7 +5,10 @@ from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, time, timedelta
 from itertools import count
 from math import inf
+from urllib.parse import urlencode
 from uuid import uuid4
+
+from lxml import html
 
 from fixtures.emulator.market.play import play
 from fixtures.emulator.market.script import LAST_DAY
@@ -88,12 +91,17 @@ class Agency:
                 assert len(self.box.mails) == (day - start) // 7, f"no e-mail on day {day}"
                 mails[day] = self.box.mails[-1].get_body(["plain"]).get_content()
         first = max(start, LAST_DAY - REPORT_DAYS) + 1
-        report = self._get(f"{self.list_path}/report?{_period_from(first)}")
+        report = self.report(f"{self.list_path}/report?{_period_from(first)}")
         if not shops:
             return Told(mails, report)
         offers = self._get(f"{self.list_path}/offers.csv?{_period_from(_LONG_AGO)}")
         pages = tuple((page, one) for one in market.rivals for page in self._history_of(one))
         return Told(mails, report, offers, pages)
+
+    def report(self, address):
+        """Return a report whose author has ticked the unconfirmed rows too."""
+        boxes = html.fromstring(self._get(address)).xpath("//*[@id='rows']//*[@name='ticked']")
+        return self._get(f"{address}&{urlencode([('ticked', one.get('value')) for one in boxes])}")
 
     def _begin_day(self, seed, shops, day):
         market = self.emulator.calls.archive.show_market(seed, day, shops)

@@ -2,30 +2,34 @@
 
 import csv
 import re
-from copy import deepcopy
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from io import StringIO
 
 from lxml import html
 
 from fixtures.emulator.market.script import Direction
 
-_AMOUNT = r"(?:CHF |[^\s\d(]{1,2})?\d[\d.,]*(?: ?(?:%|€|kr))?(?:/mo)?"
+_DAY = r"\d+ [A-Z]\w+(?: \d{4})?"
+_QUOTE = re.compile("“.*?”")
 _FORMER = re.compile(
-    rf"\(was: .*\)|\b[Ww]as:? {_AMOUNT}|{_AMOUNT} ?→|\bfrom {_AMOUNT}(?= to )|[−+]\d+ ?%"
+    r"\(was: (?P<listed>.*)\)|changed “(?P<quoted>.*?)”(?= to “)"
+    r"|, after a temporary cut to (?P<cut>.*?)(?= on \d|;|\.?†?$)"
+    r"| from (?P<amount>(?:up to )?(?:(?! from )[^“”])+?)(?= to (?:(?! from )[^“”])*$)"
 )
-"""What a row says of the time before a change, and the size of the change."""
+"""What a row says of the time before a change."""
+_ASIDE = re.compile(rf" \([−+]\d+%\)|, last seen on {_DAY}|\b[Ww]as:? (?:CHF )?\S*\d\S*")
 _DIRECTIONS = {
-    Direction.DISCOUNT_UP: r"[Bb]igger discount|\braised (?:\S+ ){1,2}discount",
-    Direction.DISCOUNT_DOWN: r"[Ss]maller discount|\b(?:cut|lowered) (?:\S+ ){1,2}discount",
-    Direction.PRICE_DOWN: r"[Pp]rice cut|(?i:lower) price|\b(?:cut|lowered)\b",
-    Direction.PRICE_UP: r"[Pp]rice rise|[Hh]igher price|\braised\b",
+    Direction.DISCOUNT_UP: r"[Bb]igger discount|\braised (?:its|the) discount",
+    Direction.DISCOUNT_DOWN: r"[Ss]maller discount|\blowered (?:its|the) discount",
+    Direction.PRICE_UP: r"[Pp]rice (?:rise|restored)|[Hh]igher price|\braised\b|\bback to\b",
+    Direction.PRICE_DOWN: r"[Pp]rice cut|(?i:lower) price|\bcut\b",
 }
-_WAS = re.compile(r"\(was: (.*?)\)(?=[,.]|$| [a-z(−+])")
-_ALSO = re.compile(r"\balso: (.*)")
-_ENDED = re.compile(r"\b[Ee]nded\b|^(?:Last seen|No longer)")
+_ALSO = re.compile(r"; likewise for (.*?)(?: and \d+ more)?\.?†?$")
+_STORY = re.compile(
+    rf" on {_DAY}, then (?P<steps>.*)|(?P<ran>, which ran)?(?: for| in a sale of) \w+ days?, \d.*"
+)
+_ENDED = re.compile(r"\b[Ee]nded\b|\bstopped using\b")
 _ONLY_A_COUNT = re.compile(r"(?:\[.*\] )?(?:[Aa]nd )?\d+ (?:new ads?|more|further)\b")
-_FOLDED = ".//del | .//time | .//svg | .//details[not(@open)] | .//*[@hidden]"
 
 
 @dataclass(frozen=True)
@@ -40,38 +44,31 @@ class Row:
     """Whether it is an e-mail's first sentence, which a row may repeat."""
     was: str = ""
     """The former wording that it quotes."""
-
-    @property
-    def also(self):
-        """The other things that share the row, or the words in which they differ."""
-        return found[1].split(" · ") if (found := _ALSO.search(self.text)) else []
+    also: tuple[str, ...] = ()
+    """The other things that share the row, or the words in which they differ."""
 
     @property
     def direction(self):
-        return next((one for one, said in _DIRECTIONS.items() if re.search(said, self.text)), None)
-
-    @property
-    def says_running(self):
-        return self.text.startswith("Still running")
+        own = _QUOTE.sub("", self.text)
+        return next((one for one, said in _DIRECTIONS.items() if re.search(said, own)), None)
 
     @property
     def says_ended(self):
-        return bool(_ENDED.search(self.text))
+        return bool(_ENDED.search(_QUOTE.sub("", self.text)))
 
 
 def rows_of_mail(text, rivals):
-    """Return the first sentence if it names a rival, and every line that begins with one."""
-    opening, _, rest = text.replace("\r\n", "\n").partition("\n\n")
-    opening = " ".join(opening.split())
-    rows = [
-        row_of(rival, opening.replace(f"({rival})", "").replace(rival, ""), is_opening=True)
-        for rival in rivals
-        if rival in opening
-    ][:1]
-    for line in re.sub(r"(?<=\S)\n {2,}", " ", rest).splitlines():
-        rival, _, news = line.partition(": ")
-        if rival in rivals:
-            rows.append(row_of(rival, news))
+    """Return the sentences whose evidence names a rival, and every line that begins with one."""
+    rows, text = [], re.sub(r"(?<=\S)\n {4}(?=\S)", " ", text.replace("\r\n", "\n"))
+    opening, _, rest = text.partition("\n\n")
+    opening = re.sub(r"\n(?!  \|)", " ", opening)
+    for place, line in enumerate(re.split(r"\n(?!  \|)", f"{opening}\n{rest}")):
+        sentence, *evidence = line.split("\n  | ")
+        named = evidence[-1].split()[-1] if evidence else sentence
+        for rival in [one for one in rivals if one in named][:1]:
+            if evidence or not place or sentence.startswith(rival):
+                words = sentence.replace(f" ({rival})", "").removeprefix(f"{rival}: ")
+                rows += rows_in(rival, words, is_opening=not place)
     return [row for row in rows if not _ONLY_A_COUNT.match(row.text)]
 
 
@@ -81,22 +78,17 @@ def rows_of_report(page, rivals, *, are_folded=False):
     folded = f"{'boolean' if are_folded else 'not'}(ancestor::details[not(@open)])"
     wanted = f"*[self::h3 or self::li[{folded}]][not(ancestor::li)]"
     for element in html.fromstring(page).xpath(f"//*[@id='changes']//{wanted}"):
-        text = _text(element)
         if element.tag == "h3":
-            rival = next((one for one in rivals if one in text), rival)
-            continue
-        was = _former_of(element)
-        for former in element.xpath(_FOLDED):
-            former.drop_tree()
-        if rival and _text(element) and not _ONLY_A_COUNT.match(text):
-            rows.append(Row(rival, text, _FORMER.sub("", _text(element)), was=was))
+            rival = next((one for one in rivals if one in _text(element)), rival)
+        elif rival:
+            rows += rows_in(rival, _text(element))
     return rows
 
 
 def rows_of_history(page, rival):
     """Return the events on one page of a domain's history."""
     events = html.fromstring(page).xpath("//main/ul[@class='events']/li/span[last()]")
-    return [row_of(rival, _text(one)) for one in events]
+    return [row for one in events for row in rows_in(rival, _text(one))]
 
 
 def rows_of_file(text):
@@ -114,20 +106,47 @@ def row_of_move(rival, kind, now, was):
     return Row(rival, text + f" (was: {was})" * bool(was), text, was=was or "")
 
 
-def row_of(rival, text, *, is_opening=False):
-    """Return the row for a line of text."""
-    was = found[1] if (found := _WAS.search(text)) else ""
-    return Row(rival, text, _FORMER.sub("", text), is_opening, was)
+def rows_in(rival, text, *, is_opening=False):
+    """Return the row for a sentence, or one for each step of the story that it tells."""
+    also = tuple(re.split(", | and ", found[1])) if (found := _ALSO.search(text)) else ()
+    text = _ALSO.sub("", text)
+    story = _STORY.search(_QUOTE.sub(lambda one: "_" * len(one[0]), text))
+    first = replace(row_of(rival, text[: story.start()] if story else text), also=also)
+    rows = [replace(first, is_opening=is_opening)]
+    if story is None:
+        return rows
+    steps = ["ended it" if story["ran"] else f"put it back to {first.was}"]
+    if story["steps"]:
+        steps = re.findall(rf"(.+?) on {_DAY}(?:, | and |\.?†?$)", text[story.start("steps") :])
+    thing = _QUOTE.sub(lambda one: re.sub(r"\d[\d.,]*", "", one[0]), first.now).rpartition(" to ")[
+        0
+    ]
+    for step in steps:
+        now = (
+            rows[-1].now if step == "ended it" else f"{thing or _without_amounts(first.now)} {step}"
+        )
+        was = "" if step == "ended it" else rows[-1].now
+        rows.append(Row(rival, f"{step} [{now}]" if not was else step, now, is_opening, was, also))
+    return rows
 
 
-def _former_of(item):
-    """Return the former wording in a report's item, which marks what was deleted and inserted."""
-    for changed in deepcopy(item).xpath(".//*[del or ins]"):
-        for inserted in changed.xpath("ins"):
-            inserted.drop_tree()
-        return _text(changed)
-    return row_of("", _text(item)).was
+def row_of(rival, text):
+    """Return the row for a sentence about one move."""
+    found = _FORMER.search(_ASIDE.sub("", text) if "(was: " not in text else text)
+    was = found[found.lastgroup] if found else ""
+    return Row(
+        rival,
+        text,
+        _FORMER.sub("", _ASIDE.sub("", text) if "(was: " not in text else text),
+        was=was,
+    )
+
+
+def _without_amounts(text):
+    return re.sub(r"\d[\d.,]*", "", text)
 
 
 def _text(element):
+    for aside in element.xpath(".//small | .//time"):
+        aside.drop_tree()
     return " ".join(element.text_content().split())

@@ -8,8 +8,7 @@
 - Of the rows that e-mails and the report show, the first about a move is *true* and a second false.
   The first about a product that came or went, or about a threshold that moved, is true too.
 - Further rows about those, rows that only quote their amount, and the end of an amount that has
-  moved are neither true nor false. So is *Still running*, unless it gives a product an amount that
-  it never had. All other rows are false.
+  moved are neither true nor false. All other rows are false.
 """
 
 import re
@@ -145,8 +144,6 @@ class _Judge:
         if thresholds := self._thresholds(row, day):
             return [move for move in thresholds if _has_amounts(row, move)]
         moves, names = self._moves(row, day), self._names(row, _head(row))
-        if row.says_running:
-            return []
         if not row.was:
             return [move for move in self._turnover(row, day) if move.words in names]
         names |= self._names(row, row.was)
@@ -160,10 +157,6 @@ class _Judge:
         if _is_claim(row):
             return False
         head, names = _head(row), self._names(row, _head(row))
-        if row.says_running:
-            own = [move for move in self._moves(row, day) if move.words in names]
-            is_priced = any(has_amount(head, move.now) for move in own)
-            return is_priced or not names or bool(self._thresholds(row, LAST_DAY))
         amounts = [] if names else [move.now for move in self._turnover(row, day)]
         if row.says_ended:
             moved = (move for move in self._moves(row, day) if move.direction)
@@ -191,7 +184,7 @@ class _Judge:
         return {name for name in self._products(row) if has_words(text, name)}
 
     def _further(self, row, first):
-        """Return the products after "also". A part of a name that is left out is the first's."""
+        """Return the products after "likewise". A part of a name that is left out is the first's."""
         names = set()
         for text in row.also:
             names |= self._names(row, text) or {
@@ -226,11 +219,11 @@ class _Judge:
 
 
 def _head(row):
-    return row.now.partition("also: ")[0]
+    return row.now
 
 
 def _is_small(row):
-    return "Small changes" in row.text
+    return "small changes" in row.text.lower()
 
 
 def _is_claim(row):

@@ -1,0 +1,82 @@
+"""An offer's moves as one story, and the rises that are only the end of a temporary cut.
+
+Both are worked out when events are read, so they hold for all that is stored.
+"""
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from datetime import timedelta
+
+from sqlalchemy import Connection
+
+from ppcfetch.database.reading import planned_once
+from ppcfetch.events.event import Event
+from ppcfetch.phrases.moves import MANY, MoveKind
+
+CUTS = frozenset({MoveKind.PRICE_CUT, MoveKind.LOWER_PRICE})
+_RISES = frozenset({MoveKind.PRICE_RISE, MoveKind.HIGHER_PRICE})
+_TEMPORARY = timedelta(days=30)
+"""A cut that returns to its former price within this time was temporary."""
+
+# A rise restores a price if the last move to the price that it leaves was a cut from its new price.
+_RESTORING = planned_once("""
+SELECT rise.id FROM events rise
+CROSS JOIN LATERAL (
+    SELECT day, move FROM events
+    WHERE domain = rise.domain AND advertiser_id = rise.advertiser_id AND move IS NOT NULL
+        AND CAST(move ->> 'topic' AS integer) = CAST(rise.move ->> 'old_topic' AS integer)
+        AND move ->> 'kind' = ANY(CAST(:cuts AS text[])) AND NOT is_withdrawn
+        AND day BETWEEN rise.day - CAST(:days AS integer) AND rise.day
+    ORDER BY day DESC, id DESC LIMIT 1
+) cut
+WHERE rise.id = ANY(CAST(:rises AS bigint[])) AND cut.move -> 'old_topic' = rise.move -> 'topic'
+""")
+
+
+def with_restored_prices(connection: Connection, events: list[Event]) -> list[Event]:
+    """Return the events, where the end of a temporary cut is no rise."""
+    rises = [one.id for one in events if one.move and one.move.kind in _RISES]
+    if not rises:
+        return events
+    values = {"rises": rises, "cuts": list(map(str, CUTS)), "days": _TEMPORARY.days}
+    restoring = set(connection.scalars(_RESTORING, values))
+    return [
+        replace(one, move=replace(one.move, kind=MoveKind.PRICE_RESTORED))
+        if one.move and one.id in restoring
+        else one
+        for one in events
+    ]
+
+
+def join_steps(events: Iterable[Event]) -> Iterator[Event]:
+    """Yield the events, with the moves that continue each other as the `steps` of the first.
+
+    Minor moves stay apart, and so do the small moves of a domain that has many.
+    """
+    in_order = sorted(events, key=lambda one: (one.day, one.id))
+    small = Counter(one.domain for one in in_order if one.move and one.move.is_small)
+    stories: list[list[Event]] = []
+    ending_in: dict[tuple[str, str | None, int | None], list[Event]] = {}
+    for event in in_order:
+        move, payer = event.move, (event.domain.name, event.advertiser_id)
+        if not move or move.is_minor or (move.is_small and small[event.domain] >= MANY):
+            yield event
+            continue
+        story = ending_in.pop((*payer, move.topic if event.away_since else move.old_topic), [])
+        if not story:
+            stories.append(story)
+        story.append(event)
+        if not event.away_since:
+            ending_in[*payer, move.topic] = story
+    for first, *later in stories:
+        yield _story([first, *later]) if later else first
+
+
+def _story(steps: list[Event]) -> Event:
+    return replace(
+        steps[0],
+        steps=steps,
+        known_at=max(one.known_at for one in steps),
+        is_doubted=any(one.is_doubted for one in steps),
+    )

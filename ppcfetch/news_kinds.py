@@ -1,0 +1,293 @@
+"""The kinds of news, and one table of how each is ranked and told by every reader.
+
+To add a kind, name it in `Kind`, or in `MoveKind` if it is about a phrase, and give it a row in
+`NEWS`. Then store it where it is established: an event in `events.checks`, a move in the rules of
+`phrases`. It needs no migration. Pages, feeds, notifications, reports and the API follow the row.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import IntEnum, StrEnum, auto
+
+from ppcfetch.words import _
+
+
+class Kind(StrEnum):
+    """What happened."""
+
+    TRACKING_BEGAN = "tracking_began"
+    """The first complete check ended, with `ads` stored. What is earlier comes from their dates."""
+    ADVERTISER_ACTIVE = "advertiser_active"
+    """An advertiser became active with `ads` ads. If it is back, it was last shown `away_since`."""
+    ADVERTISER_QUIET = "advertiser_quiet"
+    """On `day`, an advertiser had not been shown for 30 days. It was last shown `away_since`."""
+    NEW_ADS = "new_ads"
+    """A check found `ads` ads of an advertiser that were first shown on `day`."""
+    WORDING_NEW = "wording_new"
+    """`ads` ads show a phrase or an offer that no earlier ad of the domain did.
+
+    For all kinds of wordings, `move` names the phrase and says what exactly happened. `read_ads` is
+    set if only so many of the active ads were read, and `is_offer` if the phrase makes an offer.
+    Events from before schema 0043 have no `move`, and are about the whole headline of their ads.
+    """
+    WORDING_CHANGED = "wording_changed"
+    """A phrase of `ads` ads has other terms or numbers than one of `old_creative_id` had.
+
+    That ad has the same advertiser and may still run. `is_doubted` says that one of the two
+    phrases was read from just one picture.
+    """
+    WORDING_ENDED = "wording_ended"
+    """On `day`, a phrase had not been seen for 7 days. It was last seen `away_since`."""
+    TAKEN_DOWN = "taken_down"
+    """The archive no longer lists `ads` ads, and next to none are left.
+
+    The view `takedowns` has those that still last.
+    """
+    ADS_BACK = "ads_back"
+    """The archive lists `ads` ads again after the takedown of `away_since`."""
+    BRAND = "brand"
+    """A brand alert found something. This is personal, and so never stored among the events."""
+
+
+class MoveKind(StrEnum):
+    """What an advertiser did to a phrase or an offer."""
+
+    PRICE_CUT = "price_cut"
+    LOWER_PRICE = "lower_price"
+    """Becomes a cut when the old price is no longer seen."""
+    PRICE_RISE = "price_rise"
+    HIGHER_PRICE = "higher_price"
+    PRICE_RESTORED = "price_restored"
+    """Stored as a rise, but only the return to the price before a cut of the last 30 days."""
+    BIGGER_DISCOUNT = "bigger_discount"
+    SMALLER_DISCOUNT = "smaller_discount"
+    OFFER_CHANGED = "offer_changed"
+    NEW_OFFER = "new_offer"
+    OFFER_ENDED = "offer_ended"
+    NEW_PHRASE = "new_phrase"
+
+    SMALL_CHANGES = "small_changes"
+    """Never stored: many small moves of prices, as one row."""
+    EARLIER_PHRASES = "earlier_phrases"
+    """Never stored: the minor moves of phrases that no check has seen, as one row."""
+    PERHAPS_CHANGED = "perhaps_changed"
+    """One picture shows a number that may be a misreading of the old number."""
+    OFFER_UNSEEN = "offer_unseen"
+    """The evidence for an end is weak: one picture, or one ad that now shows other phrases."""
+    RARE_PHRASE = "rare_phrase"
+    """A new phrase that may be misread, or may only have been missing from earlier previews."""
+    VARIANT = "variant"
+    """Known words or terms for another product or place, or a known message in other words."""
+    PHRASE_CHANGED = "phrase_changed"
+    PHRASE_ENDED = "phrase_ended"
+
+
+class Weight(IntEnum):
+    """How much an event matters, the worst first."""
+
+    SOMEBODY_ELSE = auto()
+    BRAND = auto()
+    TAKEDOWN = auto()
+    UNREVIEWED_ADVERTISER = auto()
+    ADS_BACK = auto()
+    KNOWN_ADVERTISER = auto()
+    CHANGED = auto()
+    NEW_OFFER = auto()
+    NEW_WORDING = auto()
+    OTHER = auto()
+    """Minor moves, and other kinds that are of little interest."""
+    GONE_QUIET = auto()
+    ROUTINE = auto()
+
+
+@dataclass(frozen=True, slots=True)
+class NewsKind:
+    """How one kind of news is ranked and told.
+
+    In a sentence, `{who}` is the advertiser's brand, and `{what}` is linked: the quoted phrase of a
+    move, an advertiser, or else a number of ads. `{old}` quotes the phrase before a change, and
+    `{was}` and `{now}` are its amounts.
+    """
+
+    weight: Weight
+    label: str
+    sentence: str
+    webhook_field: str
+    """The key that has it in a webhook's data about a domain; empty if it is never sent."""
+    points: float = 0.1
+    """Ranks the moves of one weight."""
+    named: str = ""
+    """Replaces the sentence if the ads clearly name the thing on offer, which is then `{what}`."""
+    step: str = _("changed it to {what}")
+    """Continues a sentence about an earlier move of the same offer."""
+    is_reported: bool = True
+    """Whether a client report lists it. No report lists a minor move."""
+
+
+_NEW, _ENDED = "new_wordings", "ended_wordings"
+
+NEWS: Mapping[Kind | MoveKind, NewsKind] = {
+    Kind.BRAND: NewsKind(
+        Weight.BRAND, _("Brand used"), _("Brand used: {what}"), "", is_reported=False
+    ),
+    Kind.TAKEN_DOWN: NewsKind(
+        Weight.TAKEDOWN,
+        _("Takedown"),
+        _("Takedown: {what} no longer in the archive, in two checks"),
+        "lost_ads",
+    ),
+    Kind.ADS_BACK: NewsKind(
+        Weight.ADS_BACK,
+        _("Ads are back"),
+        _("Ads are back: {what} in the archive again"),
+        "ads_back",
+    ),
+    Kind.ADVERTISER_ACTIVE: NewsKind(
+        Weight.KNOWN_ADVERTISER, _("New advertiser"), _("New advertiser: {what}"), "new_advertisers"
+    ),
+    MoveKind.PRICE_CUT: NewsKind(
+        Weight.CHANGED,
+        _("Price cut"),
+        _("{who} cut the price in {what} from {was} to {now}"),
+        _NEW,
+        points=8,
+        named=_("{who} cut {what} from {was} to {now}"),
+        step=_("cut it to {now}"),
+    ),
+    MoveKind.LOWER_PRICE: NewsKind(
+        Weight.CHANGED,
+        _("Lower price"),
+        _("In some ads, {who} cut the price in {what} from {was} to {now}"),
+        _NEW,
+        points=7,
+        named=_("In some ads, {who} cut {what} from {was} to {now}"),
+        step=_("cut it to {now} in some ads"),
+    ),
+    MoveKind.BIGGER_DISCOUNT: NewsKind(
+        Weight.CHANGED,
+        _("Bigger discount"),
+        _("{who} raised the discount in {what} from {was} to {now}"),
+        _NEW,
+        points=6,
+        named=_("{who} raised its discount on {what} from {was} to {now}"),
+        step=_("raised the discount to {now}"),
+    ),
+    MoveKind.NEW_OFFER: NewsKind(
+        Weight.CHANGED,
+        _("New offer"),
+        _("{who} launched an offer: {what}"),
+        _NEW,
+        points=5,
+    ),
+    MoveKind.PRICE_RISE: NewsKind(
+        Weight.CHANGED,
+        _("Price rise"),
+        _("{who} raised the price in {what} from {was} to {now}"),
+        _NEW,
+        points=5,
+        named=_("{who} raised {what} from {was} to {now}"),
+        step=_("raised it to {now}"),
+    ),
+    MoveKind.HIGHER_PRICE: NewsKind(
+        Weight.CHANGED,
+        _("Higher price"),
+        _("In some ads, {who} raised the price in {what} from {was} to {now}"),
+        _NEW,
+        points=4.5,
+        named=_("In some ads, {who} raised {what} from {was} to {now}"),
+        step=_("raised it to {now} in some ads"),
+    ),
+    MoveKind.SMALLER_DISCOUNT: NewsKind(
+        Weight.CHANGED,
+        _("Smaller discount"),
+        _("{who} lowered the discount in {what} from {was} to {now}"),
+        _NEW,
+        points=4,
+        named=_("{who} lowered its discount on {what} from {was} to {now}"),
+        step=_("lowered the discount to {now}"),
+    ),
+    MoveKind.OFFER_CHANGED: NewsKind(
+        Weight.CHANGED,
+        _("Offer changed"),
+        _("{who} changed {old} to {what}"),
+        _NEW,
+        points=4,
+    ),
+    MoveKind.NEW_PHRASE: NewsKind(
+        Weight.NEW_WORDING,
+        _("New message"),
+        _("{who} has a new message: {what}"),
+        _NEW,
+        points=2,
+    ),
+    MoveKind.PRICE_RESTORED: NewsKind(
+        Weight.NEW_WORDING,
+        _("Price restored"),
+        _("{who} put the price in {what} back to {now}, after a temporary cut to {was}"),
+        _NEW,
+        points=1.5,
+        named=_("{who} put {what} back to {now}, after a temporary cut to {was}"),
+        step=_("put it back to {now}"),
+    ),
+    MoveKind.OFFER_ENDED: NewsKind(
+        Weight.NEW_WORDING,
+        _("Offer ended"),
+        _("{who} ended an offer: {what}"),
+        _ENDED,
+        points=1.5,
+        step=_("ended it"),
+    ),
+    MoveKind.SMALL_CHANGES: NewsKind(
+        Weight.OTHER,
+        _("Small changes"),
+        _("{who} made small changes to {what}"),
+        _NEW,
+        points=0.4,
+    ),
+    MoveKind.PERHAPS_CHANGED: NewsKind(
+        Weight.OTHER,
+        _("Perhaps changed"),
+        _("{who} may have changed {old} to {what}"),
+        _NEW,
+        points=0.2,
+    ),
+    MoveKind.RARE_PHRASE: NewsKind(
+        Weight.OTHER, _("First seen"), _("{who} was first seen using {what}"), _NEW, points=0.2
+    ),
+    MoveKind.EARLIER_PHRASES: NewsKind(
+        Weight.OTHER, _("Earlier wordings"), _("{who} made {what} to earlier ads"), _NEW
+    ),
+    MoveKind.VARIANT: NewsKind(
+        Weight.OTHER, _("New variant"), _("{who} added a variant: {what}"), _NEW
+    ),
+    MoveKind.PHRASE_CHANGED: NewsKind(
+        Weight.OTHER, _("Changed"), _("{who} changed {old} to {what}"), _NEW
+    ),
+    MoveKind.OFFER_UNSEEN: NewsKind(
+        Weight.OTHER, _("No longer seen"), _("{who} may have ended an offer: {what}"), _ENDED
+    ),
+    MoveKind.PHRASE_ENDED: NewsKind(
+        Weight.OTHER, _("Wording ended"), _("{who} stopped using {what}"), _ENDED
+    ),
+    # An event with a move follows the row of its move. These three are about whole headlines.
+    Kind.WORDING_CHANGED: NewsKind(
+        Weight.CHANGED, _("Changed"), _("Changed: {what}"), _NEW, is_reported=False
+    ),
+    Kind.WORDING_NEW: NewsKind(
+        Weight.NEW_WORDING, _("New wording"), _("New wording: {what}"), _NEW, is_reported=False
+    ),
+    Kind.WORDING_ENDED: NewsKind(
+        Weight.OTHER, _("Wording ended"), _("Wording ended: {what}"), _ENDED, is_reported=False
+    ),
+    Kind.TRACKING_BEGAN: NewsKind(
+        Weight.OTHER,
+        _("Tracking began"),
+        _("Tracking began: {what} found in the first check"),
+        "",
+        is_reported=False,
+    ),
+    Kind.ADVERTISER_QUIET: NewsKind(
+        Weight.GONE_QUIET, _("Gone quiet"), _("Gone quiet: {what}"), "gone_quiet", is_reported=False
+    ),
+    Kind.NEW_ADS: NewsKind(Weight.ROUTINE, _("New ads"), "{what}", "new_ads", is_reported=False),
+}

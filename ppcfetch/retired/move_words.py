@@ -1,0 +1,20 @@
+"""The notes on a move, one by one. The product now writes them into a sentence."""
+
+from collections.abc import Iterator
+
+from ppcfetch.events.event import Event
+from ppcfetch.events.move_words import name_variants, size_of
+from ppcfetch.events.ranking import is_summary
+from ppcfetch.words import _
+
+
+def notes_on_move(event: Event) -> Iterator[str]:
+    """Yield the size of a move, its variants, and its advertiser unless that is the owner."""
+    if size := size_of(event):
+        yield size
+    if is_summary(event):
+        yield _("such as {}").format(event.phrase)
+    elif event.variants:
+        yield name_variants(event.phrase, event.variants, event.count - 1)
+    if not event.is_owners:
+        yield _("paid for by {}").format(event.advertiser)
