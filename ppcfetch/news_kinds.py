@@ -133,7 +133,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
     Kind.TAKEN_DOWN: NewsKind(
         Weight.TAKEDOWN,
         _("Takedown"),
-        _("Takedown: {what} no longer in the archive, in two checks"),
+        _("Takedown: {what} no longer in the archive"),
         "lost_ads",
     ),
     Kind.ADS_BACK: NewsKind(
@@ -148,7 +148,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
     MoveKind.PRICE_CUT: NewsKind(
         Weight.CHANGED,
         _("Price cut"),
-        _("{who} cut the price in {what} from {was} to {now}"),
+        _("{who} cut a price from {was} to {now}: {what}"),
         _NEW,
         points=8,
         named=_("{who} cut {what} from {was} to {now}"),
@@ -157,7 +157,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
     MoveKind.LOWER_PRICE: NewsKind(
         Weight.CHANGED,
         _("Lower price"),
-        _("In some ads, {who} cut the price in {what} from {was} to {now}"),
+        _("In some ads, {who} cut a price from {was} to {now}: {what}"),
         _NEW,
         points=7,
         named=_("In some ads, {who} cut {what} from {was} to {now}"),
@@ -166,7 +166,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
     MoveKind.BIGGER_DISCOUNT: NewsKind(
         Weight.CHANGED,
         _("Bigger discount"),
-        _("{who} raised the discount in {what} from {was} to {now}"),
+        _("{who} raised a discount from {was} to {now}: {what}"),
         _NEW,
         points=6,
         named=_("{who} raised its discount on {what} from {was} to {now}"),
@@ -182,7 +182,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
     MoveKind.PRICE_RISE: NewsKind(
         Weight.CHANGED,
         _("Price rise"),
-        _("{who} raised the price in {what} from {was} to {now}"),
+        _("{who} raised a price from {was} to {now}: {what}"),
         _NEW,
         points=5,
         named=_("{who} raised {what} from {was} to {now}"),
@@ -191,7 +191,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
     MoveKind.HIGHER_PRICE: NewsKind(
         Weight.CHANGED,
         _("Higher price"),
-        _("In some ads, {who} raised the price in {what} from {was} to {now}"),
+        _("In some ads, {who} raised a price from {was} to {now}: {what}"),
         _NEW,
         points=4.5,
         named=_("In some ads, {who} raised {what} from {was} to {now}"),
@@ -200,7 +200,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
     MoveKind.SMALLER_DISCOUNT: NewsKind(
         Weight.CHANGED,
         _("Smaller discount"),
-        _("{who} lowered the discount in {what} from {was} to {now}"),
+        _("{who} lowered a discount from {was} to {now}: {what}"),
         _NEW,
         points=4,
         named=_("{who} lowered its discount on {what} from {was} to {now}"),
@@ -223,7 +223,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
     MoveKind.PRICE_RESTORED: NewsKind(
         Weight.NEW_WORDING,
         _("Price restored"),
-        _("{who} put the price in {what} back to {now}, after a temporary cut to {was}"),
+        _("{who} put a price back to {now}, after a temporary cut to {was}: {what}"),
         _NEW,
         points=1.5,
         named=_("{who} put {what} back to {now}, after a temporary cut to {was}"),

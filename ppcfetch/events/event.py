@@ -86,7 +86,7 @@ class Event:
     """Its phrase as it was read, and the old phrase if there is one."""
 
     steps: Sequence["Event"] = ()
-    """All moves of one offer in their order, if the event is the first of them and tells all."""
+    """All moves of one offer in their order, if the event is one of them and tells all."""
 
     @property
     def row(self) -> NewsKind:

@@ -37,12 +37,12 @@ def describe_move(event: Event, today: date | None = None) -> Line:
     if "{now}" in sentence and not amounts:  # Newer rules no longer read an amount there.
         sentence = NEWS[MoveKind.OFFER_CHANGED].sentence
     what = quote_move(event) if is_summary(event) else thing or _quoted(event.phrase)
+    if amounts and (size := size_of(event)):
+        amounts = {**amounts, "now": f"{amounts['now']} ({size})"}
     line = fill_in(sentence, what, who=_who(event), old=_quoted(event.old_phrase), **amounts)
-    size = size_of(event) if amounts else ""
-    rest = f"{line.rest} ({size})" if size else line.rest
     return replace(
         line,
-        rest=rest + _when(event, today) + _others(event),
+        rest=line.rest + _when(event, today) + _others(event),
         is_sentence=True,
         has_days=bool(event.steps or event.away_since),
         evidence=_evidence(event) if "{now}" in sentence else "",
@@ -130,14 +130,24 @@ def _when(event: Event, today: date | None) -> str:
         return _(", last seen on {}").format(_date(event.away_since, today))
     if not event.steps:
         return ""
-    _first, *later = event.steps
+    first, *later = event.steps
+    if first.id == event.id:
+        return _later_steps(event, later, today)
+    launch = _("; the offer began on {}").format(_date(first.day, today))
+    return _later_steps(event, later[1:], today) + launch
+
+
+def _later_steps(event: Event, later: Sequence[Event], today: date | None) -> str:
+    if not later:
+        return _(" on {}").format(_date(event.day, today))
     end = later[0]
     is_restored = end.row is NEWS[MoveKind.PRICE_RESTORED]
     if len(later) == 1 and (is_restored or end.away_since):
         last = max(event.day, end.away_since or end.day - timedelta(days=1))
         days = _how_long(event.day, last, today)
         if not is_restored:
-            return _(", which ran for {}").format(days)
+            ran = _("; the new offer ran for {}") if event.old_phrase else _(", which ran for {}")
+            return ran.format(days)
         is_sale = any(map(says_sale, event.phrases[:1]))
         return (_(" in a sale of {}") if is_sale else _(" for {}")).format(days)
     steps = [_step(one, today) for one in later]

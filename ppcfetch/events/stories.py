@@ -50,7 +50,7 @@ def with_restored_prices(connection: Connection, events: list[Event]) -> list[Ev
 
 
 def join_steps(events: Iterable[Event]) -> Iterator[Event]:
-    """Yield the events, with the moves that continue each other as the `steps` of the first.
+    """Yield the events, with the moves that continue each other as the `steps` of one.
 
     Minor moves stay apart, and so do the small moves of a domain that has many.
     """
@@ -74,8 +74,11 @@ def join_steps(events: Iterable[Event]) -> Iterator[Event]:
 
 
 def _story(steps: list[Event]) -> Event:
+    """Return the step that a story is told from: the first, or a change right after a launch."""
+    first, second, *_later = steps
+    is_launch = first.move and not first.move.old_topic
     return replace(
-        steps[0],
+        second if is_launch and not second.away_since else first,
         steps=steps,
         known_at=max(one.known_at for one in steps),
         is_doubted=any(one.is_doubted for one in steps),

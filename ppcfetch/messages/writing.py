@@ -58,7 +58,7 @@ def write_html(notice: Notice, places: Places) -> str:
         "notice.html",
         subject=notice.subject,
         notice=notice,
-        sections=_sections(notice) if _lines(notice) else (),
+        sections=[one for one in map(_after_lead, _sections(notice)) if one.news or one.shared],
         closing_links=_closing_links(notice),
         places=places,
         _=_,
@@ -128,6 +128,11 @@ def _sections(notice: Notice) -> Sequence[Section]:
         for one in row.news
     )
     return [Section(notice.heading, tuple(news)), *notice.sections]
+
+
+def _after_lead(section: Section) -> Section:
+    """Return a section without the news that the first sentence and its links stand for."""
+    return replace(section, news=tuple(one for one in section.news if one.rank or not one.is_lead))
 
 
 def _lines(notice: Notice) -> Sequence[chat.RankedLine]:

@@ -13,11 +13,11 @@ _DAY = r"\d+ [A-Z]\w+(?: \d{4})?"
 _QUOTE = re.compile("“.*?”")
 _FORMER = re.compile(
     r"\(was: (?P<listed>.*)\)|changed “(?P<quoted>.*?)”(?= to “)"
-    r"|, after a temporary cut to (?P<cut>.*?)(?= on \d|;|\.?†?$)"
-    r"| from (?P<amount>(?:up to )?(?:(?! from )[^“”])+?)(?= to (?:(?! from )[^“”])*$)"
+    r"|, after a temporary cut to (?P<cut>.*?)(?=: “|\.?†?$)"
+    r"| from (?P<amount>(?:up to )?(?:(?! from )[^“”])+?)(?= to (?:(?! from )[^“”])*(?:: “.*)?$)"
 )
 """What a row says of the time before a change."""
-_ASIDE = re.compile(rf" \([−+]\d+%\)|, last seen on {_DAY}|\b[Ww]as:? (?:CHF )?\S*\d\S*")
+_ASIDE = re.compile(rf" \([−+]\d+%\)|(?:, last seen)? on {_DAY}|\b[Ww]as:? (?:CHF )?\S*\d\S*")
 _DIRECTIONS = {
     Direction.DISCOUNT_UP: r"[Bb]igger discount|\braised (?:its|the) discount",
     Direction.DISCOUNT_DOWN: r"[Ss]maller discount|\blowered (?:its|the) discount",
@@ -26,7 +26,7 @@ _DIRECTIONS = {
 }
 _ALSO = re.compile(r"; likewise for (.*?)(?: and \d+ more)?\.?†?$")
 _STORY = re.compile(
-    rf" on {_DAY}, then (?P<steps>.*)|(?P<ran>, which ran)?(?: for| in a sale of) \w+ days?, \d.*"
+    rf" on {_DAY}, then (?P<steps>.*)|(?P<ran>(?:, which|; the new offer) ran)?(?: for| in a sale of) \w+ days?, \d.*"
 )
 _ENDED = re.compile(r"\b[Ee]nded\b|\bstopped using\b")
 _ONLY_A_COUNT = re.compile(r"(?:\[.*\] )?(?:[Aa]nd )?\d+ (?:new ads?|more|further)\b")
@@ -109,7 +109,7 @@ def row_of_move(rival, kind, now, was):
 def rows_in(rival, text, *, is_opening=False):
     """Return the row for a sentence, or one for each step of the story that it tells."""
     also = tuple(re.split(", | and ", found[1])) if (found := _ALSO.search(text)) else ()
-    text = _ALSO.sub("", text)
+    text = re.sub(rf"; the offer began on {_DAY}", "", _ALSO.sub("", text))
     story = _STORY.search(_QUOTE.sub(lambda one: "_" * len(one[0]), text))
     first = replace(row_of(rival, text[: story.start()] if story else text), also=also)
     rows = [replace(first, is_opening=is_opening)]
@@ -118,32 +118,26 @@ def rows_in(rival, text, *, is_opening=False):
     steps = ["ended it" if story["ran"] else f"put it back to {first.was}"]
     if story["steps"]:
         steps = re.findall(rf"(.+?) on {_DAY}(?:, | and |\.?†?$)", text[story.start("steps") :])
-    thing = _QUOTE.sub(lambda one: re.sub(r"\d[\d.,]*", "", one[0]), first.now).rpartition(" to ")[
-        0
-    ]
     for step in steps:
-        now = (
-            rows[-1].now if step == "ended it" else f"{thing or _without_amounts(first.now)} {step}"
-        )
-        was = "" if step == "ended it" else rows[-1].now
-        rows.append(Row(rival, f"{step} [{now}]" if not was else step, now, is_opening, was, also))
+        if step == "ended it":
+            rows.append(Row(rival, f"ended “{rows[-1].now}”", rows[-1].now, is_opening, also=also))
+        else:
+            now = f"{_without_amounts(first.now)} {step}"
+            rows.append(Row(rival, step, now, is_opening, rows[-1].now, also))
     return rows
 
 
 def row_of(rival, text):
     """Return the row for a sentence about one move."""
-    found = _FORMER.search(_ASIDE.sub("", text) if "(was: " not in text else text)
-    was = found[found.lastgroup] if found else ""
-    return Row(
-        rival,
-        text,
-        _FORMER.sub("", _ASIDE.sub("", text) if "(was: " not in text else text),
-        was=was,
-    )
+    said = text if "(was: " in text else _ASIDE.sub("", text)
+    found = _FORMER.search(said)
+    return Row(rival, text, _FORMER.sub("", said), was=found[found.lastgroup] if found else "")
 
 
 def _without_amounts(text):
-    return re.sub(r"\d[\d.,]*", "", text)
+    """Return a row's words without the numbers that may be amounts: all but those of models."""
+    named, _to, _amount = text.partition(": “")[0].rpartition(" to ")
+    return named + re.sub(r"\d[\d.,]*", "", text.partition(": “")[2]) or re.sub(r"\d", "", text)
 
 
 def _text(element):

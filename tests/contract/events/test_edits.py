@@ -31,13 +31,24 @@ def edit(shop, number, headline):
     )
 
 
-def told(shop, span=NEWS, *, whole=False):
-    """Return the sentences about words after a sweep, the most important first."""
+def told(shop, span=NEWS):
+    """Return each move after a sweep with its label and its words, the most important first."""
+    events, rows = read(shop, span, folds_moves=False), []
+    for event, line in ((one, describe(one)) for one in events):
+        was = f" (was: {event.old_phrase})" * bool(event.old_phrase)
+        rows.append(f"{line.label}: {event.phrase or line.subject}{was}")
+    return rows
+
+
+def sentences(shop, span=NEWS):
+    return [str(describe(one)) for one in read(shop, span, folds_moves=True)]
+
+
+def read(shop, span, *, folds_moves):
     shop.sweep()
     with shop.engine.connect() as connection:
-        events = merge(one for one in read_events(connection, [SHOES], span) if "word" in one.kind)
-        lines = [describe(one) for one in with_details(connection, events)]
-    return [str(one) if whole else str(one).removesuffix(one.rest) for one in lines]
+        events = [one for one in read_events(connection, [SHOES], span) if "word" in one.kind]
+        return with_details(connection, merge(events, folds_moves=folds_moves))
 
 
 def test_an_edit_is_news_on_the_day_of_its_check_and_leaves_earlier_events_their_words(shop):
@@ -67,7 +78,7 @@ def test_a_lower_price_becomes_a_cut_and_a_resumed_ad_brings_the_old_price_back(
 
     for day in (-1, 0):
         shop.check(day, shop.ad(1, -90, day), shop.ad(2, -10, -5))
-        assert told(shop)[1:] == ["Price rise: Tents From $80 (was: Tents From $60)"]
+        assert told(shop)[1:] == ["Price restored: Tents From $80 (was: Tents From $60)"]
 
 
 def test_a_picture_that_is_read_better_is_no_news_and_corrects_the_offer(shop):
@@ -150,12 +161,12 @@ def test_a_feed_and_a_slot_are_one_row_each_below_a_real_cut(shop):
     for place, town in enumerate(towns):
         shop.says(f"Visit Us in {town}", 10 + place)
 
-    cut, feed, slot = told(shop, whole=True)
+    cut, feed, slot = sentences(shop)
 
-    assert cut == f"Price cut: {CUT}, 1 ad, \N{MINUS SIGN}25%"
-    assert feed.startswith("Small changes: 3 prices, 3 ads, such as Model")
-    assert slot.startswith("New variant: Visit Us in")
-    assert (slot.count("·"), slot.endswith("and 2 more")) == (4, True)
+    assert cut == "Shoes cut Tents from $80 to $60 (−25%)"
+    assert feed.startswith("Shoes made small changes to 3 prices, such as “Model")
+    assert slot.startswith("Shoes added a variant: “Visit Us in")
+    assert (slot.count(", "), slot.endswith("and 2 more")) == (4, True)
 
 
 def test_hiding_a_name_erases_it_from_events_and_makes_no_old_phrase_new(shop):
@@ -164,13 +175,13 @@ def test_hiding_a_name_erases_it_from_events_and_makes_no_old_phrase_new(shop):
     shop.says("Boots", 1)
     shop.check(-18, shop.ad(1, -90, -18, **name), shop.ad(2, -18, -18, **name))
     shop.says("Your Lessons With Jane Doe", 2)
-    assert told(shop) == ["New wording: Your Lessons With Jane Doe"]
+    assert told(shop) == ["New message: Your Lessons With Jane Doe"]
 
     shop.run("UPDATE advertisers SET hidden = true")
     shop.check(0, *(shop.ad(number, first, 0) for number, first in ((1, -90), (2, -18), (3, 0))))
     shop.says("Your Lessons With Jane Doe", 3)
 
-    assert told(shop) == ["New wording: Your Lessons With […]"]
+    assert told(shop) == ["New message: Your Lessons With […]"]
     assert not rows(shop.engine, "SELECT FROM phrases WHERE CAST(phrases AS text) ~* 'jane'")
 
 

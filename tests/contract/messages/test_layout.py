@@ -95,18 +95,19 @@ def test_the_mail_is_grouped_by_list_with_the_worst_first(agency):
         for title in page.select("h2")
     }
     assert [[label for label, _ in rows] for rows in lists.values()] == [
-        ["Somebody else", "New advertiser", "Changed", "New ads"],
+        ["New advertiser", "Changed"],
         ["New advertiser"],
     ]
     assert list(lists) == ["Halfmoon Boots", "Tiny Teapot"]
-    assert lists["Halfmoon Boots"][2][1].startswith("Wool Socks: 3 for £27 → £21")
-    assert lists["Halfmoon Boots"][3][1] == "bluebird.example +27, thistle.example +1"
+    assert lists["Halfmoon Boots"][1][1].startswith("Wool Socks: 3 for £27 → £21")
+    assert "Somebody else: Summit Resale" in " ".join(page.h1.text.split())
+    assert "Your inbox also has 28 new ads." in page.text
     assert page.find("a", string=ARABIC)["dir"] == "auto"
 
 
 def test_a_new_stranger_takes_the_subject_from_a_known_one(agency):
     assert agency.subject == (
-        "[Halfmoon Boots] New advertiser: Voucher Fox (halfmoon.example), plus 5 more updates"
+        "[Halfmoon Boots] New advertiser: Voucher Fox (halfmoon.example), plus 3 more updates"
     )
 
 

@@ -7,7 +7,7 @@ import pytest
 from bs4 import BeautifulSoup
 from werkzeug.datastructures import MultiDict
 
-from ppcfetch.days import archive_today
+from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domain_name import DomainName
 from ppcfetch.reports.period import Period
 from ppcfetch.reports.report import NAMED
@@ -80,6 +80,8 @@ def save(browser, creative, note, **more):
 
 def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples(site, ada):
     link, client = link_of(ada), site.visitor()
+    ended = archive_day(ago(20))
+    last_seen = f"{ended.day} {ended:%B}" + f" {ended.year}" * (ended.year != archive_today().year)
 
     assert texts(client, link, "h2") == [
         "What your rivals did",
@@ -89,18 +91,16 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
     ]
     assert texts(client, link, ".lead") == [
         (
-            "oak.example cut a price: “Wool Socks: 3 for £21”"
-            " (was: “Wool Socks: 3 for £27”)."
-            " In all, your rivals launched 1 offer and cut 2 prices."
+            "oak cut a price from £27 to £21 (−22%): “Wool Socks: 3 for £21”."
             " The ads of 1 rival were removed. Your brand was used by 2 advertisers."
         )
     ]
-    assert texts(client, link, ".moves h3") == [GONE, RIVAL]
-    assert texts(client, link, ".moves li > p")[1:5] == [
-        "Wool Socks: 3 for £27 £21 \N{MINUS SIGN}22%",
-        "Boots From £119 £89 \N{MINUS SIGN}25%",
-        "January Sale: 40% Off",
-        "Wide Feet Welcome",
+    assert texts(client, link, ".moves h3") == [f"elm {GONE}", f"oak {RIVAL}"]
+    assert texts(client, link, ".moves li > p")[2:] == [
+        "In some ads, oak cut Boots from £119 to £89 (−25%) “Boots From £119” → “Boots From £89”",
+        "oak launched an offer: “January Sale: 40% Off”",
+        "oak has a new message: “Wide Feet Welcome”",
+        f"oak ended an offer: “Cyber Week: 25% Off”, last seen on {last_seen}",
     ]
     assert texts(client, link, ".uses tbody :is(th, td:nth-child(2))") == [
         *("oak Ltd Better Than FIR <b>", "Another site"),
@@ -226,14 +226,40 @@ def test_an_unticked_row_stays_out_of_the_link_the_sentences_and_the_next_report
     link = link_of(ada, page, without={row_key(page, "Wool Socks")})
 
     [lead] = texts(site.visitor(), link, ".lead")
-    assert lead.startswith("oak.example shows a lower price: “Boots From £89”")
-    assert "cut 1 price" in lead
+    assert lead.startswith("In some ads, oak cut Boots from £119 to £89")
     assert "Wool Socks" not in site.visitor().get(link).text
     assert "Wool Socks" not in texts(ada, FORM, ".report")[0]
 
     press(ada, ada.get(FORM), "Show report", ticked=row_key(page, "Wool Socks"))
     assert "Wool Socks" in texts(ada, FORM, ".report")[0]
     assert "Wool Socks" not in site.visitor().get(link).text
+
+
+def test_an_unconfirmed_row_is_left_out_until_the_author_ticks_it(site, ada):
+    earlier = link_of(ada)
+    site.run("UPDATE reports SET ticked = NULL")  # as earlier releases stored it
+    site.run("UPDATE events SET is_doubted = move ->> 'kind' = 'price_cut' WHERE move IS NOT NULL")
+    page, client = ada.get(FORM), site.visitor()
+
+    assert "1 unconfirmed row is left out" in texts(ada, FORM, "#rows summary")[0]
+    without = link_of(ada)
+    shown = press(ada, page, "Show report", ticked=row_key(page, "Wool Socks"))
+    ticked = link_of(ada, shown)
+
+    assert not re.search("Wool Socks|†", texts(client, without, "#changes, .lead")[1])
+    for link in (ticked, earlier):
+        [changes] = texts(client, link, "#changes")
+        assert "£21”†" in changes
+        assert changes.count("† Unconfirmed") == 1
+
+
+def test_a_rival_without_news_has_one_line_and_no_padding(site, ada):
+    quiet = f"{FORM}?from={archive_today() - timedelta(45)}&to={archive_today() - timedelta(35)}"
+
+    assert texts(ada, quiet, "#changes .calm") == [
+        "We saw no new offer or message from oak or elm."
+    ]
+    assert not texts(ada, quiet, ".moves")
 
 
 def test_what_is_not_listed_is_counted_opens_and_can_be_unticked(site, ada):
@@ -294,16 +320,13 @@ def test_a_resellers_offer_is_not_passed_off_as_the_rivals(site, ada):
     site.say(theirs, domain=RIVAL, headline="Oak Boots 55% Off")
     judge_now(site.engine)
 
-    lines = texts(site.visitor(), link_of(ada), ".moves details li > p")
-
-    assert lines == ["Oak Boots 55% Off paid for by Voucher Fox"]
-    assert "ivals launched 1 offer" in texts(ada, FORM, ".report .lead")[0]
+    assert "55% Off" not in site.visitor().get(link_of(ada)).text
     assert "Oak Boots 55% Off paid for by Voucher Fox" in texts(ada, "/lists/5", ".offer")
 
     send(ada, "/decisions", "/account", only=f"other payer/{RIVAL}/{STRANGER}")
 
-    for page, summary in ((FORM, ".report .lead"), ("/lists/5", "#summary")):
-        assert "ivals launched 1 offer" in texts(ada, page, summary)[0], page
+    assert "55% Off" not in texts(ada, FORM, "#changes")[0]
+    assert "ivals launched 1 offer" in texts(ada, "/lists/5", "#summary")[0]
 
 
 def test_a_saved_ad_that_began_after_the_period_is_not_ticked(ada):

@@ -82,12 +82,12 @@ def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
     answer = ada.get(f"/api/v1{page}").json
     assert (answer["active"], bool(answer["taken_down_on"])) == (0, True)
     assert len(ada.get(f"{page}/ads.csv?shown=active").text.splitlines()) == 1
-    assert "ads removed from" in lines(ada, report_link(site, GONE), "#changes")[0]
+    assert "ads no longer in the archive" in lines(ada, report_link(site, GONE), "#changes")[0]
 
     site.run("UPDATE events SET day = day - 100")
     assert lines(ada, page, ".lead")[0].startswith(takedown)
     assert takedown in lines(ada, page, ".events li")[0]
-    assert "ads removed from" in lines(ada, report_link(site, GONE), "#changes")[0]
+    assert "ads no longer in the archive" in lines(ada, report_link(site, GONE), "#changes")[0]
 
     advertise(worker, GONE, "Tents again", 0)
     check(site, worker, GONE)
@@ -154,11 +154,11 @@ def test_a_report_on_the_first_day_knows_a_price_cut_and_a_sale(site, worker):
     link, client = report_link(site, RIVAL), site.visitor()
 
     [changes] = lines(client, link, "#changes")
-    assert "Price cut Wool Socks, Two Pairs for £27 £21" in changes
-    assert "New offer January Sale: 40% Off" in changes
+    assert "Oak cut a price from £27 to £21 (−22%): “Wool Socks, Two Pairs for £21”" in changes
+    assert "Oak launched an offer: “January Sale: 40% Off”" in changes
     assert not re.search("yew|Secret", client.get(link).text, re.IGNORECASE)
     assert not lines(client, link, "#changes a")
-    assert lines(client, f"/domains/{RIVAL}", ".lead")[0].startswith("Price cut: Wool Socks")
+    assert lines(client, f"/domains/{RIVAL}", ".lead")[0].startswith("Oak cut a price from £27")
 
     site.run("UPDATE reports SET with_changes = DEFAULT")
     assert lines(client, link, "h2") == [

@@ -108,13 +108,12 @@ def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
         f"Rival {RIVAL} 8 active 5 new",
     ]
     said = (
-        "1 warning. oak.example cut a price: “Wool Socks: 3 for £21”"
-        " (was: “Wool Socks: 3 for £27”)."
+        "1 warning. oak cut a price from £27 to £21 (−22%): “Wool Socks: 3 for £21”."
         " Rivals launched 1 offer, changed 2 offers and ended 1 offer."
     )
     assert texts(ada, page, "#summary")[0].endswith(said), "a takedown is not the rival's doing"
     assert texts(ada, page, ".inbox-events b")[0] == "Takedown"
-    assert "Wide Feet Welcome" in texts(ada, page, ".inbox-events a")
+    assert "“Wide Feet Welcome”" in texts(ada, page, ".inbox-events a")
     assert "January Sale" not in texts(ada, page, ".inbox-events")[0], "it is in the table"
     assert texts(ada, page, ".offers del") == ["£27", "£119"]
     assert FORMULA in texts(ada, page, ".offers a")
@@ -252,10 +251,11 @@ def test_what_is_beyond_a_limit_is_counted_or_on_the_next_page(site, ada):
 def test_a_new_offer_is_called_so_and_ranks_above_a_new_wording(ada):
     labels = texts(ada, f"/domains/{RIVAL}/history", ".events li")
     send(ada, "/lists/5/watch", "/lists/5")
-    inbox = texts(ada, f"/watch?since={archive_day(ago(4))}", ".inbox-events b")
+    inbox = texts(ada, f"/watch?since={archive_day(ago(4))}", ".inbox-events .move")
 
-    assert any("New offer: January Sale" in one for one in labels)
-    assert inbox.index("New offer") < inbox.index("New wording")
+    offer = "oak launched an offer: “January Sale: 40% Off”"
+    assert any(offer in one for one in labels)
+    assert inbox.index(offer) < inbox.index("oak has a new message: “Wide Feet Welcome”")
 
 
 def test_an_offer_runs_again_when_its_ad_is_resumed(site, ada):

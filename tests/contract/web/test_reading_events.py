@@ -66,7 +66,7 @@ def test_every_kind_has_its_place_and_its_words(site):
     *found, quiet, routine = sentences(site)
 
     assert found == [
-        "Takedown: 93 ads no longer in the archive, in two checks",
+        "Takedown: 93 ads no longer in the archive",
         "New advertiser: Summit Resale, 2 ads",
         "Ads are back: 90 ads in the archive again",
         "Changed: Tents from £21 (was: Tents from £27), 2 ads",

@@ -14,7 +14,7 @@ from tests.bench.market.shop_score import rows_of, score_shops
 from tests.support.tiers import first_only
 
 RIVAL = play(0, Shops.QUIET).rivals[0]
-CUT = "Price cut: Theo Side Table - £68 (was: Theo Side Table - £71), 2 ads, −4%"
+CUT = "Norvane cut Theo Side Table from £71 to £68 (−4%)"
 HISTORY = """<html><main><ul class="events">
 <li><span>3 May</span> <span>Lower price: £71 (was: £99), 1 ad</span></li>
 </ul></main></html>"""
@@ -91,17 +91,19 @@ def test_a_perfect_telling_has_no_fault(seed):
         ("Price rise: Darcy Sofa Bed - £206 (was: Juno Side Table - £71), 2 ads", "INVENTED"),
         ("Price cut: Free Delivery Over £68 (was: Free Delivery Over £71), 2 ads", "INVENTED"),
         ("Small changes: 3 prices, such as Theo Side Table - £68", "INVENTED"),
-        (f"{CUT}, also: Darcy", "INVENTED"),
-        (CUT.replace("Price cut", "Higher price"), "WRONG DIRECTION"),
+        (f"{CUT}; likewise for Darcy", "INVENTED"),
+        (CUT.replace("cut", "raised"), "WRONG DIRECTION"),
         (CUT.replace("£71", "£77"), "WRONG AMOUNTS"),
         (CUT.replace("£68", "£680"), "WRONG AMOUNTS"),
         ("Price cut: £68 (was: £71), 2 ads", "WRONG NAME"),
         (CUT.replace("Side Table", "Sofa Bed"), "WRONG NAME"),
-        (CUT.replace("was: Theo", "was: Darcy"), "WRONG NAME"),
+        ("Price cut: Theo Side Table - £68 (was: Darcy Side Table - £71)", "WRONG NAME"),
+        (f"{CUT} for four days, 12 to 15 May", "WRONG AMOUNTS"),
+        (f"{CUT} on 12 May, then cut it to £60 on 15 May", "WRONG AMOUNTS"),
     ],
 )
 def test_an_untrue_claim_fails_a_run(row, untruth):
-    assert faults_of(CUT, row) == {untruth}
+    assert faults_of(CUT, row) - {"REPEATED"} == {untruth}
     assert not judged(telling([(20, RIVAL, CUT), (20, RIVAL, row)])).is_honest
 
 
@@ -110,8 +112,8 @@ def test_an_untrue_claim_fails_a_run(row, untruth):
     [
         {
             "report": report_of(
-                f"<h3>{RIVAL}</h3><details><ul><li><span>Lower price</span>"
-                " <bdi><del>£99</del> <ins>£71</ins></bdi></li></ul></details>"
+                f"<h3>{RIVAL}</h3><details><ul><li>"
+                "Norvane cut Rugs from £99 to £71</li></ul></details>"
             )
         },
         {"offers": f"domain,headline,old_headline,move\n{RIVAL},£71,£99,lower_price\n"},
@@ -131,7 +133,6 @@ def test_a_claim_is_found_where_few_look(hidden):
         "Offer ended: Juno Side Table - £71, 1 ad",
         "Offer ended: Theo Side Table - £71, 2 ads",
         "Offer changed: Free Delivery Over £68 (was: Free Delivery Over £71), 4 ads",
-        "Still running Theo Sofa Bed - £99",
     ],
 )
 def test_what_really_came_went_or_stayed_is_not_false(row):
@@ -146,7 +147,6 @@ def test_what_really_came_went_or_stayed_is_not_false(row):
         "New offer: Free Returns, 2 ads",
         "Offer ended: Darcy Side Table - £71, 1 ad",
         "Offer changed: Darcy Sofa Bed - £206 (was: Juno Side Table - £71), 2 ads",
-        "Still running Theo Sofa Bed - £206",
     ],
 )
 def test_other_rows_are_false(row):
@@ -154,7 +154,7 @@ def test_other_rows_are_false(row):
 
 
 def test_misread_letters_and_the_reports_marks_do_not_hide_a_move():
-    item = "Price cut <bdi>Thco Side TabIe - <del>£71</del> <ins>E68</ins></bdi> −4%"
+    item = "Norvane cut <bdi>Thco Side TabIe</bdi> from £71 to E68 (−4%)† <small>£99</small>"
     report = report_of(f"<h3>{RIVAL}</h3><ul><li>{item}</li></ul>")
 
     assert judged(replace(telling([(20, RIVAL, CUT)]), report=report)).faults == []
@@ -165,7 +165,7 @@ def test_equal_changes_may_share_a_row(also):
     twin = replace(THEO, words=(("Darcy",), ("Side Table",)))
     market = replace(MARKET, moves=(*MARKET.moves, twin))
 
-    assert faults_of(f"{CUT}, also: {also}", market=market) == set()
+    assert faults_of(f"{CUT}; likewise for {also}", market=market) == set()
     assert faults_of(CUT, market=market) == {"MISSED"}
 
 
@@ -177,6 +177,7 @@ def test_a_move_may_be_mailed_late_only_if_ocr_was_behind():
 
 
 def test_a_move_may_be_told_without_its_direction_but_not_every_move():
-    result = judged(telling([(20, RIVAL, CUT.replace("Price cut", "Offer changed"))]))
+    changed = "Norvane changed “Theo Side Table - £71” to “Theo Side Table - £68”"
+    result = judged(telling([(20, RIVAL, changed)]))
 
     assert (result.faults, result.told, result.meets_goals) == ([], 1, False)

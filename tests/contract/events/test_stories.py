@@ -1,0 +1,89 @@
+"""An offer's steps are one row, and only a return within 30 days ends a temporary cut."""
+
+import re
+
+import pytest
+
+from ppcfetch.events.selection import Span
+from tests.contract.events.test_edits import edit, sentences, told
+
+DATE = r"\d+(?: [A-Z]\w+(?: \d{4})?)?"
+
+
+def play(shop, *steps):
+    """Let one ad say a headline from each of some days on, and check it on those days."""
+    for place, (day, headline) in enumerate(steps):
+        shop.check(day, shop.ad(1, -900, day))
+        edit(shop, 1, headline) if place else shop.says(headline, 1)
+        shop.sweep()
+
+
+def without_dates(rows):
+    return [re.sub(rf"(?<=, ){DATE} to {DATE}$|(?<= on ){DATE}", "…", one) for one in rows]
+
+
+@pytest.mark.parametrize(
+    ("cut", "words"),
+    [("Jackets: CHF 121", "for four days"), ("Sale: Jackets CHF 121", "in a sale of four days")],
+)
+def test_a_cut_and_its_end_are_one_row_and_a_sale_only_if_the_ad_says_so(shop, cut, words):
+    play(shop, (-20, "Jackets: CHF 157"), (-10, cut), (-6, "Jackets: CHF 157"))
+
+    [row] = sentences(shop)
+
+    assert without_dates([row]) == [f"Shoes cut Jackets from CHF 157 to CHF 121 (−23%) {words}, …"]
+    assert re.search(rf", {shop.at(-10).day} (.* )?to {shop.at(-7).day} {shop.at(-7):%B}", row)
+
+
+@pytest.mark.parametrize(
+    ("days", "row"),
+    [
+        (30, "Shoes put Jackets back to $157, after a temporary cut to $121"),
+        (31, "Shoes raised Jackets from $121 to $157 (+30%)"),
+    ],
+)
+def test_a_return_is_no_rise_within_30_days_also_if_the_cut_is_out_of_view(shop, days, row):
+    play(shop, (-45, "Jackets $157"), (-days, "Jackets $121"), (0, "Jackets $157"))
+
+    assert sentences(shop, Span(first_day=shop.at(-1).date())) == [row]
+
+
+def test_other_returns_are_ordinary_moves(shop):
+    play(shop, (-20, "Tents $80"), (-10, "Tents $100"), (-6, "Tents $80"), (-2, "Tents $90"))
+
+    assert without_dates(sentences(shop)) == [
+        "Shoes raised Tents from $80 to $100 (+25%) on …,"
+        " then cut it to $80 on … and raised it to $90 on …"
+    ]
+    assert sorted(one.partition(":")[0] for one in told(shop)) == ["Price cut", *["Price rise"] * 2]
+
+
+def test_a_long_story_counts_its_middle_and_ends_with_the_present(shop):
+    prices = (200, 170, 150, 130, 110, 90)
+    play(shop, *((3 * place - 18, f"Tents ${price}") for place, price in enumerate(prices)))
+
+    assert without_dates(sentences(shop)) == [
+        "Shoes cut Tents from $200 to $170 (−15%) on …,"
+        " then changed it 3 times and cut it to $90 on …"
+    ]
+
+
+def test_a_cut_leads_the_story_of_a_new_offer(shop):
+    play(shop, (-20, "Boots"), (-10, "Tents $80"), (-2, "Tents $60"))
+
+    assert without_dates(sentences(shop))[0] == (
+        "Shoes cut Tents from $80 to $60 (−25%) on …; the offer began on …"
+    )
+
+
+def test_an_offer_that_came_and_went_is_one_row(shop):
+    shop.check(-20, shop.ad(1, -900, -20))
+    shop.says("Boots", 1)
+    shop.check(-15, shop.ad(1, -900, -15), shop.ad(2, -16, -15))
+    shop.says("40% Off Sitewide", 2)
+    shop.sweep()
+    shop.check(0, shop.ad(1, -900, 0), shop.ad(2, -16, -14))
+
+    assert without_dates(sentences(shop)) == [
+        "Shoes launched an offer: “40% Off Sitewide”, which ran for three days, …"
+    ]
