@@ -10,7 +10,6 @@ from tests.e2e.test_up import up
 from tests.support.archives.emulated import running_emulator
 from tests.support.archives.sources import KEY, environment_for, set_plan
 from tests.support.servers.embedded import short_folder
-from tests.support.tiers import only_in_soak
 from tests.support.waiting import wait_until
 
 DOMAIN = "ads-130.example"
@@ -19,7 +18,6 @@ FREE_PLANS = {"serpapi": {"per_month": 250}, "searchapi": {"per_month": 100, "re
 
 @pytest.mark.proof
 @pytest.mark.parametrize("provider", FREE_PLANS)
-@only_in_soak
 def test_an_empty_folder_and_a_key_lead_to_a_page_with_ads_and_words(window, provider):
     port = free_port()
     with running_emulator(current_day()) as emulator, short_folder() as folder:

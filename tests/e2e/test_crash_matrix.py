@@ -1,9 +1,8 @@
 """Crash real workers before and after each step of the lease protocol, in three ways.
 
-`SOAK=1` crashes at all points in all ways. Otherwise workers are killed at the points that matter
-most, and suspended or stopped at some. Each case has a database and a Redis database of its own and
-runs beside others, since it mostly waits. Checks of advertisers crash at the same points; without
-`SOAK=1` only at the commit of a page.
+`SOAK=1` crashes at all points in all ways, else at those that matter most in two. Each case has
+a database and a Redis database of its own and runs beside others, since it mostly waits.
+Checks of advertisers crash at the same points; without `SOAK=1` only around pages.
 """
 
 import inspect
@@ -139,22 +138,19 @@ def _cases() -> list[Case]:
     for number, (point, action) in pairs:
         size, second = _size(number, point, action), _second_action(point, number // len(ACTIONS))
         if point.setting == "no ads":
-            if IS_SOAK or action == "kill":
-                cases.append(Case(point, action, f"AR{number:020}"))
+            cases.append(Case(point, action, f"AR{number:020}"))
             continue
         if IS_SOAK or action in {"kill", second}:
             cases.append(Case(point, action, f"ads-{size}.example"))
-        if IS_SOAK or (action == "kill" and point.name == "commit/pages.write_page"):
+        if IS_SOAK or (action in {"kill", second} and point.name.endswith("page")):
             cases.append(Case(point, action, advertiser_of(f"solo-{size}.example", seed=1)))
     pattern = os.environ.get("CRASH_CASE", "")
     return [case for case in cases if re.search(pattern, case.name)]
 
 
 def _second_action(point: Point, place: int) -> str:
-    """Suspend workers around a write, where the fence matters; stop them at every fourth point."""
-    if point.name.endswith("write_page") and point.count <= 3:
-        return "stop"
-    return "" if place % 4 else "term"
+    """Suspend workers around writes, where the fence matters; elsewhere take turns."""
+    return "stop" if point.name.endswith("write_page") or place % 2 else "term"
 
 
 def _play(case: Case) -> None:

@@ -1,7 +1,6 @@
 """`ppcfetch incident` shows outages that happen with the usual code and not with ours.
 
-Figures are compared, not times: how fast this machine is does not matter. `make proof` replays one
-incident, since `test_incidents.py` and `test_deploys.py` prove our side of both outages.
+Figures are compared, not times: how fast this machine is does not matter.
 """
 
 import json
@@ -13,7 +12,6 @@ from typing import Any
 import pytest
 
 from ppcfetch.cli.incident import NOT_SHOWN
-from tests.support.tiers import only_in_soak
 
 pytestmark = pytest.mark.proof
 
@@ -77,7 +75,6 @@ def test_ours_runs_the_long_job_once_while_others_start_at_once(night: dict[str,
     assert (ours["lost"], ours["doubled"]) == (0, 0)
 
 
-@only_in_soak
 def test_the_usual_healer_turns_103_jobs_into_thousands_of_messages(
     healing: dict[str, Any],
 ) -> None:
@@ -87,7 +84,6 @@ def test_the_usual_healer_turns_103_jobs_into_thousands_of_messages(
     assert naive["messages"] == 103 * (naive["rounds_of_healing"] + 1)
 
 
-@only_in_soak
 def test_ours_heals_as_often_and_leaves_exactly_103_messages(healing: dict[str, Any]) -> None:
     ours = healing["ours"]
 
@@ -96,7 +92,6 @@ def test_ours_heals_as_often_and_leaves_exactly_103_messages(healing: dict[str, 
     assert (ours["lost"], ours["doubled"]) == (0, 0)
 
 
-@only_in_soak
 def test_the_usual_deploy_strands_a_job_each_time_and_those_before_the_group(
     deploys: dict[str, Any],
 ) -> None:
@@ -108,7 +103,6 @@ def test_the_usual_deploy_strands_a_job_each_time_and_those_before_the_group(
     assert naive["consumer_names"] == naive["deploys"] + 1
 
 
-@only_in_soak
 def test_what_the_usual_deploy_strands_sets_off_our_alarm(deploys: dict[str, Any]) -> None:
     alarming = "pending_that_set_off_the_alarm"
 
@@ -116,7 +110,6 @@ def test_what_the_usual_deploy_strands_sets_off_our_alarm(deploys: dict[str, Any
     assert deploys["ours"][alarming] == 0
 
 
-@only_in_soak
 def test_ours_loses_nothing_at_a_deploy_and_needs_no_new_names(deploys: dict[str, Any]) -> None:
     ours = deploys["ours"]
 

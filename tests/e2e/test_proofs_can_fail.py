@@ -11,7 +11,6 @@ import pytest
 from tests.simulation.mutants import Mutant
 from tests.simulation.sabotage import copy_sabotaged
 from tests.support.servers.embedded import short_folder
-from tests.support.tiers import sample
 
 CHAOS = "tests.e2e.chaos --first 3 --schedules 1 --untimed"
 MATRIX = "pytest -q -p no:cacheprovider tests/e2e/test_crash_matrix.py -k no_crash_at_any_step"
@@ -33,7 +32,7 @@ SABOTAGES = (
 
 
 @pytest.mark.proof
-@pytest.mark.parametrize(("proof", "sabotage"), sample(SABOTAGES[:1], soak=SABOTAGES))
+@pytest.mark.parametrize(("proof", "sabotage"), SABOTAGES)
 def test_a_proof_fails_without(proof: str, sabotage: Mutant, tmp_path: Path) -> None:
     copy = tmp_path / "copy"
     copy_sabotaged(copy, sabotage)

@@ -6,7 +6,6 @@ from collections.abc import Iterable
 import pytest
 
 IS_SOAK = os.environ.get("SOAK") == "1"
-only_in_soak = pytest.mark.skipif(not IS_SOAK, reason="left to make soak")
 
 
 def sample(usual, *, soak):

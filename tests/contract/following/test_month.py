@@ -7,7 +7,6 @@ from statistics import mean
 import pytest
 
 from tests.contract.following.billed_rig import DAY, HOUR, RENEWAL, BilledSite
-from tests.support.tiers import only_in_soak
 
 LAST_LOOK_UPS = ["solo-33.example", "ads-211.example", "none-999.example", "solo-34.example"]
 CHECKS = """
@@ -53,7 +52,6 @@ def live_a_month(site, domains, step):
 
 
 @pytest.mark.proof
-@only_in_soak
 def test_five_watched_domains_on_the_free_plan(product):
     """They cannot be checked daily, and their first checks take most of the look-ups' fifth."""
     domains = [f"ads-{size}.example" for size in (12, 700, 1100, 1500)] + ["none-1.example"]

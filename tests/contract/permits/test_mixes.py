@@ -21,7 +21,6 @@ from tests.contract.permits.mix import (
     mix_of,
     waiting_of,
 )
-from tests.support.tiers import only_in_soak
 
 FIRST, END = map(int, os.environ.get("MIXES", "2:12").split(":"))
 EVERY_SECONDS = 37
@@ -94,7 +93,6 @@ def test_people_wait_hardly_longer_than_the_rule_demands(open_site):
 
 
 @pytest.mark.proof
-@only_in_soak
 def test_the_judge_objects_if_threads_race_for_permits(open_site):
     mix = THREE_LOOK_UPS
 

@@ -15,7 +15,6 @@ from ppcfetch.queue.outcome import Dead, Done
 from ppcfetch.refresh.fetch import FetchReason, FetchState
 from ppcfetch.refresh.postgres.bulk_request import BulkRequest, BulkResult
 from tests.contract.database_rig import RealRig
-from tests.support.tiers import only_in_soak
 
 DAY = timedelta(days=1)
 NEW, ACTIVE, FRESH, STALE, FAILED = (
@@ -136,7 +135,6 @@ def scanned(plan: dict[str, Any]) -> Iterator[str]:
 
 
 @pytest.mark.proof
-@only_in_soak
 def test_a_batch_finds_its_domains_by_key_however_many_are_stored(postgres: RealRig) -> None:
     postgres.run(FILL, count=HELD)
     postgres.run(FETCH)
