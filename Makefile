@@ -108,6 +108,9 @@ words: .venv/dev.stamp ## update the catalogue of sentences after changing one
 screenshots: .venv/dev.stamp ## follow the walk-throughs and take the pictures of the docs again
 	@$(BIN)/python -m tests.support.screenshots
 
+# Locks have hashes but no registry URLs, so any mirror works and none can swap a file. They cover
+# all platforms from Python 3.11.0, which holds some libraries back. Each OCR engine has its own,
+# because their wheels come late for a new Python.
 lock: .venv/dev.stamp ## pin all requirements again, with hashes (UPGRADE=--upgrade for newer ones)
 	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra read --output-file requirements.lock
 	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra embedded \

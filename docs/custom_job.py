@@ -1,4 +1,16 @@
-"""A custom kind of job, which sums numbers. This queues one and runs until you stop it."""
+"""A custom kind of job, which sums numbers. This queues one and runs until you stop it.
+
+A kind has a `Handler`, which yields wherever it can safely stop, and optionally a `Kind`, which
+updates other rows when the job ends.
+
+`steps.save` writes the checkpoint, and what you pass as `write`, in one transaction. If another
+worker has taken over, it raises `LeaseLost` and stores nothing. Long work must save in between, or
+it stalls. Raise `NotYet` to wait without counting an attempt, or `Permanent` to make the job dead;
+anything else is retried.
+
+External requests cannot be sent exactly once, so save a step before sending, and let the handler
+decide from that checkpoint whether to send again.
+"""
 
 from collections.abc import Iterator
 from functools import partial

@@ -39,6 +39,9 @@ PpcFetchError
 ├── NotAllowedNow               → 409 or 429, with the reason
 ├── NotFound                    → 404
 └── ConfigurationError          → exit with code 2, naming every wrong setting
+
+A new error behaves like its parent. Override that for jobs in `queue.outcome.decide`, for pages in
+`web.http.errors`, for exit codes in `cli`, and for egresses in `archive.rate_limit.shared`.
 """
 
 from collections.abc import Mapping

@@ -2,6 +2,9 @@
 
 Each is an environment variable `PPCFETCH_<NAME>` or a line of `.env`. Units are in the names, and
 fractions are allowed. All mistakes are reported at once.
+
+A new one is a field of `Settings` with limits, and in `SECRET` if it is one. Pass it down from
+`wiring` or `web.config`, and add it to docs/settings.md.
 """
 
 import os

@@ -3,6 +3,9 @@
 An advertiser's ID takes the place of the domain, in `DomainName` and in every column `domain`. So
 both kinds share fetches, budgets, watches and news, and an advertiser's ads never count for a
 domain. The two cannot be confused: domains are stored in lower case.
+
+An ad can therefore be stored twice: a query across domains needs `is_domain_sql`, and triggers keep
+the copies' content equal.
 """
 
 import re

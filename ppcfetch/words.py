@@ -1,6 +1,9 @@
 """What people read: the catalogue of sentences, and how numbers, dates and durations are written.
 
 The site and the commands share it. After changing a sentence, run `make words`.
+
+Only text for visitors is translatable. Diagnostics are written where they arise, so searching for
+one leads to its rule.
 """
 
 import unicodedata

@@ -3,6 +3,20 @@
 One server of each kind runs per test process, started by the first test that asks for it.
 A test may kill, suspend, stop and start it again: address and data stay, and the next test
 that asks for a database or a Redis gets a running server.
+
+`make test` and `make proof` take these variables:
+
+- `JOBS=2` sets the number of test processes. The default is one more than the cores (two for
+  `make proof`), at most 8.
+- `SOAK=1` runs the larger samples of `make soak`.
+- `BARE=1` runs as if no optional program were installed.
+- `REQUIRE_ALL=1` fails tests whose Debian package is missing.
+- `OWN_POSTGRES=1` uses the machine's PostgreSQL instead of the wheel's. Comparisons with
+  `schema.sql` need version 18.
+- `EXTRA_REDIS=/path/to/server` adds a Redis or Valkey to those of `make proof`.
+
+With `micromamba`, `make servers` (a part of `make soak`) tests other versions of Redis and Valkey,
+and `make package` Python 3.15.
 """
 
 import gc

@@ -2,6 +2,8 @@
 
 Each request decides anew whether a session counts, so a second factor that is added or required
 also applies to sessions that began earlier.
+
+A signed cookie would need no row, but could not be revoked.
 """
 
 from dataclasses import dataclass

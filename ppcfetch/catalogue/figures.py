@@ -5,6 +5,10 @@ shown within the 30 days before, *new* if it was first shown within the last 7, 
 it stopped being active within the last 7. So these numbers always add up. While a takedown lasts,
 only ads that were shown after it are active or new, and those that it ended in their first week
 have gone quiet without having been active a week earlier.
+
+Figures change every night without new data, and counting millions of rows takes seconds. `ad_days`
+turns them into short sums, but only by day, format and advertiser. A takedown changes no counter,
+so nothing has to be undone when ads return.
 """
 
 from collections.abc import Mapping, Sequence

@@ -1,4 +1,8 @@
-"""What the ads of a domain say: equal ones together, and what replaced what."""
+"""What the ads of a domain say: equal ones together, and what replaced what.
+
+Ads are grouped at display time, so the rules can change without a migration. The price is that the
+first view after a change has to pass every different ad that was read.
+"""
 
 import re
 from collections import defaultdict

@@ -1,4 +1,8 @@
-"""The command line. Nothing heavy is imported before a command runs."""
+"""The command line. Nothing heavy is imported before a command runs.
+
+A command is a module that handles only arguments and output, like `pools`. Add it to the table
+below and to docs/commands.md, and record operators' actions with `ppcfetch.audit`.
+"""
 
 import importlib
 import io

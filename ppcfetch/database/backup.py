@@ -5,6 +5,9 @@ follow a line with its name and columns, the rows as COPY writes them, and ``\.`
 holds the sequences; without it the file is incomplete. Tables are not described: migrations create
 them as they were, and then bring them to the newest schema. So tables, columns and sequences that
 somebody else has added to the database cannot be restored; they are left out and named.
+
+`pg_dump` restores faster, but must be as new as the server, and names roles that another server may
+lack. Our files load into any later version of PostgreSQL.
 """
 
 import gzip

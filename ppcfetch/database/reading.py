@@ -3,6 +3,8 @@
 Planning most statements of a page takes longer than running them. PostgreSQL keeps a plan only for
 a prepared statement, and one plan for all values only with `plan_cache_mode`. That setting belongs
 to the session, so it is switched before each statement that needs the other mode.
+
+Not all plans are kept, since one cannot suit both a domain of 300 ads and one of two million.
 """
 
 from collections.abc import Mapping

@@ -4,6 +4,8 @@ A verdict keeps them for as long as it stands, also after its author's account i
 deleted. Anybody may have an account, so only an operator's verdicts keep any number.
 The mark on a look-alike domain keeps those of its advertisers, for as long as its alert exists.
 A saved ad keeps its pictures while it is in its list, within what its author's verdicts leave over.
+
+These pictures come on top of the limit, or they could push out each new one before it is read.
 """
 
 from dataclasses import dataclass

@@ -5,6 +5,8 @@ that domains which were checked together drift apart. No other outcome moves tha
 exceptions. A scheduled check that began after it and has failed is repeated with a backoff.
 And a person's own Stop holds back their own next check. A time in the future says nothing, since
 the clock has been set back: a domain with such a check is due at once.
+
+There is no calendar, so nothing needs repair after an outage.
 """
 
 import json

@@ -3,6 +3,8 @@
 Everybody gets an equal part, and what some do not need goes to the others. Whoever needs more is
 checked less often: their rhythm is stretched. `debts` applies this to the archive's pace, and
 `plan_share` to a provider's plan.
+
+Watches get only a quarter of the pace, so that they neither slow look-ups nor provoke a block.
 """
 
 import json

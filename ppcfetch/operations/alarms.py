@@ -2,6 +2,8 @@
 
 The table `alarms` remembers what was said, so that neither a restart nor another process repeats
 it. To add a cause, write a function that returns a problem or None, and list it in `causes`.
+It runs after every sweep, so keep it cheap. Document it in docs/operations.md, and provoke it on
+real servers in tests/contract/operations.
 """
 
 from collections.abc import Callable, Collection, Mapping, Sequence

@@ -3,6 +3,8 @@
 Each column is named after a chore or an alarm, and is true if it may have something to do. The
 conditions are deliberately wider than the real ones, which stay with the chore or the alarm. What
 has no column always runs, and so does everything while any of them has a problem.
+
+Sweeps and alarms never stop altogether when nothing is queued: they are how a loss is noticed.
 """
 
 from sqlalchemy import Engine, TextClause, exc, text

@@ -1,4 +1,7 @@
-"""Pauses: a pool that starts nothing until somebody resumes it."""
+"""Pauses: a pool that starts nothing until somebody resumes it.
+
+A pause is a row, so it outlives workers and Redis.
+"""
 
 from dataclasses import dataclass
 from datetime import datetime

@@ -1,4 +1,7 @@
-"""What an archive page changes in the stored ads of a domain, and in what is counted of them."""
+"""What an archive page changes in the stored ads of a domain, and in what is counted of them.
+
+Python takes more CPU for this than one large statement, but needs no server to be tested.
+"""
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping

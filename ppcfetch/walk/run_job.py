@@ -1,4 +1,7 @@
-"""Run a walk: page by page, each stored before the archive is asked for the next one."""
+"""Run a walk: page by page, each stored before the archive is asked for the next one.
+
+Prefetching would hide the write time, but a crash would repeat two requests.
+"""
 
 from collections.abc import Generator, Iterator
 from dataclasses import dataclass, replace

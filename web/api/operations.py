@@ -1,6 +1,9 @@
 """The table of operations: what is asked, what is answered, and who answers.
 
 Requests are checked with it, and the documentation is made from it.
+
+A framework would replace the site's errors and application class. Without one, the API and the
+pages share permissions, limits and caching.
 """
 
 from collections.abc import Callable, Mapping

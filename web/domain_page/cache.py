@@ -2,6 +2,9 @@
 
 Nothing is trusted for a time. Each request reads the domain's state from the database, and an entry
 is used only if it was made from the same state.
+
+Triggers record changes in `revisions`, so no writer can forget to. Finished HTML is shared only
+among visitors without a session.
 """
 
 import threading

@@ -4,6 +4,8 @@ Gunicorn gives each new connection to a thread, which then waits for the request
 connections that send little or nothing stop the site. Here a connection waits in the poller until
 its whole request has arrived, or until its time is up. This overrides methods that gunicorn does
 not document, so pyproject.toml allows only the version that is tested.
+
+Gunicorn's `asgi` worker is no alternative, because it never drops slow connections.
 """
 
 import struct

@@ -2,6 +2,10 @@
 
 While Redis is unavailable, each process limits itself to its share of the rate. Searches at a
 provider wait instead.
+
+Redis only spaces requests. PostgreSQL remembers blocks and the daily budget, for a short
+transaction per request, because our own requests would prolong a forgotten block. Picking an egress
+takes linear time, which does not suit hundreds of proxies.
 """
 
 from collections.abc import Callable, Iterable, Sequence

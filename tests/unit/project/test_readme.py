@@ -18,6 +18,8 @@ TEXTS = README + COMMAND_LIST + SETTING_LIST
 PAGES = [*sorted(ROOT.glob("*.md")), *sorted(ROOT.glob("docs/*.md")), ROOT / "fixtures/README.md"]
 IGNORED_SETTINGS = {"split_ads", "parts_at_once"}
 """Still accepted, because a release had them."""
+COMMON_OPTIONS = {"-h", "--help", "--json", "--reason"}
+"""The page explains them once, above its table."""
 SETTINGS = sorted(set(Settings.model_fields) - IGNORED_SETTINGS)
 SETTING_ROW = re.compile(rf"^\| `{PREFIX}(\w+)` \| (`[^`]+`|–|empty) \| \S.* \|$", re.MULTILINE)
 COMMAND_ROW = re.compile(
@@ -89,7 +91,7 @@ def test_all_arguments_and_options_are_listed(path: str) -> None:
     parameters = COMMANDS[path].params
     options = {name for p in parameters if isinstance(p, click.Option) for name in p.opts}
     names = [p.human_readable_name for p in parameters if isinstance(p, click.Argument)]
-    assert set(re.findall(r"--[a-z-]+", listed)) == options - {"-h", "--help"}
+    assert set(re.findall(r"--[a-z-]+", listed)) - COMMON_OPTIONS == options - COMMON_OPTIONS
     assert re.findall(r"\b[A-Z]+\b", listed) == re.findall(r"[A-Z]+", " ".join(names))
 
 
