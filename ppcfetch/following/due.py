@@ -30,9 +30,20 @@ SOON = timedelta(minutes=5)
 MEAN_SPREAD = 1.125
 """How much longer than its rhythm the time between two checks is on average."""
 
-# `:every` is the rhythm of watches, null for never. `share.py` says by how much it is stretched for
-# whom: that of watches, and with a provider any other too. The spread depends on the name and the
-# last complete check, so all rounds agree.
+
+def stretch_of(person: str, every: str) -> str:
+    """Return SQL for the factor by which a share stretches a rhythm, which is null for a watch.
+
+    That of watches can always be stretched, and with a provider any other too.
+    """
+    return f"""coalesce(CASE WHEN {every} IS NULL OR EXISTS (SELECT FROM quota) THEN CAST(
+        (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch') ->> CAST({person} AS text)
+        AS float8
+    ) END, 1)"""
+
+
+# `:every` is the rhythm of watches, null for never. The spread depends on the name and the last
+# complete check, so all rounds agree.
 DUE_TIMES = f"""
 SELECT wish.user_id, wish.domain, wish.every IS NULL AS is_watch, rhythm.every, rhythm.stretch,
     greatest(regular.at, tried.again_at) AS due_at
@@ -40,10 +51,7 @@ FROM ({WANTED}) wish
 LEFT JOIN domains ON domains.domain = wish.domain
 CROSS JOIN LATERAL (
     SELECT coalesce(wish.every, CAST(:every AS interval)) * stretch AS every, stretch
-    FROM (SELECT coalesce(CASE WHEN wish.every IS NULL OR EXISTS (SELECT FROM quota) THEN CAST(
-        (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch') ->> CAST(user_id AS text)
-        AS float8
-    ) END, 1) AS stretch) stretched
+    FROM (SELECT {stretch_of("user_id", "wish.every")} AS stretch) stretched
 ) rhythm
 CROSS JOIN LATERAL (
     SELECT CASE WHEN coalesce(domains.checked_at, wish.since) {IN_THE_FUTURE} THEN '-infinity'

@@ -63,13 +63,16 @@ class Stoppage:
     """The first few of the domains."""
     count: int
     since: datetime
-    """None of the domains has been checked since."""
+    """None of the domains has been checked since, unless they are only slowed."""
     reason: str
     """With who can mend it."""
+    kind: Concern = Concern.STOPPED
 
     @property
     def opening(self) -> str:
         """The words before the names."""
+        if self.kind is Concern.SLOWED:
+            return _("Checked less often than planned:")
         return _("Not checked since {}:").format(day(self.since))
 
     @property
@@ -97,18 +100,15 @@ def explain_late(
     limits = {payer: _why_payer_waits(connection, site, payer) for payer in payers}
     domains = {"domains": [one.domain.name for one in late]}
     checks = {row.domain: row for row in connection.execute(_LATEST_CHECKS, domains)}
-    groups = defaultdict[str, list[WatchNotice]](list)
+    groups = defaultdict[tuple[str, Concern], list[WatchNotice]](list)
     for one in late:
-        check = checks[one.domain.name]
-        reason = _why_late(check, for_all, limits[one.payer], one.kind)
         if one.payer in site.disabled:
             reason = _("The account that its list is checked for is disabled.")
-        elif check.needs_consent:
-            reason = _(
-                "Its check has stopped at a ceiling, and the rest has not fitted into the"
-                " watcher’s share or allowance. “Read all” on its page continues it."
-            )
-        groups[reason].append(one)
+        elif one.kind is Concern.SLOWED and limits[one.payer]:
+            reason = limits[one.payer]
+        else:
+            reason = for_all or _why_late(checks[one.domain.name], limits[one.payer])
+        groups[reason, one.kind].append(one)
     titles = read_titles(
         connection, [one.domain for own in groups.values() for one in own[:_NAMED]]
     )
@@ -118,8 +118,9 @@ def explain_late(
             len(own),
             max(one.since for one in own),
             f"{reason} {operator}",
+            kind,
         )
-        for reason, own in groups.items()
+        for (reason, kind), own in groups.items()
     ]
 
 
@@ -143,10 +144,13 @@ def _why_payer_waits(connection: Connection, site: Row[Any], payer: int) -> str:
     return ""
 
 
-def _why_late(check: Row[Any], for_all: str, for_payer: str, kind: Concern) -> str:
-    """Return the first reason that applies: of the site, of the latest check, or of its payer."""
-    if for_all and not (kind is Concern.SLOWED and for_payer):
-        return for_all
+def _why_late(check: Row[Any], for_payer: str) -> str:
+    """Return the first reason that applies: of the latest check, or of its payer."""
+    if check.needs_consent:
+        return _(
+            "Its check has stopped at a ceiling. It goes on when the rest fits the watcher’s share"
+            " and allowance, or with “Read all” on its page."
+        )
     if check.state == FetchState.ACTIVE and check.wait_reason in PAYER_LIMITS:
         limit = PAYER_LIMITS[WaitReason(check.wait_reason)]
         return f"{_('Its check waits.')} {limit}"

@@ -7,7 +7,8 @@ intervals have passed too or an attempt has ended early. A first attempt that is
 hour, as after a restart.
 
 Pages and alarms compute this each time, so that they need no worker. `watch_notices` only
-remembers what notifications have to say once.
+remembers what notifications have to say once. Watches that stop together become late one by one,
+so the first takes along all that are half an interval behind, which no punctual watch ever is.
 """
 
 from dataclasses import dataclass
@@ -18,21 +19,21 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
+from ppcfetch.following.due import stretch_of
 from ppcfetch.following.scope import PROMISED
 
 _STANDING = f"""
 SELECT DISTINCT ON (user_id, domain) user_id, domain, payer, last_at, stretch > 1 AS is_stretched,
-    is_late, is_overdue, complete_fetch_id
+    is_late, is_overdue, complete_fetch_id, last_at + 2 * chosen AS late_at,
+    last_at + 1.5 * chosen < now() AS is_behind,
+    last_at + 1.5 * chosen * stretch < now() AS is_behind_share
 FROM ({PROMISED}) promised
 JOIN users ON users.id = user_id AND disabled_at IS NULL
 LEFT JOIN domains USING (domain)
 CROSS JOIN LATERAL (
     SELECT greatest(checked_at, since) AS last_at,
         coalesce(every, CAST(:every AS interval)) AS chosen,
-        coalesce(CASE WHEN every IS NULL OR EXISTS (SELECT FROM quota) THEN CAST(
-            (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch') ->> CAST(payer AS text)
-            AS float8
-        ) END, 1) AS stretch
+        {stretch_of("payer", "every")} AS stretch
 ) rhythm
 CROSS JOIN LATERAL (
     SELECT last_at + 2 * chosen < now() AND (
@@ -47,7 +48,7 @@ CROSS JOIN LATERAL (
             ) AS is_overdue
 ) judged
 WHERE chosen IS NOT NULL
-ORDER BY user_id, domain, is_late AND is_overdue DESC, is_late DESC, last_at, payer
+ORDER BY user_id, domain, is_late AND is_overdue DESC, is_late DESC, is_behind DESC, last_at, payer
 """
 
 _LATE = planned_once(f"""
@@ -58,29 +59,36 @@ FROM ({_STANDING}) standing WHERE user_id = :user AND is_late ORDER BY last_at, 
 
 _COUNT = text(f"""
 SELECT count(DISTINCT domain) AS domains, (array_agg(domain ORDER BY last_at))[1] AS oldest
-FROM ({_STANDING}) standing WHERE is_late AND is_overdue
+FROM ({_STANDING}) standing
+WHERE is_late AND is_overdue AND NOT (
+    :is_for_alarm AND late_at < now() - interval '1 day'
+    AND domain IN (SELECT domain FROM stopped_checks)
+)
 """)
 
 # A row is added when its cause begins, and stays while the cause lasts.
 _NOTE = text(f"""
 WITH causes AS MATERIALIZED (
-    SELECT user_id, domain, kind, payer, last_at, begins
+    SELECT user_id, domain, kind, payer, last_at, begins, goes_along
     FROM ({_STANDING}) standing, LATERAL (VALUES
-        ('stopped', is_late, is_overdue),
-        ('slowed', is_stretched, is_late AND NOT is_overdue),
-        ('postponed', (SELECT postpones_full FROM fetches WHERE id = complete_fetch_id), true)
-    ) cause (kind, lasts, begins)
+        ('stopped', is_behind, is_late AND is_overdue, is_behind_share),
+        ('slowed', is_stretched, is_late AND NOT is_overdue, true),
+        ('postponed', (SELECT postpones_full FROM fetches WHERE id = complete_fetch_id), true, true)
+    ) cause (kind, lasts, begins, goes_along)
     WHERE lasts
 ), ended AS (
     DELETE FROM watch_notices noted WHERE kind <> 'cost' AND NOT EXISTS (
         SELECT FROM causes
         WHERE (user_id, domain, kind) = (noted.user_id, noted.domain, noted.kind)
     )
+), untold AS (
+    SELECT causes.*, bool_or(begins) OVER (PARTITION BY user_id, kind) AS any_begins
+    FROM causes LEFT JOIN watch_notices noted USING (user_id, domain, kind)
+    WHERE noted.position IS NULL OR kind = 'stopped' AND noted.since < last_at
 )
 INSERT INTO watch_notices (user_id, domain, kind, payer, since, position)
-SELECT user_id, domain, kind, causes.payer, last_at, next_position()
-FROM causes LEFT JOIN watch_notices noted USING (user_id, domain, kind)
-WHERE begins AND (noted.position IS NULL OR kind = 'stopped' AND noted.since < last_at)
+SELECT user_id, domain, kind, payer, last_at, next_position()
+FROM untold WHERE begins OR goes_along AND any_begins
 ON CONFLICT (user_id, domain, kind) DO UPDATE
 SET payer = excluded.payer, since = excluded.since, position = excluded.position
 """)
@@ -118,9 +126,15 @@ def read_late_watches(
     ]
 
 
-def count_stopped(connection: Connection, every: timedelta | None) -> tuple[int, str | None]:
-    """Return how many domains have a watch that has stopped, and the one that stopped first."""
-    row = connection.execute(_COUNT, {"every": every}).one()
+def count_stopped(
+    connection: Connection, every: timedelta | None, *, is_for_alarm: bool = False
+) -> tuple[int, str | None]:
+    """Return how many domains have a watch that has stopped, and the one that stopped first.
+
+    An alarm counts a domain at its ceiling only for a day. It may never fit its share, and an alarm
+    that stays on would not tell of the next stoppage.
+    """
+    row = connection.execute(_COUNT, {"every": every, "is_for_alarm": is_for_alarm}).one()
     return row.domains, row.oldest
 
 

@@ -16,6 +16,7 @@ from ppcfetch.archive.pace import Pace
 from ppcfetch.archive.postgres.quota import Quota
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.archive.sources.source import Feature
+from ppcfetch.domain_name import DomainName
 from ppcfetch.following.debts import SPENT
 from ppcfetch.following.due import DAY, MEAN_SPREAD
 from ppcfetch.following.fitting import Room, fit_check
@@ -28,28 +29,25 @@ from ppcfetch.refresh.postgres.spending import read_sizes
 
 _ROUNDING = 1e-6
 
-# A domain whose check stays stopped must not slow its watcher's other domains.
+# A domain costs what its fastest rhythm needs. All who want it share that by how often they do, so
+# each of them has searches for it. One whose check stays stopped must not slow the other domains.
 _BILLED_DEMANDS = text(f"""
 WITH wishes AS (
-    SELECT user_id, domain, min(coalesce(every, CAST(:every AS interval))) AS every
+    SELECT user_id, domain,
+        86400 / extract(epoch FROM min(coalesce(every, CAST(:every AS interval)))) AS checks
     FROM ({WANTED}) wanted GROUP BY user_id, domain
-), fastest AS (
-    SELECT domain, every, array_agg(user_id) AS people FROM (
-        SELECT *, min(every) OVER (PARTITION BY domain) AS shortest FROM wishes
-    ) ranked
-    WHERE every = shortest GROUP BY domain, every
 ), costs AS (
-    SELECT people, every, coalesce(short_requests, 1) AS searches
-    FROM fastest LEFT JOIN check_sizes ON check_sizes.domain = fastest.domain AND NOT EXISTS (
-        SELECT FROM stopped_checks
-        WHERE domain = fastest.domain AND finished_at < now() - interval '1 hour'
-    )
+    SELECT domain, max(checks) / sum(checks) / {MEAN_SPREAD} * coalesce((
+        SELECT short_requests FROM check_sizes WHERE domain = wishes.domain AND NOT EXISTS (
+            SELECT FROM stopped_checks
+            WHERE domain = wishes.domain AND finished_at < now() - interval '1 hour'
+        )
+    ), 1) AS searches
+    FROM wishes GROUP BY domain
 )
 SELECT user_id, CAST(sum(per_day) AS float8) FROM (
-    SELECT unnest(people) AS user_id,
-        searches * 86400 / extract(epoch FROM every) / {MEAN_SPREAD} / cardinality(people)
-            AS per_day
-    FROM costs
+    SELECT user_id, checks * searches AS per_day FROM wishes JOIN costs USING (domain)
+    WHERE checks IS NOT NULL
     UNION ALL
     SELECT user_id, cardinality(searches) FROM brand_alerts JOIN users ON users.id = user_id
     WHERE :names AND disabled_at IS NULL
@@ -127,9 +125,10 @@ class Shares:
             return due
         sizes = read_sizes(connection, {one.domain.name for one in due})
         spare = self.spare - connection.execute(_RUNNING_FULL_CHECKS).scalar_one()
-        chosen = {one.domain: one for one in due if not one.requests}
+        queued = {one.domain: one for one in due if not one.requests}
+        chosen: dict[DomainName, Due] = {}
         for one in due:
-            if one.domain in chosen or today.get(one.user_id, 0) <= 0:
+            if not one.requests or one.domain in chosen or today.get(one.user_id, 0) <= 0:
                 continue
             allowance = checks_left(connection, one.user_id, per_day) if one.stopped else None
             size, room = sizes[one.domain.name], Room(spare, self.left[one.user_id], allowance)
@@ -137,7 +136,7 @@ class Shares:
                 spare -= max(fitted.requests - size.short_requests, 0)
                 today[one.user_id] -= fitted.requests
                 chosen[one.domain] = fitted
-        return list(chosen.values())
+        return list((queued | chosen).values())
 
     def _left_today(self, connection: Connection, days_left: float) -> dict[int, float]:
         today = {one: (left + self.spare) / days_left for one, left in self.left.items()}

@@ -24,14 +24,16 @@ _MONTH = timedelta(days=30)
 _NAMED = 10
 _FULL = WalkScope(full=True)
 
+# What a stopped check has found is growth that nobody has agreed to yet.
 _NOTE_FIRST_COSTS = text(f"""
 WITH wanted AS MATERIALIZED (SELECT DISTINCT user_id, domain FROM ({WANTED}) wishes), ended AS (
     DELETE FROM watch_notices noted WHERE kind = 'cost'
         AND NOT EXISTS (SELECT FROM wanted WHERE (user_id, domain) = (noted.user_id, noted.domain))
 )
 INSERT INTO watch_notices (user_id, domain, kind, payer, running_ads)
-SELECT user_id, domain, 'cost', user_id,
-    coalesce((SELECT running_ads FROM check_sizes WHERE domain = wanted.domain), 0)
+SELECT user_id, domain, 'cost', user_id, coalesce((
+    SELECT least(running_ads, agreed_ads) FROM check_sizes WHERE domain = wanted.domain
+), 0)
 FROM wanted WHERE NOT EXISTS (
     SELECT FROM watch_notices
     WHERE (user_id, domain, kind) = (wanted.user_id, wanted.domain, 'cost')

@@ -338,7 +338,7 @@ def causes(  # noqa: PLR0913 - all but two are named
 
 def _stopped_watches(engine: Engine, every: timedelta | None) -> Problem | None:
     with translated(), engine.connect() as connection:
-        domains, oldest = count_stopped(connection, every)
+        domains, oldest = count_stopped(connection, every, is_for_alarm=True)
     if not domains:
         return None
     return Problem(

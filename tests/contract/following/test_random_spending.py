@@ -255,7 +255,7 @@ class Months:
             for domain, since in late:
                 assert self.plan < 15_000 or self.per_day, f"{domain} is late on an ample plan"
                 assert domain in inbox
-                named = re.compile(rf"Not checked since [^:]*: [^\n]*?{domain}")
+                named = re.compile(rf"(Not checked since|less often) [^:]*: [^\n]*?{domain}")
                 is_slower = site.next_check(person).is_stretched  # That is said only once.
                 assert any(
                     named.search(text) and (at > since or is_slower) for at, text in self.told[name]

@@ -212,7 +212,7 @@ def test_a_rest_that_does_not_fit_is_told_once_and_costs_nothing_until_it_fits(s
     assert site.billed == 4
     assert told.count("Its check has stopped at a ceiling") == 1
     assert re.match(f"Not checked since 1 Nov 2026: {SHOP}. Its check has stopped", site.late())
-    assert f"1, longest {SHOP}" in site.alarms(["watches_stopped"])["watches_stopped"]
+    assert "ppcfetch_watches_stopped 1.0" in site.site.services.read_metrics().decode()
     assert not site.postgres.run("SELECT FROM events WHERE kind = 'taken_down'")
 
     week = timedelta(days=7)
