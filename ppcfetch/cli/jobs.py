@@ -21,6 +21,7 @@ from ppcfetch.cli.terminal import (
 from ppcfetch.errors import NotFound, StreamUnavailable
 from ppcfetch.operations.dead_jobs import Result, discard_dead, retry_dead
 from ppcfetch.operations.jobs import JobFilter, JobView
+from ppcfetch.operations.retry_price import describe_retry_price
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.settings import load_settings
@@ -125,6 +126,8 @@ def list_(
         with_discarded=with_discarded,
     )
     with open_commands(load_settings()) as services:
+        dead_jobs = [] if unreadable else services.jobs.newest(wanted, limit)
+        price = services.catalogue.read(describe_retry_price, [job.id for job in dead_jobs])
         if unreadable:
             rows = [
                 {"id": one.id, "at": one.at, "reason": one.reason, "raw": repr(one.raw)}
@@ -144,9 +147,11 @@ def list_(
                     "discarded": job.discarded_at,
                     **(job_keys(job) if as_json else {}),
                 }
-                for job in services.jobs.newest(wanted, limit)
+                for job in dead_jobs
             ]
     print_rows(rows, as_json=as_json, title="Dead", empty="There are none.")
+    if price and not as_json:
+        click.echo(price)
 
 
 @dead.command()
@@ -217,8 +222,11 @@ def retry(
     since = since and since.replace(tzinfo=UTC)
     wanted = JobFilter(states=DEAD, with_discarded=False, error=error, since=since)
     with open_commands(load_settings()) as services:
+        chosen = jobs or [job.id for job in reversed(services.jobs.newest(wanted))]
+        if price := services.catalogue.read(describe_retry_price, chosen):
+            click.echo(price, err=True)
         results = retry_dead(
-            jobs or [job.id for job in reversed(services.jobs.newest(wanted))],
+            chosen,
             by_this_user(Action.RETRY, reason),
             from_start=from_start,
             dead_jobs=services.dead_jobs,

@@ -75,8 +75,8 @@ def read_many_details(
 ) -> Iterator[None]:
     """Store the details of those ads of an advertiser that still lack them, one step each.
 
-    An ad whose request fails for good is skipped, and goes on lacking them. Only if that happens to
-    all does the job fail.
+    An ad whose request fails for good is skipped, and goes on lacking them. Only if the source
+    rejects or garbles all of them does the job fail.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
     task = dict(run.lease.job.task)
@@ -86,7 +86,7 @@ def read_many_details(
         with translated(), database.connect() as connection:
             lacking = connection.scalars(_LACKING, task | {"creatives": left}).all()
         if not lacking:
-            steps.save(run, {}, ended=True)
+            steps.save(run, {"skipped": skipped}, ended=True)
             return
         ad, is_last = {"advertiser": task["domain"], "creative": lacking[0]}, len(lacking) == 1
         try:
@@ -94,7 +94,8 @@ def read_many_details(
         except CeilingReached:
             raise
         except Permanent as failure:
-            if len(left) == 1 or (failure.is_doubtful and not run.lease.job.attempts):
+            is_fault = len(left) == 1 and not isinstance(failure.__cause__, DetailsFailed)
+            if is_fault or (failure.is_doubtful and not run.lease.job.attempts):
                 raise
             steps.save(run, {"skipped": [*skipped, lacking[0]]}, ended=is_last)
         else:

@@ -64,6 +64,13 @@ WHERE kind = 'countries' AND subject = '{_ADS_OF}' || CAST(:advertiser AS text)
 """  # noqa: S608 -- our own text
 """The ads of `:advertiser` whose details an active job covers."""
 
+ASKED_IN_VAIN = f"""
+SELECT jsonb_array_elements_text(checkpoint -> 'skipped') FROM jobs
+WHERE kind = 'countries' AND subject = '{_ADS_OF}' || CAST(:advertiser AS text)
+    AND state = 'done' AND finished_at > now() - interval '1 hour'
+"""  # noqa: S608 -- our own text
+"""Those whose details such a job has failed to get within the last hour."""
+
 # From the look for an active job until the new one is committed.
 _LOCK = "hashtextextended('ppcfetch.' || CAST(:kind AS text) || ' ' || CAST(:subject AS text), 0)"
 _ONE_BY_ONE = text(f"SELECT pg_advisory_xact_lock({_LOCK})")

@@ -8,6 +8,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.content.request import (
     ADS_AT_ONCE,
+    ASKED_IN_VAIN,
     BEING_ASKED_ABOUT,
     DETAILS_AT_ONCE,
     ContentRequests,
@@ -24,7 +25,8 @@ WITH each AS MATERIALIZED (
         creative_id NOT IN (
             SELECT creative_id FROM ad_details WHERE advertiser_id = :advertiser
         ) AS lacks_countries,
-        creative_id IN ({BEING_ASKED_ABOUT}) AS has_job
+        creative_id IN ({BEING_ASKED_ABOUT}) AS has_job,
+        creative_id IN ({ASKED_IN_VAIN}) AS has_failed
     FROM ads LEFT JOIN LATERAL (
         SELECT asked_at, state = 'waiting'
             OR state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_unread
@@ -43,9 +45,10 @@ SELECT count(*) FILTER (WHERE is_unread), count(*) FILTER (WHERE lacks_countries
         ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {DETAILS_AT_ONCE}
     ),
     ARRAY(
-        SELECT creative_id FROM each WHERE lacks_countries AND NOT has_job
+        SELECT creative_id FROM each WHERE lacks_countries AND NOT has_job AND NOT has_failed
         ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {DETAILS_AT_ONCE}
-    )
+    ),
+    count(*) FILTER (WHERE lacks_countries AND has_failed)
 FROM each
 """)
 
@@ -62,6 +65,8 @@ class Gaps:
     next_unread: Sequence[tuple[str, str]]
     """The target and the ID of those that one request covers."""
     next_countries: Sequence[str]
+    failed: int = 0
+    """How many were asked for their countries in vain within an hour. No request covers them."""
 
 
 def count_at_least(connection: Connection, advertiser_id: str) -> int:

@@ -9,6 +9,7 @@ from ppcfetch.audit import Action
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.operations.console.dead_groups import read_dead_groups
 from ppcfetch.operations.dead_jobs import Result, discard_dead, retry_dead
+from ppcfetch.operations.retry_price import describe_retry_price
 from ppcfetch.operations.status import MAX_COUNTED
 from ppcfetch.queue.job import JobState
 from ppcfetch.words import _, number, plural
@@ -53,7 +54,12 @@ def confirm_dead(action: str) -> Response:
     # The newest, since older ones are more often superseded and would stay in the way.
     chosen = jobs[-MAX_AT_ONCE:]
     return page(
-        "confirm_dead", action=action, jobs=chosen, left=len(jobs) - len(chosen), errors=errors
+        "confirm_dead",
+        action=action,
+        jobs=chosen,
+        left=len(jobs) - len(chosen),
+        errors=errors,
+        price=commands().catalogue.read(describe_retry_price, chosen),
     )
 
 

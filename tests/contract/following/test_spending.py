@@ -1,11 +1,14 @@
 """Nothing is billed beyond what was shown, and nobody's giant takes what is everybody's."""
 
+import json
 import re
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 
 import pytest
+from click.testing import CliRunner
 
+from ppcfetch.cli.jobs import dead
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnavailable, ConfigurationError
 from tests.contract.cli.commands_rig import Commands
@@ -393,8 +396,50 @@ def test_details_that_the_provider_failed_to_get_still_count_as_lacking(start):
     site.worker.work()
 
     assert site.postgres.run("SELECT FROM ad_details") == []
-    [(error,)] = site.postgres.run("SELECT error FROM jobs WHERE kind = 'countries'")
-    assert "Try again later" in error
+    assert site.postgres.run("SELECT state FROM jobs WHERE kind = 'countries'") == [("done",)]
+
+
+def test_evidence_says_that_all_details_failed_and_sends_no_search_for_an_hour(start):
+    site = start()
+    site.look_up("ads-1.example")
+    [(advertiser,)] = site.postgres.run("SELECT advertiser_id FROM ads")
+    site.emulator.calls.archive.remove("ads-1.example")
+    address = f"/advertisers/{advertiser}/evidence"
+
+    for _ in range(7):
+        site.ada.post(address, priced_ads=1)
+        site.worker.work()
+
+    jobs = site.postgres.run("SELECT state, searches FROM jobs WHERE kind = 'countries'")
+    assert jobs == [("done", 1)]
+    assert "The countries of 1 ad could not be read." in site.ada.get(address).text
+    site.worker.passes(2 * HOUR)
+    assert 'name="priced_ads" value="1"' in site.ada.get(address).text
+
+
+@pytest.mark.parametrize("source", ["serpapi", "emulator"])
+def test_an_operator_is_shown_what_a_retry_may_cost_at_a_provider(start, source):
+    site = start(source)
+    for domain in ("ads-1.example", "ads-2.example"):
+        site.ada.post(f"/domains/{domain}/refresh")
+    site.postgres.run("UPDATE jobs SET max_searches = 80 WHERE subject = 'ads-1.example'")
+    site.postgres.run("INSERT INTO jobs (kind, pool, subject) VALUES ('previews', 'bulk', 'x')")
+    site.postgres.run("UPDATE jobs SET state = 'dead', finished_at = now(), error = 'no'")
+    servers = {
+        "PPCFETCH_DATABASE_URL": site.postgres.url,
+        "PPCFETCH_REDIS_URL": site.product.redis_url,
+    }
+
+    page = Person(site.site, "olga", operator=True).get("/ops/dead/retry").text
+    listed, retried = (
+        CliRunner().invoke(dead, command, env=servers, catch_exceptions=False)
+        for command in (["list"], ["retry", "--all", "--json"])
+    )
+
+    assert "Retry 3 jobs" in page
+    assert len(json.loads(retried.stdout)) == 3
+    for said in (page, listed.output, retried.stderr):
+        assert ("may use up to 100 searches" in said) is (source == "serpapi")
 
 
 def test_a_country_that_the_provider_does_not_list_is_neither_offered_nor_sent(start):
