@@ -78,6 +78,9 @@ class Months:
             site.subscribe(person)
         for name, person in self.people.items():
             person.post(f"/domains/{name}-1.example/watch")
+        weekly = "UPDATE lists SET refresh_every = interval '7 days'"
+        site.site.services.lists.create(site.ada.id, "Weekly", [DomainName("mallory-1.example")])
+        site.postgres.run(weekly)
         self.count_by_job()
 
     def count_by_job(self):
