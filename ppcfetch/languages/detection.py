@@ -9,6 +9,8 @@ from ppcfetch.languages.loader import ENGLISH, FURTHER, entries, files, pattern,
 _WORD = re.compile(r"[^\W\d_]{1,40}")
 _NOT_LATIN = re.compile("[\u0370-\u1dff\u2c00-\U0003ffff]")
 _RULED_OUT = -1_000
+_FEW_WORDS = 7
+"""A text in a known language has about one of its `own_words` among so many, or more."""
 
 
 def language_of(text: str, context: str = "") -> str:
@@ -30,7 +32,9 @@ def language_of(text: str, context: str = "") -> str:
     hinted = [code for code in files() if _hints(code).search(lowered)]
     for code in () if FURTHER in around else (*around, *hinted):
         # Ads in every language have some English, and many countries have a dollar.
-        is_sure = code != ENGLISH or (_is_english_name(text) and _score(context)[ENGLISH] >= 0)
+        is_sure = code != ENGLISH or _is_english_name(text)
+        if code == ENGLISH or code not in hinted:
+            is_sure = is_sure and _may_be_in(code, context)
         if is_sure and not any(_foreign(code).search(word) for word in _WORD.findall(text.lower())):
             return code
     return ""
@@ -77,6 +81,12 @@ def _is_english_name(text: str) -> bool:
     """Return whether it reads like "Garden chairs", and not like a sentence of unknown words."""
     words = (word for word in _WORD.findall(text) if word.islower() and len(word) > 1)
     return sum(not pattern(ENGLISH, "stop_words").fullmatch(word) for word in words) <= 1
+
+
+def _may_be_in(code: str, ad: str) -> bool:
+    """Return whether an ad has several words of a language, or is too short to expect more."""
+    score = _score(ad)[code]
+    return score > 1 or (score >= 0 and len(_WORD.findall(ad)) <= _FEW_WORDS * (score + 1))
 
 
 @cache

@@ -89,7 +89,8 @@ def _amount_of(found: re.Match[str]) -> Amount | None:
     if found["compound"]:
         return Amount(found[0], _compound_value(found["compound"]), found["word"], *found.span())
     number = found["after_unit"] or found["before_unit"] or found["kronor"]
-    unit = re.sub(_PERCENT, PERCENT, found["leading"] or found["trailing"] or ":-")
+    unit = found["leading"] or found["trailing"] or ":-"
+    unit = PERCENT if _currency_of(unit) == PERCENT else unit
     if cents := found["cents"]:
         number = f"{number.replace('.', '')},{cents}"
     value = _value_of(number, unit)

@@ -8,7 +8,7 @@ import re
 from dataclasses import dataclass
 from enum import StrEnum
 
-from ppcfetch.languages.loader import FURTHER, pattern
+from ppcfetch.languages.loader import ENGLISH, FURTHER, files, pattern
 from ppcfetch.prices.amounts import PERCENT, Amount
 
 _NEAR = re.compile(r"(?:(?<![^\s|])[^\s|]+\s+){0,5}(?<![^\s|])[^\s|]*%\s*(?:[^\s|,.:!–-]+\s*){0,2}")
@@ -16,8 +16,8 @@ _CLAUSE_END = re.compile(r"(?:[,;!|·]|\s[-–+&]\s)(?!.*#)")
 _HIGHEST = 90
 """A higher percentage is a discount only if the next word says so: "Sale: 95% Cotton" is none."""
 _ALL = 100
-_LARGE = 20_000
-"""In dollars, pounds or euros, this is more than insurance or a year's subscription costs."""
+_AFTER_A_NAME = re.compile(r"\W*(?:\w+\W+){0,3}\w*#\W*")
+_ROUND_DIGITS = 2
 
 
 class AmountRole(StrEnum):
@@ -68,10 +68,12 @@ def role_of(mention: Mention) -> AmountRole | None:
     elif mention.is_promise:  # Free delivery from $50; Free delivery, whatever this means, $50
         is_condition = mention.says("price_from") and mention.says("free")
         role = AmountRole.THRESHOLD if is_condition else AmountRole.UNKNOWN
-    elif not any(map(str.isalpha, mention.around)):  # $49
-        role = AmountRole.PRICE if mention.is_named else AmountRole.UNKNOWN
-    else:  # Tents $49
-        role = AmountRole.PRICE if mention.language else AmountRole.UNKNOWN
+    elif _is_round_sum_in_sentence(mention):  # We helped our clients get $40,000
+        role = None
+    else:  # Tents $49; $49
+        has_words = any(map(str.isalpha, mention.around))
+        is_beside_name = mention.language if has_words else mention.is_named
+        role = AmountRole.PRICE if is_beside_name else AmountRole.UNKNOWN
     return role
 
 
@@ -91,11 +93,19 @@ def _is_taken_off(mention: Mention) -> bool:
 
 
 def _is_not_paid(mention: Mention) -> bool:
-    is_large = mention.amount.value >= _LARGE and mention.amount.currency in {"$", "£", "€"}
     is_limit = mention.says("up_to") and not mention.is_promise
-    return bool(
-        mention.says("other_money") or is_limit or (is_large and mention.says("large_sums"))
-    )
+    is_other_sum = _is_large(mention) and mention.says("large_sums")
+    return bool(mention.says("other_money") or is_limit or is_other_sum)
+
+
+def _is_large(mention: Mention) -> bool:
+    least = files()[mention.language or ENGLISH]["large"].get(mention.amount.currency)
+    return least is not None and mention.amount.value >= least
+
+
+def _is_round_sum_in_sentence(mention: Mention) -> bool:
+    is_round = len(mention.amount.value.normalize().as_tuple().digits) <= _ROUND_DIGITS
+    return is_round and _is_large(mention) and not _AFTER_A_NAME.fullmatch(mention.around)
 
 
 def _is_called_price(mention: Mention) -> bool:

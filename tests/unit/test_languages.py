@@ -9,7 +9,7 @@ from ppcfetch.prices.terms import OfferKind, read_terms
 KNOWN = [code for code in files() if code != FURTHER]
 OPTIONAL = {"hints", "bare_price", "large_sums", "models", "abbreviations"}
 NO_PATTERNS = {"has_alphabet", "letters", "own_words", "hints", "symbols", "examples"}
-NO_PATTERNS |= {"numerals", "multiples", "currencies"}
+NO_PATTERNS |= {"numerals", "multiples", "currencies", "large"}
 EXAMPLES = [(code, *one) for code, parts in files().items() for one in parts["examples"].items()]
 
 
@@ -86,6 +86,16 @@ def test_a_threshold_in_an_unknown_language_is_never_a_price(text, context):
         ("Parkas: CHF 121", {"context": "Made for the mountains"}, "price"),
         ("Sofas 799 kr", {"context": "Find your new sofa"}, "price"),
         ("Zapatillas 59 €", {"context": "Descubre nuestra tienda"}, "price"),
+        (
+            "Senpaga Livero Ekde $50",
+            {"context": "Senpaga Livero Ekde $50. Belaj Tendoj Kaj Dormosakoj"},
+            "unknown",
+        ),
+        (
+            "Theo Side Table £71",
+            {"context": "Theo Side Table £71. Made by hand in our own workshop"},
+            "price",
+        ),
         ("Flights to Kraków From £49", {}, "price"),
         ("£71", {}, "price"),
         ("£71", {"is_named": False}, "unknown"),
@@ -97,6 +107,12 @@ def test_a_threshold_in_an_unknown_language_is_never_a_price(text, context):
 )
 def test_a_price_needs_evidence(text, options, role):
     assert reading_of(text, **options).split()[0] == role
+
+
+def test_one_shared_word_does_not_give_a_long_ad_its_language():
+    ad = "Senpaga Livero Ekde $50. Belaj Tendoj Kaj Dormosakoj Por Via Tuta Familio. Venu Al Ni"
+
+    assert reading_of("Senpaga Livero Ekde $50", context=ad) == "unknown 50"
 
 
 def test_a_plain_text_keeps_each_character_in_its_place():
