@@ -9,8 +9,10 @@ from ppcfetch.languages.loader import ENGLISH, FURTHER, entries, files, pattern,
 _WORD = re.compile(r"[^\W\d_]{1,40}")
 _NOT_LATIN = re.compile("[\u0370-\u1dff\u2c00-\U0003ffff]")
 _RULED_OUT = -1_000
-_FEW_WORDS = 7
-"""A text in a known language has about one of its `own_words` among so many, or more."""
+_SHORT_AD = 7
+"""So many words may all be names."""
+_BY_CHANCE = 2
+"""So many stop words of a language, such as "to" or "al", may also be words of another."""
 
 
 def language_of(text: str, context: str = "") -> str:
@@ -32,9 +34,9 @@ def language_of(text: str, context: str = "") -> str:
     hinted = [code for code in files() if _hints(code).search(lowered)]
     for code in () if FURTHER in around else (*around, *hinted):
         # Ads in every language have some English, and many countries have a dollar.
-        is_sure = code != ENGLISH or _is_english_name(text)
-        if code == ENGLISH or code not in hinted:
-            is_sure = is_sure and _may_be_in(code, context)
+        is_sure = code != ENGLISH or (_is_english_name(text) and _score(context)[ENGLISH] >= 0)
+        if hinted == [ENGLISH] and _has_too_few_words_of(code, context):
+            continue
         if is_sure and not any(_foreign(code).search(word) for word in _WORD.findall(text.lower())):
             return code
     return ""
@@ -83,10 +85,11 @@ def _is_english_name(text: str) -> bool:
     return sum(not pattern(ENGLISH, "stop_words").fullmatch(word) for word in words) <= 1
 
 
-def _may_be_in(code: str, ad: str) -> bool:
-    """Return whether an ad has several words of a language, or is too short to expect more."""
-    score = _score(ad)[code]
-    return score > 1 or (score >= 0 and len(_WORD.findall(ad)) <= _FEW_WORDS * (score + 1))
+def _has_too_few_words_of(code: str, ad: str) -> bool:
+    """Return whether a long ad shares no more words with a language than chance explains."""
+    words = _WORD.findall(plain(ad))
+    common = {word for word in words if pattern(code, "stop_words").fullmatch(word)}
+    return len(words) > _SHORT_AD and _score(ad)[code] <= 1 and len(common) <= _BY_CHANCE
 
 
 @cache

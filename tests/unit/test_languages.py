@@ -88,7 +88,7 @@ def test_a_threshold_in_an_unknown_language_is_never_a_price(text, context):
         ("Zapatillas 59 €", {"context": "Descubre nuestra tienda"}, "price"),
         (
             "Senpaga Livero Ekde $50",
-            {"context": "Senpaga Livero Ekde $50. Belaj Tendoj Kaj Dormosakoj"},
+            {"context": "Senpaga Livero Ekde $50. Belaj Tendoj Kaj Varmaj Dormosakoj"},
             "unknown",
         ),
         (
