@@ -9,6 +9,10 @@ from ppcfetch.languages.loader import ENGLISH, FURTHER, entries, files, pattern,
 _WORD = re.compile(r"[^\W\d_]{1,40}")
 _NOT_LATIN = re.compile("[\u0370-\u1dff\u2c00-\U0003ffff]")
 _RULED_OUT = -1_000
+_SHORT_AD = 7
+"""So many words may all be names."""
+_BY_CHANCE = 2
+"""So many stop words of a language, such as "to" or "al", may also be words of another."""
 
 
 def language_of(text: str, context: str = "") -> str:
@@ -31,6 +35,8 @@ def language_of(text: str, context: str = "") -> str:
     for code in () if FURTHER in around else (*around, *hinted):
         # Ads in every language have some English, and many countries have a dollar.
         is_sure = code != ENGLISH or (_is_english_name(text) and _score(context)[ENGLISH] >= 0)
+        if hinted == [ENGLISH] and _has_too_few_words_of(code, context):
+            continue
         if is_sure and not any(_foreign(code).search(word) for word in _WORD.findall(text.lower())):
             return code
     return ""
@@ -77,6 +83,13 @@ def _is_english_name(text: str) -> bool:
     """Return whether it reads like "Garden chairs", and not like a sentence of unknown words."""
     words = (word for word in _WORD.findall(text) if word.islower() and len(word) > 1)
     return sum(not pattern(ENGLISH, "stop_words").fullmatch(word) for word in words) <= 1
+
+
+def _has_too_few_words_of(code: str, ad: str) -> bool:
+    """Return whether a long ad shares no more words with a language than chance explains."""
+    words = _WORD.findall(plain(ad))
+    common = {word for word in words if pattern(code, "stop_words").fullmatch(word)}
+    return len(words) > _SHORT_AD and _score(ad)[code] <= 1 and len(common) <= _BY_CHANCE
 
 
 @cache
