@@ -52,7 +52,10 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.content.window": _now_in("ppcfetch.retired.content", "lock_content", "forget_others"),
     "ppcfetch.events.moves": {"REREADING": "ppcfetch.events.pending"},
     "ppcfetch.events.older_ads": _now_in("ppcfetch.retired.wordings", "is_rereading", "without"),
-    "ppcfetch.events.wording_queue": {"REREADING": "ppcfetch.events.pending"},
+    "ppcfetch.events.wording_queue": {
+        "IS_UPGRADING": "ppcfetch.retired.due",
+        "REREADING": "ppcfetch.events.pending",
+    },
     "ppcfetch.events.wordings": "ppcfetch.retired.wordings",
     "ppcfetch.folding": _now_in("ppcfetch.retired.catalogue", "searchable"),
     "ppcfetch.following.feed": "ppcfetch.retired.feed",
@@ -115,6 +118,12 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.messages.delivery": {
         **_now_in("ppcfetch.retired.messages", "AT_ONCE"),
         "TESTED": "ppcfetch.messages.finding",
+    },
+    "ppcfetch.messages.due": {
+        **_now_in("ppcfetch.messages.due_rule", "MAX_WAIT", "REMIND_EVERY"),
+        **_now_in("ppcfetch.messages.scope", "ALERTS", "DOMAINS", "HAS_EVENTS", "IS_UNTOLD"),
+        **_now_in("ppcfetch.retired.due", "IS_ACTIVE", "IS_PENDING", "MAY_BE_FAILING"),
+        "covers_brand": "ppcfetch.messages.scope",
     },
     "ppcfetch.messages.finding": _now_in("ppcfetch.retired.messages", "find_news"),
     "ppcfetch.messages.notice": _now_in("ppcfetch.retired.messages", "compose", "is_worth_telling"),

@@ -23,9 +23,6 @@ from ppcfetch.events.rules_upgrade import read_rules
 BATCH = 2_000
 """Ads of one domain whose words are stored together."""
 
-IS_UPGRADING = "EXISTS (SELECT FROM wording_queue WHERE retry_at IS NULL AND is_inherited)"
-"""Whether wordings from before an upgrade are still to be stored, each with an earlier position."""
-
 _NOW = text("SELECT clock_timestamp()")
 
 _TAKE = text(f"""

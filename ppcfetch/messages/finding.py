@@ -33,10 +33,11 @@ from ppcfetch.following.roles import read_rivals, with_roles
 from ppcfetch.following.stoppages import read_stoppages
 from ppcfetch.following.strangers import read_strangers
 from ppcfetch.messages.coverage import Coverage
-from ppcfetch.messages.due import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD, REMIND_EVERY
+from ppcfetch.messages.due_rule import REMIND_EVERY
 from ppcfetch.messages.layout import Item, choose, lay_out, standing_event, worded
 from ppcfetch.messages.notice import MAX_DOMAINS, MAX_FINDINGS, Notice, isolate
 from ppcfetch.messages.rhythm import Rhythm, is_time_zone
+from ppcfetch.messages.scope import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD
 from ppcfetch.messages.subscriptions import Channel, Subscription, describe_rhythm
 from ppcfetch.messages.watch_notes import read_watch_notes
 from ppcfetch.messages.webhook_data import finding_data, read_domains_data

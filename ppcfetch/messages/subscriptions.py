@@ -14,8 +14,10 @@ from ppcfetch.database.places import count_alone
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.following.scope import WANTED, visible_to
-from ppcfetch.messages.due import DOMAINS, IS_ACTIVE, IS_PENDING, covers_brand, put_message
+from ppcfetch.messages.due import put_message
+from ppcfetch.messages.due_facts import read_news
 from ppcfetch.messages.rhythm import Rhythm, is_time_zone, next_time
+from ppcfetch.messages.scope import DOMAINS, covers_brand
 from ppcfetch.messages.webhook import Network, Webhook, is_webhook, new_secret
 from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.ports import Publisher
@@ -94,22 +96,19 @@ SELECT subscriptions.id, subscriptions.user_id, subscriptions.list_id, channel, 
     CASE WHEN disabled_at IS NULL THEN next_at END AS next_at,
     CASE channel WHEN 'mail' THEN users.email ELSE address END AS address,
     coalesce(trying.error, problem) AS problem, chosen.name AS list_name,
-    {IS_ACTIVE} AS is_active, {{is_pending}} AS is_pending
+    trying.id IS NOT NULL AS is_active, rhythm = 'at once' AND next_at IS NOT NULL AS is_listening
 FROM subscriptions JOIN users ON users.id = subscriptions.user_id
 LEFT JOIN LATERAL ({visible_to("users.id")}) chosen ON chosen.id = subscriptions.list_id
 LEFT JOIN LATERAL (
-    SELECT error FROM jobs WHERE kind = 'message' AND subject = 'message ' || subscriptions.id
-        AND state IN ('queued', 'running') AND kind <> 'walk' AND error IS NOT NULL
-    ORDER BY id DESC LIMIT 1
+    SELECT id, error FROM jobs WHERE kind = 'message' AND subject = 'message ' || subscriptions.id
+        AND state IN ('queued', 'running') AND kind <> 'walk'
+    ORDER BY error IS NULL, id DESC LIMIT 1
 ) trying ON true
 WHERE {{chosen}}
 """  # noqa: S608 -- our own text
 
-_OWN = "subscriptions.user_id = :user ORDER BY subscriptions.id"
-_BY_ID = text(_READ.format(is_pending=IS_PENDING, chosen="subscriptions.id = :id"))
-_OF_PERSON = text(_READ.format(is_pending=IS_PENDING, chosen=_OWN))
-# Only notifications at once can be pending, and planning that takes most of the time.
-_OF_PERSON_NONE_PENDING = text(_READ.format(is_pending="false", chosen=_OWN))
+_BY_ID = text(_READ.format(chosen="subscriptions.id = :id"))
+_OF_PERSON = text(_READ.format(chosen="subscriptions.user_id = :user ORDER BY subscriptions.id"))
 
 _LISTS = text(f"""
 SELECT id, name FROM ({visible_to(":user")}) seen
@@ -165,8 +164,8 @@ _STOP = text("UPDATE subscriptions SET next_at = NULL WHERE stop_token = :token 
 
 def read_subscription(connection: Connection, subscription_id: int) -> Subscription | None:
     """Return a subscription, or None if it was deleted."""
-    row = connection.execute(_BY_ID, {"id": subscription_id}).one_or_none()
-    return None if row is None else _subscription(row)
+    rows = connection.execute(_BY_ID, {"id": subscription_id}).all()
+    return _subscriptions(connection, rows)[0] if rows else None
 
 
 class Subscriptions:
@@ -192,10 +191,7 @@ class Subscriptions:
     def of(self, user: int) -> Sequence[Subscription]:
         """Return the subscriptions of a person, the oldest first."""
         with translated(), self._engine.connect() as connection:
-            rows = connection.execute(_OF_PERSON_NONE_PENDING, {"user": user}).all()
-            if any(row.rhythm == Rhythm.AT_ONCE for row in rows):
-                rows = connection.execute(_OF_PERSON, {"user": user}).all()
-        return list(map(_subscription, rows))
+            return _subscriptions(connection, connection.execute(_OF_PERSON, {"user": user}).all())
 
     def unscheduled(self, user: int, *, watched: bool) -> Collection[int]:
         """Return the subscriptions with domains that are only checked when somebody asks.
@@ -355,7 +351,12 @@ def _must_exist(found: object) -> None:
         raise NotFound("there is no such subscription")
 
 
-def _subscription(row: Row[Any]) -> Subscription:
+def _subscriptions(connection: Connection, rows: Sequence[Row[Any]]) -> Sequence[Subscription]:
+    news = read_news(connection, [row.id for row in rows if row.is_listening])
+    return [_subscription(row, is_pending=row.id in news and news[row.id].is_owed) for row in rows]
+
+
+def _subscription(row: Row[Any], *, is_pending: bool = False) -> Subscription:
     return Subscription(
         id=row.id,
         user_id=row.user_id,
@@ -370,7 +371,7 @@ def _subscription(row: Row[Any]) -> Subscription:
         problem=row.problem,
         list_name=row.list_name,
         is_active=row.is_active,
-        is_pending=row.is_pending,
+        is_pending=is_pending,
         time_zone=row.time_zone,
         told_position=row.told_position,
         mail_failing_since=row.mail_failing_since,

@@ -10,13 +10,15 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.following.late_reasons import explain_late
 from ppcfetch.following.lateness import Concern, WatchNotice
 from ppcfetch.following.watch_cost import describe_growth
-from ppcfetch.messages.due import UNTOLD_NOTICES
 from ppcfetch.messages.notice import MAX_NAMES, isolate
+from ppcfetch.messages.scope import covers_brand
 from ppcfetch.words import _, number, plural
 
 _UNTOLD = text(f"""
-SELECT untold.* FROM subscriptions, LATERAL ({UNTOLD_NOTICES}) untold
-WHERE subscriptions.id = :id ORDER BY untold.since, untold.domain
+SELECT domain, kind, payer, since, position FROM subscriptions JOIN watch_notices USING (user_id)
+WHERE id = :id AND position > told_notice AND (kind <> 'cost' OR since > created_at)
+    AND {covers_brand("domain")}
+ORDER BY since, domain
 """)  # noqa: S608 -- our own text
 
 

@@ -9,7 +9,7 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.audit import OperatorAction, note
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotFound
-from ppcfetch.messages.due import DOMAINS
+from ppcfetch.messages.scope import DOMAINS
 from ppcfetch.suggestions.forgetting import hide_suggested
 
 # Waits for all who are writing names, and has later ones wait: see `hidden_pattern`.

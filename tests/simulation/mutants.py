@@ -457,11 +457,12 @@ ppcfetch/messages/finding.py
 + else Span(known_after=self._since)
 ppcfetch/messages/due.py
 * a notification is planned anew after a clock change (contract/following/test_crowded_year.py)
-- connection.execute(_PLANNED_TOO_LATE, {"pause": PAUSE}).all()
-+ ()
+- if row.is_planned_too_late:
++ if False:
+ppcfetch/messages/due_rule.py
 * a late notification waits for checks (contract/following/test_crowded_year.py)
-- AND {_HAS_CHECKS} AS must_wait
-+ AND false AS must_wait
+- if not (news.has_checks if is_late else news.has_missed_checks):
++ if True:
 ppcfetch/messages/writing.py
 * a webhook links the domains that it cuts (contract/following/test_crowded_year.py)
 - if notice.more_data:

@@ -1,13 +1,16 @@
 """Notifications after the workers were away, the clock was set back, or the product upgraded."""
 
 import json
+from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 
 import pytest
 
-from ppcfetch.messages.due import MAX_WAIT, queue_due
+from ppcfetch.messages.due import MAX_PER_ROUND, queue_due
+from ppcfetch.messages.due_rule import MAX_WAIT
 from ppcfetch.messages.rhythm import Rhythm
 from ppcfetch.messages.subscriptions import Choice
+from tests.contract.at_once import waiting_behind
 from tests.contract.database_rig import stop_at_ceiling
 from tests.contract.messages.messages_rig import DAY, new_ad
 from tests.contract.messages.test_messages import SHOP, body
@@ -154,3 +157,31 @@ def test_a_check_without_news_is_reported_at_once_only_on_request(reader, box, e
         assert reader.works() == []
 
     assert len(box.mails) == even_if_nothing
+
+
+@pytest.mark.parametrize("is_paused", [False, True])
+def test_a_subscription_that_changes_while_it_is_judged_is_left_alone(reader, is_paused):
+    subscription = reader.subscribed()
+
+    with (
+        ThreadPoolExecutor(1) as threads,
+        waiting_behind(reader.postgres, threads, reader.comes_due) as (holder, start),
+    ):
+        holder.exec_driver_sql("LOCK TABLE phrase_rules")  # Only the news needs it.
+        queued = start()
+        if is_paused:
+            reader.subscriptions.pause(reader.person, subscription.id)
+        holder.rollback()
+
+    assert queued.result() == (0 if is_paused else 1)
+    assert (reader.subscription.next_at is None) is is_paused
+
+
+def test_what_does_not_fit_into_a_round_is_queued_in_the_next(reader):
+    reader.postgres.run(
+        "INSERT INTO subscriptions (user_id, channel, address, rhythm, stop_token, next_at)"
+        " SELECT 1, 'mail', '', 'daily', number, now() FROM generate_series(0, :most) number",
+        most=MAX_PER_ROUND,
+    )
+
+    assert [queue_due(reader.postgres.engine) for _ in range(3)] == [MAX_PER_ROUND, 1, 0]

@@ -29,7 +29,8 @@ from ppcfetch.events.wording_queue import judge_wordings
 from ppcfetch.following.schedule import schedule
 from ppcfetch.following.summary import store_missing
 from ppcfetch.messages.delivery import Outlet, send_message
-from ppcfetch.messages.due import MAX_WAIT, MESSAGE, queue_due
+from ppcfetch.messages.due import MESSAGE, queue_due
+from ppcfetch.messages.due_rule import MAX_WAIT
 from ppcfetch.messages.finding import prepare
 from ppcfetch.messages.subscriptions import Choice
 from ppcfetch.operations.shared_settings import note_settings

@@ -1,0 +1,35 @@
+"""Retired conditions of `ppcfetch.messages.due`, for statements on `subscriptions`."""
+
+from ppcfetch.following.news import MAY_BE_FAILING
+from ppcfetch.messages.due import MESSAGE
+from ppcfetch.messages.scope import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD
+
+IS_UPGRADING = "EXISTS (SELECT FROM wording_queue WHERE retry_at IS NULL AND is_inherited)"
+"""Whether wordings from before an upgrade are still to be stored, each with an earlier position."""
+
+IS_ACTIVE = f"""
+EXISTS (
+    SELECT FROM jobs WHERE kind = '{MESSAGE}' AND subject = 'message ' || subscriptions.id
+        AND state IN ('queued', 'running') AND kind <> 'walk'
+)
+"""
+
+_FOLLOWED = f"FROM ({DOMAINS}) AS wanted JOIN domains ON domains.domain = wanted.domain"
+_PENDING = f"""
+{_FOLLOWED}
+WHERE {HAS_EVENTS.format(after="subscriptions.told_position")}
+    OR domains.checked_at IS NOT NULL AND {IS_UNTOLD}
+    OR domains.attempted_at > subscriptions.told_until
+        AND (subscriptions.even_if_nothing OR {MAY_BE_FAILING})
+"""
+_HAS_FINDINGS = f"""
+EXISTS (
+    SELECT FROM ({ALERTS}) own, coalesce(own.told_position, 0) AS after
+    WHERE EXISTS (SELECT FROM brand_ads WHERE alert_id = own.id AND position > after)
+        OR EXISTS (SELECT FROM brand_findings WHERE alert_id = own.id AND position > after)
+)
+"""
+
+IS_PENDING = f"""
+(rhythm = 'at once' AND next_at IS NOT NULL AND (EXISTS (SELECT {_PENDING}) OR {_HAS_FINDINGS}))
+"""
