@@ -129,7 +129,7 @@ def followed_by(person: str, list_id: str = "NULL") -> str:
     UNION ALL
     SELECT domain, coalesce(added_at, '-infinity')
     FROM ({visible_to(person)}) seen JOIN list_domains ON list_domains.list_id = seen.id
-    WHERE seen.id = {list_id}
+    WHERE {list_id} IS NOT NULL AND seen.id = {list_id}
     """
 
 

@@ -1,4 +1,4 @@
-"""Read the facts by which `due_rule` decides. Each column is the field of the same name there."""
+"""Read the facts by which `due_rule` decides. Columns have the names and order of its fields."""
 
 from collections.abc import Mapping, Sequence
 
