@@ -104,9 +104,9 @@ def _ways_of(person: str) -> str:
     SELECT domain, created_at, false, true FROM brand_alerts alert WHERE alert.user_id = {person}
     UNION ALL
     SELECT domain, added_at, is_rival, true
-    FROM subscriptions chosen JOIN ({visible_to(person)}) seen ON seen.id = chosen.list_id
-    JOIN list_domains ON list_domains.list_id = seen.id
-    WHERE chosen.user_id = {person}
+    FROM subscriptions chosen JOIN list_domains USING (list_id)
+    WHERE chosen.user_id = {person} AND chosen.list_id IS NOT NULL
+        AND EXISTS (SELECT FROM ({visible_to(person)}) seen WHERE id = chosen.list_id OFFSET 0)
     UNION ALL
     SELECT domain, added_at, is_rival, is_checked FROM (
         SELECT id, refresh_every IS NOT NULL OR for_team AND EXISTS (

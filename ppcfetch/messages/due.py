@@ -77,7 +77,8 @@ def queue_due(engine: Engine, every: timedelta | None = None) -> int:
         candidates = read_candidates(connection)
         news = read_news(connection, [one.id for one in candidates])
         candidates = [one for one in candidates if one.id in news]  # Others were just deleted.
-        has_stopped = bool(candidates and why_checks_stopped(connection))
+        is_any_at_once = any(one.rhythm == Rhythm.AT_ONCE for one in candidates)
+        has_stopped = is_any_at_once and bool(why_checks_stopped(connection))
         steps = {one.id: decide(one, news[one.id], has_stopped=has_stopped) for one in candidates}
         locked = _lock(connection, [one for one in candidates if steps[one.id] is not Step.NOTHING])
         _skip_quiet_days(connection, [one for one in candidates if is_quiet(one, news[one.id])])

@@ -30,8 +30,8 @@ WHERE next_at <= now
     AND NOT EXISTS (SELECT FROM wording_queue WHERE retry_at IS NULL AND is_inherited)
 """)  # noqa: S608 -- our own text
 
-# OFFSET 0 has `is_untold` computed once. An alert that is new to a subscription is told from its
-# start. An upgrade of rules that fails holds nothing for longer than a day.
+# Without OFFSET 0, all domains may be scanned for each subscription. An alert that is new to a
+# subscription is told from its start. An upgrade of rules that fails holds nothing for over a day.
 _NEWS = text(f"""
 SELECT sub.id, count(domain) > 0 AS has_domains,
     count(*) FILTER (WHERE is_untold) > 0 AS has_untold,
@@ -45,13 +45,13 @@ SELECT sub.id, count(domain) > 0 AS has_domains,
             SELECT CASE WHEN greatest(chosen_at, added_at) >= told_until THEN 0
                 ELSE told_position END AS after
         ) told
-        WHERE alert.id IN ({alerts_of("sub.user_id")})
+        WHERE alert.id = ANY(ARRAY({alerts_of("sub.user_id")}))
             AND (sub.list_id IS NULL OR list_id IS NOT NULL AND count(followed.domain) > 0)
             AND (EXISTS (SELECT FROM brand_ads WHERE alert_id = alert.id AND position > after)
             OR EXISTS (SELECT FROM brand_findings WHERE alert_id = alert.id AND position > after))
     ) AS has_findings,
     count(*) FILTER (WHERE is_busy) > 0 AS has_checks,
-    count(*) FILTER (WHERE is_busy AND (checked_at > told_until) IS NOT true) > 0
+    count(*) FILTER (WHERE (checked_at > told_until) IS NOT true AND is_busy) > 0
         AS has_missed_checks,
     count(*) FILTER (WHERE domain IN (
         SELECT domain FROM phrase_rules JOIN event_queue USING (domain)
@@ -62,27 +62,27 @@ SELECT sub.id, count(domain) > 0 AS has_domains,
     )) > 0 AS awaits_new_rules
 FROM subscriptions sub
 LEFT JOIN LATERAL ({followed_by("sub.user_id", "sub.list_id")}) followed ON true
-LEFT JOIN domains USING (domain)
-CROSS JOIN LATERAL (
-    SELECT rhythm = 'at once' AND (
+LEFT JOIN LATERAL (
+    SELECT checked_at, attempted_at, rhythm = 'at once' AND (
         EXISTS (SELECT FROM events WHERE domain = domains.domain AND position > told_position)
         OR checked_at IS NOT NULL AND greatest(since, chosen_at) >= told_until
         OR attempted_at > told_until AND (
             even_if_nothing OR attempted_at IS DISTINCT FROM checked_at
             OR complete_fetch_id IN (SELECT id FROM fetches WHERE shrunk)
         )
-    ) AS is_untold OFFSET 0
-) news
+    ) AS is_untold
+    FROM domains WHERE domain = followed.domain OFFSET 0
+) stored ON true
 CROSS JOIN LATERAL (
     SELECT EXISTS (
-            SELECT FROM jobs WHERE kind = 'previews' AND subject = domains.domain
+            SELECT FROM jobs WHERE kind = 'previews' AND subject = followed.domain
                 AND state IN ('queued', 'running')
-        ) OR EXISTS (SELECT FROM preview_backlog WHERE domain = domains.domain AND ads > 0)
-        OR EXISTS (SELECT FROM wording_queue WHERE domain = domains.domain) AS is_being_read
+        ) OR EXISTS (SELECT FROM preview_backlog WHERE domain = followed.domain AND ads > 0)
+        OR EXISTS (SELECT FROM wording_queue WHERE domain = followed.domain) AS is_being_read
 ) reading
 CROSS JOIN LATERAL (
     SELECT rhythm <> 'at once' AND (
-        EXISTS (SELECT FROM fetches WHERE domain = domains.domain AND state = 'active')
+        EXISTS (SELECT FROM fetches WHERE domain = followed.domain AND state = 'active')
         OR checked_at > next_at AND is_being_read
     ) AS is_busy
 ) checking
