@@ -20,7 +20,7 @@ from ppcfetch.errors import PpcFetchError
 from ppcfetch.refresh.fetch import FetchReason
 from ppcfetch.refresh.request import Request, request_refresh
 from ppcfetch.settings import Settings, load_settings
-from ppcfetch.wiring.addresses import EXAMPLES, find_addresses, find_source
+from ppcfetch.wiring.addresses import DEMO_RIVALS, EXAMPLES, find_addresses, find_source
 from ppcfetch.wiring.commands import CommandServices, open_commands
 from ppcfetch.wiring.origin import start_with
 
@@ -29,8 +29,8 @@ def _prepare(settings: Settings) -> None:
     with open_commands(settings) as services:
         warning = start_with(services.writing, find_source(settings)).warning
         is_new = _add_demo_account(settings, services)
-        if is_new and find_addresses(settings).emulated and not warning:
-            _request_examples(services)
+        if find_addresses(settings).emulated and not warning:
+            _request_examples(services, DEMO_RIVALS + (EXAMPLES if is_new else ()))
     click.echo(json.dumps({"warning": warning}))
 
 
@@ -48,9 +48,9 @@ def _add_demo_account(settings: Settings, services: CommandServices) -> bool:
     return True
 
 
-def _request_examples(services: CommandServices) -> None:
-    """Have the examples of the start page read, so that the first visitor finds them full."""
-    for example in EXAMPLES:
+def _request_examples(services: CommandServices, domains: tuple[str, ...]) -> None:
+    """Have the domains of the start page read in this order, so that a visitor finds them full."""
+    for example in dict.fromkeys(domains):
         request_refresh(
             Request(DomainName(example), FetchReason.COMMAND),
             fetches=services.fetches,

@@ -13,12 +13,13 @@ from ppcfetch.cli.files import refuse_dash
 from ppcfetch.cli.processes import install_ocr_option
 from ppcfetch.embedded.supervisor import Supervisor
 from ppcfetch.settings import Settings, load_settings
+from ppcfetch.wiring.addresses import DEMO_RIVALS
 from ppcfetch.wiring.local_stack import LocalStack
 from workers.signals import on_signals
 
 DEMO_EMAIL = "demo@ppcfetch.example"
 DEMO_LOGIN = "demo-login"
-DEMO_DOMAIN = "bluebird-outdoor.example"
+DEMO_DOMAIN = DEMO_RIVALS[0]
 GRACE_SECONDS = 45.0
 
 

@@ -17,7 +17,10 @@ from ppcfetch.errors import ConfigurationError
 from ppcfetch.settings import Settings
 
 PUBLIC_ARCHIVE = GOOGLE.address
+DEMO_RIVALS = ("cobblecrow.example", "fernhide.example", "stout-welt.example")
+"""The emulator's market, in which a price has moved lately on any date."""
 EXAMPLES = (
+    DEMO_RIVALS[0],
     "bluebird-outdoor.example",
     "meridian-travel.example",
     "xn--bcherstube-9db.example",

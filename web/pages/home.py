@@ -1,9 +1,17 @@
 """The start page: useful before anything is typed."""
 
+from functools import partial
+
+from babel.dates import format_date
 from flask import current_app, render_template
 
 from ppcfetch.catalogue.several import read_checks
+from ppcfetch.catalogue.wordings import changes
 from ppcfetch.domain_name import DomainName
+from ppcfetch.events.latest_moves import read_latest_moves
+from ppcfetch.events.words import describe
+from ppcfetch.wiring.addresses import DEMO_RIVALS
+from ppcfetch.words import LOCALE
 from web.http.visitor import current_user, may_browse, services, site
 from web.pages import blueprint
 
@@ -26,4 +34,8 @@ def home() -> str:
         counts=catalogue.counts(),
         checks=checks,
         cards=[one.newest[0] for one in checks.changed if one.newest][:CARDS],
+        demo=catalogue.read(read_latest_moves, DEMO_RIVALS) if site().invented else None,
+        describe=describe,
+        changes=changes,
+        short_day=partial(format_date, format="d MMM", locale=LOCALE),
     )
