@@ -41,7 +41,7 @@ def receive(page, link):
 
 
 def test_pasted_domains_lead_to_a_report_with_one_rival_and_the_authors_verdicts(window, plant):
-    plant.start_worker("bulk")
+    plant.start_worker("bulk", PPCFETCH_PREVIEWS="2000")
     page, idle = window(base_url=plant.site), f"SELECT NOT EXISTS ({steps.BUSY})"
     reader = steps.Reader(page, lambda: wait_until(lambda: plant.one(idle), describe="all is done"))
     page.goto("/register")
@@ -56,6 +56,8 @@ def test_pasted_domains_lead_to_a_report_with_one_rival_and_the_authors_verdicts
     report = client.get_by_role("article")
     for words in (steps.SENDER, steps.COMMENT, steps.ITS_RIVAL, "How you compare"):
         expect(report).to_contain_text(words)
+    for of_the_short_sale in ("Walking Boots", "£157", "£119"):
+        expect(report).to_contain_text(of_the_short_sale)
     expect(report.locator("#brand")).to_contain_text(steps.RESELLER)
     expect(report.locator("#brand")).not_to_contain_text(steps.AGENCY)
     assert steps.OTHER_RIVAL not in client.content()

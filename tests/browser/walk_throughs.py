@@ -8,12 +8,12 @@ from playwright.sync_api import Page, expect
 
 from tests.support.source import ROOT
 
-RIVALS = ("copper-kettle.example", "plumtree-living.example", "sofa-foundry.example")
+RIVALS = ("cobblecrow.example", "fernhide.example", "stout-welt.example")
 BRAND = "bluebird-outdoor.example"
 RESELLER, NAMESAKE = "Summit & Sons Resale", "Bluebird Bakery Ltd"
 LOOK_ALIKE, ITS_PAYER = "bluebird-outlet.example", "Harbour Peak Trading Pte. Ltd."
-CLIENT, ITS_RIVAL = "halfmoon-boots.example", "woolly-thistle.example"
-OTHER_RIVAL = "larkspur-bikes.example"
+CLIENT, ITS_RIVAL = "halfmoon-boots.example", "fernhide.example"
+OTHER_RIVAL = "cobblecrow.example"
 OWNER, AGENCY = "Halfmoon Boot Company Ltd", "Copperline Performance Ltd"
 SENDER, COMMENT = "Northlight Agency", "A reseller still advertises your shop. Shall we write?"
 
@@ -101,9 +101,9 @@ class Reader:
 def watch_rivals(reader, rivals):
     for rival in rivals:
         reader.look_up(rival)
-        wordings = reader.see("What the ads say")
+        reader.see("What the ads say")
         if rival == rivals[0]:
-            reader.picture("wordings", wordings, 365)
+            reader.picture("domain-page", reader.see(rival), 470)
         reader.press("Watch")
         reader.see("Unwatch", "button")
     reader.press("Inbox")
@@ -179,7 +179,7 @@ def create_list(reader, name, client, rivals, *, for_team=False):
 def report_to_a_client(reader):
     """Return the secret link."""
     page = reader.page
-    create_list(reader, "Halfmoon Boots", CLIENT, [ITS_RIVAL, OTHER_RIVAL])
+    create_list(reader, "Halfmoon Boots", CLIENT, [OTHER_RIVAL, ITS_RIVAL])
     reader.settle()
     page.reload()
     reader.see("What changed")

@@ -121,8 +121,8 @@ def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
         assert password in first.text()
         assert (folder / "var" / "demo-login").stat().st_mode & 0o777 == 0o600
         wait_until(
-            lambda: "Recently checked" in visitor.get("/").get_text(),
-            describe="the examples are read without being asked for",
+            lambda: any("£" in row.text for row in visitor.get("/").select("#demo li")),
+            describe="the start page shows a price move without being asked",
             timeout=PATIENCE,
         )
         visitor.log_in(email, password)

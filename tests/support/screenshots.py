@@ -85,8 +85,10 @@ def take_pictures(site: str, data: Path) -> None:
         page.set_default_timeout(PATIENCE * 1000)
         reader = steps.Reader(page, partial(settle, data), save)
         reader.settle()
-        page.goto(f"{site}/domains/{steps.BRAND}")
-        reader.picture("domain-page", page.locator("body"), 808)
+        page.goto(site)
+        moves = page.locator("#demo").bounding_box()
+        assert moves is not None
+        reader.picture("start-page", page.locator("body"), moves["y"] + moves["height"] + MARGIN)
         address, password = (data / DEMO_LOGIN).read_text("utf-8").split()
         reader.press("Sign in", within=page.get_by_role("banner"))
         reader.fill("E-mail address", address)

@@ -1,5 +1,8 @@
 """The start page of a visitor."""
 
+from ppcfetch.domain_name import DomainName
+from ppcfetch.refresh.fetch import FetchState
+from ppcfetch.wiring.addresses import DEMO_RIVALS
 from tests.contract.web.test_lists import words
 from tests.support.site import NAME, a_fetch, an_ad
 
@@ -18,3 +21,22 @@ def test_advertisers_with_equal_names_are_told_apart(site):
 
     for part in ("td.said", "ul.ads"):
         assert f"{NAME} (ID …004711)" in words(page, part)
+
+
+def test_what_is_stored_is_folded_away_below_what_the_site_is_for(site):
+    site.store(a_fetch(), ads=[an_ad(1)], count=1, advertisers=1)
+
+    page = site.visitor().get("/")
+
+    assert "your rivals" in words(page, "h1")
+    for title in ("Recently checked", "Stored here"):
+        assert title in words(page, "main details:not([open])")
+
+
+def test_the_demo_waits_for_its_rivals_only_while_one_is_being_checked(site):
+    demo = site.variant(invented=True)
+    assert words(demo.visitor().get("/"), "#demo") == ""
+
+    site.store(a_fetch(FetchState.ACTIVE, domain=DomainName(DEMO_RIVALS[0])))
+
+    assert "still being read" in words(demo.visitor().get("/"), "#demo [hx-get]")

@@ -1,0 +1,122 @@
+"""The demo shows true price moves: on whichever date it begins, and on its later days."""
+
+import re
+from datetime import timedelta
+
+import pytest
+from bs4 import BeautifulSoup
+
+from fixtures.emulator.archive import Archive
+from fixtures.emulator.calls import Calls
+from fixtures.emulator.days import day_of
+from ppcfetch.domain_name import DomainName
+from ppcfetch.refresh.fetch import FetchReason
+from ppcfetch.refresh.request import Request, request_refresh
+from ppcfetch.wiring.addresses import DEMO_RIVALS, EXAMPLES
+from tests.bench.market.agency import CHECK_HOUR, date_of, open_agency
+from tests.support.archives.emulated import SEED
+from tests.support.tiers import first_only, sample
+
+ROUND = 84
+"""After so many days, all prices of the demo repeat."""
+PRICE = re.compile(r"£\d+")
+THING = re.compile(r"\w+ Boots|Brogues")
+
+
+@pytest.fixture
+def agency(empty_database_url, redis_url):
+    with open_agency(empty_database_url, redis_url) as opened:
+        yield opened
+
+
+def start(agency, day):
+    """Do what `ppcfetch up` does on a day."""
+    emulator = agency.emulator
+    emulator.calls = Calls(Archive(SEED, date_of(day)), emulator.calls.director)
+    check(agency, day)
+
+
+def check(agency, day):
+    services = agency.site.services
+    agency.set_clock(day, CHECK_HOUR)
+    for rival in DEMO_RIVALS:
+        request = Request(DomainName(rival), FetchReason.COMMAND)
+        request_refresh(request, fetches=services.fetches, publisher=services.publisher)
+    agency.work()
+
+
+def start_page(agency, **config):
+    return agency.site.variant(**{"invented": True} | config).visitor().get("/")
+
+
+def price_moves(page, rows="#demo li"):
+    """Return the thing and the two prices of each row that has them."""
+    texts = (one.get_text(" ") for one in BeautifulSoup(page.text, "lxml").select(rows))
+    found = ((THING.search(text), frozenset(PRICE.findall(text))) for text in texts)
+    return {(thing[0], prices) for thing, prices in found if thing and len(prices) == 2}
+
+
+def true_moves(day):
+    """Return the same for each ad that has replaced another lately, from the archive alone."""
+    archive, found = Archive(SEED, date_of(day)), set()
+    for rival in DEMO_RIVALS:
+        ads = [
+            (thing[0], price[0], day_of(ad.first_us), day_of(ad.last_us))
+            for ad in archive.all_ads(rival)
+            if (thing := THING.search(ad.wording.headline))
+            and (price := PRICE.search(ad.wording.headline))
+        ]
+        found |= {
+            (thing, frozenset({was, now}))
+            for thing, now, first, _ in ads
+            for same, was, _, last in ads
+            if same == thing and (first - last).days == 1 and first > date_of(day) - timedelta(36)
+        }
+    return found
+
+
+def assert_true_moves(agency, day):
+    shown = price_moves(start_page(agency))
+    assert len(shown) >= len(DEMO_RIVALS), f"on day {day}"
+    assert shown <= true_moves(day), f"on day {day}"
+    # Who has signed in finds the examples in the empty inbox.
+    example = agency.person.get(f"/domains/{EXAMPLES[0]}")
+    headline = price_moves(example, "#glance .lead")
+    assert headline, f"on day {day}"
+    assert headline <= true_moves(day), f"on day {day}"
+
+
+@pytest.mark.parametrize("day", first_only(range(0, ROUND, sample(29, soak=1))))
+def test_a_first_start_shows_true_price_moves_on_any_date(agency, day):
+    start(agency, day)
+
+    assert_true_moves(agency, day)
+    assert "hx-get" not in start_page(agency).text
+    agency.person.post("/lists", name="Boots", rivals="\n".join(DEMO_RIVALS), watch=1)
+    assert price_moves(agency.person.get("/"), "main li")
+
+
+@pytest.mark.proof
+def test_later_starts_show_the_moves_of_their_own_days(agency):
+    for day in (0, 1, 9, 45, 170, 171, 700, 701):
+        start(agency, day)
+
+        assert_true_moves(agency, day)
+
+
+def test_the_moves_stay_while_one_emulator_runs_for_months(agency):
+    start(agency, 0)
+    first = price_moves(start_page(agency))
+
+    check(agency, 100)
+
+    assert price_moves(start_page(agency)) == first != set()
+
+
+def test_only_a_public_site_with_invented_ads_shows_the_moves(agency):
+    start(agency, 0)
+
+    assert price_moves(start_page(agency))
+    assert "boot makers" not in start_page(agency, invented=False).text
+    for hidden in (start_page(agency, public=False), start_page(agency, signed_in_only=True)):
+        assert not any(word in hidden.text for word in ("£", "boot makers", *DEMO_RIVALS))
