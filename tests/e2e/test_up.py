@@ -15,6 +15,7 @@ import psutil
 import pytest
 
 from ppcfetch.embedded import running
+from ppcfetch.wiring.addresses import DEMO_RIVALS
 from ppcfetch.wiring.local_stack import free_port
 from tests.e2e.loopback import ask
 from tests.e2e.visitor import Visitor
@@ -121,8 +122,8 @@ def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
         assert password in first.text()
         assert (folder / "var" / "demo-login").stat().st_mode & 0o777 == 0o600
         wait_until(
-            lambda: any("£" in row.text for row in visitor.get("/").select("#demo li")),
-            describe="the start page shows a price move without being asked",
+            lambda: {one.text for one in visitor.get("/").select("details a")} > set(DEMO_RIVALS),
+            describe="the demo's rivals and the examples are checked without being asked for",
             timeout=PATIENCE,
         )
         visitor.log_in(email, password)
