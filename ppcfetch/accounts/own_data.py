@@ -35,6 +35,9 @@ TABLES = {
     "offer_links": "SELECT * FROM offer_links WHERE user_id = :user ORDER BY list_id",
     "reports": "SELECT * FROM reports WHERE user_id = :user ORDER BY id",
     "report_choices": "SELECT * FROM report_choices WHERE user_id = :user ORDER BY chosen_at",
+    "logo": """
+        SELECT uploaded_at, encode(body, 'base64') AS webp_base64 FROM logos WHERE user_id = :user
+    """,
     "saved_ads": "SELECT * FROM saved_ads WHERE user_id = :user ORDER BY id",
     "subscriptions": "SELECT * FROM subscriptions WHERE user_id = :user ORDER BY id",
     "name_searches": "SELECT * FROM suggestion_requests WHERE user_id = :user ORDER BY id",

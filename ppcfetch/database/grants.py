@@ -111,6 +111,7 @@ RIGHTS = {
     "list_domains": Rights(READ, WRITE, READ),
     "list_watches": Rights(READ, WRITE, READ),
     "lists": Rights(READ, WRITE, READ),
+    "logos": Rights(NONE, WRITE, NONE),
     "offer_links": Rights(NONE, WRITE, NONE),
     "report_choices": Rights(NONE, WRITE, NONE),
     "reports": Rights(NONE, WRITE, NONE),

@@ -37,7 +37,10 @@ class Period:
 
     @classmethod
     def parse(cls, first: str, last: str, today: date) -> "Period":
-        """Return the period between two ISO dates. Raises: NotAllowedNow, which says why not."""
+        """Return the period between two ISO dates. Raises: NotAllowedNow, which says why not.
+
+        The day after `today` is already today for readers further east, and stands for `today`.
+        """
         try:
             period = cls(date.fromisoformat(first), date.fromisoformat(last))
         except ValueError:
@@ -45,9 +48,10 @@ class Period:
         earliest = archive_day(RECORDS_BEGIN) + DAY
         if period.first > period.last:
             raise NotAllowedNow(_("The period ends before it begins."))
-        if period.last > today:
+        if period.last > today + DAY:
             sentence = _("The period must end by {}, which is today in Pacific time.")
             raise NotAllowedNow(sentence.format(day(today)))
+        period = cls(min(period.first, today), min(period.last, today))
         if period.first < earliest:
             sentence = _("The archive has no exact dates before {}.")
             raise NotAllowedNow(sentence.format(day(earliest)))

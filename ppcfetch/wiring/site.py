@@ -37,6 +37,7 @@ from ppcfetch.refresh.postgres.requesters import PostgresRequesters
 from ppcfetch.reports.choices import ReportChoices
 from ppcfetch.reports.links import ReportLinks
 from ppcfetch.reports.list_addresses import ListAddresses
+from ppcfetch.reports.logos import Logos
 from ppcfetch.reports.offer_links import OfferLinks
 from ppcfetch.reports.saved_ads import SavedAds
 from ppcfetch.settings import Settings
@@ -100,6 +101,7 @@ class Services:
     second_factors: SecondFactors | None = None
     address_changes: AddressChanges | None = None
     form_answers: FormAnswers | None = None
+    logos: Logos | None = None
 
 
 @contextmanager
@@ -160,6 +162,7 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             list_addresses=ListAddresses(writing),
             saved_ads=SavedAds(writing),
             report_choices=ReportChoices(writing),
+            logos=Logos(writing),
             second_factors=SecondFactors(writing),
             address_changes=AddressChanges(writing),
             form_answers=FormAnswers(redis, Keys()),

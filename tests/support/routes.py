@@ -191,7 +191,7 @@ ROUTES: Mapping[str, Route] = {
         "/account/delete",
         *("api_keys", "followers", "list_domains", "lists", "sessions", "subscriptions"),
         *("brand_ads", "brand_alerts", "brand_findings", "reports", "users", "visits", "watches"),
-        *("address_changes", "offer_links"),
+        *("address_changes", "logos", "offer_links"),
         current=PASSWORD,
     ),
     "own_account.delete_key": private("/account/keys/1000/delete", "api_keys"),
@@ -285,6 +285,7 @@ ROUTES: Mapping[str, Route] = {
     "passwords.show_forgotten": Route("/password"),
     "passwords.show_new": Route(f"/password/{LINK}"),
     "pages.watch_feed": Route(f"/watch/{FEED}.json"),
+    "reports.change_logo": private("/lists/5/report/logo", "logos", remove=""),
     "reports.compose": Route(f"/lists/5/report?client={DOMAIN}", is_private=True),
     "reports.preview": private(
         "/lists/5/report",
@@ -298,6 +299,7 @@ ROUTES: Mapping[str, Route] = {
         **{"client": BUSY, "from": "2024-01-01", "to": "2024-01-31"},
     ),
     "reports.show": Route("/reports/secret"),
+    "reports.show_logo": Route(f"/reports/logos/{FEED}.webp"),
     "second_factor.ask_code": Route("/login/code"),
     "second_factor.send_code": Route("/login/code", frozenset(), {"code": "123456"}),
     "second_factor.show": Route("/account/second-factor", is_private=True),
@@ -394,6 +396,7 @@ def store_examples(site: Site) -> None:
         assert ada.post(path, data=form).status_code == 303
     store_list(site, str(DOMAIN), BUSY, "unread.example")
     site.run("UPDATE list_domains SET is_rival = true WHERE domain = :domain", domain=DOMAIN.name)
+    site.run("INSERT INTO logos VALUES (:user, :secret, 'RIFF')", user=ADA.id, secret=FEED)
     site.run("INSERT INTO offer_links VALUES (5, :user, 'secret')", user=ADA.id)
     site.run(
         "INSERT INTO reports"

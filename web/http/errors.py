@@ -28,6 +28,7 @@ from ppcfetch.errors import (
     Unavailable,
 )
 from ppcfetch.refresh.request import TooManyActive
+from ppcfetch.reports.logos import LOGO_RULE
 from ppcfetch.words import _
 from web.http.forms import SAFE_METHODS, ForeignForm, FormExpired, NotOverHttps
 from web.http.notes import Note, leave_note
@@ -131,6 +132,8 @@ def _limit_passed() -> str:
     if 0 < (request.content_length or 0) <= most:
         return _("A form may have at most {} fields.").format(request.max_form_parts)
     size = f"{most / 2**20:g} MiB" if most >= 2**20 else f"{most / 2**10:g} KiB"
+    if request.endpoint == "reports.change_logo":
+        return f"{_('That is too large.')} {LOGO_RULE}"
     if request.endpoint == "lists.preview":
         return _(
             "That is too large: the limit is {}. Keep only the column with the domains, or copy"

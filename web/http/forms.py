@@ -14,16 +14,21 @@ import structlog
 from flask import Flask, Request, Response, g, request
 from werkzeug.exceptions import BadRequest, Forbidden
 
+from ppcfetch.reports.logos import MAX_LOGO_BYTES
 from ppcfetch.words import _
 from web.http.visitor import cookie, is_api, keep_private, session_token, set_cookie, site
 
 COOKIE = "form"
 TOKEN_FIELD = "csrf_token"  # noqa: S105 - the name of a field
 MASK_BYTES = 32
-LARGE_FORMS = dict.fromkeys(
-    ("lists.add", "lists.create", "lists.preview", "lists.remove", "lists.set_role"),
-    2 * 1024 * 1024,
-) | dict.fromkeys(("reports.preview", "reports.share"), 512 * 1024)
+LARGE_FORMS = {
+    **dict.fromkeys(
+        ("lists.add", "lists.create", "lists.preview", "lists.remove", "lists.set_role"),
+        2 * 1024 * 1024,
+    ),
+    **dict.fromkeys(("reports.preview", "reports.share"), 512 * 1024),
+    "reports.change_logo": MAX_LOGO_BYTES,
+}
 """The most bytes of the forms that may be larger than others, by route."""
 SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS"})
 BY_LINK = frozenset({"messages.stop"})

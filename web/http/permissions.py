@@ -40,6 +40,7 @@ ALWAYS_OPEN = frozenset(
         "pictures.show",
         "lists.load_offers",
         "reports.show",
+        "reports.show_logo",
         "second_factor.ask_code",
         "second_factor.send_code",
     }
@@ -173,6 +174,7 @@ SIGNED_IN = frozenset(
         "pages.request_name_search",
         "pages.mark_advertiser",
         "pages.request_preview",
+        "reports.change_logo",
         "reports.compose",
         "reports.preview",
         "reports.revoke",

@@ -22,7 +22,7 @@ from ppcfetch.reports.period import Period
 from ppcfetch.words import LOCALE, _, plural
 from web.http.visitor import require_user, services, site
 from web.lists.offers import describe_left_out, offer_links
-from web.lists.periods import named_periods, period_of
+from web.lists.periods import describe_early_end, named_periods, period_of
 from web.rendering.charts import offer_bars, sparkline
 
 STATES = {
@@ -51,6 +51,7 @@ def overview_of(kept: KeptList) -> Mapping[str, object]:
         "overview": found,
         "periods": named_periods(),
         "period_problem": problem,
+        "early_end": "" if problem else describe_early_end(args.get("to"), period),
         "period_name": name_period(period),
         "charted_name": name_period(period.charted),
         "within": partial(_within, kept.id),

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from ppcfetch.days import archive_today
 from ppcfetch.errors import InvalidFilter, NotAllowedNow
 from ppcfetch.reports.period import Period
-from ppcfetch.words import _
+from ppcfetch.words import _, day
 
 
 def named_periods() -> Mapping[str, Period]:
@@ -26,6 +26,12 @@ def period_of(first: object, last: object) -> Period:
     today = archive_today()
     try:
         end = Period.parse(str(last or today), str(last or today), today).last
-        return Period.parse(str(first), str(end), today) if first else Period.until(end)
+        return Period.parse(str(first), str(last or end), today) if first else Period.until(end)
     except NotAllowedNow as refusal:
         raise InvalidFilter(str(refusal)) from None
+
+
+def describe_early_end(asked: str | None, period: Period) -> str:
+    """Return why a period ends a day before the one that was asked for; else nothing."""
+    sentence = _("The period ends on {}, which is still today in the archive’s Pacific time.")
+    return sentence.format(day(period.last)) if asked == str(period.after) else ""

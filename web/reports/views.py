@@ -1,8 +1,9 @@
 """Client reports: the page on which one is made, and its secret link."""
 
 from http import HTTPStatus
+from uuid import UUID
 
-from flask import Blueprint, g, redirect, render_template, request, url_for
+from flask import Blueprint, Response, g, redirect, render_template, request, url_for
 from werkzeug.datastructures import MultiDict
 from werkzeug.wrappers import Response as Answer
 
@@ -12,12 +13,14 @@ from ppcfetch.events.history import describe_wording_limit
 from ppcfetch.following.roles import read_roles
 from ppcfetch.reports.competitor_report import CompetitorReport, read_competitor_report
 from ppcfetch.reports.links import ReportLinks
+from ppcfetch.reports.logos import LOGO_RULE, Logos
+from ppcfetch.reports.period import DAY
 from ppcfetch.reports.report import COMPARED, MAX_COMMENT, MAX_SENDER, MAX_TITLE, read_report
 from ppcfetch.verdicts.words import VERDICTS
 from ppcfetch.words import _
 from web.http.notes import Note, leave_note
 from web.http.visitor import keep_private, require_user, services, site
-from web.lists.periods import named_periods
+from web.lists.periods import describe_early_end, named_periods
 from web.reports.form import (
     brief_of,
     comment_among,
@@ -58,7 +61,8 @@ def share(list_id: int) -> Answer | tuple[str, int]:
         return _page(list_id, request.form, str(refusal))
     report_choices().remember(ticks.brief, ticks.unticked)
     g.back += f"&from={ticks.brief.period.first}&to={ticks.brief.period.last}"
-    return _back(_("The link is ready: it is the first one below."))
+    ready = _("The link is ready: it is the first one below.")
+    return _back(f"{ready} {describe_early_end(form['to'], ticks.brief.period)}".strip())
 
 
 @blueprint.post("/lists/<int:list_id>/report/links/<int:link_id>/revoke")
@@ -68,6 +72,31 @@ def revoke(list_id: int, link_id: int) -> Answer:
     if _links().revoke(list_id, require_user().id, link_id):
         return _back(_("The link is revoked. It no longer opens the report."))
     return _back(_("You have no such link. It may have been revoked already."))
+
+
+@blueprint.post("/lists/<int:list_id>/report/logo")
+def change_logo(list_id: int) -> tuple[str, int]:
+    """Replace or remove the person's logo, and show the report again with its comment."""
+    _enter(list_id)
+    user, file = require_user(), request.files.get("logo")
+    try:
+        if "remove" in request.form:
+            _logos().remove(user.id)
+        else:
+            _logos().replace(user.id, file.read() if file else b"")
+    except NotAllowedNow as refusal:
+        return _page(list_id, request.form, str(refusal))
+    return _page(list_id, request.form)
+
+
+@blueprint.get("/reports/logos/<uuid:secret>.webp")
+def show_logo(secret: UUID) -> Response:
+    """Send a logo to whoever has its address from a report."""
+    keep_private()
+    body = _logos().find(secret)
+    if body is None:
+        raise NotFound("there is no such logo")
+    return Response(body, mimetype="image/webp")
 
 
 @blueprint.get("/reports/<path:secret>")
@@ -81,13 +110,15 @@ def show(secret: str) -> tuple[str, int]:
         about = _about(read(read_competitor_report, brief))
     else:
         about = {"report": read(read_report, brief), "verdicts": VERDICTS}
-    return render_template("reports/shared.html", **about), HTTPStatus.OK
+    logo = _logos().secret_of(brief.user_id)
+    return render_template("reports/shared.html", logo=logo, **about), HTTPStatus.OK
 
 
 def _page(list_id: int, sent: MultiDict[str, str], problem: str | None = None) -> tuple[str, int]:
     user, read = require_user(), services().catalogue.read
     kept = services().lists.get(list_id, user.id)
-    roles, is_posted = read(read_roles, list_id), request.method == "POST"
+    roles = read(read_roles, list_id)
+    is_posted = request.endpoint in {"reports.preview", "reports.share"}
     form, unticked = fill_in(list_id, roles, sent, is_posted=is_posted)
     report, ticks, links = None, None, _links().of_list(list_id, user.id)
     form.setdefault("comment", "" if is_posted else comment_among(links, form))
@@ -108,7 +139,10 @@ def _page(list_id: int, sent: MultiDict[str, str], problem: str | None = None) -
         others=[one for one in (*roles.rivals, *roles.clients) if one.name != form["client"]],
         rivals=rivals_in(form),
         periods=named_periods(),
-        today=archive_today(),
+        latest_day=archive_today() + DAY,
+        early_end=describe_early_end(form["to"], report.brief.period) if report else "",
+        logo=_logos().secret_of(user.id),
+        logo_rule=LOGO_RULE,
         links=links,
         problem=problem,
         most_choices=COMPARED - 1,
@@ -132,6 +166,13 @@ def _links() -> ReportLinks:
     if links is None:
         raise NotFound("this site has no reports")
     return links
+
+
+def _logos() -> Logos:
+    logos = services().logos
+    if logos is None:
+        raise NotFound("this site has no reports")
+    return logos
 
 
 def _enter(list_id: int) -> None:

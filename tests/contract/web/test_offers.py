@@ -3,6 +3,7 @@
 import csv
 from datetime import UTC, datetime, timedelta
 from io import StringIO
+from urllib.parse import urlencode
 
 import pytest
 from bs4 import BeautifulSoup
@@ -13,6 +14,7 @@ from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.events.kinds import Kind
 from ppcfetch.reports.report import COMPARED
+from ppcfetch.words import day
 from tests.contract.pages_rig import ad, fetched
 from tests.support.routes import store_list
 from tests.support.site import ADA, BOB, send
@@ -270,9 +272,26 @@ def test_an_offer_runs_again_when_its_ad_is_resumed(site, ada):
 
 
 def test_a_running_offer_has_its_latest_words(site, ada):
-    for day in (24, 31):
-        said = f"Resole Any Pair for £65 Until {day} Dec"
+    for last in (24, 31):
+        said = f"Resole Any Pair for £65 Until {last} Dec"
         site.run("UPDATE ad_content SET headline = :said WHERE headline LIKE 'Resole%'", said=said)
         judge_now(site.engine)
 
     assert [one for one in texts(ada, "/lists/5", ".offers a") if "Resole" in one] == [said]
+
+
+@pytest.mark.parametrize("days", [1, 8])
+def test_a_period_that_ends_on_the_readers_today_ends_on_the_last_day_that_there_is(ada, days):
+    today = archive_today()
+    theirs = today + timedelta(days=1)
+    period = {"from": theirs - timedelta(days=days - 1), "to": theirs}
+    said = f"The period ends on {day(today)}, which is still today in the archive’s Pacific time."
+
+    for page in ("/lists/5", "/lists/5/report"):
+        assert said in texts(ada, f"{page}?{urlencode(period)}", ".note")
+        assert said not in texts(ada, f"{page}?to={today}", ".note")
+        assert "must end by" in ada.get(f"{page}?to={theirs + timedelta(days=1)}").text
+    assert f'value="{theirs}" max="{theirs}"' in ada.get(f"/lists/5/report?to={theirs}").text
+    made = send(ada, "/lists/5/report/links", "/account", client=CLIENT, **period)
+    assert made.location.endswith(f"&to={today}")
+    assert said in ada.get(made.location).text
