@@ -21,6 +21,7 @@ from ppcfetch.reports.changes import (
     with_unticked_keys,
     without_unticked,
 )
+from ppcfetch.reports.current_offers import Shop, read_shops_of_report
 from ppcfetch.reports.period import DAY, Period
 from ppcfetch.reports.report import RIVALS, Brief, Report, read_shown_saved, read_standings
 from ppcfetch.reports.trends import Trend, read_trends
@@ -72,6 +73,9 @@ class CompetitorReport:
     """Whether ads of its domains are still being read, or their past filled in."""
     choices: Sequence[Changes] = ()
     """The changes with the rows that the author has unticked."""
+    shops: Sequence[Shop] = ()
+    """What the client and the first rivals offer at the end of the period."""
+    more_shops: int = 0
 
     @property
     def counts(self) -> Counter[ChangeKind]:
@@ -92,6 +96,7 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
     keys = {change.ad_key for one in detailed for change in one.listed if change.ad_key}
     ads = read_ads_by_key(connection, keys | {one.key for one in saved})
     shown = {one.domain: _showing(one, ads) for one in detailed}
+    shops = read_shops_of_report(connection, basis)
     return CompetitorReport(
         brief=brief,
         made_at=basis.made_at,
@@ -105,6 +110,8 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
         or _pick(list(shown.values())),
         is_unfinished=is_unfinished(connection, domains),
         choices=[with_unticked_keys(one, brief.unticked) for one in every],
+        shops=shops,
+        more_shops=basis.listed - len(shops),
     )
 
 

@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
 from enum import StrEnum
-from typing import Any
+from typing import Any, NamedTuple
 
 from sqlalchemy import Connection, Row
 
@@ -37,12 +37,13 @@ from ppcfetch.words import plain
 
 # Ads from before the period count only for the day on which the offer began.
 _SHOWN = planned_once(f"""
-SELECT asked.domain, shown.*
+SELECT asked.domain, shown.*, began.day AS began_on, began.is_suspect, began.is_doubted
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 CROSS JOIN LATERAL (
     SELECT topic, advertiser_id, min(first_day) AS first_day, max(last_day) AS last_day,
         count(DISTINCT creative_id) FILTER (WHERE last_day >= :first) AS ads,
         max(last_day) FILTER (WHERE replaced_on IS NULL) AS current_day,
+        bool_or(picture IS NULL) OR count(DISTINCT picture) > 1 AS is_certain,
         (array_agg(creative_id ORDER BY last_day DESC, creative_id))[1] AS creative_id,
         (array_agg(phrase_id ORDER BY last_day DESC, replaced_on DESC, phrase_id))[1] AS phrase_id,
         array_agg(DISTINCT phrase_id) FILTER (WHERE last_day >= :first) AS phrase_ids
@@ -67,6 +68,15 @@ CROSS JOIN LATERAL (
     GROUP BY topic, advertiser_id
     HAVING max(last_day) >= :first
 ) shown
+LEFT JOIN LATERAL (
+    SELECT day, is_doubted, move ->> 'kind' = '{MoveKind.PERHAPS_CHANGED}' AS is_suspect FROM events
+    WHERE domain = asked.domain AND advertiser_id = shown.advertiser_id AND move IS NOT NULL
+        AND CAST(move ->> 'topic' AS integer) = shown.topic
+        AND day <= :last AND away_since IS NULL AND NOT is_withdrawn
+        AND (move ->> 'kind', move -> 'family')
+            IS DISTINCT FROM ('{MoveKind.VARIANT}', move -> 'topic')
+    ORDER BY day DESC, id DESC LIMIT 1
+) began ON true
 ORDER BY ads DESC, topic, advertiser_id
 """)
 
@@ -78,6 +88,17 @@ class OfferState(StrEnum):
     CHANGED = "changed"
     RUNNING = "running"
     ENDED = "ended"
+
+
+class Run(NamedTuple):
+    """The latest stretch of days in which a domain's owner has made an offer."""
+
+    since: date | None
+    last_day: date
+    unedited_day: date | None
+    """The last day of the ads that still have these words."""
+    is_doubted: bool
+    """Whether it began as a change, and its own number rests on a picture that may be misread."""
 
 
 @fast_init
@@ -119,6 +140,8 @@ class Offer:
     """Its phrases with further subjects, such as other towns."""
     former_topics: Collection[int] = ()
     """Those of its phrases under earlier rules."""
+    run: Run | None = None
+    """None if only others make it, or it has ended or was replaced by the end of the period."""
 
     @property
     def values(self) -> tuple[Amount | None, Amount | None]:
@@ -218,10 +241,11 @@ def _offers(
     domain: str, shown: Mapping[int, Sequence[Row[Any]]], events: Sequence[Event], facts: _Facts
 ) -> Iterator[Offer]:
     """Yield a domain's offers. One that a change has replaced, and that has ended, is left out."""
-    period, began, ended, replaced = facts.period, {}, {}, set()
+    period, began, ended, replaced = facts.period, {}, {}, dict[int, date]()
     for event, move in ((one, one.move) for one in events if one.move):
         if move.old_topic and move.kind is not MoveKind.VARIANT and event.day <= period.last:
-            replaced.add(move.old_topic)
+            is_proven = move.kind is not MoveKind.PERHAPS_CHANGED and event.is_owners
+            replaced[move.old_topic] = event.day if is_proven else date.min
         if is_within(event, period) and event.kind is Kind.WORDING_ENDED:
             ended[move.topic] = event
         elif is_within(event, period) and not move.is_further_subject:
@@ -239,6 +263,8 @@ def _offers(
             offer = replace(
                 offer, state=OfferState.ENDED, has_ended=True, move=end.move if end else None
             )
+        elif (run := _run(rows, facts)) and run.last_day > replaced.get(topic, date.min):
+            offer = replace(offer, run=run)
         yield _begun(offer, start, shown, facts) if start else offer
 
 
@@ -270,6 +296,15 @@ def _running(domain: DomainName, rows: Sequence[Row[Any]], facts: _Facts) -> Off
         variants=[plain(one.quote) for one in others if one.is_variant],
         former_topics={topic for one in (phrase, *others) for topic in one.former_topics},
     )
+
+
+def _run(rows: Sequence[Row[Any]], facts: _Facts) -> Run | None:
+    """Return the run of the owner's account that has shown an offer last."""
+    own = (row for row in rows if not _is_others(row, facts.owners))
+    if (row := max(own, key=lambda one: one.last_day, default=None)) is None:
+        return None
+    is_doubted = bool(row.is_suspect or (row.is_doubted and not row.is_certain))
+    return Run(row.began_on or row.first_day, row.last_day, row.current_day, is_doubted)
 
 
 def _begun(

@@ -21,6 +21,7 @@ from ppcfetch.events.ranking import (
 )
 from ppcfetch.events.selection import REPORTED, Span, read_events, with_details
 from ppcfetch.following.roles import Roles, read_roles
+from ppcfetch.reports.current_offers import Shop, read_shops
 from ppcfetch.reports.offers import Offer, is_within, read_offers, read_offers_with, span_of_moves
 from ppcfetch.reports.period import Period
 from ppcfetch.reports.report import COMPARED
@@ -40,6 +41,8 @@ class ListOffers:
     offers: Sequence[Offer]
     left_out: int
     """Domains beyond the first `COMPARED`, whose offers were not read."""
+    shops: Sequence[Shop] = ()
+    """What the domains offer at the end of the period, clients first; on a page, of the first."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +72,8 @@ def read_list_offers(
     roles = read_roles(connection, list_id)
     domains = _compared(roles)
     left_out = len(roles.clients) + len(roles.rivals) - len(domains)
-    return ListOffers(roles, read_offers(connection, domains, period, viewer), left_out)
+    offers = read_offers(connection, domains, period, viewer)
+    return ListOffers(roles, offers, left_out, read_shops(connection, domains, period, offers))
 
 
 def read_overview(
@@ -81,7 +85,8 @@ def read_overview(
     span, in_table = Span(first_day=period.first, last_day=period.last), set(compared)
     moves = read_events(connection, every, span_of_moves(period), viewer, kinds=WORDINGS)
     offers = read_offers_with(connection, compared, period, viewer, events=moves)
-    listed = ListOffers(roles, offers, len(every) - len(compared))
+    shops = read_shops(connection, compared[:_SIDE_BY_SIDE], period, offers)
+    listed = ListOffers(roles, offers, len(every) - len(compared), shops)
     kinds = REPORTED - WORDINGS
     events = read_events(connection, every, span, viewer, kinds=kinds, summed=True, routine=False)
     events += [one for one in moves if is_within(one, period)]

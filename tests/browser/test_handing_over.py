@@ -54,7 +54,7 @@ def test_pasted_domains_lead_to_a_report_with_one_rival_and_the_authors_verdicts
 
     assert reader.has_missed("Report to a client") == set()
     report = client.get_by_role("article")
-    for words in (steps.SENDER, steps.COMMENT, steps.ITS_RIVAL, "How you compare"):
+    for words in (steps.SENDER, steps.COMMENT, steps.ITS_RIVAL, "Number of ads"):
         expect(report).to_contain_text(words)
     expect(report.locator("#brand")).to_contain_text(steps.RESELLER)
     expect(report.locator("#brand")).not_to_contain_text(steps.AGENCY)

@@ -8,6 +8,7 @@ from ppcfetch.following.roles import Role
 from ppcfetch.phrases.moves import MoveKind
 from ppcfetch.phrases.splitting import Place
 from ppcfetch.prices.terms import AmountRole
+from ppcfetch.reports.current_offers import Benefit
 from ppcfetch.reports.offers import OfferState
 from ppcfetch.reports.overview import read_list_offers
 from web.api.answers import Answer
@@ -50,6 +51,16 @@ class ListOffer(Answer):
     amount_role: AmountRole | None = Field(default=None, description="what `value` means")
     move: MoveKind | None = Field(default=None, description="later releases may add kinds")
     found_in: Place = Field(default=Place.HEADLINE, description="where the phrase stands in its ad")
+    current_kind: Benefit | None = Field(
+        default=None, description="null unless the owner still makes it at the end of the period"
+    )
+    current_rank: int | None = Field(
+        default=None, description="1 is the domain's best offer of this kind and unit"
+    )
+    current_value: float | None = None
+    current_unit: str | None = Field(default=None, description="such as `$/month`, `%` or `days`")
+    current_since: date | None = None
+    is_since_inferred: bool | None = Field(default=None, description="it is before the first check")
 
 
 class Offers(Answer):

@@ -10,6 +10,7 @@ from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.errors import NotFound
 from ppcfetch.following.roles import Role
+from ppcfetch.reports.current_offers import CurrentOffer
 from ppcfetch.reports.offer_links import OfferLinks
 from ppcfetch.reports.overview import ListOffers, read_list_offers
 from ppcfetch.words import _, plural
@@ -22,6 +23,8 @@ _COLUMNS = (
     *("domain", "role", "state", "headline", "value", "unit", "old_headline", "old_value"),
     *("is_doubted", "ads", "first_shown", "last_shown", "has_ended", "by_somebody_else"),
     *("advertiser_id", "creative_id", "url", "amount_role", "move", "found_in"),
+    *("current_kind", "current_rank", "current_value", "current_unit"),
+    *("current_since", "is_since_inferred"),
 )
 
 _Cell = str | int | bool | Decimal | date | None
@@ -62,6 +65,7 @@ def offer_links() -> OfferLinks:
 def rows_of(listed: ListOffers) -> Sequence[Mapping[str, _Cell]]:
     """Return the cells of each offer by their columns, for files and the API."""
     rivals, rows = set(listed.roles.rivals), []
+    current = {(shop.domain, one.offer.topic): one for shop in listed.shops for one in shop.offers}
     for offer in listed.offers:
         old, new = offer.values
         cells = (
@@ -72,6 +76,7 @@ def rows_of(listed: ListOffers) -> Sequence[Mapping[str, _Cell]]:
             *(offer.advertiser_id, offer.creative_id),
             f"{site().address}/ads/{offer.advertiser_id}/{offer.creative_id}",
             *(offer.amount_role, offer.move.kind if offer.move else None, offer.place),
+            *_current_cells(current.get((offer.domain, offer.topic))),
         )
         rows.append(dict(zip(_COLUMNS, cells, strict=True)))
     return rows
@@ -92,6 +97,12 @@ def _file(list_id: int, user_id: int, name: str) -> Response:
     if note := describe_left_out(listed):
         rows.append([note if column == "headline" else None for column in _COLUMNS])
     return csv_file(_COLUMNS, rows, name)
+
+
+def _current_cells(one: CurrentOffer | None) -> Sequence[_Cell]:
+    if one is None:
+        return [None] * 6
+    return one.benefit, one.rank, one.value, one.unit or None, one.since, one.is_inferred
 
 
 def _as_text(cell: _Cell) -> str | None:

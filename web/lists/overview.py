@@ -16,6 +16,7 @@ from ppcfetch.events.ranking import set_aside
 from ppcfetch.events.words import describe
 from ppcfetch.following.lists import KeptList
 from ppcfetch.phrases.moves import MANY, weigh_move
+from ppcfetch.reports.offer_steps import OfferInAd, Steps, read_steps
 from ppcfetch.reports.offers import Offer, OfferState
 from ppcfetch.reports.overview import Overview, read_overview
 from ppcfetch.reports.period import Period
@@ -58,6 +59,7 @@ def overview_of(kept: KeptList) -> Mapping[str, object]:
         "opening": tell_move(found.opening) if found.opening else "",
         "summary": _summary(found),
         "offers": _by_state(ranked[:shown]),
+        "steps": _steps_of(ranked[:shown], period),
         "more_offers": len(ranked[shown:]),
         "has_all_offers": shown == _ALL,
         "set_aside": set_aside,
@@ -84,6 +86,15 @@ def name_period(period: Period) -> str:
 def _within(list_id: int, period: Period, endpoint: str = "lists.show", **more: str | int) -> str:
     query = {"list_id": list_id, "from": period.first, "to": period.last, **more}
     return url_for(endpoint, **query)  # type: ignore[arg-type]
+
+
+def _steps_of(offers: Sequence[Offer], period: Period) -> Mapping[tuple[str, int], Steps]:
+    """Return the steps of prices and discounts, by domain and topic."""
+    keys = [
+        OfferInAd(str(one.domain), one.advertiser_id, one.creative_id, one.topic) for one in offers
+    ]
+    found = services().catalogue.read(read_steps, keys, period.charted)
+    return {(key.domain, key.topic): steps for key, steps in found.items()}
 
 
 def _by_state(offers: Sequence[Offer]) -> Mapping[OfferState, Sequence[Offer]]:

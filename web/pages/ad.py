@@ -17,7 +17,12 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import KINDS, describe_first_day
 from ppcfetch.content.store import MAX_EARLIER
 from ppcfetch.content.window import unread_among
+from ppcfetch.days import archive_day, archive_today
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.phrases.history import LAG
+from ppcfetch.reports.offer_steps import Steps, read_steps_of_ad
+from ppcfetch.reports.period import Period
+from ppcfetch.reports.report import ARCHIVED
 from ppcfetch.words import UNKNOWN, _, country, day, moment, number, shown_day, with_one_full_stop
 from web.http.requests import require_feature
 from web.http.visitor import may_browse, require_user, services
@@ -79,6 +84,7 @@ def ad(advertiser_id: str, creative_id: str) -> str:
         was_asked="HX-Request" in request.headers,
         unfolded=MAX_EARLIER,
         title=title_of(stored),
+        offer_steps=_offer_steps(stored),
         kind=KINDS[stored.ad.format],
         citation=citation_of(page),
         outside=archive_ad(advertiser_id, creative_id),
@@ -149,6 +155,16 @@ def citation_of(page: AdPage) -> str:
         ),
     ]
     return " ".join(filter(None, parts))
+
+
+def _offer_steps(stored: StoredAd) -> Sequence[tuple[Steps, Period]]:
+    """Return how the ad's prices and discounts came about, in the year up to its last day."""
+    found = stored.ad
+    last = archive_day(found.last_shown) if found.last_shown else archive_today()
+    # An edit is dated by the check that saw it, which may be after the ad's last day.
+    year = Period(last - ARCHIVED, last + LAG)
+    every = services().catalogue.read(read_steps_of_ad, stored, year)
+    return [(one, Period(one.shown[0].first_day, one.shown[-1].last_day)) for one in every]
 
 
 def _shown(ad: Ad) -> str:

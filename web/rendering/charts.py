@@ -1,11 +1,12 @@
 """The shapes of small charts, in a box that is 100 wide. Time runs over `Period.charted`."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 
+from ppcfetch.reports.offer_steps import Steps
 from ppcfetch.reports.offers import Offer, OfferState
-from ppcfetch.reports.period import Period
+from ppcfetch.reports.period import DAY, Period
 from ppcfetch.reports.trends import Trend
 
 _WIDTH, _HEIGHT = 100, 40
@@ -57,6 +58,27 @@ def offer_bars(offer: Offer, period: Period) -> Iterator[Bar]:
     yield Bar(min(start, _WIDTH - width), width, "fresh" if is_fresh else "")
     if offer.has_ended:
         yield Bar(min(end, _WIDTH - 1), 1, "stop")
+
+
+def staircase(steps: Steps, period: Period) -> Mapping[str, str]:
+    """Return the SVG paths of an offer's amounts, on a scale that starts at zero."""
+    most = float(max(step.amount.value for step in steps.shown)) or 1
+    paths = dict.fromkeys(("area", "inferred", "seen", "dots"), "")
+    tracked, before = _x(steps.tracked_since, period), None
+    for step in steps.shown:
+        start, end = _x(step.first_day, period), _x(step.last_day + DAY, period)
+        y = round(_HEIGHT * (1 - float(step.amount.value) / most), 1)
+        paths["area"] += f"M{start},{_HEIGHT}V{y}H{end}V{_HEIGHT}Z"
+        rise = f"M{start},{y if before is None else before}V{y}"
+        if step.first_day < steps.tracked_since:
+            paths["inferred"] += f"{rise}H{min(end, tracked)}"
+            rise = f"M{tracked},{y}"
+        if step.last_day >= steps.tracked_since:
+            paths["seen"] += f"{rise}H{end}"
+        if step.first_day >= period.charted.first:
+            paths["dots"] += f"M{start},{y}h0"
+        before = y
+    return paths
 
 
 def _x(day: date, period: Period) -> float:

@@ -2,15 +2,16 @@
 
 import re
 from collections.abc import Iterable, Mapping
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime, timedelta
 from typing import Protocol
 from urllib.parse import quote
 
+from babel.dates import format_date
 from flask import has_app_context
 from markupsafe import Markup, escape
 
 from ppcfetch.days import RECORDS_BEGIN
-from ppcfetch.words import _, day, moment, shown_day
+from ppcfetch.words import LOCALE, _, day, moment, shown_day
 from ppcfetch.words import plain as plain  # noqa: PLC0414 - pages import it from here
 from web.http.visitor import site
 
@@ -54,6 +55,12 @@ def qr_code(text: str) -> Markup:
 def with_code(text: str) -> Markup:
     """Return our own text with names such as `limit` as code."""
     return Markup(re.sub(r"`([^`]+)`", r"<code>\1</code>", str(escape(text))))  # noqa: S704 - escaped
+
+
+def day_near(when: date, known: date) -> str:
+    """Return a short day, with its year unless it is in the half year before a known day."""
+    is_near = when.year == known.year or timedelta(0) <= known - when < timedelta(weeks=26)
+    return str(format_date(when, "d MMM" if is_near else "d MMM y", locale=LOCALE))
 
 
 def time_tag(when: datetime | None, words: str | None = None) -> Markup:

@@ -16,11 +16,13 @@ from web.http.notes import take_note
 from web.http.return_path import here
 from web.http.visitor import may_browse, site
 from web.pages.pictures import picture_address
+from web.rendering.charts import staircase
 from web.rendering.costs import cost_of_alert, quote_for, quote_for_list
 from web.rendering.formatting import (
     ad_text,
     archive_ad,
     archive_advertiser,
+    day_near,
     exact_time_tag,
     language_tag,
     name_or,
@@ -54,6 +56,7 @@ def install(app: Flask) -> None:
         csrf_token=form_token,
         count_ads=count_ads,
         day=day,
+        day_near=day_near,
         duration=duration,
         exact_time_tag=exact_time_tag,
         formats=FORMATS,
@@ -74,6 +77,7 @@ def install(app: Flask) -> None:
         public_error=public_error,
         shown_tag=shown_tag,
         source_lacks=source_lacks,
+        staircase=staircase,
         start_tag=start_tag,
         static=static,
         take_note=take_note,

@@ -83,8 +83,9 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
 
     assert texts(client, link, "h2") == [
         "What your rivals did",
+        f"Offers on {archive_today():%-d %b}",
         "Who else used your brand",
-        "How you compare",
+        "Number of ads",
         "Ads worth a look",
     ]
     assert texts(client, link, ".lead") == [

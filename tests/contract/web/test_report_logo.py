@@ -6,6 +6,8 @@ from io import BytesIO
 import pytest
 from bs4 import BeautifulSoup
 from PIL import Image
+from werkzeug.datastructures import FileStorage
+from werkzeug.test import encode_multipart
 
 from ppcfetch.accounts.administration import change_user
 from ppcfetch.accounts.users import EmailAddress
@@ -31,7 +33,9 @@ def picture(colour="navy", size=(300, 100), kind="PNG", mode="RGB", **options):
 def upload(browser, file, page=None, **more):
     form = BeautifulSoup((page or browser.get(FORM)).text, "lxml").select_one("#logo form")
     fields = {one["name"]: one["value"] for one in form("input", type="hidden")}
-    return browser.post(form["action"], data=fields | more | {"logo": (BytesIO(file), "a.png")})
+    mark, body = encode_multipart(fields | more | {"logo": FileStorage(BytesIO(file), "a.png")})
+    kind = f"multipart/form-data; boundary={mark}"
+    return browser.post(form["action"], data=body, content_type=kind)
 
 
 def logo_on(browser, address):

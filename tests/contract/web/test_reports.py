@@ -256,7 +256,7 @@ def test_a_wrong_choice_is_explained(site):
     ):
         form = brief(site) | wrong
         page = BeautifulSoup(send(ada, FORM, **form).text, "lxml")
-        assert page.select_one("[name=comment]").text == form.get("comment", "")
+        assert page.select_one("#choices [name=comment]").text == form.get("comment", "")
         assert reason in page.select_one("[role=alert]").text
         assert reason in send(ada, f"{FORM}/links", FORM, **form).text
     assert not site.run("SELECT FROM reports")

@@ -1,0 +1,252 @@
+"""What shops offer now, side by side, and the steps by which each price came about."""
+
+import pytest
+from bs4 import BeautifulSoup
+
+from ppcfetch.days import archive_day, archive_today
+from ppcfetch.reports.report import RIVALS
+from tests.contract.pages_rig import ad, fetched
+from tests.contract.web.test_competitor_report import FORM, link_of, press
+from tests.contract.web.test_offers import (
+    CLIENT,
+    FORMULA,
+    GONE,
+    RIVAL,
+    ago,
+    rows_in,
+    store_agency,
+    texts,
+)
+from tests.support.site import ADA
+from tests.support.wordings import judge_now
+from web.rendering.formatting import day_near
+
+SHOP, PAYER = "ash.example", f"AR{7:020}"
+LIST = "/lists/5"
+
+
+@pytest.fixture
+def ada(site):
+    store_agency(site)
+    return site.signed_in()
+
+
+def store_shop(site, *shown, domain=SHOP, payer=PAYER, from_pictures=False):
+    """Add a rival, given each ad's headline and how many days ago it was first and last shown."""
+    who = {"advertiser_id": payer, "advertiser_name": f"{domain[:3]} Ltd"}
+    ads = [
+        ad(int(payer[2:]) * 1000 + place, first_shown=ago(first), last_shown=ago(last), **who)
+        for place, (_headline, first, last) in enumerate(shown)
+    ]
+    fetched(site.engine, *ads, domain=domain)
+    for one, (headline, _first, _last) in zip(ads, shown, strict=True):
+        read = {"picture": one.creative_id.encode(), "source": "picture"} if from_pictures else {}
+        site.say(one, domain=domain, headline=headline, **read)
+    judge_now(site.engine)
+    add_rivals(site, domain)
+    return [f"/ads/{payer}/{one.creative_id}" for one in ads]
+
+
+def add_rivals(site, *domains):
+    site.run(
+        "INSERT INTO list_domains (list_id, domain, is_rival)"
+        " SELECT 5, unnest(CAST(:domains AS text[])), true ON CONFLICT DO NOTHING",
+        domains=list(domains),
+    )
+
+
+def soup_of(browser, address):
+    return BeautifulSoup(browser.get(address).text, "lxml")
+
+
+def row_of(browser, address, domain=SHOP):
+    rows = soup_of(browser, address).select(".current tbody tr")
+    return next(row for row in rows if row.bdi.text == domain)
+
+
+def offered(browser, address, domain=SHOP):
+    """Return the quotes and counts in each cell of a shop that has any."""
+    cells = row_of(browser, address, domain).select("[data-label]")
+    return {cell["data-label"]: [(one.bdi or one).text for one in cell("li")] for cell in cells}
+
+
+def said(element):
+    return " ".join(element.text.split())
+
+
+def on(days_ago):
+    return day_near(archive_day(ago(days_ago)), archive_today())
+
+
+def steps_of(browser, address, quote):
+    page = soup_of(browser, address)
+    row = next(one for one in page.select(".offers tr, figure") if quote in said(one.bdi or one))
+    return [(said(one), one.a and one.a["href"]) for one in row.select(".steps li")]
+
+
+def test_list_report_and_link_show_the_best_of_each_kind_and_count_the_rest(site, ada):
+    running = (
+        *("Tents From £99", "Stoves From £25", "Lamps From £12", "Kayaks From £400"),
+        *("10% Off Maps", "Up to 50% Off Jackets", "30-Day Free Trial"),
+        *("Free Shipping Over £5", "Winter Sale", "Win £1 Million"),
+    )
+    store_shop(site, *((one, 200, 0) for one in running), ("Pegs From £2", 200, 20))
+
+    for browser, page in ((ada, LIST), (ada, FORM), (site.visitor(), link_of(ada))):
+        assert offered(browser, page) == {
+            "Lowest prices": ["Lamps From £12", "Stoves From £25", "Tents From £99", "1 more"],
+            "Discounts": ["Up to 50% Off Jackets", "10% Off Maps"],
+            "Free trials": ["30-Day Free Trial"],
+            "Perks": ["Free Shipping Over £5"],
+        }
+        assert texts(browser, page, ".current .client th") == [CLIENT]
+        assert offered(browser, page, CLIENT)["Lowest prices"][0] == FORMULA
+        assert offered(browser, page, GONE) == {}
+
+
+def test_the_file_and_the_api_rank_within_one_currency_and_period(site, ada):
+    prices = ("Mail Plans $9/mo", "Chat Plans $19/mo", "Desk Plans $90/year", "Ink Only €7")
+    prices += ("Pens From £8",)
+    store_shop(site, *((one, 200, 0) for one in prices), ("Free Shipping Over $5", 200, 0))
+    signed = {
+        "Authorization": f"Bearer {site.services.keys.create(ADA.id, 'a', may_request=False)}"
+    }
+    columns = ("current_kind", "current_rank", "current_value", "current_unit")
+
+    rows = rows_in(ada.get(f"{LIST}/offers.csv"))
+    answer = site.visitor().get(f"/api/v1{LIST}/offers", headers=signed).json["offers"]
+
+    found = {one["headline"]: [one[name] for name in columns] for one in answer}
+    assert [found[one] for one in (*prices, "Free Shipping Over $5", "Cyber Week: 25% Off")] == [
+        ["price", 1, 9, "$/month"],
+        ["price", 2, 19, "$/month"],
+        ["price", 1, 90, "$/year"],
+        ["price", 1, 7, "€"],
+        ["price", 1, 8, "£"],
+        ["perk", 1, None, None],
+        [None] * 4,
+    ]
+    assert [one["current_rank"] for one in rows] == [
+        str(one["current_rank"] or "") for one in answer
+    ]
+    boots = next(one for one in rows if one["headline"] == "Boots From £89")
+    assert boots["current_since"] == str(archive_day(ago(5)))
+    assert "Chat Plans $19/mo" not in offered(ada, LIST)["Lowest prices"], "units take turns"
+
+
+def test_a_price_that_was_just_replaced_is_gone_but_one_that_is_listed_late_is_not(site, ada):
+    store_shop(
+        site, ("Tents From £60", 90, 2), ("Tents From £80", 1, 0), ("Stoves From £25", 90, 2)
+    )
+
+    assert offered(ada, LIST) == {"Lowest prices": ["Stoves From £25", "Tents From £80"]}
+
+
+def test_an_earlier_period_has_the_offers_of_its_last_day(site, ada):
+    store_shop(site, ("Tents From £80", 90, 21), ("Tents From £60", 20, 0), ("Maps £5", 90, 31))
+
+    assert offered(ada, f"{LIST}?to={archive_day(ago(30))}") == {
+        "Lowest prices": ["Tents From £80"]
+    }
+
+
+def test_what_only_a_reseller_still_offers_is_not_the_shops(site, ada):
+    store_shop(site, ("Tents From £80", 90, 5), *((f"Hello {one}", 200, 0) for one in "ABCDEF"))
+    store_shop(site, ("Tents From £80", 40, 0), ("Pegs From £2", 40, 0), payer=f"AR{8:020}")
+
+    assert said(row_of(ada, LIST).td) == "None in the ads that were read."
+
+
+@pytest.mark.parametrize("days", [10, 50])
+def test_a_change_in_one_picture_is_counted_until_a_second_one_shows_it(site, ada, days):
+    shown = [("Tents From £80", 90, days + 1), ("Tents From £45", days, 0)]
+    store_shop(site, *shown, from_pictures=True)
+    assert said(row_of(ada, LIST)) == f"{SHOP} 1 unconfirmed offer left out –"
+
+    store_shop(site, *shown, ("Tents From £45", 2, 0), from_pictures=True)
+
+    assert offered(ada, LIST) == {"Lowest prices": ["Tents From £45"]}
+
+
+def test_a_day_before_the_first_check_is_marked_and_each_offer_leads_to_its_ad(site, ada):
+    tents, maps = store_shop(site, ("Tents From £80", 11, 0), ("Maps From £5", 10, 0))
+    site.run("UPDATE events SET day = :day WHERE kind = 'tracking_began'", day=archive_day(ago(10)))
+
+    row, link = row_of(ada, LIST), link_of(ada)
+
+    assert [(said(one), one.a["href"], one.b.text) for one in row("li")] == [
+        (f"Maps From £5 since {on(10)}", maps, "£5"),
+        (f"Tents From £80 since {on(11)}*", tents, "£80"),
+    ]
+    assert "* Before tracking began" in texts(ada, LIST, ".current + p")[0]
+    outside = row_of(site.visitor(), link).a["href"]
+    assert outside.startswith(f"https://archive.example/advertiser/{PAYER}/creative/CR")
+    assert row_of(site.variant(archive_site=None).visitor(), link).a["href"] == maps
+    assert row_of(site.variant(archive_site=None, signed_in_only=True).visitor(), link).a is None
+
+
+def test_a_shop_that_was_not_checked_or_read_says_so_and_further_shops_are_counted(site, ada):
+    fetched(site.engine, ad(990, first_shown=ago(9), last_shown=ago(0)), domain=SHOP)
+    add_rivals(site, SHOP, *(f"z{number:02}.example" for number in range(12)))
+    site.run("UPDATE domains SET checked_at = :then WHERE domain = :one", then=ago(2), one=RIVAL)
+
+    for page, more in ((LIST, "1 more site is"), (FORM, f"{15 - RIVALS} more sites are")):
+        assert said(row_of(ada, page).td) == "Its ads have not been read."
+        assert said(row_of(ada, page, "z00.example").td) == "We have no data for this period."
+        assert said(row_of(ada, page, RIVAL).th) == f"{RIVAL} as of {on(2)}"
+        assert f"{more} not shown." in texts(ada, page, ".current + p")[0]
+
+
+def test_what_the_author_unticks_is_not_in_the_table(site, ada):
+    form = ada.get(FORM)
+    labels = BeautifulSoup(form.text, "lxml")
+    offer = next(one for one in labels.select("#offer-rows label") if "£119" in one.text)
+    change = next(one for one in labels.select("#rows label") if "40% Off" in one.text)
+
+    shown = press(ada, form, "Show report", without=[one.input["value"] for one in (offer, change)])
+
+    assert offered(site.visitor(), link_of(ada, shown), RIVAL) == {
+        "Lowest prices": ["Wool Socks: 3 for £21", "Boots From £89"]
+    }
+
+
+def test_a_price_that_returns_has_three_steps_each_with_its_days_and_its_ad(site, ada):
+    jackets = (("Jackets: CHF 157", 80, 45), ("Jackets: CHF 121", 44, 41))
+    first, sale, last = store_shop(site, *jackets, ("Jackets: CHF 157", 40, 0))
+    site.run("UPDATE events SET day = :day WHERE kind = 'tracking_began'", day=archive_day(ago(60)))
+    steps = [
+        (f"CHF 157 {on(80)} to {on(45)}, inferred", first),
+        (f"CHF 121 {on(44)} to {on(41)}", sale),
+        (f"CHF 157 {on(40)} to {on(0)}", last),
+    ]
+
+    assert steps_of(ada, f"{LIST}?offers=all", "Jackets") == steps
+    assert steps_of(site.visitor(), last, "Jackets") == steps
+    assert steps_of(site.visitor(), sale, "Jackets") == steps[:2]
+    assert texts(ada, first, "figure") == []
+    assert f"since {on(40)}" in said(row_of(ada, LIST)), "not since it first ran"
+    lines = soup_of(ada, last).select(".stairs path:not(.area, .dot)")
+    assert [one["d"].count("H") for one in lines] == [1, 3], "the first step is dashed in part"
+
+
+def test_steps_beyond_the_limit_are_counted_and_words_stay_text(site, ada):
+    quote = "<b>Tents</b> & Poles From £{}"
+    shown = [(quote.format(90 - 5 * step), 70 - 7 * step, 64 - 7 * step) for step in range(9)]
+    last = store_shop(site, *shown)[-1]
+
+    steps = steps_of(ada, last, quote.format(50))
+
+    assert [one.split()[0] for one, _ad in steps] == ["1", *(f"£{85 - 5 * n}" for n in range(8))]
+    assert steps[0][0] == "1 earlier step"
+
+
+def test_other_things_and_thresholds_make_no_steps(site, ada):
+    store_shop(
+        site,
+        *(("55 Inch TV $429", 90, 11), ("43 Inch TV $319", 10, 0)),
+        *(("Free Shipping Over $50", 90, 11), ("Free Shipping Over $30", 10, 0)),
+    )
+    page = f"{LIST}?offers=all"
+
+    assert [one.split()[0] for one, _ad in steps_of(ada, page, "43 Inch")] == ["$319"]
+    assert steps_of(ada, page, "Free Shipping") == []
