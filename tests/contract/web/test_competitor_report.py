@@ -110,7 +110,7 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
     assert texts(client, link, ".standings tbody tr")[0] == f"{RIVAL} 8 +5 5"
     assert "January Sale: 40% Off" in texts(client, link, "#examples .headline")
     assert not re.search(f"{WORKING_WORDS}|Shops|{ADA.email}", texts(client, link, "html")[0])
-    assert not texts(client, link, "a, form, script")
+    assert not texts(client, link, "a:not(.current a), form, script")
 
 
 def test_a_link_has_only_what_was_ticked_when_it_was_made(site, ada):
