@@ -5,7 +5,7 @@ payment. It is quoted in its ad's words, so nothing says that two shops sell the
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
 from decimal import Decimal
@@ -13,6 +13,7 @@ from enum import StrEnum
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.selection import read_tracking_began
@@ -102,7 +103,7 @@ def read_shops(
     connection: Connection, domains: Sequence[DomainName], period: Period, offers: Iterable[Offer]
 ) -> Sequence[Shop]:
     """Return a shop for each domain, given their offers in the period."""
-    names: Mapping[str, str] = {one.name: one.unicode for one in domains}
+    names = read_brand_names(connection, domains)
     found = connection.execute(
         _CHECKED, {"domains": list(map(str, domains)), "start": period.start}
     )
@@ -111,7 +112,7 @@ def read_shops(
     for offer in offers:
         own[offer.domain].append(offer)
     for domain in domains:
-        name = names.get(domain.name, domain.unicode)
+        name = names[domain.name]
         if row := checked.get(domain.name):
             shop = Shop(
                 domain, name, archive_day(row.checked_at), began.get(row.domain), row.is_read
@@ -127,7 +128,8 @@ def read_shops_of_report(connection: Connection, basis: Report) -> Sequence[Shop
     brief, checked = basis.brief, (one.domain for one in basis.standings)
     domains = [*dict.fromkeys([brief.client, *checked, *basis.unchecked_names])][: 1 + RIVALS]
     offers = read_offers(connection, domains, brief.period, brief.user_id)
-    return read_shops(connection, domains, brief.period, offers)
+    client, *rivals = read_shops(connection, domains, brief.period, offers)
+    return [replace(client, name=brief.client_name or client.name), *rivals]
 
 
 def with_current_offers(shop: Shop, offers: Iterable[Offer], last: date) -> Shop:

@@ -14,11 +14,13 @@ from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.backlog import read_backlog
 from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.catalogue.words import KINDS, describe_first_day
 from ppcfetch.content.store import MAX_EARLIER
 from ppcfetch.content.window import unread_among
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.events.selection import read_ads_by_key
 from ppcfetch.phrases.history import LAG
 from ppcfetch.reports.offer_steps import Steps, read_steps_of_ad
 from ppcfetch.reports.period import Period
@@ -78,6 +80,7 @@ def ad(advertiser_id: str, creative_id: str) -> str:
         "pages/ad.html",
         page=page,
         stored=stored,
+        before=_before(page, request.args.get("before", "")),
         stage=stage,
         resumes_at=resumes_at if stage == "resting" else None,
         is_unread=page.lacks_words or read(unread_among, domain, [(advertiser_id, creative_id)]),
@@ -123,6 +126,16 @@ def request_details(advertiser_id: str, creative_id: str) -> Answer:
     require_feature(Feature.DETAILS)
     services().content.request_details(advertiser, creative, require_user().id)
     return redirect(g.back, HTTPStatus.SEE_OTHER)
+
+
+def _before(page: AdPage, creative_id: str) -> SameAds | None:
+    """Return the ad of the same advertiser that a row of news compares this ad with."""
+    if not (creative_id.isascii() and creative_id.isalnum()):
+        return None
+    payer = page.newest.ad.advertiser_id
+    keys = [(one.domain.name, payer, creative_id) for one in (page.newest, *page.sightings)]
+    found = services().catalogue.read(read_ads_by_key, keys)
+    return next((SameAds((one,)) for one in found.values()), None)
 
 
 def title_of(stored: StoredAd) -> str:

@@ -55,13 +55,17 @@ def add_rivals(site, *domains):
     )
 
 
+def name_of(domain):
+    return domain[:3]
+
+
 def soup_of(browser, address):
     return BeautifulSoup(browser.get(address).text, "lxml")
 
 
 def row_of(browser, address, domain=SHOP):
     rows = soup_of(browser, address).select(".current tbody tr")
-    return next(row for row in rows if row.bdi.text == domain)
+    return next(row for row in rows if row.bdi.text in {domain, name_of(domain)})
 
 
 def offered(browser, address, domain=SHOP):
@@ -99,7 +103,7 @@ def test_list_report_and_link_show_the_best_of_each_kind_and_count_the_rest(site
             "Free trials": ["30-Day Free Trial"],
             "Perks": ["Free Shipping Over £5"],
         }
-        assert texts(browser, page, ".current .client th") == [CLIENT]
+        assert texts(browser, page, ".current .client th") == [name_of(CLIENT)]
         assert offered(browser, page, CLIENT)["Lowest prices"][0] == FORMULA
         assert offered(browser, page, GONE) == {}
 
@@ -161,7 +165,7 @@ def test_what_only_a_reseller_still_offers_is_not_the_shops(site, ada):
 def test_a_change_in_one_picture_is_counted_until_a_second_one_shows_it(site, ada, days):
     shown = [("Tents From £80", 90, days + 1), ("Tents From £45", days, 0)]
     store_shop(site, *shown, from_pictures=True)
-    assert said(row_of(ada, LIST)) == f"{SHOP} 1 unconfirmed offer left out –"
+    assert said(row_of(ada, LIST)) == f"{name_of(SHOP)} 1 unconfirmed offer left out –"
 
     store_shop(site, *shown, ("Tents From £45", 2, 0), from_pictures=True)
 
@@ -193,7 +197,7 @@ def test_a_shop_that_was_not_checked_or_read_says_so_and_further_shops_are_count
     for page, more in ((LIST, "1 more site is"), (FORM, f"{15 - RIVALS} more sites are")):
         assert said(row_of(ada, page).td) == "Its ads have not been read."
         assert said(row_of(ada, page, "z00.example").td) == "We have no data for this period."
-        assert said(row_of(ada, page, RIVAL).th) == f"{RIVAL} as of {on(2)}"
+        assert said(row_of(ada, page, RIVAL).th) == f"{name_of(RIVAL)} as of {on(2)}"
         assert f"{more} not shown." in texts(ada, page, ".current + p")[0]
 
 

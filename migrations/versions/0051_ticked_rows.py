@@ -1,4 +1,4 @@
-"""The logo on a person's client reports."""
+"""The rows that the author of a report has ticked."""
 
 from pathlib import Path
 
