@@ -40,8 +40,6 @@ class Benefit(StrEnum):
     PERK = "perk"
 
 
-_SHOWN = {Benefit.PRICE: 3, Benefit.DISCOUNT: 2, Benefit.TRIAL: 1, Benefit.PERK: 2}
-"""Offers of one shop in a table. The others are counted."""
 _ROW_KINDS = ("running", "wording_new", "wording_changed")
 """In the keys of those rows of a report that quote a running offer."""
 
@@ -87,16 +85,11 @@ class Shop:
     doubted: int = 0
     """Offers that are left out because their number may be misread."""
 
-    def best(self, benefit: Benefit, unticked: Collection[str] = ()) -> Sequence[CurrentOffer]:
-        """Return the offers to show. Units take turns, and none moves up for an unticked one."""
+    def best(self, benefit: Benefit, most: int) -> tuple[Sequence[CurrentOffer], int]:
+        """Return the offers to show, and how many more there are. Their units take turns."""
         own = [one for one in self.offers if one.benefit == benefit]
         own.sort(key=lambda one: (one.rank, one.value is None, -one.offer.ads))
-        shown = [one for one in own[: _SHOWN[benefit]] if one.key_among(unticked) not in unticked]
-        return sorted(shown, key=lambda one: (one.value is None, one.unit))
-
-    def count_further(self, benefit: Benefit) -> int:
-        """Return for how many offers a table has no room."""
-        return max(0, sum(one.benefit == benefit for one in self.offers) - _SHOWN[benefit])
+        return sorted(own[:most], key=lambda one: (one.value is None, one.unit)), len(own[most:])
 
 
 def read_shops(

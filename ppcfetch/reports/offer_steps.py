@@ -1,18 +1,19 @@
 """The amounts that an offer has had: each move of a price or a discount names the one before."""
 
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 from typing import Any, NamedTuple
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.database.reading import planned_once
 from ppcfetch.days import archive_day_sql
 from ppcfetch.events.phrase_store import read_phrases_by_key
 from ppcfetch.events.selection import read_tracking_began
-from ppcfetch.phrases.moves import PRICE_MOVES, MoveKind
+from ppcfetch.phrases.moves import PRICE_MOVES, SETTLED, MoveKind
 from ppcfetch.phrases.phrase import Phrase
 from ppcfetch.prices.amounts import Amount
 from ppcfetch.prices.terms import AmountRole
@@ -26,11 +27,11 @@ _MOST = 8
 
 # A step is an ad with a topic. The move that began it names the ad and the topic of the step
 # before, and each move is older than the last, so that a price can return to an earlier topic.
-_STEPS = text(f"""
+_STEPS = planned_once(f"""
 WITH RECURSIVE step AS (
     SELECT domain, advertiser_id, topic AS asked_topic, creative_id AS asked_ad, -1 AS place,
         0 AS topic, '' COLLATE "C" AS creative_id, CAST(:last AS date) + 1 AS day,
-        CAST(0 AS bigint) AS event_id, false AS is_doubted,
+        CAST(0 AS bigint) AS event_id, false AS is_doubted, '' AS kind,
         topic AS old_topic, creative_id COLLATE "C" AS old_creative_id
     FROM unnest(
         CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]),
@@ -39,14 +40,13 @@ WITH RECURSIVE step AS (
     UNION ALL
     SELECT domain, advertiser_id, asked_topic, asked_ad, place + 1,
         later.old_topic, later.old_creative_id, began.day, began.id, began.is_doubted IS true,
+        move ->> 'kind',
         CASE WHEN move ->> 'kind' = ANY(CAST(:changes AS text[])) AND began.day > :first
             THEN CAST(move ->> 'old_topic' AS integer) END,
         began.old_creative_id
     FROM step later
     LEFT JOIN LATERAL (
-        SELECT day, id, move, old_creative_id,
-            is_doubted OR move ->> 'kind' = '{MoveKind.PERHAPS_CHANGED}' AS is_doubted
-        FROM events
+        SELECT day, id, move, old_creative_id, is_doubted FROM events
         WHERE domain = later.domain AND advertiser_id = later.advertiser_id AND move IS NOT NULL
             AND CAST(move ->> 'topic' AS integer) = later.old_topic
             AND (day, id) < (later.day, later.event_id) AND away_since IS NULL AND NOT is_withdrawn
@@ -56,8 +56,8 @@ WITH RECURSIVE step AS (
     ) began ON true
     WHERE later.old_topic IS NOT NULL
 )
-SELECT domain, advertiser_id, asked_ad, asked_topic, steps, topic, creative_id, is_doubted,
-    coalesce(day, shown.first_day) AS first_day, shown.last_day, shown.phrase_id
+SELECT domain, advertiser_id, asked_ad, asked_topic, steps, topic, creative_id, is_doubted, kind,
+    day, shown.first_day, shown.last_day, shown.phrase_id
 FROM (
     SELECT *, max(place + 1) OVER (PARTITION BY domain, advertiser_id, asked_ad, asked_topic) steps
     FROM step
@@ -75,7 +75,7 @@ WHERE place BETWEEN 0 AND {_MOST} - 1
 ORDER BY place
 """)
 
-_OF_AD = text("""
+_OF_AD = planned_once("""
 SELECT unnest(offer_topics) FROM ad_versions
 WHERE domain = :domain AND advertiser_id = :advertiser AND creative_id = :creative
     AND replaced_on IS NULL
@@ -101,6 +101,8 @@ class Step:
     """When its ad last showed it. That may be before or after the next step began."""
     creative_id: str
     is_doubted: bool
+    has_start: bool
+    """Whether the amount began on the first day. Otherwise only its ad did."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,12 +121,15 @@ class Steps:
 
 
 def read_steps(
-    connection: Connection, offers: Collection[OfferInAd], period: Period
+    connection: Connection, offers: Mapping[OfferInAd, date | None], period: Period
 ) -> Mapping[OfferInAd, Steps]:
-    """Return the steps in a period of those offers that have one price or one discount."""
+    """Return the steps in a period of those offers that have one price or one discount.
+
+    Each comes with its first day, if that is known. It counts if no move has begun the offer.
+    """
     if not offers:
         return {}
-    columns = map(list, zip(*set(offers), strict=True))
+    columns = map(list, zip(*offers, strict=True))
     values = dict(zip(("domains", "advertisers", "creatives", "topics"), columns, strict=True))
     days = {"first": period.first, "last": period.last}
     rows = connection.execute(_STEPS, {**values, **days, "changes": list(map(str, _CHANGES))}).all()
@@ -134,7 +139,7 @@ def read_steps(
         chains[OfferInAd(*row[:4])].append(row)
     began, found = read_tracking_began(connection, {one.domain for one in offers}), {}
     for offer, chain in chains.items():
-        if shown := _steps(chain, phrases, period.last):
+        if shown := _steps(chain, phrases, offers[offer], period.last):
             quote = plain(phrases[offer.domain, chain[0].phrase_id].quote)
             earlier, since = chain[0].steps - len(shown), began.get(offer.domain, date.max)
             found[offer] = Steps(quote, offer.advertiser_id, shown, earlier, since)
@@ -146,26 +151,31 @@ def read_steps_of_ad(connection: Connection, stored: StoredAd, period: Period) -
     key = stored.domain.name, stored.ad.advertiser_id, stored.ad.creative_id
     values = dict(zip(("domain", "advertiser", "creative"), key, strict=True))
     topics = connection.scalars(_OF_AD, values)
-    offers = [OfferInAd(*key, topic) for topic in topics]
+    offers = dict.fromkeys(OfferInAd(*key, topic) for topic in topics)
     return [one for one in read_steps(connection, offers, period).values() if one.shown[1:]]
 
 
 def _steps(
-    chain: Sequence[Row[Any]], phrases: Mapping[tuple[str, int], Phrase], last: date
+    chain: Sequence[Row[Any]],
+    phrases: Mapping[tuple[str, int], Phrase],
+    since: date | None,
+    last: date,
 ) -> Sequence[Step]:
-    """Return the steps of rows that begin with the latest, as far back as the amounts differ."""
+    """Return the steps of rows that begin with the latest, as far back as they can be compared."""
     steps: list[Step] = []
     for place, row in enumerate(chain):
         amount = _amount_of(phrases.get((row.domain, row.phrase_id)))
-        if not (amount and row.first_day and row.last_day):
+        began = row.day or (None if steps else since)
+        if not (amount and row.last_day and (first := began or row.first_day)):
             break
         if steps and amount.currency != steps[0].amount.currency:
             break
-        # An ad that was resumed does not tell when it was paused.
+        # An ad that was resumed does not tell when it was paused, but the next move does.
         has_returned = any(later.topic == row.topic for later in chain[:place])
-        until = min(row.last_day, steps[0].first_day - DAY if has_returned else last)
-        days = row.first_day, max(row.first_day, until)
-        steps.insert(0, Step(amount, *days, row.creative_id, row.is_doubted))
+        is_replaced = has_returned or (steps and chain[place - 1].kind in SETTLED.values())
+        until = max(first, min(row.last_day, steps[0].first_day - DAY if is_replaced else last))
+        is_doubted = row.is_doubted or row.kind == MoveKind.PERHAPS_CHANGED
+        steps.insert(0, Step(amount, first, until, row.creative_id, is_doubted, bool(began)))
     return steps
 
 

@@ -90,9 +90,10 @@ def _within(list_id: int, period: Period, endpoint: str = "lists.show", **more: 
 
 def _steps_of(offers: Sequence[Offer], period: Period) -> Mapping[tuple[str, int], Steps]:
     """Return the steps of prices and discounts, by domain and topic."""
-    keys = [
-        OfferInAd(str(one.domain), one.advertiser_id, one.creative_id, one.topic) for one in offers
-    ]
+    keys = {
+        OfferInAd(one.domain.name, one.advertiser_id, one.creative_id, one.topic): one.first_day
+        for one in offers
+    }
     found = services().catalogue.read(read_steps, keys, period.charted)
     return {(key.domain, key.topic): steps for key, steps in found.items()}
 

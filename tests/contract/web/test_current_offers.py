@@ -96,7 +96,13 @@ def test_list_report_and_link_show_the_best_of_each_kind_and_count_the_rest(site
     )
     store_shop(site, *((one, 200, 0) for one in running), ("Pegs From £2", 200, 20))
 
-    for browser, page in ((ada, LIST), (ada, FORM), (site.visitor(), link_of(ada))):
+    assert offered(ada, LIST) == {
+        "Lowest prices": ["Lamps From £12", "Stoves From £25", "2 more"],
+        "Discounts": ["Up to 50% Off Jackets", "1 more"],
+        "Free trials": ["30-Day Free Trial"],
+        "Perks": ["Free Shipping Over £5"],
+    }
+    for browser, page in ((ada, FORM), (site.visitor(), link_of(ada))):
         assert offered(browser, page) == {
             "Lowest prices": ["Lamps From £12", "Stoves From £25", "Tents From £99", "1 more"],
             "Discounts": ["Up to 50% Off Jackets", "10% Off Maps"],
@@ -165,7 +171,7 @@ def test_what_only_a_reseller_still_offers_is_not_the_shops(site, ada):
 def test_a_change_in_one_picture_is_counted_until_a_second_one_shows_it(site, ada, days):
     shown = [("Tents From £80", 90, days + 1), ("Tents From £45", days, 0)]
     store_shop(site, *shown, from_pictures=True)
-    assert said(row_of(ada, LIST)) == f"{name_of(SHOP)} 1 unconfirmed offer left out –"
+    assert said(row_of(ada, LIST)) == f"{name_of(SHOP)} 1 unconfirmed left out –"
 
     store_shop(site, *shown, ("Tents From £45", 2, 0), from_pictures=True)
 
@@ -182,7 +188,7 @@ def test_a_day_before_the_first_check_is_marked_and_each_offer_leads_to_its_ad(s
         (f"Maps From £5 since {on(10)}", maps, "£5"),
         (f"Tents From £80 since {on(11)}*", tents, "£80"),
     ]
-    assert "* Before tracking began" in texts(ada, LIST, ".current + p")[0]
+    assert "* Inferred: before tracking began." in texts(ada, LIST, ".current + p")[0]
     outside = row_of(site.visitor(), link).a["href"]
     assert outside.startswith(f"https://archive.example/advertiser/{PAYER}/creative/CR")
     assert row_of(site.variant(archive_site=None).visitor(), link).a["href"] == maps
@@ -254,3 +260,15 @@ def test_other_things_and_thresholds_make_no_steps(site, ada):
 
     assert [one.split()[0] for one, _ad in steps_of(ada, page, "43 Inch")] == ["$319"]
     assert steps_of(ada, page, "Free Shipping") == []
+
+
+def test_a_price_from_before_all_moves_has_no_first_day_of_just_one_of_its_ads(site, ada):
+    store_shop(
+        site,
+        *(("Tents From £80", 900, 30), ("Tents From £80", 40, 11), ("Tents From £60", 10, 0)),
+        *(("Maps From £5", 900, 20), ("Maps From £5", 30, 0)),
+    )
+    page = f"{LIST}?offers=all"
+
+    assert steps_of(ada, page, "Tents")[0][0] == f"£80 until {on(11)}"
+    assert steps_of(ada, page, "Maps")[0][0] == f"£5 {on(900)} to {on(0)}, inferred"
