@@ -18,7 +18,7 @@ from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.catalogue.words import KINDS, describe_first_day
 from ppcfetch.content.store import MAX_EARLIER
 from ppcfetch.content.window import unread_among
-from ppcfetch.days import archive_day, archive_today
+from ppcfetch.days import ACTIVE, archive_day, archive_today
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.events.selection import read_ads_by_key
 from ppcfetch.phrases.history import LAG
@@ -177,7 +177,7 @@ def _offer_steps(stored: StoredAd) -> Sequence[tuple[Steps, Period]]:
     # An edit is dated by the check that saw it, which may be after the ad's last day.
     year = Period(last - ARCHIVED, last + LAG)
     every = services().catalogue.read(read_steps_of_ad, stored, year)
-    return [(one, Period(one.shown[0].first_day, one.shown[-1].last_day)) for one in every]
+    return [(one, Period(one.shown[1].first_day - ACTIVE, one.shown[-1].last_day)) for one in every]
 
 
 def _shown(ad: Ad) -> str:

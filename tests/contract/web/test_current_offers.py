@@ -97,9 +97,9 @@ def test_list_report_and_link_show_the_best_of_each_kind_and_count_the_rest(site
     store_shop(site, *((one, 200, 0) for one in running), ("Pegs From £2", 200, 20))
 
     assert offered(ada, LIST) == {
-        "Lowest prices": ["Lamps From £12", "Stoves From £25", "2 more"],
+        "Lowest prices": ["Lamps From £12", "3 more"],
         "Discounts": ["Up to 50% Off Jackets", "1 more"],
-        "Free trials": ["30-Day Free Trial"],
+        "Free trials": ["30 days"],
         "Perks": ["Free Shipping Over £5"],
     }
     for browser, page in ((ada, FORM), (site.visitor(), link_of(ada))):
@@ -141,7 +141,7 @@ def test_the_file_and_the_api_rank_within_one_currency_and_period(site, ada):
     ]
     boots = next(one for one in rows if one["headline"] == "Boots From £89")
     assert boots["current_since"] == str(archive_day(ago(5)))
-    assert "Chat Plans $19/mo" not in offered(ada, LIST)["Lowest prices"], "units take turns"
+    assert "Chat Plans $19/mo" not in offered(ada, FORM)["Lowest prices"], "units take turns"
 
 
 def test_a_price_that_was_just_replaced_is_gone_but_one_that_is_listed_late_is_not(site, ada):
@@ -149,7 +149,7 @@ def test_a_price_that_was_just_replaced_is_gone_but_one_that_is_listed_late_is_n
         site, ("Tents From £60", 90, 2), ("Tents From £80", 1, 0), ("Stoves From £25", 90, 2)
     )
 
-    assert offered(ada, LIST) == {"Lowest prices": ["Stoves From £25", "Tents From £80"]}
+    assert offered(ada, FORM) == {"Lowest prices": ["Stoves From £25", "Tents From £80"]}
 
 
 def test_an_earlier_period_has_the_offers_of_its_last_day(site, ada):
@@ -182,12 +182,13 @@ def test_a_day_before_the_first_check_is_marked_and_each_offer_leads_to_its_ad(s
     tents, maps = store_shop(site, ("Tents From £80", 11, 0), ("Maps From £5", 10, 0))
     site.run("UPDATE events SET day = :day WHERE kind = 'tracking_began'", day=archive_day(ago(10)))
 
-    row, link = row_of(ada, LIST), link_of(ada)
+    row, link = row_of(site.variant(archive_site=None).signed_in(), FORM), link_of(ada)
 
     assert [(said(one), one.a["href"], one.b.text) for one in row("li")] == [
         (f"Maps From £5 since {on(10)}", maps, "£5"),
         (f"Tents From £80 since {on(11)}*", tents, "£80"),
     ]
+    assert row_of(ada, LIST).a["href"] == maps
     assert "* Inferred: before tracking began." in texts(ada, LIST, ".current + p")[0]
     outside = row_of(site.visitor(), link).a["href"]
     assert outside.startswith(f"https://archive.example/advertiser/{PAYER}/creative/CR")
@@ -225,7 +226,7 @@ def test_a_price_that_returns_has_three_steps_each_with_its_days_and_its_ad(site
     first, sale, last = store_shop(site, *jackets, ("Jackets: CHF 157", 40, 0))
     site.run("UPDATE events SET day = :day WHERE kind = 'tracking_began'", day=archive_day(ago(60)))
     steps = [
-        (f"CHF 157 {on(80)} to {on(45)}, inferred", first),
+        (f"CHF 157 {on(80)} to {on(45)}, inferred before {on(60)}", first),
         (f"CHF 121 {on(44)} to {on(41)}", sale),
         (f"CHF 157 {on(40)} to {on(0)}", last),
     ]
@@ -270,5 +271,6 @@ def test_a_price_from_before_all_moves_has_no_first_day_of_just_one_of_its_ads(s
     )
     page = f"{LIST}?offers=all"
 
-    assert steps_of(ada, page, "Tents")[0][0] == f"£80 until {on(11)}"
-    assert steps_of(ada, page, "Maps")[0][0] == f"£5 {on(900)} to {on(0)}, inferred"
+    assert steps_of(ada, page, "Tents")[0][0] == f"£80 until {on(11)}, inferred"
+    assert steps_of(ada, page, "Maps")[0][0] == f"£5 {on(900)} to {on(0)}, inferred before {on(0)}"
+    assert f"Maps From £5 since {archive_day(ago(900)).year}*" in said(row_of(ada, LIST))
