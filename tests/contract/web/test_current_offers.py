@@ -97,14 +97,14 @@ def test_list_report_and_link_show_the_best_of_each_kind_and_count_the_rest(site
     store_shop(site, *((one, 200, 0) for one in running), ("Pegs From £2", 200, 20))
 
     assert offered(ada, LIST) == {
-        "Lowest prices": ["Lamps From £12", "3 more"],
-        "Discounts": ["Up to 50% Off Jackets", "1 more"],
+        "Lowest prices": ["Lamps From £12", "+3 more"],
+        "Discounts": ["Up to 50% Off Jackets", "+1 more"],
         "Free trials": ["30 days"],
         "Perks": ["Free Shipping Over £5"],
     }
     for browser, page in ((ada, FORM), (site.visitor(), link_of(ada))):
         assert offered(browser, page) == {
-            "Lowest prices": ["Lamps From £12", "Stoves From £25", "Tents From £99", "1 more"],
+            "Lowest prices": ["Lamps From £12", "Stoves From £25", "Tents From £99", "+1 more"],
             "Discounts": ["Up to 50% Off Jackets", "10% Off Maps"],
             "Free trials": ["30-Day Free Trial"],
             "Perks": ["Free Shipping Over £5"],
@@ -164,14 +164,14 @@ def test_what_only_a_reseller_still_offers_is_not_the_shops(site, ada):
     store_shop(site, ("Tents From £80", 90, 5), *((f"Hello {one}", 200, 0) for one in "ABCDEF"))
     store_shop(site, ("Tents From £80", 40, 0), ("Pegs From £2", 40, 0), payer=f"AR{8:020}")
 
-    assert said(row_of(ada, LIST).td) == "None in the ads that were read."
+    assert said(row_of(ada, LIST).td) == "None in the ads read."
 
 
 @pytest.mark.parametrize("days", [10, 50])
 def test_a_change_in_one_picture_is_counted_until_a_second_one_shows_it(site, ada, days):
     shown = [("Tents From £80", 90, days + 1), ("Tents From £45", days, 0)]
     store_shop(site, *shown, from_pictures=True)
-    assert said(row_of(ada, LIST)) == f"{name_of(SHOP)} 1 unconfirmed left out –"
+    assert said(row_of(ada, LIST)) == f"{name_of(SHOP)} +1 unconfirmed –"
 
     store_shop(site, *shown, ("Tents From £45", 2, 0), from_pictures=True)
 
@@ -189,7 +189,7 @@ def test_a_day_before_the_first_check_is_marked_and_each_offer_leads_to_its_ad(s
         (f"Tents From £80 since {on(11)}*", tents, "£80"),
     ]
     assert row_of(ada, LIST).a["href"] == maps
-    assert "* Inferred: before tracking began." in texts(ada, LIST, ".current + p")[0]
+    assert "* Inferred from before tracking." in texts(ada, LIST, ".current + p")[0]
     outside = row_of(site.visitor(), link).a["href"]
     assert outside.startswith(f"https://archive.example/advertiser/{PAYER}/creative/CR")
     assert row_of(site.variant(archive_site=None).visitor(), link).a["href"] == maps
