@@ -23,6 +23,7 @@ from ppcfetch.reports.changes import (
     with_unticked_keys,
     without_unticked,
 )
+from ppcfetch.reports.current_offers import Shop, read_shops_of_report
 from ppcfetch.reports.period import DAY, Period
 from ppcfetch.reports.report import RIVALS, Brief, Report, read_shown_saved, read_standings
 from ppcfetch.reports.trends import Trend, read_trends
@@ -78,6 +79,9 @@ class CompetitorReport:
     """What people call each domain."""
     left_out: Collection[str] = ()
     """The keys of the rows that are unticked, or unconfirmed and not ticked."""
+    shops: Sequence[Shop] = ()
+    """What the client and the first rivals offer at the end of the period."""
+    more_shops: int = 0
 
     @property
     def counts(self) -> Counter[ChangeKind]:
@@ -105,6 +109,7 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
     since = min(brief.period.last, archive_day(basis.made_at)) - RECENT
     current = {key: one for key, one in ads.items() if _ran_since(one, since)}
     shown = {one.domain: _showing(one, current) for one in detailed}
+    shops = read_shops_of_report(connection, basis)
     return CompetitorReport(
         brief=brief,
         made_at=basis.made_at,
@@ -124,6 +129,8 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
         choices=[with_unticked_keys(one, brief.unticked) for one in every],
         names=read_brand_names(connection, domains),
         left_out=left_out,
+        shops=shops,
+        more_shops=basis.listed - len(shops),
     )
 
 
