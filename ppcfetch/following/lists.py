@@ -14,7 +14,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.following.cancelling import cancel_list, cancel_orphans
 from ppcfetch.following.editing import log_edit, require_editor, require_owner
-from ppcfetch.following.roles import Role
+from ppcfetch.following.roles import SET_WATCH_ROLE, Role
 from ppcfetch.following.scope import editable_by, visible_to
 from ppcfetch.following.team import end_access_to, is_member
 from ppcfetch.words import _, number
@@ -92,9 +92,6 @@ ON CONFLICT DO NOTHING
 _SET_ROLE = text("""
 UPDATE list_domains SET is_rival = :is_rival
 WHERE list_id = :list AND domain = ANY(CAST(:domains AS text[]))
-""")
-_SET_WATCH_ROLE = text("""
-UPDATE watches SET is_rival = :is_rival WHERE user_id = :user AND domain = :domain
 """)
 _ATTACH = text("""
 INSERT INTO list_alerts (list_id, alert_id)
@@ -311,7 +308,7 @@ class PostgresLists:
         """Make a domain a client or a rival in a person's own watch. No list is changed."""
         values = {"user": user_id, "domain": domain.name, "is_rival": role is Role.RIVAL}
         with translated(), self._writing.begin() as connection:
-            connection.execute(_SET_WATCH_ROLE, values)
+            connection.execute(SET_WATCH_ROLE, values)
 
     def set_attached(
         self, list_id: int, user_id: int, domain: DomainName, *, is_attached: bool

@@ -12,6 +12,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.following.cancelling import requester_of
 from ppcfetch.following.cost import read_cost
 from ppcfetch.following.lists import PostgresLists
+from ppcfetch.following.roles import Role
 from ppcfetch.following.rows import Standing, read_list_rows
 from ppcfetch.following.watches import PostgresWatches
 from ppcfetch.queue.ports import Publisher
@@ -82,10 +83,10 @@ class Requests:
                 each = replace(self, accepts=(own and own.ceiling) or None)
                 each.check(domain, user_id, gives_consent=False)
 
-    def watch(self, domains: Sequence[DomainName], user_id: int) -> str:
+    def watch(self, domains: Sequence[DomainName], user_id: int, role: Role | None = None) -> str:
         """Watch a few domains and check the outdated ones; return the refusal, if any."""
         for domain in domains:
-            self.watches.add(user_id, domain)
+            self.watches.add(user_id, domain, role)
         return self.check_in_bulk(domains, user_id)
 
     def create_list(

@@ -21,6 +21,10 @@ SELECT domain FROM ({in_inbox_of(":user")}) own
 WHERE NOT is_client AND domain = ANY(CAST(:domains AS text[]))
 """)
 
+SET_WATCH_ROLE = text("""
+UPDATE watches SET is_rival = :is_rival WHERE user_id = :user AND domain = :domain
+""")
+
 
 class Role(StrEnum):
     """What a domain is to those who follow it."""

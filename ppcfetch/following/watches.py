@@ -19,6 +19,7 @@ from ppcfetch.following.due import DUE_TIMES
 from ppcfetch.following.fitting import Room, fit_check
 from ppcfetch.following.late_reasons import note_held_back
 from ppcfetch.following.plan_share import note_billed_stretch
+from ppcfetch.following.roles import SET_WATCH_ROLE, Role
 from ppcfetch.following.scope import WANTED, WATCHED
 from ppcfetch.following.share import Due, share_of
 from ppcfetch.following.stopped import read_stopped_due
@@ -54,8 +55,8 @@ MAX_WATCHES = 10_000
 """Domains that one person may watch."""
 
 _ADD = text("""
-INSERT INTO watches (user_id, domain)
-SELECT :user, :domain WHERE (SELECT count(*) FROM watches WHERE user_id = :user) < :most
+INSERT INTO watches (user_id, domain, is_rival)
+SELECT :user, :domain, :is_rival WHERE (SELECT count(*) FROM watches WHERE user_id = :user) < :most
 ON CONFLICT (user_id, domain) DO NOTHING
 """)
 
@@ -127,15 +128,20 @@ class PostgresWatches:
         self._reading = reading
         self._writing = writing
 
-    def add(self, user_id: int, domain: DomainName) -> None:
-        """Add a domain to a person's list. Raises: NotAllowedNow when the list is full."""
-        asked = {"user": user_id, "domain": domain.name, "most": MAX_WATCHES}
+    def add(self, user_id: int, domain: DomainName, role: Role | None = None) -> None:
+        """Add a domain to a person's list. Raises: NotAllowedNow when the list is full.
+
+        Without a role, a new domain is a client, and one that is watched already keeps its role.
+        """
+        asked = {"user": user_id, "domain": domain.name, "is_rival": role is Role.RIVAL}
         with translated(), self._writing.begin() as connection:
             count_alone(connection, user_id)
-            added = connection.execute(_ADD, asked).rowcount
+            added = connection.execute(_ADD, asked | {"most": MAX_WATCHES}).rowcount
             if not added and connection.scalar(_HAS, asked) is None:
                 sentence = _("You already watch {} domains, the maximum.")
                 raise NotAllowedNow(sentence.format(number(MAX_WATCHES)))
+            if role and not added:
+                connection.execute(SET_WATCH_ROLE, asked)
 
     def remove(self, user_id: int, domain: DomainName) -> None:
         """Remove a domain from a person's list."""

@@ -39,7 +39,7 @@ from web.domain_page.watching import (
     version_of,
 )
 from web.http.return_path import with_query
-from web.http.targets import target_of
+from web.http.targets import sent_role, target_of
 from web.http.visitor import require_user, services
 from web.rendering.formatting import safe_path
 
@@ -196,10 +196,10 @@ def judge(domain: str) -> Answer:
 @blueprint.post("/domains/<domain>/watch")
 @blueprint.post("/advertisers/<advertiser:domain>/watch")
 def watch(domain: str) -> Answer:
-    """Add the domain to the person's list."""
+    """Add the domain to the person's list, as a client unless the form says that it is a rival."""
     name = target_of(domain)
     g.back = url_for("domains.show", domain=name.name)
-    services().watches.add(require_user().id, name)
+    services().watches.add(require_user().id, name, sent_role() if "role" in request.form else None)
     return redirect(g.back, HTTPStatus.SEE_OTHER)
 
 

@@ -5,10 +5,13 @@ For that, the advertiser's route is a view's lowest decorator: it is tried first
 """
 
 from flask import Flask, request
+from werkzeug.exceptions import BadRequest
 from werkzeug.routing import BaseConverter, ValidationError
 
 from ppcfetch.domain_name import DomainName
+from ppcfetch.following.roles import Role
 from ppcfetch.targets import parse_advertiser
+from ppcfetch.words import _
 from web.http.visitor import API
 
 ADVERTISERS = "/advertisers/"
@@ -36,3 +39,10 @@ def is_about_advertiser() -> bool:
 def target_of(name: str) -> DomainName:
     """Return the domain or advertiser in the request's address. Raises: InvalidDomain."""
     return parse_advertiser(name) if is_about_advertiser() else DomainName.parse(name)
+
+
+def sent_role() -> Role:
+    """Return whether the form calls its domains clients or rivals. Raises: BadRequest."""
+    if request.form.get("role") not in list(Role):
+        raise BadRequest(_("A domain is either a client or a rival."))
+    return Role(request.form["role"])

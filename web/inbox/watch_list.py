@@ -20,6 +20,7 @@ from ppcfetch.words import _, number
 from web.domain_page.download import BYTE_ORDER_MARK
 from web.http.notes import Note, leave_note
 from web.http.requests import requests
+from web.http.targets import sent_role
 from web.http.visitor import require_user, services
 from web.inbox import page as inbox
 from web.inbox.selection import selection_of, whole_number
@@ -63,9 +64,9 @@ def download() -> Response:
 def add() -> Answer:
     """Add domains, and have those checked that are outdated. If one is invalid, none is added."""
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
-    domains = _domains_in_form()
+    domains, role = _domains_in_form(), sent_role() if "role" in request.form else None
     cost = cost_of_watch(domains)
-    refusal = requests().watch(domains, require_user().id)
+    refusal = requests().watch(domains, require_user().id, role)
     done = refusal or _("Added. Outdated ones are being checked in the background.")
     leave_note(response, Note(f"{done} {cost}".strip()))
     return response

@@ -16,6 +16,7 @@ from ppcfetch.words import _, plural
 from web.deciding.rows import asked_page
 from web.domain_page.selection import one_of
 from web.http.notes import Note, leave_note
+from web.http.targets import sent_role
 from web.http.visitor import require_user, services
 from web.lists import blueprint
 from web.lists.draft import sent_domains
@@ -44,7 +45,7 @@ def edit(list_id: int) -> str:
 @blueprint.post("/lists/<int:list_id>/roles")
 def set_role(list_id: int) -> Response:
     """Make the domains that the form names clients or rivals."""
-    role, domains = _sent_role(), sent_domains().domains
+    role, domains = sent_role(), sent_domains().domains
     found = services().lists.set_role(list_id, require_user().id, domains, role)
     note = plural(found, "{} domain is a client now.", "{} domains are clients now.")
     if role is Role.RIVAL:
@@ -57,7 +58,7 @@ def set_role(list_id: int) -> Response:
 @blueprint.post("/roles")
 def set_role_everywhere() -> Response:
     """Call a domain a rival, or a client, in the person's own watch. No list is changed."""
-    user, role = require_user(), _sent_role()
+    user, role = require_user(), sent_role()
     domain = parse_target(request.form.get("domain", ""))
     services().lists.set_role_everywhere(user.id, domain, role)
     if role is Role.CLIENT:
@@ -107,13 +108,6 @@ def _list_addresses() -> ListAddresses:
     if addresses is None:
         raise NotFound("this site has no secret addresses")
     return addresses
-
-
-def _sent_role() -> Role:
-    role = one_of(Role, request.form.get("role"))
-    if role is None:
-        raise BadRequest(_("A domain is either a client or a rival."))
-    return role
 
 
 def _to(address: str, note: str) -> Response:
