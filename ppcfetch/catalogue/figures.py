@@ -165,6 +165,10 @@ class AsOf:
             return max(week_ago - ACTIVE, self.taken_down_on)
         return week_ago - ACTIVE
 
+    def has_ended(self, last_shown: datetime | None) -> bool:
+        """Return whether an ad is not known to have run in the last week, or after a takedown."""
+        return last_shown is None or archive_day(last_shown) <= self.recent
+
     def kinds(self, ad: Ad) -> Sequence[Shown]:
         """Return among which ads an ad is counted."""
         first = archive_day(ad.first_shown) if ad.first_shown else None

@@ -15,7 +15,6 @@ from flask import (
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.payers import twins_among
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.days import archive_day
 from ppcfetch.events.history import describe_wording_limit
 from ppcfetch.events.timeline import Recent, read_recent
 from ppcfetch.refresh.fetch import FetchState
@@ -216,10 +215,9 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
 
 
 def _is_quiet(page: DomainPage, last_shown: datetime | None) -> bool:
-    """Return whether an ad was not shown lately, or not since its domain's takedown."""
-    taken_down_on = page.as_of and page.as_of.taken_down_on
-    is_taken_down = taken_down_on and last_shown and archive_day(last_shown) <= taken_down_on
-    return bool(is_taken_down) or is_quiet(last_shown)
+    """Return whether an ad had ended at its domain's last check, or was not shown lately."""
+    has_ended = last_shown and page.as_of and page.as_of.has_ended(last_shown)
+    return bool(has_ended) or is_quiet(last_shown)
 
 
 def _recent(page: DomainPage, selection: Selection, viewer: int | None) -> Recent:

@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
 from ppcfetch.archive.content import Source
+from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.views import ContentState, DomainPage, Outline
 from ppcfetch.catalogue.wordings import (
     Alike,
@@ -33,6 +34,7 @@ SHORT_CARDS = 6
 MOST = 60
 """The most rows or cards, even if all are wanted."""
 LONG_AGO = datetime(1970, 1, 1, tzinfo=UTC)
+_Rank = Callable[[Alike], tuple[bool, bool, int | datetime]]
 _MEASURES: Mapping[Order, tuple[Callable[[Alike], int | datetime | None], int | datetime]] = {
     Order.LONGEST: (longest, 0),
     Order.NEWEST: (earliest, LONG_AGO),
@@ -86,7 +88,7 @@ def wordings_of(page: DomainPage, selection: Selection, kept: Sequence[str] = ()
     if at_other_times:
         others = by_wording((*outlines, *map(Outline.of, at_other_times)))
     short = MOST if selection.whole is Section.WORDINGS else SHORT
-    shown, is_sorted = _first(chosen, selection.order, short, kept)
+    shown, is_sorted = _first(chosen, _ranking(page, selection), short, kept)
     whole = with_faces(page, [*shown, *may_precede(shown, others)])
     before = whole[len(shown) :]
     rows = [replace(_row(one, before), key=_key(one, kept)) for one in whole[: len(shown)]]
@@ -97,16 +99,16 @@ def cards_of(page: DomainPage, selection: Selection, kept: Sequence[str] = ()) -
     """Return the chosen ads, equal ones as one card; those with the `kept` IDs stay in place."""
     chosen = by_card(page.choice.outlines)
     short = MOST if selection.whole is Section.ADS else SHORT_CARDS
-    shown, is_sorted = _first(chosen, selection.order, short, kept)
+    shown, is_sorted = _first(chosen, _ranking(page, selection), short, kept)
     cards = with_faces(page, shown)
     return Cards(cards, len(chosen), keys=[_key(same, kept) for same in cards], is_sorted=is_sorted)
 
 
 def _first(
-    groups: Sequence[Alike], order: Order, count: int, kept: Sequence[str]
+    groups: Sequence[Alike], rank: _Rank, count: int, kept: Sequence[str]
 ) -> tuple[Sequence[Alike], bool]:
     """Return the groups that are shown, and whether they are in order despite the kept places."""
-    ranked = sorted(groups, key=_ranking(order), reverse=True)
+    ranked = sorted(groups, key=rank, reverse=True)
     shown = in_place(ranked, kept, lambda ads: (key for one in ads for key in one.ids))[:count]
     return shown, shown == ranked[:count]
 
@@ -134,12 +136,15 @@ def _basis(page: DomainPage, selection: Selection) -> str:
     return f"{known} " + plural(unread, "{} has no preview yet.", "{} have no preview yet.")
 
 
-def _ranking(order: Order) -> Callable[[Alike], tuple[bool, int | datetime]]:
-    measure, unknown = _MEASURES.get(order, (latest, LONG_AGO))
+def _ranking(page: DomainPage, selection: Selection) -> _Rank:
+    """Return the order. Of active ads, those that have ended are not the longest running."""
+    measure, unknown = _MEASURES.get(selection.order, (latest, LONG_AGO))
+    wants_running = selection.order is Order.LONGEST and selection.query.shown is Shown.ACTIVE
 
-    def rank(ads: Alike) -> tuple[bool, int | datetime]:
+    def rank(ads: Alike) -> tuple[bool, bool, int | datetime]:
         is_visible = ads[0].wording is not None or any(one.has_picture for one in ads)
-        return is_visible, measure(ads) or unknown
+        comes_last = wants_running and page.as_of and page.as_of.has_ended(latest(ads))
+        return is_visible, not comes_last, measure(ads) or unknown
 
     return rank
 
