@@ -44,7 +44,7 @@ class Group:
     options: Sequence[Option]
     note: str = ""
     is_main: bool = False
-    """Whether a domain's page shows it before anybody asks for more filters."""
+    """Whether a domain's page shows it first."""
 
 
 def facets_of(page: DomainPage, selection: Selection) -> Sequence[Group]:

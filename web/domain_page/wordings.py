@@ -29,7 +29,7 @@ from web.domain_page.places import in_place
 from web.domain_page.selection import Order, Section, Selection
 from web.rendering.formatting import ad_text
 
-SHORT = 8
+SHORT = 5
 SHORT_CARDS = 6
 MOST = 60
 """The most rows or cards, even if all are wanted."""

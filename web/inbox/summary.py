@@ -31,8 +31,7 @@ def choices(since: datetime, before: datetime | None, now: datetime) -> Mapping[
     today = archive_day(now)
     monday = today - (today.weekday() or 7) * DAY
     month = today.replace(day=1) if today.day > 1 else (today - DAY).replace(day=1)
-    chosen = set() if since == before else {since.date()}
-    days = sorted({monday, month, today - 30 * DAY} - chosen, reverse=True)
+    days = sorted({monday, month, today - 30 * DAY} - {since.date()}, reverse=True)
     found: dict[str, date | None] = {name_day(day, today): day for day in days}
     if before is not None and since != before:
         return {_("you last read it"): None, **found}
