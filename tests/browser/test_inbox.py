@@ -15,7 +15,7 @@ from tests.e2e.loopback import ask
 from tests.e2e.plant import Plant
 from tests.support.evidence import unpack
 from tests.support.routes import store_list
-from tests.support.site import DOMAIN, PASSWORD, a_fetch, an_ad
+from tests.support.site import ADA, ADDRESS, DOMAIN, PASSWORD, a_fetch, an_ad
 from tests.support.suspects import OUTLET, RESELLER, store_finding, store_suspects
 from tests.support.waiting import wait_until
 
@@ -110,7 +110,7 @@ def test_three_watches_and_one_step_bring_the_news_of_a_week(window, plant, chat
 
     watch_rivals(reader, list(RIVALS))
     subscribe(reader, f"http://127.0.0.1:{chat.server_port}/ann")
-    assert reader.actions == [*["Watch"] * 3, "Inbox", "Webhook URL", "Subscribe"]
+    assert reader.actions == [*["Watch as a rival"] * 3, "Inbox", "Webhook URL", "Subscribe"]
     compare_rivals(reader, list(RIVALS))
     assert reader.has_missed("Study rivals") == set()
 
@@ -122,10 +122,10 @@ def test_three_watches_and_one_step_bring_the_news_of_a_week(window, plant, chat
 
     page.goto("/")
     [(_name, notification)] = chat.received
-    rows = page.get_by_role("region", name="Your domains").get_by_role("listitem")
+    rows = page.get_by_role("region", name="Watched domains").get_by_role("listitem")
     expect(rows.filter(has_text=NEWCOMER)).to_contain_text("New advertiser")
     expect(rows.filter(has_text=WORDING)).to_contain_text("New wording")
-    expect(page.get_by_role("region", name="To decide")).to_contain_text(NEWCOMER)
+    expect(page.get_by_role("region", name="Nothing to decide")).to_be_visible()
     assert NEWCOMER in notification["text"]
     assert WORDING in notification["text"]
 
@@ -185,6 +185,24 @@ def test_deciding_needs_no_javascript_and_fits_a_phone(ada):
 
     expect(page.get_by_role("status")).to_have_text("1 company was marked “Partner”.")
     expect(page.get_by_role("link", name="Inbox 3")).to_be_visible()
+
+
+def test_watching_after_signing_in_asks_for_the_role_without_javascript(window, site, address):
+    site.store(a_fetch(), ads=[an_ad(1, advertiser_name="Summit Resale")], count=1)
+    page = window(390, base_url=address, java_script_enabled=False)
+    page.goto(ADDRESS)
+    page.get_by_role("banner").get_by_role("link", name="Sign in").click()
+    page.get_by_label("E-mail address").fill(ADA.email)
+    page.get_by_label("Password").fill(PASSWORD)
+    page.get_by_role("button", name="Sign in").click()
+    assert page.evaluate("document.documentElement.scrollWidth") == 390
+
+    page.get_by_role("button", name="Watch as a rival").click()
+    page.get_by_role("link", name="Inbox", exact=True).click()
+    page.get_by_text("Add or change").click()
+    page.get_by_role("button", name="Make it a client").click()
+
+    expect(page.get_by_role("link", name="Inbox 1")).to_be_visible()
 
 
 def test_the_buttons_of_two_cards_are_on_the_first_screen(ada, site):

@@ -51,6 +51,10 @@ class Reader:
         button.or_(place.get_by_role("link", name=label)).last.click()
         self._did(name)
 
+    def unfold(self, name):
+        self.page.locator("summary").get_by_text(name, exact=True).click()
+        self._did(name)
+
     def fill(self, label, text):
         self.page.get_by_role("textbox", name=label).fill(text)
         self._did(label)
@@ -104,7 +108,7 @@ def watch_rivals(reader, rivals):
         wordings = reader.see("What the ads say")
         if rival == rivals[0]:
             reader.picture("wordings", wordings, 365)
-        reader.press("Watch")
+        reader.press("Watch as a rival")
         reader.see("Unwatch", "button")
     reader.press("Inbox")
     reader.picture("inbox", reader.see("New since"), 226)
@@ -120,6 +124,7 @@ def subscribe(reader, webhook):
 
 def compare_rivals(reader, rivals):
     reader.look_up(rivals[0])
+    reader.unfold("More")
     reader.press("Compare")
     reader.fill("Up to four domains", " ".join(rivals))
     reader.press("Compare")

@@ -149,6 +149,37 @@ def test_watched_names_the_lists_that_are_checked_automatically(site, ada):
     assert watched()[-2:] == ["Weekly 18", "Show more"]
 
 
+@pytest.mark.parametrize("path", [f"/domains/{RIVAL}/watch", "/watch"])
+@pytest.mark.parametrize(
+    ("answers", "asked_about"),
+    [
+        (["rival"], []),
+        (["client"], [RIVAL]),
+        ([None], [RIVAL]),
+        (["rival", None], []),
+        (["rival", "client"], [RIVAL]),
+        (["client", "rival"], []),
+    ],
+)
+def test_a_watch_has_the_role_that_was_last_answered(ada, path, answers, asked_about):
+    for role in answers:
+        send(ada, path, "/account", domains=RIVAL, **({"role": role} if role else {}))
+
+    inbox = page_of(ada, "/")
+    assert to_decide(ada) == asked_about
+    assert bool(inbox.select("#inbox-count b")) == bool(asked_about)
+    assert inbox.select_one("#watched li a").text == RIVAL
+    assert not inbox.select(".warn")
+
+
+@pytest.mark.parametrize("path", [f"/domains/{RIVAL}/watch", "/watch"])
+def test_an_unknown_role_starts_no_watch(site, ada, path):
+    answer = send(ada, path, "/account", domains=RIVAL, role="friend")
+
+    assert answer.status_code == 400
+    assert site.run("SELECT FROM watches") == []
+
+
 def test_a_domain_with_a_brand_alert_stays_a_client_and_the_page_says_so(site, ada):
     site.run(
         "INSERT INTO brand_alerts (user_id, domain, words, searches)"

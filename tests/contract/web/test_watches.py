@@ -36,7 +36,7 @@ def watched(site: Site, *domains: str) -> None:
 
 def test_domains_are_watched_on_their_page_and_removed_from_the_list(site: Site) -> None:
     browser, bob = site.signed_in(), site.signed_in(BOB)
-    assert '<button id="watch">Watch<' in browser.get(ADDRESS).text
+    assert 'id="watch">Watch as a rival<' in browser.get(ADDRESS).text
 
     added = [send(browser, f"/domains/{domain}/watch", ADDRESS) for domain in (DOMAIN, OTHER)]
     page = browser.get("/watch").text

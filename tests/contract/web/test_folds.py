@@ -1,0 +1,93 @@
+"""What few people need is one click away, and what needs care is in sight."""
+
+from datetime import timedelta
+
+import pytest
+from bs4 import BeautifulSoup
+
+from ppcfetch.days import archive_today
+from tests.support.routes import store_list
+from tests.support.site import ADDRESS, DOMAIN, NOW, OPERATOR, a_fetch, an_ad, send
+
+DAY = timedelta(days=1)
+
+
+@pytest.fixture
+def ada(site):
+    """Ada watches a domain whose oldest wording ended three weeks ago."""
+    running = an_ad(1, first_shown=NOW - 3 * DAY, days_shown=3)
+    ended = an_ad(21, first_shown=NOW - 200 * DAY, days_shown=180)
+    site.store(a_fetch(), ads=[running, ended], count=2)
+    site.say(running, headline="Tents for summer")
+    site.say(ended, headline="Parkas that last")
+    browser = site.signed_in()
+    send(browser, f"{ADDRESS}/watch", "/account", role="rival")
+    return browser
+
+
+def page_of(browser, path):
+    return BeautifulSoup(browser.get(path).text, "lxml")
+
+
+def in_sight(browser, path):
+    page = page_of(browser, path)
+    for folded in page.select("details:not([open]) > :not(summary)"):
+        folded.extract()
+    return " ".join(page.body.text.split())
+
+
+@pytest.mark.parametrize(
+    ("path", "words"),
+    [
+        (ADDRESS, ["Compare", "Gone quiet", "When do new ads start?", "About the data"]),
+        ("/", ["Checked only since", "Unwatch", "+1"]),
+    ],
+)
+def test_what_few_people_need_is_folded(ada, path, words):
+    whole, seen = " ".join(page_of(ada, path).text.split()), in_sight(ada, path)
+
+    assert [one for one in words if one in whole and one not in seen] == words
+    assert "docs/servers.md" not in seen
+
+
+def test_a_fold_is_open_while_it_is_in_use(site, ada):
+    operator = site.signed_in(OPERATOR)
+
+    assert "Checked only since" in in_sight(ada, f"/?since={archive_today() - 30 * DAY}")
+    assert "All ads" in in_sight(ada, f"{ADDRESS}?shown=earlier")
+    assert "Workers" not in in_sight(operator, "/ops/audit")
+    assert "Workers" in in_sight(operator, "/ops/dead")
+
+
+def test_a_list_shows_its_numbers_of_ads_while_a_check_is_missing(site, ada):
+    store_list(site, str(DOMAIN))
+    site.run("UPDATE list_domains SET is_rival = true")
+    calm = in_sight(ada, "/lists/5")
+    site.run("INSERT INTO list_domains (list_id, domain) VALUES (5, 'unchecked.example')")
+
+    assert "Active ads by week" not in calm
+    assert "What changed" not in calm
+    assert "Not checked since the period began" in in_sight(ada, "/lists/5")
+
+
+def test_earlier_news_does_not_offer_the_day_of_the_title(site, ada):
+    day = archive_today() - 30 * DAY
+    ada.get("/")
+    site.run("UPDATE visits SET before = CAST(:day AS date) + time '12:00'", day=day)
+
+    page = page_of(ada, "/")
+
+    assert page.h1.text.startswith(f"New since {day.day} ")
+    offered = [one["href"] for one in page.select("#earlier a")]
+    assert offered
+    assert f"/?since={day}" not in offered
+
+
+def test_a_wording_that_has_ended_is_not_the_longest_running(ada):
+    page, of_all = page_of(ada, ADDRESS), page_of(ada, f"{ADDRESS}?shown=all")
+
+    rows, cards = page.select("[data-keep=wordings] tr"), page.select("[data-keep=ads] > li")
+    assert [row.a.text for row in rows] == ["Tents for summer", "Parkas that last"]
+    assert [bool(row.select("[data-before^=ended] time")) for row in rows] == [False, True]
+    assert ["last shown" in card.text for card in cards] == [False, True]
+    assert of_all.select_one("[data-keep=wordings] a").text == "Parkas that last"
