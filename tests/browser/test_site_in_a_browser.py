@@ -264,7 +264,7 @@ def test_a_page_without_ads_fills_and_then_keeps_its_content(
     page.get_by_role("combobox").fill("half a wo")
 
     store(site, RUNNING)
-    for name in ("Who pays", "What the ads say", "When do new ads start?"):
+    for name in ("Who pays", "What the ads say"):
         expect(page.get_by_role("heading", name=name, exact=True)).to_have_count(1)
     store(site, RUNNING, count=251)
     expect(page.locator("[data-keep=payers]")).to_contain_text("251")
@@ -305,6 +305,7 @@ def test_everything_works_without_scripts(window: Window, site: Site, address: s
 
     page.goto(f"{address}{ADDRESS}")
     assert requests(site) == 0
+    page.get_by_text("Country, period and more").click()
     page.get_by_role("link", name="All ads").click()
     page.get_by_role("link", name="List every single one").click()
     page.get_by_role("link", name="Older ads").click()
@@ -324,9 +325,11 @@ def test_the_chosen_colours_stay(window: Window, address: str) -> None:
     paper = "getComputedStyle(document.body).backgroundColor"
     light = page.evaluate(paper)
 
+    page.get_by_text("About and colours").click()
     page.get_by_role("button", name="Dark").click()
     dark = page.evaluate(paper)
     page.reload()
+    page.get_by_text("About and colours").click()
 
     assert dark != light
     assert page.evaluate(paper) == dark

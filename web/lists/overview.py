@@ -31,7 +31,7 @@ STATES = {
     OfferState.RUNNING: _("Running"),
     OfferState.ENDED: _("Ended"),
 }
-_FIRST, _ALL = 5, 200
+_FIRST, _ALL = 10, 200
 """Offers that the page shows at first, and when asked for more. The file has all."""
 
 

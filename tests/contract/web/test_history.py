@@ -71,7 +71,7 @@ def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
     takedown = "Takedown: 21 ads no longer in the archive"
     for browser in (ada, site.visitor()):
         assert lines(browser, page, ".lead")[0].startswith(takedown)
-        assert lines(browser, page, "#figures .big") == ["0", "0", "0", "21"]
+        assert lines(browser, page, ":is(#figures, #quiet) .big") == ["0", "0", "0", "21"]
         assert lines(browser, page, "#ads") == ["0 active ads"]
         assert takedown in lines(browser, f"{page}/history", ".events li")[0]
     assert "nothing new" not in lines(ada, f"{page}/history")[0]

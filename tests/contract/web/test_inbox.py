@@ -236,7 +236,7 @@ def test_a_refreshed_list_has_news_and_another_only_reviews(site):
     site.store(a_fetch(new=1), a_fetch(id=40, finished_at=NOW - 9 * DAY), new=[an_ad(1)], count=1)
     store_list(site, DOMAIN.name)
     ada = site.signed_in()
-    assert page_of(ada).select(".inbox-events li") == []
+    assert page_of(ada).select(".inbox-events li, .routine") == []
 
     site.run("UPDATE lists SET refresh_every = interval '1 day'")
 

@@ -146,7 +146,7 @@ def test_only_a_site_on_loopback_says_that_its_links_cannot_be_shared(site, host
         "print this page and send the PDF": ada.get(f"/lists/5/report?client={DOMAIN}"),
         "Google Sheets cannot load it": ada.get("/lists/5?tab=offers"),
         "Only a feed reader on this computer": ada.get("/"),
-        "Daily checks run only while this computer is on": ada.get("/lists/5"),
+        "Daily checks run only while this computer is on": ada.get("/messages"),
     }
 
     for sentence, page in pages.items():

@@ -68,7 +68,7 @@ def store_list(site, number, *domains):
 
 
 def rows_of(page):
-    return [words(row) for row in page.select(".inbox-events li")]
+    return [words(row) for row in page.select(".inbox-events li, .routine")]
 
 
 def domains_on(page):
@@ -170,7 +170,7 @@ def test_lists_come_worst_first_and_each_links_its_rest(site, ada):
 
     assert words(first.select_one(".beside h2")) == "List 12"
     assert len(first.select(".inbox-events")) == 10
-    [routine] = second.select("[aria-labelledby=list-1] li")
+    [routine] = second.select("[aria-labelledby=list-1] :is(li, .routine)")
     more = second.select_one("[aria-labelledby=list-1] > p a")
     assert (len(routine("a")), words(more)) == (8, "2 more: List 1")
     whole = page_of(ada, more["href"])
@@ -197,7 +197,7 @@ def test_a_brand_finding_ranks_between_somebody_else_and_a_takedown(site, ada):
 
     assert list(labels) == ["Somebody else", "Brand used", "Takedown"]
     assert "brand" in {one["kind"] for one in api["events"]}
-    for link in page.select(".inbox-events a"):
+    for link in page.select(".inbox-events a, .routine a"):
         assert ada.get(link["href"], follow_redirects=True).status_code == 200
     mark_read(ada, page)
     assert rows_of(page_of(ada)) == []

@@ -32,8 +32,8 @@ def _pages(person, address):
 
 
 def _inbox_rows(part):
-    """Return the rows, and each domain of a row that routine new ads share."""
-    return list(map(_text, part.xpath(".//li[not(@class='routine')] | .//li[@class='routine']//a")))
+    """Return the rows, and each domain in the fold of routine new ads below them."""
+    return list(map(_text, part.xpath("li | following-sibling::details[@class='routine']//a")))
 
 
 def read_inbox(person, address="/"):
