@@ -505,7 +505,7 @@ ppcfetch/accounts/undelivered.py
 * an undelivered invitation is listed (contract/web/test_stoppages.py)
 - WHERE invitation_error IS NOT NULL
 + WHERE false
-ppcfetch/following/lists.py
+ppcfetch/following/roles.py
 * a watch changes no role in a list (contract/web/test_rivals.py)
 - UPDATE watches SET is_rival
 + WITH lists AS (UPDATE list_domains SET is_rival = :is_rival) UPDATE watches SET is_rival

@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
 from ppcfetch.archive.content import Source
-from ppcfetch.catalogue.figures import Shown
+from ppcfetch.catalogue.figures import AsOf, Shown
 from ppcfetch.catalogue.views import ContentState, DomainPage, Outline
 from ppcfetch.catalogue.wordings import (
     Alike,
@@ -88,7 +88,7 @@ def wordings_of(page: DomainPage, selection: Selection, kept: Sequence[str] = ()
     if at_other_times:
         others = by_wording((*outlines, *map(Outline.of, at_other_times)))
     short = MOST if selection.whole is Section.WORDINGS else SHORT
-    shown, is_sorted = _first(chosen, _ranking(page, selection), short, kept)
+    shown, is_sorted = _first(chosen, _ranking_for(page, selection), short, kept)
     whole = with_faces(page, [*shown, *may_precede(shown, others)])
     before = whole[len(shown) :]
     rows = [replace(_row(one, before), key=_key(one, kept)) for one in whole[: len(shown)]]
@@ -99,7 +99,7 @@ def cards_of(page: DomainPage, selection: Selection, kept: Sequence[str] = ()) -
     """Return the chosen ads, equal ones as one card; those with the `kept` IDs stay in place."""
     chosen = by_card(page.choice.outlines)
     short = MOST if selection.whole is Section.ADS else SHORT_CARDS
-    shown, is_sorted = _first(chosen, _ranking(page, selection), short, kept)
+    shown, is_sorted = _first(chosen, _ranking_for(page, selection), short, kept)
     cards = with_faces(page, shown)
     return Cards(cards, len(chosen), keys=[_key(same, kept) for same in cards], is_sorted=is_sorted)
 
@@ -136,15 +136,19 @@ def _basis(page: DomainPage, selection: Selection) -> str:
     return f"{known} " + plural(unread, "{} has no preview yet.", "{} have no preview yet.")
 
 
-def _ranking(page: DomainPage, selection: Selection) -> _Rank:
-    """Return the order. Of active ads, those that have ended are not the longest running."""
-    measure, unknown = _MEASURES.get(selection.order, (latest, LONG_AGO))
+def _ranking_for(page: DomainPage, selection: Selection) -> _Rank:
+    """Return the order of a page. Of active ads, ended ones are not the longest running."""
     wants_running = selection.order is Order.LONGEST and selection.query.shown is Shown.ACTIVE
+    return _ranking(selection.order, page.as_of if wants_running else None)
+
+
+def _ranking(order: Order, running_on: AsOf | None = None) -> _Rank:
+    measure, unknown = _MEASURES.get(order, (latest, LONG_AGO))
 
     def rank(ads: Alike) -> tuple[bool, bool, int | datetime]:
         is_visible = ads[0].wording is not None or any(one.has_picture for one in ads)
-        comes_last = wants_running and page.as_of and page.as_of.has_ended(latest(ads))
-        return is_visible, not comes_last, measure(ads) or unknown
+        has_ended = running_on and running_on.has_ended(latest(ads))
+        return is_visible, not has_ended, measure(ads) or unknown
 
     return rank
 
