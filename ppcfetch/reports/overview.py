@@ -12,7 +12,6 @@ from ppcfetch.events.history import is_unfinished
 from ppcfetch.events.kinds import WORDINGS
 from ppcfetch.events.ranking import (
     biggest_move,
-    is_feed,
     is_minor,
     is_routine,
     is_warning,
@@ -92,13 +91,7 @@ def read_overview(
     events += [one for one in moves if is_within(one, period)]
     events += [one for one in read_brand_events(connection, viewer, span) if one.domain in every]
     merged = merge(with_clients(events, rivals))
-    # The row for many small changes stands here, since the table has a row for each price.
-    ranked = [
-        one
-        for one in merged
-        if not is_routine(one) and (is_feed(one) or not (one.is_offer and one.domain in in_table))
-    ]
-    ranked.sort(key=is_minor)
+    ranked = sorted((one for one in merged if not is_routine(one)), key=is_minor)
     biggest = biggest_move(one for one in merged if one.domain in rivals)
     pages = max(1, -(-len(ranked) // _EVENTS))
     page = min(max(1, page), pages)
