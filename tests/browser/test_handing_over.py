@@ -98,6 +98,7 @@ def test_evidence_opens_offline(author, window, address, tmp_path):
 
 def test_a_page_is_printed_dark_on_white_in_the_dark_theme(author, address):
     author.goto(f"{address}{ADDRESS}")
+    author.get_by_text("About and colours").click()
     author.get_by_role("button", name="Dark").click()
 
     author.emulate_media(media="print")
