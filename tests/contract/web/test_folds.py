@@ -66,7 +66,7 @@ def test_a_list_shows_its_numbers_of_ads_while_a_check_is_missing(site, ada):
     site.run("INSERT INTO list_domains (list_id, domain) VALUES (5, 'unchecked.example')")
 
     assert "Active ads by week" not in calm
-    assert "What changed" not in calm
+    assert "No other news in this period." in calm
     assert "Not checked since the period began" in in_sight(ada, "/lists/5")
 
 
