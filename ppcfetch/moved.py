@@ -50,7 +50,9 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "ppcfetch.content.transcript", "MAX_MISREAD", "corrected"
     ),
     "ppcfetch.content.window": _now_in("ppcfetch.retired.content", "lock_content", "forget_others"),
-    "ppcfetch.events.move_words": _now_in("ppcfetch.retired.move_words", "notes_on_move"),
+    "ppcfetch.events.move_words": _now_in(
+        "ppcfetch.retired.move_words", "name_move", "notes_on_move"
+    ),
     "ppcfetch.events.moves": {"REREADING": "ppcfetch.events.pending"},
     "ppcfetch.events.older_ads": _now_in("ppcfetch.retired.wordings", "is_rereading", "without"),
     "ppcfetch.events.wording_queue": {

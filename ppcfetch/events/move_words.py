@@ -59,9 +59,11 @@ def tell_move(event: Event) -> str:
     return f"{line.sentence}.{DOUBT_MARK if line.is_doubted else ''}"
 
 
-def name_move(event: Event) -> str:
-    """Return the label of an event's move, such as "Price cut"."""
-    return event.row.label if event.move else ""
+def tell_opening(biggest: Event | None, rows: Sequence[Event]) -> str:
+    """Return the biggest move for the top of a page, unless the page's first row tells it."""
+    if biggest is None or any(one.id == biggest.id for one in rows[:1]):
+        return ""
+    return tell_move(biggest)
 
 
 def quote_move(event: Event) -> str:

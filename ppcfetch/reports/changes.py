@@ -53,7 +53,12 @@ class ChangeKind(IntEnum):
 
 
 _CHANGE_KINDS: Mapping[str, ChangeKind] = {
-    **{kind.name.lower(): kind for kind in ChangeKind},
+    "ads_back": ChangeKind.ADS_BACK,
+    "price_cut": ChangeKind.PRICE_CUT,
+    "price_rise": ChangeKind.PRICE_RISE,
+    "bigger_discount": ChangeKind.BIGGER_DISCOUNT,
+    "smaller_discount": ChangeKind.SMALLER_DISCOUNT,
+    "new_offer": ChangeKind.NEW_OFFER,
     "taken_down": ChangeKind.TAKEDOWN,
     "lower_price": ChangeKind.PRICE_CUT,
     "higher_price": ChangeKind.PRICE_RISE,

@@ -81,7 +81,7 @@ def read_overview(
     """Return the overview of a list that the viewer is known to see."""
     roles = read_roles(connection, list_id)
     every, compared, rivals = {*roles.clients, *roles.rivals}, _compared(roles), set(roles.rivals)
-    span, in_table = Span(first_day=period.first, last_day=period.last), set(compared)
+    span = Span(first_day=period.first, last_day=period.last)
     moves = read_events(connection, every, span_of_moves(period), viewer, kinds=WORDINGS)
     offers = read_offers_with(connection, compared, period, viewer, events=moves)
     shops = read_shops(connection, compared[:_SIDE_BY_SIDE], period, offers)

@@ -18,3 +18,8 @@ def notes_on_move(event: Event) -> Iterator[str]:
         yield name_variants(event.phrase, event.variants, event.count - 1)
     if not event.is_owners:
         yield _("paid for by {}").format(event.advertiser)
+
+
+def name_move(event: Event) -> str:
+    """Return the label of an event's move, such as "Price cut"."""
+    return event.row.label if event.move else ""

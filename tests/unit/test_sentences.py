@@ -21,7 +21,9 @@ def phrase(text):
     """Return an offer. Words before " - " are the name beside it."""
     name, _, own = text.rpartition(" - ")
     beside = Phrase(2, 2, "AR1", name, Place.HEADLINE, is_exact=True) if name else None
-    return Phrase(1, 1, "AR1", own, Place.HEADLINE, True, read_terms(own), name=beside)
+    return Phrase(
+        1, 1, "AR1", own, Place.HEADLINE, is_exact=True, terms=read_terms(own), name=beside
+    )
 
 
 def change(was, now, **more):

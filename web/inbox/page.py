@@ -12,7 +12,7 @@ from ppcfetch.catalogue.wordings import changes
 from ppcfetch.catalogue.words import count_targets
 from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
-from ppcfetch.events.move_words import tell_move
+from ppcfetch.events.move_words import tell_opening
 from ppcfetch.events.ranking import group, is_routine, set_aside
 from ppcfetch.events.words import describe, name_day, since_tracking_began
 from ppcfetch.following.due import DAY
@@ -137,7 +137,7 @@ def _news(news: InboxNews, found: Scope, selection: Selection, now: datetime) ->
         "began": {since_tracking_began(day, archive_day(now)): own for day, own in began.items()},
         "more_began": len(news.began[_FIRST_CHECKS:]),
         "outdated": [domain for domain in due if domain not in requested][:AT_ONCE],
-        "opening": tell_move(news.opening) if news.opening else "",
+        "opening": tell_opening(news.opening, news.events),
         "set_aside": set_aside,
         "describe": describe,
         "short_day": partial(format_date, format="d MMM", locale=LOCALE),

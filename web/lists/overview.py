@@ -11,7 +11,7 @@ from flask import request, url_for
 from ppcfetch.catalogue.wordings import changes
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.events.history import describe_wording_limit
-from ppcfetch.events.move_words import name_variants, tell_move
+from ppcfetch.events.move_words import name_variants, tell_opening
 from ppcfetch.events.ranking import set_aside
 from ppcfetch.events.words import describe
 from ppcfetch.following.lists import KeptList
@@ -56,7 +56,7 @@ def overview_of(kept: KeptList) -> Mapping[str, object]:
         "period_name": name_period(period),
         "charted_name": name_period(period.charted),
         "within": partial(_within, kept.id),
-        "opening": tell_move(found.opening) if found.opening else "",
+        "opening": tell_opening(found.opening, found.events),
         "summary": _summary(found),
         "offers": _by_state(ranked[:shown]),
         "steps": _steps_of(ranked[:shown], period),

@@ -26,7 +26,8 @@ _DIRECTIONS = {
 }
 _ALSO = re.compile(r"; likewise for (.*?)(?: and \d+ more)?\.?†?$")
 _STORY = re.compile(
-    rf" on {_DAY}, then (?P<steps>.*)|(?P<ran>(?:, which|; the new offer) ran)?(?: for| in a sale of) \w+ days?, \d.*"
+    rf" on {_DAY}, then (?P<steps>.*)"
+    r"|(?P<ran>(?:, which|; the new offer) ran)?(?: for| in a sale of) \w+ days?, \d.*"
 )
 _ENDED = re.compile(r"\b[Ee]nded\b|\bstopped using\b")
 _ONLY_A_COUNT = re.compile(r"(?:\[.*\] )?(?:[Aa]nd )?\d+ (?:new ads?|more|further)\b")

@@ -184,7 +184,7 @@ class _Judge:
         return {name for name in self._products(row) if has_words(text, name)}
 
     def _further(self, row, first):
-        """Return the products after "likewise". A part of a name that is left out is the first's."""
+        """Return the further products. A part of a name that is left out is the first's."""
         names = set()
         for text in row.also:
             names |= self._names(row, text) or {

@@ -52,8 +52,10 @@ def test_other_returns_are_ordinary_moves(shop):
     play(shop, (-20, "Tents $80"), (-10, "Tents $100"), (-6, "Tents $80"), (-2, "Tents $90"))
 
     assert without_dates(sentences(shop)) == [
-        "Shoes raised Tents from $80 to $100 (+25%) on …,"
-        " then cut it to $80 on … and raised it to $90 on …"
+        (
+            "Shoes raised Tents from $80 to $100 (+25%) on …,"
+            " then cut it to $80 on … and raised it to $90 on …"
+        )
     ]
     assert sorted(one.partition(":")[0] for one in told(shop)) == ["Price cut", *["Price rise"] * 2]
 
@@ -63,8 +65,10 @@ def test_a_long_story_counts_its_middle_and_ends_with_the_present(shop):
     play(shop, *((3 * place - 18, f"Tents ${price}") for place, price in enumerate(prices)))
 
     assert without_dates(sentences(shop)) == [
-        "Shoes cut Tents from $200 to $170 (−15%) on …,"
-        " then changed it 3 times and cut it to $90 on …"
+        (
+            "Shoes cut Tents from $200 to $170 (−15%) on …,"
+            " then changed it 3 times and cut it to $90 on …"
+        )
     ]
 
 
