@@ -772,7 +772,8 @@ CREATE TABLE ads (
     preview_height integer,
     first_fetch_id bigint NOT NULL,
     last_fetch_id bigint NOT NULL,
-    changed_fetch_id bigint
+    changed_fetch_id bigint,
+    resumed_after timestamp with time zone
 );
 
 COMMENT ON COLUMN ads.format IS '0 unknown, 1 text, 2 image, 3 video';
@@ -784,6 +785,8 @@ COMMENT ON COLUMN ads.first_fetch_id IS 'the fetch that first saw it';
 COMMENT ON COLUMN ads.last_fetch_id IS 'the fetch that last saw it';
 
 COMMENT ON COLUMN ads.changed_fetch_id IS 'the fetch that last saw it changed';
+
+COMMENT ON COLUMN ads.resumed_after IS 'the end of the last check at which it had stopped, once it has been shown again';
 
 CREATE TABLE advertisers (
     advertiser_id text NOT NULL COLLATE "C",
@@ -2390,6 +2393,8 @@ CREATE INDEX ad_content_by_creative ON ad_content USING btree (creative_id);
 
 CREATE INDEX ad_content_by_picture ON ad_content USING btree (picture) WHERE (picture IS NOT NULL);
 
+CREATE INDEX ad_content_by_reader ON ad_content USING btree (domain, COALESCE((tried_version)::integer, 0), ((read_by IS NOT NULL)), ((source IS NULL)), COALESCE(tried_models, '{}'::text[])) WHERE ((picture IS NOT NULL) AND (source IS DISTINCT FROM 'script'::text) AND (NOT to_transcribe));
+
 CREATE INDEX ad_content_by_script ON ad_content USING hash (read_from) WHERE (source = 'script'::text);
 
 CREATE INDEX ad_content_by_word ON ad_content USING gin (search, countries) WITH (gin_pending_list_limit='256');
@@ -2421,6 +2426,8 @@ CREATE INDEX ads_by_advertiser ON ads USING btree (advertiser_id, creative_id);
 CREATE INDEX ads_by_first_shown ON ads USING btree (format, domain, first_shown DESC NULLS LAST, advertiser_id, creative_id);
 
 CREATE INDEX ads_by_last_shown ON ads USING btree (format, domain, last_shown DESC NULLS LAST, advertiser_id, creative_id);
+
+CREATE INDEX ads_by_resumption ON ads USING btree (domain, resumed_after) WHERE (resumed_after IS NOT NULL);
 
 CREATE INDEX advertisers_by_name ON advertisers USING btree (name_key(name));
 

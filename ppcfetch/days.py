@@ -10,6 +10,8 @@ ACTIVE = timedelta(days=30)
 """An ad is active if it was shown within this many days."""
 RECENT = timedelta(days=7)
 """An ad is new if it was first shown within this many days."""
+LAG = timedelta(days=3)
+"""The archive may list a running ad as last shown this long ago."""
 PACIFIC = ZoneInfo("America/Los_Angeles")
 RECORDS_BEGIN = datetime(2021, 10, 25, 7, tzinfo=UTC)
 """The archive gives exactly this as the first showing of ads that are older than its records."""

@@ -113,11 +113,17 @@ class _Step:
 
     def note_days(self, active: int) -> None:
         """Note which versions were replaced and, once after a check, which stopped or resumed."""
-        dated_at, checked_at, since = self._rules.dated_at, self._domain.checked_at, None
-        if dated_at != checked_at:
-            since = archive_day(min(dated_at or checked_at, checked_at)) - ACTIVE
-            self._connection.execute(_NOTE_DATED, {"domain": self._name, "checked_at": checked_at})
-        sightings.note_days(self._connection, self._name, self._today, since, active=active)
+        connection, name, today = self._connection, self._name, self._today
+        dated_at, checked_at = self._rules.dated_at, self._domain.checked_at
+        if dated_at == checked_at:
+            sightings.note_days(connection, name, today)
+            return
+        if dated_at is None or dated_at > checked_at:  # The clock may have been set back.
+            sightings.note_days(connection, name, today, today - ACTIVE, active=active)
+        else:
+            since = archive_day(dated_at) - UNSHOWN
+            sightings.note_days(connection, name, today, since, active=active, dated_at=dated_at)
+        connection.execute(_NOTE_DATED, {"domain": name, "checked_at": checked_at})
 
     def judge(self, groups: Sequence[Group]) -> bool:
         """Write the moves of pending versions."""

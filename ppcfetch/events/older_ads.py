@@ -69,17 +69,28 @@ WHERE CASE WHEN asked.active > unasked.most THEN EXISTS (
 
 # A picture is going to be read again if a later version of the reader has read another one, or if
 # it has no words and was not tried with a model that has read one of the new ads.
+# The recursion steps through the index from one way in which pictures were tried to the next.
 _IS_REREADING = text("""
+WITH RECURSIVE tries (version, is_read, is_wordless, models) AS (
+    SELECT -1, false, false, CAST('{}' AS text[])
+    UNION ALL
+    SELECT next.* FROM tries
+    CROSS JOIN LATERAL (
+        SELECT coalesce(tried_version, 0), read_by IS NOT NULL, source IS NULL,
+            coalesce(tried_models, '{}')
+        FROM ad_content
+        WHERE domain = :domain AND picture IS NOT NULL AND source IS DISTINCT FROM 'script'
+            AND NOT to_transcribe AND (
+                coalesce(tried_version, 0), read_by IS NOT NULL, source IS NULL,
+                coalesce(tried_models, '{}')
+            ) > (version, is_read, is_wordless, models)
+        ORDER BY 1, 2, 3, 4 LIMIT 1
+    ) next
+)
 SELECT EXISTS (
-    SELECT FROM ad_content
-    WHERE domain = :domain AND picture IS NOT NULL AND source IS DISTINCT FROM 'script'
-        AND NOT to_transcribe AND (
-            coalesce(tried_version, 0) < (
-                SELECT max(tried_version) FROM ad_content
-                WHERE domain = :domain AND read_by IS NOT NULL
-            )
-            OR source IS NULL AND NOT tried_models @> CAST(:models AS text[])
-        )
+    SELECT FROM tries
+    WHERE version BETWEEN 0 AND (SELECT max(version) - 1 FROM tries WHERE is_read)
+        OR is_wordless AND NOT models @> CAST(:models AS text[])
 )
 """)
 

@@ -106,7 +106,8 @@ WITH unseen AS (DELETE FROM sightings WHERE version_id = :id)
 UPDATE ad_versions SET phrase_ids = CAST(:phrase_ids AS integer[]), named_ids = '{}',
     offer_topics = CAST(:offer_topics AS integer[]),
     offer_phrase_ids = CAST(:offer_phrase_ids AS integer[]),
-    pending = coalesce(pending, :pending), shown_until = NULL, review_on = NULL
+    pending = coalesce(pending, :pending), ad_stopped_on = NULL, shown_until = NULL,
+    review_on = NULL
 WHERE id = :id
 """)
 

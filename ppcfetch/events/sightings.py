@@ -5,7 +5,7 @@ or have ended. Only the topics of such versions are looked at after a check.
 """
 
 from collections.abc import Mapping
-from datetime import date, timedelta
+from datetime import date, datetime, timedelta
 
 import msgspec
 from sqlalchemy import Connection, text
@@ -13,6 +13,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.ad_codes import FORMATS
 from ppcfetch.days import archive_day_sql, start_of
 from ppcfetch.events.checks import UNSHOWN
+from ppcfetch.events.older_ads import EVER
 from ppcfetch.events.phrase_store import phrase_columns
 from ppcfetch.phrases.history import LAG, History, Version
 
@@ -21,22 +22,27 @@ _MANY_ADS = 50_000
 _DAY = timedelta(days=1)
 
 _CHANGED_DAYS = text(f"""
-WITH wanted AS (
+WITH moved AS (
+    SELECT stopped.* FROM unnest(CAST(:formats AS smallint[])) AS asked (format)
+    CROSS JOIN LATERAL (
+        SELECT advertiser_id, creative_id FROM ads
+        WHERE format = asked.format AND domain = :domain
+            AND last_shown >= :since AND last_shown < :running_from
+        OFFSET 0
+    ) stopped
+    UNION ALL
+    SELECT advertiser_id, creative_id FROM ads WHERE domain = :domain AND resumed_after >= :dated_at
+), wanted AS (
     SELECT * FROM ad_versions
-    WHERE domain = :domain AND review_on IS NOT NULL AND shown_until IS NULL
+    WHERE domain = :domain AND review_on IS NOT NULL AND (shown_until IS NULL OR :is_after_check)
     UNION ALL
     SELECT * FROM ad_versions WHERE domain = :domain AND :is_every_version
     UNION ALL
-    SELECT version.* FROM unnest(CAST(:formats AS smallint[])) AS asked (format)
-    CROSS JOIN LATERAL (
-        SELECT advertiser_id, creative_id FROM ads
-        WHERE format = asked.format AND domain = :domain AND last_shown >= :since
-        OFFSET 0
-    ) recent
+    SELECT version.* FROM moved
     CROSS JOIN LATERAL (
         SELECT * FROM ad_versions
-        WHERE domain = :domain AND creative_id = recent.creative_id
-            AND advertiser_id = recent.advertiser_id
+        WHERE domain = :domain AND creative_id = moved.creative_id
+            AND advertiser_id = moved.advertiser_id
         OFFSET 0
     ) version
 )
@@ -86,17 +92,28 @@ _REVIEWED = text("UPDATE ad_versions SET review_on = :review_on WHERE id = :id")
 
 
 def note_days(
-    connection: Connection, domain: str, today: date, since: date | None = None, *, active: int = 0
+    connection: Connection,
+    domain: str,
+    today: date,
+    since: date | None = None,
+    *,
+    active: int = 0,
+    dated_at: datetime | None = None,
 ) -> None:
     """Store until when the versions that were just judged or replaced were shown.
 
     With `since`, also those of all ads that were shown from that day on. `active` counts those ads.
+    With `dated_at`, the check for which this was last done, running ads count only if they resumed.
     """
+    running_from = start_of(today - LAG + _DAY) if dated_at else EVER
     is_every_version = since is not None and active > _MANY_ADS
     values = {
         "domain": domain,
         "formats": [] if since is None or is_every_version else sorted(FORMATS),
         "since": start_of(since or today),
+        "running_from": running_from,
+        "dated_at": dated_at,
+        "is_after_check": since is not None,
         "is_every_version": is_every_version,
         "stopped_by": today - LAG,
         "ended_before": today - UNSHOWN,

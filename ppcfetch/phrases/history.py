@@ -4,15 +4,14 @@ from bisect import insort
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import date, timedelta
+from datetime import date
 from typing import NamedTuple
 
 from ppcfetch.days import ACTIVE
+from ppcfetch.days import LAG as LAG  # noqa: PLC0414 - released here
 from ppcfetch.phrases.phrase import Phrase
 from ppcfetch.phrases.splitting import Place, is_cut
 
-LAG = timedelta(days=3)
-"""The archive may list a running ad as last shown this long ago."""
 SAMPLE = 16
 """The rules look at so many versions of an advertiser's ads with one topic: those seen last."""
 

@@ -1,12 +1,16 @@
-"""What sweeps read and compute for a domain whose headlines differ only in their price.
+"""What judging costs: one new ad of a large domain, and headlines that differ only in their price.
 
 Buffers are PostgreSQL's own counts for our tables and their indexes. The CPU time is that of the
-worker's Python. The sweeps have a worker's login and timeouts. The site has another domain, since
-an index of 200 rows alone has one page, so that each lookup would cost a buffer less.
+worker's Python and of its PostgreSQL process together. Memory is the peak of what that Python
+allocates. The sweeps have a worker's login and timeouts. The site has another domain, since an
+index of 200 rows alone has one page, so that each lookup would cost a buffer less.
 """
 
+import tracemalloc
 from dataclasses import dataclass, replace
 from datetime import timedelta
+from pathlib import Path
+from statistics import median
 from time import perf_counter, thread_time
 
 import pytest
@@ -15,13 +19,14 @@ from sqlalchemy import text
 from ppcfetch.database.engine import make_engine
 from ppcfetch.events.wording_queue import judge_wordings
 from ppcfetch.settings import Settings
-from tests.bench.test_news import check, say
+from tests.bench.test_news import LETTERS, check, say
 from tests.contract.following.conftest import product  # noqa: F401 - a fixture
 from tests.contract.following.year.installation import DEFAULTS
 from tests.contract.following.year.model import Ad
 
 DOMAIN, LIMIT, USUAL = "tents.example", 12, Settings()
 NEIGHBOUR = 1_000
+SMALL, LARGE, DAYS = 360, 36_000, 6
 
 _BUFFERS = text("""
 SELECT relname, heap_blks_hit + heap_blks_read + coalesce(idx_blks_hit + idx_blks_read, 0)
@@ -34,6 +39,25 @@ _EDIT = """
 UPDATE ad_content SET headline = headline || '.50', wording = wording || ' 50'
 WHERE headline LIKE 'Tents%'
 """
+_EDIT_APART = """
+UPDATE ad_content SET headline = 'Tents From $' || price, wording = 'tents from ' || price
+FROM (SELECT creative_id, 100000 + CAST(substr(creative_id, 3) AS integer) AS price FROM ads) own
+WHERE domain = :domain AND ad_content.creative_id = own.creative_id
+"""
+_SAY_IN_PICTURES = """
+WITH said AS (
+    SELECT *, sha256(CAST(creative_id AS bytea)) AS hash
+    FROM unnest(CAST(:ids AS text[]), CAST(:headlines AS text[])) AS said (creative_id, headline)
+), stored AS (INSERT INTO pictures SELECT hash, 'x', 1, 1 FROM said)
+INSERT INTO ad_content (
+    domain, advertiser_id, creative_id, state, source, headline, wording, picture, read_by,
+    tried_version, tried_models
+)
+SELECT domain, advertiser_id, creative_id, 'read', 'picture', headline, lower(headline), hash,
+    'latin/1', 1, '{latin}'
+FROM said JOIN ads USING (creative_id)
+"""
+_NEWS = "SELECT count(*) FROM events WHERE domain = :domain AND move IS NOT NULL AND is_news"
 
 
 @dataclass(frozen=True)
@@ -43,6 +67,8 @@ class Cost:
     buffers: dict[str, int]
     cpu: float
     seconds: float
+    memory: int
+    """In bytes, if it was traced."""
 
     def __str__(self):
         return f"{sum(self.buffers.values()):,} buffers, {self.cpu:.2f} of {self.seconds:.2f} s CPU"
@@ -55,29 +81,41 @@ def buffers_by_table(engine):
         return dict(connection.execute(_BUFFERS).all())
 
 
-def sweep(site):
+def cpu_seconds(backend):
+    return thread_time() + int(Path(f"/proc/{backend}/schedstat").read_text().split()[0]) / 1e9
+
+
+def sweep(site, *, traces_memory=False):
     site.run("ANALYZE")
     for other in (site.postgres.engine, site.engine):
         other.dispose()  # A connection reports its counts when it ends.
     lease = timedelta(seconds=USUAL.lease_seconds)
     engine = make_engine(site.worker.url, application="bench", pool_size=1, lease=lease)
-    before, began, cpu = buffers_by_table(engine), perf_counter(), thread_time()
-    while judge_wordings(engine, USUAL.sweep_every / 4):
+    with engine.connect() as connection:
+        backend = connection.scalar(text("SELECT pg_backend_pid()"))
+    before, began, cpu = buffers_by_table(engine), perf_counter(), cpu_seconds(backend)
+    if traces_memory:
+        tracemalloc.start()
+    while judge_wordings(engine, USUAL.sweep_every / 4) or site.run(_LEFT):
         pass
-    times = thread_time() - cpu, perf_counter() - began
+    spent = cpu_seconds(backend) - cpu, perf_counter() - began, tracemalloc.get_traced_memory()[1]
+    tracemalloc.stop()
     buffers = {table: count - before[table] for table, count in buffers_by_table(engine).items()}
     engine.dispose()
-    assert not site.run(_LEFT)
-    return Cost(buffers, *times)
+    return Cost(buffers, *spent)
+
+
+def add_neighbour(site):
+    others = [Ad(100_000 + number, "Ridge", -400, 0) for number in range(NEIGHBOUR)]
+    check(site, "neighbour.example", others)
+    say(site, others, [f"Boots From ${one.number % 997 + 1}" for one in others])
+    site.judge_wordings()
 
 
 def costs(site, count, *, is_news):
     """Return the cost of finding so many prices, of a day without news, and of changing all."""
     site.begin(DEFAULTS)
-    others = [Ad(100_000 + number, "Ridge", -400, 0) for number in range(NEIGHBOUR)]
-    check(site, "neighbour.example", others)
-    say(site, others, [f"Boots From ${one.number % 997 + 1}" for one in others])
-    site.judge_wordings()
+    add_neighbour(site)
     ads = [Ad(count + number, "Summit", -400, 0) for number in range(20 if is_news else 0)]
     if is_news:
         check(site, DOMAIN, ads)
@@ -117,3 +155,71 @@ def test_ten_times_the_priced_headlines_of_one_shape(product, count, is_news):  
         print(f"  {ratios[-1]:.1f} times the buffers, {cost.cpu / few[case].cpu:.1f} times the CPU")
         print(f"  {cost} against {few[case]}; {cost.buffers[most]:,} in {most}")
     assert max(ratios) <= LIMIT
+
+
+def cost_of_editing_apart(site, count):
+    site.begin(DEFAULTS)
+    add_neighbour(site)
+    ads = [Ad(number, "Summit", -400, 0) for number in range(count)]
+    check(site, DOMAIN, ads)
+    say(site, ads, ["Tents From $99000"] * count)
+    site.judge_wordings()
+    site.wait(1)
+    check(site, DOMAIN, [replace(one, last=1) for one in ads])
+    site.run(_EDIT_APART, domain=DOMAIN)
+    cost = sweep(site)
+    assert site.run(_NEWS, domain=DOMAIN) == [(count,)]
+    return cost
+
+
+@pytest.mark.parametrize("count", [200, 1_000])
+def test_one_price_is_edited_into_ten_times_as_many(product, count):  # noqa: F811
+    few, many = (cost_of_editing_apart(product, size) for size in (count, 10 * count))
+
+    print(f"\none price edited into {10 * count:,} against {count:,}:")
+    print(f"  {many.cpu / few.cpu:.1f} times the CPU; {many} against {few}")
+    assert many.cpu <= LIMIT * few.cpu
+
+
+def say_prices(site, ads):
+    """Give each product four ads, of which two are pictures."""
+
+    def headline(ad):
+        number = ad.number // 4
+        name = f"{number:06}".translate(LETTERS).title()
+        return f"{name} Boots From ${100 + number % 800} - Made to Last"
+
+    exact, pictures = ([one for one in ads if one.number % 2 == odd] for odd in (0, 1))
+    say(site, exact, list(map(headline, exact)))
+    ids = [f"CR{one.number:04}" for one in pictures]
+    site.run(_SAY_IN_PICTURES, ids=ids, headlines=list(map(headline, pictures)))
+
+
+def test_one_new_ad_costs_the_same_on_a_hundred_times_the_ads(product):  # noqa: F811
+    """Half of the ads run. Each day's check lists those again, and finds an ad with a new offer."""
+    product.begin(DEFAULTS)
+    running, spent = {}, {SMALL: [], LARGE: []}
+    for size in spent:
+        numbers = range(10 * size, 11 * size)
+        ads = [Ad(one, "Summit", -400, -(one // 4 % 2) * (10 + one // 8 % 350)) for one in numbers]
+        running[size] = [one for one in ads if one.last == 0]
+        check(product, f"shop-{size}.example", ads)
+        say_prices(product, ads)
+        product.judge_wordings()
+    for day in range(1, DAYS + 1):
+        product.wait(1)
+        for size, own in spent.items():
+            new = Ad(12 * size + 5 * day, "Summit", day, day)
+            running[size] = [replace(one, last=day) for one in (new, *running[size])]
+            check(product, f"shop-{size}.example", running[size])
+            say_prices(product, [new])
+            own.append(sweep(product, traces_memory=day == DAYS))
+            assert product.run(_NEWS, domain=f"shop-{size}.example") == [(day,)]
+
+    few, many = (median(one.cpu for one in own[:-1]) for own in spent.values())
+    low, high = (own[-1].memory for own in spent.values())
+    print(f"\none new ad among {LARGE:,} against {SMALL:,}:")
+    print(f"  {many / few:.2f} times the CPU ({many * 1000:.0f} and {few * 1000:.0f} ms)")
+    print(f"  {high / low:.2f} times the memory ({high // 1024:,} and {low // 1024:,} KiB)")
+    print(f"  {spent[LARGE][-2]} against {spent[SMALL][-2]}")
+    assert max(many / few, high / low) <= 2

@@ -22,7 +22,7 @@ from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS, PREVIEW_CODES, PREVIEWS
 from ppcfetch.database.driver import Cursor, Raw, ask, driver
 from ppcfetch.database.engine import translated
-from ppcfetch.days import ACTIVE, RECENT, archive_day_sql, start_of_sql
+from ppcfetch.days import ACTIVE, LAG, RECENT, archive_day_sql, start_of_sql
 from ppcfetch.errors import LeaseLost
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.postgres.kinds import STEP, STORED_BEFORE, step
@@ -88,9 +88,12 @@ SELECT
 FROM json_populate_recordset(NULL::ads, %(rows)s)
 """
 
+_RUNNING_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {LAG.days - 1}")
+
+# With `resumed_after`, judging need not go through the running ads to find those that had stopped.
 _STORE_ADS = (
     _ADD_ADS
-    + b"""
+    + f"""
 ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET
     format = excluded.format,
     first_shown = excluded.first_shown,
@@ -101,8 +104,14 @@ ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET
     preview_width = excluded.preview_width,
     preview_height = excluded.preview_height,
     last_fetch_id = excluded.last_fetch_id,
-    changed_fetch_id = excluded.changed_fetch_id
-"""
+    changed_fetch_id = excluded.changed_fetch_id,
+    resumed_after = CASE
+        WHEN excluded.last_shown IS NOT DISTINCT FROM ads.last_shown
+            OR ads.last_shown >= (SELECT {_RUNNING_FROM} FROM domains WHERE domain = %(domain)s)
+        THEN ads.resumed_after
+        ELSE (SELECT checked_at FROM domains WHERE domain = %(domain)s)
+    END
+""".encode()  # noqa: S608 -- our own text
 )
 
 _NOTE_PENDING = b"""
