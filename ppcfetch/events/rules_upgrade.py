@@ -36,7 +36,7 @@ from ppcfetch.phrases.naming import Names
 from ppcfetch.phrases.phrase import Phrase
 from ppcfetch.phrases.splitting import Piece
 
-REVISION = 1
+REVISION = 2
 """Raise this with every change to `prices` or `phrases` that should reach stored phrases."""
 
 _VERSIONS_OF_AN_AD = 400

@@ -22,6 +22,7 @@ from ppcfetch.events.phrase_store import (
 )
 from ppcfetch.phrases.findings import Findings
 from ppcfetch.phrases.history import SAMPLE, History, Version, topics_of
+from ppcfetch.phrases.moves import MoveKind
 from ppcfetch.phrases.naming import Names, name_offers
 from ppcfetch.phrases.phrase import Phrase, comparison_keys, own_shape_key, word_keys
 
@@ -168,10 +169,14 @@ class StoredHistory:
         shown = (topics_of(self._versions[one], self.phrases) for one in self._judged)
         beside = {topic for every in shown if names & every.keys() for topic in every}
         moves = read_findings(connection, domain, topics, with_unsettled=True)
+        # A second picture may correct the move of an offer's other reading.
+        suspect = (one.move for one in moves if one.move.kind is MoveKind.PERHAPS_CHANGED)
+        moves += read_findings(connection, domain, {one.old_topic or 0 for one in suspect})
         paired = {topic for one in moves for topic in (one.move.topic, one.move.old_topic) if topic}
         self._read_topics({self.phrases[one].topic for one in similar} | beside | paired)
         moves += read_findings(connection, domain, self._topics - topics)
         self._read_phrases(one.move.phrase_id for one in moves)
+        self._read_phrases(filter(None, (one.move.old_phrase_id for one in moves)))
         distinct = {one.event_id: one for one in moves}.values()
         in_order = sorted(distinct, key=lambda one: (one.day, one.event_id))
         return self._history(), Findings(in_order)

@@ -82,7 +82,7 @@ class ClaimReview:
             held = self._relaunch(stored, new)
         else:
             old = self._last_sighting(until_then, [stored.old_creative_id], claim.old_text)
-            held = self._return(new, old) if old else None
+            held = self._return(stored, new, old) if old else None
         if held is None:
             return None
         _inherit(self._history, held, claim)
@@ -107,8 +107,8 @@ class ClaimReview:
             return None
         return finding_of(MoveKind.NEW_OFFER, stored.day, [new], size=stored.move.size)
 
-    def _return(self, new: Sighting, old: Sighting) -> Finding | None:
-        is_resumed = new.version.first_day < old.version.first_day
+    def _return(self, stored: Finding, new: Sighting, old: Sighting) -> Finding | None:
+        is_resumed = new.version.first_day < stored.day
         is_change = is_resumed and new.phrase.terms and old.phrase.terms
         return self._judge.offers.change_between(new, old) if is_change else None
 

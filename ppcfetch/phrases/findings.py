@@ -37,6 +37,7 @@ class Findings:
         self.began: dict[int, Finding] = {}
         """The last finding with which each topic began."""
         self.replaced_on: dict[int, date] = {}
+        self.replaced_by: dict[int, Finding] = {}
         self.ended: dict[int, Finding] = {}
         for finding in stored:
             self.note(finding)
@@ -51,6 +52,7 @@ class Findings:
             self.began[move.topic] = finding
         if move.old_topic and move.kind is not MoveKind.VARIANT:
             self.replaced_on[move.old_topic] = finding.day
+            self.replaced_by[move.old_topic] = finding
         return finding
 
     def is_suspect(self, topic: int) -> bool:

@@ -98,9 +98,10 @@ class Judge:
 
         With `topics`, a stored finding is revised only if it is about one of those.
         """
-        changed = []
-        for finding in self._found.every:
-            before, move = replace(finding), finding.move
+        changed, stored = [], [replace(one) for one in self._found.every]
+        self.offers.misreadings.correct(topics)
+        for finding, before in zip(self._found.every, stored, strict=True):
+            move = finding.move
             is_concerned = topics is None or move.topic in topics or move.old_topic in topics
             if finding.event_id and not is_concerned:
                 continue

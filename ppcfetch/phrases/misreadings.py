@@ -5,13 +5,16 @@ An amount that only one picture shows is uncertain. If one wrong digit explains 
 """
 
 from collections import defaultdict
+from collections.abc import Collection
 from dataclasses import replace
+from datetime import date
 
-from ppcfetch.phrases.changes import may_be_misread, may_be_reversed
+from ppcfetch.days import RECENT
+from ppcfetch.phrases.changes import may_be_misread, may_be_reversed, name_change, size_of_launch
 from ppcfetch.phrases.filed_offers import FiledOffers
 from ppcfetch.phrases.findings import Finding, Findings
-from ppcfetch.phrases.history import SAMPLE, History, is_certain
-from ppcfetch.phrases.moves import MANY, SMALL, MoveKind
+from ppcfetch.phrases.history import LAG, SAMPLE, History, Sighting, best_phrase, is_certain
+from ppcfetch.phrases.moves import MANY, SMALL, Move, MoveKind
 from ppcfetch.phrases.phrase import Phrase
 from ppcfetch.phrases.subjects import terms_of
 
@@ -41,6 +44,40 @@ class Misreadings:
                 for read, other in ((new, old), (old, new))
             ):
                 finding.move = replace(move, kind=MoveKind.OFFER_CHANGED, size=0)
+
+    def correct(self, topics: Collection[int] | None) -> None:
+        """Let a move quote the reading that a second picture has confirmed, and suspect the other.
+
+        With `topics`, only the confirmed readings among those are looked at.
+        """
+        found = self._found
+        for topic in list(found.began if topics is None else topics):
+            is_confirmed = found.is_suspect(topic) and is_certain(self._history.sample(topic))
+            if not (is_confirmed and (told := self._misquoting(suspect := found.began[topic]))):
+                continue
+            wrong, right = told.move, suspect.move
+            told.move = self._quoting(wrong, self._history.phrases[right.phrase_id])
+            suspect.move = replace(right, phrase_id=wrong.phrase_id, topic=wrong.topic)
+            suspect.move = replace(suspect.move, old_phrase_id=right.phrase_id, old_topic=topic)
+            told.creative_ids, suspect.creative_ids = suspect.creative_ids, told.creative_ids
+            suspect.old_creative_id = told.creative_ids[0]
+            found.began |= {topic: told, wrong.topic: suspect}
+
+    def outweighs_other(self, topic: int) -> bool:
+        """Return whether a suspect offer is certain now, and the other reading is not."""
+        other = self._found.began[topic].move.old_topic or 0
+        ours, theirs = map(self._history.sample, (topic, other))
+        return is_certain(ours) and not (is_certain(theirs) or self._found.is_suspect(other))
+
+    def other_reading(self, day: date, new: Phrase, old: Phrase) -> list[Sighting]:
+        """Return the running offer that has replaced `old` already, if it may be `new` itself."""
+        told = self._found.replaced_by.get(old.topic)
+        if told is None or told.move.is_minor or told.move.topic == new.topic:
+            return []
+        shown = self._history.sample(told.move.topic, new.advertiser_id)
+        running = [one for one in shown if one.phrase.terms and one.version.last_day >= day - LAG]
+        is_alike = running and self.is_misread(new, best_phrase(running), tolerance=0)
+        return running if is_alike else []
 
     def support(self, offer: Phrase, other: Phrase | None) -> tuple[bool, int, bool, bool]:
         """Rank a reading: by its pictures, the same terms elsewhere, and its last digits."""
@@ -73,6 +110,32 @@ class Misreadings:
             for read, other in ((new, old), (old, new))
         )
 
+    def _misquoting(self, suspect: Finding) -> Finding | None:
+        """Return a major move of the same week that quotes an uncertain reading of an offer."""
+        history, old = self._history, suspect.move.old_topic or 0
+        offer = history.phrases[suspect.move.phrase_id]
+        for told in filter(None, (self._found.began.get(old), self._found.replaced_by.get(old))):
+            read = history.phrases[told.move.phrase_id]
+            if told.move.is_minor or told.move.family or is_certain(history.sample(read.topic)):
+                continue
+            if told.advertiser_id != offer.advertiser_id or told.move.old_topic == offer.topic:
+                continue
+            is_near = abs(suspect.day - told.day) <= RECENT
+            if is_near and read.terms and self.is_misread(read, offer, tolerance=0):
+                return told
+        return None
+
+    def _quoting(self, move: Move, offer: Phrase) -> Move:
+        """Return a move with another reading of its new offer. It gains no direction by that."""
+        kind, size = move.kind, size_of_launch(terms_of(offer))
+        if move.old_phrase_id:
+            kind, size = name_change(
+                terms_of(self._history.phrases[move.old_phrase_id]), terms_of(offer)
+            )
+        if move.kind is MoveKind.OFFER_CHANGED or move.is_perk:
+            kind, size = move.kind, 0
+        return replace(move, kind=kind, phrase_id=offer.id, topic=offer.topic, size=round(size, 4))
+
     def _doubt_other_readings(self, found: list[Finding]) -> None:
         """Of two new amounts for one subject, doubt one that may be a misreading of the other."""
         history, by_shape = self._history, defaultdict[tuple[str, str], list[Finding]](list)
@@ -96,6 +159,15 @@ class Misreadings:
                     doubted = one.replacing(likely)
                     one.move = replace(doubted.move, kind=MoveKind.PERHAPS_CHANGED)
                     one.old_creative_id = doubted.old_creative_id
+                    self._doubt_direction(best, history.phrases[one.move.phrase_id])
+
+    def _doubt_direction(self, change: Finding, other: Phrase) -> None:
+        """Take its direction from an uncertain change if another reading gives the opposite one."""
+        move = change.move
+        if move.is_minor or is_certain(self._history.sample(move.topic)):
+            return
+        if self._quoting(move, other).kind is not move.kind:
+            change.move = replace(move, kind=MoveKind.OFFER_CHANGED, size=0)
 
 
 def _last_digits(offer: Phrase) -> list[str]:

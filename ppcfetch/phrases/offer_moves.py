@@ -68,6 +68,8 @@ class OfferJudge:
         earlier = [one for one in earlier if active[one.phrase.advertiser_id] >= active[payer]]
         is_new = not earlier or last_seen(earlier) < day - ACTIVE or self._has_ended(earlier, day)
         is_confirmed = self._found.is_suspect(topic) and is_certain([*earlier, *shown])
+        # If the other reading is the wrong one, this offer ran before, and nothing has changed.
+        is_confirmed = is_confirmed and not self.misreadings.outweighs_other(topic)
         is_unbroken = any(
             topic in self._history.topics_in(one) for one in islice(replaced, SAMPLE)
         ) or any(one.last_day >= (day - _DAY if one.is_current else day) for one, _ in earlier)
@@ -77,6 +79,8 @@ class OfferJudge:
             if pairs and (
                 is_new or is_confirmed or self._has_returned(pairs[0], earlier, replaced)
             ):
+                if other := self.misreadings.other_reading(day, phrase, pairs[0].old[0].phrase):
+                    pairs = [Pair(pairs[0].new, other)]
                 change = self._change(day, *pairs, replaced=replaced)
                 return [] if is_confirmed and change.move.is_minor else [change]
         if is_new:
@@ -98,7 +102,7 @@ class OfferJudge:
         for topic, cut in list(self._found.began.items()):
             move, old = cut.move, cut.move.old_topic
             # A picture that is read better can take a topic's only sighting away.
-            shown = history.sample(topic)
+            shown = [one for one in history.sample(topic, cut.advertiser_id) if one.phrase.terms]
             if not shown or old is None or not (topics is None or topic in topics or old in topics):
                 continue
             if move.kind not in SETTLED.values() and not (
@@ -110,7 +114,9 @@ class OfferJudge:
             resumed = [
                 one
                 for one in history.sample(old, cut.advertiser_id)
-                if _last_listed(one.version) >= since and history.is_running(one.version)
+                if one.phrase.terms
+                and _last_listed(one.version) >= since
+                and history.is_running(one.version)
             ]
             if resumed and (old not in self._found.began or self._found.began[old].day < cut.day):
                 day = min(history.today, last_seen(shown) + _DAY)

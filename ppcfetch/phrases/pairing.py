@@ -67,7 +67,10 @@ class Pairing:
             began = self._found.began[topic].day if topic in self._found.began else date.min
             first = max(began, min(one.version.first_day for one in pair.old))
             last = min(last_seen(pair.old), day - _DAY)
-            return is_named, is_in_place and is_sure, is_in_place, last, is_sure, first, topic
+            in_place = is_in_place and is_sure, is_in_place
+            # Of two readings that were edited together, the likelier is quoted.
+            reading = began, self._misreadings.support(pair.old[0].phrase, new[0].phrase)
+            return is_named, in_place, last, is_sure, () if is_sure else reading, first, topic
 
         return sorted(found, key=likelihood, reverse=True)
 

@@ -36,7 +36,7 @@ COMPARED = 50
 
 _LAST_NUMBER = re.compile(r"[\d.,]+…$")
 _SIGN_AS_LETTER = re.compile(r"(?<![^\WA])[ES](?=\d)|(?:(?<=\d)|(?<=\d ))E\b")
-_JOINT = re.compile(r" [Il] | ?[Il](?=[A-Z])|(?<=[a-z])I |[,.] ?(?=\S)| ?[-–] ?| ")
+_JOINT = re.compile(r" [Il] | ?[Il](?=[A-Z])|(?<=[a-z])I |[,.] ?(?=\S)| ?[-–](?!\d+ ?%) ?| ")
 
 _Search = Callable[[Collection[str]], Iterable[Phrase]]
 

@@ -15,11 +15,13 @@ _COUNTDOWN = re.compile(r"\{=?(?:GLOBAL_)?COUNTDOWN\([^{}]{0,80}\}?", re.IGNOREC
 _PLACEHOLDER = re.compile(r"\{[^:{}]{3,30}:([^{}]*)\}?")
 _DOTS = re.compile(r"(?<!\[)(?:…|[.,]?\.[.,]?\.+|,\.,?(?= |$))")
 _IN_HEADLINE = re.compile(r" [-–—] | ?[|\uff5c] ?| [-–—](?=…)")
-# OCR loses a space beside a dash, and reads a bar as a letter.
-_IN_MISREAD_HEADLINE = re.compile(rf"{_IN_HEADLINE.pattern}| l |(?<=\S)[-–] (?![a-z&])| [-–](?=\D)")
+# OCR loses a space beside a dash, and reads a bar as a letter. In "-l5%", the dash is a minus.
+_IN_MISREAD_HEADLINE = re.compile(
+    rf"{_IN_HEADLINE.pattern}| l |(?<=\S)[-–] (?![a-z&])| [-–](?=\D)(?![lIS][\dO]+ ?%)"
+)
 _NUMBER_IN_PICTURE = re.compile(
     r"(?<=[$£€])[\dOlIS.,]*\d[\dOlIS]*\b|\b(?:[lI]?\d[\dOlIS.,]*|[lIS][\dO]+)(?= ?(?:[%€]|kr\b))"
-    r"|(?<![A-Za-z])\d[\dOl.,]*(?= ?[円원元₽])"
+    r"|(?<=[$£€] )[lIS]\d*[.,]\d\d\b|(?<![A-Za-z])\d[\dOl.,]*(?= ?[円원元₽])"
     r"|(?<=[A-Z]{3} )[\dOlIS.,]*\d[\dOlIS]*\b|\b(?:l\d|\d+[Ol]\d|\d+O)[\dOl]*\b"
 )
 _AS_DIGITS = str.maketrans("OlIS", "0115")

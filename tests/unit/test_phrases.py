@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from ppcfetch.phrases.findings import Findings
 from ppcfetch.phrases.history import History, Version
 from ppcfetch.phrases.judging import Judge
-from ppcfetch.phrases.moves import Move, MoveKind, weigh_move
+from ppcfetch.phrases.moves import PRICE_MOVES, Move, MoveKind, weigh_move
 from ppcfetch.phrases.phrasebook import Phrasebook
 from ppcfetch.phrases.splitting import split_ad
 
@@ -189,6 +189,30 @@ def test_a_digit_that_may_be_misread_is_minor_until_a_second_picture_shows_it():
     assert kinds_of(first, misread, {"b": "Tents From $30"}, is_exact=False) == ["price_cut"]
 
 
+@pytest.mark.parametrize("wrong", ["Up to -l5%", "Up to -15%"])
+def test_a_minus_in_a_picture_is_no_dash_between_two_phrases(wrong):
+    days = ["Up to", f"Sofas | {wrong}"], ["Beds | Up to -30%"]
+
+    assert "new_offer" in kinds_of(*days, is_exact=False)
+
+
+def test_a_letter_for_a_digit_is_mended_also_after_a_space():
+    assert kinds_of({"a": "Sofas € 59,90"}, {"a": "Sofas € S9,90"}, is_exact=False) == []
+
+
+def test_a_change_has_no_direction_while_two_readings_give_opposite_ones():
+    days = ["Lamps 57,90€"] * 2, ["Lamps 39,90€", "Lamps 89,90€"]
+
+    assert sorted(kinds_of(*days, is_exact=False)) == ["offer_changed", "perhaps_changed"]
+
+
+def test_a_reading_that_is_confirmed_late_is_no_change_from_a_price_beside_it():
+    first = {"a": "Shop Armchairs from $355", "b": "Our Armchairs start at just $409"}
+    right = {"a": "Shop Armchairs from $365"}
+
+    assert kinds_of(first, {"b": first["b"]}, right, right, is_exact=False) == []
+
+
 def test_a_change_has_no_direction_if_a_misread_digit_could_reverse_it():
     before, after = {"a": "Chairs £381"}, {"a": "Chairs £377"}
 
@@ -230,6 +254,19 @@ def test_a_move_weighs_by_kind_size_and_reach_and_no_minor_move_outweighs_a_majo
     )
     assert weight(MoveKind.NEW_OFFER, 0.4, 0.5) > weight(cut, 0.06)
     assert weight(MoveKind.OFFER_ENDED) > weight(MoveKind.RARE_PHRASE, 1, 1)
+
+
+def test_a_perk_in_every_ad_weighs_less_than_the_least_move_of_a_price():
+    [perk] = moves_of({"a": "Sofas"}, {"a": ("Sofas", "Free delivery.", ())})
+    [threshold] = moves_of({"a": "Free Shipping Over $50"}, {"a": "Free Shipping Over $30"})
+    least = min(
+        weigh_move(Move(kind, 1, 1))
+        for kind in (*PRICE_MOVES, MoveKind.BIGGER_DISCOUNT, MoveKind.SMALLER_DISCOUNT)
+    )
+
+    for move in (perk, threshold):
+        assert (move.is_minor, move.share) == (False, 1)
+        assert weigh_move(move) < least
 
 
 @given(st.lists(st.lists(st.text("Sale ab$%0138.,-|…{}:I", max_size=14), max_size=3), max_size=3))
