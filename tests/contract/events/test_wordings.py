@@ -4,7 +4,11 @@ from datetime import timedelta
 
 import pytest
 
+from ppcfetch.events.ranking import merge
+from ppcfetch.events.selection import Span, read_events
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
+from ppcfetch.phrases.moves import MoveKind
+from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import rows
 
 NAMED = "kind, day, creative_ids, old_creative_id"
@@ -157,3 +161,25 @@ def test_an_ad_that_is_listed_late_does_not_silence_the_news_of_an_earlier_check
     shop.sweep()
 
     assert shop.news("wording%", "day, ads") == [(-18, 2)]
+
+
+@pytest.mark.parametrize(("count", "sizes"), [(2, [1, 1]), (3, [3]), (6, [6])])
+def test_the_minor_wordings_of_a_first_check_share_one_row(shop, count, sizes):
+    names = ["Boots", "Sandals", "Slippers", "Wellies", "Clogs", "Loafers"][:count]
+    old = [shop.ad(number, -40, 0) for number in range(count + 1)]
+    shop.check(-2, *old)
+    for number, headline in enumerate(["Tents From $80", *names]):
+        shop.says(headline, number)
+    shop.sweep()
+    shop.check(0, *old, shop.ad(9, 0, 0))
+    shop.says("Sandals and Boots", 9)
+    shop.sweep()
+
+    with shop.engine.connect() as connection:
+        events = read_events(connection, [SHOES], Span(first_day=shop.at(-60).date()))
+    offer, *minor = (one for one in merge(events) if one.move)
+
+    assert offer.move.kind is MoveKind.NEW_OFFER
+    assert [one.count for one in minor if one.position] == [1], "what a check saw keeps its row"
+    assert [one.count for one in minor if not one.position] == sizes
+    assert sum(one.move.kind is MoveKind.EARLIER_PHRASES for one in minor) == (count > 2)

@@ -41,6 +41,40 @@ def test_an_alarm_that_is_hard_to_post_delays_no_sweep() -> None:
     assert looks_meanwhile == 1
 
 
+def test_slow_judging_delays_no_sweep_and_its_error_is_told_afterwards() -> None:
+    notified: list[int] = []
+    judged: list[int] = []
+    stopping, released = threading.Event(), threading.Event()
+
+    def queue_messages() -> int:
+        notified.append(1)
+        return 0
+
+    def judge() -> int:
+        judged.append(1)
+        released.wait()
+        raise ValueError("a fault in the rules")
+
+    ports = replace(Stage().worker().ports, queue_messages=queue_messages, judge_wordings=judge)
+    thread = threading.Thread(
+        target=Sweeper(ports, every=timedelta(milliseconds=1)).run, args=[stopping]
+    )
+    with capture_logs() as logged:
+        thread.start()
+        try:
+            wait_until(lambda: len(notified) > 3, describe="sweeps continue")
+            judged_meanwhile = len(judged)
+            released.set()
+            wait_until(lambda: len(judged) > 2, describe="judging is tried again")
+        finally:
+            released.set()
+            stopping.set()
+            thread.join()
+
+    assert judged_meanwhile == 1
+    assert any("unexpected ValueError" in one.get("error", "") for one in logged)
+
+
 def test_a_process_without_the_turn_refills_an_emptied_redis() -> None:
     stage = Stage()
     stage.request()
