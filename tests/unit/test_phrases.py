@@ -189,15 +189,22 @@ def test_a_digit_that_may_be_misread_is_minor_until_a_second_picture_shows_it():
     assert kinds_of(first, misread, {"b": "Tents From $30"}, is_exact=False) == ["price_cut"]
 
 
-@pytest.mark.parametrize("wrong", ["Up to -l5%", "Up to -15%"])
-def test_a_minus_in_a_picture_is_no_dash_between_two_phrases(wrong):
-    days = ["Up to", f"Sofas | {wrong}"], ["Beds | Up to -30%"]
-
-    assert "new_offer" in kinds_of(*days, is_exact=False)
+def test_a_minus_in_a_picture_is_no_dash_between_two_phrases():
+    assert "new_offer" in kinds_of(["Up to"], ["Beds | Up to -30%"], is_exact=False)
 
 
-def test_a_letter_for_a_digit_is_mended_also_after_a_space():
-    assert kinds_of({"a": "Sofas € 59,90"}, {"a": "Sofas € S9,90"}, is_exact=False) == []
+@pytest.mark.parametrize(
+    ("right", "wrong"), [("Sofas € 59,90", "Sofas € S9,90"), ("Sofas -15%", "Sofas -l5%")]
+)
+def test_a_letter_for_the_first_digit_of_an_amount_is_no_move(right, wrong):
+    assert kinds_of({"a": right}, {"a": wrong}, is_exact=False) == []
+
+
+def test_a_change_is_not_told_again_when_another_ad_takes_it_with_a_misread_digit():
+    first = {"a": "Lamps $420", "b": "Lamps $420"}
+    days = first, {"a": "Lamps $599"}, {"b": "Lamps $589"}
+
+    assert kinds_of(*days, is_exact=False) == ["perhaps_changed"]
 
 
 def test_a_change_has_no_direction_while_two_readings_give_opposite_ones():
