@@ -5,7 +5,7 @@ An amount that only one picture shows is uncertain. If one wrong digit explains 
 """
 
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from dataclasses import replace
 from datetime import date
 
@@ -108,6 +108,21 @@ class Misreadings:
                 any_digit=is_beside and is_edit,
             )
             for read, other in ((new, old), (old, new))
+        )
+
+    def is_disputed(self, new: Phrase, old: Phrase, others: Iterable[Phrase]) -> bool:
+        """Return whether another reading of an uncertain old amount gives another direction."""
+        now, before, found = terms_of(new), terms_of(old), self._found
+        doubts = filter(None, (found.began.get(old.topic), found.replaced_by.get(old.topic)))
+        readings = [
+            self._history.phrases[number]
+            for move in (one.move for one in doubts if one.move.kind is MoveKind.PERHAPS_CHANGED)
+            for number in filter(None, (move.phrase_id, move.old_phrase_id))
+        ]
+        return not is_certain(self._history.sample(old.topic)) and any(
+            may_be_misread(before, other, tolerance=0, any_digit=False)
+            and name_change(other, now)[0] is not name_change(before, now)[0]
+            for other in map(terms_of, (*others, *readings))
         )
 
     def _misquoting(self, suspect: Finding) -> Finding | None:

@@ -215,7 +215,9 @@ class OfferJudge:
         family = None
         if self.misreadings.is_misread(phrase, was, tolerance=0):
             kind = MoveKind.PERHAPS_CHANGED
-        elif has_other_conditions(phrase, was):
+        elif has_other_conditions(phrase, was) or self.misreadings.is_disputed(
+            phrase, was, (best_phrase(one.old) for one in others)
+        ):
             kind, size = MoveKind.OFFER_CHANGED, 0
         elif len(running) >= _RANGE and not replaced:
             kind, family = MoveKind.VARIANT, min(one.topic for one in (was, *running))

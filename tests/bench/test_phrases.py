@@ -2,8 +2,8 @@
 
 Buffers are PostgreSQL's own counts for our tables and their indexes. The CPU time is that of the
 worker's Python and of its PostgreSQL process together. Memory is the peak of what that Python
-allocates. The sweeps have a worker's login and timeouts. The site has another domain, since an
-index of 200 rows alone has one page, so that each lookup would cost a buffer less.
+allocates. The sweeps have a worker's login and timeouts. The site has another domain, since the
+indexes of a small domain alone have fewer levels, so that each lookup would cost a buffer less.
 """
 
 import tracemalloc
@@ -25,7 +25,7 @@ from tests.contract.following.year.installation import DEFAULTS
 from tests.contract.following.year.model import Ad
 
 DOMAIN, LIMIT, USUAL = "tents.example", 12, Settings()
-NEIGHBOUR = 1_000
+NEIGHBOUR = 4_000
 SMALL, LARGE, DAYS = 360, 36_000, 6
 
 _BUFFERS = text("""

@@ -207,6 +207,13 @@ def test_a_change_is_not_told_again_when_another_ad_takes_it_with_a_misread_digi
     assert kinds_of(*days, is_exact=False) == ["perhaps_changed"]
 
 
+def test_a_change_has_no_direction_if_two_readings_of_the_old_price_give_opposite_ones():
+    after = {"a": "Lamps $70", "b": "Lamps $70"}
+
+    for other, kind in (("Lamps $30", "offer_changed"), ("Lamps $80", "price_cut")):
+        assert kinds_of({"a": "Lamps $80", "b": other}, after, is_exact=False) == [kind]
+
+
 def test_a_change_has_no_direction_while_two_readings_give_opposite_ones():
     days = ["Lamps 57,90€"] * 2, ["Lamps 39,90€", "Lamps 89,90€"]
 
