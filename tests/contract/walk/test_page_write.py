@@ -170,7 +170,7 @@ def test_the_last_page_ends_the_job_and_its_fetch(engine: Engine) -> None:
 
 
 def test_every_field_of_an_ad_can_change(engine: Engine) -> None:
-    first = fetched(engine, ad(1))
+    first = fetched(engine, ad(1), at=NOON + 9 * DAY)
     script = Preview(PreviewKind.SCRIPT, "https://scripts.example/?sig=1")
     later = ad(
         advertiser_name="Shoes & Sons",
@@ -198,6 +198,7 @@ def test_every_field_of_an_ad_can_change(engine: Engine) -> None:
         "first_fetch_id": first,
         "last_fetch_id": second,
         "changed_fetch_id": second,
+        "resumed_after": NOON + 9 * DAY,
     }
     assert row(engine, "SELECT name FROM advertisers") == {"name": "Shoes & Sons"}
     assert drift(engine) == {}
