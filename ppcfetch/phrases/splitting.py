@@ -21,7 +21,8 @@ _IN_MISREAD_HEADLINE = re.compile(
 )
 _NUMBER_IN_PICTURE = re.compile(
     r"(?<=[$£€])[\dOlIS.,]*\d[\dOlIS]*\b|\b(?:[lI]?\d[\dOlIS.,]*|[lIS][\dO]+)(?= ?(?:[%€]|kr\b))"
-    r"|(?<=[$£€] )[lIS]\d*[.,]\d\d\b|(?<![A-Za-z])\d[\dOl.,]*(?= ?[円원元₽])"
+    r"|(?<=[$£€] )[lIS]\d*[.,]\d\d\b|\b[lIS]\d+[.,]\d\d(?= ?€)"
+    r"|(?<![A-Za-z])\d[\dOl.,]*(?= ?[円원元₽])"
     r"|(?<=[A-Z]{3} )[\dOlIS.,]*\d[\dOlIS]*\b|\b(?:l\d|\d+[Ol]\d|\d+O)[\dOl]*\b"
 )
 _AS_DIGITS = str.maketrans("OlIS", "0115")

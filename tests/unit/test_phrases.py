@@ -194,10 +194,16 @@ def test_a_minus_in_a_picture_is_no_dash_between_two_phrases():
 
 
 @pytest.mark.parametrize(
-    ("right", "wrong"), [("Sofas € 59,90", "Sofas € S9,90"), ("Sofas -15%", "Sofas -l5%")]
+    ("right", "wrong"),
+    [
+        ("Sofas € 59,90", "Sofas € S9,90"),
+        ("Sofas 59,99 €", "Sofas S9,99 €"),
+        ("Sofas -15%", "Sofas -l5%"),
+    ],
 )
 def test_a_letter_for_the_first_digit_of_an_amount_is_no_move(right, wrong):
     assert kinds_of({"a": right}, {"a": wrong}, is_exact=False) == []
+    assert [one.text for one in split_ad(wrong, None, (), is_exact=False)] == [right]
 
 
 def test_a_change_is_not_told_again_when_another_ad_takes_it_with_a_misread_digit():
