@@ -108,7 +108,7 @@ def sweep(site, *, traces_memory=False):
 def add_neighbour(site):
     others = [Ad(100_000 + number, "Ridge", -400, 0) for number in range(NEIGHBOUR)]
     check(site, "neighbour.example", others)
-    say(site, others, [f"Boots From ${one.number % 997 + 1}" for one in others])
+    say(site, others, [f"Boots From ${one.number - 99_999}" for one in others])
     site.judge_wordings()
 
 
