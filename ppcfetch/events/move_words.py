@@ -26,10 +26,10 @@ _STEPS = 3
 """Later steps that a story names. Of more, it counts all but the last."""
 
 
-def describe_move(event: Event, today: date | None = None) -> Line:
+def describe_move(event: Event, today: date) -> Line:
     """Return an event that has a move and its details as a sentence, without its links.
 
-    Without `today`, days have their year.
+    A day in another year than that of `today` has its year.
     """
     amounts = _amounts(event)
     thing = _thing(event) if event.row.named and amounts else ""
@@ -126,7 +126,7 @@ def _up_to(amount: str, *, is_up_to: bool) -> str:
     return _("up to {}").format(amount) if is_up_to else amount
 
 
-def _when(event: Event, today: date | None) -> str:
+def _when(event: Event, today: date) -> str:
     """Return when an offer was last seen, or what became of it after its first step."""
     if event.away_since:
         return _(", last seen on {}").format(_date(event.away_since, today))
@@ -139,7 +139,7 @@ def _when(event: Event, today: date | None) -> str:
     return _later_steps(event, later[1:], today) + launch
 
 
-def _later_steps(event: Event, later: Sequence[Event], today: date | None) -> str:
+def _later_steps(event: Event, later: Sequence[Event], today: date) -> str:
     if not later:
         return _(" on {}").format(_date(event.day, today))
     end = later[0]
@@ -158,14 +158,14 @@ def _later_steps(event: Event, later: Sequence[Event], today: date | None) -> st
     return _(" on {}, then {}").format(_date(event.day, today), format_list(steps, locale=LOCALE))
 
 
-def _step(event: Event, today: date | None) -> str:
+def _step(event: Event, today: date) -> str:
     amounts = _amounts(event)
     step = event.row.step if amounts or event.away_since else NEWS[MoveKind.OFFER_CHANGED].step
     words = step.format(what=_quoted(event.phrase), now=isolate(amounts.get("now", "")))
     return _("{} on {}").format(words, _date(event.away_since or event.day, today))
 
 
-def _how_long(first: date, last: date, today: date | None) -> str:
+def _how_long(first: date, last: date, today: date) -> str:
     """Return a number of days with their dates: "four days, 12 to 15 January"."""
     days = (last - first).days + 1
     length = _DAYS[days - 1] if days <= len(_DAYS) else plural(days, "{} day", "{} days")
@@ -175,8 +175,8 @@ def _how_long(first: date, last: date, today: date | None) -> str:
     return _("{}, {} to {}").format(length, start, _date(last, today))
 
 
-def _date(when: date, today: date | None) -> str:
-    pattern = "d MMMM" if today and today.year == when.year else "d MMMM y"
+def _date(when: date, today: date) -> str:
+    pattern = "d MMMM" if today.year == when.year else "d MMMM y"
     return str(format_date(when, pattern, locale=LOCALE))
 
 

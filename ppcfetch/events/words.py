@@ -131,8 +131,6 @@ def _wording(event: Event, words: str, rest: str) -> Line:
 
 
 def _read_ads(event: Event) -> str:
-    if event.read_ads is None:
-        return ""
     return _("only about {} of the active ads are read").format(number(event.read_ads))
 
 
@@ -142,14 +140,15 @@ def _path_of_ad(event: Event) -> str:
 
 
 def _move(event: Event, today: date | None) -> Line:
-    line = describe_move(event, today)
-    notes = line.note, _read_ads(event)
+    line = describe_move(event, today or event.latest.day)
+    if event.read_ads is not None and not event.old_phrase:  # It may only be new to us.
+        line = replace(line, rest=f"{line.rest} ({_read_ads(event)})")
     path = _path_of_ad(event)
     if is_summary(event):
         path = path_of(event) + ("/history" if is_feed(event) else "#ads")
     elif path and event.old and event.old.ad.creative_id != event.shown[0].ad.creative_id:
         path += f"?before={event.old.ad.creative_id}"
-    return replace(line, label=event.row.label, path=path, note=", ".join(filter(None, notes)))
+    return replace(line, label=event.row.label, path=path)
 
 
 def _new_wording(event: Event, _today: date | None) -> Line:

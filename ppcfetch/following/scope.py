@@ -153,6 +153,13 @@ def listed_for(person: str) -> str:
     """
 
 
+def entry_of(list_id: str, domain: str) -> str:
+    """Return the row of a domain in a list, whoever may see that list."""
+    return f"""
+SELECT list_id, added_at FROM list_domains WHERE list_id = {list_id} AND domain = {domain}
+"""
+
+
 def is_wanted(domain: str) -> str:
     """Return the condition that anybody wants a domain."""
     return f"EXISTS (SELECT FROM ({WANTED}) wanted_by WHERE wanted_by.domain = {domain})"

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.following.scope import alerts_of, followed_by, listed_for
+from ppcfetch.following.scope import alerts_of, entry_of, followed_by, listed_for
 from ppcfetch.messages.due_rule import QUIET_AFTER, Candidate, News
 
 # While wordings from before an upgrade are stored, each with an earlier position, there are none.
@@ -40,7 +40,7 @@ SELECT sub.id, count(domain) > 0 AS has_domains,
     max(attempted_at) FILTER (WHERE is_untold) AS last_check_at,
     rhythm = 'at once' AND EXISTS (
         SELECT FROM brand_alerts alert
-        LEFT JOIN list_domains listed ON (list_id, listed.domain) = (sub.list_id, alert.domain),
+        LEFT JOIN LATERAL ({entry_of("sub.list_id", "alert.domain")}) listed ON true,
         LATERAL (
             SELECT CASE WHEN greatest(chosen_at, added_at) >= told_until THEN 0
                 ELSE told_position END AS after

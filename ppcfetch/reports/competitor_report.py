@@ -109,7 +109,8 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
     since = min(brief.period.last, archive_day(basis.made_at)) - RECENT
     current = {key: one for key, one in ads.items() if _ran_since(one, since)}
     shown = {one.domain: _showing(one, current) for one in detailed}
-    shops = read_shops_of_report(connection, basis)
+    # The author of an earlier release's link has not seen these offers, and could not untick one.
+    shops = () if brief.ticked is None else read_shops_of_report(connection, basis)
     return CompetitorReport(
         brief=brief,
         made_at=basis.made_at,

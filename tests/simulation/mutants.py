@@ -588,8 +588,8 @@ ppcfetch/following/stopped.py
 + true
 ppcfetch/following/lateness.py
 * watches: a late one is told (contract/following/test_random_spending.py)
-- WHERE begins AND (
-+ WHERE false AND (
+- WHERE begins OR goes_along AND any_begins
++ WHERE false
 ppcfetch/refresh/postgres/missing_ads.py
 * watches: a doubt keeps its ads (contract/refresh/test_walks.py)
 - check.doubted_from or check.until

@@ -20,7 +20,10 @@ CALLED_BY_LIBRARIES = (
     *("raw_auth", "_get_socket"),  # httpx, smtplib
     *("BufferingWorker", "on_starting", "finish_request", "_cap_keepalive"),  # gunicorn
 )
-RELEASED_MEMBERS = ("are_read", "is_stretched", "read_any", "user_of", "without_hearsay")
+RELEASED_MEMBERS = (
+    *("are_read", "is_stretched", "read_any", "user_of", "without_hearsay"),
+    *("CHANGED_HEADLINE", "ENDED_HEADLINE", "RUNNING_OFFER"),
+)
 """These cannot move to `ppcfetch.retired` without their living class."""
 
 

@@ -124,7 +124,9 @@ def _item(entry: FeedEntry, *, with_domain: bool) -> Item:
         address=url_for(
             "pages.fetch", domain=first.domain.name, fetch_id=first.fetch_id, _external=True
         ),
-        title=f"{first.title}: {lines[0]}" if with_domain else str(lines[0]),
+        title=f"{first.title}: {lines[0]}"
+        if with_domain and not lines[0].is_sentence
+        else str(lines[0]),
         updated=first.known_at,
         html=html,
     )

@@ -178,7 +178,7 @@ def test_a_wording_is_new_if_only_new_ads_have_it(engine: Engine, catalogue: Cat
     found = [(one["text"], one["replaces"]) for one in news.data["new_wordings"]]
     assert found == [("Desk Lamps From $24", "Desk Lamps From $29"), ("Gift Cards", None)]
     assert [one["ads"] for one in news.data["new_wordings"]] == [2, 1]
-    assert headline(news).startswith("Lower price: Desk Lamps From $24 (was: Desk Lamps From $29)")
+    assert headline(news).startswith("In some ads, Shoes cut Desk Lamps from $29 to $24")
 
 
 def test_a_wording_is_no_news_while_an_older_active_ad_is_unread(engine, catalogue):
@@ -239,7 +239,7 @@ def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) ->
         f"Somebody else pays: Summit Resale, 1 ad since {weekday}",
         f"New advertiser: Summit Resale, 1 ad since {weekday}",
         f"New advertiser: Owner Ltd (own account), 1 ad since {weekday}",
-        "New wording: Gift Cards, 1 ad",
+        "words.example has a new message: “Gift Cards”",
         "2 new ads",
         "Nothing new",
     ]
@@ -314,7 +314,7 @@ def test_a_large_domain_reports_new_wordings_and_what_they_rest_on(engine, catal
     says(engine, "Free Returns", *range(9))
 
     assert headline(since(catalogue, 5)) == (
-        "New wording: Gift Cards, 1 ad (only about 10 of the active ads are read)"
+        "Shoes has a new message: “Gift Cards” (only about 10 of the active ads are read)"
     )
 
 
@@ -326,7 +326,10 @@ def test_an_old_wording_is_known_in_another_spelling_and_not_by_its_beginning(en
     says(engine, "Winter Coats", 40)
     says(engine, "Winter", 41)
 
-    assert told(catalogue, 5) == ["Advertiser is back: Shoes Ltd", "New variant: Winter"]
+    assert told(catalogue, 5) == [
+        "Advertiser is back: Shoes Ltd",
+        "Shoes added a variant: “Winter”",
+    ]
 
 
 def test_a_price_has_changed_even_while_the_old_one_runs(engine, catalogue):
@@ -335,4 +338,4 @@ def test_a_price_has_changed_even_while_the_old_one_runs(engine, catalogue):
     says(engine, "Desk Lamps From $29", 1, 2)
     says(engine, "Desk Lamps From $24", 3)
 
-    assert told(catalogue, 5) == ["Lower price: Desk Lamps From $24", "1 new ad"]
+    assert told(catalogue, 5) == ["In some ads, Shoes cut Desk Lamps", "1 new ad"]

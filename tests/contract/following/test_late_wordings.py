@@ -1,5 +1,7 @@
 """A wording is news when it becomes known, however long after its check, and only once."""
 
+import re
+
 import pytest
 from lxml import html
 
@@ -22,6 +24,7 @@ from tests.support.tiers import first_only
 SHOP = "shop.example"
 OLD = Ad(1, "Summit", -90, 0)
 NEW, TWIN = (Ad(number, "Summit", 0, 0) for number in (2, 3))
+NEW_MESSAGE = re.compile("has a new message: “(.*)”")
 NOTHING = ([], [], [])
 
 
@@ -65,12 +68,12 @@ class Follower(Person):
         items = self.get(page.xpath("//a[text()='JSON']/@href")[0]).json["items"]
         fresh = [one["title"] for one in items if one["id"] not in self.entries]
         self.entries.update(one["id"] for one in items)
-        named = page.xpath("//ul[@class='inbox-events']/li[b='New wording']/p/a/bdi/text()")
+        rows = "\n".join(" ".join(one.text_content().split()) for one in page.find_class("move"))
         mark_as_read(self)
         return (
             [said["text"] for one in sent for said in one["new_wordings"]],
-            named,
-            [one.partition("New wording: ")[2].split(",")[0] for one in fresh if "wording" in one],
+            NEW_MESSAGE.findall(rows),
+            NEW_MESSAGE.findall("\n".join(fresh)),
         )
 
 

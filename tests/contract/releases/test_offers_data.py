@@ -54,12 +54,13 @@ def test_old_links_and_files_have_the_true_change_and_no_unticked_row(site):
     site.judge_wordings()
 
     whole, unticked = rows_of_links(site)
-    [change] = [row for row in whole if "Price" in row]
-    assert change.startswith("Price cut Theo Side Table - £71 £68 \N{MINUS SIGN}4%")
-    assert any(row.startswith("New offer Darcy Sofa Bed - £206") for row in whole)
+    [change] = [row for row in whole if " cut " in row]
+    assert " cut Theo Side Table from £71 to £68 (−4%)" in change
+    assert any("launched an offer: “Darcy Sofa Bed - £206”" in row for row in whole)
     assert any("30% Off Boots" in row for row in whole)
     assert [row for row in unticked if any(map(row.count, ("£68", "£206", "Boots")))] == []
-    assert any("Theo Side Table - £71" in row for row in unticked)
+    [secret] = site.run("SELECT secret FROM reports ORDER BY id")[1]
+    assert "£68" not in site.site.visitor().get(f"/reports/{secret}").text, "nor in a later table"
 
     ben = Person(site.site, "ben", operator=False)
     site.run("UPDATE lists SET user_id = :ben", ben=ben.id)
@@ -80,9 +81,9 @@ def test_only_what_is_owed_and_still_holds_is_sent_and_nothing_is_deleted(site):
     site.judge_wordings()
 
     [(_, notification)] = site.deliver()
-    assert "Price cut: Tents From $60 (was: Tents From $80)" in notification["text"]
-    assert "Offer changed: Free Shipping With $30 Purchase" in notification["text"]
-    assert "New offer: Hammocks - $29" in notification["text"]
+    assert "cut Tents from $80 to $60" in notification["text"]
+    assert "to “Free Shipping With $30 Purchase”" in notification["text"]
+    assert "launched an offer: “Hammocks - $29”" in notification["text"]
     assert [one for one in ("$59", "£", "Kayaks") if one in notification["text"]] == []
     assert (site.run(_EVENTS, last=last), site.position()) == (stored, position)
     site.wait(1)

@@ -48,6 +48,9 @@ def test_the_old_form_of_a_webhook_equals_the_one_made_of_events(engine):
         data = [read_told(connection, SHOES, ago(days)).data for days in (20, 9, 5, 1)]
 
     moves = [said.pop("move") for one in data for said in one["new_wordings"]]
+    added = ("ads_back", "more_ads_back", "ended_wordings", "more_ended_wordings")
+    assert all(said.pop("sentence") for one in data for said in one["new_wordings"])
+    data = [{key: value for key, value in one.items() if key not in added} for one in data]
     assert (list(map(domain_data, old)), set(moves)) == (data, {"lower_price", "new_phrase"})
     unused = {"advertiser_id", "read_ads", "unreadable_since", "standing"}
     assert {key for key, value in data[1].items() if not value and "more" not in key} == unused

@@ -66,8 +66,8 @@ def store(site, kind):
     if any(part in NEWS[stored].sentence for part in ("{old}", "{was}")):
         event, move = Kind.WORDING_CHANGED, move | {"old_phrase_id": old, "old_topic": old_topic}
     is_news = kind is not MoveKind.EARLIER_PHRASES
+    more = {"move": json.dumps(move), "is_news": is_news, "is_offer": is_news, "known_at": ago(0)}
     for _ in range(count):
-        more = {"move": json.dumps(move), "is_news": is_news, "is_offer": is_news}
         store_event(site.engine, RIVAL, event, **ads, **more)
 
 

@@ -116,7 +116,7 @@ def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
     assert texts(ada, page, "#summary")[0].endswith(said), "a takedown is not the rival's doing"
     assert texts(ada, page, ".inbox-events b")[0] == "Takedown"
     assert "“Wide Feet Welcome”" in texts(ada, page, ".inbox-events a")
-    assert "January Sale" not in texts(ada, page, ".inbox-events")[0], "it is in the table"
+    assert "oak launched an offer: “January Sale: 40% Off”" in texts(ada, page, ".move")
     assert texts(ada, page, ".offers del") == ["£27", "£119"]
     assert FORMULA in texts(ada, page, ".offers a")
 

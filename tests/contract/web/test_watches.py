@@ -75,7 +75,7 @@ def test_a_browser_that_looks_ahead_is_no_visit(site: Site) -> None:
     page = browser.get("/watch", headers={"Sec-Purpose": "prefetch;prerender"}).text
     browser.head("/watch")
 
-    for part in ("2 new ads on the domain you follow", "First seen", "Tents &lt;b&gt;that"):
+    for part in ("2 new ads on the domain you follow", "first seen using", "Tents &lt;b&gt;that"):
         assert part in page
     assert site.run("SELECT FROM visits") == []
 
@@ -151,7 +151,7 @@ def test_the_list_can_be_downloaded(site: Site) -> None:
 
     head, first, second = file.text.removeprefix("\ufeff").splitlines()
     assert head.startswith("domain,what_is_new,new,gone_quiet,active,checked_at")
-    assert first.startswith(f'{DOMAIN},"First seen: =1+1, 1 ad",2,')
+    assert first.startswith(f"{DOMAIN},Bluebird Outdoor was first seen using “=1+1”,2,")
     assert second == "never.example,,,,,,,,"
 
 

@@ -228,7 +228,7 @@ def _told(sentences):
         rf"^(?:New advertiser|Advertiser is back|Somebody else(?!.* has \d)).*\b({names})",
         rf"^Gone quiet.*\b({names})",
         r"^Ads are back",
-        r"^(?:New wording|Changed|Perhaps changed).*? offer number (\d+)",
+        r" (?:has a new message:|changed “.*” to) “.*? offer number (\d+)",
         r"^Takedown.*?(\d+) ads? no longer",
     )
     text = "\n".join(sentences)
