@@ -8,7 +8,7 @@ from xml.etree import ElementTree as ET
 import pytest
 from flask.testing import FlaskClient
 
-from tests.support.site import ADDRESS, BOB, DOMAIN, NOW, Site, a_fetch, an_ad, send
+from tests.support.site import ADDRESS, BOB, NOW, Site, a_fetch, an_ad, send
 from tests.support.wordings import judge_now
 
 ATOM = "{http://www.w3.org/2005/Atom}"
