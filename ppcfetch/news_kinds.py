@@ -240,7 +240,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
     MoveKind.SMALL_CHANGES: NewsKind(
         Weight.OTHER,
         _("Small changes"),
-        _("{who} made small changes to {what}"),
+        _("{who} made small changes to {what}, of up to 5% each"),
         _NEW,
         points=0.4,
     ),

@@ -76,15 +76,11 @@ def read_brand_names(connection: Connection, domains: Collection[DomainName]) ->
     That is the part of an advertiser's name that spells the domain. A domain stands for itself if
     no name does, or if another of these domains would have the same name.
     """
-    titles = {one.name: one.unicode for one in domains}
-    rows = connection.execute(_LARGEST_PAYERS, {"domains": list(titles)}) if titles else ()
+    titles = {one.name: title for one, title in read_titles(connection, domains).items()}
+    asked = [one.name for one in domains if not one.advertiser_id]
     names: dict[str, str] = {}
-    for domain, payer in rows:
-        if (
-            name := payer
-            if DomainName(domain).advertiser_id
-            else brand_name(payer, DomainName(domain))
-        ):
-            names.setdefault(domain, plain(name))
+    for domain, payer in connection.execute(_LARGEST_PAYERS, {"domains": asked}) if asked else ():
+        if name := brand_name(payer, DomainName(domain)):
+            names.setdefault(domain, name)
     used = Counter(name.casefold() for name in names.values())
     return titles | {domain: name for domain, name in names.items() if used[name.casefold()] == 1}

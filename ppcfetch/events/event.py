@@ -9,7 +9,7 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.kinds import Kind
 from ppcfetch.frozen import fast_init
-from ppcfetch.news_kinds import NEWS, NewsKind
+from ppcfetch.news_kinds import NEWS, MoveKind, NewsKind
 from ppcfetch.phrases.moves import Move
 from ppcfetch.phrases.phrase import Phrase
 from ppcfetch.verdicts import Verdict
@@ -87,6 +87,18 @@ class Event:
 
     steps: Sequence["Event"] = ()
     """All moves of one offer in their order, if the event is one of them and tells all."""
+    has_rough_day: bool = False
+    """Whether a price was restored at some time between two checks that were days apart."""
+
+    @property
+    def is_restoration(self) -> bool:
+        """Whether it is the end of a temporary cut."""
+        return self.move is not None and self.move.kind is MoveKind.PRICE_RESTORED
+
+    @property
+    def has_current_ad(self) -> bool:
+        """Whether the ad of its last step would show what its words are about."""
+        return not (self.steps and (self.latest.is_restoration or self.latest.away_since))
 
     @property
     def row(self) -> NewsKind:

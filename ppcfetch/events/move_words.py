@@ -22,6 +22,8 @@ from ppcfetch.words import LOCALE, _, isolate, number, plain, plural
 _MINUS = "\N{MINUS SIGN}"
 _PERIODS = {"week": _("{} a week"), "month": _("{} a month"), "year": _("{} a year")}
 _DAYS = _("one day, two days, three days, four days, five days, six days, seven days").split(", ")
+_SLOT = 4
+"""Words in which a variant may differ to be named by them."""
 _STEPS = 3
 """Later steps that a story names. Of more, it counts all but the last."""
 
@@ -117,7 +119,7 @@ def _amounts(event: Event) -> Mapping[str, str]:
     was, now = (plain(one.amount.written) for one in pairs[0])
     if pairs[0][0].role is AmountRole.DISCOUNT:
         was, now = _up_to(was, is_up_to=old.is_up_to), _up_to(now, is_up_to=new.is_up_to)
-    elif new.detail in _PERIODS:
+    elif new.detail in _PERIODS and len(new.of_role(AmountRole.PRICE)) == 1:
         now = _PERIODS[new.detail].format(now)
     return {"was": was, "now": now}
 
@@ -143,7 +145,8 @@ def _later_steps(event: Event, later: Sequence[Event], today: date) -> str:
     if not later:
         return _(" on {}").format(_date(event.day, today))
     end = later[0]
-    is_restored = end.row is NEWS[MoveKind.PRICE_RESTORED]
+    is_cut = event.move is not None and event.move.kind in CUTS
+    is_restored = is_cut and end.is_restoration and not end.has_rough_day
     if len(later) == 1 and (is_restored or end.away_since):
         last = max(event.day, end.away_since or end.day - timedelta(days=1))
         days = _how_long(event.day, last, today)
@@ -183,14 +186,17 @@ def _date(when: date, today: date) -> str:
 def _others(event: Event) -> str:
     """Return what else a row stands for: an example of many moves, or a phrase's variants."""
     if is_summary(event):
-        return _(", such as {}").format(_quoted(event.phrase))
+        return "" if is_feed(event) else _(", such as {}").format(_quoted(event.phrase))
     if not event.variants:
         return ""
-    slots = _slots(event.phrase, event.variants)
-    named = [isolate(one) for one in dict.fromkeys(slots)]
-    if more := event.count - 1 - len(slots):
+    # A longer difference is a rewording or a misreading, and no name of a product or a place.
+    slots = [one for one in _slots(event.phrase, event.variants) if len(one.split()) <= _SLOT]
+    named, more = [isolate(one) for one in dict.fromkeys(slots)], event.count - 1 - len(slots)
+    if not named:
+        return plural(more, ", also in {} other wording", ", also in {} other wordings")
+    if more:
         named.append(_("{} more").format(number(more)))
-    return _("; likewise for {}").format(format_list(named, locale=LOCALE))
+    return _("; the same goes for {}").format(format_list(named, locale=LOCALE))
 
 
 def _slots(phrase: str, variants: Iterable[str]) -> Sequence[str]:

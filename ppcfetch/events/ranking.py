@@ -170,7 +170,7 @@ def _fold_moves(events: Iterable[Event]) -> Iterator[Event]:
     rows: dict[tuple[Hashable, MoveKind | int], list[Event]] = defaultdict(list)
     for event in events:
         # Variants share a row only if their stories are the same.
-        story = tuple((one.row, one.day) for one in event.steps)
+        story = tuple((one.row, one.day, _terms_of(one)) for one in event.steps)
         move, place = event.move, (event.domain.name, event.is_owners, story)
         if event.parts:
             yield event
@@ -200,6 +200,11 @@ def _fold_moves(events: Iterable[Event]) -> Iterator[Event]:
         latest = max(one.known_at for one in parts)
         ads = first.ads + sum(one.ads for one in (others if move.is_minor else apart))
         yield replace(first, parts=parts, move=move, ads=ads, known_at=latest)
+
+
+def _terms_of(step: Event) -> int:
+    """Return what is equal for steps that change the same terms in the same way."""
+    return step.move.family or step.move.topic if step.move and step.move.old_topic else 0
 
 
 def _merge_returns(events: Iterable[Event]) -> Iterator[Event]:

@@ -87,11 +87,11 @@ def worded(item: Item, now: datetime) -> Item:
 def choose(ranked: Iterable[Item]) -> list[Item]:
     """Return the items that a notification has room for. No domain crowds out the others.
 
-    Ordinary new ads get a row only if there is nothing else to tell.
+    Ordinary new ads, and minor changes that may be misread, get a row only if they are all.
     """
     used = Counter[tuple[str, ...]]()
     chosen, items = [], list(ranked)
-    items = [one for one in items if not is_routine(one.event)] or items
+    items = [one for one in items if not _is_noise(one.event)] or items
     aside = set(map(id, set_aside([item.event for item in items])[1]))
     for item in (one for one in items if id(one.event) not in aside):
         limits: dict[tuple[str, ...], int] = {(item.shared_label,): MAX_DOMAINS}
@@ -103,6 +103,10 @@ def choose(ranked: Iterable[Item]) -> list[Item]:
             used.update(limits.keys())
             chosen.append(item)
     return chosen
+
+
+def _is_noise(event: Event) -> bool:
+    return is_routine(event) or (is_minor(event) and event.is_doubted and not event.parts)
 
 
 def describe_lesser(left_out: Sequence[Event]) -> str:
@@ -140,7 +144,7 @@ def lay_out(items: Sequence[Item], left_out: int = 0) -> Notice:
             _sentence(one, is_elsewhere=one.list_name != first.list_name) for one in leads
         ),
         is_warning=is_warning(first.event),
-        ad=_quoted_ad(first.event.latest),
+        ad=_quoted_ad(first.event.latest) if first.event.has_current_ad else None,
         evidence=_evidence(first),
         links=_links(first, items),
         list_name=isolate(first.list_name),
@@ -177,6 +181,7 @@ def _subject(item: Item) -> str:
     news = _news(item)
     is_short = item.event.kind not in {Kind.NEW_ADS, Kind.BRAND} and not news.is_sentence
     words = _about(item, replace(news, rest="") if is_short else replace(news, rest=item.line.rest))
+    words += _(" (unconfirmed)") if item.line.is_doubted else ""
     return f"[{isolate(item.list_name)}] {words}" if item.list_name else words
 
 

@@ -36,6 +36,8 @@ def name_change(old: Terms, new: Terms) -> tuple[MoveKind, float]:
     is_paired = len(old.of_role(now.role)) == len(new.of_role(now.role))
     if not is_paired or not was or (now.role is AmountRole.PRICE and _is_far(was, value)):
         return MoveKind.OFFER_CHANGED, 0
+    if now.role is AmountRole.PRICE and len(new.amounts) == 1 and (old.is_up_to or new.is_up_to):
+        return MoveKind.OFFER_CHANGED, 0  # "Gifts Under $50" is a ceiling, and no thing's price.
     size = float(abs(value - was) / (100 if now.amount.unit == PERCENT else was))
     if now.role is AmountRole.DISCOUNT:
         return MoveKind.BIGGER_DISCOUNT if value > was else MoveKind.SMALLER_DISCOUNT, size
@@ -57,6 +59,8 @@ def may_be_misread(read: Terms, other: Terms, *, tolerance: float, any_digit: bo
     Unless `any_digit`, only digits that look alike are tried.
     """
     pairs = changed_terms(other, read)
+    if read.kind is other.kind is OfferKind.TRIAL and read.detail and other.detail:
+        return Decimal(other.detail) in _mended(Decimal(read.detail), any_digit=False)
     if len(pairs) != 1:
         return False
     wanted, value = (one.amount.value for one in pairs[0])

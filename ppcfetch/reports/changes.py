@@ -9,6 +9,7 @@ from itertools import chain
 
 from sqlalchemy import Connection
 
+from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import WORDINGS, Kind
@@ -17,8 +18,9 @@ from ppcfetch.events.move_words import describe_move, quote_move, size_of, tell_
 from ppcfetch.events.ranking import group, is_minor, merge
 from ppcfetch.events.selection import read_events, with_details
 from ppcfetch.events.takedowns import read_takedowns
-from ppcfetch.events.words import describe, still_shows
+from ppcfetch.events.words import describe
 from ppcfetch.news_kinds import NEWS
+from ppcfetch.phrases.keys import key_of
 from ppcfetch.reports.offers import Offer, is_within, span_of_moves
 from ppcfetch.reports.period import Period
 from ppcfetch.verdicts import Verdict
@@ -96,6 +98,8 @@ class Change:
     """What `key` may have been before the rules for phrases changed, or as a row of its own."""
     line: Line = Line("")  # noqa: RUF009 - it is frozen
     """The words that the client reads."""
+    topics: Collection[int] = ()
+    """Those of all offers that the row tells of."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -175,6 +179,17 @@ def without_unticked(changes: Changes, unticked: Collection[str]) -> Changes:
     return Changes(changes.domain, listed, counts, more, further)
 
 
+def keys_of_offers(every: Iterable[Changes], unticked: Collection[str]) -> set[str]:
+    """Return the keys of the running offers that unticked rows tell of."""
+    return {
+        f"{own.domain.name}/running{topic}"
+        for own in every
+        for row in (*own.listed, *own.further)
+        if any(key in unticked for key in (row.key, *row.former_keys))
+        for topic in row.topics
+    }
+
+
 def unconfirmed_keys(every: Iterable[Changes]) -> set[str]:
     """Return the keys of the rows that a report has only if its author ticks them."""
     return {one.key for own in every for one in (*own.listed, *own.further) if one.is_doubted}
@@ -218,14 +233,21 @@ def _former_keys(event: Event) -> list[str]:
     return [f"{event.domain.name}/{kind}{topic}" for topic in topics for kind in kinds]
 
 
+def _can_feature(event: Event, ad: StoredAd) -> bool:
+    """Return whether a small card of an ad shows an event's phrase, and no raw placeholder."""
+    headline = ad.content.words.headline or ""
+    parts = event.phrase.split(" - ")
+    return "{" not in headline and all(key_of(one) in key_of(headline) for one in parts)
+
+
 def _of_event(event: Event, period: Period) -> Change:
     # The author's verdicts are not for the client.
     line = (
         describe_move(event, period.last) if event.move else describe(replace(event, verdict=None))
     )
-    # An offer that has ended has no ad to show.
     last = event.latest
-    ad = next((one for one in last.shown if still_shows(last, one) and not last.away_since), None)
+    is_current = event.has_current_ad and not (event.move and event.away_since)
+    ad = next((one for one in last.shown if is_current and _can_feature(last, one)), None)
     return Change(
         _kind(event),
         quote_move(event) or line.subject,
@@ -241,4 +263,10 @@ def _of_event(event: Event, period: Period) -> Change:
             key for one in event.steps or (event,) for key in (_key(one), *_former_keys(one))
         ],
         line=line,
+        topics={
+            one.move.topic
+            for part in event.parts or (event,)
+            for one in part.steps or (part,)
+            if one.move
+        },
     )

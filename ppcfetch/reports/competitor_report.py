@@ -7,6 +7,7 @@ from datetime import date, datetime
 
 from sqlalchemy import Connection
 
+from ppcfetch.archive.content import Source
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.days import RECENT, archive_day
@@ -18,6 +19,7 @@ from ppcfetch.reports.changes import (
     Change,
     ChangeKind,
     Changes,
+    keys_of_offers,
     read_changes,
     unconfirmed_keys,
     with_unticked_keys,
@@ -129,7 +131,7 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
         is_unfinished=is_unfinished(connection, domains),
         choices=[with_unticked_keys(one, brief.unticked) for one in every],
         names=read_brand_names(connection, domains),
-        left_out=left_out,
+        left_out=left_out | keys_of_offers(every, brief.unticked),
         shops=shops,
         more_shops=basis.listed - len(shops),
     )
@@ -150,12 +152,15 @@ def _showing(changes: Changes, ads: _Ads) -> Sequence[Example]:
 
 
 def _pick(shown: Sequence[Sequence[Example]]) -> Sequence[Example]:
-    """Return ads with what is new, other than each rival's first. The rivals take turns."""
+    """Return ads with what is new, other than each rival's first. The rivals take turns.
+
+    Words that were read from a picture may have wrong letters, so such ads are not picked.
+    """
     turns = [
         (turn, one.change.place, place, one)
         for place, own in enumerate(shown)
         for turn, one in enumerate(own[1:])
-        if one.change and one.change.sentence
+        if one.change and one.change.sentence and one.ad.content.source is not Source.PICTURE
     ]
     return [one for *_order, one in sorted(turns, key=lambda one: one[:3])[:_EXAMPLES]]
 

@@ -88,6 +88,9 @@ def test_a_thing_is_named_in_the_ads_own_words_or_not_at_all(text, thing):
             "Free Shipping Over $30",
             "changed “Free Shipping Over $50” to “Free Shipping Over $30”",
         ),
+        ("Gifts Under $50", "Gifts Under $25", "changed “Gifts Under $50” to “Gifts Under $25”"),
+        ("선물 5만원 이하", "선물 3만원 이하", "changed “선물 5만원 이하” to “선물 3만원 이하”"),
+        ("Plans $10/mo or $100/yr", "Plans $8/mo or $100/yr", "cut Plans from $10 to $8 (−20%)"),
         ("{who} {0} $80", "{who} {0} $60", "cut {who} {0} from $80 to $60 (−25%)"),
     ],
 )

@@ -86,13 +86,14 @@ def _news(page: DomainPage, event: Event, selection: Selection) -> Story:
         address = selection.link(shown=Shown.EARLIER)
     since = _("Since {}").format(name_day(first_day_of(event), archive_day(page.now)))
     has_its_days = line.has_days or (event.kind is Kind.ADVERTISER_ACTIVE and not event.away_since)
+    own = _named_by(event.latest) if event.has_current_ad else ()
     others = _beside(page, event.advertiser_id) or _beside(page)
     return Story(
         line.event,
         line.subject,
         address,
         is_warning=line.is_warning,
-        ads=_named_by(event.latest) or ([] if event.move else others),
+        ads=own or ([] if event.move else others),
         line=line,
         since="" if has_its_days else since,
     )

@@ -142,15 +142,15 @@ def read_ticks(
     saved = {str(one.id): one for one in every if one.domain in named}
     found = read(read_brand_uses, brief)
     uses = {one.target: one for one in found[:_OFFERED]}
-    ticked = set(form.getlist("ticked"))
+    confirmed = set(filter(_ROW.fullmatch, form.getlist("confirmed")))
+    if len(confirmed) > _UNTICKED:
+        raise NotAllowedNow(_("At most {} rows can be ticked.").format(number(_UNTICKED)))
+    ticked = confirmed.union(form.getlist("ticked"))
     offered = set(form.getlist("was_ticked"))
     rows = set(filter(_ROW.fullmatch, offered))
     left_out = {*unticked, *offered & {*saved, *uses, *rows}} - ticked
     if len(left_out) > _UNTICKED:
         raise NotAllowedNow(_("At most {} rows can be unticked.").format(number(_UNTICKED)))
-    rows_ticked = set(filter(_ROW.fullmatch, ticked))
-    if len(rows_ticked) > _UNTICKED:
-        raise NotAllowedNow(_("At most {} rows can be ticked.").format(number(_UNTICKED)))
     ads = read(read_ads_by_key, [one.key for one in saved.values()])
     if suggests:
         recent = {
@@ -164,7 +164,7 @@ def read_ticks(
             saved=[one for key, one in saved.items() if key in ticked],
             findings=ticked & set(uses),
             unticked=set(filter(_ROW.fullmatch, left_out)),
-            ticked=rows_ticked,
+            ticked=confirmed,
         ),
         saved=[
             Box(key, title_of(ads[one.key]), one.domain.unicode, key in ticked)

@@ -100,8 +100,10 @@ class Agency:
 
     def report(self, address):
         """Return a report whose author has ticked the unconfirmed rows too."""
-        boxes = html.fromstring(self._get(address)).xpath("//*[@id='rows']//*[@name='ticked']")
-        return self._get(f"{address}&{urlencode([('ticked', one.get('value')) for one in boxes])}")
+        boxes = html.fromstring(self._get(address)).xpath("//*[@id='rows']//*[@name='confirmed']")
+        return self._get(
+            f"{address}&{urlencode([('confirmed', one.get('value')) for one in boxes])}"
+        )
 
     def _begin_day(self, seed, shops, day):
         market = self.emulator.calls.archive.show_market(seed, day, shops)

@@ -164,7 +164,7 @@ def test_a_feed_and_a_slot_are_one_row_each_below_a_real_cut(shop):
     cut, feed, slot = sentences(shop)
 
     assert cut == "Shoes cut Tents from $80 to $60 (−25%)"
-    assert feed.startswith("Shoes made small changes to 3 prices, such as “Model")
+    assert feed.startswith("Shoes made small changes to 3 prices, of up to 5%")
     assert slot.startswith("Shoes added a variant: “Visit Us in")
     assert (slot.count(", "), slot.endswith("and 2 more")) == (4, True)
 

@@ -57,8 +57,8 @@ def two_returns(shop):
     ("play", "kinds"),
     [
         (pause_and_relaunch, [MoveKind.OFFER_ENDED, MoveKind.NEW_OFFER]),
-        (cut_and_return, [MoveKind.PRICE_CUT, MoveKind.PRICE_RISE]),
-        (two_returns, [MoveKind.PRICE_CUT, MoveKind.PRICE_RISE, MoveKind.PRICE_CUT]),
+        (cut_and_return, [MoveKind.PRICE_CUT, MoveKind.PRICE_RESTORED]),
+        (two_returns, [MoveKind.PRICE_CUT, MoveKind.PRICE_RESTORED, MoveKind.PRICE_CUT]),
     ],
 )
 def test_moves_around_a_pause_outlive_new_rules(shop, play, kinds):

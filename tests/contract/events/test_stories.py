@@ -10,12 +10,14 @@ from tests.contract.events.test_edits import edit, sentences, told
 DATE = r"\d+(?: [A-Z]\w+(?: \d{4})?)?"
 
 
-def play(shop, *steps):
-    """Let one ad say a headline from each of some days on, and check it on those days."""
+def play(shop, *steps, checks=1):
+    """Let one ad say a headline from each of some days on, and check it on so many days each."""
     for place, (day, headline) in enumerate(steps):
         shop.check(day, shop.ad(1, -900, day))
         edit(shop, 1, headline) if place else shop.says(headline, 1)
         shop.sweep()
+        for later in range(day + 1, day + checks):
+            shop.check(later, shop.ad(1, -900, later))
 
 
 def without_dates(rows):
@@ -27,7 +29,7 @@ def without_dates(rows):
     [("Jackets: CHF 121", "for four days"), ("Sale: Jackets CHF 121", "in a sale of four days")],
 )
 def test_a_cut_and_its_end_are_one_row_and_a_sale_only_if_the_ad_says_so(shop, cut, words):
-    play(shop, (-20, "Jackets: CHF 157"), (-10, cut), (-6, "Jackets: CHF 157"))
+    play(shop, (-20, "Jackets: CHF 157"), (-10, cut), (-6, "Jackets: CHF 157"), checks=2)
 
     [row] = sentences(shop)
 
@@ -46,6 +48,23 @@ def test_a_return_is_no_rise_within_30_days_also_if_the_cut_is_out_of_view(shop,
     play(shop, (-45, "Jackets $157"), (-days, "Jackets $121"), (0, "Jackets $157"))
 
     assert sentences(shop, Span(first_day=shop.at(-1).date())) == [row]
+
+
+def test_no_length_is_claimed_for_a_cut_that_only_one_check_saw(shop):
+    play(shop, (-40, "Jackets $157"), (-28, "Jackets $121"), (0, "Jackets $157"))
+
+    assert without_dates(sentences(shop)) == [
+        "Shoes cut Jackets from $157 to $121 (−23%) on …, then put it back to $157 on …"
+    ]
+
+
+def test_two_cuts_that_are_undone_one_by_one_are_not_one_temporary_cut(shop):
+    prices = {-28: 157, -24: 121, -20: 100, -6: 121, -2: 157}
+    play(shop, *((day, f"Jackets ${price}") for day, price in prices.items()), checks=2)
+
+    [row] = without_dates(sentences(shop, Span(first_day=shop.at(-7).date())))
+
+    assert row.endswith("after a temporary cut to $100 on …, then put it back to $157 on …")
 
 
 def test_other_returns_are_ordinary_moves(shop):

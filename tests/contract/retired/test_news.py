@@ -55,7 +55,7 @@ def test_the_old_form_of_a_webhook_equals_the_one_made_of_events(engine):
     unused = {"advertiser_id", "read_ads", "unreadable_since", "standing"}
     assert {key for key, value in data[1].items() if not value and "more" not in key} == unused
     assert [is_warning(news) for news in old] == [True, True, True, False]
-    assert headline(old[3], ago(0)).startswith("Lower price: Desk Lamps From $24")
+    assert headline(old[3], ago(0)).startswith("In some ads, Shoes cut Desk Lamps from $29")
 
 
 def test_more_new_ads_than_are_looked_at_are_still_counted(engine):

@@ -239,15 +239,17 @@ def test_an_unticked_row_stays_out_of_the_link_the_sentences_and_the_next_report
 def test_an_unconfirmed_row_is_left_out_until_the_author_ticks_it(site, ada):
     earlier = link_of(ada)
     site.run("UPDATE reports SET ticked = NULL")  # as earlier releases stored it
+    before_the_doubt = link_of(ada)
     site.run("UPDATE events SET is_doubted = move ->> 'kind' = 'price_cut' WHERE move IS NOT NULL")
     page, client = ada.get(FORM), site.visitor()
 
     assert "1 unconfirmed row is left out" in texts(ada, FORM, "#rows summary")[0]
     without = link_of(ada)
-    shown = press(ada, page, "Show report", ticked=row_key(page, "Wool Socks"))
+    shown = press(ada, page, "Show report", confirmed=row_key(page, "Wool Socks"))
     ticked = link_of(ada, shown)
 
-    assert not re.search("Wool Socks|†", texts(client, without, "#changes, .lead")[1])
+    for link in (without, before_the_doubt):
+        assert not re.search("Wool Socks|†", " ".join(texts(client, link, "#changes, .lead")))
     for link in (ticked, earlier):
         [changes] = texts(client, link, "#changes")
         assert "£21”†" in changes
@@ -257,9 +259,7 @@ def test_an_unconfirmed_row_is_left_out_until_the_author_ticks_it(site, ada):
 def test_a_rival_without_news_has_one_line_and_no_padding(site, ada):
     quiet = f"{FORM}?from={archive_today() - timedelta(45)}&to={archive_today() - timedelta(35)}"
 
-    assert texts(ada, quiet, "#changes .calm") == [
-        "We saw no new offer or message from oak or elm."
-    ]
+    assert texts(ada, quiet, "#changes .calm") == ["We have nothing to report on oak or elm."]
     assert not texts(ada, quiet, ".moves")
 
 

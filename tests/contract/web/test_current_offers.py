@@ -6,7 +6,7 @@ from bs4 import BeautifulSoup
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.reports.report import RIVALS
 from tests.contract.pages_rig import ad, fetched
-from tests.contract.web.test_competitor_report import FORM, link_of, press
+from tests.contract.web.test_competitor_report import FORM, link_of, press, row_key
 from tests.contract.web.test_offers import (
     CLIENT,
     FORMULA,
@@ -164,7 +164,7 @@ def test_what_only_a_reseller_still_offers_is_not_the_shops(site, ada):
     store_shop(site, ("Tents From £80", 90, 5), *((f"Hello {one}", 200, 0) for one in "ABCDEF"))
     store_shop(site, ("Tents From £80", 40, 0), ("Pegs From £2", 40, 0), payer=f"AR{8:020}")
 
-    assert said(row_of(ada, LIST).td) == "None in the ads read."
+    assert said(row_of(ada, LIST).td) == "We found no offer in its ads."
 
 
 @pytest.mark.parametrize("days", [10, 50])
@@ -274,3 +274,31 @@ def test_a_price_from_before_all_moves_has_no_first_day_of_just_one_of_its_ads(s
     assert steps_of(ada, page, "Tents")[0][0] == f"£80 until {on(11)}, inferred"
     assert steps_of(ada, page, "Maps")[0][0] == f"£5 {on(900)} to {on(0)}, inferred before {on(0)}"
     assert f"Maps From £5 since {archive_day(ago(900)).year}*" in said(row_of(ada, LIST))
+
+
+def test_no_price_of_an_unticked_story_is_in_the_table(site, ada):
+    store_shop(site, ("Jackets £157", 90, 21), ("Jackets £121", 20, 11), ("Jackets £90", 10, 0))
+    page = ada.get(FORM)
+    assert "£90" in texts(ada, FORM, "#offers")[0]
+
+    link = link_of(ada, page, without={row_key(page, "Jackets")})
+
+    assert "Jackets" not in site.visitor().get(link).text
+
+
+def test_no_ad_with_the_usual_price_stands_beside_a_temporary_cut(site, ada):
+    store_shop(site, ("Jackets £157", 90, 21), ("Jackets £121", 20, 17), ("Jackets £157", 16, 0))
+
+    [moves] = [one for one in texts(ada, FORM, ".moves") if "Jackets" in one]
+
+    assert "cut Jackets from £157 to £121 (−23%) for four days" in moves
+    assert not any("Jackets" in one for one in texts(ada, FORM, ".face"))
+
+
+def test_a_rival_that_was_not_read_is_not_called_quiet(site, ada):
+    fetched(site.engine, ad(7001, advertiser_id=PAYER, last_shown=ago(0)), domain=SHOP)
+    add_rivals(site, SHOP)
+    site.run("DELETE FROM events WHERE domain = :shop", shop=SHOP)
+
+    assert not texts(ada, FORM, ".calm")
+    assert "Its ads have not been read." in texts(ada, FORM, "#offers")[0]

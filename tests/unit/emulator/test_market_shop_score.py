@@ -91,7 +91,7 @@ def test_a_perfect_telling_has_no_fault(seed):
         ("Price rise: Darcy Sofa Bed - £206 (was: Juno Side Table - £71), 2 ads", "INVENTED"),
         ("Price cut: Free Delivery Over £68 (was: Free Delivery Over £71), 2 ads", "INVENTED"),
         ("Small changes: 3 prices, such as Theo Side Table - £68", "INVENTED"),
-        (f"{CUT}; likewise for Darcy", "INVENTED"),
+        (f"{CUT}; the same goes for Darcy", "INVENTED"),
         (CUT.replace("cut", "raised"), "WRONG DIRECTION"),
         (CUT.replace("£71", "£77"), "WRONG AMOUNTS"),
         (CUT.replace("£68", "£680"), "WRONG AMOUNTS"),
@@ -165,7 +165,7 @@ def test_equal_changes_may_share_a_row(also):
     twin = replace(THEO, words=(("Darcy",), ("Side Table",)))
     market = replace(MARKET, moves=(*MARKET.moves, twin))
 
-    assert faults_of(f"{CUT}; likewise for {also}", market=market) == set()
+    assert faults_of(f"{CUT}; the same goes for {also}", market=market) == set()
     assert faults_of(CUT, market=market) == {"MISSED"}
 
 

@@ -288,7 +288,7 @@ def judge_command(model, product):
 
 def _tells_of_ended_wording(model, followed, text):
     """The model does not say when one has to be told, only that its ad must have gone quiet."""
-    told = set(map(int, re.findall(r"Wording ended: .*? offer number (\d+)", text)))
+    told = set(map(int, re.findall(r"stopped using “.*? offer number (\d+)", text)))
     checks = (check for name in followed for check in model.domains[name].checks)
     quiet = (ad for check in checks for ad in check.ads.values() if ad.last <= check.day - RECENT)
     return bool(told) and told <= set(map(wording_of, quiet))
@@ -331,9 +331,13 @@ def judge_message(model, subscription, received):
             )
             for one in message["domains"]
         }
-        if re.search("Wording ended|more updates?", message["text"]):
-            # The model knows no ended wordings, which may be all that is said of a domain.
-            found = {name: news for name, news in found.items() if any(news) or name in wanted}
+        # The model knows no ended wordings, which may be all that is said of a domain.
+        ended = {one["domain"] for one in message["domains"] if one["ended_wordings"]}
+        found = {
+            name: news
+            for name, news in found.items()
+            if any(news) or name in wanted or name not in ended
+        }
         expect("each piece of news is told once", found, wanted)
         for one in message["domains"]:
             for payer in one["new_advertisers"]:
