@@ -152,7 +152,7 @@ def _with_amounts(mentions: Sequence[Mention]) -> Terms | None:
     roles, first = {one.role for one in amounts}, mentions[0]
     if roles == {AmountRole.THRESHOLD} and first.language and not first.is_promise:
         return None  # A minimum order that earns nothing.
-    is_up_to = any(one.says("up_to") for one in mentions)
+    is_up_to = any(one.says("up_to") or one.says("ceiling") for one in mentions)
     return Terms(OfferKind.AMOUNT, tuple(amounts), period, former, is_up_to, first.language)
 
 

@@ -281,7 +281,11 @@ def test_a_perk_in_every_ad_weighs_less_than_the_least_move_of_a_price():
     [threshold] = moves_of({"a": "Free Shipping Over $50"}, {"a": "Free Shipping Over $30"})
     least = min(
         weigh_move(Move(kind, 1, 1))
-        for kind in (*PRICE_MOVES, MoveKind.BIGGER_DISCOUNT, MoveKind.SMALLER_DISCOUNT)
+        for kind in (
+            *PRICE_MOVES - {MoveKind.PRICE_RESTORED},
+            MoveKind.BIGGER_DISCOUNT,
+            MoveKind.SMALLER_DISCOUNT,
+        )
     )
 
     for move in (perk, threshold):

@@ -107,7 +107,7 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
         *("oak Ltd Better Than FIR <b>", "Another site"),
         *("Voucher Fox Discount Codes", "Your site"),
     ]
-    assert texts(client, link, ".standings tbody tr")[0] == f"{RIVAL} 8 +5 5"
+    assert texts(client, link, ".standings tbody tr")[0] == "oak 8 +5 5"
     assert "January Sale: 40% Off" in texts(client, link, "#examples .headline")
     assert not re.search(f"{WORKING_WORDS}|Shops|{ADA.email}", texts(client, link, "html")[0])
     assert not texts(client, link, "a:not(.current a), form, script")
