@@ -19,8 +19,8 @@ _FORMER = re.compile(
 """What a row says of the time before a change."""
 _ASIDE = re.compile(rf" \([−+]\d+%\)|(?:, last seen)? on {_DAY}|\b[Ww]as:? (?:CHF )?\S*\d\S*")
 _DIRECTIONS = {
-    Direction.DISCOUNT_UP: r"[Bb]igger discount|\braised (?:its|the) discount",
-    Direction.DISCOUNT_DOWN: r"[Ss]maller discount|\blowered (?:its|the) discount",
+    Direction.DISCOUNT_UP: r"[Bb]igger discount|\braised (?:its|the|a) discount",
+    Direction.DISCOUNT_DOWN: r"[Ss]maller discount|\blowered (?:its|the|a) discount",
     Direction.PRICE_UP: r"[Pp]rice (?:rise|restored)|[Hh]igher price|\braised\b|\bback to\b",
     Direction.PRICE_DOWN: r"[Pp]rice cut|(?i:lower) price|\bcut\b",
 }
