@@ -126,6 +126,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         **_now_in("ppcfetch.messages.due_rule", "MAX_WAIT", "REMIND_EVERY"),
         **_now_in("ppcfetch.messages.scope", "ALERTS", "DOMAINS", "HAS_EVENTS", "IS_UNTOLD"),
         **_now_in("ppcfetch.retired.due", "IS_ACTIVE", "IS_PENDING", "MAY_BE_FAILING"),
+        "UNTOLD_NOTICES": "ppcfetch.retired.due",
         "covers_brand": "ppcfetch.messages.scope",
     },
     "ppcfetch.messages.finding": _now_in("ppcfetch.retired.messages", "find_news"),

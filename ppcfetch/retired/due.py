@@ -2,7 +2,7 @@
 
 from ppcfetch.following.news import MAY_BE_FAILING
 from ppcfetch.messages.due import MESSAGE
-from ppcfetch.messages.scope import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD
+from ppcfetch.messages.scope import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD, covers_brand
 
 IS_UPGRADING = "EXISTS (SELECT FROM wording_queue WHERE retry_at IS NULL AND is_inherited)"
 """Whether wordings from before an upgrade are still to be stored, each with an earlier position."""
@@ -33,3 +33,10 @@ EXISTS (
 IS_PENDING = f"""
 (rhythm = 'at once' AND next_at IS NOT NULL AND (EXISTS (SELECT {_PENDING}) OR {_HAS_FINDINGS}))
 """
+
+UNTOLD_NOTICES = f"""
+SELECT domain, kind, payer, since, position FROM watch_notices
+WHERE user_id = subscriptions.user_id AND position > subscriptions.told_notice
+    AND (kind <> 'cost' OR since > subscriptions.created_at) AND {covers_brand("domain")}
+"""  # noqa: S608 -- our own text
+"""What a subscription has not been told about its watches."""
