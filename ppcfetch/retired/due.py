@@ -38,5 +38,5 @@ UNTOLD_NOTICES = f"""
 SELECT domain, kind, payer, since, position FROM watch_notices
 WHERE user_id = subscriptions.user_id AND position > subscriptions.told_notice
     AND (kind <> 'cost' OR since > subscriptions.created_at) AND {covers_brand("domain")}
-"""  # noqa: S608 -- our own text
+"""
 """What a subscription has not been told about its watches."""
