@@ -2483,13 +2483,17 @@ CREATE INDEX event_queue_in_order ON event_queue USING btree (task, retry_at NUL
 
 CREATE INDEX events_by_day ON events USING btree (domain, day);
 
-CREATE INDEX events_by_old_topic ON events USING btree (domain, (((move ->> 'old_topic'::text))::integer), day) WHERE ((move ->> 'old_topic'::text) IS NOT NULL);
+CREATE INDEX events_by_old_topic ON events USING btree (((domain || ''::text)), (((move ->> 'old_topic'::text))::integer), day) WHERE ((move ->> 'old_topic'::text) IS NOT NULL);
+
+COMMENT ON INDEX events_by_old_topic IS 'see events_by_topic';
 
 CREATE INDEX events_by_position ON events USING btree (domain, "position") WHERE ("position" IS NOT NULL);
 
 CREATE INDEX events_by_time ON events USING btree (domain, known_at) WHERE is_news;
 
-CREATE INDEX events_by_topic ON events USING btree (domain, (((move ->> 'topic'::text))::integer), day) WHERE (move IS NOT NULL);
+CREATE INDEX events_by_topic ON events USING btree (((domain || ''::text)), (((move ->> 'topic'::text))::integer), day, id) WHERE ((move ->> 'topic'::text) IS NOT NULL);
+
+COMMENT ON INDEX events_by_topic IS 'search with domain || '''', so that no other index can be chosen';
 
 CREATE INDEX events_in_order ON events USING btree ("position") WHERE ("position" IS NOT NULL);
 

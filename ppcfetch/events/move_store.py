@@ -14,7 +14,7 @@ from ppcfetch.phrases.phrase import Phrase
 _MOVES = msgspec.json.Decoder(Move)
 
 # For each topic: how it last began, how it last ended, and how it was last replaced.
-# With a plain `day`, the planner may search all events of the domain in their order.
+# Only the indexes by topic serve `domain || ''`, so stale statistics cannot favour another.
 _OF_TOPICS = text(f"""
 SELECT CAST(move AS text), day, advertiser_id, ads, creative_ids, old_creative_id, is_doubted,
     away_since, id
@@ -22,27 +22,25 @@ FROM unnest(CAST(:topics AS integer[])) AS topic
 CROSS JOIN LATERAL (
     (
         SELECT * FROM events
-        WHERE domain = :domain AND move IS NOT NULL AND CAST(move ->> 'topic' AS integer) = topic
+        WHERE domain || '' = :domain AND CAST(move ->> 'topic' AS integer) = topic
             AND away_since IS NULL AND (
                 move ->> 'kind' <> '{MoveKind.VARIANT}'
                 OR move -> 'family' IS DISTINCT FROM move -> 'topic'
             )
-        ORDER BY day + 0 DESC, id DESC LIMIT 1
+        ORDER BY day DESC, id DESC LIMIT 1
     ) UNION ALL (
         SELECT * FROM events
-        WHERE domain = :domain AND move IS NOT NULL AND CAST(move ->> 'topic' AS integer) = topic
+        WHERE domain || '' = :domain AND CAST(move ->> 'topic' AS integer) = topic
             AND away_since IS NOT NULL
-        ORDER BY day + 0 DESC LIMIT 1
+        ORDER BY day DESC LIMIT 1
     ) UNION ALL (
         SELECT * FROM events
-        WHERE domain = :domain AND move ->> 'old_topic' IS NOT NULL
-            AND CAST(move ->> 'old_topic' AS integer) = topic
+        WHERE domain || '' = :domain AND CAST(move ->> 'old_topic' AS integer) = topic
             AND move ->> 'kind' <> '{MoveKind.VARIANT}'
-        ORDER BY day + 0 DESC LIMIT 1
+        ORDER BY day DESC LIMIT 1
     ) UNION ALL (
         SELECT * FROM events
-        WHERE domain = :domain AND move ->> 'old_topic' IS NOT NULL
-            AND CAST(move ->> 'old_topic' AS integer) = topic
+        WHERE domain || '' = :domain AND CAST(move ->> 'old_topic' AS integer) = topic
             AND move ->> 'kind' = ANY(CAST(:unsettled AS text[])) AND :with_unsettled
     )
 ) last

@@ -83,7 +83,7 @@ _FORMER_TOPICS = text("""
 SELECT advertiser_id, text, array_agg(DISTINCT known) FROM phrases
 CROSS JOIN unnest(former_topics || topic || ARRAY(
     SELECT CAST(move ->> 'family' AS integer) FROM events
-    WHERE domain = :domain AND move IS NOT NULL AND CAST(move ->> 'topic' AS integer) = topic
+    WHERE domain || '' = :domain AND CAST(move ->> 'topic' AS integer) = topic
         AND move ->> 'family' IS NOT NULL
 )) AS known
 WHERE domain = :domain AND id < :first_phrase_id AND text = ANY(CAST(:texts AS text[]))

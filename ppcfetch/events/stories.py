@@ -24,7 +24,7 @@ _RESTORING = planned_once("""
 SELECT rise.id FROM events rise
 CROSS JOIN LATERAL (
     SELECT day, move FROM events
-    WHERE domain = rise.domain AND advertiser_id = rise.advertiser_id AND move IS NOT NULL
+    WHERE domain || '' = rise.domain AND advertiser_id = rise.advertiser_id
         AND CAST(move ->> 'topic' AS integer) = CAST(rise.move ->> 'old_topic' AS integer)
         AND move ->> 'kind' = ANY(CAST(:cuts AS text[])) AND NOT is_withdrawn
         AND day BETWEEN rise.day - CAST(:days AS integer) AND rise.day

@@ -47,7 +47,7 @@ WITH RECURSIVE step AS (
     FROM step later
     LEFT JOIN LATERAL (
         SELECT day, id, move, old_creative_id, is_doubted FROM events
-        WHERE domain = later.domain AND advertiser_id = later.advertiser_id AND move IS NOT NULL
+        WHERE domain || '' = later.domain AND advertiser_id = later.advertiser_id
             AND CAST(move ->> 'topic' AS integer) = later.old_topic
             AND (day, id) < (later.day, later.event_id) AND away_since IS NULL AND NOT is_withdrawn
             AND (move ->> 'kind', move -> 'family')

@@ -70,7 +70,7 @@ CROSS JOIN LATERAL (
 ) shown
 LEFT JOIN LATERAL (
     SELECT day, is_doubted, move ->> 'kind' = '{MoveKind.PERHAPS_CHANGED}' AS is_suspect FROM events
-    WHERE domain = asked.domain AND advertiser_id = shown.advertiser_id AND move IS NOT NULL
+    WHERE domain || '' = asked.domain AND advertiser_id = shown.advertiser_id
         AND CAST(move ->> 'topic' AS integer) = shown.topic
         AND day <= :last AND away_since IS NULL AND NOT is_withdrawn
         AND (move ->> 'kind', move -> 'family')

@@ -1,0 +1,13 @@
+"""Find the moves of a topic through their own index, whatever the statistics say."""
+
+from pathlib import Path
+
+from alembic import op
+
+revision = "0054"
+down_revision = "0053"
+
+
+def upgrade() -> None:
+    script = Path(__file__).with_suffix(".sql").read_text(encoding="utf-8")
+    op.get_bind().exec_driver_sql(script, execution_options={"no_parameters": True})

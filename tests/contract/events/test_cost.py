@@ -1,0 +1,86 @@
+"""The moves of a topic are found without reading the domain's others, whatever the statistics."""
+
+import pytest
+from sqlalchemy import text
+
+from ppcfetch.domain_name import DomainName
+from ppcfetch.events.event import Event
+from ppcfetch.events.kinds import Kind
+from ppcfetch.events.move_store import read_findings
+from ppcfetch.events.stories import with_restored_prices
+from ppcfetch.phrases.moves import Move, MoveKind
+
+PRICES = 2_000
+SHOP, NEIGHBOUR = "tents.example", "boots.example"
+EACH = range(1, PRICES + 1)
+SHARED = [PRICES + 1] * PRICES
+
+_ADD = text("""
+INSERT INTO events (domain, kind, fetch_id, day, advertiser_id, is_news, move)
+SELECT :domain, 'wording_changed', 1, date '2026-01-01' + :day, 'AR01', false, jsonb_build_object(
+    'kind', CAST(:kind AS text), 'phrase_id', new, 'topic', new, 'old_topic', old
+)
+FROM unnest(CAST(:old AS integer[]), CAST(:new AS integer[])) AS moved (old, new)
+""")
+_RISE = Move(MoveKind.PRICE_RISE, phrase_id=1, topic=1)
+_RISES = text("SELECT id, day, known_at FROM events WHERE move ->> 'kind' = 'price_rise'")
+_BLOCKS = text("""
+SELECT pg_stat_get_xact_blocks_fetched(indrelid) + sum(pg_stat_get_xact_blocks_fetched(indexrelid))
+FROM pg_index WHERE indrelid = CAST('events' AS regclass) GROUP BY indrelid
+""")
+
+
+def add_moves(connection, kind, old, new, *, domain=SHOP):
+    """Store moves from old topics to new ones. Rises come a day after cuts."""
+    day = int(kind is MoveKind.PRICE_RISE)
+    values = {"domain": domain, "day": day, "kind": kind, "old": list(old), "new": list(new)}
+    connection.execute(_ADD, values)
+
+
+@pytest.fixture(params=["force_custom_plan", "force_generic_plan"])
+def planner(request, engine):
+    """A transaction in which nothing else can gather statistics."""
+    with engine.connect() as connection:
+        connection.execute(text(f"SET LOCAL plan_cache_mode = {request.param}"))
+        connection.execute(text("LOCK events IN SHARE UPDATE EXCLUSIVE MODE"))
+        for domain in (SHOP, NEIGHBOUR):
+            connection.execute(text("INSERT INTO domains (domain) VALUES (:it)"), {"it": domain})
+        yield connection
+
+
+@pytest.fixture(params=["none", "of other moves", "of other events"])
+def stale(request, planner):
+    """The same, with statistics that do not know the shop."""
+    add_moves(planner, MoveKind.PRICE_CUT, EACH, EACH, domain=NEIGHBOUR)
+    if request.param == "of other events":
+        planner.execute(text("UPDATE events SET move = NULL"))
+    if request.param != "none":
+        planner.execute(text("ANALYZE events"))
+    return planner
+
+
+def test_the_last_moves_of_thousands_of_topics_cost_a_few_blocks_each(stale):
+    add_moves(stale, MoveKind.PRICE_CUT, SHARED, EACH)
+    before = stale.scalar(_BLOCKS)
+
+    found = read_findings(stale, SHOP, EACH, with_unsettled=True)
+
+    assert sorted(one.move.topic for one in found) == list(EACH)
+    assert stale.scalar(_BLOCKS) - before < 20 * PRICES
+
+
+@pytest.mark.parametrize(("usual", "cut"), [(SHARED, EACH), (EACH, SHARED)], ids=["apart", "alike"])
+def test_the_cuts_before_thousands_of_rises_cost_a_few_blocks_each(stale, usual, cut):
+    add_moves(stale, MoveKind.PRICE_CUT, usual, cut)
+    add_moves(stale, MoveKind.PRICE_RISE, cut, usual)
+    rises = [
+        Event(Kind.WORDING_CHANGED, DomainName(SHOP), row.day, row.known_at, row.id, move=_RISE)
+        for row in stale.execute(_RISES)
+    ]
+    before = stale.scalar(_BLOCKS)
+
+    told = [one.move.kind for one in with_restored_prices(stale, rises)]
+
+    # Only the last cut to a price can be restored.
+    assert told.count(MoveKind.PRICE_RESTORED) == len(set(cut))
+    assert stale.scalar(_BLOCKS) - before < 20 * PRICES
