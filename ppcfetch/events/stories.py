@@ -29,7 +29,7 @@ SELECT rise.id, rise.old_creative_id = ANY(rise.creative_ids) AND rise.day - cut
 FROM events rise
 CROSS JOIN LATERAL (
     SELECT day, move, fetch_id FROM events
-    WHERE domain = rise.domain AND advertiser_id = rise.advertiser_id AND move IS NOT NULL
+    WHERE domain || '' = rise.domain AND advertiser_id = rise.advertiser_id
         AND CAST(move ->> 'topic' AS integer) = CAST(rise.move ->> 'old_topic' AS integer)
         AND move ->> 'kind' = ANY(CAST(:cuts AS text[])) AND NOT is_withdrawn
         AND day BETWEEN rise.day - CAST(:days AS integer) AND rise.day
