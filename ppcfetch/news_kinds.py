@@ -255,7 +255,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         Weight.OTHER, _("First seen"), _("{who} was first seen using {what}"), _NEW, points=0.2
     ),
     MoveKind.EARLIER_PHRASES: NewsKind(
-        Weight.OTHER, _("Earlier wordings"), _("{who} made {what} to earlier ads"), _NEW
+        Weight.OTHER, _("Earlier wordings"), _("{who} has used {what}"), _NEW
     ),
     MoveKind.VARIANT: NewsKind(
         Weight.OTHER, _("New variant"), _("{who} added a variant: {what}"), _NEW

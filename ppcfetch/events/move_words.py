@@ -73,7 +73,7 @@ def quote_move(event: Event) -> str:
     if is_feed(event):
         return plural(event.count, "{} price", "{} prices")
     if is_summary(event):
-        return plural(event.count, "{} minor change", "{} minor changes")
+        return plural(event.count, "{} further phrase", "{} further phrases")
     return event.phrase
 
 

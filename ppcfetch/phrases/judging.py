@@ -105,6 +105,8 @@ class Judge:
             is_concerned = topics is None or move.topic in topics or move.old_topic in topics
             if finding.event_id and not is_concerned:
                 continue
+            if finding.event_id and move.kind in {MoveKind.NEW_PHRASE, MoveKind.NEW_OFFER}:
+                self._date_back(finding)
             is_recent = finding.event_id is None or finding.day >= self._history.today - RECENT
             if is_recent and move.kind not in ENDINGS:
                 self._revise(finding)
@@ -176,6 +178,19 @@ class Judge:
             return finding_of(MoveKind.VARIANT, day, shown)
         is_major = not is_told and is_worth_reading(self._history, shown, self._words)
         return finding_of(MoveKind.NEW_PHRASE if is_major else MoveKind.RARE_PHRASE, day, shown)
+
+    def _date_back(self, launch: Finding) -> None:
+        """Take a launch back if an ad that was read later had shown its words long before."""
+        days = [
+            one.version.first_day
+            for one in self._joined[launch.move.topic]
+            if one.phrase.advertiser_id == launch.advertiser_id
+            and one.version.first_day < launch.day - RECENT
+            and one.version.last_day >= launch.day - RECENT
+        ]
+        if days:
+            launch.day = min(days)
+            launch.move = replace(launch.move, kind=MoveKind.RARE_PHRASE, is_inferred=True)
 
     def _revise(self, finding: Finding) -> None:
         move, history, ads = finding.move, self._history, finding.ads

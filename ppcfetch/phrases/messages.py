@@ -8,6 +8,9 @@ from ppcfetch.phrases.moves import MANY
 from ppcfetch.phrases.phrase import Phrase
 from ppcfetch.phrases.splitting import Place, is_cut
 
+_NAME = 20
+"""Characters."""
+
 
 def is_rewording(phrase: Phrase, known_words: Collection[str]) -> bool:
     """Return whether most of the words that say what a phrase is about were shown before."""
@@ -25,7 +28,7 @@ def is_worth_reading(
     phrase, version = best_phrase(shown), shown[0].version
     names = {name.topic for one in version.named_ids if (name := history.phrases[one].name)}
     language, words = phrase.language, phrase.words
-    speaks = not language or is_message(phrase.text, language)
+    speaks = is_message(phrase.text, language) or not (language or _may_be_a_name(phrase.text))
     if is_cut(phrase.text) or phrase.topic in names or not words:
         return False
     if _is_widespread(shown):
@@ -35,6 +38,11 @@ def is_worth_reading(
     # One picture may be misread in one word.
     unknown = sum(word not in known_words for word in words)
     return speaks and (phrase.is_exact or unknown >= min(len(words), 2))
+
+
+def _may_be_a_name(text: str) -> bool:
+    """Return whether a phrase in no known language is as short as the name of a town or a shop."""
+    return len(text.split()) < MANY and len(text) <= _NAME
 
 
 def _is_widespread(shown: Sequence[Sighting]) -> bool:

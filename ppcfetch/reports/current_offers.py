@@ -89,6 +89,9 @@ class Shop:
         """Return the offers to show, and how many more there are. Their units take turns."""
         own = [one for one in self.offers if one.benefit == benefit]
         own.sort(key=lambda one: (one.rank, one.value is None, -one.offer.ads))
+        # Other wordings of one amount come after all different amounts.
+        first = {(one.value, one.unit): one for one in reversed(own)}
+        own.sort(key=lambda one: one.value is not None and first[one.value, one.unit] is not one)
         return sorted(own[:most], key=lambda one: (one.value is None, one.unit)), len(own[most:])
 
 

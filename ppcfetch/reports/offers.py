@@ -44,7 +44,8 @@ CROSS JOIN LATERAL (
         count(DISTINCT creative_id) FILTER (WHERE last_day >= :first) AS ads,
         max(last_day) FILTER (WHERE replaced_on IS NULL) AS current_day,
         bool_or(picture IS NULL) OR count(DISTINCT picture) > 1 AS is_certain,
-        (array_agg(creative_id ORDER BY last_day DESC, creative_id))[1] AS creative_id,
+        (array_agg(creative_id ORDER BY last_day DESC, replaced_on DESC, phrase_id, creative_id))[1]
+            AS creative_id,
         (array_agg(phrase_id ORDER BY last_day DESC, replaced_on DESC, phrase_id))[1] AS phrase_id,
         array_agg(DISTINCT phrase_id) FILTER (WHERE last_day >= :first) AS phrase_ids
     FROM (
@@ -315,6 +316,9 @@ def _begun(
         return offer
     phrase = facts.phrases[event.domain.name, move.phrase_id]
     old = facts.phrases.get((event.domain.name, move.old_phrase_id or 0))
+    if plain(phrase.quote) != offer.headline and event.advertiser_id and event.creative_ids:
+        # The offer's latest ad has other words than those that are quoted.
+        offer = replace(offer, advertiser_id=event.advertiser_id, creative_id=event.creative_ids[0])
     return replace(
         offer,
         state=OfferState.CHANGED if old else OfferState.NEW,

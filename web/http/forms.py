@@ -21,6 +21,8 @@ from web.http.visitor import cookie, is_api, keep_private, session_token, set_co
 COOKIE = "form"
 TOKEN_FIELD = "csrf_token"  # noqa: S105 - the name of a field
 MASK_BYTES = 32
+_REPORT_FIELDS = 3_000
+"""A logo comes with all boxes of the report's form."""
 LARGE_FORMS = {
     **dict.fromkeys(
         ("lists.add", "lists.create", "lists.preview", "lists.remove", "lists.set_role"),
@@ -88,6 +90,8 @@ def limit_form_size() -> None:
     if request.endpoint in LARGE_FORMS:
         request.max_content_length = LARGE_FORMS[request.endpoint]
         request.max_form_memory_size = LARGE_FORMS[request.endpoint]
+    if request.endpoint == "reports.change_logo":
+        request.max_form_parts = _REPORT_FIELDS
 
 
 def install(app: Flask) -> None:

@@ -110,3 +110,26 @@ def test_an_offer_that_came_and_went_is_one_row(shop):
     assert without_dates(sentences(shop)) == [
         "Shoes launched an offer: “40% Off Sitewide”, which ran for three days, …"
     ]
+
+
+def test_a_launch_is_taken_back_when_an_older_ad_with_its_words_is_read_late(shop):
+    ads = shop.ad(1, -900, 0), shop.ad(2, -200, -81), shop.ad(3, -82, 0), shop.ad(4, -82, 0)
+    shop.check(0, *ads)
+    shop.says("Boots", 1)
+    shop.says("View Our Catering Menu", 3, 4)
+    year = Span(first_day=shop.at(-100).date())
+    assert sentences(shop, year) == ["Shoes has a new message: “View Our Catering Menu”"]
+
+    shop.says("View Our Catering Menu", 2)
+
+    assert sentences(shop, year) == []
+
+
+@pytest.mark.parametrize(("headline", "is_news"), [("Depew", False), ("Vi lagar din cykel", True)])
+def test_a_short_name_in_no_known_language_is_no_message(shop, headline, is_news):
+    shop.check(-5, shop.ad(1, -900, -5))
+    shop.says("Tält", 1)
+    shop.check(0, shop.ad(1, -900, 0), shop.ad(2, -1, 0), shop.ad(3, -1, 0))
+    shop.says(headline, 2, 3)
+
+    assert (f"New message: {headline}" in told(shop)) == is_news

@@ -87,13 +87,16 @@ def ada(product):
 @pytest.mark.parametrize("order", [(OLD, NEW), (NEW, OLD)], ids=["the new ad", "an older ad"])
 def test_a_wording_is_told_once_when_an_ad_is_read_a_day_late(product, rhythm, order):
     product.begin(DEFAULTS)
-    ada, said = Follower(product, rhythm), {OLD: "Tents", NEW: "Boots", TWIN: "Boots"}
+    ada, said = (
+        Follower(product, rhythm),
+        {OLD: "Tents", NEW: "We Resole Boots", TWIN: "We Resole Boots"},
+    )
     ada.check(OLD, NEW, TWIN)
     ada.read(order[0], said[order[0]])
     assert ada.hears() == NOTHING
 
     ada.read(order[1], said[order[1]])
-    assert ada.hears() == (["Boots"],) * 3
+    assert ada.hears() == (["We Resole Boots"],) * 3
 
     ada.read(TWIN, said[TWIN])
     assert ada.hears() == NOTHING
@@ -103,7 +106,7 @@ def test_an_ad_that_is_opened_a_month_after_its_check_is_no_news(product, ada):
     ada.read(OLD, "Tents")
     ada.check(OLD, NEW)
     product.wait(31)
-    ada.read(NEW, "Boots")
+    ada.read(NEW, "We Resole Boots")
 
     assert ada.hears() == NOTHING
     assert not product.run("SELECT FROM wording_queue")
@@ -112,7 +115,7 @@ def test_an_ad_that_is_opened_a_month_after_its_check_is_no_news(product, ada):
 def test_a_wording_that_is_being_committed_comes_in_the_next_notification(product, ada):
     ada.read(OLD, "Tents")
     ada.check(OLD, NEW)
-    ada.read(NEW, "Boots")
+    ada.read(NEW, "We Resole Boots")
     product.wait(1)
     with product.engine.begin() as connection:
         taken = take_next(connection)
@@ -121,15 +124,17 @@ def test_a_wording_that_is_being_committed_comes_in_the_next_notification(produc
         product.deliver()
     product.wait(1)
     [(_, message)] = product.deliver()
-    assert [one["text"] for one in message["domains"][0]["new_wordings"]] == ["Boots"]
+    assert [one["text"] for one in message["domains"][0]["new_wordings"]] == ["We Resole Boots"]
 
 
 @pytest.mark.proof
-@pytest.mark.parametrize(("older", "told"), [("Boots", []), ("Tents", ["Boots"])])
+@pytest.mark.parametrize(
+    ("older", "told"), [("We Resole Boots", []), ("Tents", ["We Resole Boots"])]
+)
 def test_a_new_model_reads_the_older_pictures_before_its_wordings_count(ada, older, told):
     ada.transcribe(OLD, Transcript(unread="thai"), ["latin"])
     ada.check(OLD, NEW)
-    ada.transcribe(NEW, Transcript(Words("Boots"), "thai"), ["latin", "thai"])
+    ada.transcribe(NEW, Transcript(Words("We Resole Boots"), "thai"), ["latin", "thai"])
     assert ada.hears() == NOTHING
 
     ada.reread(Transcript(Words(older), "thai"), ["latin", "thai"])
@@ -138,11 +143,11 @@ def test_a_new_model_reads_the_older_pictures_before_its_wordings_count(ada, old
 
 @pytest.mark.proof
 @pytest.mark.parametrize("misread", [OLD, NEW], ids=["an older ad", "the new ad"])
-@pytest.mark.parametrize("said", ["Boots", "We Repair Tents"])
+@pytest.mark.parametrize("said", ["We Resole Boots", "We Repair Tents"])
 def test_words_of_two_versions_of_the_reader_are_not_compared(product, ada, misread, said):
     ada.check(OLD, NEW)
     for ad in (OLD, NEW):
-        words = Words("Boots Rating (270)" if ad is misread else "Boots")
+        words = Words("Boots Rating (270)" if ad is misread else "We Resole Boots")
         ada.transcribe(ad, Transcript(words, "latin"), ["latin"])
     product.run(
         "UPDATE ad_content SET tried_version = NULL, read_by = NULL WHERE headline <> 'Boots'"
@@ -150,25 +155,25 @@ def test_words_of_two_versions_of_the_reader_are_not_compared(product, ada, misr
     assert ada.hears() == NOTHING
 
     ada.reread(Transcript(Words(said), "latin"), ["latin"])
-    told = [] if said == "Boots" else [said if misread is NEW else "Boots"]
+    told = [] if said == "We Resole Boots" else [said if misread is NEW else "We Resole Boots"]
     assert ada.hears() == (told,) * 3
 
 
 def test_a_wording_waits_only_a_week_for_a_transcriber_that_has_stopped(product, ada):
     ada.transcribe(OLD, Transcript(unread="thai"), ["latin"])
     ada.check(OLD, NEW)
-    ada.transcribe(NEW, Transcript(Words("Boots"), "thai"), ["latin", "thai"])
+    ada.transcribe(NEW, Transcript(Words("We Resole Boots"), "thai"), ["latin", "thai"])
     assert ada.hears() == NOTHING
     product.wait(7)
 
-    assert ada.hears() == (["Boots"],) * 3
+    assert ada.hears() == (["We Resole Boots"],) * 3
 
 
 def test_a_picture_that_is_read_again_is_no_news(ada):
     ada.read(OLD, "Tents")
     ada.check(OLD, NEW)
     ada.transcribe(NEW, Transcript(unread="thai"), ["latin"])
-    ada.reread(Transcript(Words("Boots"), "thai"), ["latin", "thai"])
+    ada.reread(Transcript(Words("We Resole Boots"), "thai"), ["latin", "thai"])
 
     assert ada.hears() == NOTHING
 

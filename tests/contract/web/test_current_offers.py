@@ -302,3 +302,10 @@ def test_a_rival_that_was_not_read_is_not_called_quiet(site, ada):
 
     assert not texts(ada, FORM, ".calm")
     assert "Its ads have not been read." in texts(ada, FORM, "#offers")[0]
+
+
+def test_three_wordings_of_one_price_hide_no_other_price(site, ada):
+    words = ("Live TV only $28/mo", "Channels for $28/mo", "Films for $28/mo", "Sports for $33/mo")
+    store_shop(site, *((one, 90, 0) for one in words))
+
+    assert "$33" in texts(ada, FORM, "#offers")[0]

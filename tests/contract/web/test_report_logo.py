@@ -6,7 +6,7 @@ from io import BytesIO
 import pytest
 from bs4 import BeautifulSoup
 from PIL import Image
-from werkzeug.datastructures import FileStorage
+from werkzeug.datastructures import FileStorage, MultiDict
 from werkzeug.test import encode_multipart
 
 from ppcfetch.accounts.administration import change_user
@@ -31,11 +31,17 @@ def picture(colour="navy", size=(300, 100), kind="PNG", mode="RGB", **options):
 
 
 def upload(browser, file, page=None, **more):
-    form = BeautifulSoup((page or browser.get(FORM)).text, "lxml").select_one("#logo form")
-    fields = {one["name"]: one["value"] for one in form("input", type="hidden")}
-    mark, body = encode_multipart(fields | more | {"logo": FileStorage(BytesIO(file), "a.png")})
+    page = BeautifulSoup((page or browser.get(FORM)).text, "lxml")
+    fields = MultiDict(
+        (one["name"], one.get("value", one.text))
+        for one in page.select("#choices :is(input, textarea)")
+        if one.get("type") != "checkbox" or "checked" in one.attrs
+    )
+    for name, value in (more | {"logo": FileStorage(BytesIO(file), "a.png")}).items():
+        fields.setlist(name, value if isinstance(value, list) else [value])
+    mark, body = encode_multipart(fields)
     kind = f"multipart/form-data; boundary={mark}"
-    return browser.post(form["action"], data=body, content_type=kind)
+    return browser.post(page.select_one("#logo button")["formaction"], data=body, content_type=kind)
 
 
 def logo_on(browser, address):
@@ -66,6 +72,19 @@ def test_an_upload_keeps_the_report_that_was_shown(ada):
 
     assert [one.text for one in page.select(".sender, .remark")] == ["Northlight", "Hold prices"]
     assert len(page.select(".rivals [checked]")) == 2
+
+
+def test_choices_that_were_not_yet_shown_survive_an_upload(ada):
+    unsaved = {"comment": "Not shown yet", "rival": ["oak.example"]}
+
+    page = upload(ada, picture(), was_ticked=["x"] * 2_900, **unsaved).text
+    too_many = upload(ada, picture(), was_ticked=["x"] * 3_001)
+
+    assert ("Not shown yet" in page, page.count('name="rival" value="elm.example" checked')) == (
+        True,
+        0,
+    )
+    assert "at most 3000 fields" in too_many.text
 
 
 def test_only_what_can_be_seen_is_kept_and_it_stands_on_white(ada):
