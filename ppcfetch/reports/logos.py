@@ -64,6 +64,8 @@ def _encode(file: bytes) -> bytes:
     """Return a logo on white, so that it looks the same on paper and in the dark theme."""
     if not file:
         raise NotAllowedNow(_("Choose the file with your logo."))
+    if len(file) > MAX_LOGO_BYTES:
+        raise NotAllowedNow(f"{_('That is too large.')} {LOGO_RULE}")
     try:
         body = save_picture(file, has_text=True).body
     except PreviewUnreadable as refusal:

@@ -29,7 +29,7 @@ LARGE_FORMS = {
         2 * 1024 * 1024,
     ),
     **dict.fromkeys(("reports.preview", "reports.share"), 512 * 1024),
-    "reports.change_logo": MAX_LOGO_BYTES,
+    "reports.change_logo": MAX_LOGO_BYTES + 512 * 1024,
 }
 """The most bytes of the forms that may be larger than others, by route."""
 SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS"})

@@ -127,9 +127,10 @@ def test_another_file_is_refused_with_the_reason_and_the_old_logo_stays(ada, mak
 def test_a_file_may_be_as_large_as_the_form_says(ada):
     assert LOGO_RULE in texts(ada, FORM, "#logo .small")
 
-    assert upload(ada, picture().ljust(MAX_LOGO_BYTES - 2_000)).status_code == 200
-    refused = upload(ada, picture().ljust(MAX_LOGO_BYTES + 1))
-    assert (refused.status_code, LOGO_RULE in refused.text) == (413, True)
+    assert upload(ada, picture().ljust(MAX_LOGO_BYTES)).status_code == 200
+    for size, status in ((MAX_LOGO_BYTES + 1, 400), (2 * MAX_LOGO_BYTES, 413)):
+        refused = upload(ada, picture().ljust(size))
+        assert (refused.status_code, f"too large. {LOGO_RULE}" in refused.text) == (status, True)
 
 
 def test_it_belongs_to_one_account_and_goes_with_it(site, ada):
