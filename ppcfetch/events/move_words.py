@@ -193,7 +193,10 @@ def _others(event: Event) -> str:
     slots = [one for one in _slots(event.phrase, event.variants) if len(one.split()) <= _SLOT]
     named, more = [isolate(one) for one in dict.fromkeys(slots)], event.count - 1 - len(slots)
     if not named:
-        return plural(more, ", also in {} other wording", ", also in {} other wordings")
+        same = plural(
+            more, "; the same goes for {} more offer", "; the same goes for {} more offers"
+        )
+        return same if event.old_phrase else ""
     if more:
         named.append(_("{} more").format(number(more)))
     return _("; the same goes for {}").format(format_list(named, locale=LOCALE))
@@ -214,6 +217,8 @@ def _note(event: Event) -> str:
     if is_summary(event):
         return ""
     notes = [count_ads(event.ads)]
+    if event.variants:
+        notes.append(plural(event.count, "{} wording", "{} wordings"))
     if event.move and event.move.is_inferred:
         notes.append(_("day inferred from the ad’s start"))
     return ", ".join(notes)

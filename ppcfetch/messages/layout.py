@@ -38,6 +38,8 @@ from ppcfetch.verdicts import Verdict
 from ppcfetch.words import LOCALE, _, number, plain, plural, with_one_full_stop
 
 _SUSPECTED = {Verdict.OTHER, None}
+_KEYWORD = re.compile(r"\{keyword:([^{}]*)\}", re.IGNORECASE)
+"""Google's placeholder for a search term, with the words that it shows by default."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -305,7 +307,7 @@ def _ad_text(stored: StoredAd) -> AdText:
     domain = stored.leads_to.unicode if stored.leads_to else ""
     return AdText(
         place=f"{domain}{place}" if place.startswith("/") else place or domain,
-        headline=plain(words.headline, MAX_WORDS),
+        headline=_KEYWORD.sub(r"\1", plain(words.headline, MAX_WORDS)),
         description=plain(words.description, MAX_WORDS),
         path=f"/ads/{stored.ad.advertiser_id}/{stored.ad.creative_id}",
     )

@@ -31,6 +31,9 @@ def words_of(report: CompetitorReport) -> Mapping[str, object]:
         "period_name": name_period(period),
         "rows": [one for rival in report.changes for one in (*rival.listed, *rival.further)],
         "unconfirmed": len(unconfirmed_keys(report.choices).intersection(report.left_out)),
+        "unsure": [
+            one.domain for one in report.choices if all(row.is_doubted for row in one.listed)
+        ],
         "summary": _summary(report),
         "sparkline": partial(sparkline, period=period),
         "short_day": partial(_short_day, period),

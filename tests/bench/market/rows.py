@@ -24,7 +24,7 @@ _DIRECTIONS = {
     Direction.PRICE_UP: r"[Pp]rice (?:rise|restored)|[Hh]igher price|\braised\b|\bback to\b",
     Direction.PRICE_DOWN: r"[Pp]rice cut|(?i:lower) price|\bcut\b",
 }
-_ALSO = re.compile(r"; the same goes for (.*?)(?: and \d+ more)?\.?†?$")
+_ALSO = re.compile(r"; the same goes for (.*?)(?:(?: and )?\d+ more(?: offers?)?)?\.?†?$")
 _STORY = re.compile(
     rf" on {_DAY}, then (?P<steps>.*)"
     r"|(?P<ran>(?:, which|; the new offer) ran)?(?: for| in a sale of) \w+ days?, \d.*"
@@ -109,10 +109,10 @@ def row_of_move(rival, kind, now, was):
 
 def rows_in(rival, text, *, is_opening=False):
     """Return the row for a sentence, or one for each step of the story that it tells."""
-    also = tuple(re.split(", | and ", found[1])) if (found := _ALSO.search(text)) else ()
-    text = re.sub(
-        rf"; the offer began on {_DAY}|, also in \d+ other wordings?", "", _ALSO.sub("", text)
+    also = (
+        tuple(filter(None, re.split(", | and ", found[1]))) if (found := _ALSO.search(text)) else ()
     )
+    text = re.sub(rf"; the offer began on {_DAY}", "", _ALSO.sub("", text))
     story = _STORY.search(_QUOTE.sub(lambda one: "_" * len(one[0]), text))
     first = replace(row_of(rival, text[: story.start()] if story else text), also=also)
     rows = [replace(first, is_opening=is_opening)]

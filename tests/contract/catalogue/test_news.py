@@ -171,12 +171,12 @@ def test_a_wording_is_new_if_only_new_ads_have_it(engine: Engine, catalogue: Cat
     says(engine, "Free Returns", 2, 3)
     says(engine, "Winter Sale", 8, 9)
     says(engine, "Desk Lamps From $24", 4, 5)
-    says(engine, "Try Gift Cards", 6)
+    says(engine, "We Sell Gift Cards", 6)
 
     news = since(catalogue, 5)
 
     found = [(one["text"], one["replaces"]) for one in news.data["new_wordings"]]
-    assert found == [("Desk Lamps From $24", "Desk Lamps From $29"), ("Try Gift Cards", None)]
+    assert found == [("Desk Lamps From $24", "Desk Lamps From $29"), ("We Sell Gift Cards", None)]
     assert [one["ads"] for one in news.data["new_wordings"]] == [2, 1]
     assert headline(news).startswith("In some ads, Shoes cut Desk Lamps from $29 to $24")
 
@@ -185,7 +185,7 @@ def test_a_wording_is_no_news_while_an_older_active_ad_is_unread(engine, catalog
     checked(engine, 10, started(60, 1), started(300, 2, last_shown=ago(100)))
     checked(engine, 1, started(3, 3), started(3, 4), started(3, 5))
     says(engine, "Winter Coats", 3, 4)
-    says(engine, "Try Gift Cards", 5)
+    says(engine, "We Sell Gift Cards", 5)
     assert headline(since(catalogue, 5)) == "3 new ads"
 
     run(engine, "INSERT INTO pictures (hash, body, width, height) VALUES (sha256(''), '', 1, 1)")
@@ -201,7 +201,7 @@ def test_a_wording_is_no_news_while_an_older_active_ad_is_unread(engine, catalog
     run(engine, "DELETE FROM ad_content WHERE to_transcribe")
     says(engine, "Winter Coats", 1)
     [new] = since(catalogue, 5).data["new_wordings"]
-    assert new["text"] == "Try Gift Cards"
+    assert new["text"] == "We Sell Gift Cards"
 
 
 def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) -> None:
@@ -220,7 +220,7 @@ def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) ->
         checked(engine, 9, started(20, 1), domain=DomainName(name))
         checked(engine, 1, *ads, domain=DomainName(name))
     says(engine, "Free Returns", 1, domain=DomainName("words.example"))
-    says(engine, "Try Gift Cards", 2, domain=DomainName("words.example"))
+    says(engine, "We Sell Gift Cards", 2, domain=DomainName("words.example"))
     says(engine, "Free Returns", 4, domain=DomainName("ads.example"))
     run(
         engine,
@@ -239,7 +239,7 @@ def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) ->
         f"Somebody else pays: Summit Resale, 1 ad since {weekday}",
         f"New advertiser: Summit Resale, 1 ad since {weekday}",
         f"New advertiser: Owner Ltd (own account), 1 ad since {weekday}",
-        "words.example has a new message: “Try Gift Cards”",
+        "words.example has a new message: “We Sell Gift Cards”",
         "2 new ads",
         "Nothing new",
     ]
@@ -308,13 +308,13 @@ def test_a_large_domain_reports_new_wordings_and_what_they_rest_on(engine, catal
     run(engine, """INSERT INTO facts VALUES ('settings of workers', '{"PPCFETCH_PREVIEWS": 10}')""")
     checked(engine, 10, *(started(60, number) for number in range(13)))
     checked(engine, 1, started(3, 20))
-    says(engine, "Try Gift Cards", 20)
+    says(engine, "We Sell Gift Cards", 20)
     assert not since(catalogue, 5).data["new_wordings"]
 
     says(engine, "Free Returns", *range(9))
 
     assert headline(since(catalogue, 5)) == (
-        "Shoes has a new message: “Try Gift Cards” (only about 10 of the active ads are read)"
+        "Shoes has a new message: “We Sell Gift Cards” (only about 10 of the active ads are read)"
     )
 
 

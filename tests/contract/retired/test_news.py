@@ -40,7 +40,7 @@ def test_the_old_form_of_a_webhook_equals_the_one_made_of_events(engine):
     says(engine, "Desk Lamps From $29", 2)
     says(engine, "Free Returns", 1, 3, 4, 5, 7)
     says(engine, "Desk Lamps From $24", 6)
-    says(engine, "Try Gift Cards", 8)
+    says(engine, "We Sell Gift Cards", 8)
     store_event(engine, SHOES, Kind.TAKEN_DOWN, days_ago=3, ads=9, day=ago(40).date())
 
     with engine.connect() as connection:

@@ -309,3 +309,9 @@ def test_three_wordings_of_one_price_hide_no_other_price(site, ada):
     store_shop(site, *((one, 90, 0) for one in words))
 
     assert "$33" in texts(ada, FORM, "#offers")[0]
+
+
+def test_a_rival_with_only_unconfirmed_changes_is_not_called_quiet(site, ada):
+    store_shop(site, ("Jackets £157", 90, 11), ("Jackets £121", 10, 0), from_pictures=True)
+
+    assert texts(ada, FORM, ".calm") == ["We could not confirm any change at ash."]
