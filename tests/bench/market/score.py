@@ -6,12 +6,13 @@
 - The first row about a minor move in an e-mail or the report is neither true nor false. A
   reseller's move is excused only in an e-mail, and only if the row names the reseller.
 - A true row has a *wrong direction* if it names one that is not the move's. It may name none.
-- A row with a direction that is about no move is *invented*.
+- A row with a direction that is about no move is *invented*. One that is marked as unconfirmed,
+  and whose only picture was misread in the new amount of a true move, is merely false.
 """
 
 import re
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from fixtures.emulator.market.script import LAST_DAY
 from tests.bench.market.pictures import MISREAD
@@ -110,7 +111,7 @@ class _Judge:
         fresh = [move for move in about if move not in self.claimed and move not in self.earlier]
         if not fresh:
             counts["false"] += 1
-            is_invented = bool(row.direction) and not about
+            is_invented = bool(row.direction) and not about and not self._is_misread(row)
             counts["invented"] += is_invented
             self._note("REPEATED" if about else "INVENTED" if is_invented else "FALSE", row)
             return
@@ -124,6 +125,16 @@ class _Judge:
         counts["wrong direction" if row.direction else "no direction"] += 1
         if row.direction:
             self._note(f"WRONG DIRECTION ({move.kind} on day {move.day})", row)
+
+    def _is_misread(self, row):
+        """Return whether a row is marked as unconfirmed, and has a true move but for one amount."""
+        return "†" in row.text and any(
+            (move.rival, move.direction) == (row.rival, row.direction)
+            and _has_words(row.now, replace(move, words=move.words[:-1]))
+            and _has_words(row.was, replace(move, words=[[move.was]]))
+            for move in self.moves
+            if move.was and move.words[:-1]
+        )
 
     def _note(self, fault, row):
         self.result.faults.append(f"{fault} {self.place}: {row.rival}: {row.text}")
