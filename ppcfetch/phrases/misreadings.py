@@ -95,9 +95,11 @@ class Misreadings:
         pictures = [
             {one.version.picture for one in history.sample(own.topic)} for own in (new, old)
         ]
-        # Among many pictures of a price that still runs, two can have the same mistake.
+        # Two of many pictures can have the same mistake: beside the old price, or in its place.
         is_rare = (
-            is_beside and None not in pictures[0] and len(pictures[0]) < MANY < len(pictures[1])
+            (is_beside or is_edit)
+            and None not in pictures[0]
+            and len(pictures[0]) < MANY < len(pictures[1])
         )
         return any(
             ((is_rare and read is new) or not is_certain(history.sample(read.topic)))

@@ -47,6 +47,7 @@ class Row:
     """The former wording that it quotes."""
     also: tuple[str, ...] = ()
     """The other things that share the row, or the words in which they differ."""
+    is_doubted: bool = False
 
     @property
     def direction(self):
@@ -95,7 +96,10 @@ def rows_of_history(page, rival):
 def rows_of_file(text):
     """Return the lines of a list's offers that name a move."""
     return [
-        row_of_move(line["domain"], line["move"], line["headline"], line["old_headline"])
+        replace(
+            row_of_move(line["domain"], line["move"], line["headline"], line["old_headline"]),
+            is_doubted=line.get("is_doubted") == "true",
+        )
         for line in csv.DictReader(StringIO(text.removeprefix("\N{BOM}")))
         if line["move"]
     ]
@@ -109,6 +113,10 @@ def row_of_move(rival, kind, now, was):
 
 def rows_in(rival, text, *, is_opening=False):
     """Return the row for a sentence, or one for each step of the story that it tells."""
+    return [replace(one, is_doubted="†" in text) for one in _steps(rival, text, is_opening)]
+
+
+def _steps(rival, text, is_opening):
     also = (
         tuple(filter(None, re.split(", | and ", found[1]))) if (found := _ALSO.search(text)) else ()
     )

@@ -128,7 +128,7 @@ class _Judge:
 
     def _is_misread(self, row):
         """Return whether a row is marked as unconfirmed, and has a true move but for one amount."""
-        return "†" in row.text and any(
+        return row.is_doubted and any(
             (move.rival, move.direction) == (row.rival, row.direction)
             and _has_words(row.now, replace(move, words=move.words[:-1]))
             and _has_words(row.was, replace(move, words=[[move.was]]))

@@ -2,7 +2,8 @@
 
 - A *claim* is a row with a direction, wherever it stands: also folded away, in the file of offers
   or in a history. It needs a move with that direction, product and pair of amounts, and so does
-  every further product in it. *Small changes* is always invented: no shop makes three.
+  every further product in it. *Small changes* is always invented: no shop makes three. An
+  unconfirmed row whose only picture was misread in the new amount of a true move is merely false.
 - A move is *told* if it has a row in the report, and one in an e-mail no later than the first after
   OCR has caught up. That row may leave the direction out, but not the product or an amount.
 - Of the rows that e-mails and the report show, the first about a move is *true* and a second false.
@@ -117,6 +118,9 @@ class _Judge:
         further = self._further(row, told[0].words) if told else set()
         if not (alike or named) or self._thresholds(row, LAST_DAY) or _is_small(row):
             untruth = "invented"
+        elif not told and any(_is_misread(row, move) for move in named):
+            self._note("MISREAD", place, row)
+            return []
         elif not told:
             untruth = "wrong name" if alike else "wrong amounts"
         elif told[0].direction is not row.direction:
@@ -232,6 +236,11 @@ def _is_claim(row):
 
 def _has_amounts(row, move):
     return has_amount(_head(row), move.now) and has_amount(row.was, move.was)
+
+
+def _is_misread(row, move):
+    """Return whether a row is marked as unconfirmed, and tells a move but for its new amount."""
+    return row.is_doubted and row.direction is move.direction and has_amount(row.was, move.was)
 
 
 def _is_named(row, move, names):

@@ -133,3 +133,14 @@ def test_a_short_name_in_no_known_language_is_no_message(shop, headline, is_news
     shop.says(headline, 2, 3)
 
     assert (f"New message: {headline}" in told(shop)) == is_news
+
+
+@pytest.mark.parametrize(("pictures", "is_told"), [(2, False), (3, True)])
+def test_two_of_an_ads_many_pictures_may_have_the_same_wrong_digit(shop, pictures, is_told):
+    for day, percent in enumerate([15] * 4 + [16] * pictures, -10):
+        shop.check(day, shop.ad(1, -900, day))
+        shop.run("DELETE FROM ad_content")
+        shop.says(f"{percent}% Off Bikes - Only {-day} Days Left", 1, in_picture=f"day {day}")
+        shop.sweep()
+
+    assert any("from 15% to 16%" in one for one in sentences(shop)) == is_told

@@ -153,6 +153,13 @@ def test_other_rows_are_false(row):
     assert faults_of(CUT, row) == {"FALSE"}
 
 
+def test_only_a_marked_row_with_the_true_direction_may_have_a_misread_amount():
+    misread = CUT.replace("£68", "£63")
+
+    assert faults_of(f"{misread}†") == {"MISREAD", "MISSED"}
+    assert "WRONG AMOUNTS" in faults_of(misread) & faults_of(f"{misread}†".replace("cut", "raised"))
+
+
 def test_misread_letters_and_the_reports_marks_do_not_hide_a_move():
     item = "Norvane cut <bdi>Thco Side TabIe</bdi> from £71 to E68 (−4%)† <small>£99</small>"
     report = report_of(f"<h3>{RIVAL}</h3><ul><li>{item}</li></ul>")
