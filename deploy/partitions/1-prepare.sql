@@ -11,6 +11,8 @@ CREATE INDEX ads_parted_by_first_shown ON ads_parted
     (format, domain, first_shown DESC NULLS LAST, advertiser_id, creative_id);
 CREATE INDEX ads_parted_by_last_shown ON ads_parted
     (format, domain, last_shown DESC NULLS LAST, advertiser_id, creative_id);
+CREATE INDEX ads_parted_by_resumption ON ads_parted (domain, resumed_after)
+    WHERE resumed_after IS NOT NULL;
 DO $$
 BEGIN
     FOR part IN 0..15 LOOP
@@ -35,7 +37,8 @@ BEGIN
         days_shown = excluded.days_shown, preview_kind = excluded.preview_kind,
         preview_url = excluded.preview_url, preview_width = excluded.preview_width,
         preview_height = excluded.preview_height, first_fetch_id = excluded.first_fetch_id,
-        last_fetch_id = excluded.last_fetch_id, changed_fetch_id = excluded.changed_fetch_id;
+        last_fetch_id = excluded.last_fetch_id, changed_fetch_id = excluded.changed_fetch_id,
+        resumed_after = excluded.resumed_after;
     RETURN NULL;
 END
 $$;

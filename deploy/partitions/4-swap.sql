@@ -12,11 +12,13 @@ ALTER INDEX ads_pkey RENAME TO ads_plain_pkey;
 ALTER INDEX ads_by_advertiser RENAME TO ads_plain_by_advertiser;
 ALTER INDEX ads_by_first_shown RENAME TO ads_plain_by_first_shown;
 ALTER INDEX ads_by_last_shown RENAME TO ads_plain_by_last_shown;
+ALTER INDEX ads_by_resumption RENAME TO ads_plain_by_resumption;
 ALTER TABLE ads_parted RENAME TO ads;
 ALTER INDEX ads_parted_pkey RENAME TO ads_pkey;
 ALTER INDEX ads_parted_by_advertiser RENAME TO ads_by_advertiser;
 ALTER INDEX ads_parted_by_first_shown RENAME TO ads_by_first_shown;
 ALTER INDEX ads_parted_by_last_shown RENAME TO ads_by_last_shown;
+ALTER INDEX ads_parted_by_resumption RENAME TO ads_by_resumption;
 CREATE TRIGGER inherit_content AFTER INSERT ON ads
     REFERENCING NEW TABLE AS added FOR EACH STATEMENT EXECUTE FUNCTION inherit_content();
 COMMIT;

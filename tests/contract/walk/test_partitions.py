@@ -46,8 +46,11 @@ def store(seed: int, *engines: Engine) -> None:
 
 
 def stored(engine: Engine) -> list[object]:
-    """Return all ads and their counters."""
-    statement = "SELECT CAST({0} AS text) FROM {0} ORDER BY {1}"
+    """Return all ads and their counters. When an ad resumed depends on its database's clock."""
+    statement = (
+        "SELECT to_jsonb({0}) - 'resumed_after' AS row,"
+        " to_jsonb({0}) ->> 'resumed_after' IS NULL AS is_unbroken FROM {0} ORDER BY {1}"
+    )
     return [rows(engine, statement.format(*table)) for table in TABLES.items()]
 
 
