@@ -143,7 +143,7 @@ def test_a_month_of_changes_is_in_the_inbox_the_mails_and_the_reports(window, ma
     market.start("ibis-wheels.example", "Wheels for Less", RIVALS_AFFILIATE)
     monday_comes(market, box, week=2)
     news = [
-        ("Tern Boots", "New offer", SALE),
+        ("Tern Boots", "launched an offer", SALE),
         ("Dunlin Tea", "New advertiser", STRANGER),
         ("Avocet Bikes", "New advertiser", RIVALS_AFFILIATE),
     ]
@@ -173,8 +173,8 @@ def test_a_month_of_changes_is_in_the_inbox_the_mails_and_the_reports(window, ma
     sign_in(ben, BEN)  # His session has run out.
     reported = {
         "Tern Boots": (SALE, BRAND_USER, BRAND_AD),
-        "Dunlin Tea": ("Price cut", "£39", "£29", STRANGER),
-        "Avocet Bikes": ("Ads removed", TAKEN_DOWN),
+        "Dunlin Tea": (" cut ", "from £39 to £29", STRANGER),
+        "Avocet Bikes": ("Takedown", TAKEN_DOWN),
     }
     client = window()
     for name, words in reported.items():

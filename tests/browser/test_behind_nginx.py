@@ -71,6 +71,7 @@ def test_a_person_signs_in_sees_a_domain_fill_and_shares_a_report(window, plant,
     expect(page.locator(f"{CARDS} img").first).not_to_have_js_property("naturalWidth", 0)
     expect(page.locator("[hx-get]")).to_have_count(0)
     assert (page.url, page.evaluate("window.isSamePage")) == (f"{site}/domains/{DOMAIN}", True)
+    page.get_by_text("About and colours").click()
     page.get_by_role("button", name="Dark").click()
     page.locator(f"{CARDS} a").first.click()
     expect(page.locator("html")).to_have_attribute("data-theme", "dark")

@@ -150,7 +150,7 @@ def test_words_of_two_versions_of_the_reader_are_not_compared(product, ada, misr
         words = Words("Boots Rating (270)" if ad is misread else "We Resole Boots")
         ada.transcribe(ad, Transcript(words, "latin"), ["latin"])
     product.run(
-        "UPDATE ad_content SET tried_version = NULL, read_by = NULL WHERE headline <> 'Boots'"
+        "UPDATE ad_content SET tried_version = NULL, read_by = NULL WHERE headline LIKE '%Rating%'"
     )
     assert ada.hears() == NOTHING
 

@@ -67,7 +67,7 @@ def assert_the_team_and_its_clients_see_everything(site):
 
     first, second = (ask(f"{site}/reports/{row['secret']}").text for row in ROWS["reports"])
     assert missing(first, SALE, NOTE) == []
-    assert missing(second, "Price cut", "£39", "£29") == []
+    assert missing(second, " cut", "from £39 to £29") == []
 
     [address] = ROWS["offer_links"]
     offers = ask(f"{site}/reports/{address['secret']}/offers.csv", params=PERIOD).text

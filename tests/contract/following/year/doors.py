@@ -99,7 +99,19 @@ def read_notification(person, message):
     link = message["links"][-1]
     whole = read_inbox(person, link["url"])
     counted = _number(link["text"]) if "more" in link["text"] else 0
-    expect("a notification counts the rest", len(named) + counted, len(whole))
+    rows = whole
+    if aside := re.search(r"Your inbox also has .*?([\d,]+) new ads?\.", message["text"]):
+        routine = [row for row in whole if re.search(r" \+[\d,]+$", row)]
+        ads = sum(_number(row.rpartition("+")[2]) for row in routine)
+        if not any(re.search(r"\+\d|new ads? for", one) for one in named):
+            expect("a notification counts the new ads", _number(aside[1]), ads)
+            rows = [row for row in whole if row not in routine]
+        else:  # It has nothing but new ads, and names the first domains.
+            shown = re.findall(r"\+([\d,]+)|([\d,]+) new ads? for", " ".join(named))
+            told = sum(_number(plus or lead) for plus, lead in shown)
+            expect("a notification counts the new ads", told + _number(aside[1]), ads)
+            counted = len(routine) - len(named)
+    expect("a notification counts the rest", len(named) + counted, len(rows))
     domains = {re.search(r"[\w-]+\.example", row)[0] for row in whole}
     more = message.get("more", {"domains": 0})
     expect("its data counts the rest", len(message["domains"]) + more["domains"], len(domains))
