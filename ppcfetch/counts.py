@@ -22,13 +22,15 @@ _counts: Counter[str] = Counter()
 
 def count(name: str, *labels: str) -> None:
     """Count one event. Labels have few values: never a domain, a job or a worker."""
-    _add({":".join((name, *labels)): 1})
+    with _lock:
+        _counts[":".join((name, *labels))] += 1
 
 
 def observe(name: str, seconds: float) -> None:
     """Count one event that took this long."""
-    milliseconds = round(seconds * 1000)
-    _add({f"{name}:{bisect_left(BUCKETS, seconds)}": 1, f"{name}:sum": milliseconds})
+    with _lock:
+        _counts[f"{name}:{bisect_left(BUCKETS, seconds)}"] += 1
+        _counts[f"{name}:sum"] += round(seconds * 1000)
 
 
 def take() -> Counter[str]:
@@ -41,9 +43,5 @@ def take() -> Counter[str]:
 
 def give_back(taken: Counter[str]) -> None:
     """Count again what could not be shared."""
-    _add(taken)
-
-
-def _add(counts: dict[str, int]) -> None:
     with _lock:
-        _counts.update(counts)
+        _counts.update(taken)

@@ -4,7 +4,9 @@ import json
 import logging
 import re
 import sys
-from collections.abc import MutableMapping
+import threading
+from collections.abc import Iterator, MutableMapping
+from contextlib import contextmanager
 from datetime import UTC, datetime
 from typing import Any, TextIO
 
@@ -18,6 +20,15 @@ _REPORT_LINK = re.compile(r"(?<=/reports/)[0-9a-f]{16,}")
 
 _ENCODER = json.JSONEncoder(ensure_ascii=True, default=repr)
 """Created once: a job writes two lines, and creating it costs more than using it."""
+_ATOMIC_BYTES = 4096
+"""A longer write to a pipe may be mixed with that of another process."""
+
+
+class _Batch(threading.local):
+    texts: "dict[_Log, str] | None" = None
+
+
+_batch = _Batch()
 
 
 def configure(
@@ -50,6 +61,18 @@ def configure(
     root.setLevel(max(level, logging.WARNING))
 
 
+@contextmanager
+def batched() -> Iterator[None]:
+    """Write the lines that this thread logs meanwhile together, at the latest at the end."""
+    _batch.texts = texts = dict[_Log, str]()
+    try:
+        yield
+    finally:
+        _batch.texts = None
+        for log, text in texts.items():
+            log.write(text)
+
+
 class _Log:
     """A stream that may fail: losing lines must end nothing. The next one says how often it did."""
 
@@ -59,6 +82,12 @@ class _Log:
 
     def write(self, text: str) -> None:
         """Write and send text, if possible."""
+        if (held := _batch.texts) is not None:
+            earlier = held.get(self, "")
+            if not earlier or len(earlier) + len(text) <= _ATOMIC_BYTES:
+                held[self] = earlier + text
+                return
+            held[self], text = text, earlier
         if self._failed:
             text = f"{_ENCODER.encode({'event': 'log.failed', 'times': self._failed})}\n{text}"
         try:

@@ -19,6 +19,7 @@ from typing import Any
 import structlog
 
 from ppcfetch.errors import DatabaseUnavailable, StreamUnavailable
+from ppcfetch.logs import batched
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Delivery, Lease, LeaseRefusal, Limits, RefusalReason
 from ppcfetch.queue.ports import LeaseRequest
@@ -87,13 +88,14 @@ class Leasing:
         log = structlog.get_logger().bind(pool=str(self._pool), consumer=self._holder.consumer)
         held = []
         refused = []
-        for job_id, delivery in by_job.items():
-            match answers[job_id]:
-                case Lease() as lease:
-                    held.append(self._begin(lease, delivery, asked))
-                    _log_lease(log, lease)
-                case LeaseRefusal() as refusal:
-                    refused.append((delivery, refusal))
+        with batched():
+            for job_id, delivery in by_job.items():
+                match answers[job_id]:
+                    case Lease() as lease:
+                        held.append(self._begin(lease, delivery, asked))
+                        _log_lease(log, lease)
+                    case LeaseRefusal() as refusal:
+                        refused.append((delivery, refusal))
         self._answer(refused)
         if held:
             # These messages no longer wait, so the stream has room for those whose turn is next.

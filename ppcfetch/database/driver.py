@@ -3,7 +3,7 @@
 A statement costs the driver a fifth of what it costs through SQLAlchemy.
 """
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, TypeAlias
 
@@ -73,6 +73,19 @@ def patient(raw: Raw) -> Iterator[None]:
 def ask(raw: Raw, statement: bytes, values: Mapping[str, object]) -> Cursor:
     """Run a prepared statement; in a pipeline, its rows can be read later."""
     return raw.cursor(row_factory=namedtuple_row).execute(statement, values, prepare=True)
+
+
+def array(values: Iterable[str | int | None]) -> str:
+    """Write an array for a statement that casts it; the driver takes much longer for a list."""
+    items = [
+        '"' + value.replace("\\", "\\\\").replace('"', '\\"') + '"'
+        if isinstance(value, str)
+        else "NULL"
+        if value is None
+        else str(value)
+        for value in values
+    ]
+    return "{" + ",".join(items) + "}"
 
 
 def _borrowed(engine: Engine) -> PoolProxiedConnection:

@@ -11,6 +11,7 @@ import structlog
 
 from ppcfetch.counts import count
 from ppcfetch.errors import StreamUnavailable
+from ppcfetch.logs import batched
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Delivery, Lease, LeaseRefusal
@@ -68,8 +69,9 @@ def settle(ended: Sequence[Ended], *, jobs: Jobs, acks: Acknowledger) -> None:
     ours = jobs.settle([(e.lease, e.outcome) for e in to_write]) if to_write else frozenset()
     known = [e for e in ended if e.is_in_row or e.lease.job.id in ours]
     log = structlog.get_logger().bind()
-    for end in ended:
-        _log_outcome(log, end, known=end in known)
+    with batched():
+        for end in ended:
+            _log_outcome(log, end, known=end.is_in_row or end.lease.job.id in ours)
     try:
         _settle_deliveries(known, acks)
     except StreamUnavailable as silent:

@@ -3,7 +3,9 @@
 import json
 import subprocess
 import sys
+from contextlib import suppress
 from io import StringIO
+from types import SimpleNamespace
 
 import pytest
 import structlog
@@ -70,3 +72,19 @@ def test_the_secret_of_a_report_is_taken_out():
     structlog.get_logger().error("Error handling request GET /reports/" + "0f" * 16)
 
     assert json.loads(stream.getvalue())["event"].endswith("GET /reports/***")
+
+
+def test_batched_lines_are_whole_in_order_and_written_even_after_an_error():
+    writes = []
+    logs.configure(stream=SimpleNamespace(write=writes.append, flush=lambda: None))
+
+    with suppress(ZeroDivisionError), logs.batched():
+        for number in range(100):
+            structlog.get_logger().info("job.done", job=number)
+        _ = 1 / 0
+    structlog.get_logger().info("job.done", job=100)
+
+    lines = [json.loads(line) for text in writes for line in text.splitlines()]
+    assert [line["job"] for line in lines] == list(range(101))
+    assert len(writes) < 6
+    assert max(map(len, writes)) <= 4096

@@ -12,7 +12,7 @@ from typing import Any
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.database.driver import Raw, ask, driver, lent
+from ppcfetch.database.driver import Raw, array, ask, driver, lent
 from ppcfetch.database.engine import translated
 from ppcfetch.errors import WaitReason
 from ppcfetch.pool import Pool
@@ -132,21 +132,21 @@ def take_leases(
     """
     requests = {taking.job_id: taking.request for taking in takings}
     values = {
-        "ids": list(requests),
-        "requests": list(requests.values()),
+        "ids": array(requests),
+        "requests": array(requests.values()),
         "consumer": taker.holder.consumer,
         "pool": taker.pool.value,
         "lease": taker.limits.lease,
         "max_starts": taker.limits.max_starts,
-        "runs": list(taker.runs),
+        "runs": array(taker.runs),
         "suspects": taker.suspects,
-        "written": ["free", "dies"] if kills else ["free"],
+        "written": "{free,dies}" if kills else "{free}",
     }
     rows = ask(raw, _TAKE, values).fetchall()
-    unknown = {job_id: LeaseRefusal(job_id, RefusalReason.UNKNOWN) for job_id in requests}
     found = {row.id: _answer(row, taker.holder, requests[row.id]) for row in rows}
+    answers = {one: found.get(one) or LeaseRefusal(one, RefusalReason.UNKNOWN) for one in requests}
     died = [(row.kind, row.id) for row in rows if kills and row.verdict == "dies"]
-    return Answers({**unknown, **found}, died)
+    return Answers(answers, died)
 
 
 def _answer(row: Any, holder: Holder, request: str) -> Lease | LeaseRefusal:
@@ -287,7 +287,7 @@ class PostgresJobs:
 
     def _means_something(self, lease: Lease, outcome: Outcome) -> bool:
         """Return whether the outcome ends a job whose kind wants to know."""
-        return ends_job(outcome) and lease.job.kind in self._kinds
+        return lease.job.kind in self._kinds and ends_job(outcome)
 
 
 def _is_exhausted(answer: Lease | LeaseRefusal) -> bool:

@@ -2,11 +2,10 @@
 
 import json
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from datetime import timedelta
-from typing import Any
+from typing import Any, NamedTuple
 
-from ppcfetch.database.driver import Raw, ask
+from ppcfetch.database.driver import Raw, array, ask
 from ppcfetch.errors import WaitReason
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
@@ -66,8 +65,7 @@ FROM found WHERE old_state IN ('running', state)
 """
 
 
-@dataclass(frozen=True, slots=True)
-class _Change:
+class _Change(NamedTuple):
     """What an outcome changes in the job's row."""
 
     state: JobState
@@ -92,23 +90,24 @@ def settle_outcomes(raw: Raw, outcomes: Sequence[tuple[Lease, Outcome]]) -> Sequ
     where a job is queued again.
     """
     changes = [_change(outcome) for _, outcome in outcomes]
-    values = {
+    columns: dict[str, Sequence[str | int | None]] = {
         "ids": [lease.job.id for lease, _ in outcomes],
         "requests": [lease.request for lease, _ in outcomes],
-        "states": [change.state.value for change in changes],
-        "pools": [change.pool and change.pool.value for change in changes],
-        "delays": [change.delay for change in changes],
+        "states": [change.state for change in changes],
+        "pools": [change.pool for change in changes],
+        "delays": [f"{change.delay // timedelta.resolution} microseconds" for change in changes],
         "attempts": [change.attempts for change in changes],
         "errors": [change.error for change in changes],
         "waits": [change.waits for change in changes],
         "needs_permit": [change.needs_permit for change in changes],
         "needs_consent": [change.needs_consent for change in changes],
-        "reasons": [change.reason and change.reason.value for change in changes],
+        "reasons": [change.reason for change in changes],
         "checkpoints": [
             None if change.checkpoint is None else json.dumps(change.checkpoint)
             for change in changes
         ],
     }
+    values = {name: array(column) for name, column in columns.items()}
     return ask(raw, _SETTLE, values).fetchall()
 
 
