@@ -38,6 +38,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.catalogue.search.ads": {"MAX_NAMED": "ppcfetch.catalogue.search.filters"},
     "ppcfetch.catalogue.search.results": _now_in("ppcfetch.retired.catalogue", "look_up"),
     "ppcfetch.catalogue.several": _now_in("ppcfetch.retired.catalogue", "NEW_AFTER"),
+    "ppcfetch.catalogue.unread": _now_in("ppcfetch.catalogue.backlog", "read_awaited_models"),
     "ppcfetch.cli.processes": _now_in("ppcfetch.cli.worker", "MAX_SILENCE_SECONDS", "worker"),
     "ppcfetch.cli.terminal": {"new_file": "ppcfetch.cli.files"},
     "ppcfetch.content.countries": {

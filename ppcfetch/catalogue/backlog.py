@@ -12,6 +12,7 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.pace import Lane, Pace, read_pace
+from ppcfetch.catalogue.unread import UNCLEAR, UNSUPPORTED
 from ppcfetch.database.reading import planned_once
 from ppcfetch.words import _, duration, moment, plural
 
@@ -21,6 +22,12 @@ UNLIMITED_RATE = 10.0
 """About as many previews a second are read without a rate limit."""
 SILENCE = timedelta(minutes=2)
 """A transcriber that has not reported for this long is gone."""
+
+_AWAITED = text(f"""
+SELECT unread, count(DISTINCT picture) AS pictures FROM ad_content
+WHERE unread NOT IN ('{UNCLEAR}', '{UNSUPPORTED}') AND picture IS NOT NULL
+GROUP BY unread ORDER BY pictures DESC, unread
+""")  # noqa: S608 -- our own names
 
 _COUNTS = """
 SELECT * FROM (
@@ -153,3 +160,8 @@ def _transcriber(row: Row[Any]) -> Transcriber | None:
     if said is None or row.now - datetime.fromisoformat(said["at"]) > SILENCE:
         return None
     return Transcriber(said["engine"], said["seconds"])
+
+
+def read_awaited_models(connection: Connection) -> dict[str, int]:
+    """Return how many kept pictures wait for the model of each writing system, most first."""
+    return {row.unread: row.pictures for row in connection.execute(_AWAITED)}

@@ -8,8 +8,7 @@ from pathlib import Path
 import click
 
 from ppcfetch.archive.postgres.quota import read_quota
-from ppcfetch.catalogue.backlog import read_backlog, read_transcriber
-from ppcfetch.catalogue.unread import read_awaited_models
+from ppcfetch.catalogue.backlog import read_awaited_models, read_backlog, read_transcriber
 from ppcfetch.catalogue.words import describe_scope
 from ppcfetch.cli.earlier_keys import with_earlier_names
 from ppcfetch.cli.terminal import json_option, print_json, print_rows

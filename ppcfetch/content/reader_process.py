@@ -1,7 +1,8 @@
 """Read pictures in a second process, which exists only while there are pictures to read.
 
 Only the end of a process returns all the memory of an OCR engine. Run as a program, this file is
-that process: it answers each picture on its standard input with a transcript.
+that process: it answers each picture on its standard input with a transcript. It imports
+nothing that needs the database, whose libraries would take 30 MiB.
 """
 
 import os
@@ -13,8 +14,9 @@ import time
 from contextlib import suppress
 from typing import IO, Any
 
-from ppcfetch.content.transcript import Transcript
+from ppcfetch.content.ocr.engine import Transcript
 from ppcfetch.errors import PpcFetchError
+from ppcfetch.memory import limit_free_memory, release_memory
 
 _IDLE_SECONDS = 20.0
 """Starting takes a second or two, so the process waits for pictures that are still arriving."""
@@ -83,10 +85,12 @@ def _serve() -> None:
 
     from ppcfetch.content.screenshots import PictureReader  # noqa: PLC0415 - only in this process
 
+    limit_free_memory()
     with PictureReader() as reader, suppress(EOFError, BrokenPipeError):
         while True:
             body = pickle.load(sys.stdin.buffer)  # noqa: S301 - from our own process
             _send(answers, reader.transcribe(body) if body else None)
+            release_memory()
 
 
 if __name__ == "__main__":

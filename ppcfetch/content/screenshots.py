@@ -23,11 +23,10 @@ from ppcfetch.content.ocr.choice import (
     Models,
     is_legible,
 )
-from ppcfetch.content.ocr.engine import Found, confidence_in
+from ppcfetch.content.ocr.engine import Found, Transcript, confidence_in
 from ppcfetch.content.ocr.photos import without_photos
 from ppcfetch.content.ocr.rows import MARGIN, Row, rows_of
 from ppcfetch.content.ocr.shapes import likelihoods, on_white
-from ppcfetch.content.transcript import Transcript
 
 WIDTH = 720
 """Small letters are read best when the picture is enlarged to about this width."""

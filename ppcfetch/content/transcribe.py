@@ -18,11 +18,11 @@ from sqlalchemy import Engine, Row, TextClause, text
 
 from ppcfetch.archive.content import Words
 from ppcfetch.catalogue.backlog import TRANSCRIBER
+from ppcfetch.content.ocr.engine import Transcript
 from ppcfetch.content.store import NEW_PICTURES
 from ppcfetch.content.transcript import (
     IS_OUTDATED,
     TRIED,
-    Transcript,
     lock_picture,
     read_before,
     store_transcript,

@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any
 
 from sqlalchemy import Connection, Row, text
@@ -10,6 +10,7 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.archive.content import Source, Words
 from ppcfetch.catalogue.unread import UNCLEAR
 from ppcfetch.content.broken import give_back, is_broken_text
+from ppcfetch.content.ocr.engine import Transcript
 from ppcfetch.content.store import derived, domain_named_in, says_the_same, words_in
 from ppcfetch.content.window import lock_advertisers
 from ppcfetch.folding import distance
@@ -72,18 +73,6 @@ WHERE {_KEY}
 """)  # noqa: S608 -- our own names
 
 _KEEP = text(f"UPDATE ad_content SET transcribe_at = NULL, {TRIED} WHERE {_KEY}")  # noqa: S608
-
-
-@dataclass(frozen=True, slots=True)
-class Transcript:
-    """What a reader has made of a picture."""
-
-    found: Words | str = ""
-    """The fields of a text ad, or the words of any other picture; empty if there are none."""
-    model: str | None = None
-    """Which model has read them, as `model.installed_models` names it."""
-    unread: str = UNCLEAR
-    """If nothing was found, why not: see `catalogue.unread`."""
 
 
 def corrected(address: str | None, domain: str) -> str | None:

@@ -7,6 +7,9 @@ from typing import Protocol
 
 from PIL import Image
 
+from ppcfetch.archive.content import Words
+from ppcfetch.catalogue.unread import UNCLEAR
+
 Box = tuple[int, int, int, int]
 """Left, top, right and bottom, in pixels."""
 LEFT_OUT = "\N{REPLACEMENT CHARACTER}"
@@ -21,6 +24,18 @@ class Found:
     box: Box
     confidence: float
     """From 0 to 100, on Tesseract's scale."""
+
+
+@dataclass(frozen=True, slots=True)
+class Transcript:
+    """What a reader has made of a picture."""
+
+    found: Words | str = ""
+    """The fields of a text ad, or the words of any other picture; empty if there are none."""
+    model: str | None = None
+    """Which model has read them, as `model.installed_models` names it."""
+    unread: str = UNCLEAR
+    """If nothing was found, why not: see `catalogue.unread`."""
 
 
 def confidence_in(words: Sequence[Found]) -> float:

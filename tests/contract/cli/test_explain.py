@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 
 from ppcfetch.archive.ad import ArchivePage
+from ppcfetch.content.ocr.engine import Transcript
 from ppcfetch.content.transcribe import transcribe_next
-from ppcfetch.content.transcript import Transcript
 from ppcfetch.errors import NotFound
 from ppcfetch.queue.outcome import Rest, Stopped
 from tests.contract.cli.commands_rig import NOWHERE, Commands

@@ -6,8 +6,8 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.archive.ad import AdFormat
+from ppcfetch.content.ocr.engine import Transcript
 from ppcfetch.content.transcribe import announced, transcribe_next
-from ppcfetch.content.transcript import Transcript
 from ppcfetch.operations.retention import Pruner
 from tests.contract.content.content_rig import Content, image, text_ad
 from tests.contract.content.test_transcribe import OFFER, reads

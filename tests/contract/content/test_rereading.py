@@ -6,9 +6,10 @@ from threading import Event
 import pytest
 
 from ppcfetch.archive.content import AdContent, Words
-from ppcfetch.catalogue.unread import read_awaited_models
+from ppcfetch.catalogue.backlog import read_awaited_models
+from ppcfetch.content.ocr.engine import Transcript
 from ppcfetch.content.transcribe import Rereading, transcribe_all, transcribe_next
-from ppcfetch.content.transcript import VERSION, Transcript
+from ppcfetch.content.transcript import VERSION
 from tests.contract.content.content_rig import image, text_ad
 from tests.contract.content.test_previews import asked
 from tests.contract.content.test_transcribe import OFFER, reads

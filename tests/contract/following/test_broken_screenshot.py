@@ -11,10 +11,10 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.content.broken import BROKEN, is_broken_text
 from ppcfetch.content.model import installed_engines
+from ppcfetch.content.ocr.engine import Transcript
 from ppcfetch.content.previews import read_preview
 from ppcfetch.content.screenshots import PictureReader
 from ppcfetch.content.transcribe import Rereading, transcribe_next
-from ppcfetch.content.transcript import Transcript
 from ppcfetch.content.window import DueAd
 from ppcfetch.pool import Pool
 from tests.contract import pages_rig

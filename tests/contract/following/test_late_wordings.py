@@ -8,9 +8,9 @@ from lxml import html
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Picture, Words
 from ppcfetch.catalogue.views import ContentState
+from ppcfetch.content.ocr.engine import Transcript
 from ppcfetch.content.store import Reading, store_readings
 from ppcfetch.content.transcribe import Rereading, transcribe_next
-from ppcfetch.content.transcript import Transcript
 from ppcfetch.content.window import DueAd
 from ppcfetch.events.wording_queue import judge_domain, take_next
 from ppcfetch.messages.rhythm import Rhythm

@@ -23,8 +23,8 @@ from ppcfetch.content.model import (
     installed_models,
     model_folder,
 )
+from ppcfetch.content.ocr.engine import Transcript
 from ppcfetch.content.screenshots import PictureReader
-from ppcfetch.content.transcript import Transcript
 from tests.support.programs import require
 from tests.support.tiers import first_only
 from tests.unit.content.test_screenshots import ADDRESS, BLUE, BUSINESS, GREY, drawn, saved
