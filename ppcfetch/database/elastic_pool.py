@@ -28,23 +28,30 @@ _SINGLE_USE = "single_use"
 class ElasticPool(Pool):
     """Up to `pool_size` connections, of which one stays open when nothing happens."""
 
-    def __init__(
+    def __init__(  # noqa: PLR0917 - `create_engine` passes on no keyword-only argument
         self,
         creator: Any,
         pool_size: int = 1,
         timeout: float = 5,
         idle_seconds: float = IDLE_SECONDS,
+        growth_delay: float = 0,
         **options: Any,
     ) -> None:
-        """Take the arguments that `create_engine` passes on."""
+        """Take the arguments that `create_engine` passes on.
+
+        While two connections are in use, a thread waits up to `growth_delay` seconds for one of
+        them before it opens another.
+        """
         super().__init__(creator, **options)
         self._size = pool_size
         self._timeout = timeout
         self._idle_seconds = idle_seconds
+        self._growth_delay = growth_delay
         self._options = options
         self._changed = Condition()
         self._idle: deque[tuple[float, ConnectionPoolEntry]] = deque()
         self._count = 0
+        self._waiting = 0
         self._crowded_until = 0.0
         self._timer: Timer | None = None
         self._is_disposed = False
@@ -63,7 +70,7 @@ class ElasticPool(Pool):
 
     def recreate(self) -> "ElasticPool":
         """Return an empty pool with the same arguments and listeners."""
-        options = self._options | {"_dispatch": self.dispatch}
+        options = self._options | {"_dispatch": self.dispatch, "growth_delay": self._growth_delay}
         return ElasticPool(self._creator, self._size, self._timeout, self._idle_seconds, **options)
 
     def dispose(self) -> None:
@@ -82,6 +89,10 @@ class ElasticPool(Pool):
             with self._changed:
                 if monotonic() < self._crowded_until:
                     self._changed.wait_for(lambda: self._idle, self._timeout / _TURNS)
+                elif self._growth_delay and self._count > 1 and len(self._idle) <= self._waiting:
+                    self._waiting += 1
+                    self._changed.wait(self._growth_delay)
+                    self._waiting -= 1
                 if not self._changed.wait_for(self._has_room, deadline - monotonic()):
                     raise exc.TimeoutError(self.status())
                 if self._idle:

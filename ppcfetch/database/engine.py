@@ -24,6 +24,7 @@ __all__ = [
     "Engine",
     "address_of",
     "forgotten_settings",
+    "is_read_only",
     "maintenance_engine",
     "make_engine",
     "translated",
@@ -34,6 +35,8 @@ READER_ROLE = "ppcfetch_reader"
 
 DRIVER = "postgresql+psycopg"
 _POOL_WAIT = timedelta(seconds=5)
+_READERS_GROWTH_DELAY = 0.25
+"""Seconds. A further connection must plan every statement again, and takes the server 10 MiB."""
 _MAINTENANCE_SILENCE = timedelta(seconds=15)
 _MIN_LOCK_WAIT = timedelta(seconds=1)
 _MIN_STATEMENT = timedelta(seconds=2)
@@ -116,11 +119,12 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
         connect_args=_connect_args(application),
         execution_options={_SETTINGS: options},
         hide_parameters=True,
-        isolation_level="READ COMMITTED",
+        isolation_level="REPEATABLE READ" if read_only else "READ COMMITTED",
         poolclass=ElasticPool,
         pool_size=pool_size,
         pool_timeout=_pool_wait(lease).total_seconds(),
         idle_seconds=idle_seconds,
+        growth_delay=_READERS_GROWTH_DELAY if read_only else 0,
     )
     silence = timedelta(milliseconds=int(options["statement_timeout"]), seconds=PROMPT_SECONDS)
     _guard(engine, options, silence, is_reading=read_only)
@@ -144,6 +148,12 @@ def maintenance_engine(url: str, *, silence: timedelta = _MAINTENANCE_SILENCE) -
     )
     _guard(engine, _MAINTENANCE_SETTINGS, silence, is_patient=True)
     return engine
+
+
+def is_read_only(engine: Engine) -> bool:
+    """Return whether `make_engine` has made it so. Each of its transactions is one snapshot."""
+    settings: Mapping[str, str] = engine.get_execution_options().get(_SETTINGS, {})
+    return _READER_SETTINGS.items() <= settings.items()
 
 
 def forgotten_settings(connection: Connection) -> tuple[str, ...]:

@@ -16,6 +16,7 @@ from psycopg.pq import TransactionStatus
 from sqlalchemy import TextClause, text
 
 from ppcfetch.database.connection import GuardedConnection
+from ppcfetch.database.driver import array
 
 _MARK = "/* planned once */"
 _MODES = {True: b"SET plan_cache_mode = force_generic_plan", False: b"RESET plan_cache_mode"}
@@ -47,7 +48,24 @@ class _Cursor(psycopg.Cursor[Any]):
             if params:  # without any, the mode changes nothing
                 connection.keep_plans(is_kept)
             options.setdefault("prepare", is_kept)
+        if isinstance(params, Mapping):
+            params = {name: array(one) if _is_texts(one) else one for name, one in params.items()}
         return super().execute(query, params, **options)
+
+    @property
+    def description(self) -> Any:
+        """The name and type of each column, which is all that SQLAlchemy reads of the seven."""
+        result = self.pgresult
+        if result is None or not result.nfields:
+            return super().description
+        return [
+            ((result.fname(one) or b"").decode(), result.ftype(one), None, None, None, None, None)
+            for one in range(result.nfields)
+        ]
+
+
+def _is_texts(value: object) -> bool:
+    return isinstance(value, list) and set(map(type, value)) == {str}
 
 
 def _has_long_array(values: Mapping[str, object]) -> bool:

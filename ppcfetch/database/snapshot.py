@@ -5,7 +5,7 @@ from contextlib import contextmanager
 
 from sqlalchemy import Connection, Engine
 
-from ppcfetch.database.engine import translated
+from ppcfetch.database.engine import is_read_only, translated
 
 
 @contextmanager
@@ -15,5 +15,8 @@ def snapshot(engine: Engine) -> Iterator[Connection]:
     Raises: DatabaseUnavailable.
     """
     with translated(), engine.connect() as connection:
-        connection.execution_options(isolation_level="REPEATABLE READ", postgresql_readonly=True)
+        if not is_read_only(engine):
+            connection.execution_options(
+                isolation_level="REPEATABLE READ", postgresql_readonly=True
+            )
         yield connection

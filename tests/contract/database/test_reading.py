@@ -59,3 +59,10 @@ def test_a_reading_connection_still_cannot_write(engine):
         connection.execute(text("INSERT INTO domains (domain) VALUES ('new.example')"))
 
     assert read(engine, text("SELECT domain FROM domains")) == []
+
+
+@pytest.mark.parametrize(
+    "texts", [[], [""], ["NULL", "null"], ['a"b', "c\\", "{d,e}", " é\n"], ["a", None]]
+)
+def test_texts_in_an_array_arrive_unchanged(engine, texts):
+    assert read(engine, text("SELECT CAST(:texts AS text[])"), texts=texts) == [(texts,)]
