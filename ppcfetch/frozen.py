@@ -1,10 +1,15 @@
-"""A faster constructor for the frozen dataclasses of which a page builds thousands."""
+"""Faster ways to build and copy the frozen dataclasses of which a page has thousands."""
 
+import dataclasses
+from collections.abc import Callable
 from dataclasses import MISSING, fields
 from functools import update_wrapper
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
+
+__all__ = ["fast_init", "replace"]
 
 _Class = TypeVar("_Class", bound=type[Any])
+_copiers: dict[type, Callable[..., Any]] = {}
 
 
 def fast_init(cls: _Class) -> _Class:
@@ -25,4 +30,20 @@ def fast_init(cls: _Class) -> _Class:
     exec(f"def __init__(self, {', '.join(names)}): {body}", scope)  # noqa: S102 - as dataclasses does
     scope["__init__"].__defaults__ = cls.__init__.__defaults__
     cls.__init__ = update_wrapper(scope["__init__"], cls.__init__)
+    _copiers[cls] = _copier(cls, names)
     return cls
+
+
+def _copier(cls: type, names: list[str]) -> Callable[..., Any]:
+    given = ", ".join(f"{name}=_SAME" for name in names)
+    values = ", ".join(f"_old.{name} if {name} is _SAME else {name}" for name in names)
+    return eval(f"lambda _old, /, *, {given}: _cls({values})", {"_cls": cls, "_SAME": MISSING})  # type: ignore[no-any-return]  # noqa: S307
+
+
+if TYPE_CHECKING:
+    from dataclasses import replace
+else:
+
+    def replace(old: Any, /, **changes: Any) -> Any:
+        """Return what `dataclasses.replace` does, but sooner for a class with `fast_init`."""
+        return _copiers.get(type(old), dataclasses.replace)(old, **changes)

@@ -14,14 +14,16 @@ ID_DIGITS = 6
 
 _NAMES = text("SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(:ids)")
 
-# The second entry of the index from a name on has that name too. Asked for equal names, the
-# planner may read the whole table instead.
-_TWINS = planned_once("""
-SELECT advertiser_id, name FROM advertisers named
-WHERE advertiser_id = ANY(CAST(:ids AS text[])) AND name_key(name) = (
-    SELECT name_key(name) FROM advertisers WHERE name_key(name) >= name_key(named.name)
-    ORDER BY 1 OFFSET 1 LIMIT 1
-)
+# An ordered range keeps to the index. Asked for equal names, the planner may read the whole table.
+_LABELS = planned_once("""
+SELECT advertiser_id, name, (
+    SELECT true FROM advertisers WHERE name_key(name) BETWEEN named.key AND named.key
+    ORDER BY name_key(name) OFFSET 1 LIMIT 1
+) AS is_twin
+FROM (
+    SELECT advertiser_id, name, name_key(name) AS key FROM advertisers
+    WHERE advertiser_id = ANY(CAST(:ids AS text[])) OFFSET 0
+) named
 """)
 
 _LARGEST_PAYERS = planned_once("""
@@ -47,8 +49,18 @@ def id_first(name: str | None, advertiser_id: str) -> str:
 
 def read_twins(connection: Connection, ids: Collection[str]) -> Mapping[str, str]:
     """Return what to call those of some advertisers whose name another stored one has too."""
-    rows = connection.execute(_TWINS, {"ids": list(ids)}) if ids else ()
-    return {key: f"{plain(name)} ({short_id(key)})" for key, name in rows}
+    rows = connection.execute(_LABELS, {"ids": list(ids)}).all() if ids else ()
+    return {key: _twin_name(key, name) for key, name, is_twin in rows if is_twin}
+
+
+def read_labels(connection: Connection, ids: Collection[str]) -> Mapping[str, str]:
+    """Return what to call some stored advertisers. The name of a hidden one is empty."""
+    rows = connection.execute(_LABELS, {"ids": list(ids)}).all() if ids else ()
+    return {key: _twin_name(key, name) if is_twin else plain(name) for key, name, is_twin in rows}
+
+
+def _twin_name(advertiser_id: str, name: str) -> str:
+    return f"{plain(name)} ({short_id(advertiser_id)})"
 
 
 def read_names(connection: Connection, targets: Collection[DomainName]) -> Mapping[str, str | None]:
@@ -62,12 +74,8 @@ def read_titles(
     connection: Connection, targets: Collection[DomainName]
 ) -> Mapping[DomainName, str]:
     """Return each domain as people write it, and each advertiser's name or else its ID."""
-    names = read_names(connection, targets)
-    twins = read_twins(connection, names)
-    return {
-        target: twins.get(target.name) or plain(names.get(target.name)) or target.unicode
-        for target in targets
-    }
+    labels = read_labels(connection, [target.name for target in targets if target.advertiser_id])
+    return {target: labels.get(target.name) or target.unicode for target in targets}
 
 
 def read_brand_names(connection: Connection, domains: Collection[DomainName]) -> Mapping[str, str]:

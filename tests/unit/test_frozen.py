@@ -6,6 +6,7 @@ from inspect import signature
 
 import pytest
 
+from ppcfetch import frozen
 from ppcfetch.frozen import fast_init
 
 
@@ -45,3 +46,13 @@ def test_a_constructor_that_does_more_is_refused(options, namespace):
 
     with pytest.raises(TypeError, match="constructor of Report does more"):
         fast_init(made)
+
+
+@pytest.mark.parametrize(
+    "old", [Offer("Tents", 3), make_dataclass("Plain", ["headline", "ads"])("Tents", 3)]
+)
+def test_a_copy_is_that_of_the_standard_library(old):
+    for changes in ({}, {"ads": None}, {"ads": 0, "headline": ""}):
+        assert frozen.replace(old, **changes) == replace(old, **changes)
+    with pytest.raises(TypeError, match="price"):
+        frozen.replace(old, price=1)

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterable, Mapping
 from datetime import UTC, date, datetime, timedelta
+from functools import lru_cache
 from typing import Protocol
 from urllib.parse import quote
 
@@ -20,6 +21,16 @@ OWN_PATH = re.compile(r"/(?![/\\])[\x21-\x5b\x5d-\x7e]*")
 MAX_PATH_LENGTH = 2_000
 _LANGUAGE = re.compile(r"[A-Za-z]{2,3}(-[A-Za-z0-9]{2,8}){0,3}")
 _VIDEO_ID = re.compile(r"[\w-]{6,20}", re.ASCII)
+
+
+def gettext(sentence: str, /, **values: object) -> Markup:
+    """Return a sentence of the catalogue as HTML, with its values escaped."""
+    return Markup(_(sentence)) % values if values else _without_values(sentence)  # noqa: S704 - our own sentences
+
+
+@lru_cache(maxsize=4_000)
+def _without_values(sentence: str) -> Markup:
+    return Markup(_(sentence)) % {}  # noqa: S704 - our own sentences
 
 
 def ad_text(text: str | None, longest: int = MAX_TEXT_LENGTH) -> str:

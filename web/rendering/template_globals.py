@@ -25,6 +25,7 @@ from web.rendering.formatting import (
     archive_advertiser,
     day_near,
     exact_time_tag,
+    gettext,
     language_tag,
     name_or,
     plain,
@@ -34,6 +35,7 @@ from web.rendering.formatting import (
     video_address,
 )
 from web.rendering.next_check import next_check, next_check_of_list
+from web.rendering.shortcuts import QuickEnvironment
 
 ARCHIVE = _("Google’s public ad archive")
 EMULATOR = _("an emulator of Google’s public ad archive")
@@ -42,11 +44,12 @@ THEMES = frozenset({"light", "dark"})
 
 def install(app: Flask) -> None:
     """Add the catalogue of sentences and the functions for numbers, times, names and links."""
+    app.jinja_environment = QuickEnvironment
     app.jinja_env.trim_blocks = True
     app.jinja_env.undefined = StrictUndefined
     app.jinja_env.add_extension("jinja2.ext.i18n")
     app.jinja_env.install_gettext_translations(CATALOGUED, newstyle=True)  # type: ignore[attr-defined]  # added by the extension
-    app.jinja_env.globals["_"] = app.jinja_env.globals["gettext"]  # Jinja's alias is slower
+    app.jinja_env.globals.update(_=gettext, gettext=gettext)
     app.jinja_env.filters["country"] = country
     app.jinja_env.globals.update(
         DOUBT_NOTE=DOUBT_NOTE,

@@ -1,0 +1,32 @@
+"""The quicker environment renders what Jinja's own does."""
+
+import pytest
+from flask import Flask
+from jinja2 import Environment, pass_context
+
+from ppcfetch.words import CATALOGUED
+from web.rendering import template_globals
+
+FUNCTIONS = {"joined": lambda *some, by="": by.join(some), "seen": pass_context(lambda c: c["y"])}
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        '{{ _("<b>100%%</b>") }}',
+        '{{ _("<b>%(name)s</b>", name=text) }}',
+        "{% trans name=text %}<b>{{ name }}</b> 5%{% endtrans %}",
+        '{% for x in "ab" %}{% set y = x %}{{ joined(y, text, by="&") }}{{ seen() }}{% endfor %}',
+    ],
+)
+def test_sentences_and_calls_give_the_same_html(source):
+    template_globals.install(app := Flask(__name__))
+    usual = Environment(autoescape=True, extensions=["jinja2.ext.i18n"])
+    usual.install_gettext_translations(CATALOGUED, newstyle=True)
+
+    ours, theirs = (
+        one.from_string(source).render(text="<i>%s", **FUNCTIONS) for one in (app.jinja_env, usual)
+    )
+
+    assert ours == theirs
+    assert "<i>" not in ours
