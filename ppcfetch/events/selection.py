@@ -5,7 +5,7 @@ a page is cut. `with_details` then reads the rest for those that are shown.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import date, datetime
 from functools import cache
 from itertools import islice
@@ -15,7 +15,7 @@ import msgspec
 from sqlalchemy import Connection, TextClause, text
 
 from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ads
-from ppcfetch.catalogue.titles import read_brand_names, read_twins
+from ppcfetch.catalogue.titles import read_brand_names, read_labels
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
@@ -23,6 +23,7 @@ from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
 from ppcfetch.events.phrase_store import read_phrases_by_key
 from ppcfetch.events.stories import with_restored_prices
+from ppcfetch.frozen import replace
 from ppcfetch.phrases.moves import Move
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
@@ -77,7 +78,13 @@ _LIMITS = {
     "known_after": "is_news AND known_at > :known_after",
     "first_day": "day >= :first_day",
     "last_day": "day <= :last_day",
+    "counted_from": f"""(
+        kind <> '{Kind.NEW_ADS}' OR day >= :counted_from OR (domain, advertiser_id) IN (
+            SELECT domain, advertiser_id FROM ({MARKED_OTHER}) marked WHERE {_OF_DOMAINS}
+        )
+    )""",
 }
+_HAS_MORE = f"SELECT EXISTS ({_EVENTS} OFFSET :most)"
 
 _TRACKING_BEGAN = text(f"""
 SELECT domain, min(day) AS day FROM events
@@ -85,8 +92,6 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND kind = '{Kind.TRACKING_BEGAN}'
     AND advertiser_id IS NULL
 GROUP BY domain
 """)
-
-_NAMES = planned_once("SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(:ids)")
 
 _ADS = planned_once(f"""
 SELECT {AD}, advertisers.name, {CONTENT}
@@ -120,6 +125,8 @@ class Span:
     known_after: datetime | None = None
     first_day: date | None = None
     last_day: date | None = None
+    counted_from: date | None = None
+    """The first day of new ads, unless anybody has marked their advertiser as somebody else."""
 
 
 def read_events(
@@ -138,15 +145,25 @@ def read_events(
     a long span cheap. Without `routine`, new ads are left out unless `ranking.merge` may tell them
     with their advertiser: one that became active, or is somebody else.
     """
-    limits = {name: value for name in _LIMITS if (value := getattr(span, name)) is not None}
+    limits = _limits_of(span)
     values = {"domains": " ".join(map(str, domains)), "kinds": list(map(str, kinds)), **limits}
     statement = _statement(_SUMMED if summed else _EVENTS, *limits, routine=routine)
     rows = connection.execute(statement, values).all() if values["domains"] else ()
     keys = {(row[_DOMAIN], row[_ADVERTISER]) for row in rows}
     payers = [(domain, payer) for domain, payer in keys if payer not in {None, domain}]
-    verdicts, owners = read_verdicts_and_owners(connection, payers, viewer)
+    # The evidence never makes a warning, so summed new ads need none.
+    told = {(row[_DOMAIN], row[_ADVERTISER]) for row in rows if row[0] != Kind.NEW_ADS}
+    said_only = keys - told if summed else ()
+    verdicts, owners = read_verdicts_and_owners(connection, payers, viewer, said_only)
     names = {domain: DomainName(domain) for domain, _payer in keys}
     return with_restored_prices(connection, [_event(row, names, verdicts, owners) for row in rows])
+
+
+def has_more_new_ads(connection: Connection, domains: Iterable[str], span: Span, most: int) -> bool:
+    """Return whether a span has more than so many events about new ads. It reads no further."""
+    limits = _limits_of(span)
+    values = {"domains": " ".join(domains), "kinds": [str(Kind.NEW_ADS)], "most": most, **limits}
+    return bool(connection.scalar(_statement(_HAS_MORE, *limits), values))
 
 
 def read_last_position(connection: Connection) -> int:
@@ -204,6 +221,10 @@ def _with_own_details(connection: Connection, events: Sequence[Event], ads: int)
         for own in [[phrases[key] for key in _phrase_keys(event)]]
         for said in [[plain(one.quote) for one in own]]
     ]
+
+
+def _limits_of(span: Span) -> dict[str, object]:
+    return {name: value for name in _LIMITS if (value := getattr(span, name)) is not None}
 
 
 @cache
@@ -265,5 +286,4 @@ def _read_labels(connection: Connection, events: Sequence[Event]) -> Mapping[str
 
 def read_advertiser_names(connection: Connection, ids: Collection[str]) -> Mapping[str, str]:
     """Return what to call some advertisers. The name of a hidden one is empty."""
-    rows = connection.execute(_NAMES, {"ids": list(ids)}) if ids else ()
-    return {key: plain(name) for key, name in rows} | dict(read_twins(connection, ids))
+    return read_labels(connection, ids)

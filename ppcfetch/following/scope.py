@@ -145,6 +145,11 @@ def in_inbox_of(person: str) -> str:
     """
 
 
+def clients_of(person: str) -> str:
+    """Return a query of the clients among `in_inbox_of`. A domain may come more than once."""
+    return f"SELECT domain FROM ({_ways_of(person)}) ways WHERE NOT is_rival"
+
+
 def listed_for(person: str) -> str:
     """Return a query of the domains in each list that a person sees. Its rows can be locked."""
     return f"""

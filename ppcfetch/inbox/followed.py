@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
@@ -19,38 +19,41 @@ _OLDEST = 100
 
 _SCOPE = planned_once(f"""
 WITH followed AS MATERIALIZED (
-    SELECT domain, checked_at, attempted_at, complete_fetch_id
+    SELECT domain, checked_at, {MAY_BE_FAILING} AS may_be_failing
     FROM ({followed_by(":viewer")}) own LEFT JOIN domains USING (domain)
+), whole AS MATERIALIZED (
+    SELECT coalesce(string_agg(domain, ' '), '') AS domains,
+        min(coalesce(checked_at, 'epoch')) AS oldest,
+        count(*) FILTER (WHERE checked_at > :since) AS checked,
+        array_agg(domain) FILTER (WHERE checked_at IS NULL OR checked_at <= :outdated) AS unchecked,
+        array_agg(domain) FILTER (WHERE may_be_failing) AS doubted
+    FROM followed
 ), failed AS MATERIALIZED (
-    SELECT domains.domain, id, finished_at, error FROM followed domains CROSS JOIN LATERAL (
+    SELECT domains.domain, id, finished_at, error
+    FROM (SELECT unnest(doubted) AS domain FROM whole) domains CROSS JOIN LATERAL (
         SELECT * FROM incomplete_checks
         WHERE domain = domains.domain AND id > (
             SELECT coalesce(max(id), 0) FROM complete_checks WHERE domain = domains.domain
         )
         ORDER BY id DESC LIMIT 1
     ) latest
-    WHERE {MAY_BE_FAILING}
-), unchecked AS (
-    SELECT domain FROM followed WHERE checked_at IS NULL OR checked_at <= :outdated
 )
-SELECT coalesce(string_agg(domain, ' '), '') AS domains,
-    count(*) FILTER (WHERE checked_at > :since) AS checked,
-    max(now() - coalesce(checked_at, 'epoch')) AS longest_unchecked,
+SELECT domains, checked, now() - oldest AS longest_unchecked,
     ARRAY(
         (SELECT domain FROM followed ORDER BY checked_at NULLS FIRST LIMIT {_OLDEST})
         UNION SELECT domain FROM followed JOIN fetches USING (domain) WHERE state = 'active'
     ) AS soonest,
-    (SELECT count(*) FROM unchecked) AS unchecked,
-    ARRAY(SELECT domain FROM unchecked ORDER BY domain LIMIT {UNCHECKED}) AS unchecked_names,
+    coalesce(cardinality(unchecked), 0) AS unchecked,
+    ARRAY(SELECT unnest(unchecked) ORDER BY 1 LIMIT {UNCHECKED}) AS unchecked_names,
     (SELECT count(*) FROM failed) AS failed,
     ARRAY(
         SELECT jsonb_build_array(domain, id, finished_at, error) FROM failed
         ORDER BY finished_at DESC, domain LIMIT {FAILURES}
     ) AS failures
-FROM followed
+FROM whole
 """)
 
-_DOMAINS = text(f"""
+_DOMAINS = planned_once(f"""
 SELECT coalesce(string_agg(domain, ' '), '')
 FROM ({followed_by(":viewer", "CAST(:list AS bigint)")}) followed
 """)

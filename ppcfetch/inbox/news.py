@@ -2,16 +2,19 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
 
 from sqlalchemy import Connection
 
 from ppcfetch.brands.news import read_brand_events
+from ppcfetch.days import RECENT, archive_day
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
 from ppcfetch.events.ranking import biggest_move, group, is_routine, is_warning, merge
 from ppcfetch.events.selection import (
     REPORTED,
     Span,
+    has_more_new_ads,
     read_events,
     read_last_position,
     with_details,
@@ -28,6 +31,8 @@ _LISTS = 10
 """Lists on a page about several."""
 _ROWS, _WARNINGS, _ROUTINE = 6, 20, 8
 """What each of those shows: rows, or more up to the last warning, and domains with new ads."""
+_LONG_AWAY, _MOST_OLDER = timedelta(days=30), 5_000
+"""After so long, unread new ads of earlier weeks are left out if they are more events than this."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,6 +73,18 @@ class Selection:
     span: Span
     list_id: int | None = None
     page: int = 1
+
+
+def bound_unread(
+    connection: Connection, followed: Sequence[str], span: Span, *, since: datetime, now: datetime
+) -> Span:
+    """Return a span of unread news, with `counted_from` if counting all would slow each view."""
+    if now - since <= _LONG_AWAY:
+        return span
+    first_day = archive_day(now) - RECENT
+    older = replace(span, last_day=first_day - timedelta(days=1))
+    is_too_much = has_more_new_ads(connection, followed, older, _MOST_OLDER)
+    return replace(span, counted_from=first_day) if is_too_much else span
 
 
 def read_inbox_news(

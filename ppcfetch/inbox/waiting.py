@@ -8,7 +8,7 @@ from sqlalchemy import Connection, Row
 
 from ppcfetch.brands.companies import Suspect, read_companies
 from ppcfetch.database.reading import planned_once
-from ppcfetch.following.scope import in_inbox_of
+from ppcfetch.following.scope import clients_of
 from ppcfetch.following.strangers import read_chosen_payers
 from ppcfetch.following.summary import IS_MISSING, PER_ROUND, WITH_SUMMARY, summarise
 from ppcfetch.inbox.decisions import (
@@ -23,11 +23,12 @@ from ppcfetch.targets import is_domain_sql
 from ppcfetch.verdicts.store import has_verdict_sql
 
 # Those who pay for a minor part of a domain's ads come first, and of them the newest.
+# Repeats are removed last: after grouping, the planner expects 200 domains however many there are.
 _STRANGERS = planned_once(f"""
 WITH summed AS MATERIALIZED (
-    SELECT domains.domain, domains.ads, strangers, {IS_MISSING} AS is_missing
-    FROM ({in_inbox_of(":viewer")}) own JOIN domains USING (domain) {WITH_SUMMARY}
-    WHERE is_client AND {is_domain_sql("domains.domain")} AND (strangers <> '{{}}' OR {IS_MISSING})
+    SELECT DISTINCT domains.domain, domains.ads, strangers, {IS_MISSING} AS is_missing
+    FROM ({clients_of(":viewer")}) own JOIN domains USING (domain) {WITH_SUMMARY}
+    WHERE {is_domain_sql("domains.domain")} AND (strangers <> '{{}}' OR {IS_MISSING})
 ), unreviewed AS (
     SELECT domain, ads, unnest(strangers) AS advertiser_id FROM summed WHERE NOT is_missing
     UNION ALL

@@ -58,14 +58,18 @@ def read_accounts(
 
 
 def read_verdicts_and_owners(
-    connection: Connection, keys: Collection[Key], viewer: int | None
+    connection: Connection,
+    keys: Collection[Key],
+    viewer: int | None,
+    said_only: Collection[Key] = (),
 ) -> tuple[Mapping[Key, Verdict | None], Collection[Key]]:
     """Return the verdicts, and the advertisers that speak for their domain's owner.
 
-    This is quicker than `read_accounts` for reviewed advertisers.
+    This is quicker than `read_accounts` for reviewed advertisers. No evidence is read for those
+    that are `said_only`.
     """
     given = read_given_verdicts(connection, keys, viewer)
-    records = read_records(connection, [key for key in keys if key not in given])
+    records = read_records(connection, {*keys}.difference(given, said_only))
     verdicts = given | {key: Account(record).verdict for key, record in records.items()}
     shares = {key: record.share for key, record in records.items()}
     return verdicts, {

@@ -16,7 +16,7 @@ CASES = {
     "a year, all of it unread": {"size": 200, "with_news": 180, "days": 365, "seen": -1},
 }
 WARM_UP, ROUNDS = 6, 31
-LIMIT = 1.2
+LIMIT, UNREAD_LIMIT = 1.2, 2
 
 
 def pages_of(site, size, seen=0, **more):
@@ -24,7 +24,8 @@ def pages_of(site, size, seen=0, **more):
     site.clear()
     store_followed(site, size, ADA, **more)
     site.services.visits.mark_read(ADA.id, seen)
-    site.run("UPDATE visits SET before = now() - interval '7 days'")
+    away = more["days"] if seen < 0 else 7
+    site.run("UPDATE visits SET before = now() - :away * interval '1 day'", away=away)
     with site.engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
         connection.exec_driver_sql("VACUUM ANALYZE")
     for limiter in site.app.extensions["limiter"]:
@@ -39,7 +40,7 @@ def pages_of(site, size, seen=0, **more):
 
 
 def test_the_same_news_costs_the_same_with_more_domains_and_after_a_year(databases, redis_url):
-    ratios = []
+    ratios, unread = [], []
     with ExitStack() as stack:
         people = {}
         for name, case in CASES.items():
@@ -63,4 +64,6 @@ def test_the_same_news_costs_the_same_with_more_domains_and_after_a_year(databas
                 print(f"  {name}: {time / first:.2f} times")
             if "another" not in what:
                 ratios += [time / first for time in others[:2]]
+                unread.append(others[-1] / first)
     assert max(ratios) < LIMIT
+    assert max(unread) <= UNREAD_LIMIT

@@ -1,7 +1,8 @@
 """The inbox: the unread news by list, what is to decide, and what is not working."""
 
+from dataclasses import replace
 from datetime import datetime
-from functools import partial
+from functools import cache, partial
 
 from babel.dates import format_date
 from flask import render_template, request, url_for
@@ -28,7 +29,7 @@ from ppcfetch.following.watch_list import read_look_ups, read_since
 from ppcfetch.following.watches import MAX_WATCHES
 from ppcfetch.inbox import decisions
 from ppcfetch.inbox.followed import Scope, read_scope
-from ppcfetch.inbox.news import InboxNews, Selection, read_inbox_news
+from ppcfetch.inbox.news import InboxNews, Selection, bound_unread, read_inbox_news
 from ppcfetch.messages.subscriptions import describe_rhythm
 from ppcfetch.refresh.postgres.budget import pages_read
 from ppcfetch.words import LOCALE, _
@@ -60,6 +61,9 @@ def show() -> str:
     selection, since, now = selection_of(visit), since_of(visit), read(read_now)
     chosen_list = services().lists.get(selection.list_id, user) if selection.list_id else None
     found = read(read_scope, user, since, now - site().stale_window)
+    if _is_unread(selection):
+        span = read(bound_unread, found.domains, selection.span, since=since, now=now)
+        selection = replace(selection, span=span)
     news = read(read_inbox_news, user, found.domains, selection)
     listed = MORE_WATCHED if whole == "watched" else WATCHED
     watched = services().watches.of(user, listed + 1)
@@ -99,6 +103,7 @@ def show() -> str:
         examples=[DomainName(example) for example in site().examples],
         title=_title(selection, since, now),
         choices=choices(since, visit.before, now),
+        unread_from=archive_day(since),
         **_news(news, found, selection, now),
     )
 
@@ -114,12 +119,16 @@ def _title(selection: Selection, since: datetime, now: datetime) -> str:
     return _("What was new") if "after" in request.args else title_of(since, now)
 
 
+def _is_unread(selection: Selection) -> bool:
+    return not selection.span.first_day and "after" not in request.args
+
+
 def _news(news: InboxNews, found: Scope, selection: Selection, now: datetime) -> dict[str, object]:
     """Return what the template needs to show the news."""
     due, is_whole = found.unchecked_names, selection.list_id is None
     requested = services().requesters.active_of(require_user().id, MAX_WATCHES) if due else ()
-    first_day = selection.span.first_day
-    is_unread = not first_day and "after" not in request.args
+    first_day, counted_from = selection.span.first_day, selection.span.counted_from
+    is_unread = _is_unread(selection)
     # Further pages end where this one does, so that nothing is marked that was on none of them.
     kept = {
         "since": first_day,
@@ -132,7 +141,8 @@ def _news(news: InboxNews, found: Scope, selection: Selection, now: datetime) ->
         "here_with": lambda **changed: url_for("pages.home", **kept | changed),
         "file": url_for("watch_list.download", since=first_day),
         "selection": selection,
-        "can_mark": is_unread and is_whole and bool(news.events or news.began),
+        "can_mark": is_unread and is_whole and bool(news.events or news.began or counted_from),
+        "counted_from": counted_from and name_day(counted_from, archive_day(now)),
         "new_ads": count_new_ads(news.events, found.count if is_whole else None),
         "began": {since_tracking_began(day, archive_day(now)): own for day, own in began.items()},
         "more_began": len(news.began[_FIRST_CHECKS:]),
@@ -140,7 +150,7 @@ def _news(news: InboxNews, found: Scope, selection: Selection, now: datetime) ->
         "opening": tell_opening(news.opening, news.events),
         "set_aside": set_aside,
         "describe": describe,
-        "short_day": partial(format_date, format="d MMM", locale=LOCALE),
+        "short_day": cache(partial(format_date, format="d MMM", locale=LOCALE)),
         "routine_of": lambda events: list(filter(is_routine, events)),
         "count_warnings": count_warnings,
         "changes": changes,

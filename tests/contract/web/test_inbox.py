@@ -9,6 +9,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.following.summary import store_missing
 from ppcfetch.inbox.waiting import read_waiting
 from ppcfetch.refresh.fetch import FetchState
+from tests.support.followed import store_followed
 from tests.support.long_lists import store_long_list
 from tests.support.routes import store_list
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, a_fetch, an_ad, send
@@ -22,6 +23,18 @@ from tests.support.suspects import (
 
 DAY = timedelta(days=1)
 AGENCY = {"advertiser_id": f"AR{5:020}", "advertiser_name": "Nine <Rivers>"}
+OLDER_NEW_ADS = """
+INSERT INTO events (domain, kind, fetch_id, known_at, day, advertiser_id, ads, creative_ids)
+SELECT domain, 'new_ads', number, now() - interval '20 days', current_date - 20, advertiser_id, 1,
+    '{}'
+FROM domain_advertisers, generate_series(1, CAST(:count AS int)) number
+WHERE domain = 'shop3x1.example'
+"""
+MARK_PAYER = """
+INSERT INTO verdicts (domain, advertiser_id, verdict, set_by)
+SELECT domain, advertiser_id, 'other', :user FROM domain_advertisers
+WHERE domain = 'shop3x1.example'
+"""
 
 
 def page_of(browser, path="/", **headers):
@@ -242,3 +255,35 @@ def test_a_refreshed_list_has_news_and_another_only_reviews(site):
 
     [row] = page_of(ada).select(".inbox-events li")
     assert DOMAIN.name in row.text
+
+
+@pytest.mark.parametrize(
+    ("away", "older", "is_bounded"), [(31, 5_001, True), (31, 5_000, False), (29, 5_001, False)]
+)
+def test_many_new_ads_of_a_long_absence_are_counted_on_request(site, away, older, is_bounded):
+    store_followed(site, 3, ADA)
+    site.run(OLDER_NEW_ADS, count=older)
+    site.services.visits.mark_read(ADA.id, 0)
+    site.run("UPDATE visits SET before = now() - :days * interval '1 day'", days=away)
+    ada = site.signed_in()
+
+    page = page_of(ada)
+
+    assert bool(page.find(id="uncounted")) == is_bounded
+    if is_bounded:
+        assert "1 new ad on 1 of your 3 domains" in words(page.find(class_="lead"))
+        page = page_of(ada, page.select_one("#uncounted a")["href"])
+    assert f"{older + 1:,} new ads on" in words(page.find(class_="lead"))
+
+
+def test_older_new_ads_of_somebody_else_stay_a_warning_after_a_long_absence(site):
+    store_followed(site, 3, ADA)
+    site.run(OLDER_NEW_ADS, count=5_001)
+    site.run(MARK_PAYER, user=ADA.id)
+    site.services.visits.mark_read(ADA.id, 0)
+    site.run("UPDATE visits SET before = now() - interval '31 days'")
+
+    page = page_of(site.signed_in())
+
+    assert page.find(id="uncounted")
+    assert words(page.find(class_="lead")).startswith("1 warning. 5,002 new ads on 2 of")
