@@ -32,7 +32,7 @@ TESSERACT := $(OPTIONAL) -r requirements-read.lock 2>.venv/tesseract.log \
 .DEFAULT_GOAL := help
 CATALOGUE := ppcfetch/locale/en/LC_MESSAGES/messages.po
 
-.PHONY: help run setup test check package proof trial servers ha bench simulate soak mutants schema words screenshots lock clean
+.PHONY: help run setup test check package proof trial servers ha bench simulate soak soak-simulation soak-steady mutants schema words screenshots lock clean
 
 help: ## list these commands
 	@sed -n 's/^\([a-z]*\):.*## /  make \1	/p' Makefile
@@ -80,17 +80,23 @@ simulate: .venv/dev.stamp ## replay one simulated run and print what happened (S
 
 soak: $(PROOF_NEEDS) servers ## run thousands of simulations and crashes, and publish the figures (SEEDS=10000 FIRST=0 CHAOS=100 DEPLOYS=20 MINUTES=60)
 	@mkdir -p var $(dir $(or $(JSON),var/soak.json))
-	@$(BIN)/python -m tests.simulation --first $(or $(FIRST),0) --seeds $(or $(SEEDS),10000) \
-		--json $(or $(JSON),var/soak.json)
 	@SOAK=1 $(MAKE) package
 	@SOAK=1 $(PYTEST) $(PARALLEL) -m proof --ignore tests/e2e/test_crash_matrix.py \
 		--ignore tests/e2e/test_deploys.py --ignore tests/e2e/test_chaos.py
 	@SOAK=1 FIGURES=var/matrix.json DEPLOYS=$(or $(DEPLOYS),20) $(BIN)/python -m pytest \
 		tests/e2e/test_crash_matrix.py tests/e2e/test_deploys.py
 	@$(BIN)/python -m tests.e2e.chaos --schedules $(or $(CHAOS),100) --json var/chaos.json
-	@$(BIN)/python -m tests.e2e.steady_load --minutes $(or $(MINUTES),60) --json var/steady.json
+	@$(MAKE) -j2 soak-simulation soak-steady
 	@$(BIN)/python -m tests.support.reliability_page --simulation $(or $(JSON),var/soak.json) \
 		--matrix var/matrix.json --chaos var/chaos.json --steady var/steady.json
+
+# These two judge no speed and need a core each, so they run side by side.
+soak-simulation:
+	@$(BIN)/python -m tests.simulation --first $(or $(FIRST),0) --seeds $(or $(SEEDS),10000) \
+		--json $(or $(JSON),var/soak.json)
+
+soak-steady:
+	@$(BIN)/python -m tests.e2e.steady_load --minutes $(or $(MINUTES),60) --json var/steady.json
 
 mutants: .venv/dev.stamp ## sabotage one line at a time and print which test notices
 	@$(BIN)/python -m tests.simulation.sabotage

@@ -74,7 +74,14 @@ FROM (
 WHERE day >= current_date - CAST(:days AS integer) ORDER BY day
 """
 
-_FORGET = "TRUNCATE events, event_queue, wording_queue, phrases, ad_versions"
+# Reports leave out what resellers advertise.
+_OWN = """
+INSERT INTO verdicts (domain, advertiser_id, verdict, set_by)
+SELECT DISTINCT ON (domain) domain, advertiser_id, 'own', :user FROM domain_advertisers
+ORDER BY domain, ads DESC
+"""
+
+_FORGET = "TRUNCATE verdicts, events, event_queue, wording_queue, phrases, ad_versions"
 
 _OFFERS = "UPDATE ad_content SET headline = replace(headline, :old, :new) WHERE headline LIKE '%0'"
 
@@ -93,6 +100,7 @@ def agency(url, redis_url, days):
         site.run("UPDATE ad_versions SET pending = NULL")
         site.run(_EVENTS, days=days)
         site.run(_MOVES, days=days)
+        site.run(_OWN, user=ADA.id)
         store_list(site, HUGE, SMALL)
         with site.engine.begin() as connection:
             store_summaries(connection, [HUGE, SMALL])  # as the end of a check does

@@ -132,6 +132,8 @@ def upgrade_site(url):
         connection.execute(_SINCE_THE_UPGRADE)
         connection.execute("ANALYZE")
         for chore in (fill_past, judge_wordings):
+            chore(engine, timedelta(seconds=5))
+            connection.execute("ANALYZE")  # as autovacuum would: the new tables are no longer empty
             chore(engine, timedelta(hours=1))
         connection.execute(_A_DAY_LATER)
         judge_wordings(engine, timedelta(hours=1))
