@@ -63,7 +63,10 @@ def configure(
 
 @contextmanager
 def batched() -> Iterator[None]:
-    """Write the lines that this thread logs meanwhile together, at the latest at the end."""
+    """Write the lines that this thread logs meanwhile together, at the latest at the end.
+
+    Do not nest it.
+    """
     _batch.texts = texts = dict[_Log, str]()
     try:
         yield

@@ -53,7 +53,7 @@ def read_twins(connection: Connection, ids: Collection[str]) -> Mapping[str, str
     return {key: _twin_name(key, name) for key, name, is_twin in rows if is_twin}
 
 
-def read_labels(connection: Connection, ids: Collection[str]) -> Mapping[str, str]:
+def read_advertiser_names(connection: Connection, ids: Collection[str]) -> Mapping[str, str]:
     """Return what to call some stored advertisers. The name of a hidden one is empty."""
     rows = connection.execute(_LABELS, {"ids": list(ids)}).all() if ids else ()
     return {key: _twin_name(key, name) if is_twin else plain(name) for key, name, is_twin in rows}
@@ -74,7 +74,9 @@ def read_titles(
     connection: Connection, targets: Collection[DomainName]
 ) -> Mapping[DomainName, str]:
     """Return each domain as people write it, and each advertiser's name or else its ID."""
-    labels = read_labels(connection, [target.name for target in targets if target.advertiser_id])
+    labels = read_advertiser_names(
+        connection, [target.name for target in targets if target.advertiser_id]
+    )
     return {target: labels.get(target.name) or target.unicode for target in targets}
 
 

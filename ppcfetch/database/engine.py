@@ -95,6 +95,7 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
     one_plan: bool = False,
     idle_seconds: float = IDLE_SECONDS,
     ping: bool = True,
+    growth_delay: float = _READERS_GROWTH_DELAY,
 ) -> Engine:
     """Return a pool of connections that never wait for long; nothing is connected yet.
 
@@ -104,7 +105,8 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
     statements are planned once instead of at each run; use it for statements that only find rows
     by ID, for which planning takes as long as running. All connections but one are closed after
     idle_seconds without use. Without ping, a connection that broke silently fails one statement;
-    that suits a poll, which is repeated anyway.
+    that suits a poll, which is repeated anyway. A read-only engine waits growth_delay seconds for
+    a connection in use before it opens a third or further one.
     Raises: ConfigurationError if the address is not one of PostgreSQL.
     """
     address = address_of(url)
@@ -124,7 +126,7 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
         pool_size=pool_size,
         pool_timeout=_pool_wait(lease).total_seconds(),
         idle_seconds=idle_seconds,
-        growth_delay=_READERS_GROWTH_DELAY if read_only else 0,
+        growth_delay=growth_delay if read_only else 0,
     )
     silence = timedelta(milliseconds=int(options["statement_timeout"]), seconds=PROMPT_SECONDS)
     _guard(engine, options, silence, is_reading=read_only)

@@ -15,7 +15,7 @@ import msgspec
 from sqlalchemy import Connection, TextClause, text
 
 from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ads
-from ppcfetch.catalogue.titles import read_brand_names, read_labels
+from ppcfetch.catalogue.titles import read_advertiser_names, read_brand_names
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
@@ -27,7 +27,7 @@ from ppcfetch.frozen import replace
 from ppcfetch.phrases.moves import Move
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
-from ppcfetch.verdicts.store import MARKED_OTHER, Key
+from ppcfetch.verdicts.store import MARKED_OTHER, Key, seen_verdicts
 from ppcfetch.words import plain
 
 REPORTED = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
@@ -78,13 +78,20 @@ _LIMITS = {
     "known_after": "is_news AND known_at > :known_after",
     "first_day": "day >= :first_day",
     "last_day": "day <= :last_day",
-    "counted_from": f"""(
-        kind <> '{Kind.NEW_ADS}' OR day >= :counted_from OR (domain, advertiser_id) IN (
-            SELECT domain, advertiser_id FROM ({MARKED_OTHER}) marked WHERE {_OF_DOMAINS}
-        )
-    )""",
 }
-_HAS_MORE = f"SELECT EXISTS ({_EVENTS} OFFSET :most)"
+# `ranking.merge` tells the new ads of these advertisers with their name, so none is left out.
+_UNCOUNTED = f"""
+kind = '{Kind.NEW_ADS}' AND day < :counted_from AND (domain, advertiser_id) NOT IN (
+    SELECT domain, advertiser_id FROM ({seen_verdicts(_OF_DOMAINS)}) seen
+    WHERE verdict = '{Verdict.OTHER}'
+    UNION ALL
+    SELECT domain, advertiser_id FROM events
+    WHERE {_OF_DOMAINS} AND kind = '{Kind.ADVERTISER_ACTIVE}' AND {{limits}}
+)
+"""
+_LEAVES_OUT_MORE = f"""
+SELECT EXISTS (SELECT FROM events WHERE {_OF_DOMAINS} AND {{limits}} AND {_UNCOUNTED} OFFSET :most)
+"""
 
 _TRACKING_BEGAN = text(f"""
 SELECT domain, min(day) AS day FROM events
@@ -126,7 +133,7 @@ class Span:
     first_day: date | None = None
     last_day: date | None = None
     counted_from: date | None = None
-    """The first day of new ads, unless anybody has marked their advertiser as somebody else."""
+    """The first day of new ads, unless their advertiser became active or is somebody else."""
 
 
 def read_events(
@@ -147,7 +154,9 @@ def read_events(
     """
     limits = _limits_of(span)
     values = {"domains": " ".join(map(str, domains)), "kinds": list(map(str, kinds)), **limits}
-    statement = _statement(_SUMMED if summed else _EVENTS, *limits, routine=routine)
+    values |= {"viewer": viewer, "counted_from": span.counted_from}
+    template = _SUMMED if summed else _EVENTS
+    statement = _statement(template, *limits, routine=routine, is_cut=bool(span.counted_from))
     rows = connection.execute(statement, values).all() if values["domains"] else ()
     keys = {(row[_DOMAIN], row[_ADVERTISER]) for row in rows}
     payers = [(domain, payer) for domain, payer in keys if payer not in {None, domain}]
@@ -159,11 +168,14 @@ def read_events(
     return with_restored_prices(connection, [_event(row, names, verdicts, owners) for row in rows])
 
 
-def has_more_new_ads(connection: Connection, domains: Iterable[str], span: Span, most: int) -> bool:
-    """Return whether a span has more than so many events about new ads. It reads no further."""
+def leaves_out_more(
+    connection: Connection, domains: Iterable[str], span: Span, viewer: int, *, most: int
+) -> bool:
+    """Return whether a span's `counted_from` leaves out more than so many events."""
     limits = _limits_of(span)
-    values = {"domains": " ".join(domains), "kinds": [str(Kind.NEW_ADS)], "most": most, **limits}
-    return bool(connection.scalar(_statement(_HAS_MORE, *limits), values))
+    values = {"domains": " ".join(domains), "viewer": viewer, "counted_from": span.counted_from}
+    statement = _statement(_LEAVES_OUT_MORE, *limits)
+    return bool(connection.scalar(statement, {**values, **limits, "most": most}))
 
 
 def read_last_position(connection: Connection) -> int:
@@ -228,11 +240,15 @@ def _limits_of(span: Span) -> dict[str, object]:
 
 
 @cache
-def _statement(template: str, *limits: str, routine: bool = True) -> TextClause:
+def _statement(
+    template: str, *limits: str, routine: bool = True, is_cut: bool = False
+) -> TextClause:
     within = " AND ".join(_LIMITS[name] for name in limits) or "true"
     if not {"after", "known_after"}.intersection(limits):
         within += " AND NOT is_superseded"
     within += " AND NOT is_withdrawn"
+    if is_cut:
+        within += f" AND ({_UNCOUNTED.format(limits=within)}) IS NOT true"
     if not routine:
         within += f" AND {_NOT_ROUTINE.format(limits=within)}"
     return text(template.format(limits=within))
@@ -282,8 +298,3 @@ def _read_labels(connection: Connection, events: Sequence[Event]) -> Mapping[str
     """Return what to call the advertisers of some events, also those in place of a domain."""
     ids = {key for one in events for key in (one.advertiser_id, one.domain.advertiser_id) if key}
     return read_advertiser_names(connection, ids)
-
-
-def read_advertiser_names(connection: Connection, ids: Collection[str]) -> Mapping[str, str]:
-    """Return what to call some advertisers. The name of a hidden one is empty."""
-    return read_labels(connection, ids)

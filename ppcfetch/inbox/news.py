@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 
 from sqlalchemy import Connection
 
@@ -14,7 +14,7 @@ from ppcfetch.events.ranking import biggest_move, group, is_routine, is_warning,
 from ppcfetch.events.selection import (
     REPORTED,
     Span,
-    has_more_new_ads,
+    leaves_out_more,
     read_events,
     read_last_position,
     with_details,
@@ -76,15 +76,22 @@ class Selection:
 
 
 def bound_unread(
-    connection: Connection, followed: Sequence[str], span: Span, *, since: datetime, now: datetime
-) -> Span:
-    """Return a span of unread news, with `counted_from` if counting all would slow each view."""
+    connection: Connection,
+    user_id: int,
+    followed: Sequence[str],
+    selection: Selection,
+    *,
+    since: datetime,
+) -> Selection:
+    """Return a selection of unread news, with `counted_from` if counting all would be slow."""
+    now = datetime.now(UTC)
     if now - since <= _LONG_AWAY:
-        return span
-    first_day = archive_day(now) - RECENT
-    older = replace(span, last_day=first_day - timedelta(days=1))
-    is_too_much = has_more_new_ads(connection, followed, older, _MOST_OLDER)
-    return replace(span, counted_from=first_day) if is_too_much else span
+        return selection
+    list_id = selection.list_id
+    domains = read_domains(connection, user_id, list_id) if list_id else followed
+    span = replace(selection.span, counted_from=archive_day(now) - RECENT)
+    is_slow = leaves_out_more(connection, domains, span, user_id, most=_MOST_OLDER)
+    return replace(selection, span=span) if is_slow else selection
 
 
 def read_inbox_news(

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from sqlalchemy import Connection, Row
 
+from ppcfetch.catalogue.titles import read_advertiser_names
 from ppcfetch.database.reading import planned_once
 from ppcfetch.database.rows import as_named_tuples
 from ppcfetch.days import archive_day_sql
@@ -21,7 +22,7 @@ from ppcfetch.events.checks import UNSHOWN
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import WORDINGS, Kind
 from ppcfetch.events.phrase_store import read_phrases_by_key
-from ppcfetch.events.selection import Span, read_advertiser_names, read_events
+from ppcfetch.events.selection import Span, read_events
 from ppcfetch.events.takedowns import read_takedowns
 from ppcfetch.frozen import fast_init, replace
 from ppcfetch.phrases.history import LAG

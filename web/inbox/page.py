@@ -1,6 +1,5 @@
 """The inbox: the unread news by list, what is to decide, and what is not working."""
 
-from dataclasses import replace
 from datetime import datetime
 from functools import cache, partial
 
@@ -61,9 +60,8 @@ def show() -> str:
     selection, since, now = selection_of(visit), since_of(visit), read(read_now)
     chosen_list = services().lists.get(selection.list_id, user) if selection.list_id else None
     found = read(read_scope, user, since, now - site().stale_window)
-    if _is_unread(selection):
-        span = read(bound_unread, found.domains, selection.span, since=since, now=now)
-        selection = replace(selection, span=span)
+    if _is_unread(selection) and "count" not in request.args:
+        selection = read(bound_unread, user, found.domains, selection, since=since)
     news = read(read_inbox_news, user, found.domains, selection)
     listed = MORE_WATCHED if whole == "watched" else WATCHED
     watched = services().watches.of(user, listed + 1)
@@ -103,7 +101,6 @@ def show() -> str:
         examples=[DomainName(example) for example in site().examples],
         title=_title(selection, since, now),
         choices=choices(since, visit.before, now),
-        unread_from=archive_day(since),
         **_news(news, found, selection, now),
     )
 
@@ -135,6 +132,7 @@ def _news(news: InboxNews, found: Scope, selection: Selection, now: datetime) ->
         "after": None if is_unread else selection.span.after,
         "until": None if first_day else news.position,
         "list": selection.list_id,
+        "count": "all" if "count" in request.args else None,
     }
     began = group(news.began[:_FIRST_CHECKS], lambda one: one.day)
     return {

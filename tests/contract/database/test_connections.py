@@ -106,16 +106,12 @@ def test_idle_connections_are_given_back_but_one(postgres, make):
         wait_until(lambda: sessions(postgres) == 1, describe="one is left")
 
 
-def test_readers_share_connections_that_come_back_and_open_more_beside_slow_ones(
-    postgres, make, monkeypatch
-):
+def test_readers_share_connections_that_come_back_and_open_more_beside_slow_ones(postgres, make):
     def echo(number):
         with snapshot(engine) as connection:
             return connection.scalar(text("SELECT :number FROM pg_sleep(0.01)"), {"number": number})
 
-    with monkeypatch.context() as patched:
-        patched.setattr("ppcfetch.database.engine._READERS_GROWTH_DELAY", 60)
-        engine = make(pool_size=6, read_only=True)
+    engine = make(pool_size=6, read_only=True, growth_delay=60)
     with ThreadPoolExecutor(6) as threads:
         assert list(threads.map(echo, range(30))) == list(range(30))
     assert sessions(postgres) == 2

@@ -25,10 +25,15 @@ DAY = timedelta(days=1)
 AGENCY = {"advertiser_id": f"AR{5:020}", "advertiser_name": "Nine <Rivers>"}
 OLDER_NEW_ADS = """
 INSERT INTO events (domain, kind, fetch_id, known_at, day, advertiser_id, ads, creative_ids)
-SELECT domain, 'new_ads', number, now() - interval '20 days', current_date - 20, advertiser_id, 1,
+SELECT domain, 'new_ads', number, now() - interval '20 days', current_date - 40, advertiser_id, 1,
     '{}'
 FROM domain_advertisers, generate_series(1, CAST(:count AS int)) number
 WHERE domain = 'shop3x1.example'
+"""
+PAYER_ARRIVES = """
+INSERT INTO events (domain, kind, fetch_id, known_at, day, advertiser_id, ads, creative_ids)
+SELECT domain, 'advertiser_active', 1, now(), current_date - 40, advertiser_id, 1, '{}'
+FROM domain_advertisers WHERE domain = 'shop3x1.example'
 """
 MARK_PAYER = """
 INSERT INTO verdicts (domain, advertiser_id, verdict, set_by)
@@ -257,15 +262,20 @@ def test_a_refreshed_list_has_news_and_another_only_reviews(site):
     assert DOMAIN.name in row.text
 
 
-@pytest.mark.parametrize(
-    ("away", "older", "is_bounded"), [(31, 5_001, True), (31, 5_000, False), (29, 5_001, False)]
-)
-def test_many_new_ads_of_a_long_absence_are_counted_on_request(site, away, older, is_bounded):
+def stay_away(site, days=31, older=5_001):
     store_followed(site, 3, ADA)
     site.run(OLDER_NEW_ADS, count=older)
     site.services.visits.mark_read(ADA.id, 0)
-    site.run("UPDATE visits SET before = now() - :days * interval '1 day'", days=away)
-    ada = site.signed_in()
+    site.run("UPDATE visits SET before = now() - :days * interval '1 day'", days=days)
+    return site.signed_in()
+
+
+@pytest.mark.parametrize(
+    ("days", "older", "is_bounded"), [(31, 5_001, True), (31, 5_000, False), (29, 5_001, False)]
+)
+def test_many_new_ads_of_a_long_absence_are_counted_on_request(site, days, older, is_bounded):
+    ada = stay_away(site, days, older)
+    site.run(MARK_PAYER, user=BOB.id)
 
     page = page_of(ada)
 
@@ -274,16 +284,25 @@ def test_many_new_ads_of_a_long_absence_are_counted_on_request(site, away, older
         assert "1 new ad on 1 of your 3 domains" in words(page.find(class_="lead"))
         page = page_of(ada, page.select_one("#uncounted a")["href"])
     assert f"{older + 1:,} new ads on" in words(page.find(class_="lead"))
+    assert words(page.select_one("#new button")) == "Mark as read"
 
 
-def test_older_new_ads_of_somebody_else_stay_a_warning_after_a_long_absence(site):
-    store_followed(site, 3, ADA)
-    site.run(OLDER_NEW_ADS, count=5_001)
-    site.run(MARK_PAYER, user=ADA.id)
-    site.services.visits.mark_read(ADA.id, 0)
-    site.run("UPDATE visits SET before = now() - interval '31 days'")
+@pytest.mark.parametrize(
+    ("planted", "row"), [(MARK_PAYER, "has 5,001 new ads"), (PAYER_ARRIVES, "5,001 ads")]
+)
+def test_older_new_ads_of_somebody_else_or_a_new_advertiser_always_count(site, planted, row):
+    ada = stay_away(site)
+    site.run(planted, user=ADA.id)
 
-    page = page_of(site.signed_in())
+    page = page_of(ada)
 
-    assert page.find(id="uncounted")
-    assert words(page.find(class_="lead")).startswith("1 warning. 5,002 new ads on 2 of")
+    assert not page.find(id="uncounted")
+    assert row in words(page.main)
+
+
+def test_a_list_without_older_new_ads_leaves_nothing_out(site):
+    ada = stay_away(site)
+    store_list(site, "shop3x2.example")
+
+    assert page_of(ada).find(id="uncounted")
+    assert not page_of(ada, "/?list=5").find(id="uncounted")
