@@ -1,6 +1,7 @@
 """Return freed memory to the system, which glibc would keep for the life of the process."""
 
 import ctypes
+import sys
 from datetime import timedelta
 
 RELEASE_EVERY = timedelta(seconds=20)
@@ -8,6 +9,9 @@ RELEASE_EVERY = timedelta(seconds=20)
 _TRIM_THRESHOLD, _MMAP_THRESHOLD = -1, -3
 """Parameters of `mallopt`."""
 _MIB = 2**20
+_OBJECT_SIZES, _BLOCK_SIZES = range(48, 513, 16), (4000, 1000, 500, 250, 120, 56, 24)
+"""Those that Python's allocator keeps apart, and some of the C library's, the largest first."""
+_fillers: list[bytes] = []
 
 
 def limit_free_memory() -> None:
@@ -24,3 +28,17 @@ def release_memory() -> None:
     """Return the free pages inside the heaps. With another C library, do nothing."""
     if trim := getattr(ctypes.CDLL(None), "malloc_trim", None):
         trim(0)
+
+
+def fill_gaps() -> None:
+    """Use up the gaps in the heaps, for good, before several forks.
+
+    A child that writes into a gap copies the whole page around it. Filling takes 6 MiB once, and
+    saves each child about 5.
+    """
+    for size in _OBJECT_SIZES:
+        _fillers.extend(bytes(size - sys.getsizeof(b"")) for _ in range(_MIB // 8 // size))
+    malloc = ctypes.CDLL(None).malloc
+    for size in _BLOCK_SIZES:
+        for _ in range(_MIB // 4 // size):
+            malloc(size)

@@ -29,7 +29,7 @@ from ppcfetch.embedded.supervisor import Program, Supervisor
 from ppcfetch.embedded.valkey import EmbeddedValkey
 from ppcfetch.embedded.wheels import require_local
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.memory import release_memory
+from ppcfetch.memory import fill_gaps, release_memory
 from ppcfetch.pool import Pool
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import ensure_secret_key, find_source, may_transcribe, source_key
@@ -218,6 +218,7 @@ def _import_shared_code() -> None:
         for module in _SHARED_CODE:
             import_module(module)
         gc.collect()
+        fill_gaps()
         release_memory()
 
 
