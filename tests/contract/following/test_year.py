@@ -16,7 +16,7 @@ from tests.support.tiers import first_only, sample
 SHORT = 1
 LONG = 30
 """Seeds of `make mutants`. Later ones take fewer steps, so that a thousand are affordable."""
-SEEDS = range(*map(int, os.environ.get("YEARS", sample("0:2", soak="0:30")).split(":")))
+SEEDS = range(*map(int, os.environ.get("YEARS", sample("0:7", soak="0:30")).split(":")))
 ONE_RUN = hypothesis.settings(
     max_examples=1,
     phases=[hypothesis.Phase.generate],

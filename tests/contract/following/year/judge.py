@@ -21,6 +21,7 @@ WORDS = {
     "other": "Somebody else",
     "unknown": "Not reviewed",
 }
+_NEW_WORDING = "has a new message:|added a variant:|was first seen using|changed “.*” to"
 _WARNING = re.compile(
     rf"Takedown|Somebody else.*?(?P<other>{'|'.join(ADVERTISERS.values())})(?:,| has \d)"
 )
@@ -68,7 +69,9 @@ def judge_list(model, who, person, list_id, *, running):
     expect("a list has its owner", answer.json["is_own"], kept.owner == who)
     table = {
         row[0].text_content().split()[0]: row
-        for row in html.fromstring(page.text).xpath("//tbody/tr[th]")
+        for row in html.fromstring(page.text).xpath(
+            "//table[contains(@class, 'sorted')]/tbody/tr[th]"
+        )
     }
     lines, rows = _table(file), {row["domain"]: row for row in answer.json["rows"]}
     expect("a list has its domains", [set(table), set(lines), set(rows)], [set(kept.domains)] * 3)
@@ -228,7 +231,7 @@ def _told(sentences):
         rf"^(?:New advertiser|Advertiser is back|Somebody else(?!.* has \d)).*\b({names})",
         rf"^Gone quiet.*\b({names})",
         r"^Ads are back",
-        r" (?:has a new message:|changed “.*” to) “.*? offer number (\d+)",
+        rf" (?:{_NEW_WORDING}) “.*? offer number (\d+)",
         r"^Takedown.*?(\d+) ads? no longer",
     )
     text = "\n".join(sentences)
@@ -252,11 +255,16 @@ def judge_report(model, path, visitor):
     link, response = model.links.get(path), visitor.get(path)
     is_open = link is not None and link.who not in model.disabled
     expect("a link lasts as promised", response.status_code, 200 if is_open else 404)
-    named = {name for name in DOMAINS if name in response.text}
+    cells = {one.strip() for one in html.fromstring(response.text).xpath("//th//text()")}
+    named = {name for name in DOMAINS if name in response.text or _brand_of(name) in cells}
     expect("a report names the chosen domains", named, model.named_by(link) if is_open else set())
     for row in html.fromstring(response.text).xpath("//*[@id='payers']//tbody/tr"):
         account = model.account(link.who, link.client, row.findtext(".//bdi"))
         expect("a report has its author's verdicts", row[1].text_content().strip(), WORDS[account])
+
+
+def _brand_of(name):
+    return name.partition(".")[0].title()
 
 
 def statements(model, people, visitor):
@@ -294,6 +302,14 @@ def _tells_of_ended_wording(model, followed, text):
     return bool(told) and told <= set(map(wording_of, quiet))
 
 
+def _tells_of_late_watches(model, subscription, text):
+    """The model does not say when they have to be told, only that none was checked lately."""
+    told = set(re.findall(r"\w+\.example", " ".join(re.findall(r"Not checked .*?\. ", text))))
+    checks = ((name, model.domains[name].checks) for name in model.followed_by(subscription))
+    late = {name for name, own in checks if not own or model.today - own[-1].day >= 2}
+    return bool(told) and told <= late
+
+
 def judge_message(model, subscription, received):
     """What a subscription got when its time came: all that it had not been told, and no more."""
     followed, wanted = model.followed_by(subscription), {}
@@ -318,6 +334,7 @@ def judge_message(model, subscription, received):
     is_sent = wanted or findings or (subscription.even_if_nothing and (followed or has_alert))
     texts = [message["text"] for message in received]
     is_sent = is_sent or _tells_of_ended_wording(model, followed, "\n".join(texts))
+    is_sent = is_sent or _tells_of_late_watches(model, subscription, "\n".join(texts))
     expect(f"a message is sent when there is news, {texts}", len(texts), int(bool(is_sent)))
     for message in received:
         found = {
