@@ -177,8 +177,8 @@ def _next_lap(walked: Checkpoint) -> Checkpoint:
     if not walked.ended or is_short or walked.dirty or walked.lap == MAX_LAPS:
         return walked
     # Many ads may share the newest time and fill several pages. If no newer one has come since the
-    # lap before, that lap already saw them all.
-    is_still = walked.lap > 0 and walked.newest == walked.until
+    # lap before, that lap already saw them all. A top without dates would never say so.
+    is_still = walked.lap > 0 and walked.newest in {walked.until, None}
     top = walked.newest or walked.until
     if is_still or top is None:
         return walked

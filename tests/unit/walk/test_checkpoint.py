@@ -260,3 +260,13 @@ def test_a_checkpoint_survives_being_stored(pages: list[Hours], until: int | Non
 def test_a_walk_that_has_not_begun_is_stored_as_nothing() -> None:
     assert Checkpoint().to_json() == {}
     assert Checkpoint.from_json({}) == Checkpoint()
+
+
+def test_a_top_without_dates_is_read_twice_and_not_in_every_lap():
+    lap = page([None, None]), page([1, 9])
+
+    first = after(*lap, start=down_to(5))
+    second = after(*lap, start=first)
+
+    assert (first.lap, first.ended) == (1, False)
+    assert (second.lap, second.ended, second.saw_all) == (1, True, False)
