@@ -31,6 +31,7 @@ SELECT relname, heap_blks_hit + heap_blks_read + coalesce(idx_blks_hit + idx_blk
     + coalesce(toast_blks_hit + toast_blks_read + tidx_blks_hit + tidx_blks_read, 0)
 FROM pg_statio_user_tables
 """
+_LOGO = "INSERT INTO logos VALUES (1, '00000000-0000-0000-0000-000000000001', 'RIFF')"
 
 
 @pytest.fixture(scope="module")
@@ -40,6 +41,8 @@ def sites(databases, used_sites, valkey_server):
     load_site(tenth, markets=1)
     structlog.configure(logger_factory=structlog.ReturnLoggerFactory())
     with open_test_site(tenth, redis_url) as few, open_test_site(whole, redis_url) as many:
+        for site in (few, many):
+            site.run(_LOGO)
         yield few, many
     databases.drop(tenth)
     databases.drop(whole)
