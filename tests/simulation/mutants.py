@@ -569,7 +569,7 @@ ppcfetch/refresh/postgres/agreement.py
 - if accepted is None and price.needs_agreement and not request.is_unattended:
 + if False:
 ppcfetch/archive/sources/client.py
-* a search that times out is counted (contract/following/test_random_spending.py)
+* a search that times out is counted (contract/following/test_spending.py)
 - except (ArchiveUnreached, ProxyFailed):
 + except (ArchiveUnavailable, ProxyFailed):
 ppcfetch/archive/postgres/quota.py
