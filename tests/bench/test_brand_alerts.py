@@ -32,6 +32,15 @@ SELECT domain, advertiser_id, creative_id, 'script',
     'Free delivery and returns on every order. See our new range for the winter.', domain
 FROM listed
 """
+# An ad is news only if a recent check has found it.
+_CHECKS = """
+WITH known AS (
+    INSERT INTO domains (domain) SELECT DISTINCT domain FROM ads WHERE first_fetch_id >= :first
+    ON CONFLICT DO NOTHING
+)
+INSERT INTO fetches (id, domain, state, reason, finished_at)
+SELECT first_fetch_id, domain, 'done', 'schedule', now() FROM ads WHERE first_fetch_id >= :first
+"""
 
 
 def fill(rig, ads):
@@ -53,6 +62,7 @@ def match_and_report(rig, first):
         key: Span(known_after=now) for key, now in rig.run("SELECT id, now() FROM brand_alerts")
     }
     rig.run(_ADS, first=first, count=NEW)
+    rig.run(_CHECKS, first=first)
     start = perf_counter()
     update_alerts(rig.engine, UNLIMITED)
     with rig.engine.connect() as connection:
