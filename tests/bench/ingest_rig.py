@@ -24,7 +24,7 @@ from tests.support.archives.answers import NOW
 DAY = timedelta(days=1)
 TYPES = (
     *("text", "text", "text", "int2", "timestamptz", "timestamptz", "int4"),
-    *("int2", "text", "int4", "int4", "int8", "int8", "int8"),
+    *("int2", "text", "int4", "int4", "int8", "int8", "int8", "timestamptz"),
 )
 """The types of the columns of `ads`, in order."""
 
@@ -99,7 +99,7 @@ def rows_of(body: bytes, domain: str) -> list[tuple[object, ...]]:
             *(domain, ad.advertiser_id, ad.creative_id, FORMAT_CODES[ad.format]),
             *(ad.first_shown, ad.last_shown, ad.days_shown),
             *(PREVIEW_CODES[ad.preview.kind], ad.preview.url),
-            *(ad.preview.width, ad.preview.height, 1, 1, None),
+            *(ad.preview.width, ad.preview.height, 1, 1, None, None),
         )
         for ad in read_page(body, now=NOW).ads
     ]
