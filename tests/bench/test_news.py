@@ -77,7 +77,7 @@ def test_old_wordings_cost_nothing(product):  # noqa: F811
                 begun = perf_counter()
                 response = person.get(own[place])
                 times.append((perf_counter() - begun) * 1000)
-                assert "New wording" in response.text or "Changed" in response.text
+                assert "Winter offer" in response.text
         none, many = map(median, spans)
         print(f"\nnews, {title}: {many / none:.2f} times ({none:.0f} to {many:.0f} ms)")
         ratios.append(many / none)
