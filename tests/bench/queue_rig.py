@@ -20,6 +20,7 @@ from ppcfetch.redis.keys import Keys
 from ppcfetch.wiring.connections import MAX_BLOCK
 from tests.bench.raw_worker import GROUP, STREAM
 from tests.support.servers.embedded import libpq
+from tests.support.source import ROOT
 from tests.support.waiting import wait_until
 
 # These jobs belong to no fetch, so only the queue is measured.
@@ -43,6 +44,8 @@ class Queues:
     database: str
     redis: str
     folder: Path
+    source: Path = ROOT
+    """The checkout whose workers run the jobs."""
 
     def __post_init__(self) -> None:
         """Connect."""
@@ -196,6 +199,7 @@ def raw_loops(queues: Queues, count: int) -> Iterator[list[Raw]]:
 
 def _settings(queues: Queues) -> dict[str, str]:
     return {
+        "PYTHONPATH": str(queues.source),
         "PPCFETCH_DATABASE_URL": queues.database,
         "PPCFETCH_REDIS_URL": queues.redis,
         "PPCFETCH_ARCHIVE_URL": "http://127.0.0.1:9",

@@ -1,6 +1,6 @@
 """Pages per CPU second while 20 signed-in people browse a used site without pauses.
 
-This checkout and the baseline serve the same pages of the same data in turn, under gunicorn with
+This checkout and release 0.7.0 serve the same pages of the same data in turn, under gunicorn with
 its default processes and threads. The CPU time is that of the site, PostgreSQL and Redis together.
 The first round fills the caches and is not counted; each round opens other pages.
 """
@@ -14,22 +14,25 @@ import httpx
 import psutil
 import pytest
 
-from tests.bench.baseline import BASELINE, unpack_baseline
+from tests.bench.baseline import GUARDED_RELEASE, MIN_SPEED, run_release, unpack_baseline
 from tests.bench.used_site.visits import PEOPLE, choose_pages, read_ads
 from tests.e2e.plant import Plant
 from tests.support.servers.embedded import flush
 from tests.support.source import ROOT
 
-GOAL, ROUNDS, PAGES_EACH = 2, 3, 15
+ROUNDS, PAGES_EACH = 3, 15
+UPGRADE = "import sys; from tests.bench.used_site import upgrade_site; upgrade_site(sys.argv[1])"
 
 
 @pytest.fixture
 def plants(used_sites, databases, redis_url, tmp_path):
-    """Return the baseline's site and this checkout's."""
+    """Return the earlier release's site and this checkout's."""
     made = []
-    sources = unpack_baseline(tmp_path / "before"), ROOT
+    sources = unpack_baseline(tmp_path / "before", GUARDED_RELEASE), ROOT
     for number, (source, site) in enumerate(zip(sources, used_sites, strict=True), 1):
         url = databases.copy(site)
+        if source != ROOT:
+            run_release(source, "-c", UPGRADE, url)
         (folder := tmp_path / str(number)).mkdir()
         settings = {
             "PYTHONPATH": str(source),
@@ -66,7 +69,7 @@ def browse(site, ads, seed, person):
         for _, address in choose_pages(person, ads, PAGES_EACH, seed):
             page = client.get(address)
             assert page.status_code == 200, address
-            assert "Sign out" in page.text or address.startswith("/reports/"), address
+            assert "Sign out" in page.text, address
 
 
 def test_pages_per_cpu_second(plants, postgres_server, valkey_server):
@@ -84,9 +87,9 @@ def test_pages_per_cpu_second(plants, postgres_server, valkey_server):
             if seed:
                 seconds.update({part: cpu_seconds(parts[part]) - before[part] for part in parts})
     pages = ROUNDS * len(PEOPLE) * PAGES_EACH
-    for name, seconds in zip((BASELINE, "this checkout"), spent, strict=True):
+    for name, seconds in zip((GUARDED_RELEASE, "this checkout"), spent, strict=True):
         each = ", ".join(f"{part} {some / pages * 1000:.1f}" for part, some in seconds.items())
         print(f"\n{name}: {pages / seconds.total():.1f} pages per CPU second; ms a page: {each}")
     ratio = spent[0].total() / spent[1].total()
     print(f"{ratio:.2f} times as many")
-    assert ratio >= GOAL
+    assert ratio >= MIN_SPEED

@@ -24,8 +24,10 @@ from tests.support.source import ROOT
 from tests.support.waiting import wait_until
 from web.http.visitor import cookie_name
 
-GOALS = {"idle memory": 500 / 988, "peak memory": 0.75, "idle transactions": 120 / 585}
+GOALS = {"idle memory": 500 / 988, "idle transactions": 120 / 585}
 """As parts of the baseline's, which took 988 MiB and made 585 transactions a minute."""
+MAX_PEAK_MIB = 1024
+"""Half of the 2 GB that the manual says to rent."""
 MIB = 2**20
 PEOPLE, PAUSE = 20, 1.5
 LIST = [f"ads-{size}.example" for size in range(300, 340)]
@@ -134,7 +136,7 @@ def when_busy(up, database, run):
 
 
 def measure(name, checkout):
-    """Print and return idle memory, peak memory and idle transactions of a checkout."""
+    """Print and return idle memory, idle transactions and peak memory of a checkout."""
     kept = {key: value for key, value in os.environ.items() if not key.startswith("PPCFETCH_")}
     environment, began = kept | {"PYTHONPATH": str(checkout)}, time.monotonic()
     with short_folder() as folder, (folder / "output").open("wb") as out:
@@ -155,7 +157,7 @@ def measure(name, checkout):
         finally:
             up.stop()
     print(f"{name}: peak {told(peak)}; measured in {time.monotonic() - began:.0f} s")
-    return idle.total(), peak.total(), transactions
+    return idle.total(), transactions, peak.total()
 
 
 def told(sizes):
@@ -164,8 +166,10 @@ def told(sizes):
 
 
 def test_memory_and_transactions_against_the_baseline(tmp_path):
-    ours, theirs = measure("this checkout", ROOT), measure(BASELINE, unpack_baseline(tmp_path))
+    *ours, peak = measure("this checkout", ROOT)
+    *theirs, _ = measure(BASELINE, unpack_baseline(tmp_path))
 
     ratios = {name: new / old for name, new, old in zip(GOALS, ours, theirs, strict=True)}
     print(*(f"{name}: {ratio:.2f} times {BASELINE}" for name, ratio in ratios.items()), sep="\n")
     assert {name: ratio for name, ratio in ratios.items() if ratio > GOALS[name]} == {}
+    assert peak <= MAX_PEAK_MIB

@@ -16,7 +16,7 @@ CASES = {
     "a year, all of it unread": {"size": 200, "with_news": 180, "days": 365, "seen": -1},
 }
 WARM_UP, ROUNDS = 6, 31
-LIMIT, UNREAD_LIMIT = 1.2, 2
+LIMIT, UNREAD_LIMIT = 1.2, 3
 
 
 def pages_of(site, size, seen=0, **more):

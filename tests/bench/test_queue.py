@@ -5,6 +5,7 @@ disk, so the ratios vary between machines.
 """
 
 from collections.abc import Iterator
+from contextlib import closing
 from statistics import median, quantiles
 from time import monotonic_ns
 
@@ -12,28 +13,54 @@ import pytest
 
 from ppcfetch.embedded.postgres import EmbeddedPostgres
 from ppcfetch.embedded.valkey import EmbeddedValkey
+from tests.bench.baseline import GUARDED_RELEASE, MIN_SPEED, run_release, unpack_baseline
 from tests.bench.queue_rig import Empty, Queues, Raw, empty_workers, raw_loops
 from tests.support.servers.embedded import Databases, short_folder
 from tests.support.waiting import wait_until
 
 SLOTS = 16
 JOBS = 2_000
-ROUNDS = 3
+ROUNDS, ROUNDS_IN_TURN = 3, 15
 MESSAGES = 150
 MIN_RATIO = 0.25
 
 
 @pytest.fixture(scope="module")
-def queues() -> Iterator[Queues]:
+def servers():
     """Start servers that write every commit to disk."""
     with (
         short_folder() as folder,
         EmbeddedPostgres(folder / "postgres", durable=True) as postgres,
         EmbeddedValkey(folder / "valkey") as valkey,
     ):
-        made = Queues(Databases(postgres).migrated(), valkey.url, folder)
+        yield Databases(postgres), valkey.url, folder
+
+
+@pytest.fixture(scope="module")
+def queues(servers) -> Iterator[Queues]:
+    databases, redis_url, folder = servers
+    with closing(Queues(databases.migrated(), redis_url, folder)) as made:
         yield made
-        made.close()
+
+
+def test_jobs_a_second_against_an_earlier_release(servers, tmp_path):
+    databases, redis_url, folder = servers
+    source, url = unpack_baseline(tmp_path, GUARDED_RELEASE), databases.empty()
+    settings = {"PPCFETCH_DATABASE_URL": url, "PPCFETCH_REDIS_URL": redis_url}
+    run_release(source, "-m", "ppcfetch", "db", "upgrade", **settings)
+    ratios = []
+    with (
+        closing(Queues(url, redis_url.replace("db=0", "db=1"), folder, source)) as earlier,
+        closing(Queues(databases.migrated(), redis_url.replace("db=0", "db=2"), folder)) as ours,
+        empty_workers(earlier, 1, threads=SLOTS),
+        empty_workers(ours, 1, threads=SLOTS),
+    ):
+        for _ in range(1 + ROUNDS_IN_TURN):
+            ratios += [ours.drain(ours.add(JOBS)) / earlier.drain(earlier.add(JOBS))]
+
+    ratio = median(ratios[1:])
+    print(f"\nqueue: {ratio:.2f} times the jobs a second of {GUARDED_RELEASE}")
+    assert ratio >= MIN_SPEED
 
 
 @pytest.mark.parametrize("processes", [1, 2])

@@ -1,7 +1,7 @@
 """A site after a year of use: 300 domains, 300,000 ads, 60,000 of them read, and 20 people.
 
-It is loaded at the schema of release 0.4.0, so that this release can serve the same data, and then
-upgraded as an installation would be. The first of its ten markets alone is a tenth of it.
+It is loaded at the schema of release 0.4.0, so that later releases can serve the same data, and
+then upgraded as an installation would be. The first of its ten markets alone is a tenth of it.
 
 Person n has list n, the session `session-n`, the API key `ppcfetch_key-n`, the report link
 `report-n` and the address personN@mail.example with `PASSWORD`. Person 2 is an operator.
@@ -15,6 +15,7 @@ from sqlalchemy import create_engine
 
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.database.migrate import upgrade
+from ppcfetch.events.activity import count_queued
 from ppcfetch.events.past import fill_past
 from ppcfetch.events.wording_queue import judge_wordings
 from ppcfetch.following.summary import store_missing
@@ -131,7 +132,7 @@ def upgrade_site(url):
     with _connect(url) as connection:
         connection.execute(_SINCE_THE_UPGRADE)
         connection.execute("ANALYZE")
-        for chore in (fill_past, judge_wordings):
+        for chore in (fill_past, count_queued, judge_wordings):
             chore(engine, timedelta(seconds=5))
             connection.execute("ANALYZE")  # as autovacuum would: the new tables are no longer empty
             chore(engine, timedelta(hours=1))

@@ -21,7 +21,7 @@ _SHARES = {
     "/brands/{guarded}": 5,
     "/search?q={brand}": 6,
     "/compare?domains={domain}+{guarded}": 2,
-    "/reports/report-{person}": 2,
+    "/lists/{person}/report?client={client}": 2,
 }
 """Of 100 pages. A search without a match is left out: it alone would decide the baseline's cost."""
 _ADS = """
@@ -47,6 +47,7 @@ def choose_pages(person, ads, count, seed):
             "brand": BRANDS[number],
             "owner": owner_of(number),
             "ad": random.choice(ads[DOMAINS[number]]),
+            "client": DOMAINS[first],
             "guarded": DOMAINS[first + 12],
         }
         yield kind, kind.format(**named)
