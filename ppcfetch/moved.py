@@ -3,12 +3,16 @@
 A row gives either the new name of a module, which is then the very same module under both, or the
 names that have left a module. For each of those it gives the module that has it now, with `:name`
 if that has changed too, or the value of a constant that has no effect any more.
+
+The new name of a package holds for every module below the package. A row about such a module
+therefore stands under the package's new name.
 """
 
 import sys
 from collections.abc import Mapping, Sequence
 from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from importlib.util import find_spec
 from types import ModuleType
 
 
@@ -267,12 +271,26 @@ def install() -> None:
         _add_old_names(sys.modules[name])
 
 
+def _successor(name: str) -> str | None:
+    """Return the new name of a module that has moved, alone or with a package above it."""
+    prefix = name
+    while prefix:
+        if isinstance(row := MOVED.get(prefix), str):
+            return row + name.removeprefix(prefix)
+        prefix = prefix.rpartition(".")[0]
+    return None
+
+
 class _Finder:
-    """Takes over the import of the known modules, and of no other."""
+    """Takes over the import of the known modules and of those in moved packages, and no other."""
 
     def find_spec(
         self, name: str, path: Sequence[str] | None, _target: ModuleType | None = None
     ) -> ModuleSpec | None:
+        if successor := _successor(name):
+            # With the successor's file, so that `python -m` finds the code too.
+            new = find_spec(successor)
+            return new and ModuleSpec(name, _Gone(name, new.origin or ""), origin=new.origin)
         if name not in _KNOWN:
             return None
         spec = PathFinder.find_spec(name, path)
@@ -295,7 +313,7 @@ class _Gone(SourceFileLoader):
     """Loads a module that has no file any more."""
 
     def exec_module(self, module: ModuleType) -> None:
-        if isinstance(successor := MOVED.get(self.name), str):
+        if successor := _successor(self.name):
             sys.modules[self.name] = import_module(successor)
         else:
             _add_old_names(module)

@@ -4,6 +4,7 @@ import re
 import subprocess
 import sys
 from importlib import import_module
+from itertools import accumulate
 from pathlib import Path
 
 import pytest
@@ -62,6 +63,12 @@ def test_every_row_leads_somewhere_and_hides_no_file():
             assert [one for one in row if one in vars(module) or not hasattr(module, one)] == []
 
 
+def test_no_released_name_loads_a_second_copy_of_a_module():
+    modules = [import_module(name) for name in python_names.released()]
+
+    assert [one for one in modules if hasattr(one, "__file__") and not has_file(one.__name__)] == []
+
+
 @pytest.mark.parametrize(
     "name", ["web.nothing", "ppcfetch.catalogue.lists.news", "ppcfetch.catalogue.news.feed"]
 )
@@ -83,7 +90,8 @@ def test_the_product_and_its_tests_import_no_old_name():
         for folder in (*python_names.PACKAGES, "tests")
         for file in (ROOT / folder).rglob("*.py")
         for name in imported_by(file)
-        if name in old and file != Path(__file__)
+        if file != Path(__file__)
+        and not old.isdisjoint(accumulate(name.split("."), "{}.{}".format))
     ]
 
     assert used == []
