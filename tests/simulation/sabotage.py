@@ -12,8 +12,12 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 from py_compile import PycInvalidationMode
+from queue import SimpleQueue
 
 from tests.simulation.mutants import ALL, SEEDS, Mutant
 from tests.support.source import ROOT
@@ -35,23 +39,24 @@ def main() -> int:
     """Return 1 if nothing noticed a sabotage, or the untouched code did not pass."""
     arguments = argparse.ArgumentParser(description=__doc__)
     arguments.add_argument("--only", default="", help="part of a clause, file or test")
-    part = arguments.parse_args().only
-    chosen = [one for one in ALL if part in f"{one.clause} {one.file} {one.caught_by}"]
-    with tempfile.TemporaryDirectory() as folder:
-        copy = Path(folder) / "copy"
-        copy_project(copy)
-        # By hash, because a sabotage may keep the size of a file and the second of its last change.
-        compileall.compile_dir(copy, quiet=1, invalidation_mode=PycInvalidationMode.CHECKED_HASH)
-        limits = {}
-        for catcher in sorted({one.caught_by for one in chosen}):
-            began = time.monotonic()
-            if noticed := run(copy, catcher, None):
-                _print_line(f"without any sabotage {catcher} fails: {noticed}")
-                return 1
-            limits[catcher] = max(MAX_RUN_SECONDS, 3 * (time.monotonic() - began))
-        survivors = [one for one in chosen if not _try(copy, one, limits[one.caught_by])]
-    _print_line(f"\n{len(chosen) - len(survivors)} of {len(chosen)} were noticed")
-    return int(bool(survivors))
+    arguments.add_argument("--jobs", type=int, default=os.cpu_count(), help="copies side by side")
+    given = arguments.parse_args()
+    chosen = [one for one in ALL if given.only in f"{one.clause} {one.file} {one.caught_by}"]
+    by_catcher = defaultdict(list)
+    for mutant in chosen:
+        by_catcher[mutant.caught_by].append(mutant)
+    with tempfile.TemporaryDirectory() as folder, ThreadPoolExecutor(given.jobs) as threads:
+        copies = SimpleQueue()
+        for number in range(min(given.jobs, len(by_catcher))):
+            copy_project(copy := Path(folder) / str(number))
+            # By hash: a sabotage may keep the size of a file and the second of its last change.
+            mode = PycInvalidationMode.CHECKED_HASH
+            compileall.compile_dir(copy, quiet=1, invalidation_mode=mode)
+            copies.put(copy)
+        groups = sorted(by_catcher.values(), key=len, reverse=True)
+        noticed = sum(threads.map(partial(_count_noticed, copies), groups))
+    _print_line(f"\n{noticed} of {len(chosen)} were noticed")
+    return int(noticed < len(chosen))
 
 
 def copy_project(copy: Path, *, compiled: bool = False) -> None:
@@ -106,6 +111,20 @@ def run(copy: Path, catcher: str, timeout: float | None) -> str:
         return ""
     found = NOTICED.search(done.stdout + done.stderr)
     return (found[1] or found[2]) if found else "a crash"
+
+
+def _count_noticed(copies: SimpleQueue[Path], mutants: list[Mutant]) -> int:
+    """Try mutants with one catcher on a free copy. None counts if the catcher fails anyway."""
+    copy, catcher = copies.get(), mutants[0].caught_by
+    began = time.monotonic()
+    try:
+        if failure := run(copy, catcher, None):
+            _print_line(f"without any sabotage {catcher} fails: {failure}")
+            return 0
+        timeout = max(MAX_RUN_SECONDS, 3 * (time.monotonic() - began))
+        return sum(_try(copy, one, timeout) for one in mutants)
+    finally:
+        copies.put(copy)
 
 
 def _try(copy: Path, mutant: Mutant, timeout: float) -> bool:
