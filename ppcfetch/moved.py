@@ -255,6 +255,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "web.reports": _now_in(
         "web.reports.views", "blueprint", "compose", "preview", "share", "revoke", "show"
     ),
+    "web.reports.form": _now_in("ppcfetch.retired.report_choices", "comment_among"),
     "web.watch_list.summary": "web.inbox.summary",
     "web.watch_list.views": "web.inbox.watch_list",
     "web.wsgi": _now_in("ppcfetch.wiring.site_server", "CONFIGURATION", "gunicorn_arguments"),

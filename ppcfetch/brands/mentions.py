@@ -91,11 +91,13 @@ def read_mentions(
     list_id: int | None = None,
     *,
     with_alerted: bool = True,
+    by_quote: bool = False,
 ) -> Sequence[Mention]:
     """Return the mentions in the lists that a person edits, or in one of those lists.
 
     A span's days select the ads that were shown then, and its other limits select news.
     Without `with_alerted`, the ads that the person's brand alerts have found are left out.
+    With `by_quote`, each different text of a rival is a mention of its own.
     """
     only_news = any(one is not None for one in (span.after, span.until, span.known_after))
     values = asdict(span) | {"user": user_id, "list": list_id, "only_news": only_news}
@@ -110,9 +112,9 @@ def read_mentions(
     for row in rows:
         is_allowed = verdicts.get((row.client, row.advertiser_id)) in {Verdict.OWN, Verdict.PARTNER}
         if (row.rival, row.advertiser_id) in own and not is_allowed and _text_of(row):
-            pairs[row.client, row.rival].append(row)
-    names = read_brand_names(connection, {DomainName(rival) for _client, rival in pairs})
-    return [_mention(same, names[rival]) for (_client, rival), same in sorted(pairs.items())]
+            pairs[row.client, row.rival, _text_of(row) if by_quote else ""].append(row)
+    names = read_brand_names(connection, {DomainName(rival) for _client, rival, _text in pairs})
+    return [_mention(same, names[same[0].rival]) for _key, same in sorted(pairs.items())]
 
 
 def read_own_accounts(connection: Connection, keys: Collection[Key], user_id: int) -> set[Key]:

@@ -131,6 +131,7 @@ def read_changes(
     period: Period,
     author: int,
     *,
+    names: Mapping[str, str] | None = None,
     in_detail: Collection[DomainName],
     with_acts: bool = True,
 ) -> Sequence[Changes]:
@@ -165,6 +166,7 @@ def read_changes(
         *with_details(connection, [one for own in detailed for one in own[:_LISTED]]),
         *with_details(connection, list(others), ads=0),
     ]
+    shown = [_renamed(one, names or {}) for one in shown]
     places = {one.id: place for place, one in enumerate(ranked)}
     rows = {
         domain: [replace(_of_event(one, period), place=places[one.id]) for one in own]
@@ -239,6 +241,11 @@ def _is_told(event: Event) -> bool:
     if event.kind is Kind.ADVERTISER_ACTIVE:
         return event.away_since is None and event.verdict is not Verdict.OWN
     return event.row.is_reported
+
+
+def _renamed(event: Event, names: Mapping[str, str]) -> Event:
+    """Return an event whose sentence calls its domain as the report does."""
+    return replace(event, brand=names.get(event.domain.name, event.brand))
 
 
 def _kind(event: Event) -> ChangeKind:

@@ -1,19 +1,25 @@
-"""What a person last chose for the report to each client. The form starts from it."""
+"""What a person last chose for the report to each client. The form starts from it.
+
+Names and pins are presets of the list, which all its editors share.
+"""
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
+import msgspec
 from sqlalchemy import Engine, text
 
 from ppcfetch.database.engine import translated
 from ppcfetch.domain_name import DomainName
-from ppcfetch.following.scope import listed_for
+from ppcfetch.following.scope import editable_by, listed_for
+from ppcfetch.reports.edits import Edits, domain_in, without_hidden_names
+from ppcfetch.reports.period import Period
 from ppcfetch.reports.report import Brief
 from ppcfetch.verdicts.names import Likeness, likeness
 from ppcfetch.words import plain
 
 _OF_LIST = text(f"""
-SELECT client, client_name, title, sender, unticked, ARRAY(
+SELECT client, client_name, title, sender, unticked, draft, ARRAY(
     SELECT domain FROM ({listed_for(":user")}) listed
     WHERE list_id = :list AND domain = ANY(rivals) ORDER BY domain
 ) AS rivals
@@ -32,19 +38,52 @@ GROUP BY business ORDER BY count(*) DESC, business
 """)
 
 _REMEMBER = text(f"""
-INSERT INTO report_choices (user_id, list_id, client, rivals, title, sender, unticked, client_name)
+INSERT INTO report_choices (
+    user_id, list_id, client, rivals, title, sender, unticked, client_name, draft
+)
 SELECT :user, list_id, domain, CAST(:rivals AS text[]), :title, :sender, CAST(:unticked AS text[]),
-    :client_name
+    :client_name, CAST(:draft AS jsonb)
 FROM ({listed_for(":user")}) listed WHERE list_id = :list AND domain = :client FOR KEY SHARE
 ON CONFLICT (user_id, list_id, client) DO UPDATE SET rivals = excluded.rivals,
     title = excluded.title, sender = excluded.sender, unticked = excluded.unticked,
-    client_name = excluded.client_name, chosen_at = excluded.chosen_at
+    client_name = excluded.client_name, chosen_at = excluded.chosen_at, draft = excluded.draft
+""")
+
+_PRESETS = text(f"""
+SELECT domain, name, pins FROM report_presets JOIN ({listed_for(":user")}) listed
+USING (list_id, domain) WHERE list_id = :list
+""")
+
+_CHANGE_PRESET = text(f"""
+INSERT INTO report_presets AS preset (list_id, domain, name, pins)
+SELECT list_id, domain, coalesce(:name, ''), CAST(:added AS text[]) FROM list_domains
+WHERE list_id = :list AND domain = :domain
+    AND list_id IN (SELECT id FROM ({editable_by(":user")}) edited)
+FOR KEY SHARE
+ON CONFLICT (list_id, domain) DO UPDATE SET name = coalesce(:name, preset.name), pins = ARRAY(
+    SELECT unnest(preset.pins || excluded.pins) EXCEPT SELECT unnest(CAST(:removed AS text[]))
+)
 """)
 
 
 @dataclass(frozen=True, slots=True)
+class Draft:
+    """The choices that hold only for the period of the report in which they were made."""
+
+    period: Period
+    comment: str
+    ticked: frozenset[str]
+    edits: Edits
+
+    @classmethod
+    def of(cls, brief: Brief) -> "Draft":
+        """Return that part of a brief."""
+        return cls(brief.period, brief.comment, frozenset(brief.ticked or ()), brief.edits)
+
+
+@dataclass(frozen=True, slots=True)
 class Choices:
-    """The choices that hold for the next period too. A comment does not."""
+    """The choices that hold for the next period too, and the draft of the latest period."""
 
     client: DomainName
     rivals: Sequence[DomainName]
@@ -54,6 +93,7 @@ class Choices:
     unticked: Collection[str]
     """Findings, rows about rivals, and the IDs of saved ads."""
     client_name: str = ""
+    draft: Draft | None = None
 
 
 class ReportChoices:
@@ -74,6 +114,7 @@ class ReportChoices:
                 row.sender,
                 frozenset(row.unticked),
                 row.client_name,
+                row.draft and msgspec.convert(row.draft, Draft),
             )
             for row in rows
         ]
@@ -93,5 +134,38 @@ class ReportChoices:
         """Store the choices of a report that was shown or shared."""
         values = {"title": brief.title, "sender": brief.sender, "unticked": sorted(unticked)}
         values["client_name"] = brief.client_name
+        values["draft"] = msgspec.json.encode(Draft.of(brief), order="sorted").decode()
         with translated(), self._engine.begin() as connection:
             connection.execute(_REMEMBER, brief.values | values)
+
+    def presets(self, list_id: int, user_id: int) -> Edits:
+        """Return the names and pins of a list that a person sees."""
+        with translated(), self._engine.connect() as connection:
+            rows = connection.execute(_PRESETS, {"list": list_id, "user": user_id}).all()
+        names = {row.domain: row.name for row in rows if row.name}
+        return Edits(names, frozenset(key for row in rows for key in row.pins))
+
+    def change_presets(self, brief: Brief, before: Edits) -> None:
+        """Store the names and pins that differ from `before`, if the author may edit the list."""
+        now = brief.edits
+        renamed = {domain for domain, _name in now.names.items() ^ before.names.items()}
+        added, removed = now.pins - before.pins, before.pins - now.pins
+        changes = [
+            {
+                "user": brief.user_id,
+                "list": brief.list_id,
+                "domain": domain,
+                "name": now.names.get(domain, "") if domain in renamed else None,
+                "added": [key for key in added if domain_in(key) == domain],
+                "removed": [key for key in removed if domain_in(key) == domain],
+            }
+            for domain in sorted(renamed.union(map(domain_in, added | removed)))
+        ]
+        if changes:
+            with translated(), self._engine.begin() as connection:
+                connection.execute(_CHANGE_PRESET, changes)
+
+    def without_hidden_names(self, list_id: int, edits: Edits) -> Edits:
+        """Return edits as a link shows them."""
+        with translated(), self._engine.connect() as connection:
+            return without_hidden_names(connection, list_id, edits)

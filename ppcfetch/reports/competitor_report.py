@@ -28,6 +28,7 @@ from ppcfetch.reports.changes import (
 )
 from ppcfetch.reports.current_offers import Shop, read_shops_of_report
 from ppcfetch.reports.facts import Facts, read_facts, with_newest_ads
+from ppcfetch.reports.mention_rows import MentionRows, read_mention_rows, with_mentions
 from ppcfetch.reports.period import DAY, Period
 from ppcfetch.reports.report import RIVALS, Brief, Report, read_shown_saved, read_standings
 from ppcfetch.reports.trends import Trend, read_trends
@@ -84,6 +85,14 @@ class CompetitorReport:
     more_shops: int = 0
     facts: Mapping[DomainName, Facts] = field(default_factory=dict)
     """The client first, then the rivals with the most running ads."""
+    mentions: Sequence[MentionRows] = ()
+    """The ads in which rivals name the client. Only the ticked ones are among the changes."""
+
+    @property
+    def offered_rows(self) -> Sequence[Change]:
+        """The rows that the author can tick and reword."""
+        changes = (row for one in self.choices for row in (*one.listed, *one.further))
+        return [*(row for one in self.mentions for row in one.rows), *changes]
 
     @property
     def counts(self) -> Counter[ChangeKind]:
@@ -96,14 +105,19 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
     basis = read_standings(connection, brief)
     domains = [one.domain for one in basis.standings]
     rivals = [one for one in domains if one != brief.client]
+    usual = read_brand_names(connection, {*domains, *basis.unchecked_names})
+    names = {domain: brief.edits.names.get(domain, name) for domain, name in usual.items()}
+    mentions = read_mention_rows(connection, brief, names)
     every = read_changes(
         connection,
         rivals,
         brief.period,
         brief.user_id,
+        names=names,
         in_detail=rivals[:RIVALS],
         with_acts=brief.with_acts,
     )
+    every = list(map(brief.edits.promote, every))
     unconfirmed = (
         set() if brief.ticked is None else unconfirmed_keys(every).difference(brief.ticked)
     )
@@ -120,7 +134,7 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
     return CompetitorReport(
         brief=brief,
         made_at=basis.made_at,
-        changes=changes,
+        changes=with_mentions(changes, mentions, brief.ticked or ()),
         faces={domain: one.ads[0] for domain, one in facts.items() if one.ads},
         brand_uses=read_brand_uses(connection, brief, brief.findings),
         compared=_compare(connection, basis),
@@ -129,7 +143,8 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
         examples=[Example(ads[one.key], one.note) for one in saved if one.key in ads],
         is_unfinished=is_unfinished(connection, domains),
         choices=choices,
-        names=read_brand_names(connection, {*domains, *facts}),
+        names=names,
+        mentions=mentions,
         left_out=left_out,
         facts=facts,
         shops=Unticked(left_out, choices).shorten_quotes(connection, shops),

@@ -19,10 +19,12 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.events.selection import read_tracking_began
 from ppcfetch.prices.benefits import Benefit as Benefit  # noqa: PLC0414 - offered here too
 from ppcfetch.prices.benefits import measure_terms
+from ppcfetch.reports.edits import domain_in
 from ppcfetch.reports.offer_selection import OfferSelection
 from ppcfetch.reports.offers import Offer, quote_offers
 from ppcfetch.reports.period import Period
-from ppcfetch.reports.report import RIVALS, Report
+from ppcfetch.reports.pins import select_pinned
+from ppcfetch.reports.report import RIVALS, Brief, Report
 
 _CHECKED = text("""
 SELECT domain, checked_at,
@@ -36,6 +38,8 @@ FROM domains WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at >= :sta
 
 _IN_REPORT = 3
 """The most offers with one benefit that a report shows of a shop."""
+_FOUND = 12
+"""Offers that a search shows."""
 _ROW_KINDS = ("running", "wording_new", "wording_changed")
 """In the keys of those rows of a report that quote a running offer."""
 
@@ -57,6 +61,8 @@ class CurrentOffer:
     """Whether that day is before the domain's first check, and so only the first day of an ad."""
     rank: int = 1
     """Among the shop's offers with this benefit and unit. The best for the buyer is 1."""
+    pin: str = ""
+    """The key under which a report's author has pinned it, perhaps with an earlier amount."""
 
     def key_among(self, unticked: Collection[str]) -> str:
         """Return its name for a report's author: that of an unticked row about it, if any."""
@@ -77,15 +83,16 @@ class Shop:
     is_read: bool = False
     """Whether the words of any of its ads are known, or it has no ads."""
     offers: Sequence[CurrentOffer] = ()
-    """Those in most ads first."""
+    """Pinned ones first, then those in most ads."""
     doubted: int = 0
     """Offers that are left out because their number may be misread."""
     counts: Mapping[Benefit, int] = field(default_factory=dict, hash=False)
     """How many offers it has with each benefit, since a page reads only the first."""
 
     def in_most_ads(self, benefit: Benefit, most: int) -> tuple[Sequence[CurrentOffer], int]:
-        """Return the offers that stand in most ads, and how many more there are."""
+        """Return the pinned offers and those in most ads, and how many more there are."""
         own = [one for one in self.offers if one.benefit == benefit]
+        most = max(most, sum(bool(one.pin) for one in own))
         return own[:most], self.counts.get(benefit, len(own)) - len(own[:most])
 
     def best(self, benefit: Benefit, most: int) -> tuple[Sequence[CurrentOffer], int]:
@@ -119,14 +126,41 @@ def _quote_shops(
 
 
 def read_shops_of_report(connection: Connection, basis: Report) -> Sequence[Shop]:
-    """Return the client, and the rivals with the most ads."""
+    """Return the client, the rivals with the most ads, and any other with a pinned offer."""
     brief, checked = basis.brief, (one.domain for one in basis.standings)
-    domains = [*dict.fromkeys([brief.client, *checked, *basis.unchecked_names])][: 1 + RIVALS]
+    every = [*dict.fromkeys([brief.client, *checked, *basis.unchecked_names])]
+    with_pins = set(map(domain_in, brief.edits.pins))
+    domains = [one for place, one in enumerate(every) if place <= RIVALS or one.name in with_pins]
     selection = OfferSelection(connection, domains, brief.period, brief.user_id)
     # The author of an earlier release's link has seen the lowest prices, and could untick no other.
     select = selection.current if brief.with_acts else selection.best
-    client, *rivals = _quote_shops(selection, domains, select(domains, _IN_REPORT))
-    return [replace(client, name=brief.client_name or client.name), *rivals]
+    pins, rows = {}, {}
+    for domain in domains:
+        for key, row in sorted(select_pinned(selection, domain, brief.edits.pins).items()):
+            pins[row.domain, row.topic], rows[row.domain, row.topic] = key, row
+    rows |= {(row.domain, row.topic): row for row in select(domains, _IN_REPORT)}
+    names = {**brief.edits.names, brief.client.name: brief.client_name}
+    return [
+        replace(
+            shop,
+            name=names.get(shop.domain.name) or shop.name,
+            offers=tuple(
+                replace(one, pin=pins.get((shop.domain.name, one.offer.topic), ""))
+                for one in shop.offers
+            ),
+        )
+        for shop in _quote_shops(selection, domains, list(rows.values()))
+    ]
+
+
+def find_offers(
+    connection: Connection, brief: Brief, domain: DomainName, words: str
+) -> tuple[Sequence[CurrentOffer], int]:
+    """Return a shop's first current offers that have all these words, and how many more do."""
+    selection = OfferSelection(connection, [domain], brief.period, brief.user_id)
+    rows = selection.find(domain, words=words, most=_FOUND)
+    [shop] = _quote_shops(selection, [domain], rows)
+    return shop.offers, rows[0].found - len(rows) if rows else 0
 
 
 def fill_shops(

@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+import msgspec
 from sqlalchemy import Engine, Row, text
 
 from ppcfetch.accounts.tokens import token_hash
@@ -20,6 +21,7 @@ from ppcfetch.database.places import count_alone
 from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.following.scope import listed_for, visible_to
+from ppcfetch.reports.edits import Edits, without_hidden_names
 from ppcfetch.reports.period import Period
 from ppcfetch.reports.report import Brief, not_listed, require_rivals
 from ppcfetch.reports.saved_ads import SavedAd, read_saved
@@ -36,11 +38,11 @@ WHERE list_id = :list AND domain = :client FOR SHARE
 _CREATE = text(f"""
 INSERT INTO reports (
     user_id, list_id, client, first_day, last_day, rivals, sender, comment, with_changes,
-    title, notes, findings, client_name, unticked, ticked, with_acts
+    title, notes, findings, client_name, unticked, ticked, with_acts, edits
 )
 SELECT :user, :list, :client, :first, :last, CAST(:rivals AS text[]), :sender, :comment, :changes,
     :title, CAST(:notes AS jsonb), CAST(:findings AS text[]), :client_name,
-    CAST(:unticked AS text[]), CAST(:ticked AS text[]), :acts
+    CAST(:unticked AS text[]), CAST(:ticked AS text[]), :acts, CAST(:edits AS jsonb)
 WHERE (SELECT count(*) FROM reports WHERE user_id = :user AND list_id = :list) < {MAX_LINKS}
 """)
 
@@ -78,6 +80,7 @@ class ReportLinks:
             "comment": brief.comment,
             "changes": brief.with_changes,
             "acts": brief.with_acts,
+            "edits": msgspec.json.encode(brief.edits, order="sorted").decode(),
             "title": brief.title,
             "notes": json.dumps({one.id: one.note for one in brief.saved}),
             "findings": sorted(brief.findings),
@@ -109,8 +112,9 @@ class ReportLinks:
             if row is None:
                 return None
             saved = read_saved(connection, row.list_id, row.user_id) if row.notes else ()
-        ticked = [one for one in saved if str(one.id) in row.notes]
-        return _brief(row, [replace(one, note=row.notes[str(one.id)]) for one in ticked])
+            ticked = [one for one in saved if str(one.id) in row.notes]
+            brief = _brief(row, [replace(one, note=row.notes[str(one.id)]) for one in ticked])
+            return replace(brief, edits=without_hidden_names(connection, row.list_id, brief.edits))
 
     def revoke(self, list_id: int, user_id: int, link_id: int) -> bool:
         """Delete one of a person's links; return whether they had it."""
@@ -137,4 +141,5 @@ def _brief(row: Row[Any], saved: Sequence[SavedAd] = ()) -> Brief:
         client_name=row.client_name,
         unticked=frozenset(row.unticked),
         ticked=None if row.ticked is None else frozenset(row.ticked),
+        edits=msgspec.convert(row.edits or {}, Edits),
     )

@@ -9,8 +9,7 @@ from ppcfetch.errors import NotAllowedNow, PreviewUnreadable
 from ppcfetch.reports.logo_picture import MAX_LOGO_PIXELS, MAX_WEBP_PIXELS, LogoPicture, make_logo
 from ppcfetch.words import _
 
-MAX_LOGO_BYTES = 2 * 2**20
-"""Of the form that uploads one."""
+MAX_LOGO_BYTES = 4 * 2**20
 LOGO_RULE = _(
     "A logo is a PNG, JPEG, GIF or WebP file of up to {} MiB and {} megapixels (WebP: {})."
 ).format(MAX_LOGO_BYTES // 2**20, MAX_LOGO_PIXELS // 10**6, MAX_WEBP_PIXELS // 10**6)

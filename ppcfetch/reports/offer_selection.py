@@ -7,6 +7,7 @@ Most of a retailer's runs are steady: nothing about them has changed in the peri
 counted and sorted by their stored columns, so that a page costs little more than what has changed.
 """
 
+import re
 from collections import defaultdict
 from collections.abc import Collection, Sequence
 from typing import Any
@@ -216,6 +217,27 @@ FROM shops CROSS JOIN LATERAL (
 ORDER BY ads DESC, cost, topic
 """)
 
+# An offer has a word if one of its phrases has it, or the headline that is quoted with that phrase.
+_FOUND = planned_once(f"""
+WITH shops AS MATERIALIZED ({_SHOPS})
+SELECT name AS domain, true AS is_owners, false AS has_ended, 'running' AS state, NULL AS event_id,
+    ranked.*, count(*) OVER () AS found
+FROM shops CROSS JOIN LATERAL (
+    SELECT *, count(*) OVER (PARTITION BY benefit) AS alike,
+        row_number() OVER (PARTITION BY benefit, unit ORDER BY cost, ads DESC, topic) AS rank
+    FROM ({_RUNNING}) running WHERE NOT is_doubted
+) ranked
+WHERE (topic = ANY(CAST(:topics AS integer[]))) IS NOT false
+    AND (CAST(:patterns AS text[]) = '{{}}' OR EXISTS (
+        SELECT FROM offer_ads shown
+        JOIN phrases said ON (said.domain, said.id) = (shown.domain, shown.phrase_id)
+        WHERE shown.domain = name AND shown.topic = ranked.topic AND concat_ws(' ', said.text, (
+            SELECT text FROM phrases WHERE domain = said.domain AND id = said.name_id
+        )) ILIKE ALL (CAST(:patterns AS text[]))
+    ))
+ORDER BY ads DESC, cost, topic LIMIT :most
+""")
+
 # The runs count an ad again if it dropped the offer and took it up later, which is subtracted here.
 _DETAILS = planned_once(f"""
 SELECT nullif(run.first_day, '-infinity') AS first_day, shown.*, event.*,
@@ -306,6 +328,19 @@ class OfferSelection:
     def best(self, domains: Sequence[DomainName], most: int) -> Sequence[Row[Any]]:
         """Return so many of the best `current` offers for the buyer, of each benefit and unit."""
         return self._select(_ALL_CURRENT, domains, str(self.period.last), most=most)
+
+    def find(
+        self,
+        domain: DomainName,
+        *,
+        topics: Sequence[int] | None = None,
+        words: str = "",
+        most: int | None = None,
+    ) -> Sequence[Row[Any]]:
+        """Return the confirmed `current` offers with some topics or words. `found` counts all."""
+        patterns = ["%" + re.sub(r"[%_\\]", r"\\\g<0>", word) + "%" for word in words.split()]
+        last = str(self.period.last)
+        return self._select(_FOUND, [domain], last, topics=topics, patterns=patterns, most=most)
 
     def details(self, offers: Sequence[Row[Any]]) -> Sequence[Row[Any]]:
         """Return the days, the latest ads and the last move of each of these offers."""

@@ -1,7 +1,7 @@
 """Compare a client with its rivals. A report has a bounded size, however long the list is."""
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
@@ -12,6 +12,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.following.scope import followed_by, listed_for
 from ppcfetch.reports.chapter import Chapter, read_chapter
+from ppcfetch.reports.edits import Edits
 from ppcfetch.reports.period import Period
 from ppcfetch.reports.saved_ads import SavedAd
 from ppcfetch.reports.typed import parse_line, parse_lines
@@ -102,6 +103,7 @@ class Brief:
 
     Links of earlier releases do not, and have the lowest prices.
     """
+    edits: Edits = field(default_factory=Edits)
 
     @property
     def values(self) -> dict[str, object]:

@@ -1,9 +1,12 @@
-"""Retired names of `ppcfetch.reports`."""
+"""Retired names of `ppcfetch.reports` and `web.reports`."""
+
+from collections.abc import Mapping, Sequence
 
 from sqlalchemy import Connection, text
 
 from ppcfetch.domain_name import DomainName
 from ppcfetch.following.scope import listed_for
+from ppcfetch.reports.links import Link
 from ppcfetch.reports.report import COMPARED
 
 _CHOICES = text(f"""
@@ -16,3 +19,12 @@ def read_choices(connection: Connection, list_id: int, user_id: int) -> list[Dom
     """Return the first domains of a list, to choose the client and its rivals from."""
     names = connection.scalars(_CHOICES, {"list": list_id, "user": user_id})
     return [DomainName(name) for name in names]
+
+
+def comment_among(links: Sequence[Link], form: Mapping[str, str]) -> str:
+    """Return the comment of the latest link for the same client and period."""
+    wanted = form["client"], form["from"], form["to"]
+    for brief in (link.brief for link in links):
+        if (brief.client.name, str(brief.period.first), str(brief.period.last)) == wanted:
+            return brief.comment
+    return ""

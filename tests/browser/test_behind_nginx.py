@@ -82,7 +82,7 @@ def test_a_person_signs_in_sees_a_domain_fill_and_shares_a_report(window, plant,
     page.locator("[name=domains]").fill(DOMAIN)
     page.get_by_role("button", name="Continue").click()
     page.locator("main button.main").click()
-    for name in ("Client report", "Show report", "Create secret link"):
+    for name in ("Client report", "Create secret link"):
         page.get_by_text(name, exact=True).click()
     client.goto(link := page.locator(".hist a").get_attribute("href"))
 

@@ -68,11 +68,8 @@ def test_a_report_is_shared_printed_and_revoked(author, window, address):
     author.get_by_role("link", name="Save to a list").click()
     author.get_by_label("Note").fill("Worth copying")
     author.get_by_role("button", name="Save ad").click()
-    for name in ("Client report", "Show report", "Create secret link"):
+    for name in ("Client report", "Create secret link"):
         author.get_by_text(name, exact=True).click()
-    author.evaluate("() => { window.print = () => { window.isPrinted = true } }")
-    author.get_by_role("button", name="Save as PDF").click()
-    assert author.evaluate("window.isPrinted")
     client = window(390)
 
     requests = receive(client, author.locator(".hist a").get_attribute("href"))

@@ -202,7 +202,7 @@ def report_to_a_client(reader):
     reader.fill("Sender", SENDER)
     reader.fill("Comment", COMMENT)
     reader.see("Last month", "button")
-    reader.press("Show report")
+    expect(page.get_by_role("article")).to_contain_text(COMMENT)
     reader.picture("report", reader.see("and its rivals"), 960)
     reader.press("Create secret link")
     reader.see("Revoke", "button")

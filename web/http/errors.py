@@ -133,7 +133,7 @@ def _limit_passed() -> str:
         return _("A form may have at most {} fields.").format(request.max_form_parts)
     size = f"{most / 2**20:g} MiB" if most >= 2**20 else f"{most / 2**10:g} KiB"
     if request.endpoint == "reports.change_logo":
-        return f"{_('That is too large.')} {LOGO_RULE}"
+        return f"{_('That is too large.')} {LOGO_RULE} {_('Go back to find what you typed.')}"
     if request.endpoint == "lists.preview":
         return _(
             "That is too large: the limit is {}. Keep only the column with the domains, or copy"

@@ -29,7 +29,8 @@ LARGE_FORMS = {
         2 * 1024 * 1024,
     ),
     **dict.fromkeys(("reports.preview", "reports.share"), 512 * 1024),
-    "reports.change_logo": MAX_LOGO_BYTES + 512 * 1024,
+    # More than a logo may have, so that a refusal can give back what was typed.
+    "reports.change_logo": 2 * MAX_LOGO_BYTES,
 }
 """The most bytes of the forms that may be larger than others, by route."""
 SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS"})

@@ -181,7 +181,7 @@ ROUTES = (
     ("pages.watch_feed", "30 per minute", visitor_network),
     ("reports.change_logo", "10 per minute", user_or_network),
     ("reports.compose", "30 per minute", user_or_network),
-    ("reports.preview", "30 per minute", user_or_network),
+    ("reports.preview", "60 per minute", user_or_network),
     ("reports.revoke", "60 per minute", user_or_network),
     ("reports.share", "30 per minute", user_or_network),
     ("reports.show", "30 per minute", visitor_network),

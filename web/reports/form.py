@@ -14,8 +14,10 @@ from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.events.selection import read_ads_by_key
 from ppcfetch.following.roles import Roles
 from ppcfetch.reports.brand_use import read_brand_uses
-from ppcfetch.reports.choices import ReportChoices
+from ppcfetch.reports.choices import Draft, ReportChoices
+from ppcfetch.reports.edits import Edits, parse_edits
 from ppcfetch.reports.links import Link
+from ppcfetch.reports.mention_rows import read_mentions_of_client
 from ppcfetch.reports.period import Period
 from ppcfetch.reports.report import (
     COMPARED,
@@ -30,13 +32,12 @@ from ppcfetch.words import _, number, plural
 from web.http.visitor import require_user, services
 from web.lists.saved_ads import saved_ads
 from web.pages.ad import title_of
+from web.reports.edit_fields import ROW_KEY, edits_in, fields_of
 
 _OFFERED, _TICKED = 100, 12
 """Findings that have a box, and those of them that are ticked at first."""
 _UNTICKED = 5_000
 """What is remembered as unticked for one client."""
-_ROW = re.compile(r"[\w.-]{1,253}/\w{1,30}", re.ASCII)
-"""The key of a row about a rival."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,13 +103,22 @@ def fill_in(
     return form, last.unticked if last else ()
 
 
-def comment_among(links: Sequence[Link], form: MultiDict[str, str]) -> str:
-    """Return the comment of the latest link for the same client and period."""
-    wanted = form["client"], form["from"], form["to"]
-    for brief in (link.brief for link in links):
-        if (brief.client.name, str(brief.period.first), str(brief.period.last)) == wanted:
-            return brief.comment
-    return ""
+def restore_draft(
+    list_id: int, links: Sequence[Link], form: MultiDict[str, str], *, can_edit: bool
+) -> None:
+    """Add to a new form the list's presets, and what was last typed for its client and period."""
+    user, choices = require_user(), report_choices()
+    earlier = [(one.client, one.draft) for one in choices.of_list(list_id, user.id) if one.draft]
+    earlier += [(one.brief.client, Draft.of(one.brief)) for one in links]
+    draft = next((one for client, one in earlier if _is_about(form, client, one.period)), None)
+    edits = choices.presets(list_id, user.id)
+    if draft:
+        form.setdefault("comment", draft.comment)
+        form.setlistdefault("confirmed", sorted(draft.ticked))
+        lasting = edits if can_edit else draft.edits
+        edits = Edits(lasting.names, lasting.pins, draft.edits.lead, draft.edits.wordings)
+    for name, values in fields_of(choices.without_hidden_names(list_id, edits)).lists():
+        form.setlistdefault(name, values)
 
 
 def brief_of(list_id: int, form: MultiDict[str, str]) -> Brief:
@@ -125,6 +135,7 @@ def brief_of(list_id: int, form: MultiDict[str, str]) -> Brief:
         comment=parse_comment(form.get("comment", "")),
         title=parse_title(form.get("title", "")),
         client_name=parse_client_name(form.get("client_name", "")),
+        edits=report_choices().without_hidden_names(list_id, parse_edits(edits_in(form))),
     )
 
 
@@ -141,13 +152,17 @@ def read_ticks(
     every = saved_ads().of_list(brief.list_id, brief.user_id)
     saved = {str(one.id): one for one in every if one.domain in named}
     found = read(read_brand_uses, brief)
+    if found:  # A rival that only names the client has its box at the top of the form.
+        mentions = read(read_mentions_of_client, brief)
+        rivals = {key for one in mentions for key in (one.advertiser_id, one.rival.name)}
+        found = [one for one in found if one.to_client or one.target not in rivals]
     uses = {one.target: one for one in found[:_OFFERED]}
-    confirmed = set(filter(_ROW.fullmatch, form.getlist("confirmed")))
+    confirmed = set(filter(ROW_KEY.fullmatch, form.getlist("confirmed")))
     if len(confirmed) > _UNTICKED:
         raise NotAllowedNow(_("At most {} rows can be ticked.").format(number(_UNTICKED)))
     ticked = confirmed.union(form.getlist("ticked"))
     offered = set(form.getlist("was_ticked"))
-    rows = set(filter(_ROW.fullmatch, offered))
+    rows = set(filter(ROW_KEY.fullmatch, offered))
     left_out = {*unticked, *offered & {*saved, *uses, *rows}} - ticked
     if len(left_out) > _UNTICKED:
         raise NotAllowedNow(_("At most {} rows can be unticked.").format(number(_UNTICKED)))
@@ -163,7 +178,7 @@ def read_ticks(
             brief,
             saved=[one for key, one in saved.items() if key in ticked],
             findings=ticked & set(uses),
-            unticked=set(filter(_ROW.fullmatch, left_out)),
+            unticked=set(filter(ROW_KEY.fullmatch, left_out)),
             ticked=confirmed,
         ),
         saved=[
@@ -192,6 +207,11 @@ def require_same_notes(brief: Brief, form: MultiDict[str, str]) -> None:
     shown = form.get("note_hashes", "").split()
     if shown and any(_note_hash(one) not in shown for one in brief.saved):
         raise NotAllowedNow(_("A note has changed meanwhile. Read it, then create the link again."))
+
+
+def _is_about(form: MultiDict[str, str], client: DomainName, period: Period) -> bool:
+    days = str(period.first), str(period.last)
+    return form["client"] in {client.name, client.unicode} and (form["from"], form["to"]) == days
 
 
 def _suggested_name(client: str, clients: Sequence[DomainName]) -> str:

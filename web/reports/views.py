@@ -1,6 +1,10 @@
 """Client reports: the page on which one is made, and its secret link."""
 
+from collections.abc import Collection
+from contextlib import suppress
+from dataclasses import replace
 from http import HTTPStatus
+from urllib.parse import urlencode
 from uuid import UUID
 
 from flask import Blueprint, Response, g, redirect, render_template, request, url_for
@@ -12,8 +16,9 @@ from ppcfetch.errors import InvalidDomain, NotAllowedNow, NotFound
 from ppcfetch.events.history import describe_wording_limit
 from ppcfetch.following.roles import read_roles
 from ppcfetch.reports.competitor_report import CompetitorReport, read_competitor_report
+from ppcfetch.reports.edits import MAX_NAME, MAX_PINS, MAX_WORDING
 from ppcfetch.reports.links import ReportLinks
-from ppcfetch.reports.logos import LOGO_RULE, Logos
+from ppcfetch.reports.logos import LOGO_RULE, MAX_LOGO_BYTES, Logos
 from ppcfetch.reports.period import DAY
 from ppcfetch.reports.report import COMPARED, MAX_COMMENT, MAX_SENDER, MAX_TITLE, read_report
 from ppcfetch.verdicts.words import VERDICTS
@@ -21,18 +26,24 @@ from ppcfetch.words import _
 from web.http.notes import Note, leave_note
 from web.http.visitor import keep_private, require_user, services, site
 from web.lists.periods import describe_early_end, named_periods
+from web.reports.edit_fields import edits_in, presets_in, unshown_fields
 from web.reports.form import (
+    Ticks,
     brief_of,
-    comment_among,
     fill_in,
     read_ticks,
     report_choices,
     require_same_notes,
+    restore_draft,
     rivals_in,
 )
+from web.reports.offer_search import parse_search, search_offers
 from web.reports.words import words_of
 
 blueprint = Blueprint("reports", __name__)
+
+_SCOPE = {"client", "from", "to", "rival", "rivals", "ticked", "was_ticked", "confirmed"}
+"""The fields that say which rows and offers a form has."""
 
 
 @blueprint.get("/lists/<int:list_id>/report")
@@ -43,7 +54,10 @@ def compose(list_id: int) -> tuple[str, int]:
 
 @blueprint.post("/lists/<int:list_id>/report")
 def preview(list_id: int) -> tuple[str, int]:
-    """Show the same for a form, whose rivals and comment may not fit into an address."""
+    """Show the same for a form, whose rivals and comment may not fit into an address.
+
+    With `print`, show the report alone, which is how a browser without scripts saves a PDF.
+    """
     return _page(list_id, request.form)
 
 
@@ -56,10 +70,12 @@ def share(list_id: int) -> Answer | tuple[str, int]:
     try:
         ticks = read_ticks(brief_of(list_id, request.form), form, unticked, suggests=False)
         require_same_notes(ticks.brief, form)
-        _links().create(ticks.brief)
+        brief = ticks.brief
+        named = {one.name for one in (brief.client, *(brief.rivals or ()))}
+        _links().create(replace(brief, edits=brief.edits.of_domains(named)))
     except (InvalidDomain, NotAllowedNow) as refusal:
         return _page(list_id, request.form, str(refusal))
-    report_choices().remember(ticks.brief, ticks.unticked)
+    _remember(ticks, form)
     g.back += f"&from={ticks.brief.period.first}&to={ticks.brief.period.last}"
     ready = _("The link is ready: it is the first one below.")
     return _back(f"{ready} {describe_early_end(form['to'], ticks.brief.period)}".strip())
@@ -76,7 +92,7 @@ def revoke(list_id: int, link_id: int) -> Answer:
 
 @blueprint.post("/lists/<int:list_id>/report/logo")
 def change_logo(list_id: int) -> tuple[str, int]:
-    """Replace or remove the person's logo, and show the report again with its comment."""
+    """Replace or remove the person's logo, and show the report again with all choices."""
     _enter(list_id)
     user, file = require_user(), request.files.get("logo")
     try:
@@ -118,18 +134,32 @@ def _page(list_id: int, sent: MultiDict[str, str], problem: str | None = None) -
     user, read = require_user(), services().catalogue.read
     kept = services().lists.get(list_id, user.id)
     roles = read(read_roles, list_id)
-    is_posted = request.endpoint in {"reports.preview", "reports.share"}
+    is_posted = request.method == "POST"
+    if request.endpoint == "reports.change_logo" and "client" not in sent:
+        is_posted = False  # A logo came without the form, which must not count as an empty one.
     form, unticked = fill_in(list_id, roles, sent, is_posted=is_posted)
-    report, ticks, links = None, None, _links().of_list(list_id, user.id)
-    form.setdefault("comment", "" if is_posted else comment_among(links, form))
+    links = _links().of_list(list_id, user.id)
+    if not is_posted:
+        restore_draft(list_id, links, form, can_edit=kept.can_edit)
+    report, ticks, words, is_withheld = None, None, "", False
     if kept.domains:
         try:
-            ticks = read_ticks(brief_of(list_id, form), form, unticked, suggests=True)
-            report = read(read_competitor_report, ticks.brief)
+            words = parse_search(form)
+            ticks, report = _read(list_id, form, unticked)
         except (InvalidDomain, NotAllowedNow) as refusal:
-            problem = str(refusal)
-    if is_posted and ticks and not problem:
-        report_choices().remember(ticks.brief, ticks.unticked)
+            problem, is_withheld = str(refusal), True
+            scope = MultiDict(one for one in form.items(multi=True) if one[0] in _SCOPE)
+            with suppress(InvalidDomain, NotAllowedNow):  # The form keeps its rows, if it can.
+                ticks, report = _read(list_id, scope, unticked)
+    presets, typed, logo = presets_in(form), edits_in(form), _logos().secret_of(user.id)
+    if is_posted and ticks and report and not is_withheld:
+        _remember(ticks, form)
+        presets = ticks.brief.edits
+        if "print" in sent:
+            days = {"from": form["from"], "to": form["to"]}
+            back = url_for("reports.compose", list_id=list_id) + f"?{urlencode(days)}"
+            page = render_template("reports/shared.html", logo=logo, back=back, **_about(report))
+            return page, HTTPStatus.OK
     page = render_template(
         "reports/compose.html",
         kept=kept,
@@ -141,18 +171,40 @@ def _page(list_id: int, sent: MultiDict[str, str], problem: str | None = None) -
         periods=named_periods(),
         latest_day=archive_today() + DAY,
         early_end=describe_early_end(form["to"], report.brief.period) if report else "",
-        logo=_logos().secret_of(user.id),
+        typed=typed,
+        presets=presets,
+        unshown=unshown_fields(form, report),
+        search=report and search_offers(report, form.get("find_in", ""), words, typed.pins),
+        is_withheld=is_withheld,
+        logo=logo,
         logo_advice=g.get("logo_advice"),
         logo_rule=LOGO_RULE,
         links=links,
         problem=problem,
         most_choices=COMPARED - 1,
+        max_logo=MAX_LOGO_BYTES,
+        max_name=MAX_NAME,
+        max_pins=MAX_PINS,
+        max_wording=MAX_WORDING,
         max_title=MAX_TITLE,
         max_sender=MAX_SENDER,
         max_comment=MAX_COMMENT,
         **(_about(report) if report else {"report": None}),
     )
     return page, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK
+
+
+def _read(
+    list_id: int, form: MultiDict[str, str], unticked: Collection[str]
+) -> tuple[Ticks, CompetitorReport]:
+    """Return the report that a form asks for. Raises: InvalidDomain, NotAllowedNow."""
+    ticks = read_ticks(brief_of(list_id, form), form, unticked, suggests="print" not in form)
+    return ticks, services().catalogue.read(read_competitor_report, ticks.brief)
+
+
+def _remember(ticks: Ticks, form: MultiDict[str, str]) -> None:
+    report_choices().remember(ticks.brief, ticks.unticked)
+    report_choices().change_presets(ticks.brief, presets_in(form))
 
 
 def _about(report: CompetitorReport) -> dict[str, object]:

@@ -12,8 +12,10 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import KINDS
 from ppcfetch.days import LAG, archive_day
-from ppcfetch.reports.changes import ChangeKind, unconfirmed_keys
+from ppcfetch.domain_name import DomainName
+from ppcfetch.reports.changes import Change, ChangeKind, keys_of_offers, unconfirmed_keys
 from ppcfetch.reports.competitor_report import CompetitorReport
+from ppcfetch.reports.mention_rows import is_mention
 from ppcfetch.reports.period import Period
 from ppcfetch.words import LOCALE, _, isolate, number, plain, plural
 from web.lists.overview import name_period
@@ -41,6 +43,7 @@ def words_of(report: CompetitorReport) -> Mapping[str, object]:
         "period_name": name_period(period),
         "rows": [one for rival in report.changes for one in (*rival.listed, *rival.further)],
         "unconfirmed": len(unconfirmed_keys(report.choices).intersection(report.left_out)),
+        "offers_of_unticked_rows": keys_of_offers(report.choices, brief.unticked),
         "summary": _summary(report),
         "short_day": partial(_short_day, period),
         "around": _around,
@@ -49,24 +52,27 @@ def words_of(report: CompetitorReport) -> Mapping[str, object]:
 
 
 def _summary(report: CompetitorReport) -> Sequence[str]:
-    period = report.brief.period
-    removed = sum(
-        first.kind is ChangeKind.TAKEDOWN and (first.day or date.min) >= period.first
-        for first in (one.listed[0] for one in report.changes if one.listed)
-    )
-    told = ([one for one in rival.listed if one.sentence] for rival in report.changes)
-    biggest = sorted((own[0] for own in told if own), key=lambda one: one.place)
-    used = sum(bool(one.ads) for one in report.brand_uses)
-    gone = plural(
-        removed, "The ads of {} rival were removed.", "The ads of {} rivals were removed."
-    )
+    """Return the lead, the biggest change of each of the first rivals, and what is only counted."""
+    edits, began = report.brief.edits, report.brief.period.first
+    rows = [(rival.domain, one) for rival in report.changes for one in rival.listed]
+    rows.sort(key=lambda pair: (not edits.is_lead(pair[1]), pair[1].place))
+    biggest: dict[tuple[DomainName, bool], Change] = {}
+    for domain, one in rows:
+        is_removal = one.kind is ChangeKind.TAKEDOWN and (one.day or date.min) >= began
+        if one.sentence or is_removal or edits.is_lead(one):
+            biggest.setdefault((domain, is_mention(one)), one)
+    rivals = list(dict.fromkeys(domain for domain, _is_mention in biggest))
+    first = [
+        edits.wording_of(one) or one.sentence or f"{one.line}."
+        for (domain, _is_mention), one in biggest.items()
+        if domain in rivals[:_NAMED]
+    ] or [_in_figures(report)]
+    others, used = len(rivals[_NAMED:]), sum(bool(one.ads) for one in report.brand_uses)
+    more = plural(others, "{} other rival changed its ads.", "{} other rivals changed their ads.")
     brand = plural(
         used, "Your brand was used by {} advertiser.", "Your brand was used by {} advertisers."
     )
-    others = len(biggest[_NAMED:])
-    more = plural(others, "{} other rival changed its ads.", "{} other rivals changed their ads.")
-    counted = " ".join(words for words, n in ((more, others), (gone, removed), (brand, used)) if n)
-    first = [one.sentence for one in biggest[:_NAMED]] or [_in_figures(report)]
+    counted = " ".join(words for words, count in ((more, others), (brand, used)) if count)
     return [*first, counted] if counted else first
 
 

@@ -93,12 +93,7 @@
     theme(chosen);
   });
 
-  document.addEventListener("click", (event) => {
-    if (event.target.closest("[data-print]")) window.print();
-  });
-
   const offerButtons = () => {
-    document.querySelectorAll("[data-print]").forEach((one) => { one.hidden = false; });
     if (navigator.clipboard) document.querySelectorAll("[data-copy]").forEach((one) => { one.hidden = false; });
   };
   document.addEventListener("htmx:after:swap", offerButtons);

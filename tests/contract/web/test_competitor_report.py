@@ -64,6 +64,7 @@ def press(browser, response, button, *, without=(), **typed):
             or ("checked" in one.attrs and one["value"] not in without)
         )
     )
+    fields.update({one.parent["name"]: one["value"] for one in form.select("[selected]")})
     for name, value in typed.items():
         fields[name] = value
     return browser.post(pressed.get("formaction", FORM), data=fields, follow_redirects=True)

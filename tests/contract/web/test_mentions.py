@@ -3,6 +3,7 @@
 from datetime import timedelta
 
 import pytest
+from bs4 import BeautifulSoup
 from sqlalchemy import create_engine, text
 
 from ppcfetch.brands.alerts import Alerts
@@ -18,6 +19,7 @@ from ppcfetch.messages.due_facts import read_news
 from ppcfetch.messages.finding import prepare
 from ppcfetch.messages.subscriptions import read_subscription
 from tests.contract.pages_rig import ad, fetched
+from tests.contract.web.test_competitor_report import FORM, link_of
 from tests.contract.web.test_inbox import key_of
 from tests.contract.web.test_offers import ago, texts
 from tests.support.routes import store_list
@@ -145,6 +147,7 @@ def test_with_an_alert_it_is_told_once_and_marks_hold(site, ada, review):
     say(site, 1)
 
     assert len(ada.get("/api/v1/news", headers=key_of(site)).json["events"]) == 1
+    assert (len(texts(ada, FORM, "#mentions label")), texts(ada, FORM, "#brand")) == (1, [])
     alerts.review(BOB.id, client, [oak], review)
     assert quoted(site) == [(SAID, 1)]
     alerts.review(ADA.id, client, [oak], review)
@@ -202,3 +205,21 @@ def test_an_upgrade_finds_all_stored_mentions_and_announces_none(empty_database_
         found = connection.execute(text("SELECT count(*), count(position) FROM mentions")).one()
     engine.dispose()
     assert tuple(found) == (201, 0)
+
+
+def test_a_report_has_only_the_ticked_words_and_opens_with_them(site, ada):
+    say(site, 0)
+    say(site, 1, "Fernhill Road Showroom")
+    client, before = site.visitor(), link_of(ada)
+    boxes = BeautifulSoup(ada.get(FORM).text, "lxml").select("#mentions label")
+    [key] = [one.input["value"] for one in boxes if SAID in one.text]
+
+    link = link_of(ada, confirmed=key)
+
+    assert len(boxes) == 2
+    assert "named you" not in client.get(before).text
+    assert texts(client, link, ".lead") == [f"Oak named you in 1 ad: “{SAID}”."]
+    assert "Showroom" not in " ".join(texts(client, link, ".changes"))
+    assert "named you" not in site.signed_in(BOB).get(f"{FORM}?confirmed={key}").text
+    say(site, 0, "Cheaper Than Ever")
+    assert "named you" not in client.get(link).text

@@ -38,6 +38,7 @@ def upload(browser, file, page=None, **more):
         for one in page.select("#choices :is(input, textarea)")
         if one.get("type") != "checkbox" or "checked" in one.attrs
     )
+    fields.update({one.parent["name"]: one["value"] for one in page.select("#choices [selected]")})
     for name, value in (more | {"logo": FileStorage(BytesIO(file), "a.png")}).items():
         fields.setlist(name, value if isinstance(value, list) else [value])
     mark, body = encode_multipart(fields)
@@ -88,6 +89,12 @@ def test_choices_that_were_not_yet_shown_survive_an_upload(ada):
     assert "at most 3000 fields" in too_many.text
 
 
+def test_no_rival_is_ticked_again_by_an_upload(ada):
+    page = BeautifulSoup(upload(ada, picture(), rival=[]).text, "lxml")
+
+    assert (len(page.select(".rivals input")), page.select(".rivals [checked]")) == (2, [])
+
+
 def test_only_what_can_be_seen_is_kept_and_it_stands_on_white(ada):
     notes = Image.Exif()
     notes[315] = "Private Person"  # the artist
@@ -136,7 +143,8 @@ def test_a_file_may_be_as_large_as_the_form_says(ada):
 
     assert upload(ada, picture().ljust(MAX_LOGO_BYTES)).status_code == 200
     for size, status in ((MAX_LOGO_BYTES + 1, 400), (2 * MAX_LOGO_BYTES, 413)):
-        refused = upload(ada, picture().ljust(size))
+        refused = upload(ada, picture().ljust(size), comment="Hold prices")
+        assert ("Hold prices" if status == 400 else "Go back") in refused.text
         assert (refused.status_code, f"too large. {LOGO_RULE}" in refused.text) == (status, True)
 
 

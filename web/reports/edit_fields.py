@@ -1,0 +1,69 @@
+"""The fields of a report's form that hold names, pins, the lead and reworded rows.
+
+The form also sends the names and pins that it began with. Only the difference is stored for the
+list, so that a form that was left open does not undo what a colleague has changed since.
+"""
+
+import re
+from collections.abc import Mapping
+
+from werkzeug.datastructures import MultiDict
+
+from ppcfetch.reports.competitor_report import CompetitorReport
+from ppcfetch.reports.edits import Edits, domain_in
+from ppcfetch.reports.pins import PIN
+
+ROW_KEY = re.compile(r"[\w.-]{1,253}/\w{1,30}", re.ASCII)
+"""The key of a row about a rival."""
+_DOMAIN = re.compile(r"[\w.-]{1,253}", re.ASCII)
+
+
+def edits_in(form: MultiDict[str, str]) -> Edits:
+    """Return the edits as they were typed, for `parse_edits`."""
+    lead = form.get("lead", "")
+    return Edits(
+        names=_texts(form, "name:", _DOMAIN),
+        pins=frozenset(filter(PIN.fullmatch, form.getlist("pinned"))),
+        lead=lead if ROW_KEY.fullmatch(lead) else "",
+        wordings=_texts(form, "words:", ROW_KEY),
+    )
+
+
+def presets_in(form: MultiDict[str, str]) -> Edits:
+    """Return the names and pins that a form began with."""
+    pins = frozenset(filter(PIN.fullmatch, form.getlist("was_pinned")))
+    return Edits(_texts(form, "was_name:", _DOMAIN), pins)
+
+
+def fields_of(edits: Edits) -> MultiDict[str, str]:
+    """Return the fields of a form that begins with these edits."""
+    form = MultiDict({f"words:{key}": words for key, words in edits.wordings.items()})
+    form["lead"] = edits.lead
+    for prefix in ("", "was_"):
+        form.update({f"{prefix}name:{domain}": name for domain, name in edits.names.items()})
+        form.update([(f"{prefix}pinned", key) for key in sorted(edits.pins)])
+    return form
+
+
+def unshown_fields(
+    form: MultiDict[str, str], report: CompetitorReport | None
+) -> MultiDict[str, str]:
+    """Return the edits for which a report has no field, such as those about an unticked rival."""
+    typed, names = edits_in(form), report.names if report else {}
+    rows = report.offered_rows if report else ()
+    reworded = set(map(typed.key_of, rows))
+    unshown = MultiDict(
+        (f"words:{key}", words) for key, words in typed.wordings.items() if key not in reworded
+    )
+    unshown.setlist("pinned", sorted(key for key in typed.pins if domain_in(key) not in names))
+    unshown.setlist("confirmed", sorted({*form.getlist("confirmed")} - {one.key for one in rows}))
+    return unshown
+
+
+def _texts(form: MultiDict[str, str], prefix: str, key: re.Pattern[str]) -> Mapping[str, str]:
+    return {
+        field.removeprefix(prefix): typed
+        for field, values in form.lists()
+        if field.startswith(prefix) and key.fullmatch(field.removeprefix(prefix))
+        for typed in filter(str.strip, values)
+    }
