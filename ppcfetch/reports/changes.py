@@ -245,7 +245,8 @@ def _is_told(event: Event) -> bool:
 
 def _renamed(event: Event, names: Mapping[str, str]) -> Event:
     """Return an event whose sentence calls its domain as the report does."""
-    return replace(event, brand=names.get(event.domain.name, event.brand))
+    name = names.get(event.domain.name)
+    return replace(event, brand=name, title=name) if name else event
 
 
 def _kind(event: Event) -> ChangeKind:

@@ -63,7 +63,7 @@ def _summary(report: CompetitorReport) -> Sequence[str]:
             biggest.setdefault((domain, is_mention(one)), one)
     rivals = list(dict.fromkeys(domain for domain, _is_mention in biggest))
     first = [
-        edits.wording_of(one) or one.sentence or f"{one.line}."
+        edits.wording_of(one) or _tell(one, report.names[domain.name])
         for (domain, _is_mention), one in biggest.items()
         if domain in rivals[:_NAMED]
     ] or [_in_figures(report)]
@@ -74,6 +74,12 @@ def _summary(report: CompetitorReport) -> Sequence[str]:
     )
     counted = " ".join(words for words, count in ((more, others), (brand, used)) if count)
     return [*first, counted] if counted else first
+
+
+def _tell(row: Change, rival: str) -> str:
+    if row.kind is ChangeKind.TAKEDOWN:
+        return _("The ads of {} were removed from Google’s public archive.").format(isolate(rival))
+    return row.sentence or f"{row.line}."
 
 
 def _in_figures(report: CompetitorReport) -> str:

@@ -92,8 +92,9 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
     ]
     assert [" ".join(texts(client, link, ".lead, .highlights li"))] == [
         (
-            "oak cut a price from £27 to £21 (−22%): “Wool Socks: 3 for £21”."
-            " The ads of 1 rival were removed. Your brand was used by 2 advertisers."
+            "The ads of elm were removed from Google’s public archive."
+            " oak cut a price from £27 to £21 (−22%): “Wool Socks: 3 for £21”."
+            " Your brand was used by 2 advertisers."
         )
     ]
     assert texts(client, link, ".moves h3") == [f"elm {GONE}", f"oak {RIVAL}"]
@@ -226,7 +227,7 @@ def test_an_unticked_row_stays_out_of_the_link_the_sentences_and_the_next_report
 
     link = link_of(ada, page, without={row_key(page, "Wool Socks")})
 
-    [lead] = texts(site.visitor(), link, ".lead")
+    lead = texts(site.visitor(), link, ".highlights li")[0]
     assert lead.startswith("oak launched an offer: “January Sale")
     assert "Wool Socks" not in site.visitor().get(link).text
     assert "Wool Socks" not in texts(ada, FORM, ".report")[0]
