@@ -15,7 +15,7 @@ from ppcfetch.following.scope import editable_by, listed_for
 from ppcfetch.reports.edits import Edits, domain_in, without_hidden_names
 from ppcfetch.reports.period import Period
 from ppcfetch.reports.report import Brief
-from ppcfetch.verdicts.names import Likeness, likeness
+from ppcfetch.verdicts.names import Likeness, brand_name, likeness
 from ppcfetch.words import plain
 
 _OF_LIST = text(f"""
@@ -128,7 +128,8 @@ class ReportChoices:
         """Return a business name from the client's ads that matches its domain, if there is one."""
         with translated(), self._engine.connect() as connection:
             names = connection.scalars(_BUSINESS_NAMES, {"domain": client.name}).all()
-        return next((plain(one) for one in names if likeness(one, client) is Likeness.SAME), "")
+        name = next((plain(one) for one in names if likeness(one, client) is Likeness.SAME), "")
+        return name and (brand_name(name, client) or name)
 
     def remember(self, brief: Brief, unticked: Collection[str]) -> None:
         """Store the choices of a report that was shown or shared."""
@@ -167,5 +168,7 @@ class ReportChoices:
 
     def without_hidden_names(self, list_id: int, edits: Edits) -> Edits:
         """Return edits as a link shows them."""
+        if not (edits.names or edits.wordings):
+            return edits
         with translated(), self._engine.connect() as connection:
             return without_hidden_names(connection, list_id, edits)

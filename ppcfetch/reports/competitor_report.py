@@ -123,18 +123,20 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
     )
     left_out = unconfirmed.union(brief.unticked)
     ticked = (without_unticked(one, left_out) for one in every)
-    changes = [one for one in ticked if one.listed or one.more]
+    told = [one for one in ticked if one.listed or one.more]
+    changes = with_mentions(told, mentions, brief.ticked or ())
     saved = read_shown_saved(connection, brief)
     ads = read_ads_by_key(connection, {one.key for one in saved})
     choices = [with_unticked_keys(one, brief.unticked) for one in every]
     left_out |= keys_of_offers(every, brief.unticked)
-    facts = _read_facts(connection, basis, choices, left_out)
+    featured = _read_ads_of_rows(connection, changes) if brief.is_concise else ()
+    facts = _read_facts(connection, basis, choices, left_out, featured=featured)
     # The author of an earlier release's link has not seen these offers, and could not untick one.
     shops = () if brief.ticked is None else read_shops_of_report(connection, basis)
     return CompetitorReport(
         brief=brief,
         made_at=basis.made_at,
-        changes=with_mentions(changes, mentions, brief.ticked or ()),
+        changes=changes,
         faces={domain: one.ads[0] for domain, one in facts.items() if one.ads},
         brand_uses=read_brand_uses(connection, brief, brief.findings),
         compared=_compare(connection, basis),
@@ -152,8 +154,20 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
     )
 
 
+def _read_ads_of_rows(connection: Connection, changes: Sequence[Changes]) -> Sequence[StoredAd]:
+    """Return one ad for each listed launch, move and mention that has one to show."""
+    rows = [row for own in changes for row in own.listed if row.sentence and row.ad_key]
+    ads = read_ads_by_key(connection, {row.ad_key for row in rows if row.ad_key})
+    return [ads[row.ad_key] for row in rows if row.ad_key in ads]
+
+
 def _read_facts(
-    connection: Connection, basis: Report, rows: Sequence[Changes], left_out: Collection[str]
+    connection: Connection,
+    basis: Report,
+    rows: Sequence[Changes],
+    left_out: Collection[str],
+    *,
+    featured: Sequence[StoredAd],
 ) -> Mapping[DomainName, Facts]:
     brief = basis.brief
     domains = [*(one.domain for one in basis.standings), *basis.unchecked_names]
@@ -168,7 +182,9 @@ def _read_facts(
     }
     rivals = [one for one in domains if one != brief.client]
     sift = partial(unticked.sift, connection)
-    return with_newest_ads(connection, facts, rivals[:RIVALS], brief.user_id, sift=sift)
+    return with_newest_ads(
+        connection, facts, rivals[:RIVALS], brief.user_id, sift=sift, featured=featured
+    )
 
 
 def _compare(connection: Connection, basis: Report) -> Mapping[DomainName, Compared]:

@@ -38,6 +38,8 @@ FROM domains WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at >= :sta
 
 _IN_REPORT = 3
 """The most offers with one benefit that a report shows of a shop."""
+_CATALOGUE = 10
+"""Among more offers with one benefit, those in few ads are an arbitrary sample."""
 _FOUND = 12
 """Offers that a search shows."""
 _ROW_KINDS = ("running", "wording_new", "wording_changed")
@@ -138,7 +140,8 @@ def read_shops_of_report(connection: Connection, basis: Report) -> Sequence[Shop
     for domain in domains:
         for key, row in sorted(select_pinned(selection, domain, brief.edits.pins).items()):
             pins[row.domain, row.topic], rows[row.domain, row.topic] = key, row
-    rows |= {(row.domain, row.topic): row for row in select(domains, _IN_REPORT)}
+    first = select(domains, _IN_REPORT)
+    rows |= {(row.domain, row.topic): row for row in (_main(first) if brief.is_concise else first)}
     names = {**brief.edits.names, brief.client.name: brief.client_name}
     return [
         replace(
@@ -150,6 +153,16 @@ def read_shops_of_report(connection: Connection, basis: Report) -> Sequence[Shop
             ),
         )
         for shop in _quote_shops(selection, domains, list(rows.values()))
+    ]
+
+
+def _main(rows: Sequence[Row[Any]]) -> list[Row[Any]]:
+    """Return current offers. Those of a catalogue need half as many ads as its first one."""
+    most = {(row.domain, row.benefit, row.is_doubted): row.ads for row in reversed(rows)}
+    return [
+        row
+        for row in rows
+        if row.alike <= _CATALOGUE or 2 * row.ads >= most[row.domain, row.benefit, row.is_doubted]
     ]
 
 

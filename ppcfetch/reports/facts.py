@@ -144,25 +144,29 @@ def with_newest_ads(
     viewer: int,
     *,
     sift: Callable[[Sequence[StoredAd]], Sequence[StoredAd]] = list,
+    featured: Sequence[StoredAd] = (),
 ) -> Mapping[DomainName, Facts]:
     """Add the newest distinct ads that some rivals ran in the period, without resellers' ads.
 
     `sift` gets the candidates of all rivals, newest first, and returns those that may be shown.
+    `featured` ads come before the newest ones, also if they have ended.
     """
     wanted = [one for one in facts if one in rivals and not facts[one].is_taken_down]
     if not wanted:
         return facts
     ads: dict[DomainName, list[StoredAd]] = {one: [] for one in wanted}
-    for stored in sift(_read_candidates(connection, wanted, facts[wanted[0]].period, viewer)):
+    newest = _read_candidates(connection, wanted, facts[wanted[0]].period, viewer)
+    for stored in sift([*(one for one in featured if one.domain in ads), *newest]):
         ads[stored.domain].append(stored)
-    return {**facts, **{one: _with_ads(facts[one], ads[one]) for one in wanted}}
+    return {**facts, **{one: _with_ads(facts[one], ads[one], featured) for one in wanted}}
 
 
-def _with_ads(facts: Facts, ads: Sequence[StoredAd]) -> Facts:
+def _with_ads(facts: Facts, ads: Sequence[StoredAd], featured: Sequence[StoredAd]) -> Facts:
     """Ads that have ended may show an old price, so they stand in only if none still runs."""
     since = start_of(facts.day - LAG)
     running = [one for one in ads if (one.ad.last_shown or since) >= since]
-    return replace(facts, ads=_distinct(running or ads)[:_SHOWN])
+    first = [one for one in ads if one in featured]
+    return replace(facts, ads=_distinct([*first, *(running or ads)])[:_SHOWN])
 
 
 def _read_candidates(

@@ -74,13 +74,14 @@ class ReportLinks:
 
     def create(self, brief: Brief) -> None:
         """Store a new link. Raises: NotAllowedNow, which says why not."""
+        edits = msgspec.json.encode(brief.edits, order="sorted").decode()
         values = {
             **brief.values,
             "sender": brief.sender,
             "comment": brief.comment,
             "changes": brief.with_changes,
             "acts": brief.with_acts,
-            "edits": msgspec.json.encode(brief.edits, order="sorted").decode(),
+            "edits": edits if brief.is_concise else None,
             "title": brief.title,
             "notes": json.dumps({one.id: one.note for one in brief.saved}),
             "findings": sorted(brief.findings),
@@ -142,4 +143,5 @@ def _brief(row: Row[Any], saved: Sequence[SavedAd] = ()) -> Brief:
         unticked=frozenset(row.unticked),
         ticked=None if row.ticked is None else frozenset(row.ticked),
         edits=msgspec.convert(row.edits or {}, Edits),
+        is_concise=row.edits is not None,
     )

@@ -82,6 +82,7 @@ def _row(mention: Mention, name: str) -> Change:
         ChangeKind.OTHER,
         said,
         mention.since,
+        ad_key=(mention.rival.name, mention.advertiser_id, mention.quote.creative_id),
         key=f"{mention.rival.name}/mention{crc32(said.encode())}",
         note=_("read from a picture") if mention.quote.from_picture else "",
         sentence=f"{line.sentence}.",

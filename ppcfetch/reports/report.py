@@ -104,6 +104,11 @@ class Brief:
     Links of earlier releases do not, and have the lowest prices.
     """
     edits: Edits = field(default_factory=Edits)
+    is_concise: bool = True
+    """Whether a rival has three rows with their ads, and only its main offers.
+
+    Links of earlier releases keep six rows and the newest ads, and get no row for many prices.
+    """
 
     @property
     def values(self) -> dict[str, object]:

@@ -12,7 +12,9 @@ from tests.contract.web.test_offers import GONE, RIVAL, store_agency
 from tests.contract.web.test_report_edits import RANGE
 
 _NOTE_PRINTING = """() => {
-  window.print = () => { document.body.dataset.printed = document.querySelector(".sheet").textContent }
+  window.print = () => {
+    document.body.dataset.printed = document.querySelector(".sheet").textContent
+  }
 }"""
 
 

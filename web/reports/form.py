@@ -5,6 +5,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from hashlib import sha256
 
+from flask import g
 from werkzeug.datastructures import MultiDict
 
 from ppcfetch.catalogue.views import StoredAd
@@ -14,7 +15,7 @@ from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.events.selection import read_ads_by_key
 from ppcfetch.following.roles import Roles
 from ppcfetch.reports.brand_use import read_brand_uses
-from ppcfetch.reports.choices import Draft, ReportChoices
+from ppcfetch.reports.choices import Choices, Draft, ReportChoices
 from ppcfetch.reports.edits import Edits, parse_edits
 from ppcfetch.reports.links import Link
 from ppcfetch.reports.mention_rows import read_mentions_of_client
@@ -82,7 +83,7 @@ def fill_in(
     What an address does not say comes from the client's last report, or else from the list.
     """
     user, usual = require_user(), Period.until(archive_today())
-    earlier = report_choices().of_list(list_id, user.id)
+    earlier = _earlier_choices(list_id)
     clients = roles.clients or roles.rivals
     likely = [*(one.client for one in earlier if one.client in clients), *clients]
     client = sent.get("client", likely[0].name if likely else "").strip().lower()
@@ -108,7 +109,7 @@ def restore_draft(
 ) -> None:
     """Add to a new form the list's presets, and what was last typed for its client and period."""
     user, choices = require_user(), report_choices()
-    earlier = [(one.client, one.draft) for one in choices.of_list(list_id, user.id) if one.draft]
+    earlier = [(one.client, one.draft) for one in _earlier_choices(list_id) if one.draft]
     earlier += [(one.brief.client, Draft.of(one.brief)) for one in links]
     draft = next((one for client, one in earlier if _is_about(form, client, one.period)), None)
     edits = choices.presets(list_id, user.id)
@@ -207,6 +208,14 @@ def require_same_notes(brief: Brief, form: MultiDict[str, str]) -> None:
     shown = form.get("note_hashes", "").split()
     if shown and any(_note_hash(one) not in shown for one in brief.saved):
         raise NotAllowedNow(_("A note has changed meanwhile. Read it, then create the link again."))
+
+
+def _earlier_choices(list_id: int) -> Sequence[Choices]:
+    """Return the person's choices for a list as they were before this request."""
+    read: dict[int, Sequence[Choices]] = g.setdefault("report_choices", {})
+    if list_id not in read:
+        read[list_id] = report_choices().of_list(list_id, require_user().id)
+    return read[list_id]
 
 
 def _is_about(form: MultiDict[str, str], client: DomainName, period: Period) -> bool:

@@ -2,26 +2,33 @@
 
 import re
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import date
 from functools import partial
 
 from babel.dates import format_date
 from babel.lists import format_list
 
+from ppcfetch.activity.thresholds import HORIZON
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import KINDS
 from ppcfetch.days import LAG, archive_day
 from ppcfetch.domain_name import DomainName
+from ppcfetch.events.kinds import Kind
+from ppcfetch.news_kinds import NEWS
 from ppcfetch.reports.changes import Change, ChangeKind, keys_of_offers, unconfirmed_keys
 from ppcfetch.reports.competitor_report import CompetitorReport
 from ppcfetch.reports.mention_rows import is_mention
-from ppcfetch.reports.period import Period
+from ppcfetch.reports.period import DAY, Period
 from ppcfetch.words import LOCALE, _, isolate, number, plain, plural
 from web.lists.overview import name_period
-from web.rendering.facts import show_side_by_side, sum_up_rivals
+from web.rendering.activity_chart import TimeAxis
+from web.rendering.facts import ShownFacts, show_facts, sum_up_rivals
 
 _QUOTED = 50
+_STEADY = 0.2
+"""A larger change in a rival's running ads makes no quiet period."""
 _NAMED = 3
 """Rivals whose biggest change is among the first sentences."""
 
@@ -33,10 +40,12 @@ def words_of(report: CompetitorReport) -> Mapping[str, object]:
     names, client = dict(report.names), brief.client
     names[client.name] = brief.client_name or names.get(client.name) or client.unicode
     busy = {one.domain: one for one in report.changes}
+    facts = _show_facts(report)
     return {
         "report_title": brief.title or usual.format(names[client.name]),
         "names": names,
-        "facts": show_side_by_side(report.facts, period.last, archive_day(report.made_at)),
+        "facts": facts,
+        "idle": {domain for domain, one in report.facts.items() if one.running_ads == 0},
         "chapters": {one: busy.get(one) for one in (*busy, *report.facts) if one != client},
         "uncounted": _uncounted(report),
         "caption": partial(_caption, period),
@@ -49,6 +58,41 @@ def words_of(report: CompetitorReport) -> Mapping[str, object]:
         "around": _around,
         "in_a_row": partial(format_list, locale=LOCALE),
     }
+
+
+def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
+    """Return the facts in the order of the chapters.
+
+    Why a rival runs no ads is left to its row, which the author may have unticked.
+    """
+    today = archive_day(report.made_at)
+    axis, shown = _axis(report, today), {}
+    told = {own.domain for own in report.choices if any(map(_is_ending, own.listed))}
+    for domain in dict.fromkeys(
+        (report.brief.client, *(one.domain for one in report.changes), *report.facts)
+    ):
+        if facts := report.facts.get(domain):
+            one = show_facts(facts, today, axis)
+            shown[domain] = (
+                replace(one, rest="") if domain in told and not facts.running_ads else one
+            )
+    return shown
+
+
+def _is_ending(row: Change) -> bool:
+    return row.kind is ChangeKind.TAKEDOWN or row.label == NEWS[Kind.ADS_STOPPED].label
+
+
+def _axis(report: CompetitorReport, today: date) -> TimeAxis:
+    """Return the year up to the period's end, without the months before anybody's first ad."""
+    period = report.brief.period
+    last, firsts = min(period.last, today - DAY), [period.charted.first]
+    for facts in report.facts.values():
+        firsts += [act.day for act in facts.acts]
+        for levels in facts.activity.levels.values():
+            empty = next((place for place, ads in enumerate(levels) if ads), len(levels))
+            firsts.append(facts.activity.first_day + empty * DAY)
+    return TimeAxis(max(min(firsts).replace(day=1), last - (HORIZON - 1) * DAY), last)
 
 
 def _summary(report: CompetitorReport) -> Sequence[str]:
@@ -66,7 +110,7 @@ def _summary(report: CompetitorReport) -> Sequence[str]:
         edits.wording_of(one) or _tell(one, report.names[domain.name])
         for (domain, _is_mention), one in biggest.items()
         if domain in rivals[:_NAMED]
-    ] or [_in_figures(report)]
+    ] or _without_changes(report)
     others, used = len(rivals[_NAMED:]), sum(bool(one.ads) for one in report.brand_uses)
     more = plural(others, "{} other rival changed its ads.", "{} other rivals changed their ads.")
     brand = plural(
@@ -82,8 +126,23 @@ def _tell(row: Change, rival: str) -> str:
     return row.sentence or f"{row.line}."
 
 
+def _without_changes(report: CompetitorReport) -> list[str]:
+    """Return the first sentences of a report without a major change.
+
+    It is called quiet only if all rivals were checked and read, and no row was left out.
+    """
+    rivals = [one for one in report.shops if one.domain != report.brief.client]
+    changes = [facts.change for one in rivals if (facts := report.facts.get(one.domain))]
+    is_known = all(one.is_read for one in rivals) and len(changes) == len(rivals) > 0
+    is_steady = all(one and abs(one.difference) <= _STEADY * one.before for one in changes)
+    if is_known and is_steady and not (report.choices or report.more_shops or report.is_unfinished):
+        quiet = _("Your rivals held steady: we saw no major change in their ads, prices or offers.")
+        return [quiet, _in_figures(report)]
+    return [_in_figures(report)]
+
+
 def _in_figures(report: CompetitorReport) -> str:
-    """Return the first sentences of a report without a major change."""
+    """Return what the rivals ran together, or else what the client did."""
     rivals = dict(report.facts)
     own = rivals.pop(report.brief.client, None)
     if summed := sum_up_rivals(list(rivals.values())):

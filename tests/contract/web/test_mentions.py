@@ -221,5 +221,5 @@ def test_a_report_has_only_the_ticked_words_and_opens_with_them(site, ada):
     assert texts(client, link, ".lead") == [f"Oak named you in 1 ad: “{SAID}”."]
     assert "Showroom" not in " ".join(texts(client, link, ".changes"))
     assert "named you" not in site.signed_in(BOB).get(f"{FORM}?confirmed={key}").text
-    say(site, 0, "Cheaper Than Ever")
+    site.run("UPDATE ad_content SET headline = 'Cheaper Than Ever'")
     assert "named you" not in client.get(link).text
