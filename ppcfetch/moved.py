@@ -156,7 +156,10 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "covers_brand": "ppcfetch.messages.scope",
     },
     "ppcfetch.messages.finding": _now_in("ppcfetch.retired.messages", "find_news"),
-    "ppcfetch.messages.notice": _now_in("ppcfetch.retired.messages", "compose", "is_worth_telling"),
+    "ppcfetch.messages.notice": {
+        **_now_in("ppcfetch.retired.messages", "compose", "is_worth_telling"),
+        "MAX_LINES": 5,
+    },
     "ppcfetch.messages.retired": "ppcfetch.retired.messages",
     "ppcfetch.following.wording_queue": "ppcfetch.events.wording_queue",
     "ppcfetch.messages.webhook_data": _now_in("ppcfetch.retired.messages", "domain_data"),

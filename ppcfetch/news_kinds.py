@@ -90,7 +90,7 @@ class MoveKind(StrEnum):
     NEW_PHRASE = "new_phrase"
 
     SMALL_CHANGES = "small_changes"
-    """Never stored: many small moves of prices, as one row."""
+    """Never stored: many price changes of little reach, as one row."""
     EARLIER_PHRASES = "earlier_phrases"
     """Never stored: the minor moves of phrases that no check has seen, as one row."""
     PERHAPS_CHANGED = "perhaps_changed"
@@ -138,13 +138,15 @@ class NewsKind:
     webhook_field: str
     """The key that has it in a webhook's data about a domain; empty if it is never sent."""
     points: float = 0.1
-    """Ranks the moves of one weight."""
+    """Has no effect: `size` ranks the moves."""
     named: str = ""
     """Has no effect: no sentence names a product."""
     step: str = _("said {what}")
     """Continues a sentence about an earlier move of the same offer."""
     is_reported: bool = True
     """Whether a client report lists it. No report lists a minor move."""
+    size: float = 0.02
+    """Stands in for an amount in `events.reach`: 0.2 ranks like a cut of 20% in as many ads."""
 
 
 _NEW, _ENDED = "new_wordings", "ended_wordings"
@@ -179,26 +181,26 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         _("No ads"),
         _("For {who}, Google’s public archive shows {what}"),
         "ads_stopped",
-        points=8,
+        size=0.5,
     ),
     Kind.ADS_LAUNCHED: NewsKind(
-        Weight.CHANGED, _("Launch"), _("{who} launched {what}"), "ads_launched", points=7
+        Weight.CHANGED, _("Launch"), _("{who} launched {what}"), "ads_launched", size=0.4
     ),
     Kind.ADS_RESUMED: NewsKind(
-        Weight.CHANGED, _("Return"), _("{who} came back with {what}"), "ads_resumed", points=7
+        Weight.CHANGED, _("Return"), _("{who} came back with {what}"), "ads_resumed", size=0.4
     ),
     Kind.FORMAT_NEW: NewsKind(
-        Weight.CHANGED, _("New format"), _("{who} launched {what}"), "format_new", points=7
+        Weight.CHANGED, _("New format"), _("{who} launched {what}"), "format_new", size=0.4
     ),
     Kind.ADS_CUT_BACK: NewsKind(
-        Weight.CHANGED, _("Cutback"), _("{who} cut back {what}"), "ads_cut_back", points=6
+        Weight.CHANGED, _("Cutback"), _("{who} cut back {what}"), "ads_cut_back", size=0.4
     ),
     MoveKind.PRICE_CUT: NewsKind(
         Weight.CHANGED,
         _("Price cut"),
         _("{who} cut a price from {was} to {now}: {what}"),
         _NEW,
-        points=8,
+        size=0.15,
         step=_("cut it to {now}"),
     ),
     MoveKind.LOWER_PRICE: NewsKind(
@@ -206,7 +208,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         _("Lower price"),
         _("In some ads, {who} cut a price from {was} to {now}: {what}"),
         _NEW,
-        points=7,
+        size=0.15,
         step=_("cut it to {now} in some ads"),
     ),
     MoveKind.BIGGER_DISCOUNT: NewsKind(
@@ -214,7 +216,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         _("Bigger discount"),
         _("{who} raised a discount from {was} to {now}: {what}"),
         _NEW,
-        points=6,
+        size=0.15,
         step=_("raised the discount to {now}"),
     ),
     MoveKind.NEW_OFFER: NewsKind(
@@ -222,14 +224,14 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         _("New offer"),
         _("{who} launched an offer: {what}"),
         _NEW,
-        points=5,
+        size=0.2,
     ),
     MoveKind.PRICE_RISE: NewsKind(
         Weight.CHANGED,
         _("Price rise"),
         _("{who} raised a price from {was} to {now}: {what}"),
         _NEW,
-        points=5,
+        size=0.15,
         step=_("raised it to {now}"),
     ),
     MoveKind.HIGHER_PRICE: NewsKind(
@@ -237,7 +239,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         _("Higher price"),
         _("In some ads, {who} raised a price from {was} to {now}: {what}"),
         _NEW,
-        points=4.5,
+        size=0.15,
         step=_("raised it to {now} in some ads"),
     ),
     MoveKind.SMALLER_DISCOUNT: NewsKind(
@@ -245,7 +247,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         _("Smaller discount"),
         _("{who} lowered a discount from {was} to {now}: {what}"),
         _NEW,
-        points=4,
+        size=0.15,
         step=_("lowered the discount to {now}"),
     ),
     MoveKind.OFFER_CHANGED: NewsKind(
@@ -253,14 +255,14 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         _("Now says"),
         _("{who} now says {what}"),
         _NEW,
-        points=4,
+        size=0.15,
     ),
     MoveKind.ALSO_ADVERTISED: NewsKind(
         Weight.CHANGED,
         _("Also advertised"),
         _("{who} now also advertises {what}"),
         _NEW,
-        points=4,
+        size=0.15,
         step=_("also advertised {what}"),
     ),
     MoveKind.OFFER_SPREAD: NewsKind(
@@ -268,24 +270,24 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         _("In more ads"),
         _("{who} has at least doubled the share of its ads with this offer: {what}"),
         _NEW,
-        points=3,
+        size=0.1,
     ),
     MoveKind.NEW_AMOUNT: NewsKind(
-        Weight.NEW_WORDING, _("New amount"), _("{who} now says {what}"), _NEW, points=2.5
+        Weight.NEW_WORDING, _("New amount"), _("{who} now says {what}"), _NEW, size=0.08
     ),
     MoveKind.NEW_PHRASE: NewsKind(
         Weight.NEW_WORDING,
         _("New message"),
         _("{who} has a new message: {what}"),
         _NEW,
-        points=2,
+        size=0.08,
     ),
     MoveKind.PRICE_RESTORED: NewsKind(
         Weight.NEW_WORDING,
         _("Price restored"),
         _("{who} put a price back to {now}, after a temporary cut to {was}: {what}"),
         _NEW,
-        points=1.5,
+        size=0.06,
         step=_("put it back to {now}"),
     ),
     MoveKind.OFFER_ENDED: NewsKind(
@@ -293,25 +295,25 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         _("Offer ended"),
         _("{who} ended an offer: {what}"),
         _ENDED,
-        points=1.5,
+        size=0.06,
         step=_("ended it"),
     ),
     MoveKind.SMALL_CHANGES: NewsKind(
-        Weight.OTHER,
-        _("Small changes"),
-        _("{who} made small changes to {what}, of up to 5% each"),
+        Weight.CHANGED,
+        _("Many prices"),
+        _("{who} made {what}"),
         _NEW,
-        points=0.4,
+        size=0.3,
     ),
     MoveKind.PERHAPS_CHANGED: NewsKind(
         Weight.OTHER,
         _("Perhaps changed"),
         _("{who} may have changed {old} to {what}"),
         _NEW,
-        points=0.2,
+        size=0.04,
     ),
     MoveKind.RARE_PHRASE: NewsKind(
-        Weight.OTHER, _("First seen"), _("{who} was first seen using {what}"), _NEW, points=0.2
+        Weight.OTHER, _("First seen"), _("{who} was first seen using {what}"), _NEW, size=0.04
     ),
     MoveKind.EARLIER_PHRASES: NewsKind(
         Weight.OTHER, _("Earlier wordings"), _("{who} has used {what}"), _NEW

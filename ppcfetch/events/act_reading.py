@@ -8,6 +8,8 @@ from datetime import date
 from sqlalchemy import Connection
 
 from ppcfetch.activity.credit import is_owners_act
+from ppcfetch.activity.store import read_activity
+from ppcfetch.activity.thresholds import FEW_ADS, STALL
 from ppcfetch.database.reading import planned_once
 from ppcfetch.days import LAG
 from ppcfetch.events.act_examples import distinct_ads, shared_words
@@ -23,6 +25,10 @@ _OF_ANYBODY = frozenset({Kind.ADS_STOPPED, Kind.ADS_RESUMED})
 _STOPS = planned_once(f"""
 SELECT domain, day, is_news FROM events
 WHERE domain = ANY(CAST(:domains AS text[])) AND kind = '{Kind.ADS_STOPPED}' AND NOT is_withdrawn
+UNION ALL
+SELECT domain, NULL, false FROM domain_activity
+WHERE domain = ANY(CAST(:domains AS text[])) AND running_ads = 0
+    AND checked_on - last_shown_on <= {STALL}
 """)
 
 _SINCE = planned_once(f"""
@@ -53,11 +59,40 @@ def without_strangers_acts(
     ]
 
 
+def read_silences(connection: Connection, domains: Sequence[str]) -> list[tuple[str, date, bool]]:
+    """Return the domain and the last day of each stop, and whether that stop was news.
+
+    An offer ends after one week and a stop takes two, so stops that are still awaited count too.
+    """
+    stops = connection.execute(_STOPS, {"domains": domains}).all()
+    silent = [domain for domain, day, _is_news in stops if day is None]
+    awaited = (
+        (domain, last, False)
+        for domain, one in (read_activity(connection, silent) if silent else {}).items()
+        if (last := one.last_shown_on) and (one.running_on(last - LAG) or 0) >= FEW_ADS
+    )
+    return [*((domain, day, is_news) for domain, day, is_news in stops if day), *awaited]
+
+
+def with_running_ads(connection: Connection, events: list[Event]) -> list[Event]:
+    """Return the events, where an account that has gone quiet has its domain's running ads."""
+    domains = list({one.domain.name for one in events if one.kind is Kind.ADVERTISER_QUIET})
+    if not domains:
+        return events
+    running = {row[0]: row[1] for row in connection.execute(_SINCE, {"domains": domains})}
+    return [
+        replace(one, running_ads=running.get(one.domain.name))
+        if one.kind is Kind.ADVERTISER_QUIET and not one.domain.advertiser_id
+        else one
+        for one in events
+    ]
+
+
 def with_explained_endings(connection: Connection, events: list[Event]) -> list[Event]:
     """Return the events, with the advertisers and phrases marked that ended with a stop."""
     domains = list({one.domain.name for one in events if one.kind in _ENDINGS})
     stops = defaultdict[str, list[tuple[date, bool]]](list)
-    for domain, day, is_news in connection.execute(_STOPS, {"domains": domains}) if domains else ():
+    for domain, day, is_news in read_silences(connection, domains) if domains else ():
         stops[domain].append((day, is_news))
     if not stops:
         return events

@@ -1,12 +1,84 @@
-"""How the events around a return become rows, so that one comeback is not told three times."""
+"""How the events around a launch, a stop or a return become one row."""
 
 from collections import defaultdict
-from dataclasses import replace
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from datetime import date, timedelta
 
-from ppcfetch.days import RECENT
+from ppcfetch.activity.acts import FALLS, days_of_ads
+from ppcfetch.archive.ad import AdFormat
+from ppcfetch.days import LAG, RECENT
 from ppcfetch.events.event import Event
-from ppcfetch.events.kinds import Kind
+from ppcfetch.events.move_rows import biggest_first
+from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.verdicts import Verdict
+
+_CONFIRMED_WITHIN = timedelta(days=14)
+"""A takedown is dated by the check that confirms it, so its ads were last seen earlier."""
+
+
+@dataclass(frozen=True, slots=True)
+class Cover:
+    """Which moves stand under an act: the beginnings, or the endings, of some days."""
+
+    act_id: int
+    first: date
+    last: date
+    of_endings: bool
+    only_ads: Sequence[str] | None = None
+    """The examples of a launch without text ads, so that it takes no text ad's offer."""
+
+    def includes(self, event: Event) -> bool:
+        """Return whether a move came with the act. A replaced price is an act of its own."""
+        move = event.move
+        return (
+            move is not None
+            and (not move.old_topic or move.kind is MoveKind.ALSO_ADVERTISED)
+            and self.of_endings == (event.away_since is not None)
+            and self.first <= (event.away_since or event.day) <= self.last
+            and (self.only_ads is None or any(one in self.only_ads for one in event.creative_ids))
+        )
+
+
+def cover_of(event: Event) -> Cover | None:
+    """Return which moves stand under an event; None if it is neither an act nor a takedown."""
+    if event.kind in {Kind.TAKEN_DOWN, Kind.ADS_STOPPED}:
+        days = LAG if event.act else _CONFIRMED_WITHIN
+        return Cover(event.id, event.day - days, event.day, of_endings=True)
+    if event.act is None:
+        return None
+    is_fall, formats = event.kind in FALLS, event.act.started
+    only_ads = event.creative_ids if formats and AdFormat.TEXT not in formats else None
+    return Cover(event.id, *days_of_ads(event.kind, event.day, event.act), is_fall, only_ads)
+
+
+def put_under_acts(rows: Sequence[Event]) -> list[Event]:
+    """Return the rows, with offers and messages under their launch and endings under their stop."""
+    covers = defaultdict[str, list[tuple[Cover, int]]](list)
+    for row in (one for one in rows if one.move is None):
+        own = filter(None, map(cover_of, row.parts or (row,)))
+        covers[row.domain.name] += [(cover, row.id) for cover in own]
+    under = defaultdict[int | None, list[Event]](list)
+    for row in rows:
+        under[_act_above(row, covers[row.domain.name])].append(row)
+    return [
+        replace(
+            one,
+            under=biggest_first(under[one.id]),
+            more_under=sum(part.more_under for part in one.parts or (one,)),
+        )
+        if one.id in under
+        else one
+        for one in under[None]
+    ]
+
+
+def _act_above(row: Event, covers: Sequence[tuple[Cover, int]]) -> int | None:
+    if not (covers and row.move and row.is_owners) or row.move.is_minor:
+        return None
+    major = [one for one in row.members if one.move and not one.move.is_minor]
+    moves = [one for one in major if not one.away_since] or major
+    return max((act for cover, act in covers if all(map(cover.includes, moves))), default=None)
 
 
 def fold_returns(events: list[Event]) -> list[Event]:

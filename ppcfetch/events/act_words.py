@@ -31,7 +31,7 @@ def describe_act(event: Event, act: Act, today: date, page: str = "") -> Line:
     sentence, what, rest = _SENTENCES[event.kind](event, act, today)
     return replace(
         fill_in(sentence, what, who=event.brand or event.title),
-        rest=rest,
+        rest=rest + _what_is_new(event),
         label=event.row.label,
         path=_path_of_ads(event, act, page),
         is_sentence=True,
@@ -39,6 +39,21 @@ def describe_act(event: Event, act: Act, today: date, page: str = "") -> Line:
         evidence=_evidence(event),
         ads=event.shown,
     )
+
+
+def biggest_under(event: Event) -> Event | None:
+    """Return the offer or message that the sentence of a launch quotes."""
+    first = next(iter(event.opened), None) if event.act else None
+    return first if first and not (first.away_since or first.is_doubted) else None
+
+
+def _what_is_new(event: Event) -> str:
+    if (biggest := biggest_under(event)) is None:
+        return ""
+    words = _("; with them came “{}”").format(isolate(biggest.phrase))
+    if last := biggest.latest.away_since:
+        words += _(", last seen on {}").format(_date(last, event.day))
+    return words
 
 
 def act_data(event: Event, act: Act) -> dict[str, Any]:
@@ -121,9 +136,18 @@ def _growth(event: Event, act: Act, today: date) -> str:
     if act.after <= act.before:
         return ""
     before = number(act.before) if act.before else _("none")
+    # 14 new ads beside 10 make 22 if two others have ended.
+    missing = act.before + sum(act.started.values()) - act.after
+    why = (
+        _(" (some ads also ended)")
+        if missing > 0
+        else _(" (with those of nearby days)")
+        if missing
+        else ""
+    )
     if event.running_ads == act.after and (today - event.day).days <= LATE:
-        return _(", and now runs {} instead of {}").format(count_ads(act.after), before)
-    return _(", and went from {} to {}").format(before, _count_running(act.after))
+        return _(", and now runs {} instead of {}").format(count_ads(act.after), before) + why
+    return _(", and went from {} to {}").format(before, _count_running(act.after)) + why
 
 
 def _when(event: Event, act: Act, today: date) -> str:
@@ -140,15 +164,18 @@ def _date(when: date, today: date) -> str:
 
 
 def _evidence(event: Event) -> str:
-    """Return the words that most of the ads share, and the other headlines of the examples."""
-    shared = event.shared_words
+    """Return the words that most of the ads share, or else the headlines of the examples."""
+    told = [one.phrase for one in event.opened] if biggest_under(event) else []
+    shared = "" if any(event.shared_words.strip("…") in one for one in told) else event.shared_words
     headlines = dict.fromkeys(plain(one.content.words.headline) for one in event.shown)
-    quoted = [f"“{isolate(one)}”" for one in headlines if one and one != shared]
-    parts = (
-        _("Most say “{}”").format(isolate(shared)) if shared else "",
-        _("Among them: {}").format(", ".join(quoted)) if quoted else "",
-    )
-    return " · ".join(filter(None, parts))
+    quoted = [
+        f"“{isolate(one)}”"
+        for one in headlines
+        if one and one != shared and not any(one in other or other in one for other in told)
+    ]
+    if shared:
+        return _("Most say “{}”").format(isolate(shared))
+    return _("Among them: {}").format(", ".join(quoted)) if quoted else ""
 
 
 def _path_of_ads(event: Event, act: Act, page: str) -> str:

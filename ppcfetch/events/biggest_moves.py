@@ -1,30 +1,27 @@
 """Read only the moves that a page can show, and count the others.
 
-A retailer makes thousands of moves in a month. SQL puts those that `ranking.merge` may tell in one
-row into a group, orders the groups as `ranking.rank` orders rows, and returns the first ones whole.
-Merging these gives the same first rows as merging all moves.
+A retailer makes thousands of moves in a month. SQL groups those that may share a row, and returns
+each domain's groups of most reach. `ranking.merge` then makes the rows and puts them in order.
 """
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from datetime import date
 
 import msgspec
 from sqlalchemy import Connection, text
 
-from ppcfetch.days import ACTIVE, LAG
+from ppcfetch.days import ACTIVE, LAG, RECENT
 from ppcfetch.domain_name import DomainName
+from ppcfetch.events.act_reading import read_silences
+from ppcfetch.events.act_rows import Cover, cover_of
 from ppcfetch.events.event import Event
-from ppcfetch.events.ranking import weigh
+from ppcfetch.events.kinds import OPENED
 from ppcfetch.events.selection import read_events_by_id
-from ppcfetch.news_kinds import NEWS, Kind, MoveKind, Weight
-from ppcfetch.phrases.moves import MANY, PRICE_MOVES, SMALL, UNDIRECTED, Move, weigh_move
+from ppcfetch.news_kinds import NEWS, MoveKind, Weight
+from ppcfetch.phrases.moves import LEAST_REACH, MANY, PERK_SIZE, PRICE_MOVES, UNDIRECTED
 from ppcfetch.verdicts.accounts import read_owners
-
-_FEED, _EARLIER_PHRASES = -1, -2
-"""The keys of the two groups that are told as a summary. Other keys are topics or families."""
-_PERK = weigh_move(Move(MoveKind.NEW_OFFER, 0, 0, is_perk=True)) / NEWS[MoveKind.NEW_OFFER].points
 
 # An end is stored under the day on which it became known, and belongs to the day last shown.
 _IN_PERIOD = f"""
@@ -40,104 +37,114 @@ CROSS JOIN LATERAL (SELECT DISTINCT advertiser_id FROM events WHERE {_IN_PERIOD}
 WHERE advertiser_id IS NOT NULL
 """)
 
-# The groups of one domain. A story is what has one wording, and a group has all stories of a
-# family. `points` is `weigh_move`.
-_GROUPS = f"""
-WITH moves AS (
-    SELECT id, day, ads, is_doubted, is_offer, position, away_since, move ->> 'kind' AS kind,
-        advertiser_id = ANY(owners) IS NOT false AS is_owners,
-        CAST(CAST(:weights AS jsonb) -> (move ->> 'kind') AS integer) AS weight,
-        CAST(move -> 'topic' AS bigint) AS topic, move ->> 'old_topic' AS old_topic,
-        CAST(move ->> 'family' AS bigint) AS family, CAST(move -> 'wording' AS bigint) AS wording,
-        CAST(move -> 'size' AS float) AS size, CAST(move -> 'share' AS float) AS share,
-        CAST(move -> 'is_perk' AS boolean) AS is_perk
-    FROM events WHERE {_IN_PERIOD} OFFSET 0
-), weighed AS MATERIALIZED (
-    SELECT id, day, ads, is_doubted, is_owners, kind, old_topic,
-        away_since IS NOT NULL AND NOT :with_explained AND away_since IN (
-            SELECT day - generate_series(0, {LAG.days}) FROM events
-            WHERE domain = name AND kind = '{Kind.ADS_STOPPED}' AND day >= first_day
-                AND NOT is_withdrawn
-        ) AS is_explained,
-        CASE WHEN is_owners THEN weight ELSE {Weight.OTHER:d} END AS weight,
-        CAST(CAST(:points AS jsonb) -> kind AS float) * CASE WHEN is_perk THEN {_PERK} ELSE 1 END
-            * (1 + least(1, 2 * coalesce(size, 0))) * (1 + coalesce(share, 0)) AS points,
-        CASE WHEN size <= {SMALL} AND (kind = ANY(CAST(:price_moves AS text[]))
-                OR kind = ANY(CAST(:undirected AS text[])) AND size > 0) THEN {_FEED}
-            WHEN weight >= {Weight.OTHER:d} AND NOT is_offer AND position IS NULL
-            THEN {_EARLIER_PHRASES} END AS summary,
-        CASE WHEN away_since IS NULL AND (old_topic IS NULL OR family IS NOT NULL)
-            THEN coalesce(family, topic) END AS family,
-        CASE WHEN is_offer AND weight < {Weight.OTHER:d} THEN coalesce(wording, 0) END AS wording
-    FROM moves
-), summaries AS MATERIALIZED (
-    SELECT is_owners, summary, count(*) AS moves, sum(ads) AS ads, max(day) AS day,
-        (array_agg(id ORDER BY is_explained, points DESC, ads DESC, day DESC, id))[1 : {MANY}]
-            AS ids
-    FROM weighed WHERE summary IS NOT NULL GROUP BY is_owners, summary
-    HAVING count(*) >= {MANY} AND NOT bool_and(is_explained)
-), stories AS (
-    SELECT *, bool_or(is_doubted) OVER story AND :only_major AS comes_last, coalesce(
-        min(family) FILTER (WHERE old_topic IS NOT NULL) OVER story, min(family) OVER story,
-        -min(id) OVER story
-    ) AS key
-    FROM weighed
-    WHERE summary IS NULL OR (is_owners, summary) NOT IN (SELECT is_owners, summary FROM summaries)
-    WINDOW story AS (PARTITION BY wording, is_owners, CASE WHEN wording IS NULL THEN id END)
-)
-SELECT bool_and(comes_last) AS comes_last, min(weight) AS weight, max(points) AS points,
-    sum(ads) AS ads, max(day) AS day, min(id) AS id, min(kind) AS kind, array_agg(id) AS ids,
-    0 AS unread
-FROM stories GROUP BY key, is_owners HAVING NOT bool_and(is_explained)
-UNION ALL
-SELECT false, {Weight.OTHER:d}, 'infinity', ads, day, ids[1], '{MoveKind.SMALL_CHANGES}', ids,
-    moves - {MANY}
-FROM summaries
-"""
+_EVERY = text(f"""
+SELECT id
+FROM unnest(CAST(:domains AS text[]), CAST(:first_days AS date[])) AS asked (name, first_day)
+JOIN events ON {_IN_PERIOD}
+""")
 
+# A `deed` is the same move in any wording, and a `story` has the deeds of the same wordings. Each
+# story goes into a `section`: a row of its own, under an act, into the feed, or among minor ones.
 _BIGGEST = text(f"""
-WITH placed AS MATERIALIZED (
-    SELECT name, own.*
-    FROM unnest(CAST(:domains AS text[]), CAST(:first_days AS date[]), CAST(:owners AS text[]))
-        AS asked (name, first_day, accounts)
-    CROSS JOIN string_to_array(accounts, ' ') AS owners
-    CROSS JOIN LATERAL (
-        SELECT *,
-            row_number() OVER (ORDER BY comes_last, weight, points DESC, ads DESC, day DESC, id)
-                AS place
-        FROM ({_GROUPS}) groups WHERE weight < {Weight.OTHER:d} OR NOT :only_major
-    ) own
-), chosen AS MATERIALIZED (
-    SELECT * FROM placed WHERE place <= :of_each
-    UNION
-    (SELECT * FROM placed ORDER BY weight, points DESC, ads DESC, day DESC, name, id LIMIT :in_all)
-)
-SELECT name AS domain, kind, ids, unread,
-    row_number() OVER (ORDER BY weight, points DESC, ads DESC, day DESC, name, id) AS place
-FROM chosen
-UNION ALL
-SELECT name, kind, NULL, count(*), NULL FROM placed WHERE id NOT IN (SELECT id FROM chosen)
-GROUP BY name, kind
+SELECT name AS domain, chosen.*
+FROM unnest(
+    CAST(:domains AS text[]), CAST(:first_days AS date[]), CAST(:owners AS text[]),
+    CAST(:covers AS jsonb[])
+) AS asked (name, first_day, accounts, covers)
+CROSS JOIN string_to_array(accounts, ' ') AS owners
+CROSS JOIN LATERAL (
+    WITH moves AS (
+        SELECT id, day, ads, is_doubted, away_since, creative_ids, move ->> 'kind' AS kind,
+            CAST(move -> 'topic' AS bigint) AS topic,
+            CAST(move ->> 'old_topic' AS bigint) AS old_topic,
+            CAST(move ->> 'family' AS bigint) AS family,
+            coalesce(nullif(CAST(move -> 'wording' AS bigint), 0), id) AS wording,
+            nullif(CAST(move -> 'size' AS float), 0) AS size,
+            CAST(move -> 'is_perk' AS boolean) AS is_perk,
+            CAST(move -> 'is_lower' AS boolean) AS is_lower,
+            greatest(
+                CAST(move -> 'share' AS float),
+                CASE WHEN read_ads > 0 THEN least(1, CAST(ads AS float) / read_ads) ELSE 0 END
+            ) AS share
+        FROM events WHERE {_IN_PERIOD} AND advertiser_id = ANY(owners) IS NOT false OFFSET 0
+    ), measured AS (
+        SELECT id, day, ads, is_doubted, away_since, kind, wording, old_topic, is_lower,
+            kind = ANY(CAST(:major AS text[])) AS is_major,
+            kind = ANY(CAST(:of_prices AS text[])) AND size IS NOT NULL AS changes_price,
+            CASE WHEN away_since IS NOT NULL THEN hashtext(concat(away_since, creative_ids[1]))
+                WHEN old_topic IS NULL THEN coalesce(family, topic) ELSE topic END AS deed,
+            share * CASE WHEN is_perk THEN least(fixed_size, {PERK_SIZE})
+                WHEN kind = '{MoveKind.PRICE_RESTORED}' THEN least(fixed_size, size)
+                ELSE least(1, coalesce(size, fixed_size)) END AS reach,
+            CASE WHEN old_topic IS NULL OR kind = '{MoveKind.ALSO_ADVERTISED}' THEN (
+                SELECT max(act_id) FROM jsonb_to_recordset(covers) AS cover (
+                    act_id bigint, of_endings boolean, first date, last date, only_ads text[]
+                )
+                WHERE of_endings = (away_since IS NOT NULL)
+                    AND coalesce(away_since, day) BETWEEN first AND last
+                    AND creative_ids && only_ads IS NOT false
+            ) END AS act_id
+        FROM moves, LATERAL (SELECT CAST(CAST(:sizes AS jsonb) -> kind AS float) AS fixed_size) own
+        WHERE kind = ANY(CAST(:major AS text[])) OR family IS NOT NULL AND old_topic IS NULL
+        OFFSET 0
+    ), deeds AS (
+        SELECT *, min(wording) OVER same AS first_wording,
+            CASE WHEN old_topic IS NULL THEN sum(reach) OVER same ELSE sum(reach) OVER (
+                same ORDER BY day
+                RANGE BETWEEN '{RECENT.days} days' PRECEDING AND '{RECENT.days} days' FOLLOWING
+            ) END AS whole_reach
+        FROM measured WINDOW same AS (PARTITION BY deed, old_topic)
+    ), steps AS (
+        SELECT *, coalesce(
+            CASE WHEN old_topic IS NOT NULL THEN first_wording END,
+            min(first_wording) FILTER (WHERE old_topic IS NOT NULL) OVER words,
+            min(first_wording) FILTER (WHERE away_since IS NULL) OVER words,
+            first_wording
+        ) AS story
+        FROM deeds WINDOW words AS (PARTITION BY wording)
+    ), stories AS (
+        SELECT array_agg(id) AS ids, min(id) AS id, min(kind COLLATE "C") AS kind,
+            max(whole_reach) AS reach, sum(ads) AS ads, max(day) AS day,
+            bool_and(is_doubted) AS is_doubted, count(*) FILTER (WHERE changes_price) AS changes,
+            sum(CASE WHEN NOT changes_price THEN 0 WHEN is_lower THEN reach ELSE -reach END)
+                AS fall,
+            CASE WHEN bool_and(away_since IS NOT NULL) THEN max(act_id)
+                WHEN bool_and(act_id IS NOT NULL) FILTER (WHERE away_since IS NULL AND is_major)
+                THEN max(act_id) FILTER (WHERE away_since IS NULL) END AS act_id
+        FROM steps GROUP BY story HAVING bool_or(is_major)
+    ), placed AS (
+        SELECT *, row_number() OVER (
+            PARTITION BY act_id, section ORDER BY is_doubted, reach DESC, ads DESC, day DESC, id
+        ) <= CASE section WHEN 'own' THEN :of_each WHEN 'feed' THEN :of_feed
+            WHEN 'under' THEN {OPENED} ELSE 0 END AS is_read
+        FROM stories, LATERAL (
+            SELECT CASE WHEN act_id IS NOT NULL THEN 'under' WHEN reach >= {LEAST_REACH} THEN 'own'
+                WHEN changes > 0 THEN 'feed' ELSE 'minor' END COLLATE "C" AS section
+        ) sorted
+        WHERE act_id IS DISTINCT FROM 0
+    )
+    SELECT section, act_id, kind, CASE WHEN is_read THEN ids END AS ids, count(*) AS stories,
+        CAST(sum(changes) AS bigint) AS changes, sum(fall) AS fall
+    FROM placed WHERE section <> 'minor' GROUP BY 1, 2, 3, 4
+) chosen
 """)
 
 
 @dataclass(frozen=True, slots=True)
 class _BiggestMoves:
     events: list[Event]
-    """In no order, and not merged yet."""
-    further: Counter[tuple[str, str]]
-    """How many groups were not read, by domain and kind. Each would be at least one row."""
-    places: Mapping[int, int]
-    """The place of each event's group, by the event's ID."""
+    """The moves, and the events that they were read `beside`. In no order, and not merged yet."""
+    further: Counter[tuple[str, str]] = field(default_factory=Counter)
+    """How many groups were not read, by domain and kind. Each would be a row, and no minor one."""
+    changed: frozenset[str] = frozenset()
+    """The domains that have made any move, if only a minor one."""
 
     def in_order(self, ranked: Sequence[Event]) -> list[Event]:
-        """Return merged rows with ties broken as in SQL, so that pages neither skip nor repeat."""
-        moves = (one for one in ranked if one.move)
-        ordered = iter(sorted(moves, key=lambda one: (weigh(one), self.places[one.id])))
-        return [next(ordered) if one.move else one for one in ranked]
+        """Return merged rows, which are in order already."""
+        return list(ranked)
 
 
-def read_biggest_moves(
+def read_biggest_moves(  # noqa: PLR0913 - its released arguments stay
     connection: Connection,
     first_days: Mapping[DomainName, date],
     last_day: date,
@@ -146,39 +153,60 @@ def read_biggest_moves(
     of_each: int,
     in_all: int = 0,
     with_explained: bool = False,
+    beside: Sequence[Event] = (),
 ) -> _BiggestMoves:
-    """Return the moves for the first rows of each domain, and of all domains together.
+    """Return the owner's moves for the first rows of each domain, unconfirmed ones last.
 
-    Without `in_all`, minor moves are left out and unconfirmed ones come last, as in a report.
+    Moves that stand under a launch or a stop among the events `beside` take no place.
     Endings that a stop of all ads explains count only `with_explained`.
+    With `in_all`, no move is left out.
     """
-    values = {"domains": list(map(str, first_days)), "first_days": list(first_days.values())}
-    payers = connection.execute(_PAYERS, {**values, "last": last_day}).all() if first_days else ()
-    if not payers:
-        return _BiggestMoves([], Counter(), {})
-    owners = dict.fromkeys(map(str, first_days), "")
+    names = list(map(str, first_days))
+    values = {"domains": names, "first_days": list(first_days.values()), "last": last_day}
+    payers = connection.execute(_PAYERS, values).all() if first_days else ()
+    if in_all or not payers:
+        ids = connection.scalars(_EVERY, values).all() if payers else ()
+        return _BiggestMoves([*beside, *read_events_by_id(connection, ids, viewer)])
+    owners = dict.fromkeys(names, "")
     for domain, payer in read_owners(connection, list(map(tuple, payers)), viewer):
         owners[domain] += f" {payer}"
-    limits = {"last": last_day, "of_each": of_each, "in_all": in_all, "only_major": not in_all}
-    limits |= {"with_explained": with_explained}
-    found = connection.execute(
-        _BIGGEST, {**values, **limits, **_kinds(), "owners": list(owners.values())}
-    ).all()
-    groups = [row for row in found if row.ids]
-    unread = {row.ids[0]: row.unread for row in groups if row.unread}
-    places = {one: row.place for row in groups for one in row.ids}
-    events = read_events_by_id(connection, places, viewer)
-    return _BiggestMoves(
-        [replace(one, unread=unread[one.id]) if one.id in unread else one for one in events],
-        Counter({(row.domain, row.kind): row.unread for row in found if not row.ids}),
-        places,
-    )
+    values |= {"owners": list(owners.values()), "of_each": of_each, "of_feed": MANY, **_kinds()}
+    values["covers"] = _read_covers(connection, names, beside, with_explained=with_explained)
+    found = connection.execute(_BIGGEST, values).all()
+    moves = read_events_by_id(connection, [one for row in found for one in row.ids or ()], viewer)
+    events = {one.id: one for one in moves}
+    in_feeds = (events[one] for row in found if row.section == "feed" for one in row.ids or ())
+    examples = {one.domain.name: one.id for one in in_feeds if one.move and one.move.changes_price}
+    further, under = Counter[tuple[str, str]](), Counter[int]()
+    for row in (row for row in found if not row.ids):
+        if row.section == "feed":
+            one = events[examples[row.domain]]
+            unread, fall = one.unread + row.changes, one.unread_fall + row.fall
+            events[one.id] = replace(one, unread=unread, unread_fall=fall)
+        elif row.section == "under":
+            under[row.act_id] += row.stories
+        else:
+            further[row.domain, row.kind] += row.stories
+    others = (replace(one, more_under=under[one.id]) if under[one.id] else one for one in beside)
+    return _BiggestMoves([*others, *events.values()], further, frozenset(row[0] for row in payers))
+
+
+def _read_covers(
+    connection: Connection, domains: Sequence[str], acts: Iterable[Event], *, with_explained: bool
+) -> list[str]:
+    """Return the covers of each domain as JSON. One without an act only hides endings."""
+    covers: dict[str, list[Cover]] = {name: [] for name in domains}
+    for act in acts:
+        if act.domain.name in covers and (cover := cover_of(act)):
+            covers[act.domain.name].append(cover)
+    for name, day, _is_news in () if with_explained else read_silences(connection, domains):
+        covers[name].append(Cover(0, day - LAG, day, of_endings=True))
+    return [msgspec.json.encode(own).decode() for own in covers.values()]
 
 
 def _kinds() -> Mapping[str, object]:
     return {
-        "weights": msgspec.json.encode({kind: NEWS[kind].weight for kind in MoveKind}).decode(),
-        "points": msgspec.json.encode({kind: NEWS[kind].points for kind in MoveKind}).decode(),
-        "undirected": list(map(str, UNDIRECTED)),
-        "price_moves": list(map(str, PRICE_MOVES)),
+        "sizes": msgspec.json.encode({kind: NEWS[kind].size for kind in MoveKind}).decode(),
+        "major": [kind.value for kind in MoveKind if NEWS[kind].weight < Weight.OTHER],
+        "of_prices": list(map(str, PRICE_MOVES | UNDIRECTED)),
     }

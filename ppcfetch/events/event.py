@@ -109,6 +109,27 @@ class Event:
     resumed_on: date | None = None
     """The day on which a stop ended."""
 
+    under: Sequence["Event"] = ()
+    """The offers and messages of a launch, or the endings of a stop, the biggest first."""
+    more_under: int = 0
+    """Further ones that were only counted."""
+    unread_fall: float = 0
+    """The reach of the cuts among the `unread` moves, less that of the rises."""
+    is_at_rival: bool = False
+    """Whether the viewer follows the domain only as a rival; see `with_clients`."""
+    opened: Sequence["Event"] = ()
+    """The first of the `parts` or of those `under` it. Only `with_details` fills in these."""
+
+    @property
+    def first_day(self) -> date:
+        """The earliest day of all that it stands for."""
+        return min(one.day for one in (*self.members, *self.under))
+
+    @property
+    def members(self) -> list["Event"]:
+        """The stored events that its own sentence stands for."""
+        return [step for part in self.parts or (self,) for step in part.steps or (part,)]
+
     @property
     def ends_takedown(self) -> bool:
         """Whether the domain has ads again, in the old accounts or in another of its owner."""

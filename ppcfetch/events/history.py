@@ -68,7 +68,7 @@ def headline_among(events: Iterable[Event], takedowns: Sequence[Event], on: date
     """
     if takedowns:
         return takedowns[0]
-    recent = [one for one in _still_news(list(events), on) if not _is_lesser(one)]
+    recent = [one for one in _still_news(list(events), on) if not (one.move and one.move.is_minor)]
     certain = merge(one for one in recent if one.kind is not Kind.TAKEN_DOWN)
     certain = [one for one in certain if not one.is_doubted]
     back_in = max((one.fetch_id for one in certain if one.ends_takedown), default=0)
@@ -134,11 +134,6 @@ def _news_day(event: Event) -> date:
     """Return the day from which a headline ages: for a warning, the day on which it was found."""
     was_told = event.position is not None and is_warning(event)
     return archive_day(event.known_at) if was_told else event.day
-
-
-def _is_lesser(event: Event) -> bool:
-    """Return whether a move can be no headline, so that nothing has to be merged with it."""
-    return event.move is not None and not event.is_offer
 
 
 def _days_of(event: Event) -> str:

@@ -21,3 +21,5 @@ ACTS = frozenset(
     {Kind.ADS_LAUNCHED, Kind.ADS_CUT_BACK, Kind.ADS_STOPPED, Kind.ADS_RESUMED, Kind.FORMAT_NEW}
 )
 """The kinds that `ppcfetch.activity` finds in the number of running ads."""
+OPENED = 10
+"""The most members that a folded row lists when it is opened. *History* has all."""

@@ -8,8 +8,8 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.events.event import Event
 from ppcfetch.events.history import first_of_month_to, is_unfinished
-from ppcfetch.events.kinds import Kind
-from ppcfetch.events.ranking import group, is_minor, merge, rank
+from ppcfetch.events.kinds import ACTS, WORDINGS, Kind
+from ppcfetch.events.ranking import group, is_update, merge, rank
 from ppcfetch.events.selection import Span, read_events, with_details
 
 _OF_A_DOMAIN = 2
@@ -28,12 +28,13 @@ class _LatestMoves:
 
 
 def read_latest_moves(connection: Connection, domains: Sequence[str]) -> _LatestMoves:
-    """Return each domain's biggest changes of offers, of the 30 days up to the latest change."""
+    """Return each domain's biggest acts and moves, of the 30 days up to the latest change."""
     is_checking = connection.scalar(_IS_BEING_CHECKED, {"domains": list(domains)})
     may_grow = is_checking or is_unfinished(connection, domains)
-    changes = read_events(connection, domains, Span(), kinds={Kind.WORDING_CHANGED})
-    major = [one for one in changes if one.move and not is_minor(one)]
-    first_day = first_of_month_to(max((one.day for one in major), default=date.min))
-    by_domain = group(merge(one for one in major if one.day >= first_day), lambda one: one.domain)
+    events = read_events(connection, domains, Span(), kinds=ACTS | WORDINGS)
+    days = (one.day for one in events if one.act or one.kind is Kind.WORDING_CHANGED)
+    first_day = first_of_month_to(max(days, default=date.min))
+    rows = merge(one for one in events if one.day >= first_day)
+    by_domain = group(filter(is_update, rows), lambda one: one.domain)
     biggest = rank(one for own in by_domain.values() for one in own[:_OF_A_DOMAIN])
     return _LatestMoves(with_details(connection, biggest), may_grow)

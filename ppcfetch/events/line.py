@@ -37,6 +37,11 @@ class Line:
     """Whether the words say when it happened."""
     ads: Sequence[StoredAd] = ()
     """A few distinct ads of a launch, to show beneath the words."""
+    folded_label: str = ""
+    """What a folded row has when it is opened, such as "42 wordings"."""
+    folded: Sequence[str] = ()
+    """The first of those in words."""
+    more_folded: int = 0
 
     @property
     def sentence(self) -> str:

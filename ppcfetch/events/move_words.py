@@ -1,5 +1,6 @@
 """A move as a sentence with the advertiser first: "Quillbase cut a price from $83 to $67"."""
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
@@ -10,10 +11,10 @@ from babel.lists import format_list
 from ppcfetch.catalogue.wordings import changes
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import RECORDS_BEGIN, archive_today
-from ppcfetch.events.act_words import describe_act
+from ppcfetch.events.act_words import biggest_under, describe_act
 from ppcfetch.events.event import Event
 from ppcfetch.events.line import DOUBT_MARK, Line, fill_in
-from ppcfetch.events.ranking import is_feed, is_summary
+from ppcfetch.events.ranking import is_feed, is_minor, is_summary
 from ppcfetch.events.stories import CUTS
 from ppcfetch.news_kinds import NEWS
 from ppcfetch.phrases.moves import PRICE_MOVES, UNDIRECTED, MoveKind
@@ -46,7 +47,7 @@ def describe_move(event: Event, today: date) -> Line:
         amounts = {**amounts, "now": f"{amounts['now']} ({size})"}
     line = fill_in(sentence, what, who=_who(event), old=_quoted(event.old_phrase), **amounts)
     return replace(
-        line,
+        with_folded(line, event),
         rest=line.rest
         + _which(event)
         + _older_ad(event, today)
@@ -60,11 +61,42 @@ def describe_move(event: Event, today: date) -> Line:
     )
 
 
+def with_folded(line: Line, row: Event) -> Line:
+    """Return a row's words with the members that it lists when it is opened."""
+    if not row.opened:
+        return line
+    count = row.count if row.move else len(row.under) + row.more_under
+    if row.move:
+        label = quote_move(row) if is_feed(row) else plural(count, "{} wording", "{} wordings")
+    elif row.opened[0].away_since:
+        label = plural(count, "{} offer ended with it", "{} offers ended with it")
+    else:
+        label = plural(count, "{} new offer or message", "{} new offers and messages")
+    # A quotation appears once in a row.
+    is_first_quoted = bool(biggest_under(row)) or (row.move is not None and not is_feed(row))
+    folded = [_member(one, row) for one in row.opened[is_first_quoted:]]
+    return replace(
+        line,
+        folded_label=label if folded else "",
+        folded=folded,
+        more_folded=count - len(row.opened),
+    )
+
+
+def _member(member: Event, row: Event) -> str:
+    words = _quoted(member.phrase)
+    if is_feed(row) and (amounts := _amounts(member)):
+        words += _(" (before: {})").format(isolate(amounts["was"]))
+    if member.steps and (last := member.latest.away_since):
+        words += _(", last seen on {}").format(_date(last, row.day))
+    return words + _others(member) + (_(" (unconfirmed)") if member.is_doubted else "")
+
+
 def tell_move(event: Event) -> str:
     """Return a sentence that a page can open with; nothing for a minor move."""
     if event.act:
         return f"{describe_act(event, event.act, archive_today()).sentence}."
-    if not event.move or event.move.is_minor or not event.is_owners:
+    if not event.move or is_minor(event):
         return ""
     line = describe_move(event, event.latest.day)
     return f"{line.sentence}.{DOUBT_MARK if line.is_doubted else ''}"
@@ -80,7 +112,7 @@ def tell_opening(biggest: Event | None, rows: Sequence[Event]) -> str:
 def quote_move(event: Event) -> str:
     """Return the phrase of an event that has its details; of many small moves, their number."""
     if is_feed(event):
-        return plural(event.count, "{} price", "{} prices")
+        return plural(event.count, "{} price change", "{} price changes")
     if is_summary(event):
         return plural(event.count, "{} further phrase", "{} further phrases")
     return event.phrase
@@ -212,10 +244,16 @@ def _date(when: date, today: date) -> str:
 
 def _others(event: Event) -> str:
     """Return what else a row stands for: an example of many moves, or a phrase's variants."""
+    if is_feed(event):
+        return _biggest_change(event)
     if is_summary(event):
-        return "" if is_feed(event) else _(", such as {}").format(_quoted(event.phrase))
+        return _(", such as {}").format(_quoted(event.phrase))
     if not event.variants:
         return ""
+    if event.is_offer and event.old_phrase:
+        return plural(
+            event.count - 1, "; the same in {} other wording", "; the same in {} other wordings"
+        )
     if event.is_offer:
         return _further_quotes(event)
     # A longer difference is a rewording or a misreading, and no name of a product or a place.
@@ -226,6 +264,13 @@ def _others(event: Event) -> str:
     if more:
         named.append(_("{} more").format(number(more)))
     return _("; the same goes for {}").format(format_list(named, locale=LOCALE))
+
+
+def _biggest_change(feed: Event) -> str:
+    if is_minor(feed) or not feed.opened or feed.opened[0].is_doubted:
+        return _(", each small or in few of its ads")
+    first = replace(feed.opened[0], brand=_("it"))
+    return _("; for example, {}").format(describe_move(first, first.day).sentence)
 
 
 def _further_quotes(event: Event) -> str:
@@ -248,15 +293,15 @@ def _slots(phrase: str, variants: Iterable[str]) -> Sequence[str]:
 
 
 def _evidence(event: Event) -> str:
-    return f"{_quoted(event.old_phrase)} → {_quoted(event.phrase)}"
+    """Return the old ad's words, if they differ from the quoted ones in more than the amount."""
+    old, new = (re.sub(r"[\d.,]+", "", one).casefold() for one in (event.old_phrase, event.phrase))
+    return "" if old == new else _("Before: {}").format(_quoted(event.old_phrase))
 
 
 def _note(event: Event) -> str:
     if is_summary(event):
         return ""
     notes = [count_ads(event.ads)]
-    if event.variants:
-        notes.append(plural(event.count, "{} wording", "{} wordings"))
     if event.move and event.move.is_inferred:
         notes.append(_("day inferred from the ad’s start"))
     return ", ".join(notes)

@@ -4,15 +4,15 @@
 rank the offers of any period.
 """
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, timedelta
 from itertools import accumulate
 from typing import NamedTuple
 
-from ppcfetch.days import LAG
-from ppcfetch.phrases.moves import LINGERING, REPLACING, Move, MoveKind, weigh_move
+from ppcfetch.days import LAG, RECENT
+from ppcfetch.phrases.moves import LEAST_REACH, LINGERING, REPLACING, Move, MoveKind, weigh_move
 from ppcfetch.phrases.runs import Run, join_runs
 
 _DAY = timedelta(days=1)
@@ -44,7 +44,6 @@ class _RankedMove:
     points: float
     is_change: bool
     is_minor: bool
-    is_small: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,8 +119,8 @@ def _row(
         stopped=list(accumulate(stopped[day] for day in days)),
         last_ads=started.total() - stopped.total(),
         move_days=[one.day for one in began],
-        moves=list(map(_ranked, began)),
-        ending=next((_ranked(one) for one in moves if one.away_since == run.last_day), None),
+        moves=list(_ranked(began)),
+        ending=next(_ranked([one for one in moves if one.away_since == run.last_day]), None),
     )
 
 
@@ -130,7 +129,13 @@ def _begins_offer(event: OfferMove) -> bool:
     return not (event.away_since or is_more_of_it)
 
 
-def _ranked(event: OfferMove) -> _RankedMove:
-    move = event.move
-    is_change = move.kind in REPLACING or move.kind is MoveKind.PERHAPS_CHANGED
-    return _RankedMove(event.id, weigh_move(move), is_change, move.is_minor, move.is_small)
+def _ranked(events: Sequence[OfferMove]) -> Iterator[_RankedMove]:
+    """Yield each move with the reach of the same move in all wordings of its week."""
+    daily = defaultdict[tuple[int | None, date], float](float)
+    for one in events:
+        daily[one.move.old_topic, one.day] += weigh_move(one.move)
+    near = [_DAY * days for days in range(-RECENT.days, RECENT.days + 1)]
+    for event_id, day, move, *_ in events:
+        reach = sum(daily.get((move.old_topic, day + shift), 0) for shift in near)
+        is_change = move.kind in REPLACING or move.kind is MoveKind.PERHAPS_CHANGED
+        yield _RankedMove(event_id, reach, is_change, move.is_minor or reach < LEAST_REACH)

@@ -1,18 +1,20 @@
 """Which events matter most, and which are told together. Every reader uses this order."""
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from itertools import filterfalse
 from typing import TypeVar
 
 from ppcfetch.days import ACTIVE
 from ppcfetch.domain_name import DomainName
-from ppcfetch.events.act_rows import fold_returns
+from ppcfetch.events.act_rows import fold_returns, put_under_acts
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
-from ppcfetch.events.stories import join_steps
+from ppcfetch.events.move_rows import fold_earlier_phrases, fold_price_feeds, fold_wordings
+from ppcfetch.events.reach import has_little_reach, reach_of
 from ppcfetch.news_kinds import Weight as Weight  # noqa: PLC0414 - offered here too
-from ppcfetch.phrases.moves import MANY, Move, MoveKind, weigh_move
+from ppcfetch.phrases.moves import MoveKind
 from ppcfetch.verdicts import Verdict
 
 _Key = TypeVar("_Key", bound=Hashable)
@@ -20,6 +22,8 @@ _Key = TypeVar("_Key", bound=Hashable)
 
 WARNS = Verdict.OTHER
 """The verdict that makes a paying advertiser a warning: in events, and in the rows of tables."""
+BIGGEST = 3
+"""The rows that a rival gets. The rest is counted."""
 
 _PAYING = frozenset({Kind.ADVERTISER_ACTIVE, Kind.NEW_ADS, Kind.BRAND})
 
@@ -28,6 +32,8 @@ def weigh(event: Event) -> Weight:
     """Return how much an event matters to the viewer whose verdict it has."""
     if event.verdict is WARNS and event.kind in _PAYING:
         return Weight.SOMEBODY_ELSE
+    if event.parts and event.parts[-1].finding:
+        return weigh(event.parts[-1])
     if event.verdict is None and event.kind is Kind.ADVERTISER_ACTIVE:
         return Weight.UNREVIEWED_ADVERTISER
     if is_minor(event):
@@ -38,8 +44,10 @@ def weigh(event: Event) -> Weight:
 
 
 def is_minor(event: Event) -> bool:
-    """Return whether an event is a small or doubtful move, or the move of a reseller."""
-    return event.move is not None and (event.move.is_minor or not event.is_owners)
+    """Return whether a row has little reach, is doubtful, or is the move of a reseller."""
+    if event.move is None:
+        return _is_bookkeeping(event)
+    return event.move.is_minor or not event.is_owners or has_little_reach(event)
 
 
 def is_feed(event: Event) -> bool:
@@ -66,12 +74,17 @@ def with_clients(events: Iterable[Event], rivals: Collection[DomainName]) -> lis
     """
 
     def concerns_client(event: Event) -> bool:
-        if event.domain in rivals and event.kind is not Kind.BRAND:
+        if event.move:
             return False
         is_stranger = weigh(event) is Weight.UNREVIEWED_ADVERTISER
         return is_warning(event) or (is_stranger and not event.domain.advertiser_id)
 
-    return [replace(one, concerns_client=True) if concerns_client(one) else one for one in events]
+    def marked(event: Event) -> Event:
+        if event.domain in rivals and event.kind is not Kind.BRAND:
+            return event if event.row.weight >= Weight.OTHER else replace(event, is_at_rival=True)
+        return replace(event, concerns_client=True) if concerns_client(event) else event
+
+    return list(map(marked, events))
 
 
 def is_routine(event: Event) -> bool:
@@ -80,20 +93,17 @@ def is_routine(event: Event) -> bool:
 
 
 def rank(events: Iterable[Event]) -> list[Event]:
-    """Return the events, the worst first; of equal weight, the biggest move, most ads, the latest.
+    """Return the events, warnings and new advertisers first, then acts and moves by their reach.
 
     Of the advertisers that are somebody else, the newcomers lead, the latest first.
     """
 
-    def order(one: Event) -> tuple[bool, Weight, float, int, int, str, int]:
+    def order(one: Event) -> tuple[object, ...]:
         weight, age = weigh(one), -one.day.toordinal()
         is_newcomer = one.kind is Kind.ADVERTISER_ACTIVE and one.away_since is None
-        lead: float = age if is_newcomer and weight is Weight.SOMEBODY_ELSE else 0
-        if one.move:
-            lead = -max(weigh_move(step.move) for step in one.steps or (one,) if step.move)
-        elif one.act:
-            lead = 0 if one.resumed_on else -one.row.points * one.act.size
-        return not one.concerns_client, weight, lead, -one.ads, age, one.domain.name, one.id
+        lead = age if is_newcomer and weight is Weight.SOMEBODY_ELSE else -reach_of(one)
+        urgency = not one.concerns_client, *_tier(one, weight), one.is_doubted
+        return *urgency, lead, weight, -one.ads, age, one.domain.name, one.id
 
     return sorted(events, key=order)
 
@@ -103,8 +113,7 @@ def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
 
     They go with their advertiser if it became active, or if it is somebody else. The rest become
     one event for each domain. Ads that are back stand for the advertisers that returned with them.
-    If it `folds_moves`, so do the variants of one phrase, and a domain's many small price moves,
-    and the steps of an offer become its story.
+    If it `folds_moves`, one act becomes one row; see `move_rows` and `act_rows`.
     The minor moves of phrases that no check saw, as before tracking began, are always one event.
     What a stop explains is left out, and so is what a return does; see `act_rows`.
     Merge before `selection.with_details`, and only once.
@@ -123,21 +132,34 @@ def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
         if event.kind is Kind.NEW_ADS:
             key = event.domain.name, event.advertiser_id
             groups[key if key in groups or is_warning(event) else (key[0], None)].append(event)
-    merged = list(_fold_earlier_phrases(merged))
-    merged = list(_fold_moves(join_steps(merged))) if folds_moves else merged
-    merged = [one for one in merged if not _is_explained(one)]
-    return rank([*merged, *map(_together, groups.values())])
+    merged = list(fold_earlier_phrases(merged))
+    if folds_moves:
+        merged = list(fold_price_feeds(put_under_acts(list(fold_wordings(merged)))))
+    merged = [*filterfalse(_is_explained, merged), *map(_together, groups.values())]
+    return rank(_fold_findings(merged) if folds_moves else merged)
 
 
 def set_aside(ranked: Sequence[Event]) -> tuple[list[Event], list[Event]]:
-    """Return the events that get a row, and the minor moves that are only counted.
+    """Return the events that get a row, and the minor changes that are only counted."""
+    return list(filterfalse(is_minor, ranked)), list(filter(is_minor, ranked))
 
-    The first few minor moves get a row if there is no bigger move.
+
+def is_update(row: Event) -> bool:
+    """Return whether a row counts in a subject and in the inbox: neither minor nor only new ads."""
+    return not (is_minor(row) or is_routine(row))
+
+
+def split_biggest(ranked: Iterable[Event]) -> tuple[list[Event], list[Event]]:
+    """Return each domain's three biggest updates, and its further ones.
+
+    Warnings and a client's new advertisers are always among the first, and take no place.
     """
-    has_major = any(map(_is_major, ranked))
-    aside = list(filter(is_minor, ranked))[0 if has_major else MANY :]
-    ids = set(map(id, aside))
-    return [one for one in ranked if id(one) not in ids], aside
+    first, further, used = list[Event](), list[Event](), Counter[str]()
+    for row in filter(is_update, ranked):
+        is_limited = _tier(row, weigh(row))[0] >= Weight.CHANGED
+        used[row.domain.name] += is_limited
+        (further if is_limited and used[row.domain.name] > BIGGEST else first).append(row)
+    return first, further
 
 
 def biggest_move(events: Iterable[Event]) -> Event | None:
@@ -161,64 +183,39 @@ def _is_explained(row: Event) -> bool:
     return not row.steps and all(one.is_explained for one in row.parts or (row,))
 
 
-def _fold_earlier_phrases(events: Iterable[Event]) -> Iterator[Event]:
-    """Yield the events, with each domain's minor moves of phrases that no check saw as one."""
-
-    def row(one: Event) -> Hashable:
-        is_earlier = one.move and one.move.is_minor and not one.is_offer and one.position is None
-        return (one.domain.name, one.is_owners) if is_earlier else None
-
-    for key, own in group(events, row).items():
-        if key is None or len(own) < MANY:
-            yield from own
-            continue
-        first, *_ = parts = rank(own)
-        move = first.move and Move(MoveKind.EARLIER_PHRASES, first.move.phrase_id, first.move.topic)
-        day = max(one.day for one in own)
-        yield replace(
-            first, kind=Kind.WORDING_NEW, parts=parts, move=move, day=day, away_since=None
-        )
+def _is_bookkeeping(event: Event) -> bool:
+    """Return whether a domain only spreads its ads differently over its accounts."""
+    if event.kind is Kind.ADVERTISER_QUIET:
+        return bool(event.running_ads) and event.verdict in {Verdict.OWN, None}
+    is_own = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is Verdict.OWN
+    return is_own and event.is_at_rival
 
 
-def _fold_moves(events: Iterable[Event]) -> Iterator[Event]:
-    rows: dict[tuple[Hashable, MoveKind | int], list[Event]] = defaultdict(list)
-    for event in events:
-        # Variants share a row only if their stories are the same.
-        story = tuple((one.row, one.day, _terms_of(one)) for one in event.steps)
-        move, place = event.move, (event.domain.name, event.is_owners, story)
-        if event.parts:
-            yield event
-        elif move and move.is_small and not story:
-            rows[place, MoveKind.SMALL_CHANGES].append(event)
-        elif (
-            move
-            and event.kind is not Kind.WORDING_ENDED
-            and not (move.old_topic and not move.family)
-        ):
-            rows[place, move.family or move.topic].append(event)
-        else:
-            yield event
-    for (_place, row), own in rows.items():
-        first, *others = parts = rank(own) if len(own) > 1 else own
-        is_feed = row is MoveKind.SMALL_CHANGES
-        if first.move is None or len(parts) < (MANY if is_feed else 2):
-            yield from parts
-            continue
-        move = (
-            replace(first.move, kind=MoveKind.SMALL_CHANGES, old_phrase_id=None)
-            if is_feed
-            else first.move
-        )
-        # The ads of an offer's variants are among those of the offer.
-        apart = [one for one in others if one.move and one.move.topic != move.topic]
-        latest = max(one.known_at for one in parts)
-        ads = first.ads + sum(one.ads for one in (others if move.is_minor else apart))
-        yield replace(first, parts=parts, move=move, ads=ads, known_at=latest)
+def _tier(event: Event, weight: Weight) -> tuple[Weight, bool]:
+    """Return what orders rows before their reach does. A client knows its own acts already."""
+    is_rivals_account = event.is_at_rival and event.kind is Kind.ADVERTISER_ACTIVE
+    first = Weight.UNREVIEWED_ADVERTISER if is_rivals_account else Weight.CHANGED
+    if first <= weight < Weight.OTHER:
+        return Weight.CHANGED, not event.is_at_rival
+    return weight, False
 
 
-def _terms_of(step: Event) -> int:
-    """Return what is equal for steps that change the same terms in the same way."""
-    return step.move.family or step.move.topic if step.move and step.move.old_topic else 0
+def _fold_findings(rows: Sequence[Event]) -> Sequence[Event]:
+    """Return the rows, with one for a stranger who both pays for a domain and uses its brand."""
+    found = {
+        (one.domain, one.finding.target.name): one
+        for one in rows
+        if one.finding and not one.finding.quotation
+    }
+    if not found:
+        return rows
+    joined, taken = [], set()
+    for row in rows:
+        pays = row.kind is Kind.ADVERTISER_ACTIVE or (row.kind is Kind.NEW_ADS and is_warning(row))
+        finding = found.pop((row.domain, row.advertiser_id or ""), None) if pays else None
+        taken.add(id(finding))
+        joined.append(replace(row, parts=[*(row.parts or [row]), finding]) if finding else row)
+    return [one for one in joined if id(one) not in taken]
 
 
 def _merge_returns(events: Iterable[Event]) -> Iterator[Event]:

@@ -35,7 +35,7 @@ from ppcfetch.phrases.judging import Judge
 from ppcfetch.phrases.phrase import Phrase
 from ppcfetch.phrases.splitting import Piece
 
-REVISION = 4
+REVISION = 5
 """Raise this with every change to `prices` or `phrases` that should reach stored phrases."""
 
 _VERSIONS_OF_AN_AD = 400

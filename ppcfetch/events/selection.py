@@ -24,13 +24,15 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.events.act_reading import (
     with_act_details,
     with_explained_endings,
+    with_running_ads,
     without_strangers_acts,
 )
 from ppcfetch.events.event import Event
-from ppcfetch.events.kinds import ACTS, SHOWN, Kind
+from ppcfetch.events.kinds import ACTS, OPENED, SHOWN, Kind
 from ppcfetch.events.phrase_store import read_phrases_by_key
 from ppcfetch.events.stories import with_restored_prices
 from ppcfetch.phrases.moves import Move
+from ppcfetch.phrases.phrase import Phrase
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.verdicts.store import MARKED_OTHER, Key, seen_verdicts
@@ -210,7 +212,7 @@ def _events_in(
     names = {domain: DomainName(domain) for domain, _payer in keys}
     events = [_event(row, names, verdicts, owners) for row in rows]
     events = with_explained_endings(connection, without_strangers_acts(connection, events, viewer))
-    return with_restored_prices(connection, events)
+    return with_restored_prices(connection, with_running_ads(connection, events))
 
 
 def read_acts(
@@ -263,10 +265,37 @@ def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) 
     steps = [step for one in events for step in one.steps]
     detailed = with_act_details(connection, _with_own_details(connection, [*events, *steps], ads))
     rest = iter(detailed[len(events) :])
-    return [
+    rows = [
         replace(one, steps=[next(rest) for _ in one.steps]) if one.steps else one
         for one in detailed[: len(events)]
     ]
+    return _with_opened(connection, rows)
+
+
+def _with_opened(connection: Connection, rows: Sequence[Event]) -> list[Event]:
+    """Give folded rows their first members, which need only their phrases."""
+    members = [(row.parts if row.move else row.under)[:OPENED] for row in rows]
+    keys = {key for own in members for one in own for key in _phrase_keys(one)}
+    phrases = read_phrases_by_key(connection, keys) if keys else {}
+    return [
+        replace(row, opened=[_with_phrases(one, phrases) for one in own]) if own else row
+        for row, own in zip(rows, members, strict=True)
+    ]
+
+
+def _with_phrases(event: Event, phrases: Mapping[tuple[str, int], Phrase]) -> Event:
+    if event.move is None:
+        return event
+    own = [phrases[key] for key in _phrase_keys(event)]
+    old = [own.pop()] if event.move.old_phrase_id else []
+    return replace(
+        event,
+        phrase=plain(own[0].quote),
+        old_phrase=plain(old[0].quote) if old else "",
+        variants=[plain(one.quote) for one in own[1:]],
+        former_topics=[topic for one in own for topic in one.former_topics],
+        phrases=[own[0], *old],
+    )
 
 
 def _with_own_details(connection: Connection, events: Sequence[Event], ads: int) -> list[Event]:
@@ -284,25 +313,14 @@ def _with_own_details(connection: Connection, events: Sequence[Event], ads: int)
     phrases = read_phrases_by_key(connection, {key for one in events for key in _phrase_keys(one)})
     return [
         replace(
-            event,
+            _with_phrases(event, phrases),
             title=labels.get(event.domain.name) or event.domain.unicode,
             advertiser=labels.get(event.advertiser_id or "") or event.advertiser_id or "",
             shown=[stored[key] for key in keys if key in stored],
             old=stored.get(old_key) if (old_key := _old_key(event)) else None,
-            phrase=said[0] if said else "",
-            old_phrase=said[-1] if event.move and event.move.old_phrase_id else "",
-            variants=said[1 : min(event.count, _VARIANTS + 1)],
-            former_topics=[
-                one
-                for phrase in own[: min(event.count, _VARIANTS + 1)]
-                for one in phrase.former_topics
-            ],
             brand=brands.get(event.domain.name, ""),
-            phrases=[own[0], own[-1]] if event.move and event.move.old_phrase_id else own[:1],
         )
         for event, keys in zip(events, wanted, strict=True)
-        for own in [[phrases[key] for key in _phrase_keys(event)]]
-        for said in [[plain(one.quote) for one in own]]
     ]
 
 

@@ -1,14 +1,16 @@
 """An offer's moves as one story. It is worked out when events are read, for any period."""
 
-from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import replace
+from itertools import pairwise
 
 from sqlalchemy import Connection
 
 from ppcfetch.database.reading import planned_once
+from ppcfetch.days import RECENT
 from ppcfetch.events.event import Event
-from ppcfetch.phrases.moves import MANY, REPLACING, Move, MoveKind
+from ppcfetch.phrases.moves import REPLACING, Move, MoveKind
 
 CUTS = frozenset({MoveKind.PRICE_CUT, MoveKind.LOWER_PRICE})
 
@@ -39,24 +41,43 @@ def with_restored_prices(connection: Connection, events: list[Event]) -> list[Ev
     return [replace(one, has_rough_day=True) if one.id in rough else one for one in events]
 
 
-def _in_feeds(events: Iterable[Event]) -> set[int]:
-    """Return the `id` of each small price move, where an owner or its resellers made many."""
-    small = [one for one in events if one.move and one.move.is_small]
-    counts = Counter((one.domain, one.is_owners) for one in small)
-    return {id(one) for one in small if counts[one.domain, one.is_owners] >= MANY}
+def number_changes(events: Iterable[Event]) -> dict[int, int]:
+    """Return a number for each change of amounts, by event ID.
+
+    Changes between the same two amounts get one number if each is within a week of the last.
+    """
+    numbers, latest = dict[int, int](), dict[Hashable, Event]()
+    for one in sorted((one for one in events if one.move), key=lambda one: (one.day, one.id)):
+        if one.move and one.move.old_topic and one.move.level:
+            key = one.domain.name, one.is_owners, one.move.old_topic, one.move.topic
+            last, latest[key] = latest.get(key), one
+            numbers[one.id] = numbers[last.id] if last and one.day - last.day <= RECENT else one.id
+    return numbers
 
 
 def join_steps(events: Iterable[Event]) -> Iterator[Event]:
-    """Yield the events, with the moves that continue each other as the `steps` of one."""
-    every = list(events)
-    feeds, steps = _in_feeds(every), []
-    for event in every:
-        if event.move and id(event) not in feeds and _may_be_step(event, event.move):
+    """Yield the events, with the moves that continue each other as the `steps` of one.
+
+    A cut in 42 towns that is undone in five is two stories, so that the cut stays one row.
+    """
+    steps = []
+    for event in events:
+        if event.move and _may_be_step(event, event.move):
             steps.append(event)
         else:
             yield event
-    for first, *later in chain_moves(steps):
-        yield _story([first, *later]) if later else first
+    numbers, wordings = number_changes(steps), defaultdict[int, set[int]](set)
+    for one in steps:
+        if one.move and one.id in numbers:
+            wordings[numbers[one.id]].add(one.move.wording)
+    for chain in chain_moves(steps):
+        stories = [chain[:1]]
+        for pair in pairwise(chain):
+            sides = [wordings[numbers[one.id]] for one in pair if one.id in numbers]
+            if sides and sides[0] != sides[-1]:
+                stories.append([])
+            stories[-1].append(pair[1])
+        yield from (_story(own) if own[1:] else own[0] for own in stories)
 
 
 def chain_moves(events: Iterable[Event]) -> list[list[Event]]:

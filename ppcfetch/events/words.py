@@ -14,7 +14,7 @@ from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
 from ppcfetch.events.line import Line as Line  # noqa: PLC0414 - offered here too
 from ppcfetch.events.line import fill_in
-from ppcfetch.events.move_words import describe_move
+from ppcfetch.events.move_words import describe_move, with_folded
 from ppcfetch.events.ranking import is_feed, is_summary, is_warning
 from ppcfetch.phrases.keys import key_of
 from ppcfetch.verdicts import Verdict
@@ -32,7 +32,8 @@ def describe(event: Event, now: datetime | None = None) -> Line:
     """
     today = archive_day(now) if now else None
     if event.act:
-        return describe_act(event, event.act, today or archive_today(), path_of(event))
+        line = describe_act(event, event.act, today or archive_today(), path_of(event))
+        return with_folded(line, event)
     line = (_move if event.move else _WITH_MORE_WORDS.get(event.kind, _of_ads))(event, today)
     return replace(
         line,
@@ -112,7 +113,8 @@ def _active(event: Event, today: date | None) -> Line:
 
 
 def _quiet(event: Event, _today: date | None) -> Line:
-    line = _advertiser(event, _opening(event), _whose(event))
+    others = _(", while other accounts run ads") if event.running_ads else ""
+    line = _advertiser(event, _opening(event), _whose(event) + others)
     return replace(line, path=line.path.replace("?", "?shown=all&"))
 
 
@@ -123,12 +125,18 @@ def _whose(event: Event) -> str:
 def _new_ads(event: Event, today: date | None) -> Line:
     ads = plural(event.ads, "{} new ad", "{} new ads")
     if event.verdict is Verdict.OTHER:
-        rest = _(" has {}").format(ads) + _date_if_late(event, today)
+        rest = _(" has {}").format(ads) + date_if_late(event, today)
         return _advertiser(event, _("Somebody else:"), rest)
-    return Line("", ads, label=event.row.label, path=f"{path_of(event)}?sort=newest#ads")
+    return Line(
+        "",
+        ads,
+        date_if_late(event, today),
+        label=event.row.label,
+        path=f"{path_of(event)}?sort=newest#ads",
+    )
 
 
-def _date_if_late(event: Event, today: date | None) -> str:
+def date_if_late(event: Event, today: date | None) -> str:
     """Return when new ads began, if all of them were over a week old when they were found."""
     if event.position is None or archive_day(event.known_at) - event.day <= RECENT:
         return ""
@@ -186,7 +194,9 @@ def _ended_wording(event: Event, today: date | None) -> Line:
 
 def _of_ads(event: Event, _today: date | None) -> Line:
     line = fill_in(event.row.sentence, count_ads(event.ads), who=event.brand or event.title)
-    return replace(line, label=event.row.label, is_sentence="{who}" in event.row.sentence)
+    return replace(
+        with_folded(line, event), label=event.row.label, is_sentence="{who}" in event.row.sentence
+    )
 
 
 def _opening(event: Event) -> str:

@@ -18,7 +18,7 @@ from ppcfetch.events.takedowns import read_takedowns
 from ppcfetch.events.words import with_period
 from ppcfetch.following.rows import ListedDomain
 
-_MOVES = 2
+_MOVES = 5
 """Of a domain, among which its headline is chosen."""
 
 _TAKEN_DOWN = text("""
@@ -39,7 +39,9 @@ def read_headlines(
     found += read_events(connection, fresh, Span(first_day=earliest - ACTIVE), viewer, kinds=ACTS)
     first_days = {domain: day - HEADLINE_DAYS + timedelta(days=1) for domain, day in fresh.items()}
     last_day = max([archive_today(), *fresh.values()])
-    found += read_biggest_moves(connection, first_days, last_day, viewer, of_each=_MOVES).events
+    found = read_biggest_moves(
+        connection, first_days, last_day, viewer, of_each=_MOVES, beside=found
+    ).events
     events = group(found, lambda one: one.domain)
     takedowns = group(read_takedowns(connection, checked), lambda one: one.domain)
     headlines = [

@@ -9,7 +9,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
-from ppcfetch.events.ranking import Weight, weigh, with_clients
+from ppcfetch.events.ranking import is_routine, with_clients
 from ppcfetch.following.scope import in_inbox_of
 
 _ROLES = text("""
@@ -60,5 +60,5 @@ def read_rivals(
 
 def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) -> list[Event]:
     """Return events so that they are ranked with the person's clients before their rivals."""
-    urgent = {one.domain for one in events if weigh(one) <= Weight.UNREVIEWED_ADVERTISER}
-    return with_clients(events, read_rivals(connection, user_id, [*urgent]) if urgent else ())
+    told = {one.domain for one in events if one.move or not is_routine(one)}
+    return with_clients(events, read_rivals(connection, user_id, [*told]) if told else ())

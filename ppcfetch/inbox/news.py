@@ -10,7 +10,16 @@ from ppcfetch.brands.news import read_brand_events
 from ppcfetch.days import RECENT, archive_day
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
-from ppcfetch.events.ranking import biggest_move, group, is_routine, is_warning, merge
+from ppcfetch.events.ranking import (
+    biggest_move,
+    group,
+    is_minor,
+    is_routine,
+    is_update,
+    is_warning,
+    merge,
+    split_biggest,
+)
 from ppcfetch.events.selection import (
     REPORTED,
     Span,
@@ -45,6 +54,10 @@ class ListNews:
     """Those that are shown, with their details."""
     more: Sequence[Event] = ()
     """Those that only the list's own page of news shows."""
+    biggest: int = 0
+    """How many of the first `events` are among their domain's biggest. The others are folded."""
+    minor: int = 0
+    """The list's minor changes on all pages."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,7 +127,7 @@ def read_inbox_news(
     found = [one for one in found if list_id in {None, place_of(one)[0]}]
     found = with_roles(connection, user_id, found)
     events = merge(one for one in found if one.kind is not Kind.TRACKING_BEGAN)
-    lists = [ListNews(*place, own) for place, own in group(events, place_of).items()]
+    lists = [_of_list(place, own) for place, own in group(events, place_of).items()]
     shown, later, pages = _page(lists, selection.page)
     detailed = iter(with_details(connection, [event for one in shown for event in one.events]))
     last, biggest = read_last_position(connection), biggest_move(events)
@@ -132,11 +145,19 @@ def read_inbox_news(
     )
 
 
+def _of_list(place: tuple[int, str], ranked: Sequence[Event]) -> ListNews:
+    first, further = split_biggest(ranked)
+    lesser = [one for one in ranked if not is_update(one)]
+    minor = sum(map(is_minor, lesser))
+    return ListNews(*place, [*first, *further, *lesser], biggest=len(first), minor=minor)
+
+
 def _page(lists: Sequence[ListNews], page: int) -> tuple[list[ListNews], Sequence[Event], int]:
     """Return what a page shows, what later ones do, and how many there are."""
     if len(lists) == 1:
         events, end = lists[0].events, page * _PAGE
-        shown = [replace(lists[0], events=events[end - _PAGE : end])]
+        biggest = max(0, lists[0].biggest - end + _PAGE)
+        shown = [replace(lists[0], events=events[end - _PAGE : end], biggest=biggest)]
         return shown, events[end:], -(-len(events) // _PAGE)
     end = page * _LISTS
     later = [event for one in lists[end:] for event in one.events]
@@ -148,6 +169,7 @@ def _shortened(news: ListNews) -> ListNews:
     rows = [one for one in news.events if not is_routine(one)]
     last_warning = max((at for at, one in enumerate(rows, 1) if is_warning(one)), default=0)
     most = max(_ROWS, min(_WARNINGS, last_warning))
+    news = replace(news, biggest=min(most, news.biggest))
     return replace(
         news, events=[*rows[:most], *routine[:_ROUTINE]], more=[*rows[most:], *routine[_ROUTINE:]]
     )

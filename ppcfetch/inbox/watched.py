@@ -131,7 +131,7 @@ def _read_by_domain(
     """Return each domain with its events, the worst first, then those without any."""
     statuses = read_domain_statuses(connection, list(map(DomainName, domains)), since)
     began = read_tracking_began(connection, domains)
-    merged = group(merge(events), lambda one: one.domain)
+    merged = group(merge(events, folds_moves=False), lambda one: one.domain)
     named = with_details(connection, [one for own in merged.values() for one in own[:_LINES]])
     shown = group(named, lambda one: one.domain)
     places = {domain: place for place, domain in enumerate(merged)}

@@ -27,6 +27,8 @@ class Coverage:
     """The names of those that have no news, were not checked since and are not failing."""
     failing: Mapping[str, datetime] = field(default_factory=dict, hash=False)
     """By name, since when each of them could not be checked completely."""
+    unread: Sequence[str] = ()
+    """The names of those without news so far, whose ads were checked but are not all read."""
 
     @property
     def newly_failing(self) -> Sequence[str]:
@@ -52,7 +54,7 @@ class Coverage:
         count = self.quiet_domains
         if self.quiet_advertisers:
             yield _("Nothing is new for {}.").format(count_followed(count, self.quiet_advertisers))
-        elif count and self.failing:
+        elif count and (self.failing or self.unchecked or self.unread):
             yield plural(
                 count, "Nothing new on {} other domain.", "Nothing new on {} other domains."
             )
@@ -66,6 +68,11 @@ class Coverage:
             names = _list([isolate(name) for name in self.unchecked])
             words = _("Not checked since {}: {}.").format(self._day(self.since), names)
             yield with_one_full_stop(words)
+        if self.unread:
+            names = _list([isolate(name) for name in self.unread])
+            yield with_one_full_stop(
+                _("Not all ads are read, so news may be missing: {}.").format(names)
+            )
         if self.failing:
             newest_first = sorted(self.failing.items(), key=lambda one: one[1], reverse=True)
             names = _list(
@@ -80,6 +87,8 @@ class Coverage:
             return _("There are no domains to tell you about yet.")
         if self.quiet_advertisers:
             return next(self._quiet())
+        if self.unread and not quiet:
+            return _("No news so far, but not all ads are read.")
         if self.has_advertisers:
             return _("Not everything that you follow was checked.")
         if not quiet and not self.failing:

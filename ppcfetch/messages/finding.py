@@ -25,7 +25,7 @@ from ppcfetch.days import RECORDS_BEGIN
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
-from ppcfetch.events.ranking import is_minor, is_routine, is_warning, merge, rank
+from ppcfetch.events.ranking import is_routine, is_update, is_warning, merge, rank
 from ppcfetch.events.selection import REPORTED, Span, read_events, read_last_position, with_details
 from ppcfetch.following.grouping import read_lists_of
 from ppcfetch.following.news import MAY_BE_FAILING, read_domain_statuses, read_now
@@ -35,7 +35,15 @@ from ppcfetch.following.strangers import read_strangers
 from ppcfetch.messages.chat import Service, service_of
 from ppcfetch.messages.coverage import Coverage
 from ppcfetch.messages.due_rule import REMIND_EVERY
-from ppcfetch.messages.layout import Item, choose, describe_lesser, lay_out, standing_event, worded
+from ppcfetch.messages.layout import (
+    Item,
+    choose,
+    describe_left_out,
+    describe_lesser,
+    lay_out,
+    standing_event,
+    worded,
+)
 from ppcfetch.messages.notice import MAX_DOMAINS, MAX_FINDINGS, Notice, isolate
 from ppcfetch.messages.rhythm import Rhythm, is_time_zone
 from ppcfetch.messages.scope import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD
@@ -48,10 +56,26 @@ from ppcfetch.words import _, plain
 TESTED = timedelta(days=7)
 """A test message tells the news of this time."""
 
+# On a site without OCR, pictures stay unread. On one without previews, all ads do.
+_UNREAD = """
+SELECT domain FROM preview_backlog WHERE ads > 0
+UNION SELECT domain FROM wording_queue
+UNION SELECT domain FROM ad_versions WHERE pending IS NOT NULL
+UNION SELECT domain FROM followed
+WHERE is_partly_read OR EXISTS (
+    SELECT FROM ad_content
+    WHERE domain = followed.domain AND to_transcribe AND picture IS NOT NULL OFFSET 0
+) OR EXISTS (
+    SELECT FROM facts
+    WHERE name = 'settings of workers' AND CAST(value AS json) ->> 'PPCFETCH_PREVIEWS' = '0'
+)
+"""
+
 # Domains that were checked and have no news are only counted, so that they cost next to nothing.
 _DOMAINS = text(f"""
 WITH followed AS MATERIALIZED (
     SELECT wanted.domain, coalesce(checked_at, partly_read_at) AS checked_at,
+        checked_at IS NULL AS is_partly_read,
         {IS_UNTOLD} AS is_added,
         {MAY_BE_FAILING} AS is_doubtful
     FROM subscriptions CROSS JOIN LATERAL ({DOMAINS}) AS wanted
@@ -63,6 +87,8 @@ SELECT count(*) AS total, count(*) FILTER (WHERE NOT {is_domain_sql("domain")}) 
     coalesce(array_agg(domain) FILTER (WHERE is_doubtful), '{{}}') AS doubtful,
     coalesce(array_agg(domain) FILTER (WHERE (checked_at > :since) IS NOT true), '{{}}')
         AS unchecked,
+    coalesce(array_agg(domain) FILTER (WHERE checked_at > :since AND domain IN ({_UNREAD})), '{{}}')
+        AS unread,
     ARRAY(SELECT domain FROM followed domains WHERE {HAS_EVENTS.format(after=":after")}) AS eventful
 FROM followed
 """)  # noqa: S608 -- our own text
@@ -131,9 +157,10 @@ class _Draft:
         is_wanted = chosen.even_if_nothing and (coverage.followed or self._alerts)
         of_site = self._stoppages()
         stoppages = [*of_site, *self._watches.sentences]
-        if not (items or coverage.newly_failing or is_wanted or stoppages or self._is_test):
+        is_due = self._has_news or is_wanted or self._is_test
+        if not (is_due or coverage.newly_failing or stoppages):
             return None
-        if items:
+        if items and (self._has_news or not (coverage.newly_failing or stoppages)):
             notice = self._laid_out()
             notice = replace(notice, notes=(*notice.notes, *coverage.notes()))
         elif stoppages:
@@ -162,7 +189,7 @@ class _Draft:
         subscription = self._subscription
         is_at_once, sent_at = subscription.choice.rhythm is Rhythm.AT_ONCE, subscription.sent_at
         is_too_soon = is_at_once and sent_at is not None and self.now - sent_at < REMIND_EVERY
-        if (is_too_soon and not (self._items or self._is_test)) or not self._domains.total:
+        if (is_too_soon and not (self._has_news or self._is_test)) or not self._domains.total:
             return ()
         by_webhook = subscription.channel is Channel.WEBHOOK
         return read_stoppages(self._connection, self._viewer, with_mail=by_webhook)
@@ -196,10 +223,23 @@ class _Draft:
         ]
         return sorted(items, key=lambda item: bool(item.shared_label))
 
+    @property
+    def _is_for_program(self) -> bool:
+        hook = self._subscription
+        return hook.channel is Channel.WEBHOOK and service_of(hook.address) is Service.OTHER
+
+    @cached_property
+    def _has_news(self) -> bool:
+        """Whether the items are worth a notification. New ads alone are worth no digest."""
+        is_at_once = self._subscription.choice.rhythm is Rhythm.AT_ONCE
+        return any(
+            self._is_for_program or is_update(one.event) or (is_at_once and is_routine(one.event))
+            for one in self._items
+        )
+
     def _rows_wanted(self) -> Sequence[Event]:
         """Return the events. A program is also sent those that an earlier stop has explained."""
-        hook = self._subscription
-        if hook.channel is not Channel.WEBHOOK or service_of(hook.address) is not Service.OTHER:
+        if not self._is_for_program:
             return self._events
         told = {one.domain for one in self._events if not one.is_explained}
         return [
@@ -254,16 +294,20 @@ class _Draft:
             for item, event in zip(chosen, events, strict=True)
         ]
         told = set(map(id, chosen))
-        rest = [item.event for item in self._items if id(item) not in told]
-        notice = lay_out(shown, sum(not (is_minor(one) or is_routine(one)) for one in rest))
-        return replace(notice, notes=(*notice.notes, *filter(None, [describe_lesser(rest)])))
+        rest = [item for item in self._items if id(item) not in told]
+        notice = lay_out(shown, sum(is_update(one.event) and not one.is_standing for one in rest))
+        has_updates = any(map(is_update, events))
+        lesser = [one.event for one in rest if not (has_updates and is_routine(one.event))]
+        notes = (*notice.notes, *describe_left_out(rest), describe_lesser(lesser))
+        return replace(notice, notes=tuple(filter(None, notes)))
 
     def _coverage(self) -> Coverage:
         domains, zone = self._domains, self._subscription.time_zone
         named = {*self._told_domains, *self._failing, *self._watches.late}
         unchecked = set(map(DomainName, domains.unchecked)) - named
-        titles = read_titles(self._connection, unchecked.union(self._failing))
-        others = named | unchecked
+        unread = set(map(DomainName, domains.unread)) - named
+        titles = read_titles(self._connection, unchecked.union(unread, self._failing))
+        others = named | unchecked | unread
         advertisers = domains.advertisers - sum(1 for one in others if one.advertiser_id)
         coverage = Coverage(
             self._since,
@@ -282,6 +326,7 @@ class _Draft:
             quiet_domains=domains.total - len(others) - advertisers,
             quiet_advertisers=advertisers,
             unchecked=sorted(titles[domain] for domain in unchecked),
+            unread=sorted(titles[domain] for domain in unread),
         )
 
     @cached_property
@@ -295,7 +340,10 @@ class _Draft:
         failed = (one for one, began in self._failing.items() if coverage.is_recent(began))
         domains = list(dict.fromkeys([*self._told_domains, *failed]))
         findings = [
-            found for item in self._items if isinstance(found := item.event.finding, BrandNews)
+            one.finding
+            for item in self._items
+            for one in item.event.members
+            if isinstance(one.finding, BrandNews)
         ]
         statuses = read_domain_statuses(self._connection, domains[:MAX_DOMAINS], self._since)
         data = read_domains_data(

@@ -2,11 +2,9 @@
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
-
-from babel.lists import format_list
 
 from ppcfetch.brands.findings import Review
 from ppcfetch.brands.news import BrandNews
@@ -16,14 +14,22 @@ from ppcfetch.catalogue.wordings import Change, changes, landing_page
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
+from ppcfetch.events.act_words import biggest_under
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
 from ppcfetch.events.line import DOUBT_MARK, DOUBT_NOTE
-from ppcfetch.events.ranking import is_feed, is_minor, is_routine, is_warning, set_aside
-from ppcfetch.events.words import Line, describe, path_of, still_shows
+from ppcfetch.events.ranking import (
+    is_feed,
+    is_minor,
+    is_routine,
+    is_update,
+    is_warning,
+    split_biggest,
+)
+from ppcfetch.events.sentences import count_rows, describe_row
+from ppcfetch.events.words import Line, path_of, still_shows
 from ppcfetch.messages.notice import (
     MAX_DOMAINS,
-    MAX_LINES,
     MAX_NAMES,
     MAX_WORDS,
     AdText,
@@ -35,7 +41,7 @@ from ppcfetch.messages.notice import (
     isolate,
 )
 from ppcfetch.verdicts import Verdict
-from ppcfetch.words import LOCALE, _, number, plain, plural, with_one_full_stop
+from ppcfetch.words import _, number, plain, plural, with_one_full_stop
 
 _SUSPECTED = {Verdict.OTHER, None}
 _KEYWORD = re.compile(r"\{keyword:([^{}]*)\}", re.IGNORECASE)
@@ -80,61 +86,66 @@ def standing_event(domain: DomainName, payer: Payer, now: datetime) -> Event:
 
 def worded(item: Item, now: datetime) -> Item:
     """Return an item with its words. Its event must have its details."""
-    line = describe(item.event, None if item.is_standing else now)
+    line = describe_row(item.event, None if item.is_standing else now)
     if item.is_standing and (label := item.shared_label):
-        line = replace(line, event=f"{label}:", label=label)
+        line = replace(line, event=_("An advertiser that is not reviewed,"), label=label)
     return replace(item, line=line)
 
 
 def choose(ranked: Iterable[Item]) -> list[Item]:
     """Return the items that a notification has room for. No domain crowds out the others.
 
-    Ordinary new ads, and minor changes that may be misread, get a row only if they are all.
+    Minor changes get no row, and ordinary new ads get one only if there is no update.
     """
-    used = Counter[tuple[str, ...]]()
-    chosen, items = [], list(ranked)
-    items = [one for one in items if not _is_noise(one.event)] or items
-    aside = set(map(id, set_aside([item.event for item in items])[1]))
-    for item in (one for one in items if id(one.event) not in aside):
+    used, chosen, items = Counter[tuple[str, ...]](), [], list(ranked)
+    biggest = set(map(id, split_biggest(one.event for one in items if not one.is_standing)[0]))
+    updates = [one for one in items if one.is_standing or id(one.event) in biggest]
+    for item in updates or (one for one in items if is_routine(one.event)):
         limits: dict[tuple[str, ...], int] = {(item.shared_label,): MAX_DOMAINS}
         if item.shared_label:
             limits["shared", item.shared_label, item.list_name] = MAX_NAMES
-        elif not is_warning(item.event):
-            limits["domain", item.event.domain.name] = MAX_LINES
         if all(used[key] < most for key, most in limits.items()):
             used.update(limits.keys())
             chosen.append(item)
     return chosen
 
 
-def _is_noise(event: Event) -> bool:
-    return is_routine(event) or (is_minor(event) and event.is_doubted and not event.parts)
-
-
 def describe_lesser(left_out: Sequence[Event]) -> str:
     """Return how many minor changes and new ads have no row; nothing if there are none."""
-    minor = sum(one.count for one in left_out if is_minor(one))
-    ads = sum(one.new_ads for one in left_out if is_routine(one))
-    counts = [
-        plural(minor, "{} minor change", "{} minor changes") if minor else "",
-        plural(ads, "{} new ad", "{} new ads") if ads else "",
-    ]
-    said = format_list(list(filter(None, counts)), locale=LOCALE)
+    said = count_rows([one for one in left_out if not is_update(one)])
     return _("Your inbox also has {}.").format(said) if said else ""
 
 
+def describe_left_out(items: Sequence[Item]) -> Iterator[str]:
+    """Yield what the items without a row are: how many warnings, and the updates of each list."""
+    updates = [one for one in items if is_update(one.event) and not one.is_standing]
+    if warnings := sum(is_warning(one.event) for one in items):
+        yield plural(warnings, "{} more warning did not fit.", "{} more warnings did not fit.")
+    if standing := sum(one.is_standing and not is_warning(one.event) for one in items):
+        yield plural(
+            standing, "{} more advertiser is not reviewed.", "{} more advertisers are not reviewed."
+        )
+    lists = Counter(one.list_name or _("Not in a list") for one in updates)
+    if len(lists) > 1:
+        names = [f"{isolate(name)} ({number(count)})" for name, count in lists.items()]
+        if more := len(names[MAX_DOMAINS:]):
+            names[MAX_DOMAINS:] = [plural(more, "{} more list", "{} more lists")]
+        yield _("Updates that are only in your inbox: {}.").format("; ".join(names))
+
+
 def lay_out(items: Sequence[Item], left_out: int = 0) -> Notice:
-    """Return a notice about at least one item. They are ranked, and have their words.
+    """Return a notice about some items. They are ranked, and have their words.
 
     It begins with the worst. If that is about somebody who was reported before, a stranger who
     is new follows at once and takes the subject.
     """
-    first = items[0]
     if all(is_minor(item.event) for item in items):
         return _with_rows(items, (), left_out)
+    first = items[0]
     newest = next(filter(_is_first_report, items), first) if _is_repeated(first) else first
     leads = [first] if newest is first else [first, newest]
-    others = len(items) - 1
+    news = (one.event for one in items if one is not newest and not one.is_standing)
+    others = sum(map(is_update, news)) + left_out
     subject = _subject(newest)
     if others:
         more = plural(others, "plus {} more update", "plus {} more updates")
@@ -146,7 +157,7 @@ def lay_out(items: Sequence[Item], left_out: int = 0) -> Notice:
             _sentence(one, is_elsewhere=one.list_name != first.list_name) for one in leads
         ),
         is_warning=is_warning(first.event),
-        ad=_quoted_ad(first.event.latest) if first.event.has_current_ad else None,
+        ad=_ad_beneath(first),
         evidence=_evidence(first),
         links=_links(first, items),
         list_name=isolate(first.list_name),
@@ -181,10 +192,18 @@ def _is_first_report(item: Item) -> bool:
 
 def _subject(item: Item) -> str:
     news = _news(item)
-    is_short = item.event.kind not in {Kind.NEW_ADS, Kind.BRAND} and not news.is_sentence
-    words = _about(item, replace(news, rest="") if is_short else replace(news, rest=item.line.rest))
+    words = _about(item, replace(news, rest=_rest_of_subject(item)))
     words += _(" (unconfirmed)") if item.line.is_doubted else ""
     return f"[{isolate(item.list_name)}] {words}" if item.list_name else words
+
+
+def _rest_of_subject(item: Item) -> str:
+    """Return as much of a sentence's end as a subject needs to be true."""
+    event = item.event
+    if biggest := biggest_under(event):
+        return _(", with “{}”").format(isolate(biggest.phrase))
+    is_whole = event.act or (event.move and not event.steps) or not item.line.is_sentence
+    return "" if is_whole else item.line.rest
 
 
 def _sentence(item: Item, *, is_elsewhere: bool) -> str:
@@ -197,15 +216,18 @@ def _about(item: Item, news: News) -> str:
     """Return a piece of news with its domain."""
     if is_routine(item.event):
         by = _("{} by {}") if item.event.domain.advertiser_id else _("{} for {}")
-        return by.format(news, news.place)
+        return by.format(replace(news, rest=""), news.place) + news.rest
     names_place = news.is_sentence or item.line.subject == item.event.title
     return str(news) if names_place else f"{news} ({news.place})"
 
 
 def _evidence(item: Item) -> str:
     """Return what stands below a sentence: the ads' words, a note, and the domain."""
-    parts = item.line.evidence, item.line.note, isolate(item.event.title)
-    return " · ".join(filter(None, parts)) if item.line.is_sentence else ""
+    event, line = item.event, item.line
+    under = "" if event.move else line.folded_label
+    place = "" if event.title in line.sentence else isolate(event.title)
+    parts = line.evidence, under, line.note, place
+    return " · ".join(filter(None, parts)) if line.is_sentence else ""
 
 
 def _links(first: Item, items: Sequence[Item]) -> tuple[Link, ...]:
@@ -229,7 +251,9 @@ def _links(first: Item, items: Sequence[Item]) -> tuple[Link, ...]:
         words = _("See the ad")
     else:
         words = _("See the advertiser") if event.domain.advertiser_id else _("See the domain")
-    return (Link(words, news.path), *filter(None, [news.action]))
+    findings = (one.finding for one in event.parts if isinstance(one.finding, BrandNews))
+    reviews = (Link(_("Review the findings"), _findings_path(one)) for one in findings)
+    return (Link(words, news.path), *filter(None, [news.action]), *reviews)
 
 
 def _sections(items: Sequence[Item], leads: Sequence[Item]) -> tuple[Section, ...]:
@@ -256,7 +280,7 @@ def _shared_link(item: Item) -> Link:
     event, place = item.event, isolate(item.event.title)
     if item.is_standing:
         return Link(f"{isolate(event.advertiser)} ({place})", item.line.path)
-    return Link(f"{place} +{number(event.ads)}", item.line.path)
+    return Link(f"{place} +{number(event.ads)}{item.line.rest}", item.line.path)
 
 
 def _news(item: Item) -> News:
@@ -290,6 +314,14 @@ def _findings_path(news: BrandNews) -> str:
 def _unlinked(text: str) -> str:
     """Return text with name[.]example, since mail programs and chats link or fetch domains."""
     return re.sub(r"(?<=\w)\.(?=[^\W\d]{2})", "[.]", text)
+
+
+def _ad_beneath(lead: Item) -> AdText | None:
+    """Return an ad for the first sentence, unless that sentence or its evidence quotes the ads."""
+    event = lead.event
+    if event.move or biggest_under(event) or lead.line.evidence:
+        return None
+    return None if event.finding and event.finding.quotation else _quoted_ad(event)
 
 
 def _quoted_ad(event: Event) -> AdText | None:

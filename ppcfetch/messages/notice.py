@@ -18,8 +18,6 @@ MAX_DOMAINS = 50
 """Domains that have data of their own, and rows that are shown."""
 MAX_FINDINGS = 20
 """Findings of brand alerts that have data of their own."""
-MAX_LINES = 5
-"""Rows about one domain, besides its warnings."""
 MAX_NAMES = 10
 """Names in one sentence or row."""
 MAX_WORDS = 300

@@ -146,7 +146,7 @@ def finding_of(
     phrase = best_phrase(shown)
     move = Move(kind, phrase.id, phrase.topic, family=family, size=round(min(size, 100), 4))
     if phrase.terms:
-        move = replace(move, wording=wording_number(phrase))
+        move = replace(move, wording=wording_number(phrase), is_lower=kind is MoveKind.PRICE_CUT)
     if phrase.terms and _is_perk(phrase.terms):
         move = replace(move, is_perk=True, size=0)
     quoted = next(one.version.creative_id for one in shown if one.phrase is phrase)

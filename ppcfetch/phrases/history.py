@@ -65,7 +65,7 @@ class History:
     ) -> None:
         """A part of a history has the sightings of some `topics`, and is told the counts of ads."""
         self.count_ads = count_ads or self._count_ads
-        """Counts the ads that an advertiser showed on a day."""
+        """Counts the ads that an advertiser showed on a day; with an empty ID, those of all."""
         self._versions: list[Version] = []
         self.phrases = phrases if isinstance(phrases, dict) else dict(phrases)
         self.today, self._topics = today, topics
@@ -156,7 +156,7 @@ class History:
         return self._count(self._versions, advertiser_id, day)
 
     def _count(self, versions: Iterable[Version], advertiser_id: str, day: date) -> int:
-        own = (one for one in versions if one.advertiser_id == advertiser_id)
+        own = (one for one in versions if advertiser_id in {"", one.advertiser_id})
         return len({one.ad for one in own if one.first_day <= day <= one.last_day})
 
     def is_running(self, version: Version) -> bool:

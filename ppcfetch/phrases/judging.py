@@ -31,10 +31,10 @@ from ppcfetch.phrases.offer_keys import benefit_numbers, variant_number
 from ppcfetch.phrases.offer_moves import OfferJudge
 from ppcfetch.phrases.phrase import Phrase, numberless_key, terms_of
 from ppcfetch.phrases.phrasebook import Phrasebook
+from ppcfetch.phrases.shares import widen_share, widen_share_by_old_ads
 from ppcfetch.phrases.slots import find_families
 from ppcfetch.phrases.splitting import Place, is_cut
 
-_DAY = timedelta(days=1)
 _OF_NEW_PHRASES = frozenset({MoveKind.NEW_PHRASE, MoveKind.RARE_PHRASE, MoveKind.VARIANT})
 
 
@@ -112,6 +112,7 @@ class Judge:
                 self._revise(finding)
             if move.level:
                 self.offers.settle(finding)
+                widen_share_by_old_ads(self._history, finding)
         self._joined.clear()
         stored = (one for one in self._found.every if one.event_id)
         return [one for one in stored if one != self._stored.get(one.event_id)]
@@ -262,11 +263,7 @@ class Judge:
                 count,
                 [*dict.fromkeys([*finding.creative_ids, *own])],
             )
-            # Ads that follow each other with one phrase do not give it more reach.
-            last = last_seen(shown)
-            at_once = len({one.version.ad for one in shown if one.version.last_day >= last - _DAY})
-            share = round(at_once / max(at_once, self._history.active.total()), 3)
-            finding.move = replace(finding.move, share=max(share, finding.move.share))
+            widen_share(self._history, finding, shown, finding.day + RECENT)
 
     def _file(self, sightings: Iterable[Sighting]) -> None:
         """Make phrases known to the versions of later days."""

@@ -16,7 +16,7 @@ from ppcfetch.days import LAG, RECENT
 from ppcfetch.phrases.changes import may_be_reversed, name_change, size_of_launch
 from ppcfetch.phrases.equality import are_comparable, are_equal_ads, names_old_price
 from ppcfetch.phrases.history import History, Sighting, first_seen, last_seen
-from ppcfetch.phrases.moves import SETTLED, SMALL, MoveKind
+from ppcfetch.phrases.moves import SETTLED, MoveKind
 from ppcfetch.phrases.phrase import terms_of
 
 _CLEAR_HANDOVER = timedelta(days=2)
@@ -64,8 +64,8 @@ def state_claim(history: History, evidence: Evidence) -> Statement:
     kind, size = name_change(terms_of(old.phrase), terms_of(new.phrase))
     if proof and has_stopped and is_successor and not _is_direction_unsure(history, evidence):
         return Statement(SETTLED.get(kind, kind), new, old, size)
-    # No reader shows this size. It only lets a product feed's many small changes share a row.
-    size = size if kind in SETTLED and size <= SMALL else 0
+    # No reader shows this size. It only gives the change its reach.
+    size = size if kind in SETTLED else 0
     if has_stopped or last_seen(evidence.old) < evidence.day:
         return Statement(MoveKind.OFFER_CHANGED, new, old, size)
     return Statement(MoveKind.ALSO_ADVERTISED, new, old, size)

@@ -7,7 +7,7 @@ from ppcfetch.news_kinds import NEWS, Weight
 from ppcfetch.news_kinds import MoveKind as MoveKind  # noqa: PLC0414 - offered here too
 
 SMALL = 0.05
-"""A price that moves by at most this share has moved little."""
+"""The usual step of a product feed, beside which a big step may be a misreading."""
 MANY = 3
 """So many small moves of one domain, or phrases that differ in one slot, share a row."""
 LINGERING = timedelta(days=14)
@@ -37,8 +37,10 @@ _LEVELS = {
 REPLACING = frozenset({MoveKind.OFFER_CHANGED, *(one for one in _LEVELS if _LEVELS[one] == 1)})
 """The moves after which the old amount is no longer shown in the same words."""
 
-_PERK = 0.39
-"""With this factor even a perk in every ad weighs less than any move of a price or a discount."""
+LEAST_REACH = 0.005
+"""A row with less is minor. That is a cut of 10% in one ad of 20, or anything in one ad of 220."""
+PERK_SIZE = 0.05
+"""Something free, such as delivery, ranks like a cut by this share."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,7 +57,7 @@ class Move:
     size: float = 0
     """By which share an amount has changed, or which share a new offer takes off."""
     share: float = 0
-    """Of the domain's active ads that were read, the share that shows the phrase."""
+    """Of the domain's running ads, the share with the old or the new words, whichever is larger."""
     is_inferred: bool = False
     """Whether no check saw the move, so that its day is only the first day of an ad."""
     is_perk: bool = False
@@ -67,6 +69,8 @@ class Move:
     old_first_day: date | None = None
     old_last_day: date | None = None
     """When the old phrase was first shown, and last shown if it has stopped."""
+    is_lower: bool = False
+    """Whether the new price is the lower one. It serves ranking, and claims no cut."""
 
     @property
     def level(self) -> int | None:
@@ -84,13 +88,25 @@ class Move:
         return self.kind is MoveKind.VARIANT and self.family == self.topic
 
     @property
+    def changes_price(self) -> bool:
+        """Whether a price differs from an older one, with or without a proven direction."""
+        return (self.kind in PRICE_MOVES or self.kind in UNDIRECTED) and self.size > 0
+
+    @property
     def is_small(self) -> bool:
-        """Whether a price has moved little. Many such moves of one domain are minor together."""
-        is_of_price = self.kind in PRICE_MOVES or (self.kind in UNDIRECTED and self.size > 0)
-        return is_of_price and self.size <= SMALL
+        """Whether a change of a price has too little reach for a row, unless others join it."""
+        return self.changes_price and weigh_move(self) < LEAST_REACH
+
+
+def size_for_reach(move: Move) -> float:
+    """Return by which share a move changes an amount, or else the fixed size of its kind."""
+    fixed = NEWS[move.kind].size
+    if move.is_perk:
+        return min(fixed, PERK_SIZE)
+    # The end of a temporary cut is no bigger than the end of any offer.
+    return min(move.size or fixed, fixed if move.kind is MoveKind.PRICE_RESTORED else 1)
 
 
 def weigh_move(move: Move) -> float:
-    """Return how much a move matters: its kind, doubled at most by its size and by its reach."""
-    points = NEWS[move.kind].points * (_PERK if move.is_perk else 1)
-    return points * (1 + min(1, 2 * move.size)) * (1 + move.share)
+    """Return the reach of one move: its size, times its share of the domain's ads."""
+    return size_for_reach(move) * move.share

@@ -314,6 +314,8 @@ class OfferJudge:
         finding.move = replace(
             finding.move,
             wording=self._wording(evidence, claim, claim.old),
+            is_lower=change_of([claim.new], [claim.old])[0] is MoveKind.LOWER_PRICE
+            or claim.kind is MoveKind.PRICE_CUT,
             follows_pause=last < evidence.day,
             old_first_day=first_seen(evidence.old),
             old_last_day=None if claim.kind is MoveKind.ALSO_ADVERTISED else last,

@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
 from enum import IntEnum, auto
-from itertools import chain
+from itertools import chain, compress
 
 from sqlalchemy import Connection
 
@@ -16,18 +16,17 @@ from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import ACTS, Kind
 from ppcfetch.events.line import Line
 from ppcfetch.events.move_words import describe_move, quote_move, size_of, tell_move
-from ppcfetch.events.ranking import group, is_minor, merge
+from ppcfetch.events.ranking import BIGGEST, group, is_feed, is_minor, merge
+from ppcfetch.events.reach import reach_of
 from ppcfetch.events.selection import Span, read_acts, read_events, with_details
+from ppcfetch.events.sentences import describe_row
 from ppcfetch.events.takedowns import read_takedowns
-from ppcfetch.events.words import describe
 from ppcfetch.news_kinds import NEWS
 from ppcfetch.phrases.keys import key_of
 from ppcfetch.reports.offers import Offer
 from ppcfetch.reports.period import Period
 from ppcfetch.verdicts import Verdict
 
-_LISTED = 6
-"""Changes that a rival lists if it is shown in detail."""
 _OF_FURTHER_RIVALS = 2
 _FOLDED = 10
 """Further changes of a rival that open on the page, if the rival is shown in detail."""
@@ -104,6 +103,9 @@ class Change:
     """The words that the client reads."""
     topics: Collection[int] = ()
     """Those of all offers that the row tells of."""
+    under: Sequence["Change"] = ()
+    """The first offers and messages of a launch, or endings of a stop, also unticked ones."""
+    reach: float = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,7 +127,7 @@ class Changes:
         return f"{self.domain.name}/further"
 
 
-def read_changes(
+def read_changes(  # noqa: PLR0913 - its released arguments stay
     connection: Connection,
     rivals: Sequence[DomainName],
     period: Period,
@@ -134,46 +136,56 @@ def read_changes(
     names: Mapping[str, str] | None = None,
     in_detail: Collection[DomainName],
     with_acts: bool = True,
+    listed: int = BIGGEST,
+    with_feeds: bool = True,
+    unticked: Collection[str] = (),
 ) -> Sequence[Changes]:
     """Return the rivals of which there is something to say, the one with the most important first.
 
     An earlier takedown that still lasts is among the changes, since it explains the figures.
+    No launch quotes an `unticked` offer. `with_feeds` allows a row for many price changes together.
     """
     kinds = {kind for kind in Kind if NEWS[kind].is_reported} - ACTS
     span = Span(first_day=period.first, last_day=period.last)
     events = read_events(connection, rivals, span, author, kinds=kinds)
-    unread = defaultdict[str, Counter[ChangeKind]](Counter)
-    for is_detailed, most in ((True, _LISTED + _FOLDED), (False, _OF_FURTHER_RIVALS)):
-        first_days = {one: period.first for one in rivals if (one in in_detail) == is_detailed}
-        moves = read_biggest_moves(
-            connection, first_days, period.last, author, of_each=most, with_explained=not with_acts
-        )
-        events += moves.events
-        for (name, kind), count in moves.further.items():
-            unread[name][_CHANGE_KINDS.get(kind, ChangeKind.OTHER)] += count
+    events += [one for one in read_takedowns(connection, rivals) if one.day < period.first]
     if with_acts:
         events += read_acts(connection, rivals, period.first, period.last, viewer=author)
-    else:  # Without the row of a stop, the endings that it explains keep theirs.
+    unread = defaultdict[str, Counter[ChangeKind]](Counter)
+    for is_detailed, most in ((True, listed + _FOLDED), (False, _OF_FURTHER_RIVALS)):
+        first_days = {one: period.first for one in rivals if (one in in_detail) == is_detailed}
+        moves = read_biggest_moves(
+            connection,
+            first_days,
+            period.last,
+            author,
+            of_each=most,
+            with_explained=not with_acts,
+            beside=events,
+        )
+        events = moves.events
+        for (name, kind), count in moves.further.items():
+            unread[name][_CHANGE_KINDS.get(kind, ChangeKind.OTHER)] += count
+    if not with_acts:  # Without the row of a stop, the endings that it explains keep theirs.
         events = [replace(one, is_explained=False) if one.is_explained else one for one in events]
-    lasting = [one for one in read_takedowns(connection, rivals) if one.day < period.first]
-    ranked = _ranked([*lasting, *events])
+    ranked = [one for one in _ranked(events) if (with_feeds and with_acts) or not is_feed(one)]
     found = group(ranked, lambda one: one.domain)
     # Only the rows that are listed in detail get an ad beside them.
     detailed = [own for domain, own in found.items() if domain in in_detail]
     brief = (own[:_OF_FURTHER_RIVALS] for domain, own in found.items() if domain not in in_detail)
-    others = chain(*(own[_LISTED : _LISTED + _FOLDED] for own in detailed), *brief)
+    others = chain(*(own[listed : listed + _FOLDED] for own in detailed), *brief)
     shown = [
-        *with_details(connection, [one for own in detailed for one in own[:_LISTED]]),
+        *with_details(connection, [one for own in detailed for one in own[:listed]]),
         *with_details(connection, list(others), ads=0),
     ]
     shown = [_renamed(one, names or {}) for one in shown]
     places = {one.id: place for place, one in enumerate(ranked)}
     rows = {
-        domain: [replace(_of_event(one, period), place=places[one.id]) for one in own]
+        domain: [replace(_of_row(one, period, unticked), place=places[one.id]) for one in own]
         for domain, own in group(shown, lambda one: one.domain).items()
     }
     return [
-        _changes(domain, own, rows[domain], unread[domain.name]) for domain, own in found.items()
+        _changes(own, rows[domain], unread[domain.name], listed) for domain, own in found.items()
     ]
 
 
@@ -207,7 +219,8 @@ def keys_of_offers(every: Iterable[Changes], unticked: Collection[str]) -> set[s
     return {
         f"{own.domain.name}/running{topic}"
         for own in every
-        for row in (*own.listed, *own.further)
+        for top in (*own.listed, *own.further)
+        for row in (top, *top.under)
         if any(key in unticked for key in (row.key, *row.former_keys))
         for topic in row.topics
     }
@@ -228,12 +241,11 @@ def _ranked(events: Iterable[Event]) -> Sequence[Event]:
 
 
 def _changes(
-    domain: DomainName, events: Sequence[Event], rows: Sequence[Change], unread: Counter[ChangeKind]
+    events: Sequence[Event], rows: Sequence[Change], unread: Counter[ChangeKind], listed: int
 ) -> Changes:
     counts = Counter(_kind(one) for one in events if one.verdict is not Verdict.OTHER)
-    listed = rows[:_LISTED]
-    more = len(events) - len(listed) + unread.total()
-    return Changes(domain, listed, counts + unread, more, rows[_LISTED:])
+    more = len(events) - len(rows[:listed]) + unread.total()
+    return Changes(events[0].domain, rows[:listed], counts + unread, more, rows[listed:])
 
 
 def _is_told(event: Event) -> bool:
@@ -256,6 +268,8 @@ def _kind(event: Event) -> ChangeKind:
 def _key(event: Event) -> str:
     if event.move is None:
         return f"{event.domain.name}/event{event.id}"
+    if is_feed(event):
+        return f"{event.domain.name}/prices"
     return f"{event.domain.name}/{event.kind}{event.move.family or event.move.topic}"
 
 
@@ -272,10 +286,40 @@ def _can_feature(event: Event, ad: StoredAd) -> bool:
     return "{" not in headline and all(key_of(one) in key_of(headline) for one in parts)
 
 
+def _of_row(row: Event, period: Period, unticked: Collection[str]) -> Change:
+    """Return a row whose words have nothing that is unconfirmed, or unticked under an act."""
+    under = [_of_member(one) for one in row.opened] if row.under else []
+    if under:
+        ticked = (not any(key in unticked for key in one.former_keys) for one in under)
+        kept = [one for one in compress(row.opened, ticked) if not one.is_doubted]
+        if len(kept) < len(under):  # The launch's ads show the same words.
+            rest = row.under[len(under) :]
+            row = replace(row, under=[*kept, *rest], opened=kept, shown=(), shared_words="")
+    elif not row.is_doubted:
+        row = replace(row, opened=[one for one in row.opened if not one.is_doubted])
+    return replace(_of_event(row, period), under=under)
+
+
+def _of_member(event: Event) -> Change:
+    change = Change(_kind(event), event.phrase, event.day, key=_key(event))
+    return replace(change, former_keys=_keys_of_members(event), topics=_topics(event))
+
+
+def _keys_of_members(row: Event) -> list[str]:
+    members = (row, *row.steps, *(row.opened if row.move else ()), *row.members)
+    return list(dict.fromkeys(key for one in members for key in (_key(one), *_former_keys(one))))
+
+
+def _topics(row: Event) -> set[int]:
+    return {one.move.topic for part in (row, *row.under) for one in part.members if one.move}
+
+
 def _of_event(event: Event, period: Period) -> Change:
     # The author's verdicts are not for the client.
     line = (
-        describe_move(event, period.last) if event.move else describe(replace(event, verdict=None))
+        describe_move(event, period.last)
+        if event.move
+        else describe_row(replace(event, verdict=None))
     )
     last = event.latest
     is_current = event.has_current_ad and not (event.move and event.away_since)
@@ -291,16 +335,8 @@ def _of_event(event: Event, period: Period) -> Change:
         label=event.row.label,
         note=size_of(event),
         sentence=tell_move(event),
-        former_keys=[
-            key
-            for one in event.steps or (event.act and event.parts) or (event,)
-            for key in (_key(one), *_former_keys(one))
-        ],
+        former_keys=_keys_of_members(event),
         line=line,
-        topics={
-            one.move.topic
-            for part in event.parts or (event,)
-            for one in part.steps or (part,)
-            if one.move
-        },
+        topics=_topics(event),
+        reach=reach_of(event),
     )

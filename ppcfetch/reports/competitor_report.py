@@ -116,6 +116,7 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
         names=names,
         in_detail=rivals[:RIVALS],
         with_acts=brief.with_acts,
+        unticked=brief.unticked,
     )
     every = list(map(brief.edits.promote, every))
     unconfirmed = (

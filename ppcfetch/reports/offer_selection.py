@@ -18,7 +18,6 @@ from ppcfetch.database.reading import planned_once
 from ppcfetch.database.rows import as_named_tuples
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domain_name import DomainName
-from ppcfetch.phrases.moves import MANY
 from ppcfetch.reports.period import DAY, Period
 from ppcfetch.verdicts.accounts import read_owners
 from ppcfetch.verdicts.store import read_said
@@ -103,7 +102,7 @@ WHERE move IS NOT NULL OR NOT is_replaced
 """
 
 # A replaced offer is a step in the story of the offer that followed it. A move is minor as in
-# `events.ranking`: by its kind, as a reseller's, or as one of many small ones.
+# `events.ranking`: by its kind, as a reseller's, or by its reach.
 _STORIES = planned_once(f"""
 WITH shops AS MATERIALIZED ({_SHOPS}), offers AS MATERIALIZED (
     SELECT name AS domain, topic, advertiser_id, first_day, is_owners, has_ended, ads,
@@ -112,14 +111,8 @@ WITH shops AS MATERIALIZED ({_SHOPS}), offers AS MATERIALIZED (
 ), steady AS MATERIALIZED (
     SELECT name AS domain, topic, advertiser_id, first_day, is_owners, last_ads, is_offer
     FROM shops CROSS JOIN LATERAL ({_STEADY_RUNS} OFFSET 0) own
-), feeds AS MATERIALIZED (
-    SELECT domain FROM offers WHERE is_owners AND CAST(told -> 'is_small' AS boolean)
-    GROUP BY domain HAVING count(*) >= {MANY}
 ), weighed AS NOT MATERIALIZED (
-    SELECT *, NOT is_owners OR told IS NOT NULL AND (
-        CAST(told -> 'is_minor' AS boolean)
-        OR CAST(told -> 'is_small' AS boolean) AND domain IN (SELECT domain FROM feeds)
-    ) AS is_minor
+    SELECT *, NOT is_owners OR CAST(told -> 'is_minor' AS boolean) IS true AS is_minor
     FROM offers
 )
 SELECT domain, topic, advertiser_id, is_owners, has_ended, ads,

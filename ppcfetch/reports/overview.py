@@ -1,5 +1,6 @@
 """A list with rivals in a period: its domains side by side, what changed, and their offers."""
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
@@ -12,11 +13,12 @@ from ppcfetch.events.event import Event
 from ppcfetch.events.history import is_unfinished
 from ppcfetch.events.kinds import ACTS
 from ppcfetch.events.ranking import (
+    BIGGEST,
     biggest_move,
     is_minor,
-    is_routine,
     is_warning,
     merge,
+    split_biggest,
     with_clients,
 )
 from ppcfetch.events.selection import REPORTED, Span, read_acts, read_events, with_details
@@ -82,6 +84,8 @@ class Overview:
     """Whether ads are still being read, or the past filled in."""
     opening: Event | None = None
     """The biggest move of a rival, with its details."""
+    further: Mapping[DomainName, int] = field(default_factory=dict)
+    """For each domain with any change, its updates beyond the biggest three; the most first."""
 
 
 def read_list_offers(
@@ -119,20 +123,24 @@ def read_overview(
         listed = _read_first_offers(connection, list_id, period, viewer, most=offers)
     roles, page = listed.roles, min(max(1, page), _LAST_PAGE)
     every, compared, rivals = {*roles.clients, *roles.rivals}, _compared(roles), set(roles.rivals)
-    first_days = dict.fromkeys(every, period.first)
-    moves = read_biggest_moves(
-        connection, first_days, period.last, viewer, of_each=1, in_all=page * _EVENTS
-    )
     span = Span(first_day=period.first, last_day=period.last, with_move=False)
     kinds = REPORTED - ACTS
     events = read_events(connection, every, span, viewer, kinds=kinds, summed=True, routine=False)
-    events += moves.events + read_acts(connection, every, period.first, period.last, viewer=viewer)
+    events += read_acts(connection, every, period.first, period.last, viewer=viewer)
     events += [one for one in read_brand_events(connection, viewer, span) if one.domain in every]
-    merged = moves.in_order(merge(with_clients(events, rivals)))
-    ranked = sorted((one for one in merged if not is_routine(one)), key=is_minor)
-    biggest = biggest_move(one for one in merged if one.domain in rivals)
-    pages = max(1, -(-(len(ranked) + moves.further.total()) // _EVENTS))
+    first_days = dict.fromkeys(every, period.first)
+    moves = read_biggest_moves(
+        connection, first_days, period.last, viewer, of_each=BIGGEST, beside=events
+    )
+    merged = merge(with_clients(moves.events, rivals))
+    ranked, further = split_biggest(merged)
+    more = Counter(one.domain.name for one in further)
+    more.update(name for name, _kind in moves.further.elements())
+    biggest = biggest_move(one for one in ranked if one.domain in rivals)
+    pages = max(1, -(-len(ranked) // _EVENTS))
     page = min(page, pages)
+    minor = (one.domain.name for one in merged if is_minor(one))
+    changed = sorted({*more, *minor, *moves.changed}, key=lambda name: (-more[name], name))
     trends = read_trends(connection, compared[:_SIDE_BY_SIDE], period)
     return Overview(
         period=period,
@@ -144,6 +152,7 @@ def read_overview(
         pages=pages,
         is_unfinished=is_unfinished(connection, compared),
         opening=biggest and with_details(connection, [biggest])[0],
+        further={DomainName(name): more[name] for name in changed},
     )
 
 

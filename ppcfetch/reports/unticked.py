@@ -97,8 +97,10 @@ class Unticked:
         return {
             own.domain: [
                 row
-                for row in (*own.listed, *own.further)
-                if row.key in self.keys or (own.key_of_further in self.keys and row in own.further)
+                for top in (*own.listed, *own.further)
+                for row in (top, *top.under)
+                if any(key in self.keys for key in (row.key, *row.former_keys))
+                or (own.key_of_further in self.keys and row in own.further)
             ]
             for own in self.changes
         }

@@ -484,7 +484,7 @@ ppcfetch/verdicts/rule.py
 + or False
 ppcfetch/following/roles.py
 * a client's stranger ranks before a rival (contract/messages/test_layout.py)
-- read_rivals(connection, user_id, [*urgent]) if urgent else ())
+- read_rivals(connection, user_id, [*told]) if told else ())
 + ())
 ppcfetch/operations/alarms.py
 * an overdue backup is an alarm (contract/cli/test_upkeep.py)

@@ -96,7 +96,7 @@ def test_equal_ads_and_an_ad_that_says_was_have_a_direction(ads, kind):
 def test_the_same_words_in_other_ads_or_side_by_side_are_only_quoted(ads):
     [(move, _phrase)] = judge(*pair(ads))
 
-    assert (move.kind, move.size) == ("offer_changed" if "→" in ads else "also_advertised", 0)
+    assert move.kind == ("offer_changed" if "→" in ads else "also_advertised")
 
 
 @pytest.mark.parametrize("is_exact", [True, False])

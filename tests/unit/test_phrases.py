@@ -267,23 +267,20 @@ def test_phrases_that_differ_in_one_slot_are_variants(frame):
     assert len({one.family for one in moves}) == 1
 
 
-def test_a_move_weighs_by_kind_size_and_reach_and_no_minor_move_outweighs_a_major():
-    def weight(kind, size=0, share=0):
+def test_a_move_weighs_its_size_times_its_share_and_has_a_fixed_size_without_an_amount():
+    def weight(kind, size, share):
         return weigh_move(Move(kind, 1, 1, size=size, share=share))
 
-    cut = MoveKind.PRICE_CUT
-    assert (
-        weight(cut, 0.25, 0.5) > weight(cut, 0.25) > weight(cut, 0.06) > weight(MoveKind.NEW_OFFER)
-    )
-    assert weight(MoveKind.NEW_OFFER, 0.4, 0.5) > weight(cut, 0.06)
-    assert weight(MoveKind.OFFER_ENDED) > weight(MoveKind.RARE_PHRASE, 1, 1)
+    assert weight(MoveKind.PRICE_CUT, 0.25, 0.5) == weight(MoveKind.PRICE_RISE, 0.5, 0.25) == 0.125
+    assert weight(MoveKind.NEW_OFFER, 0, 0.5) == 0.1
+    assert weight(MoveKind.PRICE_RESTORED, 0.5, 1) == weight(MoveKind.OFFER_ENDED, 0, 1)
 
 
-def test_a_perk_in_every_ad_weighs_less_than_the_least_move_of_a_price():
+def test_a_perk_in_every_ad_weighs_less_than_a_tenth_off_a_price():
     [perk] = moves_of({"a": "Sofas"}, {"a": ("Sofas", "Free delivery.", ())})
     [threshold] = moves_of({"a": "Free Shipping Over $50"}, {"a": "Free Shipping Over $30"})
     least = min(
-        weigh_move(Move(kind, 1, 1))
+        weigh_move(Move(kind, 1, 1, size=0.1, share=1))
         for kind in (
             *PRICE_MOVES - {MoveKind.PRICE_RESTORED},
             MoveKind.BIGGER_DISCOUNT,

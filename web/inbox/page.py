@@ -13,8 +13,9 @@ from ppcfetch.catalogue.words import count_targets
 from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.move_words import tell_opening
-from ppcfetch.events.ranking import group, is_routine, set_aside
-from ppcfetch.events.words import describe, name_day, since_tracking_began
+from ppcfetch.events.ranking import group, is_routine, is_update, set_aside
+from ppcfetch.events.sentences import count_rows, describe_row
+from ppcfetch.events.words import name_day, since_tracking_began
 from ppcfetch.following.due import DAY
 from ppcfetch.following.grouping import read_checked_lists
 from ppcfetch.following.late_reasons import explain_late
@@ -151,7 +152,9 @@ def _news(news: InboxNews, found: Scope, selection: Selection, now: datetime) ->
         "outdated": [domain for domain in due if domain not in requested][:AT_ONCE],
         "opening": tell_opening(news.opening, news.events),
         "set_aside": set_aside,
-        "describe": describe,
+        "describe": describe_row,
+        "count_rows": count_rows,
+        "updates": sum(map(is_update, news.events)),
         "short_day": cache(partial(format_date, format="d MMM", locale=LOCALE)),
         "routine_of": lambda events: list(filter(is_routine, events)),
         "count_warnings": count_warnings,

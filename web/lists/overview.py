@@ -12,9 +12,9 @@ from ppcfetch.catalogue.wordings import changes
 from ppcfetch.days import archive_today
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.events.history import describe_wording_limit
+from ppcfetch.events.kinds import Kind
 from ppcfetch.events.move_words import tell_opening
-from ppcfetch.events.ranking import set_aside
-from ppcfetch.events.words import describe
+from ppcfetch.events.sentences import describe_row
 from ppcfetch.following.lists import KeptList
 from ppcfetch.reports.facts import read_facts_page
 from ppcfetch.reports.offers import Offer, OfferState
@@ -65,14 +65,13 @@ def overview_of(kept: KeptList) -> Mapping[str, object]:
         "steps": found.listed.steps,
         "more_offers": found.listed.more,
         "has_all_offers": shown == _ALL,
-        "set_aside": set_aside,
         "states": STATES,
         "offers_left_out": describe_left_out(found.listed),
         "offers_address": secret and f"{site().address}/reports/{secret}/offers.csv",
         "wording_limit": describe_wording_limit(site().previews, most),
         **_facts(found),
         "offer_bars": partial(offer_bars, period=period),
-        "describe": describe,
+        "describe": describe_row,
         "changes": changes,
         "short_day": partial(format_date, format="d MMM", locale=LOCALE),
     }
@@ -90,10 +89,13 @@ def _facts(found: Overview) -> Mapping[str, object]:
     roles, period, page = found.listed.roles, found.period, request.args.get("facts", 1, type=int)
     some = services().catalogue.read(read_facts_page, roles, period, require_user().id, page=page)
     rivals = [one for domain, one in some.facts.items() if domain in roles.rivals]
+    stopped = {
+        one.domain for one in found.events if one.kind is Kind.ADS_STOPPED and not one.resumed_on
+    }
     return {
         "in_figures": sum_up_rivals(rivals) if some.pages == 1 else "",
         "facts_of": some,
-        "facts": show_side_by_side(some.facts, period.last, archive_today()),
+        "facts": show_side_by_side(some.facts, period.last, archive_today(), told_stops=stopped),
     }
 
 
@@ -118,4 +120,6 @@ def _summary(found: Overview) -> str:
     }
     if did := [said for state, said in words.items() if counts[state]]:
         return _("Rivals {}.").format(format_list(did, locale=LOCALE))
+    if not found.further.keys().isdisjoint(found.listed.roles.rivals):
+        return ""
     return _("No offer of a rival is known to have changed.")

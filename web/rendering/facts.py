@@ -1,6 +1,6 @@
 """A domain's facts as people get them: a line of words, and the chart of its year."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, timedelta
 from statistics import median_low
@@ -41,7 +41,9 @@ class ShownFacts:
     chart: ActivityChart
 
 
-def show_facts(facts: Facts, today: date, axis: TimeAxis | None = None) -> ShownFacts:
+def show_facts(
+    facts: Facts, today: date, axis: TimeAxis | None = None, *, is_stop_told: bool = False
+) -> ShownFacts:
     """Return the words and the chart.
 
     Without a common axis they are for a domain's own page: the chart ends with the last check, and
@@ -60,15 +62,26 @@ def show_facts(facts: Facts, today: date, axis: TimeAxis | None = None) -> Shown
         if running < known.after and chart.is_provisional and not known.is_provisional:
             change = _("{} (provisional)").format(change)
         change += _describe_change(known, running, span)
-    return ShownFacts(facts, count, change, _describe_rest(facts, span), chart)
+    return ShownFacts(
+        facts, count, change, _describe_rest(facts, span, is_stop_told=is_stop_told), chart
+    )
 
 
 def show_side_by_side(
-    every: Mapping[DomainName, Facts], last: date, today: date
+    every: Mapping[DomainName, Facts],
+    last: date,
+    today: date,
+    told_stops: Collection[DomainName] = (),
 ) -> Mapping[DomainName, ShownFacts]:
-    """Return the facts of several domains, with the year up to a day as their common axis."""
+    """Return the facts of several domains, with the year up to a day as their common axis.
+
+    `told_stops` are the domains whose stop has a row on the same page.
+    """
     axis = _year_to(min(last, today - _DAY))
-    return {domain: show_facts(facts, today, axis) for domain, facts in every.items()}
+    return {
+        domain: show_facts(facts, today, axis, is_stop_told=domain in told_stops)
+        for domain, facts in every.items()
+    }
 
 
 def sum_up_rivals(rivals: Sequence[Facts]) -> str:
@@ -102,7 +115,7 @@ def _describe_change(change: Change, running: int, span: str) -> str:
     return f", {words}" if running or change.difference else ""
 
 
-def _describe_rest(facts: Facts, span: str) -> str:
+def _describe_rest(facts: Facts, span: str, *, is_stop_told: bool) -> str:
     if facts.is_taken_down:
         return _("Its ads were removed from the archive.")
     started = facts.activity.started(facts.period.first, facts.period.last)
@@ -116,7 +129,7 @@ def _describe_rest(facts: Facts, span: str) -> str:
         sentences.append(words.format(FORMATS[next(iter(started))], span))
     elif facts.running_ads:
         sentences.append(_("Started no new ads{}.").format(span))
-    if not facts.running_ads and last and last < facts.day:
+    if not (facts.running_ads or is_stop_told) and last and last < facts.day:
         sentences.append(_("Google’s public archive shows no ad since {}.").format(day(last)))
     return " ".join(sentences)
 

@@ -1,5 +1,6 @@
 """An agency that follows a market: a site, a worker and a mail server, on a clock that is set."""
 
+import re
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, time, timedelta
@@ -63,6 +64,8 @@ class Told:
     """Only of shops, like `histories`: the list's file of offers for the last year."""
     histories: tuple[tuple[str, str], ...] = ()
     """Every page of each rival's whole history, with the rival."""
+    inboxes: tuple[tuple[int, str], ...] = ()
+    """The day of each e-mail, with the page that it links for the updates that it only counts."""
 
 
 class Agency:
@@ -78,7 +81,7 @@ class Agency:
     def follow(self, seed, shops=None):
         """Make a list of a market, have it checked daily, and return what is told."""
         market = play(seed, shops)
-        start, mails = market.first_check, {}
+        start, mails, inboxes = market.first_check, {}, ()
         self._begin_day(seed, shops, start)
         self.list_path = self.person.post(
             "/lists", name="Client", domains=market.client, rivals="\n".join(market.rivals), watch=1
@@ -95,13 +98,14 @@ class Agency:
                 self.work()
                 assert len(self.box.mails) == (day - start) // 7, f"no e-mail on day {day}"
                 mails[day] = self.box.mails[-1].get_body(["plain"]).get_content()
+                inboxes += ((day, self._get(re.search(r"/watch\?\S+", mails[day])[0])),)
         first = max(start, LAST_DAY - REPORT_DAYS) + 1
         report = self.report(f"{self.list_path}/report?{_period_from(first)}")
         if not shops:
-            return Told(mails, report)
+            return Told(mails, report, inboxes=inboxes)
         offers = self._get(f"{self.list_path}/offers.csv?{_period_from(_LONG_AGO)}")
         pages = tuple((page, one) for one in market.rivals for page in self._history_of(one))
-        return Told(mails, report, offers, pages)
+        return Told(mails, report, offers, pages, inboxes)
 
     def report(self, address):
         """Return a report whose author has ticked the unconfirmed rows too."""

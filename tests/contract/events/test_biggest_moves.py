@@ -6,9 +6,9 @@ import pytest
 
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.biggest_moves import read_biggest_moves
-from ppcfetch.events.ranking import is_feed, is_minor, merge, weigh
+from ppcfetch.events.ranking import is_feed, is_minor, merge
+from ppcfetch.events.reach import reach_of
 from ppcfetch.events.selection import Span, read_events
-from ppcfetch.phrases.moves import weigh_move
 from tests.contract.events.events_rig import SHOES
 
 THINGS = "Tents Stoves Kayaks Lamps Boots Ropes Knives Flasks Gloves Hammocks Paddles Socks"
@@ -34,10 +34,6 @@ def outline(row):
     return row.id, row.move.kind, row.count, tuple(one.id for one in row.steps)
 
 
-def weight(row):
-    return weigh(row), max(weigh_move(one.move) for one in row.steps or [row])
-
-
 @pytest.mark.parametrize("seed", [1, 2])
 def test_every_cut_has_whole_rows_in_order_and_counts_the_rest(shop, seed):
     shown = dict(enumerate(market(Random(seed))))
@@ -50,24 +46,26 @@ def test_every_cut_has_whole_rows_in_order_and_counts_the_rest(shop, seed):
     with shop.engine.connect() as connection:
         every = merge(read_events(connection, [SHOES], Span(first_day=first, with_move=True)))
         asked = connection, {DomainName(SHOES): first}, last, None
-        cuts = [read_biggest_moves(*asked, of_each=0, in_all=n + 1) for n in range(len(every))]
-        for_report = read_biggest_moves(*asked, of_each=3)
+        major = [one for one in every if not is_minor(one)]
+        cuts = {most: read_biggest_moves(*asked, of_each=most) for most in range(1, len(major) + 1)}
+        assert merge(read_biggest_moves(*asked, of_each=0, in_all=1).events) == every
 
-    assert any(is_feed(one) and one.count > 3 for one in every)
-    assert any(one.steps for one in every)
-    assert any(one.parts and not is_minor(one) for one in every)
-    pages = [cut.in_order(merge(cut.events)) for cut in cuts]
-    one_of_each = [rows[place] for place, rows in enumerate(pages)]
-    assert sorted(map(outline, one_of_each)) == sorted(map(outline, every))
-    major = [one for one in every if not is_minor(one)]
-    assert list(map(weight, one_of_each[: len(major)])) == list(map(weight, major))
-    assert len(pages[0]) == 1
-    assert len(merge(for_report.events)) + for_report.further.total() == len(major)
+    [feed] = filter(is_feed, every)
+    assert feed.count > 3
+    assert any(one.steps for one in major)
+    assert any(one.parts for one in major)
+    for most, cut in cuts.items():
+        rows = merge(cut.events)
+        first = [one for one in rows if not is_minor(one)]
+        assert list(map(outline, first)) == list(map(outline, major[:most]))
+        assert len(first) + cut.further.total() == len(major)
+        [counted] = filter(is_feed, rows)
+        assert (counted.count, reach_of(counted)) == (feed.count, pytest.approx(reach_of(feed)))
 
 
 def test_endings_that_a_stop_explains_take_no_place_and_are_not_counted(shop):
-    shop.check(0, *(shop.ad(number, -200, -20, days_shown=181) for number in range(12)))
-    for number, thing in enumerate(THINGS.split()):
+    shop.check(0, *(shop.ad(number, -200, -20, days_shown=181) for number in range(8)))
+    for number, thing in enumerate(THINGS.split()[:8]):
         shop.says(f"{thing} From £{100 + number}", number)
     shop.sweep()
 
@@ -75,4 +73,4 @@ def test_endings_that_a_stop_explains_take_no_place_and_are_not_counted(shop):
         asked = connection, {DomainName(SHOES): shop.at(-29).date()}, shop.at(0).date(), None
         cuts = [read_biggest_moves(*asked, of_each=2, with_explained=one) for one in (False, True)]
 
-    assert [(len(one.events), one.further.total()) for one in cuts] == [(0, 0), (2, 10)]
+    assert [(len(one.events), one.further.total()) for one in cuts] == [(0, 0), (2, 6)]

@@ -70,7 +70,8 @@ def test_a_launch_reaches_every_reader_with_its_ads(site, ada, rival):
     read = read_everywhere(site, ada)
 
     said = f"Shoes launched 25 video ads on {rival.date(-5)}, and now runs 53 ads instead of 28"
-    assert [reader for reader, words in read.items() if said not in words] == []
+    assert [reader for reader, words in read.items() if said not in words] == ["subject"]
+    assert read["subject"].endswith("Shoes launched 25 video ads")
     assert {reader for reader, words in read.items() if "Made to Last" not in words} <= {
         "subject",
         "chat",

@@ -23,8 +23,13 @@ WAS, NOW = "<i>Tents $80", "<i>Tents $60"
 PLACES = Places("https://ppc.example", "https://ppc.example/stop")
 # These are only worked out when events are read, from the stored kind and number beside them.
 DERIVED = {
-    MoveKind.SMALL_CHANGES: (MoveKind.PRICE_CUT, MANY),
+    MoveKind.SMALL_CHANGES: (MoveKind.PRICE_CUT, 5),
     MoveKind.EARLIER_PHRASES: (MoveKind.RARE_PHRASE, MANY),
+}
+IN_A_ROW = {
+    Kind.ADS_BACK: "are back",
+    Kind.ADS_MOVED: "in another account",
+    Kind.ADVERTISER_QUIET: "has shown no ad",
 }
 TOLD = [kind for kind in NEWS if kind in REPORTED or isinstance(kind, MoveKind)]
 
@@ -61,13 +66,17 @@ def store(site, kind):
         return
     stored, count = DERIVED.get(kind, (kind, 1))
     (old, old_topic), (new, topic) = site.run("SELECT id, topic FROM phrases ORDER BY text DESC")
-    move = {"kind": stored, "phrase_id": new, "topic": topic, "size": 0.25 if count == 1 else 0}
+    move = {"kind": stored, "phrase_id": new, "topic": topic, "size": 0.25, "share": 1}
     event = Kind.WORDING_ENDED if kind in ENDINGS else Kind.WORDING_NEW
     if any(part in NEWS[stored].sentence for part in ("{old}", "{was}")):
         event, move = Kind.WORDING_CHANGED, move | {"old_phrase_id": old, "old_topic": old_topic}
     is_news = kind is not MoveKind.EARLIER_PHRASES
     more = {"move": json.dumps(move), "is_news": is_news, "is_offer": is_news, "known_at": ago(0)}
-    for _ in range(count):
+    for number in range(count):
+        if kind is MoveKind.SMALL_CHANGES:
+            more["move"] = json.dumps(
+                move | {"topic": 100 + number, "wording": 1 + number, "share": 0.019}
+            )
         store_event(site.engine, RIVAL, event, **ads, **more)
 
 
@@ -75,7 +84,10 @@ def is_told(kind, text):
     """Return whether a text has the kind's label, or the own words of one of its sentences."""
     row, text = NEWS[kind], " ".join(text.split())
     if "{who}" not in row.sentence:
-        return row.label.lower().removesuffix("s") in text.lower()
+        return (
+            row.label.lower().removesuffix("s") in text.lower()
+            or IN_A_ROW.get(kind, row.label) in text
+        )
     sentences = (one.replace("{who}", "Oak") for one in (row.sentence, row.named) if one)
     return any(one.partition("{")[0] in text for one in sentences)
 
@@ -106,6 +118,12 @@ def test_a_kind_reaches_every_reader(site, ada, kind):
 
     is_past = kind is MoveKind.EARLIER_PHRASES  # and so no news
     readers = ["domain", "inbox"] if is_past else list(read)
+    if isinstance(kind, MoveKind) and row.weight >= Weight.OTHER and not is_past:
+        readers = ["domain", "inbox", "feed", "api"]
+        assert all("1 minor change" in read[one] for one in ("text", "html", "chat", "inbox"))
+    if kind is MoveKind.SMALL_CHANGES:
+        readers.remove("api")
+        assert read["api"].count("cut a price") == 5
     assert [reader for reader in readers if not is_told(kind, read[reader])] == []
     assert is_past or hook["domains"][0][row.webhook_field]
     is_listed = row.is_reported and not (isinstance(kind, MoveKind) and row.weight >= Weight.OTHER)

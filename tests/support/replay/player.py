@@ -85,7 +85,7 @@ class Player:
         else:
             response = self.person.post("/lists", name="Replay", watch=1, **fields)
             self.list_path = response.location
-            self.person.post("/messages", time=1, hour=_MAIL_HOUR, even_if_nothing=1)
+            self.person.post("/messages", time=1, hour=_MAIL_HOUR)
         assert response.status_code == 303, response.text
         self._followed |= domains
 

@@ -19,7 +19,7 @@ from tests.contract.following.year.model import Ad, id_of
 DOMAINS = [f"shop-{number:02}.example" for number in range(100)]
 BUSY = DOMAINS[-1]
 """Somebody else advertises it. Its list and its name come last."""
-IMPOSTOR, TAKEDOWN = "Impostor", "no longer in the archive"
+IMPOSTOR, TAKEDOWN = "Impostor", "no longer"
 RHYTHMS = {"ada": Rhythm.DAILY, "bob": Rhythm.WEEKLY}
 _PLANTED = re.compile(rf"Stranger\d+|Sale [a-z]+|{IMPOSTOR}|{TAKEDOWN}")
 _PAGE, _RUNNING = 500, 9_999

@@ -9,6 +9,8 @@ from collections import Counter
 
 from lxml import html
 
+_ROUTINE = re.compile(r"(?<= \+)\d[\d,]*")
+
 
 def expect(promise, found, wanted):
     assert found == wanted, f"{promise}: {found!r} instead of {wanted!r}"
@@ -31,23 +33,30 @@ def _pages(person, address):
         [address] = page.xpath("//a[@rel='next']/@href") or [None]
 
 
-def _inbox_rows(part):
-    """Return the rows, and each domain in the fold of routine new ads below them."""
-    return list(map(_text, part.xpath("li | following-sibling::details[@class='routine']//a")))
+def _inbox_rows(section):
+    """Return the rows, folded or not, and each domain in the fold of routine new ads."""
+    return list(map(_text, section.xpath(".//li | details[@class='routine']//a")))
+
+
+def _count(rows):
+    """Return how many rows there are, where one of routine new ads counts as its ads."""
+    return sum(_number(ads[0]) if (ads := _ROUTINE.search(row)) else 1 for row in rows)
 
 
 def read_inbox(person, address="/"):
     """A domain in several lists is shown under one, but is on the own page of each."""
     rows, counted = Counter(), 0
     for page in _pages(person, address):
-        for events in page.xpath("//ul[@class='inbox-events']"):
-            shown = _inbox_rows(events)
-            counted += len(shown)
+        for section in page.xpath("//section[ul[@class='inbox-events']]"):
+            shown = _inbox_rows(section)
+            counted += _count(shown)
             rows |= Counter(shown)
-            for link in events.xpath("following-sibling::p/a"):
-                counted += _number(_text(link))
+            for link in section.xpath("p/a"):
+                counted += sum(
+                    map(_number, re.findall(r"[\d,]+ (?:update|minor|new ad)", _text(link)))
+                )
                 rows |= Counter(read_inbox(person, link.get("href")))
-    expect("the inbox counts the rest", counted, rows.total())
+    expect("the inbox counts the rest", counted, _count(rows.elements()))
     return list(rows.elements())
 
 
@@ -93,24 +102,20 @@ def read_notification(person, message):
     named = [
         part
         for line in lines
-        if not re.match("Not checked|Could not|.*: http", line)
-        for part in re.split(r"(?<=\d); |(?<=example\)\.) ", line)
+        if not re.match("Not checked|Not all ads|Could not|.*: http", line)
+        for part in re.split(r"(?<=\d); |(?<=\.) (?=\[|A new|Somebody)", line)
     ]
     link = message["links"][-1]
     whole = read_inbox(person, link["url"])
     counted = _number(link["text"]) if "more" in link["text"] else 0
-    rows = whole
-    if aside := re.search(r"Your inbox also has .*?([\d,]+) new ads?\.", message["text"]):
-        routine = [row for row in whole if re.search(r" \+[\d,]+$", row)]
-        ads = sum(_number(row.rpartition("+")[2]) for row in routine)
-        if not any(re.search(r"\+\d|new ads? for", one) for one in named):
-            expect("a notification counts the new ads", _number(aside[1]), ads)
-            rows = [row for row in whole if row not in routine]
-        else:  # It has nothing but new ads, and names the first domains.
-            shown = re.findall(r"\+([\d,]+)|([\d,]+) new ads? for", " ".join(named))
-            told = sum(_number(plus or lead) for plus, lead in shown)
-            expect("a notification counts the new ads", told + _number(aside[1]), ads)
-            counted = len(routine) - len(named)
+    routine = list(filter(_ROUTINE.search, whole))
+    rows = [row for row in whole if row not in routine]
+    if minor := re.search(r"Your inbox also has ([\d,]+) minor", message["text"]):
+        counted += _number(minor[1])
+    if routine and len(rows) == counted:  # It has only new ads, and names the first domains.
+        told = re.findall(r"\+\d[\d,]*|[\d,]+ new ad", message["text"])
+        expect("a notification counts the new ads", sum(map(_number, told)), _count(routine))
+        rows += named
     expect("a notification counts the rest", len(named) + counted, len(rows))
     domains = {re.search(r"[\w-]+\.example", row)[0] for row in whole}
     more = message.get("more", {"domains": 0})

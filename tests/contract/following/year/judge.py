@@ -23,9 +23,12 @@ WORDS = {
 }
 _NEW_WORDING = "has a new message:|added a variant:|was first seen using|changed “.*” to"
 _WARNING = re.compile(
-    rf"Takedown|Somebody else.*?(?P<other>{'|'.join(ADVERTISERS.values())})(?:,| has \d)"
+    r".*?[Tt]akedown:|Somebody else(?!.* has shown no).*?"
+    rf"(?P<other>{'|'.join(ADVERTISERS.values())})(?:,| has \d)"
 )
-_FINDING = re.compile(rf"({'|'.join((*ADVERTISERS.values(), *DOMAINS))}) (?:uses|has) “")
+_FINDING = re.compile(
+    rf"({'|'.join((*ADVERTISERS.values(), *DOMAINS))})(?:,? .*?, and)? (?:uses|has) “"
+)
 
 
 def _table(response):
@@ -129,7 +132,7 @@ def judge_unread(model, who, person):
     """The inbox has what became known since it was marked as read, and nothing else."""
     rows = doors.read_inbox(person)
     _judge_order("the inbox", rows[:1] + sorted(rows[1:], key=_is_warning, reverse=True))
-    rows = [row for row in rows if not row.startswith("Brand used")]
+    rows = [row for row in rows if not _FINDING.match(row)]
     news = [_wanted(model, who, name, model.seen[who]) for name in model.follows(who)]
     wanted = tuple(sorted(one for own in news for one in own[kind]) for kind in range(5))
     expect("the inbox has each piece of news once", _told(rows), wanted)
@@ -207,7 +210,11 @@ def _warnings(model, who, moment):
 
 
 def _is_warning(sentence):
-    return bool(re.search("Somebody else|Takedown|Brand used", sentence))
+    return bool(
+        re.search(
+            "Somebody else(?!.* has shown no)|[Tt]akedown:|Brand used| (?:uses|has) “", sentence
+        )
+    )
 
 
 def _judge_order(door, sentences):
@@ -224,18 +231,20 @@ def _wanted(model, who, name, moment):
         if model.account(who, name, advertiser) != "other":
             came.remove(advertiser)
     losses = sorted(check.lost for check in checks if check.lost)
-    return came, gone, ["Ads are back"] * len(returns), sorted(domain.new_wordings(moment)), losses
+    return came, gone, ["are back"] * len(returns), sorted(domain.new_wordings(moment)), losses
 
 
 def _told(sentences):
     """Return who became active, who went quiet, returns, numbers of wordings, and lost ads."""
     names = "|".join(ADVERTISERS.values())
     patterns = (
-        rf"^(?:New advertiser|Advertiser is back|Somebody else(?!.* has \d)).*\b({names})",
-        rf"^Gone quiet.*\b({names})",
-        r"^Ads are back",
+        rf"^(?:New advertiser|Advertiser is back|Somebody else(?!.* has (?:\d|shown))"
+        r"|(?=.*(?:now runs \d+ ads? for|again, after)))"
+        rf".*?\b({names})",
+        rf"^(?:Gone quiet|(?=.* has shown no ad)).*?\b({names})",
+        r"are back",
         rf" (?:{_NEW_WORDING}) “.*? offer number (\d+)",
-        r"^Takedown.*?(\d+) ads? no longer",
+        r"[Tt]akedown:\D*(\d+) ad",
     )
     text = "\n".join(sentences)
     came, gone, back, *numbers = (re.findall(one, text, re.MULTILINE) for one in patterns)
@@ -348,7 +357,7 @@ def judge_message(model, subscription, received):
     has_alert = subscription.list_id is None and subscription.who in model.alerts
     is_sent = wanted or every or (subscription.even_if_nothing and (followed or has_alert))
     texts = [message["text"] for message in received]
-    is_sent = is_sent or _tells_of_ended_wording(model, followed, "\n".join(texts))
+    is_sent = is_sent or _tells_of_ended_wording(model, followed, str(received))
     is_sent = is_sent or _tells_of_late_watches(model, subscription, "\n".join(texts))
     expect(f"a message is sent when there is news, {texts}", len(texts), int(bool(is_sent)))
     for message in received:

@@ -1,0 +1,182 @@
+"""One act is one row for every reader, reach orders the rows, and the counts agree."""
+
+import pytest
+
+from ppcfetch.archive.ad import AdFormat
+from ppcfetch.domain_name import DomainName
+from ppcfetch.events.kinds import Kind
+from ppcfetch.messages.writing import write_text
+from ppcfetch.reports.changes import read_changes
+from ppcfetch.reports.period import Period
+from tests.contract.activity.rival import days
+from tests.contract.events.events_rig import SHOES
+from tests.contract.web import test_acts
+from tests.contract.web.test_acts import next_notice, read_everywhere
+from tests.contract.web.test_every_kind import OAK, PLACES
+from tests.contract.web.test_offers import texts
+from tests.support.site import ADA
+from tests.support.stored_events import store_event
+
+ada, rival = test_acts.ada, test_acts.rival
+TOWNS = "Hull Leeds York Bath Derby Exeter Luton Oxford Preston Reading Swindon Truro"
+NAMES = TOWNS.split()
+ROWS = ".inbox-events li"
+
+
+def play(rival, *ads, among=0, checks=(-7, 0)):
+    """Check and read some ads, each as headline, first day, last day and number of copies."""
+    every = [("Good Shoes", -300, 0, among), *ads]
+    planned = [
+        (words, first, rival.runs(count, days(first, last), by=OAK))
+        for words, first, last, count in every
+    ]
+    for before, day in zip((-1_000, *checks), checks, strict=False):
+        rival.checked(day)
+        for words, first, numbers in planned:
+            if before < first <= day:
+                rival.says(words, *numbers)
+        rival.sweep()
+
+
+def change(words, was, now, *, on=-5, ads=1):
+    return (f"{words} £{was}", -300, on - 1, ads), (f"{words} £{now}", on, 0, ads)
+
+
+def reported(rival, **choices):
+    asked = [DomainName(SHOES)], Period(rival.day(-29), rival.day(0)), ADA.id
+    with rival.engine.connect() as connection:
+        found = read_changes(connection, *asked, in_detail=asked[0], **choices)
+    return [row for own in found for row in (*own.listed, *own.further)]
+
+
+def test_a_cut_in_many_towns_is_one_row_but_single_for_programs(site, ada, rival):
+    cuts = (
+        change(f"Clear Aligners in {town} From", 200, 150, on=-6 + place % 3)
+        for place, town in enumerate(NAMES)
+    )
+    play(rival, *(ad for pair in cuts for ad in pair), among=60)
+
+    read, [row] = read_everywhere(site, ada), reported(rival)
+
+    said = {reader: words.count("cut a price from £200") for reader, words in read.items()}
+    assert {said[one] for one in ("/watch", "subject", "text")} == {1}
+    assert texts(ada, "/lists/5", ROWS) == texts(ada, "/watch", ROWS)
+    assert (said["csv"], said[f"/domains/{SHOES}/history"]) == (12, 12)
+    assert "'more_wordings': 2" in read["webhook"]
+    assert row.line.rest == "; the same in 11 other wordings"
+    assert (row.line.note, len(row.line.folded), row.line.more_folded) == ("12 ads", 9, 2)
+    assert texts(ada, "/watch", ".members summary") == ["12 wordings"]
+    assert read["text"].count("Clear Aligners") == 1
+
+
+def test_a_cut_stays_one_row_if_only_some_towns_undo_it(rival):
+    lasting = [ad for town in NAMES[:3] for ad in change(f"Repairs in {town}", 90, 60, on=-15)]
+    steps = (90, -300, -16), (60, -15, -6), (90, -5, 0)
+    play(rival, *lasting, *((f"Repairs in Truro £{price}", *at, 1) for price, *at in steps))
+
+    rows = [(one.label, one.line.note.split(",")[0]) for one in reported(rival)]
+
+    assert rows == [("Price cut", "4 ads"), ("Price restored", "1 ad")]
+
+
+@pytest.mark.parametrize(("was", "now", "among"), [("22.50", "22.49", 0), (60, 20, 219)])
+def test_a_cent_or_one_ad_among_220_leads_nothing_and_sends_nothing(
+    site, ada, rival, *, was, now, among
+):
+    play(rival, *change("Wool Rugs From", was, now), among=among)
+
+    assert (next_notice(site), reported(rival), texts(ada, "/lists/5", ROWS)) == (None, [], [])
+    assert "1 minor change" in texts(ada, "/watch", "summary")
+    assert "cut a price" in texts(ada, "/watch", f"details {ROWS}")[0]
+
+
+def test_the_larger_share_counts_if_few_ads_replace_many(rival):
+    play(rival, ("Sofas From £800", -300, -6, 10), ("Sofas From £600", -5, 0, 1), among=90)
+
+    assert [one.reach for one in reported(rival)] == [0.25 * 0.1]
+
+
+def test_a_rival_gets_its_three_biggest_rows_and_every_count_agrees(site, ada, rival):
+    prices = {"Tents": (80, 72), "Kettles": (19, 29), "Stoves": (50, 35), "Lamps": (40, 32)}
+    prices["Mugs"] = "22.50", "22.49"
+    play(rival, *(ad for name, pair in prices.items() for ad in change(f"{name} From", *pair)))
+
+    notice = next_notice(site)
+
+    mail = write_text(notice, PLACES)
+    assert notice.subject.endswith("“Kettles From £29”, plus 3 more updates")
+    assert [name for name in prices if name in mail] == ["Kettles", "Stoves", "Lamps"]
+    assert notice.more == "See 1 more update"
+    assert "Your inbox also has 1 minor change." in notice.notes
+    assert texts(ada, notice.path, "#updates") == ["4 updates in all."]
+    assert {"1 smaller update", "1 minor change"} <= set(texts(ada, notice.path, "summary"))
+    assert texts(ada, "/lists/5", ROWS) == texts(ada, notice.path, ROWS)[:3]
+    assert texts(ada, "/lists/5", "#further summary") == ["1 smaller update"]
+
+
+@pytest.mark.parametrize("rises", [0, 6])
+def test_many_little_changes_are_an_update_only_if_they_go_one_way(site, ada, rival, rises):
+    changes = (
+        change(f"{name} Sofa From", price, price * (12 if place < rises else 8) // 10)
+        for place, name in enumerate(NAMES)
+        for price in [1_010 + 70 * place]
+    )
+    play(rival, *(ad for pair in changes for ad in pair), among=50)
+
+    [row] = texts(ada, "/watch", f"{ROWS} p")
+
+    assert row.startswith("Shoes made 12 price changes")
+    assert texts(ada, "/lists/5", f"{ROWS} p") == ([] if rises else [row])
+    assert (next_notice(site) is None) == bool(rises)
+    assert reported(rival, with_feeds=False) == []
+
+
+def test_offers_stand_under_their_launch_unless_they_are_unticked(site, ada, rival):
+    small = [(f"{name} Boots From £{70 + place}", -5, 0, 1) for place, name in enumerate(NAMES)]
+    play(rival, ("40% Off Sandals", -5, 0, 6), *small, among=10)
+
+    [row] = reported(rival)
+    [without] = reported(rival, unticked={row.under[0].key})
+
+    assert row.sentence.endswith("28 ads instead of 10; with them came “40% Off Sandals”.")
+    assert row.line.folded_label == "13 new offers and messages"
+    assert texts(ada, "/lists/5", ".members summary") == [row.line.folded_label]
+    assert next_notice(site).subject.endswith("launched 18 text ads, with “40% Off Sandals”")
+    assert "Sandals" not in f"{without.sentence} {without.line}{without.line.folded}"
+
+
+def test_a_launch_of_videos_takes_no_offer_of_a_text_ad(rival):
+    videos = rival.runs(25, days(-5), AdFormat.VIDEO, by=OAK)
+    play(rival, ("40% Off Sandals", -5, 0, 1), among=10)
+    rival.says("Good Shoes", *videos)
+    rival.sweep()
+
+    assert [bool(one.under) for one in reported(rival)] == [False, False]
+
+
+def test_an_ending_waits_for_its_stop_and_stands_under_it(site, ada, rival):
+    play(rival, ("Boots From £80", -300, -18, 6), checks=(-18, -9))
+    assert next_notice(site) is None
+
+    rival.checked(0)
+
+    [row] = reported(rival)
+    assert (row.label, row.line.folded) == ("No ads", ["“Boots From £80”"])
+    assert "No running ads, down from about 6." in texts(ada, "/lists/5", ".timelines p")
+
+
+def test_an_ending_stands_under_a_takedown(site, rival):
+    play(rival, ("Boots From £80", -300, -9, 2), among=6)
+    store_event(site.engine, SHOES, Kind.TAKEN_DOWN, days_ago=7)
+
+    [row] = reported(rival)
+
+    assert (row.label, row.line.folded_label) == ("Takedown", "1 offer ended with it")
+
+
+def test_an_own_account_that_goes_quiet_beside_another_is_minor(site, ada, rival):
+    rival.runs(2, days(-300, -33), by=f"AR{7:020}")
+    play(rival, among=10)
+
+    assert next_notice(site) is None
+    assert texts(ada, "/watch", f"details {ROWS}")[0].endswith("other accounts still run ads")
