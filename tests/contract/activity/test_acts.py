@@ -186,7 +186,7 @@ def test_a_stop_hides_only_the_endings_that_it_explains(rival):
         rival.checked(day)
         rival.sweep()
 
-    rows = str(rival.lines({*ACTS, Kind.ADVERTISER_QUIET, Kind.WORDING_ENDED}))
+    rows = " ".join(map(str, rival.lines({*ACTS, Kind.ADVERTISER_QUIET, Kind.WORDING_ENDED})))
 
     assert all(words in rows for words in ("no ad since", "Socks", "Bargain Barn"))
     assert not any(words in rows for words in ("Boots", "Shoes Ltd"))

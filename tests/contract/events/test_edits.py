@@ -157,14 +157,14 @@ def test_a_feed_and_a_slot_are_one_row_each_below_a_real_cut(shop):
     shop.check(0, *old, *(shop.ad(10 + place, 0, 0) for place in range(len(towns))))
     edit(shop, 1, "Tents From $60")
     for number in (3, 4, 5):
-        edit(shop, number, f"Model {number} Boots $197")
+        edit(shop, number, f"Model {number} Boots ${193 + number}")
     for place, town in enumerate(towns):
         shop.says(f"Visit Us in {town}", 10 + place)
 
     cut, feed, slot = sentences(shop)
 
     assert cut == "Shoes cut a price from $80 to $60 (−25%): “Tents From $60”"
-    assert feed.startswith("Shoes made small changes to 3 prices, of up to 5%")
+    assert feed.startswith("Shoes made 3 price changes, each small")
     assert slot.startswith("Shoes added a variant: “Visit Us in")
     assert (slot.count(", "), slot.endswith("and 2 more")) == (4, True)
 

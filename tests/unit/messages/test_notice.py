@@ -40,14 +40,14 @@ def text_of(notice):
     [
         (
             event(Kind.ADVERTISER_ACTIVE, "Eve", verdict=Verdict.OTHER),
-            "Somebody else pays: Eve, 2 ads since Wednesday (shop.example).",
+            "Somebody else, Eve, has run 2 ads for shop.example since Wednesday.",
         ),
         (
             event(Kind.ADVERTISER_ACTIVE, "Shop Ltd", verdict=Verdict.OWN),
-            "New advertiser: Shop Ltd (own account), 2 ads since Wednesday",
+            "An own account, Shop Ltd, has run 2 ads for shop.example since Wednesday",
         ),
         (event(Kind.NEW_ADS), "2 new ads for shop.example."),
-        (event(Kind.ADVERTISER_QUIET, "Eve"), "Gone quiet: Eve (shop.example)."),
+        (event(Kind.ADVERTISER_QUIET, "Eve"), "The account Eve has shown no ad for shop.example"),
     ],
 )
 def test_the_first_sentence_says_what_matters(found, beginning):

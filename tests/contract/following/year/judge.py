@@ -22,6 +22,10 @@ WORDS = {
     "unknown": "Not reviewed",
 }
 _NEW_WORDING = "has a new message:|added a variant:|was first seen using|changed “.*” to"
+_ARRIVAL = (
+    r"New advertiser|Advertiser is back|Somebody else(?!.* has (?:\d|shown))"
+    r"|(?=.*(?:now runs \d+ ads? for|again, after))"
+)
 _WARNING = re.compile(
     r".*?[Tt]akedown:|Somebody else(?!.* has shown no).*?"
     rf"(?P<other>{'|'.join(ADVERTISERS.values())})(?:,| has \d)"
@@ -238,9 +242,7 @@ def _told(sentences):
     """Return who became active, who went quiet, returns, numbers of wordings, and lost ads."""
     names = "|".join(ADVERTISERS.values())
     patterns = (
-        rf"^(?:New advertiser|Advertiser is back|Somebody else(?!.* has (?:\d|shown))"
-        r"|(?=.*(?:now runs \d+ ads? for|again, after)))"
-        rf".*?\b({names})",
+        rf"^(?:{_ARRIVAL}).*?\b({names})",
         rf"^(?:Gone quiet|(?=.* has shown no ad)).*?\b({names})",
         r"are back",
         rf" (?:{_NEW_WORDING}) “.*? offer number (\d+)",
