@@ -10,7 +10,7 @@ from datetime import date, timedelta
 from functools import cached_property
 from statistics import median_high
 
-from ppcfetch.activity.thresholds import SETTLED, WEEK
+from ppcfetch.activity.thresholds import LAUNCH_GROWTH, MONTH, SETTLED, WEEK
 from ppcfetch.archive.ad import AdFormat
 
 
@@ -76,6 +76,12 @@ class Activity:
         if day >= self.checked_on:
             return self.running_ads
         return self.totals[self._index(day)] if day >= self.first_day else None
+
+    def may_be_launching(self, day: date) -> bool:
+        """Return whether the level has jumped since a day of the last week, as after a launch."""
+        index = self._index(day)
+        is_young = 0 < (self.checked_on - day).days < WEEK
+        return is_young and self.totals[-1] >= LAUNCH_GROWTH * max(self.totals[:index][-MONTH:])
 
     def started(self, first: date, last: date) -> Mapping[AdFormat, int]:
         """Return how many ads of each format were first shown in a period, the most first."""

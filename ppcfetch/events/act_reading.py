@@ -9,12 +9,12 @@ from sqlalchemy import Connection
 
 from ppcfetch.activity.credit import is_owners_act
 from ppcfetch.activity.store import read_activity
-from ppcfetch.activity.thresholds import FEW_ADS, STALL
+from ppcfetch.activity.thresholds import FEW_ADS, LAUNCH_GROWTH, MANY_ADS, STALL
 from ppcfetch.database.reading import planned_once
 from ppcfetch.days import LAG
 from ppcfetch.events.act_examples import distinct_ads, shared_words
 from ppcfetch.events.event import Event
-from ppcfetch.events.kinds import Kind
+from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import read_given_verdicts
 
@@ -107,6 +107,25 @@ def with_explained_endings(connection: Connection, events: list[Event]) -> list[
         )
 
     return [replace(one, is_explained=True) if is_explained(one) else one for one in events]
+
+
+def with_explained_messages(connection: Connection, events: list[Event]) -> list[Event]:
+    """Return the events, with those new messages marked that an awaited launch will quote."""
+    messages = [
+        one
+        for one in events
+        if one.move and one.move.kind is MoveKind.NEW_PHRASE and one.ads >= MANY_ADS
+        if one.move.share >= 1 - 1 / LAUNCH_GROWTH
+    ]
+    if not messages:
+        return events
+    counted = read_activity(connection, {one.domain for one in messages})
+    awaiting = {
+        one.id
+        for one in messages
+        if (own := counted.get(one.domain.name)) and own.may_be_launching(one.day)
+    }
+    return [replace(one, is_explained=True) if one.id in awaiting else one for one in events]
 
 
 def with_act_details(connection: Connection, events: Sequence[Event]) -> list[Event]:

@@ -7,7 +7,7 @@ from datetime import date, timedelta
 
 from ppcfetch.activity.acts import FALLS, days_of_ads
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.days import LAG, RECENT
+from ppcfetch.days import ACTIVE, LAG, RECENT
 from ppcfetch.events.event import Event
 from ppcfetch.events.move_rows import biggest_first
 from ppcfetch.news_kinds import Kind, MoveKind
@@ -50,6 +50,19 @@ def cover_of(event: Event) -> Cover | None:
     is_fall, formats = event.kind in FALLS, event.act.started
     only_ads = event.creative_ids if formats and AdFormat.TEXT not in formats else None
     return Cover(event.id, *days_of_ads(event.kind, event.day, event.act), is_fall, only_ads)
+
+
+def fold_stops(rows: Sequence[Event]) -> list[Event]:
+    """Return the rows, with a stop as a part of the takedown that has followed it."""
+    stops = {one.domain: one for one in rows if one.kind is Kind.ADS_STOPPED and not one.resumed_on}
+    joined = {
+        one.id: replace(one, parts=[one, stop])
+        for one in rows
+        if one.kind is Kind.TAKEN_DOWN and (stop := stops.get(one.domain))
+        if stop.day <= one.day <= stop.day + ACTIVE
+    }
+    folded = {one.parts[1].id for one in joined.values()}
+    return [joined.get(one.id, one) for one in rows if one.id not in folded]
 
 
 def put_under_acts(rows: Sequence[Event]) -> list[Event]:

@@ -71,7 +71,7 @@ CROSS JOIN LATERAL (
         SELECT id, day, ads, is_doubted, away_since, kind, wording, old_topic, is_lower,
             kind = ANY(CAST(:major AS text[])) AS is_major,
             kind = ANY(CAST(:of_prices AS text[])) AND size IS NOT NULL AS changes_price,
-            CASE WHEN away_since IS NOT NULL THEN hashtext(concat(away_since, creative_ids[1]))
+            CASE WHEN away_since IS NOT NULL THEN date 'epoch' - away_since
                 WHEN old_topic IS NULL THEN coalesce(family, topic) ELSE topic END AS deed,
             share * CASE WHEN is_perk THEN least(fixed_size, {PERK_SIZE})
                 WHEN kind = '{MoveKind.PRICE_RESTORED}' THEN least(fixed_size, size)
@@ -93,7 +93,14 @@ CROSS JOIN LATERAL (
                 same ORDER BY day
                 RANGE BETWEEN '{RECENT.days} days' PRECEDING AND '{RECENT.days} days' FOLLOWING
             ) END AS whole_reach
-        FROM measured WINDOW same AS (PARTITION BY deed, old_topic)
+        FROM measured, LATERAL (
+            SELECT CASE WHEN away_since IS NOT NULL
+                THEN wording IN (SELECT wording FROM measured WHERE away_since IS NULL)
+                WHEN old_topic IS NULL
+                THEN wording IN (SELECT wording FROM measured WHERE old_topic IS NOT NULL)
+            END AS is_step
+        ) role
+        WINDOW same AS (PARTITION BY deed, old_topic, CASE WHEN is_step THEN id END)
     ), steps AS (
         SELECT *, coalesce(
             CASE WHEN old_topic IS NOT NULL THEN first_wording END,

@@ -101,7 +101,7 @@ class Event:
 
     act: Act | None = None
     is_explained: bool = False
-    """Whether an advertiser or a phrase has ended with a stop, whose row says all."""
+    """Whether an advertiser or a phrase ended with a stop, or a message began with a launch."""
     # Only `selection.with_details` fills in these, for acts:
     shared_words: str = ""
     running_ads: int | None = None
@@ -117,6 +117,8 @@ class Event:
     """The reach of the cuts among the `unread` moves, less that of the rises."""
     is_at_rival: bool = False
     """Whether the viewer follows the domain only as a rival; see `with_clients`."""
+    is_clients_move: bool = False
+    """Whether a client that has rivals made the move, so that the viewer knows of it already."""
     opened: Sequence["Event"] = ()
     """The first of the `parts` or of those `under` it. Only `with_details` fills in these."""
 

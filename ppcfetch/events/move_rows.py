@@ -21,7 +21,7 @@ def fold_wordings(events: Sequence[Event]) -> Iterator[Event]:
             continue
         key: Hashable = next((changes[one.id] for one in steps if one.id in changes), None)
         if key is None and event.away_since:
-            key = move.kind, event.away_since, *event.creative_ids[:1]
+            key = move.kind, event.away_since
         elif key is None:
             key = move.family or move.topic, move.old_topic, event.latest.away_since
         rows[event.domain.name, event.is_owners, key].append(event)

@@ -8,7 +8,7 @@ from typing import TypeVar
 
 from ppcfetch.days import ACTIVE
 from ppcfetch.domain_name import DomainName
-from ppcfetch.events.act_rows import fold_returns, put_under_acts
+from ppcfetch.events.act_rows import fold_returns, fold_stops, put_under_acts
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
 from ppcfetch.events.move_rows import fold_earlier_phrases, fold_price_feeds, fold_wordings
@@ -34,20 +34,21 @@ def weigh(event: Event) -> Weight:
         return Weight.SOMEBODY_ELSE
     if event.parts and event.parts[-1].finding:
         return weigh(event.parts[-1])
-    if event.verdict is None and event.kind is Kind.ADVERTISER_ACTIVE:
-        return Weight.UNREVIEWED_ADVERTISER
     if is_minor(event):
         return Weight.OTHER
+    if event.verdict is None and event.kind is Kind.ADVERTISER_ACTIVE:
+        return Weight.UNREVIEWED_ADVERTISER
     if event.is_offer and event.kind is Kind.WORDING_NEW and event.move is None:
         return Weight.NEW_OFFER
     return min(one.row.weight for one in event.steps or (event,))
 
 
 def is_minor(event: Event) -> bool:
-    """Return whether a row has little reach, is doubtful, or is the move of a reseller."""
+    """Return whether a row has little reach, is doubtful, or is a reseller's or a client's."""
     if event.move is None:
         return _is_bookkeeping(event)
-    return event.move.is_minor or not event.is_owners or has_little_reach(event)
+    is_of_interest = event.is_owners and not event.is_clients_move
+    return event.move.is_minor or not is_of_interest or has_little_reach(event)
 
 
 def is_feed(event: Event) -> bool:
@@ -102,7 +103,7 @@ def rank(events: Iterable[Event]) -> list[Event]:
         weight, age = weigh(one), -one.day.toordinal()
         is_newcomer = one.kind is Kind.ADVERTISER_ACTIVE and one.away_since is None
         lead = age if is_newcomer and weight is Weight.SOMEBODY_ELSE else -reach_of(one)
-        urgency = not one.concerns_client, *_tier(one, weight), one.is_doubted
+        urgency = not one.concerns_client, *_tier(one, weight), bool(one.is_doubted and one.move)
         return *urgency, lead, weight, -one.ads, age, one.domain.name, one.id
 
     return sorted(events, key=order)
@@ -134,8 +135,9 @@ def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
             groups[key if key in groups or is_warning(event) else (key[0], None)].append(event)
     merged = list(fold_earlier_phrases(merged))
     if folds_moves:
-        merged = list(fold_price_feeds(put_under_acts(list(fold_wordings(merged)))))
-    merged = [*filterfalse(_is_explained, merged), *map(_together, groups.values())]
+        merged = list(fold_price_feeds(put_under_acts(list(fold_wordings(fold_stops(merged))))))
+    merged = [one for one in merged if (one.move and not folds_moves) or not _is_explained(one)]
+    merged += map(_together, groups.values())
     return rank(_fold_findings(merged) if folds_moves else merged)
 
 
@@ -187,8 +189,8 @@ def _is_bookkeeping(event: Event) -> bool:
     """Return whether a domain only spreads its ads differently over its accounts."""
     if event.kind is Kind.ADVERTISER_QUIET:
         return bool(event.running_ads) and event.verdict in {Verdict.OWN, None}
-    is_own = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is Verdict.OWN
-    return is_own and event.is_at_rival
+    is_arrival = event.is_at_rival and event.kind is Kind.ADVERTISER_ACTIVE
+    return is_arrival and event.verdict is Verdict.OWN
 
 
 def _tier(event: Event, weight: Weight) -> tuple[Weight, bool]:

@@ -24,6 +24,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.events.act_reading import (
     with_act_details,
     with_explained_endings,
+    with_explained_messages,
     with_running_ads,
     without_strangers_acts,
 )
@@ -212,6 +213,7 @@ def _events_in(
     names = {domain: DomainName(domain) for domain, _payer in keys}
     events = [_event(row, names, verdicts, owners) for row in rows]
     events = with_explained_endings(connection, without_strangers_acts(connection, events, viewer))
+    events = with_explained_messages(connection, events)
     return with_restored_prices(connection, with_running_ads(connection, events))
 
 

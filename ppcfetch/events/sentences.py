@@ -61,7 +61,7 @@ def _arrival(event: Event, today: date | None) -> str:
         pause = _(" again, after a pause since {}").format(name_day(event.away_since, today))
         return who + _(" runs {ads}") + where + pause
     if today is None or event.day == today:
-        return who + _(" now runs {ads}") + where
+        return who + (_(" now runs {ads}") if today else _(" began to run {ads}")) + where
     return who + _(" has run {ads}") + where + _(" since {}").format(name_day(event.day, today))
 
 
@@ -79,12 +79,17 @@ def _quiet(event: Event, today: date | None) -> str:
     return who + _(" has shown no ad") + where + since + others
 
 
+def _takedown(event: Event, today: date | None) -> str:
+    stops = (_(", last shown on {}").format(name_day(one.day, today)) for one in event.parts[1:])
+    return _("{domain} had a takedown: the archive no longer lists {what}") + "".join(stops)
+
+
 _SENTENCES: Mapping[Kind, Callable[[Event, date | None], str]] = {
     Kind.ADVERTISER_ACTIVE: _arrival,
     Kind.NEW_ADS: _new_ads,
     Kind.ADVERTISER_QUIET: _quiet,
     Kind.BRAND: lambda *_any: "{what}",
-    Kind.TAKEN_DOWN: lambda *_any: _("{domain} had a takedown: the archive no longer lists {what}"),
+    Kind.TAKEN_DOWN: _takedown,
     Kind.ADS_BACK: lambda *_any: _("The ads of {domain} are back: the archive lists {what} again"),
     Kind.ADS_MOVED: lambda *_any: _(
         "Since the takedown, {domain} has started {what} in another account"

@@ -1,7 +1,7 @@
 """Whether a followed domain is a client or a rival. Only a client's advertisers are to decide."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from sqlalchemy import Connection, text
@@ -10,7 +10,7 @@ from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.ranking import is_routine, with_clients
-from ppcfetch.following.scope import in_inbox_of
+from ppcfetch.following.scope import in_inbox_of, listed_for
 
 _ROLES = text("""
 SELECT domain, is_rival FROM list_domains WHERE list_id = :list ORDER BY is_rival, domain
@@ -19,6 +19,12 @@ SELECT domain, is_rival FROM list_domains WHERE list_id = :list ORDER BY is_riva
 _RIVALS = planned_once(f"""
 SELECT domain FROM ({in_inbox_of(":user")}) own
 WHERE NOT is_client AND domain = ANY(CAST(:domains AS text[]))
+""")
+
+_WITH_RIVALS = planned_once(f"""
+SELECT domain FROM ({listed_for(":user")}) listed
+WHERE domain = ANY(CAST(:domains AS text[])) AND NOT is_rival
+    AND EXISTS (SELECT FROM list_domains WHERE list_id = listed.list_id AND is_rival)
 """)
 
 SET_WATCH_ROLE = text("""
@@ -61,4 +67,11 @@ def read_rivals(
 def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) -> list[Event]:
     """Return events so that they are ranked with the person's clients before their rivals."""
     told = {one.domain for one in events if one.move or not is_routine(one)}
-    return with_clients(events, read_rivals(connection, user_id, [*told]) if told else ())
+    rivals = read_rivals(connection, user_id, [*told]) if told else frozenset()
+    moved = [one.name for one in {one.domain for one in events if one.move} - rivals]
+    values = {"user": user_id, "domains": moved}
+    clients = set(connection.scalars(_WITH_RIVALS, values)) if moved else ()
+    return [
+        replace(one, is_clients_move=True) if one.move and one.domain.name in clients else one
+        for one in with_clients(events, rivals)
+    ]

@@ -86,9 +86,12 @@ def standing_event(domain: DomainName, payer: Payer, now: datetime) -> Event:
 
 def worded(item: Item, now: datetime) -> Item:
     """Return an item with its words. Its event must have its details."""
-    line = describe_row(item.event, None if item.is_standing else now)
+    line = describe_row(item.event, now)
     if item.is_standing and (label := item.shared_label):
-        line = replace(line, event=_("An advertiser that is not reviewed,"), label=label)
+        rest = _(" runs {} for {}, and is not reviewed yet").format(
+            count_ads(item.event.ads), isolate(item.event.title)
+        )
+        line = replace(line, event="", rest=rest, label=label)
     return replace(item, line=line)
 
 
@@ -226,7 +229,7 @@ def _evidence(item: Item) -> str:
     event, line = item.event, item.line
     under = "" if event.move else line.folded_label
     place = "" if event.title in line.sentence else isolate(event.title)
-    parts = line.evidence, under, line.note, place
+    parts = line.evidence, under, count_ads(event.ads) if line.note else "", place
     return " · ".join(filter(None, parts)) if line.is_sentence else ""
 
 

@@ -484,8 +484,8 @@ ppcfetch/verdicts/rule.py
 + or False
 ppcfetch/following/roles.py
 * a client's stranger ranks before a rival (contract/messages/test_layout.py)
-- read_rivals(connection, user_id, [*told]) if told else ())
-+ ())
+- read_rivals(connection, user_id, [*told]) if told else frozenset()
++ frozenset()
 ppcfetch/operations/alarms.py
 * an overdue backup is an alarm (contract/cli/test_upkeep.py)
 - read_backup_problem(connection, overdue) if overdue else None

@@ -73,4 +73,4 @@ def test_endings_that_a_stop_explains_take_no_place_and_are_not_counted(shop):
         asked = connection, {DomainName(SHOES): shop.at(-29).date()}, shop.at(0).date(), None
         cuts = [read_biggest_moves(*asked, of_each=2, with_explained=one) for one in (False, True)]
 
-    assert [(len(one.events), one.further.total()) for one in cuts] == [(0, 0), (2, 6)]
+    assert [(len(one.events), one.further.total()) for one in cuts] == [(0, 0), (8, 0)]

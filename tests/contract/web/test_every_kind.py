@@ -118,7 +118,8 @@ def test_a_kind_reaches_every_reader(site, ada, kind):
 
     is_past = kind is MoveKind.EARLIER_PHRASES  # and so no news
     readers = ["domain", "inbox"] if is_past else list(read)
-    if isinstance(kind, MoveKind) and row.weight >= Weight.OTHER and not is_past:
+    is_minor = isinstance(kind, MoveKind) and row.weight >= Weight.OTHER
+    if (is_minor and not is_past) or kind is Kind.ADVERTISER_QUIET:
         readers = ["domain", "inbox", "feed", "api"]
         assert all("1 minor change" in read[one] for one in ("text", "html", "chat", "inbox"))
     if kind is MoveKind.SMALL_CHANGES:
@@ -126,6 +127,6 @@ def test_a_kind_reaches_every_reader(site, ada, kind):
         assert read["api"].count("cut a price") == 5
     assert [reader for reader in readers if not is_told(kind, read[reader])] == []
     assert is_past or hook["domains"][0][row.webhook_field]
-    is_listed = row.is_reported and not (isinstance(kind, MoveKind) and row.weight >= Weight.OTHER)
+    is_listed = row.is_reported and not is_minor
     assert is_told(kind, " ".join(texts(ada, pages[2], "#changes li"))) == is_listed
     assert not any("<i>Tents" in text for text in (mail, *(ada.get(one).text for one in pages)))

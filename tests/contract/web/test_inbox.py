@@ -281,9 +281,9 @@ def test_many_new_ads_of_a_long_absence_are_counted_on_request(site, days, older
 
     assert bool(page.find(id="uncounted")) == is_bounded
     if is_bounded:
-        assert "1 new ad on 1 of your 3 domains" in words(page.find(class_="lead"))
+        assert "1 new ad on 1 of your 3 domains" in words(page.find(id="new-ads"))
         page = page_of(ada, page.select_one("#uncounted a")["href"])
-    assert f"{older + 1:,} new ads on" in words(page.find(class_="lead"))
+    assert f"{older + 1:,} new ads on" in words(page.find(id="new-ads"))
     assert words(page.select_one("#new button")) == "Mark as read"
 
 

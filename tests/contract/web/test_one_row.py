@@ -180,3 +180,20 @@ def test_an_own_account_that_goes_quiet_beside_another_is_minor(site, ada, rival
 
     assert next_notice(site) is None
     assert texts(ada, "/watch", f"details {ROWS}")[0].endswith("other accounts still run ads")
+
+
+def test_a_message_waits_for_its_launch(site, ada, rival):
+    play(rival, ("Winter Collection Arrives", -8, 0, 18), among=16, checks=(-12, -7))
+    assert next_notice(site) is None
+
+    rival.checked(0)
+
+    assert next_notice(site).subject.endswith("18 text ads, with “Winter Collection Arrives”")
+
+
+def test_a_client_with_rivals_is_not_mailed_its_own_moves(site, ada, rival):
+    site.run("UPDATE list_domains SET is_rival = NOT is_rival")
+    play(rival, *change("Tents From", 80, 60))
+
+    assert next_notice(site) is None
+    assert "cut a price" in texts(ada, "/lists/5", ROWS)[0]

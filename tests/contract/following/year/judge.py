@@ -24,7 +24,7 @@ WORDS = {
 _NEW_WORDING = "has a new message:|added a variant:|was first seen using|changed “.*” to"
 _ARRIVAL = (
     r"New advertiser|Advertiser is back|Somebody else(?!.* has (?:\d|shown))"
-    r"|(?=.*(?:now runs \d+ ads? for|again, after))"
+    r"|(?=.*(?:began to run \d+ ads? for|again, after))"
 )
 _WARNING = re.compile(
     r".*?[Tt]akedown:|Somebody else(?!.* has shown no).*?"
