@@ -121,7 +121,8 @@ CROSS JOIN LATERAL (
         FROM steps GROUP BY story HAVING bool_or(is_major)
     ), placed AS (
         SELECT *, row_number() OVER (
-            PARTITION BY act_id, section ORDER BY is_doubted, reach DESC, ads DESC, day DESC, id
+            PARTITION BY act_id, section, is_doubted AND section = 'own'
+            ORDER BY is_doubted, reach DESC, ads DESC, day DESC, id
         ) <= CASE section WHEN 'own' THEN :of_each WHEN 'feed' THEN :of_feed
             WHEN 'under' THEN {OPENED} ELSE 0 END AS is_read
         FROM stories, LATERAL (
@@ -162,7 +163,7 @@ def read_biggest_moves(  # noqa: PLR0913 - its released arguments stay
     with_explained: bool = False,
     beside: Sequence[Event] = (),
 ) -> _BiggestMoves:
-    """Return the owner's moves for the first rows of each domain, unconfirmed ones last.
+    """Return the owner's moves for the first rows of each domain, and as many unconfirmed ones.
 
     Moves that stand under a launch or a stop among the events `beside` take no place.
     Endings that a stop of all ads explains count only `with_explained`.

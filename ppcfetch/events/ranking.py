@@ -82,7 +82,8 @@ def with_clients(events: Iterable[Event], rivals: Collection[DomainName]) -> lis
 
     def marked(event: Event) -> Event:
         if event.domain in rivals and event.kind is not Kind.BRAND:
-            return event if event.row.weight >= Weight.OTHER else replace(event, is_at_rival=True)
+            is_lesser = event.row.weight in {Weight.OTHER, Weight.ROUTINE}
+            return event if is_lesser else replace(event, is_at_rival=True)
         return replace(event, concerns_client=True) if concerns_client(event) else event
 
     return list(map(marked, events))
@@ -103,7 +104,7 @@ def rank(events: Iterable[Event]) -> list[Event]:
         weight, age = weigh(one), -one.day.toordinal()
         is_newcomer = one.kind is Kind.ADVERTISER_ACTIVE and one.away_since is None
         lead = age if is_newcomer and weight is Weight.SOMEBODY_ELSE else -reach_of(one)
-        urgency = not one.concerns_client, *_tier(one, weight), bool(one.is_doubted and one.move)
+        urgency = not one.concerns_client, *_tier(one, weight)
         return *urgency, lead, weight, -one.ads, age, one.domain.name, one.id
 
     return sorted(events, key=order)
@@ -188,7 +189,7 @@ def _is_explained(row: Event) -> bool:
 def _is_bookkeeping(event: Event) -> bool:
     """Return whether a domain only spreads its ads differently over its accounts."""
     if event.kind is Kind.ADVERTISER_QUIET:
-        return bool(event.running_ads) and event.verdict in {Verdict.OWN, None}
+        return bool(event.running_ads) and (event.verdict is Verdict.OWN or event.is_at_rival)
     is_arrival = event.is_at_rival and event.kind is Kind.ADVERTISER_ACTIVE
     return is_arrival and event.verdict is Verdict.OWN
 

@@ -54,7 +54,7 @@ class Coverage:
         count = self.quiet_domains
         if self.quiet_advertisers:
             yield _("Nothing is new for {}.").format(count_followed(count, self.quiet_advertisers))
-        elif count and (self.failing or self.unchecked or self.unread):
+        elif count and (self.failing or self.unread):
             yield plural(
                 count, "Nothing new on {} other domain.", "Nothing new on {} other domains."
             )

@@ -14,6 +14,7 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.days import archive_day
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.history import is_unfinished
+from ppcfetch.events.ranking import BIGGEST
 from ppcfetch.events.selection import read_ads_by_key
 from ppcfetch.reports.brand_use import BrandUse, read_brand_uses
 from ppcfetch.reports.changes import (
@@ -117,6 +118,8 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
         in_detail=rivals[:RIVALS],
         with_acts=brief.with_acts,
         unticked=brief.unticked,
+        listed=BIGGEST if brief.is_concise else 2 * BIGGEST,
+        with_feeds=brief.is_concise,
     )
     every = list(map(brief.edits.promote, every))
     unconfirmed = (

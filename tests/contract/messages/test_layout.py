@@ -94,26 +94,25 @@ def test_the_mail_is_grouped_by_list_with_the_worst_first(agency):
         ]
         for title in page.select("h2")
     }
-    assert [[label for label, _ in rows] for rows in lists.values()] == [
-        ["New advertiser", "Changed"],
-        ["New advertiser"],
+    assert [[cells[0].split(",")[0] for cells in rows] for rows in lists.values()] == [
+        ["A new advertiser", "Changed"],
+        ["A new advertiser"],
     ]
     assert list(lists) == ["Halfmoon Boots", "Tiny Teapot"]
     assert lists["Halfmoon Boots"][1][1].startswith("Wool Socks: 3 for £27 → £21")
-    assert "Somebody else: Summit Resale" in " ".join(page.h1.text.split())
-    assert "Your inbox also has 28 new ads." in page.text
+    assert "Somebody else, Summit Resale," in " ".join(page.h1.text.split())
+    assert "28 new ads" not in page.text
     assert page.find("a", string=ARABIC)["dir"] == "auto"
 
 
 def test_a_new_stranger_takes_the_subject_from_a_known_one(agency):
-    assert agency.subject == (
-        "[Halfmoon Boots] New advertiser: Voucher Fox (halfmoon.example), plus 3 more updates"
-    )
+    assert agency.subject.startswith("[Halfmoon Boots] A new advertiser, Voucher Fox, has run 1 ad")
+    assert agency.subject.endswith(", plus 3 more updates")
 
 
 def test_every_channel_names_lists_both_prices_and_each_advertiser_once(agency):
     for channel, text in channels(agency).items():
-        assert text.startswith("[Halfmoon Boots] Somebody else: Summit Resale has 1 new"), channel
+        assert text.startswith("[Halfmoon Boots] Somebody else, Summit Resale, has 1 new"), channel
         assert "£21 (was: Wool Socks: 3 for £27)" in text, channel
         assert f"\u2068{ARABIC}\u2069" in text, channel
         assert [text.count(name) for name in ("Summit", "Voucher", "Tiny Teapot")] == [1, 1, 1]
@@ -128,8 +127,8 @@ def test_a_first_notification_names_old_advertisers_after_the_news(reader):
 
     text = channels(next_notice(reader))["json"]
 
-    assert text.startswith("[Clients] New advertiser: Voucher Fox")
-    assert re.search(r"Somebody else pays: Summit Resale, 1 ad\nNot reviewed: Owner", text)
+    assert text.startswith("[Clients] A new advertiser, Voucher Fox")
+    assert re.search(r"Somebody else, Summit Resale, has run 1 ad .*\nNot reviewed: Owner", text)
 
 
 def test_what_does_not_fit_is_counted_and_linked_and_warnings_stay(reader):
@@ -150,6 +149,7 @@ def test_what_does_not_fit_is_counted_and_linked_and_warnings_stay(reader):
         assert text.count("Stranger") + sum(map(int, counted)) == 60, channel
         assert ("Stranger 00" in text, "Stranger 59" in text) == (True, True), channel
         assert f"/watch?after={subscription.told_position}&" in text, channel
+    assert notice.subject.endswith("plus 59 more updates")
     data = json.loads(write_json(notice, PLACES, "program.example"))
     assert (len(data["domains"]), data["more"]["domains"]) == (50, 10)
     assert [one["is_warning"] for one in data["domains"][:3]] == [True, True, False]
@@ -178,7 +178,7 @@ def test_a_stranger_at_a_client_comes_before_the_takedown_of_a_rival(reader):
 
     notice = next_notice(reader)
 
-    assert notice.subject.startswith("[Boots] New advertiser: Voucher Fox (client.example)")
+    assert notice.subject.startswith("[Boots] A new advertiser, Voucher Fox,")
     assert [(one["domain"], one["is_warning"]) for one in notice.data] == [
         ("client.example", False),
         ("rival.example", True),

@@ -51,14 +51,12 @@ def test_the_weekly_message_has_the_right_three_names(reader: Reader, box: Mailb
 
     (mail,) = box.mails
     text, html = body(mail), body(mail, "html")
-    names = ["Summit <b>Resale, 14 ads", "Meridian Reisen AG, 1 ad", "Gone quiet: Gearfinder & Co"]
-    assert (
-        mail["Subject"]
-        == "New advertiser: Summit <b>Resale (bluebird.example), plus 2 more updates"
-    )
+    names = ["Summit <b>Resale, has run 14", "Reisen AG, has run 1", "Gearfinder & Co has shown no"]
+    assert mail["Subject"].startswith("A new advertiser, Summit <b>Resale, has run 14 ads for blue")
+    assert mail["Subject"].endswith(", plus 2 more updates")
     assert [text.count(name) for name in names] == [1, 1, 1]
     assert sorted(names, key=text.index) == names
-    assert text.startswith("New advertiser: ")
+    assert text.startswith("A new advertiser, ")
     assert "    Jackets Up to 60% Off\n    Only while stocks last!" in text
     assert not any(known in text + html for known in ("Bluebird Outdoor", "Harbour", "Quill"))
     assert "Nothing new on your other domain." in text
@@ -126,7 +124,7 @@ def test_a_webhook_gets_text_for_chats_and_data_for_programs(reader: Reader) -> 
     [request] = received
     message = json.loads(request.partition(b"\r\n\r\n")[2])
     [news] = message["domains"]
-    assert "‹!channel› Deals, 1 ad since " in message["text"]
+    assert "‹!channel› Deals, has run 1 ad for " in message["text"]
     assert message["links"][0]["url"].startswith(f"{SITE}/domains/{SHOP}?advertiser=AR")
     assert (news["domain"], news["new_ads"]) == (SHOP, 1)
     assert news["new_advertisers"][0]["name"] == "<!channel> Deals"

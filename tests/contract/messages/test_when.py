@@ -142,8 +142,8 @@ def test_a_domain_that_is_watched_after_quiet_months_does_not_bring_their_news(r
     assert (reader.comes_due(), reader.works()) == (1, [])
 
     [mail] = box.mails
-    assert "New advertiser: Winter Resale" in body(mail)
-    assert "New advertiser: Autumn Resale" not in body(mail)
+    assert "A new advertiser, Winter Resale" in body(mail)
+    assert "A new advertiser, Autumn Resale" not in body(mail)
 
 
 @pytest.mark.parametrize("even_if_nothing", [False, True])

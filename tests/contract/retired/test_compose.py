@@ -38,14 +38,14 @@ def said(*every: DomainNews) -> Notice:
     [
         (
             news(newcomers=[payer("Eve", Verdict.OTHER)]),
-            "Somebody else pays: Eve, 2 ads since Wednesday (shop.example).",
+            "Somebody else, Eve, has run 2 ads for shop.example since Wednesday.",
         ),
         (
             news(newcomers=[payer("Shop Ltd", Verdict.OWN)]),
-            "New advertiser: Shop Ltd (own account), 2 ads since Wednesday",
+            "An own account, Shop Ltd, has run 2 ads for shop.example since Wednesday",
         ),
         (news(new=3), "3 new ads for shop.example."),
-        (news(gone=[payer("Eve")]), "Gone quiet: Eve (shop.example)."),
+        (news(gone=[payer("Eve")]), "The account Eve has shown no ad for shop.example"),
         (news(failing_since=NOW), "shop.example cannot be checked."),
         (news(), "Nothing is new on the domain you follow."),
     ],
@@ -100,5 +100,5 @@ def test_a_long_message_says_how_much_it_leaves_out() -> None:
 
     text = write_text(said(*many), PLACES)
 
-    assert text.count("Takedown") == 50
+    assert text.count("had a takedown") == 50
     assert "There are 10 more updates." in text

@@ -93,13 +93,14 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
     assert [" ".join(texts(client, link, ".lead, .highlights li"))] == [
         (
             "The ads of elm were removed from Google’s public archive."
-            " oak cut a price from £27 to £21 (−22%): “Wool Socks: 3 for £21”."
+            " oak launched an offer: “January Sale: 40% Off”."
             " Your brand was used by 2 advertisers."
         )
     ]
     assert texts(client, link, ".moves h3") == [f"elm {GONE}", f"oak {RIVAL}"]
-    assert [one.partition(" (since")[0] for one in texts(client, link, ".moves li > p")[2:]] == [
+    assert [one.partition(" (since")[0] for one in texts(client, link, ".moves li > p")[1:]] == [
         "oak launched an offer: “January Sale: 40% Off”",
+        "oak cut a price from £27 to £21 (−22%): “Wool Socks: 3 for £21”",
         "oak now also advertises “Boots From £89”",
         "oak has a new message: “Wide Feet Welcome”",
         f"oak ended an offer: “Cyber Week: 25% Off”, last seen on {last_seen}",
@@ -275,10 +276,10 @@ def test_what_is_not_listed_is_counted_opens_and_can_be_unticked(site, ada):
     page = ada.get(FORM)
 
     assert texts(ada, FORM, ".moves details summary, .moves details > p") == [
-        *("11 further changes", "And 1 more.")
+        *("14 further changes", "And 4 more.")
     ]
     assert len(texts(ada, FORM, ".moves details li")) == 10
-    link = link_of(ada, page, without={row_key(page, "11 further")})
+    link = link_of(ada, page, without={row_key(page, "14 further")})
     assert "further change" not in site.visitor().get(link).text
 
 

@@ -84,7 +84,7 @@ def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
     answer = ada.get(f"/api/v1{page}").json
     assert (answer["active"], bool(answer["taken_down_on"])) == (0, True)
     assert len(ada.get(f"{page}/ads.csv?shown=active").text.splitlines()) == 1
-    assert "ads no longer in the archive" in lines(ada, report_link(site, GONE), "#changes")[0]
+    assert "had a takedown" in lines(ada, report_link(site, GONE), "#changes")[0]
 
     site.run("UPDATE events SET day = day - 100")
     assert lines(ada, page, ".lead")[0].startswith(takedown)
@@ -164,7 +164,7 @@ def test_a_report_on_the_first_day_knows_a_price_cut_and_a_sale(site, worker):
     assert "Oak launched an offer: “January Sale: 40% Off”" in changes
     assert not re.search("yew|Secret", client.get(link).text, re.IGNORECASE)
     assert not lines(client, link, "#changes a")
-    assert lines(client, f"/domains/{RIVAL}", ".lead")[0].startswith("Oak cut a price from £27")
+    assert lines(client, f"/domains/{RIVAL}", ".lead")[0].startswith("Oak launched an offer")
 
     site.run("UPDATE reports SET with_changes = DEFAULT")
     assert lines(client, link, "h2") == [

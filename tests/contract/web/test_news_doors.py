@@ -1,6 +1,7 @@
 """Inbox, feeds, file and API name every event once or count it, and a warning comes first."""
 
 import csv
+import re
 from datetime import timedelta
 
 import pytest
@@ -72,7 +73,7 @@ def rows_of(page):
 
 
 def domains_on(page):
-    return [one.text for one in page.select(".inbox-events .where, .routine bdi")]
+    return re.findall(r"[\w-]+\.example", " ".join(rows_of(page)))
 
 
 def mark_read(browser, page):
@@ -91,7 +92,9 @@ def test_a_warning_is_first_at_every_door_however_many_ads_and_domains(site, ada
     [first, *_] = csv.DictReader(ada.get("/watch.csv").text.removeprefix("\ufeff").splitlines())
     api = ada.get("/api/v1/news", headers=key_of(site)).json
 
-    assert rows_of(page_of(ada))[0].startswith(f"Somebody else {DOMAIN} Summit Resale has 1 new ad")
+    assert rows_of(page_of(ada))[0].startswith(
+        f"Somebody else, Summit Resale, has 1 new ad for {DOMAIN}"
+    )
     assert ada.get(feed_of(site)).json["items"][0]["title"] == f"{DOMAIN}: {WARNING}"
     assert (first["what_is_new"], first["also_new"]) == (WARNING, "5,000 new ads")
     assert api["domains"][0]["sentences"] == [WARNING, "5,000 new ads"]
@@ -107,7 +110,7 @@ def test_what_a_page_leaves_out_is_counted_and_on_the_next(site, ada):
     second = page_of(ada, first.select_one("[rel=next]")["href"])
     mark_read(ada, second)
 
-    assert "On the next pages: 1 more, 1 warning" in words(first)
+    assert "On the next pages: 1 update, with 1 warning" in words(first)
     assert len({*domains_on(first), *domains_on(second)}) == 51 == len(domains_on(first)) + 1
     [unread] = rows_of(page_of(ada))
     assert "9,000 ads" in unread
@@ -168,11 +171,11 @@ def test_lists_come_worst_first_and_each_links_its_rest(site, ada):
 
     first, second = page_of(ada), page_of(ada, "/?page=2")
 
-    assert words(first.select_one(".beside h2")) == "List 12"
+    assert words(first.select_one("h2[id^=list]")) == "List 12"
     assert len(first.select(".inbox-events")) == 10
     [routine] = second.select("[aria-labelledby=list-1] :is(li, .routine)")
     more = second.select_one("[aria-labelledby=list-1] > p a")
-    assert (len(routine("a")), words(more)) == (8, "2 more: List 1")
+    assert (len(routine("a")), words(more)) == (8, "Also 2,003 new ads: List 1")
     whole = page_of(ada, more["href"])
     assert len(domains_on(whole)) == 10
     assert "Mark as read" not in whole.text
@@ -192,10 +195,10 @@ def test_a_brand_finding_ranks_between_somebody_else_and_a_takedown(site, ada):
     )
 
     page = page_of(ada)
-    labels = dict.fromkeys(one.text for one in page.select(".inbox-events li > b"))
+    labels = dict.fromkeys(re.findall("Somebody else|“|takedown", " ".join(rows_of(page))))
     api = ada.get("/api/v1/news", headers=key_of(site)).json
 
-    assert list(labels) == ["Somebody else", "Brand used", "Takedown"]
+    assert list(labels) == ["Somebody else", "“", "takedown"]
     assert "brand" in {one["kind"] for one in api["events"]}
     for link in page.select(".inbox-events a, .routine a"):
         assert ada.get(link["href"], follow_redirects=True).status_code == 200
@@ -339,4 +342,4 @@ def test_a_returning_advertiser_has_as_many_ads_at_every_door(site, ada):
     [row] = rows_of(page_of(ada))
 
     assert "16 ads after a pause" in ada.get("/watch.csv").text
-    assert "16 ads after a pause" in row
+    assert f"runs 16 ads for {DOMAIN} again" in row

@@ -112,12 +112,12 @@ def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
         *(RIVAL, "6 running ads"),
     ]
     said = (
-        "1 warning. oak cut a price from £27 to £21 (−22%): “Wool Socks: 3 for £21”."
+        "1 warning. oak launched an offer: “January Sale: 40% Off”."
         " Rivals launched 2 offers, changed 1 offer and ended 1 offer."
     )
     assert texts(ada, page, "#summary")[0].endswith(said), "a takedown is not the rival's doing"
-    assert texts(ada, page, ".inbox-events b")[0] == "Takedown"
-    assert "“Wide Feet Welcome”" in texts(ada, page, ".inbox-events a")
+    assert texts(ada, page, ".move")[0].startswith(f"{GONE} had a takedown")
+    assert texts(ada, page, "#further li")[0] == f"{RIVAL} 2 more updates"
     assert "oak launched an offer: “January Sale: 40% Off”" in texts(ada, page, ".move")
     assert texts(ada, page, ".offers del") == ["£27"]
     assert FORMULA in texts(ada, page, ".offers a")
