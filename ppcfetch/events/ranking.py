@@ -35,7 +35,7 @@ def weigh(event: Event) -> Weight:
     if event.parts and event.parts[-1].finding:
         return weigh(event.parts[-1])
     if is_minor(event):
-        return Weight.OTHER
+        return max(Weight.OTHER, event.row.weight)
     if event.verdict is None and event.kind is Kind.ADVERTISER_ACTIVE:
         return Weight.UNREVIEWED_ADVERTISER
     if event.is_offer and event.kind is Kind.WORDING_NEW and event.move is None:

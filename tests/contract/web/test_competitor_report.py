@@ -102,8 +102,8 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
         "oak launched an offer: “January Sale: 40% Off”",
         "oak cut a price from £27 to £21 (−22%): “Wool Socks: 3 for £21”",
         "oak now also advertises “Boots From £89”",
-        "oak has a new message: “Wide Feet Welcome”",
         f"oak ended an offer: “Cyber Week: 25% Off”, last seen on {last_seen}",
+        "oak has a new message: “Wide Feet Welcome”",
     ]
     assert texts(client, link, ".uses tbody :is(th, td:nth-child(2))") == [
         *("oak Ltd Better Than FIR <b>", "Another site"),

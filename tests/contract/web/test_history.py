@@ -89,7 +89,7 @@ def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
     site.run("UPDATE events SET day = day - 100")
     assert lines(ada, page, ".lead")[0].startswith(takedown)
     assert takedown in lines(ada, page, ".events li")[0]
-    assert "ads no longer in the archive" in lines(ada, report_link(site, GONE), "#changes")[0]
+    assert "had a takedown" in lines(ada, report_link(site, GONE), "#changes")[0]
 
     advertise(worker, GONE, "Tents again", 0)
     check(site, worker, GONE)
