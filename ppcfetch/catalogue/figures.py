@@ -23,8 +23,8 @@ from ppcfetch.archive.ad import Ad, AdFormat
 from ppcfetch.archive.ad_codes import FORMATS
 from ppcfetch.database.reading import planned_once
 from ppcfetch.days import ACTIVE as ACTIVE  # noqa: PLC0414 - also imported from here
+from ppcfetch.days import LAG, archive_day, start_of
 from ppcfetch.days import RECENT as RECENT  # noqa: PLC0414 - also imported from here
-from ppcfetch.days import archive_day, start_of
 from ppcfetch.days import end_of as end_of  # noqa: PLC0414 - also imported from here
 from ppcfetch.domain_name import DomainName
 
@@ -174,6 +174,12 @@ class AsOf:
         if self.removed_on and self.removed_on <= week_ago:
             return max(week_ago - ACTIVE, self.removed_on)
         return week_ago - ACTIVE
+
+    def is_running(self, last_shown: datetime | None) -> bool:
+        """Return whether an ad was shown within the archive's delay, and not taken down since."""
+        if last_shown is None or self.has_ended(last_shown):
+            return False
+        return archive_day(last_shown) >= self.day - LAG
 
     def has_ended(self, last_shown: datetime | None) -> bool:
         """Return whether an ad is not known to have run in the last week, or after a takedown."""

@@ -9,7 +9,7 @@ from playwright.sync_api import expect
 
 from ppcfetch.domain_name import DomainName
 from tests.browser.accessibility import load_axe, violations
-from tests.browser.walk_throughs import BUSY, Reader, compare_rivals, subscribe, watch_rivals
+from tests.browser.walk_throughs import BUSY, Reader, subscribe, watch_rivals
 from tests.contract.following.year.installation import Receiver
 from tests.e2e.loopback import ask
 from tests.e2e.plant import Plant
@@ -111,7 +111,6 @@ def test_three_watches_and_one_step_bring_the_news_of_a_week(window, plant, chat
     watch_rivals(reader, list(RIVALS))
     subscribe(reader, f"http://127.0.0.1:{chat.server_port}/ann")
     assert reader.actions == [*["Watch as a rival"] * 3, "Inbox", "Webhook URL", "Subscribe"]
-    compare_rivals(reader, list(RIVALS))
     assert reader.has_missed("Study rivals") == set()
 
     advertise(plant, "tern-boots.example", NEWCOMER, "Tern for less")

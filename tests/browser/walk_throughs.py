@@ -124,16 +124,6 @@ def subscribe(reader, webhook):
     expect(reader.page.get_by_role("status")).to_contain_text("Saved")
 
 
-def compare_rivals(reader, rivals):
-    reader.look_up(rivals[0])
-    reader.unfold("More")
-    reader.press("Compare")
-    reader.fill("Up to four domains", " ".join(rivals))
-    reader.press("Compare")
-    for rival in rivals:
-        reader.see(rival, "columnheader")
-
-
 def create_alert(reader):
     reader.look_up(BRAND)
     reader.press("Brand alert")

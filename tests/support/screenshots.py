@@ -93,7 +93,6 @@ def take_pictures(site: str, data: Path) -> None:
         reader.press("Sign in")
         reader.see("Sign out", "button")
         steps.watch_rivals(reader, steps.RIVALS)
-        steps.compare_rivals(reader, steps.RIVALS)
         steps.create_alert(reader)
         steps.review_findings(reader)
         steps.download_evidence(reader)

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from ppcfetch.catalogue.payers import ELSEWHERE, Evidence, Payer
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.events.ranking import WARNS
+from ppcfetch.verdicts.rule import Verdict
 from ppcfetch.verdicts.words import VERDICTS as VERDICTS  # noqa: PLC0414 - also imported from here
 from ppcfetch.verdicts.words import facts_of
 from ppcfetch.words import _, day, number
@@ -50,6 +51,13 @@ def payer_rows(page: DomainPage, selection: Selection, user_id: int | None) -> S
         )
         for payer in shown
     ]
+
+
+def has_lone_owner(page: DomainPage) -> bool:
+    """Return whether a checked domain's only advertiser is its own account, beyond doubt."""
+    if page.domain.advertiser_id or not page.complete or page.advertiser_count != 1:
+        return False
+    return any(one.verdict is Verdict.OWN and not one.account.is_for_review for one in page.payers)
 
 
 def _is_warning(payer: Payer) -> bool:

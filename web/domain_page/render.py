@@ -41,7 +41,7 @@ from web.domain_page.facets import (
 from web.domain_page.figures import figures_of
 from web.domain_page.freshness import bar_for, with_price
 from web.domain_page.paid_domains import paid_domains
-from web.domain_page.payers import VERDICTS, payer_rows
+from web.domain_page.payers import VERDICTS, has_lone_owner, payer_rows
 from web.domain_page.placements import country_options, offer_of
 from web.domain_page.places import in_place
 from web.domain_page.reading import read_domain
@@ -193,6 +193,7 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         story=story,
         figures=figures_of(page, selection),
         payers=payer_rows(replace(page, payers=payers), selection, user_id),
+        has_lone_owner=has_lone_owner(page),
         verdicts=VERDICTS,
         twins=twins_among(page.payers),
         wordings=wordings,

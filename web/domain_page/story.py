@@ -34,6 +34,8 @@ class Story:
     line: Line | None = None
     """The whole sentence, if it is about an event."""
     since: str = ""
+    before: SameAds | None = None
+    """Of a change, the ad with the earlier words. The first of `ads` has the later ones."""
 
 
 def story_of(page: DomainPage, selection: Selection, headline: Event | None = None) -> Story:
@@ -88,7 +90,7 @@ def _news(page: DomainPage, event: Event, selection: Selection) -> Story:
         address = selection.link(shown=Shown.EARLIER)
     since = _("Since {}").format(name_day(first_day_of(event), archive_day(page.now)))
     has_its_days = line.has_days or (event.kind is Kind.ADVERTISER_ACTIVE and not event.away_since)
-    own = _named_by(event.latest) if event.has_current_ad else ()
+    before, own = _named_by(event.latest) if event.has_current_ad else (None, ())
     others = _beside(page, event.advertiser_id) or _beside(page)
     return Story(
         line.event,
@@ -98,6 +100,7 @@ def _news(page: DomainPage, event: Event, selection: Selection) -> Story:
         ads=own or ([] if event.move or event.act else others),
         line=line,
         since="" if has_its_days else since,
+        before=before,
     )
 
 
@@ -117,12 +120,12 @@ def _usual(page: DomainPage, total: Figures, selection: Selection) -> Story:
     return Story(words, first.label, link, ads=_beside(page))
 
 
-def _named_by(event: Event) -> Sequence[SameAds]:
-    """Return those ads of an event that can be seen; of a change, one from after and before."""
+def _named_by(event: Event) -> tuple[SameAds | None, Sequence[SameAds]]:
+    """Return the ad that an event has replaced, if any, and those of its ads that can be seen."""
     shown = [one for one in event.shown if still_shows(event, one)]
     if shown and event.old and event.old.ad.creative_id not in event.creative_ids:
-        return [SameAds((stored,)) for stored in (*shown[:1], event.old)]
-    return fold_ads(filter(_is_visible, shown))[:BESIDE]
+        return SameAds((event.old,)), [SameAds((shown[0],))]
+    return None, fold_ads(filter(_is_visible, shown))[:BESIDE]
 
 
 def _is_visible(stored: StoredAd) -> bool:

@@ -59,7 +59,7 @@ def test_every_ad_page_shows_what_it_showed_after_newer_ads_have_replaced_all(si
 
     def shown():
         pages = (site.visitor().get(address(ad)).text for ad in old)
-        return [page[page.index("<h1") : page.index("Found by")] for page in pages]
+        return [page[page.index("<h1") : page.index("</dl>")] for page in pages]
 
     before = shown()
     content.walked(*map(text_ad, (3, 4, 5)))

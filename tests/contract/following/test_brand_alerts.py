@@ -163,7 +163,7 @@ def test_words_that_come_late_are_found_and_their_quotation_stays(product, ada):
     product.read_words("shop.example", old, headline="Tents")
     assert ada.messages() == []
     assert "[Bluebird] Tents" in ada.get(PAGE).text
-    assert "Words read from a picture" in ada.get(PAGE).text
+    assert "read from a picture" in ada.get(PAGE).text
 
 
 def test_words_that_are_committed_after_later_ones_are_not_missed(product, ada):

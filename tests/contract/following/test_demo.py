@@ -90,6 +90,9 @@ def assert_true_moves(agency, day):
     headline = price_moves(example, "#glance .lead")
     assert headline, f"on day {day}"
     assert headline <= true_moves(day), f"on day {day}"
+    before, after = BeautifulSoup(example.text, "lxml").select("#glance .ad")
+    assert (before.b.text, after.b.text) == ("Before", "After")
+    assert PRICE.findall(before.text) != PRICE.findall(after.text)
 
 
 @pytest.mark.parametrize("day", first_only(range(0, ROUND, sample(29, soak=1))))

@@ -79,7 +79,7 @@ def test_the_page_shows_who_pays_what_ads_say_and_how_they_look(site: Site) -> N
         ({"state": "none"}, "The archive shows no content for this ad."),
         ({"state": "failed", "problem": "It is too large."}, "It is too large."),
         ({"picture": b"a picture"}, 'alt="Text ad by Bluebird Outdoor GmbH"'),
-        ({"headline": "Tents", "source": "picture", "picture": b"x"}, "Words read from a picture"),
+        ({"headline": "Tents", "source": "picture", "picture": b"x"}, "read from a picture"),
     ],
 )
 def test_a_card_shows_an_ad_or_says_why_not(

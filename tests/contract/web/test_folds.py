@@ -50,6 +50,40 @@ def test_what_few_people_need_is_folded(ada, path, words):
     assert "docs/servers.md" not in seen
 
 
+def test_an_ads_ids_source_and_citation_are_folded(ada):
+    ad = an_ad(1)
+    path = page_of(ada, ADDRESS).select_one("[data-keep=wordings] a")["href"]
+    whole, seen = page_of(ada, path).text, in_sight(ada, path)
+
+    for words in (ad.creative_id, ad.advertiser_id, "Found by", "Cite this ad"):
+        assert words in whole
+        assert words not in seen
+
+
+@pytest.mark.parametrize("verdict", ["own", "partner", "other"])
+def test_who_pays_is_folded_only_for_a_lone_own_account(site, ada, verdict):
+    action = page_of(ada, ADDRESS).select_one("#reasons form")["action"]
+    send(ada, action, ADDRESS, advertiser=an_ad(1).advertiser_id, verdict=verdict)
+    alone = in_sight(ada, ADDRESS)
+    site.store(a_fetch(), ads=[an_ad(2, advertiser_id="AR004711")], count=3, advertisers=2)
+
+    for words in ("Whose account", "Their advertisers"):
+        assert (words in alone) == (verdict != "own")
+        assert words in in_sight(ada, ADDRESS)
+
+
+@pytest.mark.parametrize(("days", "caption"), [(3, "since"), (4, "last shown")])
+def test_only_a_running_ad_is_captioned_with_since(site, days, caption):
+    ad = an_ad(1, first_shown=NOW - 40 * DAY, last_shown=NOW - days * DAY)
+    site.store(a_fetch(finished_at=NOW), ads=[ad], count=1)
+    site.say(ad, headline="Tents From $80", source="picture")
+
+    page = page_of(site.visitor(), ADDRESS)
+
+    assert caption in page.select_one("[data-keep=ads] > li").text
+    assert "†" not in page.text  # which is kept for an unconfirmed change
+
+
 def test_a_fold_is_open_while_it_is_in_use(site, ada):
     operator = site.signed_in(OPERATOR)
 

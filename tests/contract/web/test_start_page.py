@@ -24,12 +24,12 @@ def test_advertisers_with_equal_names_are_told_apart(site):
 
 
 def test_what_is_stored_is_folded_away_below_what_the_site_is_for(site):
-    site.store(a_fetch(), ads=[an_ad(1)], count=1, advertisers=1)
+    site.store(a_fetch(), ads=[an_ad(1), an_ad(20)], count=2, advertisers=1)
 
     page = site.visitor().get("/")
 
     assert "your rivals" in words(page, "h1")
-    for title in ("Recently checked", "Stored here"):
+    for title in ("Recently checked", "Stored here", "Largest changes"):
         assert title in words(page, "main details:not([open])")
 
 
