@@ -1,8 +1,9 @@
 r"""Load the files of words in this folder, and turn their parts into patterns.
 
 To add a language, copy `en.toml`, which explains every part, to `<ISO 639-1 code>.toml` and fill it
-in. Nothing else changes: the tests find the file, demand each part, and run its examples.
-`further.toml` has a few words of many more languages, and makes none of them known.
+in. The tests find the file, demand each part, and run its examples.
+`further.toml` has a few words of many more languages, and makes none of them known. Remove the new
+language's words and examples from it, since a text that fits both files has no language.
 
 A part is a list of regular expressions in lower case, separated by a comma and a space or by a new
 line. Each matches whole words, in scripts that have spaces. Accents do not count. Besides:

@@ -219,7 +219,8 @@ class Plant:
     def behave(self, **behaviour: object) -> None:
         """Change how the archive behaves; without arguments, it behaves well."""
         address = f"{self.archive}/_emulator/behaviour"
-        ask(address, method="PUT", json=behaviour).raise_for_status()
+        response = ask(address, method="PUT", json=behaviour)
+        assert response.is_success, f"{response.text}; see fixtures/emulator/behaviour.py"
 
     def requests(self, **wanted: str) -> dict[str, Any]:
         """Return the requests to the archive; `domain=…` selects those for one domain."""

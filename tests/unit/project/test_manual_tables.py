@@ -6,10 +6,14 @@ from fnmatch import fnmatchcase
 
 import pytest
 
+from ppcfetch.catalogue import export
+from ppcfetch.news_kinds import MoveKind
 from tests.support.source import ROOT
 from tests.unit.project.test_readme import text_of
 from web.api import OPERATIONS
 from web.http import rate_limits
+from web.inbox import watch_list
+from web.lists import download, offers
 
 COUNTED_PER = {"key": rate_limits.key_or_network, "user": rate_limits.user_or_network}
 NO_SUBJECTS = {"retired"}
@@ -17,7 +21,7 @@ NO_SUBJECTS = {"retired"}
 
 def rows_of(page, heading):
     """Return the cells of the first table below a heading, without its header."""
-    below = (ROOT / page).read_text("utf-8").partition(f"\n## {heading}\n")[2]
+    below = (ROOT / page).read_text("utf-8").partition(f"# {heading}\n")[2]
     table = re.search(r"(?:^\|.*\n)+", below, re.MULTILINE)[0]
     return [[cell.strip() for cell in row.split("|")[1:-1]] for row in table.splitlines()[2:]]
 
@@ -74,6 +78,27 @@ def test_the_manual_says_of_exactly_our_tables_how_long_they_keep_rows():
 
     listed = {table for tables, _ in rows for table in quoted(tables)}
     assert listed == set(re.findall(r"^CREATE (?:UNLOGGED )?TABLE (\w+)", schema, re.MULTILINE))
+
+
+EXPORTED = {
+    "Exports": [column.name for column in export.COLUMNS],
+    "Lists of domains": download.COLUMNS,
+    "Watched domains": watch_list.COLUMNS,
+    "Offers": offers._COLUMNS,  # noqa: SLF001 - no other module needs them
+    "Kinds of move": list(MoveKind),
+}
+
+
+def explained(page, heading):
+    """Return the names in the first column of a table."""
+    return {name for names, _ in rows_of(page, heading) for name in quoted(names)}
+
+
+@pytest.mark.parametrize("heading", EXPORTED)
+def test_the_manual_explains_exactly_what_is_exported(heading):
+    assert explained("docs/export.md", heading) == set(EXPORTED[heading]), (
+        f"Update the table under '{heading}' in docs/export.md."
+    )
 
 
 def test_every_folder_is_listed_as_a_subject():

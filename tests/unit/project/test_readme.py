@@ -143,6 +143,15 @@ def test_the_figures_of_the_readme_are_those_of_their_source(figure: str) -> Non
     assert set(NUMBER.findall(figure)) <= set(NUMBER.findall(" ".join(sources)))
 
 
+def test_the_first_example_is_printed_as_it_is_run() -> None:
+    guide = (ROOT / "CONTRIBUTING.md").read_text("utf-8")
+    company, test = re.findall(r"This is `(\S+)`:\n\n```\w+\n(.*?)```", guide, re.DOTALL)
+
+    for path, printed in (company, test):
+        assert printed == (ROOT / path).read_text("utf-8")
+    assert f"make test T={test[0]}\n" in guide
+
+
 def text_of(page: Path, anchor: str) -> str:
     """Return a section of a page on one line."""
     parts = re.split(r"^#+ (.+)$", page.read_text("utf-8"), flags=re.MULTILINE)
