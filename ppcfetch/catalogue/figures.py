@@ -175,15 +175,10 @@ class AsOf:
             return max(week_ago - ACTIVE, self.removed_on)
         return week_ago - ACTIVE
 
-    def is_running(self, last_shown: datetime | None) -> bool:
-        """Return whether an ad was shown within the archive's delay, and not taken down since."""
-        if last_shown is None or self.has_ended(last_shown):
-            return False
-        return archive_day(last_shown) >= self.day - LAG
-
     def has_ended(self, last_shown: datetime | None) -> bool:
-        """Return whether an ad is not known to have run in the last week, or after a takedown."""
-        return last_shown is None or archive_day(last_shown) <= self.recent
+        """Return whether an ad is not among the running ones, or was taken down."""
+        day = archive_day(last_shown) if last_shown else date.min
+        return day < self.day - LAG or day <= (self.removed_on or date.min)
 
     def kinds(self, ad: Ad) -> Sequence[Shown]:
         """Return among which ads an ad is counted."""

@@ -91,7 +91,7 @@ def assert_true_moves(agency, day):
     assert headline, f"on day {day}"
     assert headline <= true_moves(day), f"on day {day}"
     before, after = BeautifulSoup(example.text, "lxml").select("#glance .ad")
-    assert (before.b.text, after.b.text) == ("Before", "After")
+    assert (before.b.text, after.b.text) == ("Earlier ad", "Newer ad")
     assert PRICE.findall(before.text) != PRICE.findall(after.text)
 
 

@@ -151,7 +151,6 @@ def test_checking_only_recent_ads_again_changes_nothing_about_the_others(site: S
 
     assert [(name, value) for name, value, _ in figures(page)] == [
         ("Shown in the last 30 days", "1"),
-        ("Their advertisers", "1"),
         ("New in the last 7 days", "1"),
         ("Gone quiet in the last 7 days", "1"),
     ]

@@ -81,6 +81,7 @@ def test_only_a_running_ad_is_captioned_with_since(site, days, caption):
     page = page_of(site.visitor(), ADDRESS)
 
     assert caption in page.select_one("[data-keep=ads] > li").text
+    assert bool(page.select("[data-before^=ended] time")) == (caption != "since")
     assert "†" not in page.text  # which is kept for an unconfirmed change
 
 
