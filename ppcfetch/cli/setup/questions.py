@@ -105,7 +105,7 @@ class Questions:
         """Ask for a mail server, and send a test message to `own` unless nothing has changed."""
         self._say("\nA mail server sends invitations, news and alarms. You can add one later.")
         self._say(
-            "A mail service is surest. For Gmail and Microsoft 365, see docs/notifications.md."
+            "A mail service is surest. For Gmail and Microsoft 365, see docs/servers.md."
         )
         self._repeat(lambda given: self._try_mail(given, own))
 
