@@ -12,7 +12,8 @@ from ppcfetch.queue.postgres.sweep import PostgresDue
 from ppcfetch.queue.sweep import sweep
 from ppcfetch.refresh.fetch import FetchReason
 
-JOBS = [f"ads-{number}.example" for number in range(1, 104)]
+JOBS = [f"ads-{number}.example" for number in range(11, 114)]
+"""None of the other replays' domains: `incident all` counts in one database."""
 ROUNDS = 200
 SWEEPERS = [Holder(f"bulk.{number}", f"healer {number}") for number in (1, 2, 3)]
 PAUSE = 0.02

@@ -5,6 +5,7 @@ Figures are compared, not times: how fast this machine is does not matter.
 
 import json
 import os
+import re
 import subprocess
 import sys
 from typing import Any
@@ -12,12 +13,13 @@ from typing import Any
 import pytest
 
 from ppcfetch.cli.incident import NOT_SHOWN
+from tests.support.source import ROOT
 
 pytestmark = pytest.mark.proof
 
 
 def replayed(incident: str, lease: int = 1) -> dict[str, Any]:
-    """Run the command and return its JSON output; a slow machine gets longer leases."""
+    """Run the command and return each replay's JSON; a slow machine gets longer leases."""
     # Without our settings, because a replay uses servers of its own.
     environment = {n: v for n, v in os.environ.items() if not n.startswith("PPCFETCH_")}
     run = subprocess.run(
@@ -35,26 +37,34 @@ def replayed(incident: str, lease: int = 1) -> dict[str, Any]:
         text=True,
         check=False,
     )
+    assert run.stdout, run.stderr
+    found = {replay["incident"]: replay for replay in json.loads(run.stdout)}
     if lease == 1 and NOT_SHOWN in run.stderr:
-        return replayed(incident, lease=5)
+        missed = [name for name, replay in found.items() if not replay["shown"]]
+        return found | {name: replayed(name, lease=5)[name] for name in missed}
     assert run.returncode == 0, run.stdout + run.stderr
-    (replay,) = json.loads(run.stdout)
-    return dict(replay)
+    return found
 
 
 @pytest.fixture(scope="module")
-def night() -> dict[str, Any]:
-    return replayed("fourteen-hours")
+def replays():
+    """All three in one run, as in the README. One that a slow machine missed is repeated alone."""
+    return replayed("all")
 
 
 @pytest.fixture(scope="module")
-def healing() -> dict[str, Any]:
-    return replayed("healer")
+def night(replays) -> dict[str, Any]:
+    return replays["fourteen-hours"]
 
 
 @pytest.fixture(scope="module")
-def deploys() -> dict[str, Any]:
-    return replayed("deploys")
+def healing(replays) -> dict[str, Any]:
+    return replays["healer"]
+
+
+@pytest.fixture(scope="module")
+def deploys(replays) -> dict[str, Any]:
+    return replays["deploys"]
 
 
 def test_in_the_night_every_usual_worker_ends_up_on_the_same_job(night: dict[str, Any]) -> None:
@@ -116,3 +126,13 @@ def test_ours_loses_nothing_at_a_deploy_and_needs_no_new_names(deploys: dict[str
     assert ours["jobs_done"] == ours["jobs"]
     assert (ours["lost"], ours["doubled"], ours["pending_for_ever"]) == (0, 0, 0)
     assert ours["consumer_names"] <= 2, "a killed worker's name is free again after a lease"
+
+
+def test_the_readme_quotes_the_real_figures(replays):
+    readme = (ROOT / "README.md").read_text("utf-8")
+    quoted = re.findall(r"^(\S+)\n┃.*\n│ (.+?) +│ +(\S+) │ +(\S+) │$", readme, re.MULTILINE)
+
+    assert [row[0] for row in quoted] == list(replays)
+    for name, figure, *values in quoted:
+        key = figure.replace(" ", "_")
+        assert [f"{replays[name][side][key]:,}" for side in ("naive", "ours")] == values
