@@ -104,9 +104,7 @@ class Questions:
     def ask_for_mail(self, own: EmailAddress) -> None:
         """Ask for a mail server, and send a test message to `own` unless nothing has changed."""
         self._say("\nA mail server sends invitations, news and alarms. You can add one later.")
-        self._say(
-            "A mail service is surest. For Gmail and Microsoft 365, see docs/servers.md."
-        )
+        self._say("A mail service is surest. For Gmail and Microsoft 365, see docs/servers.md.")
         self._repeat(lambda given: self._try_mail(given, own))
 
     def _try_source(self, given: Mapping[str, str]) -> None:

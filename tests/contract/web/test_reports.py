@@ -148,7 +148,7 @@ def test_no_change_is_claimed_against_a_time_that_the_archive_had_dropped(site):
 
 def test_its_figures_are_those_of_the_domain_page(site):
     site.store(a_fetch(found=1000), ads=[an_ad(1)])
-    active, _, new, _ = lines(read(site, ADDRESS), ".four .big")
+    active, new, _ = lines(read(site, ADDRESS), ".four .big")
 
     assert lines(read(site, share_as_earlier(site, days=30)), ".client .num")[0] == active
     assert lines(read(site, share_as_earlier(site, days=7)), ".client .num")[1] == new
