@@ -2,7 +2,8 @@
 
 `SEEDS=3:5 make bench ONLY=market` plays only seeds 3 and 4, and `PYTEST_ADDOPTS="-k quiet"` only
 one kind of market: `quiet`, `moving` or `noisy`. With `KEEP=var/market`, what the site has told is
-written to that folder.
+written to that folder. With `SERVERS=no`, the ads go straight through the rules for phrases, which
+takes seconds for a seed instead of minutes.
 """
 
 import os
@@ -12,6 +13,7 @@ from time import perf_counter
 from fixtures.emulator.market.shop_script import Shops
 from tests.bench.market.agency import open_agency
 from tests.bench.market.score import Score
+from tests.bench.market.serverless import score_without_servers
 from tests.bench.market.shop_score import score_told
 from tests.support.servers.embedded import flush
 
@@ -28,17 +30,25 @@ def keep(name, told, folder):
         (folder / f"{name}-{ending}").write_text(text, "utf-8")
 
 
+def score_site(seed, shops, databases, redis_url):
+    url = databases.empty()
+    flush(redis_url)
+    with open_agency(url, redis_url) as agency:
+        told = agency.follow(seed, shops)
+    databases.drop(url)
+    if folder := os.environ.get("KEEP"):
+        keep(f"{shops or 'noisy'}-{seed}", told, Path(folder))
+    return score_told(seed, shops, told)
+
+
 def total_of(shops, databases, redis_url):
     total, kind = Score(), shops or "noisy"
     for seed in SEEDS:
-        began, url = perf_counter(), databases.empty()
-        flush(redis_url)
-        with open_agency(url, redis_url) as agency:
-            told = agency.follow(seed, shops)
-        databases.drop(url)
-        if folder := os.environ.get("KEEP"):
-            keep(f"{kind}-{seed}", told, Path(folder))
-        result = score_told(seed, shops, told)
+        began = perf_counter()
+        if os.environ.get("SERVERS") == "no":
+            result = score_without_servers(seed, shops)
+        else:
+            result = score_site(seed, shops, databases, redis_url)
         print(
             "", *result.faults, f"seed {seed}, {perf_counter() - began:.0f} s: {result}", sep="\n"
         )

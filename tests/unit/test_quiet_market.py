@@ -6,11 +6,9 @@ and 4, and pytest's `-s` shows the figures of a run that passes.
 
 import os
 
-from fixtures.emulator.market.play import play
 from fixtures.emulator.market.shop_script import Shops
 from tests.bench.market.score import Score
-from tests.bench.market.serverless import play_without_servers
-from tests.bench.market.shop_score import score_shops
+from tests.bench.market.serverless import score_without_servers
 
 SEEDS = range(*map(int, os.environ.get("SEEDS", "0:8").split(":")))
 
@@ -18,8 +16,7 @@ SEEDS = range(*map(int, os.environ.get("SEEDS", "0:8").split(":")))
 def total_of(shops):
     total = Score()
     for seed in SEEDS:
-        market = play(seed, shops)
-        total += score_shops(seed, market, play_without_servers(seed, market))
+        total += score_without_servers(seed, shops)
     print("", *total.faults, f"{len(SEEDS)} seeds, {shops}: {total}", sep="\n")  # noqa: T201
     return total
 

@@ -70,14 +70,20 @@ class Score:
 
 def score(seed, market, told):
     """Return how well the e-mails and the report tell a market's moves."""
+    mails = {day: rows_of_mail(text, market.rivals) for day, text in told.mails.items()}
+    return score_rows(seed, market, mails, rows_of_report(told.report, market.rivals))
+
+
+def score_rows(seed, market, mails, report):
+    """Return the same, given the rows of each day's e-mail and those of the report."""
     result, mailed = Score(), {}
-    for day, text in told.mails.items():
+    for day, rows in mails.items():
         judge = _Judge(result, f"seed {seed}, e-mail of day {day}", market, day, earlier=mailed)
-        mailed |= dict.fromkeys(judge.read(rows_of_mail(text, market.rivals), is_mail=True), day)
+        mailed |= dict.fromkeys(judge.read(rows, is_mail=True), day)
     judge = _Judge(result, f"seed {seed}, report", market, LAST_DAY, earlier={})
-    reported = judge.read(rows_of_report(told.report, market.rivals), is_mail=False)
+    reported = judge.read(report, is_mail=False)
     for move in (move for move in market.moves if not move.is_minor):
-        due = min(day for day in told.mails if day >= move.day)
+        due = min(day for day in mails if day >= move.day)
         found = {"e-mail": mailed.get(move) == due, "report": move in reported}
         result.counts.update(["moves", *(f"in {place}" for place in found if found[place])])
         result.counts["told"] += all(found.values())

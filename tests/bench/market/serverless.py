@@ -1,7 +1,8 @@
-"""Play a market of shops straight through the rules for phrases, without a site or its servers.
+"""Play a market straight through the rules for phrases, without a site or its servers.
 
 As on the site, the first check's ads are judged together once all are read, and what they show is
-inferred. E-mails and the report have room for every major move here.
+inferred. E-mails and the report have room for every major move here, but leave out the moves of a
+reseller and the small steps of a product feed.
 """
 
 from dataclasses import replace
@@ -9,20 +10,24 @@ from datetime import date, timedelta
 from random import Random
 from typing import NamedTuple
 
+from fixtures.emulator.market.play import play
 from fixtures.emulator.market.script import LAST_DAY
 from ppcfetch.events.checks import PAST, UNSHOWN
 from ppcfetch.events.ranking import group
 from ppcfetch.phrases.findings import Findings
 from ppcfetch.phrases.history import History, Version
 from ppcfetch.phrases.judging import Judge, quote_offers
-from ppcfetch.phrases.moves import weigh_move
+from ppcfetch.phrases.moves import MANY, weigh_move
 from ppcfetch.phrases.phrasebook import Phrasebook
 from ppcfetch.phrases.splitting import split_ad
 from tests.bench.market.pictures import ON_A_SLOW_DAY, read_wording
 from tests.bench.market.rows import row_of_move
-from tests.bench.market.shop_score import Rows
+from tests.bench.market.score import score_rows
+from tests.bench.market.shop_score import Rows, score_shops
 
-_ADVERTISER = "AR1"
+_OWNER, _RESELLER = "AR1", "AR2"
+_FEED_STEP = 0.05
+"""The prices of a market's product feed move by at most this share."""
 
 
 class _Preview(NamedTuple):
@@ -30,6 +35,15 @@ class _Preview(NamedTuple):
     """Headline, description and further titles, as they were read."""
     version: Version
     """Without its phrases."""
+
+
+def score_without_servers(seed, shops=None):
+    """Return how well the rules tell a seed's noisy market, or its market of shops."""
+    market = play(seed, shops)
+    rows = play_without_servers(seed, market)
+    if shops is None:
+        return score_rows(seed, market, rows.mails, rows.report)
+    return score_shops(seed, market, rows)
 
 
 def play_without_servers(seed, market):
@@ -61,7 +75,10 @@ class _Rules:
         """Return the new findings. Earlier ones are revised in place."""
         book, versions, judged = self._book, self._versions, len(self._versions)
         pieces = [
-            [(_ADVERTISER, one) for one in split_ad(*texts, is_exact=version.picture is None)]
+            [
+                (version.advertiser_id, one)
+                for one in split_ad(*texts, is_exact=version.picture is None)
+            ]
             for texts, version in previews
         ]
         found = book.read(one for own in pieces for one in own)
@@ -82,7 +99,10 @@ class _Rules:
 
     def rows(self, findings):
         """Return a row for each family of major moves, which quotes its other members too."""
-        major = (one for one in findings if not one.move.is_minor)
+        major = [one for one in findings if not one.move.is_minor and one.advertiser_id == _OWNER]
+        feed = [one for one in major if one.move.old_topic and 0 < one.move.size <= _FEED_STEP]
+        if len(feed) >= MANY:
+            major = [one for one in major if one not in feed]
         ranked = sorted(major, key=lambda one: -weigh_move(one.move))
         families = group(ranked, lambda one: one.move.family or id(one)).values()
         return [
@@ -118,13 +138,14 @@ def _checks(seed, market, shop):
 def _read(seed, shop, waiting):
     ad, first_day, is_edit = waiting
     words = shop.wordings[ad.wording]
+    payer = _OWNER if words.business == shop.wordings[0].business else _RESELLER
     texts, picture = (words.headline, words.description, words.links), None
     if ad.is_picture:
         picture = f"{seed} {shop.company.domain} {ad.wording}".encode()
         words = read_wording(words, Random(picture))
         texts = words.headline, words.description, words.sitelinks
     days = _date(first_day), _date(ad.last_day)
-    version = Version(_ADVERTISER, str(ad.number), (), *days, is_edit=is_edit, picture=picture)
+    version = Version(payer, str(ad.number), (), *days, is_edit=is_edit, picture=picture)
     return _Preview(texts, version)
 
 
