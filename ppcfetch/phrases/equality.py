@@ -6,13 +6,15 @@ of the texts was read from a picture.
 
 import re
 from functools import lru_cache
+from itertools import pairwise
 
 from ppcfetch.days import LAG, RECENT
+from ppcfetch.languages.loader import ENGLISH, pattern, plain
 from ppcfetch.phrases.changes import can_replace
 from ppcfetch.phrases.history import History, Sighting
 from ppcfetch.phrases.keys import is_near, key_of, without_amounts
 from ppcfetch.phrases.phrase import JOINT, Phrase, terms_of
-from ppcfetch.phrases.splitting import Place, is_cut
+from ppcfetch.phrases.splitting import is_cut
 from ppcfetch.prices.terms import AmountRole, changed_terms
 
 _DIGITS_AND_SIGNS = re.compile(r"\d+|[^\w\s.,:;!'’®™–—-]")
@@ -29,8 +31,10 @@ def are_equal_ads(history: History, new: Sighting, old: Sighting) -> bool:
     ours, theirs = (history.phrases_in(one.version) for one in (new, old))
     if terms_of(new.phrase).of_role(AmountRole.PRICE) and not any(one.words for one in ours):
         return False  # Only a picture says what costs so much.
-    # What is cut off a headline may be the model or the town.
-    if any(is_cut(one.text) and one.place is Place.HEADLINE for one in ours):
+    # What is cut off the offer or the headline may be the model or the town.
+    if is_cut(new.phrase.text) or any(map(is_cut, new.phrase.headline.split(JOINT))):
+        return False
+    if _may_be_reversed_route(new.phrase, ours, theirs):
         return False
     # In "Sofas - £399 - Beds - £199", the order says which price is whose.
     if len({one.topic for one in ours if one.is_bare and one.place is new.phrase.place}) <= 1:
@@ -42,6 +46,21 @@ def are_equal_ads(history: History, new: Sighting, old: Sighting) -> bool:
         and (one.text == other.text or _changes(one, other) <= allowed)
         for one, other in zip(ours, theirs, strict=True)
     )
+
+
+def _may_be_reversed_route(offer: Phrase, ours: list[Phrase], theirs: list[Phrase]) -> bool:
+    """Return whether two ads are like "London - Paris - From £49" and "Paris - London - £79"."""
+    swapped = {(second.topic, first.topic) for first, second in pairwise(theirs)}
+    has_swapped_names = any(
+        (first.topic, second.topic) in swapped and _is_name(first) and _is_name(second)
+        for first, second in pairwise(ours)
+    )
+    journeys = (pattern(ENGLISH, "journeys").search(plain(one.text)) for one in ours)
+    return has_swapped_names and (offer.is_bare or any(journeys))
+
+
+def _is_name(phrase: Phrase) -> bool:
+    return bool(phrase.words) and not phrase.terms and phrase.text.count(" ") <= 1
 
 
 def are_comparable(history: History, new: Sighting, old: Sighting) -> bool:

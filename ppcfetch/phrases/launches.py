@@ -14,7 +14,7 @@ from ppcfetch.phrases.keys import sale_name, telling_words, without_amounts
 from ppcfetch.phrases.levels import Evidence, state_claim
 from ppcfetch.phrases.moves import MANY, MoveKind
 from ppcfetch.phrases.offer_keys import ANY_SALE, benefit_numbers, mentioned_numbers
-from ppcfetch.phrases.phrase import Phrase, terms_of
+from ppcfetch.phrases.phrase import Phrase, has_long_description, terms_of
 from ppcfetch.phrases.runs import Run, join_runs
 from ppcfetch.phrases.splitting import Place
 from ppcfetch.prices.terms import AmountRole
@@ -30,7 +30,7 @@ def find_launch(
     if is_known or _stands_by_discount(history, offer, day):
         is_spread = offer.is_offer and _has_doubled(history, offer, day)
         return finding_of(MoveKind.OFFER_SPREAD, day, shown) if is_spread else None
-    if offer.is_sale and _is_routine_sale(history, offer, day):
+    if offer.is_sale and _is_routine_sale(history, shown, day):
         return finding_of(MoveKind.VARIANT, day, shown)
     quoted = [one for one in shown if one.phrase.says_was] or [
         one for one in shown if one.phrase is offer
@@ -81,15 +81,18 @@ def _stands_by_discount(history: History, offer: Phrase, day: date) -> bool:
     )
 
 
-def _is_routine_sale(history: History, offer: Phrase, day: date) -> bool:
-    """Return whether a sale is only mentioned in a long sentence, or joins two other sales."""
-    name = sale_name(offer.text, offer.language).split()
+def _is_routine_sale(history: History, shown: list[Sighting], day: date) -> bool:
+    """Return whether a sale joins two other sales, or is only mentioned in a long text."""
+    offer = best_phrase(shown)
+    is_aside = len(sale_name(offer.text, offer.language).split()) >= MANY or all(
+        has_long_description(history.phrases_in(one.version)) for one in shown
+    )
     others = {
         other.topic
         for version, other in history.sample(ANY_SALE, offer.advertiser_id)
         if other.is_sale and version.first_day < day <= version.last_day + RECENT
     }
-    return len(others) > 1 or (offer.place is Place.DESCRIPTION and len(name) >= MANY)
+    return len(others) > 1 or (offer.place is Place.DESCRIPTION and is_aside)
 
 
 def _has_doubled(history: History, offer: Phrase, day: date) -> bool:

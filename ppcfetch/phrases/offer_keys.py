@@ -51,13 +51,14 @@ def mentioned_numbers(text: str, terms: Terms) -> frozenset[int]:
     """Return the keys of all benefits in a phrase: "Spring Sale: 20% Off" also shows the sale."""
     found = _benefits(text, terms)
     if terms.amounts and (beside := read_terms(words := without_amounts(text, terms))):
-        found += _benefits(words, beside)
+        found += _benefits(words, beside) if beside.amounts else mentioned_numbers(words, beside)
     if not terms.detail:  # An amount of unknown role may be a discount, unless it is a deposit.
         unknown = terms.of_role(AmountRole.UNKNOWN)
         found += [_amount_number(AmountRole.DISCOUNT, one) for one in unknown]
-    if terms.kind is OfferKind.PERK:  # "Free Parking and Breakfast" shows both.
-        amenities = named_matches(terms.language, "amenities", plain(text))
-        found += [_number(terms.kind, name) for name, _words in amenities]
+    if terms.kind is OfferKind.PERK:  # "Free Delivery and Returns" shows both.
+        for part in ("perks", "amenities"):
+            named = named_matches(terms.language, part, plain(text))
+            found += [_number(terms.kind, name) for name, _words in named if name != "other"]
     if terms.kind is OfferKind.TRIAL:
         found += _benefits(text, Terms(OfferKind.TRIAL))
     if terms.kind is OfferKind.SALE or terms.of_role(AmountRole.DISCOUNT):

@@ -30,8 +30,9 @@ from ppcfetch.phrases.launches import find_launch
 from ppcfetch.phrases.levels import Evidence, Statement, state_claim
 from ppcfetch.phrases.misreadings import credibility, is_misread
 from ppcfetch.phrases.moves import MANY, REPLACING, SMALL, UNDIRECTED, MoveKind
-from ppcfetch.phrases.offer_keys import benefit_numbers, wording_number
-from ppcfetch.phrases.phrase import Phrase
+from ppcfetch.phrases.offer_keys import ANY_SALE, benefit_numbers, mentioned_numbers, wording_number
+from ppcfetch.phrases.phrase import Phrase, terms_of
+from ppcfetch.prices.terms import AmountRole
 
 _DAY = timedelta(days=1)
 _RANGE = 5
@@ -136,7 +137,10 @@ class OfferJudge:
         """Return whether anything that an offer gives has outlasted it, as part of other offers."""
         history, payer = self._history, phrase.advertiser_id
         own = history.sample(phrase.topic)
-        shown = (history.sample(key, payer) for key in benefit_numbers(phrase))
+        keys = set(benefit_numbers(phrase))
+        if terms_of(phrase).of_role(AmountRole.THRESHOLD):  # The perk may go on without it.
+            keys |= mentioned_numbers(phrase.text, terms_of(phrase)) - {ANY_SALE}
+        shown = (history.sample(key, payer) for key in keys)
         return any(own and others and last_seen(others) > last_seen(own) for others in shown)
 
     def file(self, phrases: Iterable[Phrase]) -> None:

@@ -4,6 +4,7 @@ A large domain has too many phrases to load for each new ad. Every phrase is the
 its search keys, and only the latest phrases with the same keys are compared with a new one.
 """
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cached_property
 
@@ -17,6 +18,7 @@ from ppcfetch.phrases.keys import (
     without_amounts,
     words_of,
 )
+from ppcfetch.phrases.moves import MANY
 from ppcfetch.phrases.splitting import Place, is_cut
 from ppcfetch.prices.terms import AmountRole, OfferKind, Terms
 
@@ -28,6 +30,7 @@ LONG = 12
 """Letters of a cut phrase from which on its whole text is no news."""
 BEGINNINGS = (LONG, 7, 3)
 """By so many first letters the whole text of a cut phrase is looked for."""
+_USUAL_SENTENCES = 4
 
 
 @dataclass(frozen=True)
@@ -68,10 +71,12 @@ class Phrase:
     @cached_property
     def own_words(self) -> str:
         """An offer without its amounts. A bare one, such as "From £49", has its whole quotation."""
-        parts = (self.quote if self.is_bare else self.text).split(JOINT)
-        if self.name and self.name.place is not Place.HEADLINE:
+        parts = [self.text]
+        if self.name and self.name.place is not Place.HEADLINE and self.needs_label:
             is_in_list = self.place is Place.TITLE or not self.is_bare
-            parts = [self.name.text, self.text] if is_in_list else parts
+            parts = [self.name.text, self.text] if is_in_list else self.quote.split(JOINT)
+        elif self.is_bare and self.name:
+            parts = self.headline.split(JOINT) + ([] if self.place is Place.HEADLINE else parts)
         blanked = (without_amounts(one, self.terms).rstrip("!") for one in parts)
         return JOINT.join(sorted(blanked, key=key_of))
 
@@ -109,6 +114,13 @@ class Phrase:
         return self.is_for_a_thing and not self.words
 
     @property
+    def needs_label(self) -> bool:
+        """Whether this offer belongs to the phrase before it, as "£20" does in "Adults. £20."."""
+        if self.place is Place.DESCRIPTION:
+            return not self.own_shape or (not self.is_offer and len(self.words) <= MANY)
+        return self.place is Place.TITLE and self.is_bare
+
+    @property
     def is_offer(self) -> bool:
         """Whether it has terms that are more than amounts of unknown role."""
         terms = self.terms
@@ -134,6 +146,11 @@ def terms_of(phrase: Phrase) -> Terms:
     if phrase.terms is None:
         raise ValueError("the phrase is no offer")
     return phrase.terms
+
+
+def has_long_description(ad: Iterable[Phrase]) -> bool:
+    """Return whether an ad has so many sentences that each may be about something else."""
+    return sum(one.place is Place.DESCRIPTION for one in ad) > _USUAL_SENTENCES
 
 
 def offer_key(phrase: Phrase) -> str:

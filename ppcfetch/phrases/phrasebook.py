@@ -20,6 +20,7 @@ from ppcfetch.phrases.phrase import (
     JOINT,
     LONG,
     end_keys,
+    has_long_description,
     offer_key,
     outline_key,
     search_keys,
@@ -225,17 +226,19 @@ def _quotations(ad: Sequence[Phrase]) -> list[Phrase]:
     found = []
     for before, offer in zip((None, *ad), ad, strict=False):
         if offer.terms and not (offer.is_sale and has_discount):
-            is_labelled = before and before.place is offer.place and _needs_label(offer)
-            name = _after(headline, before) if before and is_labelled else headline
-            found.append(_after(name, offer))
+            is_labelled = before and before.place is offer.place and offer.needs_label
+            label = before if is_labelled else _opening_sentence(offer, ad)
+            found.append(_after(_after(headline, label) if label else headline, offer))
     return found
 
 
-def _needs_label(offer: Phrase) -> bool:
-    """Return whether an offer outside the headline says too little without the phrase before it."""
-    if offer.place is Place.DESCRIPTION:
-        return not offer.own_shape or (not offer.is_offer and len(offer.words) <= MANY)
-    return offer.place is Place.TITLE and offer.is_bare
+def _opening_sentence(offer: Phrase, ad: Sequence[Phrase]) -> Phrase | None:
+    """Return a description's first sentence if a later offer says little, as "Only £89" does."""
+    is_short = has_long_description(ad) and offer.is_for_a_thing and len(offer.words) <= MANY + 1
+    if offer.place is not Place.DESCRIPTION or not (offer.is_bare or is_short):
+        return None
+    first = next(one for one in ad if one.place is Place.DESCRIPTION)
+    return first if first.words and not first.terms else None
 
 
 def _after(name: Phrase | None, phrase: Phrase) -> Phrase:

@@ -25,6 +25,12 @@ _NUMBER_IN_PICTURE = re.compile(
     r"|(?<![A-Za-z])\d[\dOl.,]*(?= ?[円원元₽])"
     r"|(?<=[A-Z]{3} )[\dOlIS.,]*\d[\dOlIS]*\b|\b(?:l\d|\d+[Ol]\d|\d+O)[\dOl]*\b"
 )
+_WAS_AND_NOW = re.compile(
+    r"\b((was|now) (?:only |just )?[$£€][\d.,]{0,12}\d)(?:[.!]| [-–|]) "
+    r"(?=(?!\2)(?:was|now) (?:only |just )?[$£€])",
+    re.IGNORECASE,
+)
+"""Finds the sign in "Was $80 | Now $60", whose two parts are one offer."""
 _AS_DIGITS = str.maketrans("OlIS", "0115")
 
 
@@ -82,7 +88,7 @@ def _sentence_end() -> re.Pattern[str]:
 
 
 def _split(text: str, separator: re.Pattern[str]) -> Iterator[str]:
-    text = _COUNTDOWN.sub("[…]", text)
+    text = _WAS_AND_NOW.sub(r"\1, ", _COUNTDOWN.sub("[…]", text))
     whole = _DOTS.sub("…\n", " ".join(_PLACEHOLDER.sub(r"\1", text).split()))
     for line in whole.split("\n"):
         for part in separator.split(line):

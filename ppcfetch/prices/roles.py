@@ -8,7 +8,7 @@ import re
 from dataclasses import dataclass
 from enum import StrEnum
 
-from ppcfetch.languages.loader import ENGLISH, FURTHER, files, named_matches, pattern
+from ppcfetch.languages.loader import ENGLISH, FURTHER, files, named_matches, pattern, plain
 from ppcfetch.prices.amounts import PERCENT, Amount
 
 _NEAR = re.compile(r"(?:(?<![^\s|])[^\s|]+\s+){0,5}(?<![^\s|])[^\s|]*%\s*(?:[^\s|,.:!–-]+\s*){0,2}")
@@ -48,6 +48,8 @@ class Mention:
     """Whether the phrase promises something free, a gift, a discount or a voucher."""
     is_named: bool
     """Whether a neighbouring piece of the ad names a thing."""
+    ad: str = ""
+    """All words of its ad."""
 
     def says(self, part: str) -> re.Match[str] | None:
         """Return the words of a part of the language's file that stand around the amount."""
@@ -82,7 +84,8 @@ def role_of(mention: Mention) -> AmountRole | None:
         role = None
     else:  # Tents $49; $49
         role = AmountRole.PRICE if _is_beside_name(mention) else AmountRole.UNKNOWN
-    return role
+    is_unclear = role is AmountRole.PRICE and _may_be_wage_or_prize(mention)  # Now Hiring - $900
+    return AmountRole.UNKNOWN if is_unclear else role
 
 
 def is_promise(text: str, language: str) -> bool:
@@ -122,6 +125,16 @@ def _is_not_paid(mention: Mention) -> bool:
     is_limit = mention.says("up_to") and not mention.is_promise
     is_other_sum = _is_large(mention) and mention.says("large_sums")
     return bool(mention.says("other_money") or is_limit or is_other_sum)
+
+
+def _may_be_wage_or_prize(mention: Mention) -> bool:
+    """Return whether an amount names no product, and its ad speaks of a job or a prize."""
+    if not pattern(ENGLISH, "jobs_and_prizes").search(plain(mention.ad)):
+        return False
+    rest = mention.around
+    for part in ("units", "per", "stop_words"):
+        rest = pattern(mention.language, part).sub("", rest)
+    return not any(map(str.isalpha, rest))
 
 
 def _is_large(mention: Mention) -> bool:

@@ -5,7 +5,7 @@ The words are in `ppcfetch.languages`, and the rule for the role of an amount is
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from decimal import Decimal
 from enum import StrEnum
 
@@ -74,13 +74,15 @@ class Terms:
 def read_terms(text: str, *, context: str = "", is_named: bool = True) -> Terms | None:
     """Return what a phrase offers, or None if it is no offer.
 
-    `context` is the other words of its ad, which only help to tell the language. `is_named` says
-    whether a neighbouring piece names a thing, which makes a price of an amount that stands alone.
+    `context` is all words of its ad, which show the language, and whether the ad is for a job or a
+    prize. `is_named` says whether a neighbouring piece names a thing, which makes a price of an
+    amount that stands alone.
     """
     language = language_of(text, context)
     words = pattern(language, "ignored").sub(lambda found: "_" * len(found[0]), plain(text))
     perk = _perk_in(words, language)
     mentions = _mentions(text, words, language, has_perk=bool(perk), is_named=is_named)
+    mentions = [replace(one, ad=context) for one in mentions]
     if terms := _with_amounts([one for one in mentions if not _perk_of_zero(one)]):
         return terms
     perk = _easier_payment(plain(text), language) or perk
@@ -168,8 +170,7 @@ def _perk_of_zero(mention: Mention) -> str:
     """Return the perk that a zero stands for, as in "0% Finance" or "$0 Visit", or ""."""
     if mention.amount.value:
         return ""
-    is_free = mention.language or role_of(mention) is AmountRole.PRICE
-    return mention.named_by("payment") or ("other" if is_free and role_of(mention) else "")
+    return mention.named_by("payment") or ("other" if role_of(mention) is AmountRole.PRICE else "")
 
 
 def _easier_payment(text: str, language: str) -> str:

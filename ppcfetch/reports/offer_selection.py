@@ -261,6 +261,7 @@ CROSS JOIN LATERAL (
 CROSS JOIN LATERAL (
     SELECT array_agg(phrase_id) AS phrase_ids, array_agg(creative_id) AS creative_ids,
         array_agg(last_day >= least(:last, run.last_day)) AS are_shown,
+        array_agg(greatest(first_day, run.first_day, '0001-01-01')) AS first_days,
         max((
             SELECT greatest(latest.first_day, {archive_day_sql("last_shown")}) FROM ads
             WHERE domain = name AND advertiser_id = payer AND creative_id = latest.creative_id

@@ -146,10 +146,33 @@ def quote_offers(
             is_by_other = verdicts.get((row.domain, row.advertiser_id)) is Verdict.OTHER
             payer = names.get(row.advertiser_id) or row.advertiser_id
             offer = replace(offer, paid_by=payer, is_by_other=is_by_other)
+        if move and row.event_id:
+            offer = _with_move(offer, own, move, phrases)
         if (is_doubted := doubts.get((row.domain, row.topic))) is not None:
-            since = own.day if move and move.phrase_id == shown[0].id else own.first_day
+            moved = phrases.get((row.domain, move.phrase_id)) if move else None
+            is_dated = moved and plain(moved.quote) == offer.headline
+            since = own.day if is_dated else _since(shown[0], row.domain, own, phrases)
             offer = replace(offer, run=Run(since, own.last_day, own.last_day, is_doubted))
-        yield _with_move(offer, own, move, phrases) if move and row.event_id else offer
+        yield offer
+
+
+def _since(quoted: Phrase, domain: str, details: Row[Any], phrases: _Phrases) -> date | None:
+    """Return an offer's first day. "30% Off Boots" does not date from an older "30% Off Tents"."""
+    first: date = min(
+        day
+        for number, day in zip(details.phrase_ids, details.first_days, strict=True)
+        if _may_be_reworded(quoted, phrases.get((domain, number), quoted))
+    )
+    return details.first_day if first == min(details.first_days) else first
+
+
+def _may_be_reworded(one: Phrase, other: Phrase) -> bool:
+    """Return whether two phrases with the same terms have their words, or a price's headline."""
+    is_price = bool(one.terms and one.terms.of_role(AmountRole.PRICE))
+    if not one.is_for_a_thing or (is_price and one.headline == other.headline):
+        return True
+    fewer, more = sorted((one.subject, other.subject), key=len)
+    return fewer <= more
 
 
 def _wordings(domain: str, details: Row[Any], phrases: _Phrases) -> list[Phrase]:
@@ -190,6 +213,9 @@ def _with_move(offer: Offer, event: Row[Any], move: Move, phrases: _Phrases) -> 
         return replace(offer, move=move)
     old_id = move.old_phrase_id if offer.state is OfferState.CHANGED else None
     old, headline = phrases.get((offer.domain.name, old_id or 0)), plain(phrase.quote)
+    if offer.state is OfferState.NEW and headline not in {offer.headline, *offer.variants}:
+        # The first ad has stopped, and may have been for another product.
+        return replace(offer, first_day=event.day, is_doubted=event.is_doubted, move=move)
     is_in_other_ad = headline != offer.headline and event.creative_id
     return replace(
         offer,

@@ -3,6 +3,8 @@
 from functools import partial
 from random import Random
 
+import pytest
+
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.day_queue import take_step
 from ppcfetch.events.moves import write_moves
@@ -16,12 +18,16 @@ TENTS = "Tents From $80"
 _RUNS = "SELECT CAST(offer_runs AS text) AS run FROM offer_runs ORDER BY 1"
 
 
-def offers(shop, first=-29, last=0):
-    """Return words, state and number of ads of each offer, and whether it runs on the last day."""
+def read_offers(shop, first, last):
     period = Period(shop.at(first).date(), shop.at(last).date())
     with shop.engine.connect() as connection:
         selection = OfferSelection(connection, [DomainName(SHOES)], period, None)
-        found = read_all_offers(selection, selection.current([DomainName(SHOES)], None))
+        return read_all_offers(selection, selection.current([DomainName(SHOES)], None))
+
+
+def offers(shop, first=-29, last=0):
+    """Return words, state and number of ads of each offer, and whether it runs on the last day."""
+    found = read_offers(shop, first, last)
     return [(one.headline, one.state, one.ads, bool(one.run)) for one in found]
 
 
@@ -141,3 +147,18 @@ def test_steady_runs_are_counted_and_ranked_as_if_they_were_worked_out(shop):
     shop.run("UPDATE offer_runs SET steady_from = 'infinity'")
 
     assert list(selected()) == quick
+
+
+@pytest.mark.parametrize(
+    ("older", "until", "since"),
+    [("30% Off Tents", -9, -10), ("30% Off Tents", -11, -10), ("Save 30% on Boots", -9, -20)],
+)
+def test_a_current_offer_is_quoted_and_dated_by_its_own_ads(shop, older, until, since):
+    shop.check(0, shop.ad(1, -20, until), shop.ad(2, -10, 0))
+    shop.says(older, 1)
+    shop.says("30% Off Boots", 2)
+    shop.sweep()
+
+    [offer] = read_offers(shop, -29, 0)
+
+    assert (offer.headline, offer.run.since) == ("30% Off Boots", shop.at(since).date())
