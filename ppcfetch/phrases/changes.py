@@ -17,7 +17,7 @@ _DIRECTED = frozenset({AmountRole.PRICE, AmountRole.DISCOUNT})
 
 
 def can_replace(old: Terms, new: Terms) -> bool:
-    """Return whether two offers differ in something that they both state."""
+    """Return whether two offers state the same thing with other values: $80 and $60, not €60."""
     if old.kind is not new.kind or new.kind is OfferKind.PERK:
         return False
     if new.kind is OfferKind.AMOUNT:
@@ -26,7 +26,7 @@ def can_replace(old: Terms, new: Terms) -> bool:
 
 
 def name_change(old: Terms, new: Terms) -> tuple[MoveKind, float]:
-    """Return the kind of a change while the old offer may still run, and the size."""
+    """Return the kind and the size of a change: from $80 to $60 is `LOWER_PRICE` and 0.25."""
     pairs = changed_terms(old, new)
     roles = [now.role for _before, now in pairs]
     if not pairs or not _DIRECTED.issuperset(roles) or roles.count(roles[0]) > 1:
@@ -76,7 +76,7 @@ def may_be_misread(read: Terms, other: Terms, *, tolerance: float, any_digit: bo
 
 
 def may_be_reversed(read: Terms, other: Terms) -> bool:
-    """Return whether mending one digit gives a change as likely as this one, the other way."""
+    """Return whether one misread digit could reverse a change: after $66, $39 may be $89."""
     pairs = changed_terms(other, read)
     if not pairs or pairs[0][0].role is not AmountRole.PRICE:
         return False

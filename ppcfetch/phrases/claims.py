@@ -58,7 +58,7 @@ def correct_claims(
 
 
 def _inherit(history: History, finding: Finding, claim: Claim) -> None:
-    """Give a finding what only the checks of that time could see of the claim that it corrects."""
+    """Copy from a stored move what only the checks of that time saw, such as a pause of its ads."""
     move, stored = finding.move, claim.finding.move
     move = replace(move, is_inferred=stored.is_inferred)
     if move.old_phrase_id and history.phrases[move.old_phrase_id].text == claim.old_text:
@@ -68,7 +68,7 @@ def _inherit(history: History, finding: Finding, claim: Claim) -> None:
 
 
 class ClaimReview:
-    """Decides about the claims that no new finding has corrected."""
+    """Keeps or withdraws the stored moves that the present rules have not found again."""
 
     def __init__(self, judge: Judge, history: History, found: Findings) -> None:
         self._judge, self._history, self._found = judge, history, found

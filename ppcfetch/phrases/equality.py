@@ -97,12 +97,12 @@ def _have_same_words(new: Phrase, old: Phrase) -> bool:
 
 
 def is_same_wording(one: Phrase, other: Phrase) -> bool:
-    """Return whether two offers have the same `own_words`. OCR may have misread one letter."""
+    """Return whether two offers are equal but for their amounts and one misread letter."""
     return _are_alike(one.own_words, other.own_words, is_exact=one.is_exact and other.is_exact)
 
 
 def names_old_price(new: Phrase, old: Phrase) -> bool:
-    """Return whether an offer is like "Tents: Was $80, Now $60" to an older "Tents Only $80"."""
+    """Return whether a new "Tents: Was $80, Now $60" names the price of an old "Tents Only $80"."""
     former = terms_of(new).former
     if not (former and _may_say_was_of(new, old)):
         return False

@@ -31,7 +31,7 @@ _DAY = timedelta(days=1)
 def split_by_wording(
     history: History, shown: Iterable[Sighting], earlier: Iterable[Sighting], replaced: set[Version]
 ) -> Iterator[tuple[list[Sighting], list[Sighting]]]:
-    """Yield an offer's new sightings in each wording, with the earlier ones worth comparing."""
+    """Split the new ads with $60 into "Tents $60" and "Boots $60", each with similar older ads."""
 
     def keys(one: Sighting) -> tuple[object, ...]:
         return wording_number(one.phrase), history.rest_of(one), one.version.ad
@@ -56,7 +56,7 @@ def split_by_wording(
 def group_by_amount(
     history: History, new: Sequence[Sighting], known: Iterable[Sighting], since: date
 ) -> dict[int, list[Sighting]]:
-    """Return the advertiser's recent sightings of an offer's words, by their topics."""
+    """For "Tents $60", return the recent ads with "Tents $60", "Tents $80" and so on, by topic."""
     offer, found = new[0].phrase, defaultdict(list)
     for one in dict.fromkeys([*known, *history.related(new)]):
         other = one.phrase
@@ -87,7 +87,7 @@ def gather_evidence(
 
 
 def sides_of(history: History, finding: Finding) -> tuple[list[Sighting], list[Sighting]]:
-    """Return the sightings of the new words of a change since its day, and of its old words."""
+    """Return the ads that show the new amount of a change, and the ads with the old amount."""
     phrases, move = history.phrases, finding.move
     new = _showing(history, phrases[move.phrase_id])
     old = _showing(history, phrases[move.old_phrase_id]) if move.old_phrase_id else []

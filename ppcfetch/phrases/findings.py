@@ -28,12 +28,12 @@ class Finding:
     event_id: int | None = None
 
     def replacing(self, old: Sighting) -> "Finding":
-        """Return the same finding as a change from an old phrase."""
+        """Return a copy of this finding that names the phrase which was shown before."""
         move = replace(self.move, old_phrase_id=old.phrase.id, old_topic=old.phrase.topic)
         return replace(self, move=move, old_creative_id=old.version.creative_id)
 
     def restate(self, better: "Finding") -> None:
-        """Take the claim and the quotations of a later judgement of the same move."""
+        """Replace the kind and the quoted ads, as when "now also advertises" becomes a cut."""
         move = self.move
         self.move = replace(
             better.move,
@@ -68,7 +68,7 @@ class Findings:
         return finding
 
     def file(self, finding: Finding) -> None:
-        """Note what a finding says about its topics, also after it was restated."""
+        """Index a finding by its topics. Call this again after `Finding.restate`."""
         move, payer = finding.move, finding.advertiser_id
         if finding.away_since:
             self.ended[move.topic] = finding
@@ -82,12 +82,12 @@ class Findings:
             self._last_changes[payer, move.wording] = finding
 
     def last_in_words(self, offer: Phrase) -> Finding | None:
-        """Return the last move that an offer has made in the words of a phrase."""
+        """Return the last move to this amount in these words: to "Tents $60", not "Boots $60"."""
         own, wording = self._of_offer[offer.advertiser_id, offer.topic], wording_number(offer)
         return next((one for one in reversed(own) if one.move.wording == wording), None)
 
     def last_changes(self, topics: Collection[int] | None) -> list[Finding]:
-        """Return the last change of each wording, if it leads from or to one of some topics."""
+        """Return the last change of each wording, such as "Tents $…", from or to some topics."""
         return [
             one
             for one in self._last_changes.values()

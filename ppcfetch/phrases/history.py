@@ -1,4 +1,8 @@
-"""Which ads have shown which phrases, and when."""
+"""Which ads have shown which phrases, and when.
+
+A *version* is what one ad said for some days, and a *sighting* is one phrase in a version. A
+*topic* is the number that phrases with the same meaning share, such as "Only $80" and "Tents $80".
+"""
 
 from bisect import insort
 from collections import Counter, defaultdict
@@ -63,7 +67,7 @@ class History:
         active: Counter[str] | None = None,
         count_ads: Callable[[str, date], int] | None = None,
     ) -> None:
-        """A part of a history has the sightings of some `topics`, and is told the counts of ads."""
+        """With `topics`, other topics are ignored, and the caller must supply the counts of ads."""
         self.count_ads = count_ads or self._count_ads
         """Counts the ads that an advertiser showed on a day; with an empty ID, those of all."""
         self._versions: list[Version] = []
@@ -117,11 +121,11 @@ class History:
         return [self.phrases[one] for one in version.named_ids]
 
     def rest_of(self, sighting: Sighting) -> int:
-        """Return the key of all that an ad says beside an offer."""
+        """Return a number that is equal for ads which say the same apart from this offer."""
         return offer_keys.rest_number(sighting.phrase, self.phrases_in(sighting.version))
 
     def related(self, shown: Iterable[Sighting]) -> list[Sighting]:
-        """Return the latest sightings with the words, the other phrases or a benefit of offers."""
+        """Return the latest offers that share their words, an amount or the rest of their ad."""
         keys = set[int]()
         for version, offer in shown:
             keys.update(offer_keys.numbers_of(offer, self.phrases_in(version)))
@@ -129,14 +133,14 @@ class History:
         return [*dict.fromkeys(one for key in sorted(keys) for one in self.sample(key))]
 
     def beside_same_phrases(self, sighting: Sighting) -> list[Sighting]:
-        """Return the offers of the ads that share a phrase with the quotation of a bare offer."""
+        """For the price in "Tents - From $60", return the offers of all ads that say "Tents"."""
         version, offer = sighting
         quoted = (one for one in self.phrases_in(version) if one.text in offer.own_words)
         ads = (ad for one in quoted for ad, _ in self.sample(one.topic, offer.advertiser_id))
         return [Sighting(ad, one) for ad in ads for one in self.offers_in(ad)]
 
     def is_confirmed(self, shown: Sequence[Sighting]) -> bool:
-        """Return whether an amount is certain, with the ads that took it up or left it together."""
+        """Return whether an amount is exact, or in two pictures that began or ended together."""
         together = (
             other
             for version, offer in shown[:1]
@@ -177,7 +181,7 @@ def topics_of(version: Version, phrases: Mapping[int, Phrase]) -> Mapping[int, P
 
 
 def keys_of(version: Version, phrases: Mapping[int, Phrase]) -> list[tuple[int, Phrase]]:
-    """Return each topic and each key of `offer_keys` by which a version is found, with a phrase."""
+    """Return the numbers under which a version is indexed: its topics and its `offer_keys`."""
     ad, offers = ([phrases[one] for one in own] for own in (version.phrase_ids, version.named_ids))
     keys = [(key, one) for one in offers for key in offer_keys.numbers_of(one, ad)]
     mentioned = {

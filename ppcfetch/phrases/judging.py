@@ -141,7 +141,7 @@ class Judge:
         return MoveKind.PHRASE_ENDED if is_headline and has_stopped else None
 
     def _ends_with_launch(self, offer: Phrase, last_day: date) -> bool:
-        """Return whether the same amounts were launched in other words, whose end is told."""
+        """Return whether the same amounts end that day in other words, which get the only row."""
         benefits = benefit_numbers(offer)
         return any(
             other.is_offer and other.topic in self._found.began
@@ -246,13 +246,13 @@ class Judge:
 
     @cached_property
     def _families(self) -> Mapping[int, int]:
-        """The family of each topic. One that a finding already names keeps its ID."""
+        """The ID that "Sofas in Ely" shares with "Sofas in Leeds". A stored ID is kept."""
         found, began = find_families(self._history), self._found.began
         named = {topic: one.move.family for topic, one in began.items() if one.move.family}
         return {topic: named.get(first, first) for topic, first in found.items()}
 
     def _count(self, finding: Finding, added: list[Sighting], shown: list[Sighting]) -> None:
-        """Add some ads to a finding. One that is not stored yet is counted from nothing."""
+        """Add ads to the count of a stored finding, or count the ads of a new finding."""
         latest_first = sorted(added, key=lambda one: one.version.first_day, reverse=True)
         ads = dict.fromkeys(one.version.ad for one in latest_first)
         named = {(finding.advertiser_id, one) for one in finding.creative_ids}
@@ -266,7 +266,7 @@ class Judge:
             widen_share(self._history, finding, shown, finding.day + RECENT)
 
     def _file(self, sightings: Iterable[Sighting]) -> None:
-        """Make phrases known to the versions of later days."""
+        """Remember the words of these phrases, so that later ads with those words are not new."""
         latest = {one.phrase.id: one for one in sightings}.values()
         for one in latest:
             self._words.update(one.phrase.words)
@@ -277,7 +277,7 @@ class Judge:
 def quote_offers(
     phrases: dict[int, Phrase], versions: Iterable[Version], book: Phrasebook | None = None
 ) -> None:
-    """Give versions the quotations of their offers, which are added to `phrases`."""
+    """Join each offer with the headline of its ad. Fills `named_ids` and adds to `phrases`."""
     ads = {one: [phrases[key] for key in one.phrase_ids] for one in versions if not one.named_ids}
     if ads := {version: own for version, own in ads.items() if any(one.terms for one in own)}:
         book = book or Phrasebook(phrases.values())

@@ -1,4 +1,4 @@
-"""What is compared of a phrase: its key, its shape, its outline and its telling words."""
+"""Simplified forms of a phrase, in which OCR errors, amounts or deadlines do not count."""
 
 import re
 from functools import lru_cache
@@ -27,13 +27,13 @@ def key_of(text: str) -> str:
 
 @lru_cache(maxsize=50_000)
 def shape_of(text: str, terms: Terms | None) -> str:
-    """Return a phrase's key without its amounts and its deadline."""
+    """Return the key that "Tents $80, 3 Days Left" shares with "Tents $60, 2 Days Left"."""
     return key_of(_without(plain(without_amounts(text, terms)), language_of(text), "countdowns"))
 
 
 @lru_cache(maxsize=50_000)
 def outline_of(text: str, terms: Terms | None) -> str:
-    """Return the same, also without years, ratings and counts."""
+    """Return a phrase's key without amounts, deadlines, years, ratings and counts."""
     return key_of(_without_running_numbers(without_amounts(text, terms), language_of(text)))
 
 
@@ -81,7 +81,7 @@ def is_near(one: str, other: str) -> bool:
 
 
 def digits_of(text: str, terms: Terms | None) -> str:
-    """Return the digits of a phrase's amounts, and its others that are no running number."""
+    """Return the digits of a phrase, but for those of deadlines, years, ratings and counts."""
     language = language_of(text)
     for amount in _amounts_of(terms):
         # Between letters, no amount is taken for a year or a count.
@@ -117,5 +117,5 @@ def _without(words: str, language: str, *parts: str) -> str:
 
 
 def _without_running_numbers(text: str, language: str) -> str:
-    """Beside the same amounts these are noise. Beside others they may be a size or a model."""
+    """Return a text without deadlines, years, ratings and counts."""
     return _without(plain(text), language, "countdowns", "running_numbers")

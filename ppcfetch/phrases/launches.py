@@ -23,7 +23,7 @@ from ppcfetch.prices.terms import AmountRole
 def find_launch(
     history: History, day: date, shown: list[Sighting], earlier: list[Sighting]
 ) -> Finding | None:
-    """Return the move, if any, of an offer that some ads begin to show and that changes none."""
+    """Return the launch or the spread of an offer that replaces no other; None if it is no news."""
     offer = best_phrase(shown)
     known = _known_keys(history, offer, day, earlier)
     is_known = offer.topic in known or known.issuperset(benefit_numbers(offer))
@@ -50,7 +50,7 @@ def day_of_end(shown: Sequence[Sighting]) -> date:
 
 
 def _known_keys(history: History, offer: Phrase, day: date, earlier: list[Sighting]) -> set[int]:
-    """Return the topics and benefits that ads related to an offer showed in the last 30 days."""
+    """Return the keys of the offers, amounts and perks in similar ads of the last 30 days."""
     if offer.says_was:  # Another product with the new price takes nothing from a cut.
         words = telling_words(without_amounts(offer.quote, offer.terms))
         earlier = [one for one in earlier if not words or words & telling_words(one.phrase.quote)]

@@ -32,7 +32,7 @@ def is_misread(
 
 
 def credibility(history: History, read: Sequence[Sighting]) -> tuple[bool, int, bool, int]:
-    """Rank a reading: by its pictures, all ads with the same amount, its last digit and its age."""
+    """Return a sort key: the higher it is, the likelier OCR has read an amount correctly."""
     offer = read[0].phrase
     is_usual = all(f"{one.amount.value:f}"[-1] in "059" for one in terms_of(offer).amounts)
     return history.is_confirmed(read), len(history.sample(offer.topic)), is_usual, -offer.topic

@@ -15,7 +15,7 @@ from ppcfetch.prices.terms import AmountRole, OfferKind, Terms, read_terms
 
 
 def numbers_of(offer: Phrase, ad: Sequence[Phrase]) -> tuple[int, int, int]:
-    """Return the keys of an offer's wording, of its variant, and of the rest of its ad."""
+    """Return the keys of an offer's words, of those with its amount, and of the rest of its ad."""
     return wording_number(offer), variant_number(offer), rest_number(offer, ad)
 
 
@@ -25,7 +25,7 @@ def wording_number(offer: Phrase) -> int:
 
 
 def variant_number(offer: Phrase) -> int:
-    """Return the key of one offer in one wording."""
+    """Return a key that "Tents $60" shares neither with "Tents $80" nor with "Boots $60"."""
     return _number("variant", key_of(offer.own_words), offer.topic)
 
 

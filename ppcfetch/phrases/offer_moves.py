@@ -75,7 +75,7 @@ class OfferJudge:
         return [] if recent else [launch]
 
     def settle(self, finding: Finding, *, has_paused: bool = False) -> None:
-        """Raise a change to the level that its ads support by now."""
+        """Judge a change again: "now also advertises" becomes a cut once the old ads stop."""
         if not (finding.is_doubted or finding.move.kind in UNDIRECTED):
             return
         new, old = sides_of(self._history, finding)
@@ -128,13 +128,13 @@ class OfferJudge:
     def change_between(
         self, new: Sighting, old: Sighting, day: date | None = None
     ) -> Finding | None:
-        """Return the change to a resumed ad from one that paused then, if they are comparable."""
+        """Return the change from an ad that has paused to an ad that has resumed, if any."""
         evidence = Evidence(day or new.version.first_day, [new], [old], has_paused=True)
         claim = state_claim(self._history, evidence)
         return self._finding(evidence, claim) if claim.old else None
 
     def runs_for_others(self, phrase: Phrase) -> bool:
-        """Return whether anything that an offer gives has outlasted it, as part of other offers."""
+        """Return whether a part of an offer goes on, such as the 20% of "20% Off, From $50"."""
         history, payer = self._history, phrase.advertiser_id
         own = history.sample(phrase.topic)
         keys = set(benefit_numbers(phrase))
@@ -271,7 +271,7 @@ class OfferJudge:
         return not is_range or have_equal_ads(self._history, new, old)
 
     def _correct(self, evidence: Evidence, change: Finding | None) -> Finding | None:
-        """Return the move of an amount whose wrong reading, the `old` one, was seen first."""
+        """Return the move to $80, after an earlier picture of that price was misread as $30."""
         wrong = evidence.old[0].phrase
         told = self._found.last_in_words(wrong)
         if told and not told.move.is_minor and told.day >= evidence.day - RECENT:

@@ -82,22 +82,22 @@ class Phrase:
 
     @property
     def subject(self) -> frozenset[str]:
-        """The telling words among an offer's `own_words`."""
+        """The keys of `own_words` without stop words: "tent" for "Tents - From $80"."""
         return telling_words(self.own_words, self.language) if self.terms else frozenset()
 
     @cached_property
     def words(self) -> frozenset[str]:
-        """The telling words of its text."""
+        """The keys of the words in `text`, without amounts and stop words."""
         return telling_words(without_amounts(self.text, self.terms), self.language)
 
     @property
     def shape(self) -> str:
-        """What stays of the phrase when its amounts change."""
+        """The key of the whole quotation without amounts and deadlines."""
         return (self.name.shape if self.name else "") + self.own_shape
 
     @cached_property
     def own_shape(self) -> str:
-        """The same without its name."""
+        """The key of `text` without amounts and deadlines."""
         return shape_of(self.text, self.terms)
 
     @property
@@ -110,7 +110,7 @@ class Phrase:
 
     @property
     def is_bare(self) -> bool:
-        """Whether this is a price or a discount without telling words, such as "From £49"."""
+        """Whether this is a price or a discount with only stop words, such as "From £49"."""
         return self.is_for_a_thing and not self.words
 
     @property
@@ -122,7 +122,7 @@ class Phrase:
 
     @property
     def is_offer(self) -> bool:
-        """Whether it has terms that are more than amounts of unknown role."""
+        """Whether the phrase offers something. "5% Deposit" has an amount, but is no offer."""
         terms = self.terms
         return terms is not None and {one.role for one in terms.amounts} != {AmountRole.UNKNOWN}
 
@@ -181,7 +181,7 @@ def amounts_key(terms: Terms) -> str:
 
 
 def outline_key(phrase: Phrase) -> str:
-    """Return the search key of the phrases that differ only in a running number."""
+    """Return the search key that "Best CRM 2026" shares with "Best CRM 2027"."""
     return f"outline {outline_of(phrase.text, phrase.terms)} {terms_key(phrase.terms)}"
 
 

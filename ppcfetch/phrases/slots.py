@@ -18,7 +18,7 @@ _FRAME = 2
 
 
 def find_families(history: History) -> Mapping[int, int]:
-    """Return for each topic with such variants the first topic among them."""
+    """Map each of three or more such phrases to the topic of the first, to give them one row."""
     members: defaultdict[Hashable, list[int]] = defaultdict(list)
     for topic in history.topics:
         if (sightings := history.sample(topic)) and not sightings[0].phrase.terms:
