@@ -95,17 +95,8 @@ def sides_of(history: History, finding: Finding) -> tuple[list[Sighting], list[S
 
 
 def _showing(history: History, offer: Phrase) -> list[Sighting]:
-    key = variant_number(offer)
-    shown = history.sample(key, offer.advertiser_id)
-    payer = offer.advertiser_id
-    same = history.sample(offer.topic, payer) if shown else []
-    rests = dict.fromkeys(map(history.rest_of, shown))
-    alike = (one for key in rests for one in history.sample(key, payer))
-    return [
-        one
-        for one in dict.fromkeys([*shown, *same, *alike])
-        if one.phrase.topic == offer.topic and is_same_wording(offer, one.phrase)
-    ]
+    shown = history.sample(variant_number(offer), offer.advertiser_id)
+    return [one for one in shown if is_same_wording(offer, one.phrase)]
 
 
 def have_equal_ads(history: History, new: Iterable[Sighting], old: Iterable[Sighting]) -> bool:

@@ -215,7 +215,7 @@ def search_keys(phrase: Phrase) -> set[str]:
         return {text_key(phrase)}
     keys = {text_key(phrase), *comparison_keys(phrase)}
     if phrase.terms:
-        keys |= {f"offer {phrase.shape}", offer_key(phrase)}
+        keys.add(offer_key(phrase))
     key = key_of(phrase.text)
     keys |= {f"key {key}", outline_key(phrase), *end_keys(phrase), *word_keys(phrase)}
     keys |= {f"begins {key[:length]}" for length in BEGINNINGS}

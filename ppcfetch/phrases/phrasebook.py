@@ -12,8 +12,7 @@ from dataclasses import replace
 from itertools import chain
 
 from ppcfetch.languages import language_of
-from ppcfetch.phrases.keys import is_near, key_of, outline_of, shape_of, words_of
-from ppcfetch.phrases.moves import MANY
+from ppcfetch.phrases.keys import is_near, key_of, outline_of, words_of
 from ppcfetch.phrases.phrase import (
     BEGINNINGS,
     HIDDEN,
@@ -25,6 +24,7 @@ from ppcfetch.phrases.phrase import (
     outline_key,
     search_keys,
     terms_key,
+    terms_of,
     text_key,
 )
 from ppcfetch.phrases.phrase import Phrase as Phrase  # noqa: PLC0414 - released here
@@ -35,8 +35,8 @@ from ppcfetch.prices.terms import AmountRole, OfferKind, Terms, read_terms
 COMPARED = 50
 """So many phrases with one search key, the latest, are compared with a new phrase."""
 
+_FEW_WORDS = 4
 _LAST_NUMBER = re.compile(r"[\d.,]+…$")
-_SIGN_AS_LETTER = re.compile(r"(?<![^\WA])[ES](?=\d)|(?:(?<=\d)|(?<=\d ))E\b")
 _JOINT = re.compile(r" [Il] | ?[Il](?=[A-Z])|(?<=[a-z])I |[,.] ?(?=\S)| ?[-–](?!\d+ ?%) ?| ")
 
 _Search = Callable[[Collection[str]], Iterable[Phrase]]
@@ -91,13 +91,9 @@ class Phrasebook:
         return self._add(replace(quotation, name=name), quotation if quotation.topic else None)
 
     def _read(self, advertiser_id: str, piece: Piece, new: Phrase | None = None) -> list[Phrase]:
-        if not (piece.is_exact or self._exactly(_unread(advertiser_id, piece))):
-            piece = replace(piece, text=self._with_currency(piece.text))
         if known := self._exactly(_unread(advertiser_id, piece)):
             return [known]
-        if new is None or new.text != piece.text:
-            new = _with_terms(advertiser_id, piece)
-        new = self._with_known_role(new)
+        new = new or _with_terms(advertiser_id, piece)
         if same := self._same_words(new):
             new = replace(new, terms=_better_terms(same, new))
         elif same := self._whole_of(new):
@@ -140,27 +136,6 @@ class Phrasebook:
 
     def _with_key(self, text: str) -> Phrase | None:
         return next(reversed(self._under(f"key {key_of(text)}")), None)
-
-    def _with_currency(self, text: str) -> str:
-        """Return a text in which "E80" is "£80" again, if a known offer has that shape."""
-        if _SIGN_AS_LETTER.search(text):
-            for sign in "$£€":
-                mended = _SIGN_AS_LETTER.sub(sign, text)
-                known = self._under(f"offer {shape_of(mended, read_terms(mended))}")
-                if any(sign in one.text for one in known):
-                    return mended
-        return text
-
-    def _with_known_role(self, new: Phrase) -> Phrase:
-        """Return a phrase whose price is a threshold again, if OCR has spoilt its words."""
-        terms = new.terms
-        if new.is_exact or terms is None or len(terms.amounts) != 1:
-            return new
-        for known in self._under(f"offer {new.shape}"):
-            if known.terms and [one.role for one in known.terms.amounts] == [AmountRole.THRESHOLD]:
-                term = replace(terms.amounts[0], role=AmountRole.THRESHOLD)
-                return replace(new, terms=replace(terms, amounts=(term,)))
-        return new
 
     def _same_words(self, new: Phrase) -> Phrase | None:
         """Return a phrase that differs only in spelling, a misread letter or a running number."""
@@ -234,7 +209,8 @@ def _quotations(ad: Sequence[Phrase]) -> list[Phrase]:
 
 def _opening_sentence(offer: Phrase, ad: Sequence[Phrase]) -> Phrase | None:
     """Return a description's first sentence if a later offer says little, as "Only £89" does."""
-    is_short = has_long_description(ad) and offer.is_for_a_thing and len(offer.words) <= MANY + 1
+    is_price = bool(terms_of(offer).of_role(AmountRole.PRICE))
+    is_short = is_price and len(offer.words) <= _FEW_WORDS and has_long_description(ad)
     if offer.place is not Place.DESCRIPTION or not (offer.is_bare or is_short):
         return None
     first = next(one for one in ad if one.place is Place.DESCRIPTION)
@@ -256,7 +232,7 @@ def _wanted_keys(new: Phrase) -> list[str]:
     key, joints = key_of(new.text), _joints(new.text, new.place, is_exact=new.is_exact)
     keys = [f"key {key}", outline_key(new), *end_keys(new), f"cut {key[:LONG]}", *_whole_keys(new)]
     keys += [f"key {key_of(side)}" for _joint, sides in joints for side in sides]
-    return [*keys, offer_key(new), f"offer {new.shape}"] if new.terms else keys
+    return [*keys, offer_key(new)] if new.terms else keys
 
 
 def _whole_keys(new: Phrase) -> list[str]:

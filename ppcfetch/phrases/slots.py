@@ -1,14 +1,14 @@
-"""Find phrases that differ in one slot, such as "Watch <a show> Online" or "Brand - <a town>"."""
+"""Find phrases that differ in one slot, such as "Watch <a show> Online"."""
 
 import re
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping
 
 from ppcfetch.folding import fold
-from ppcfetch.phrases.history import History, Sighting
+from ppcfetch.phrases.history import History
 from ppcfetch.phrases.keys import words_of
 from ppcfetch.phrases.moves import MANY
-from ppcfetch.phrases.splitting import Place
+from ppcfetch.phrases.phrase import Phrase
 
 _MODEL = re.compile(r"[A-Z]-?\d|\d[A-Z]")
 _SLOT = 4
@@ -22,7 +22,7 @@ def find_families(history: History) -> Mapping[int, int]:
     members: defaultdict[Hashable, list[int]] = defaultdict(list)
     for topic in history.topics:
         if (sightings := history.sample(topic)) and not sightings[0].phrase.terms:
-            for frame in set(_frames(history, sightings)):
+            for frame in set(_frames(sightings[0].phrase)):
                 members[frame].append(topic)
     families: dict[int, int] = {}
     for topics in sorted(members.values(), key=lambda own: (-len(own), own[0])):
@@ -31,8 +31,7 @@ def find_families(history: History) -> Mapping[int, int]:
     return families
 
 
-def _frames(history: History, sightings: list[Sighting]) -> Iterator[Hashable]:
-    phrase = sightings[0].phrase
+def _frames(phrase: Phrase) -> Iterator[Hashable]:
     words = tuple(words_of(phrase.text))
     # A slot may hold a model, such as "Kite X-5", but no number that stands alone.
     numbers = fold(" ".join(one for one in phrase.text.split() if not _MODEL.search(one))).split()
@@ -41,15 +40,3 @@ def _frames(history: History, sightings: list[Sighting]) -> Iterator[Hashable]:
         for start in range(len(words) - length + 1):
             if not any(is_number[start : start + length]):
                 yield phrase.place, words[:start], words[start + length :]
-    if phrase.place is Place.HEADLINE and len(words) < _SLOT:
-        before = {_topic_before(history, one) for one in sightings}
-        if len(before) == 1 and None not in before:
-            yield before.pop()
-
-
-def _topic_before(history: History, sighting: Sighting) -> int | None:
-    """Return the topic of the short phrase, such as a brand, that stands before another."""
-    ids = list(sighting.version.phrase_ids)
-    place = ids.index(sighting.phrase.id)
-    before = history.phrases[ids[place - 1]]
-    return before.topic if place and len(before.text.split()) < _SLOT else None

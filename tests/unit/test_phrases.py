@@ -257,8 +257,14 @@ def test_one_sale_in_many_phrases_is_one_move():
     assert kinds_of(["Beds"], [*sale, "Up to 70% Off Everything"]) == ["new_offer"]
 
 
-@pytest.mark.parametrize("frame", ["Watch {} on Telly", "Telly - {}"])
-def test_phrases_that_differ_in_one_slot_are_variants(frame):
+def test_a_further_town_after_the_brand_is_minor():
+    moves = moves_of(["Telly - Leeds"], ["Telly - Exeter", "Telly - Milton Keynes"] * 2)
+
+    assert [one.is_minor for one in moves] == [True, True]
+
+
+def test_phrases_that_differ_in_one_slot_are_variants():
+    frame = "Watch {} on Telly"
     known = [frame.format(one) for one in ("Leeds", "Derby")]
 
     moves = moves_of(known, [frame.format(one) for one in ("Exeter", "Milton Keynes")])

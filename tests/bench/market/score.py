@@ -22,7 +22,10 @@ from tests.bench.market.rows import rows_of_mail, rows_of_report
 TOLD, TRUE = 0.95, 0.95
 """The goals: the share of moves told (a change at the first or second level), and of true rows."""
 DIRECTED = 0.25
-"""The share of true changes of an amount that must name their direction, so that silence fails."""
+"""The share of true changes of an amount that must name their direction, so that silence fails.
+
+Only equal ads prove a direction. About half of the changes have such ads, in some seeds a quarter.
+"""
 UNTRUTHS = ("invented", "wrong direction", "wrong amounts", "wrong name")
 """One of these fails a run."""
 
