@@ -51,10 +51,6 @@ class Reader:
         button.or_(place.get_by_role("link", name=label)).last.click()
         self._did(name)
 
-    def unfold(self, name):
-        self.page.locator("summary").get_by_text(name, exact=True).click()
-        self._did(name)
-
     def fill(self, label, text):
         self.page.get_by_role("textbox", name=label).fill(text)
         self._did(label)
