@@ -193,7 +193,8 @@ def with_unticked_keys(changes: Changes, unticked: Collection[str]) -> Changes:
     """Return a rival's changes, where a row that was unticked by a former key has that key."""
 
     def keyed(row: Change) -> Change:
-        return replace(row, key=next((one for one in row.former_keys if one in unticked), row.key))
+        key = next((one for one in row.former_keys if one in unticked), row.key)
+        return replace(row, key=key, under=tuple(map(keyed, row.under)))
 
     listed, further = ([*map(keyed, rows)] for rows in (changes.listed, changes.further))
     return replace(changes, listed=listed, further=further)
@@ -276,7 +277,11 @@ def _key(event: Event) -> str:
 def _former_keys(event: Event) -> list[str]:
     kinds = [event.kind] if event.away_since else _OF_BEGINNINGS
     topics = sorted(event.former_topics)
-    return [f"{event.domain.name}/{kind}{topic}" for topic in topics for kind in kinds]
+    keys = [f"{event.domain.name}/{kind}{topic}" for topic in topics for kind in kinds]
+    if event.move and not event.away_since:  # A launch becomes a cut when the old price ends.
+        own = dict.fromkeys((event.move.topic, event.move.family or event.move.topic))
+        keys += [f"{event.domain.name}/{kind}{one}" for one in own for kind in kinds[:2]]
+    return keys
 
 
 def _can_feature(event: Event, ad: StoredAd) -> bool:
@@ -288,7 +293,8 @@ def _can_feature(event: Event, ad: StoredAd) -> bool:
 
 def _of_row(row: Event, period: Period, unticked: Collection[str]) -> Change:
     """Return a row whose words have nothing that is unconfirmed, or unticked under an act."""
-    under = [_of_member(one) for one in row.opened] if row.under else []
+    members = row.opened if row.under else ()
+    under = [_of_event(replace(one, brand=row.brand, title=row.title), period) for one in members]
     if under:
         ticked = (not any(key in unticked for key in one.former_keys) for one in under)
         kept = [one for one in compress(row.opened, ticked) if not one.is_doubted]
@@ -298,11 +304,6 @@ def _of_row(row: Event, period: Period, unticked: Collection[str]) -> Change:
     elif not row.is_doubted:
         row = replace(row, opened=[one for one in row.opened if not one.is_doubted])
     return replace(_of_event(row, period), under=under)
-
-
-def _of_member(event: Event) -> Change:
-    change = Change(_kind(event), event.phrase, event.day, key=_key(event))
-    return replace(change, former_keys=_keys_of_members(event), topics=_topics(event))
 
 
 def _keys_of_members(row: Event) -> list[str]:

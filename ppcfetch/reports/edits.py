@@ -71,13 +71,23 @@ class Edits:
 
     def promote(self, changes: Changes) -> Changes:
         """Return a rival's changes in which the lead and all reworded rows are listed."""
-        chosen = [one for one in changes.further if self.is_lead(one) or self.wording_of(one)]
+        if not (self.lead or self.wordings):
+            return changes
+        chosen = list(filter(self._is_edited, changes.further))
+        folded = (
+            replace(one, place=row.place)
+            for row in (*changes.listed, *changes.further)
+            for one in filter(self._is_edited, row.under)
+        )
         return replace(
             changes,
-            listed=[*changes.listed, *chosen],
+            listed=[*changes.listed, *chosen, *folded],
             further=[one for one in changes.further if one not in chosen],
             more=changes.more - len(chosen),
         )
+
+    def _is_edited(self, row: Change) -> bool:
+        return self.is_lead(row) or bool(self.wording_of(row))
 
 
 def domain_in(key: str) -> str:

@@ -163,6 +163,12 @@ def read_ticks(
         raise NotAllowedNow(_("At most {} rows can be ticked.").format(number(_UNTICKED)))
     ticked = confirmed.union(form.getlist("ticked"))
     offered = set(form.getlist("was_ticked"))
+    for box in (one for one in form if one.endswith("/further")):
+        # A box for further rows switches each of them, so that none can move up into a link later.
+        if box in offered - ticked:
+            ticked -= set(form.getlist(box))
+        elif box in ticked - offered:
+            ticked |= set(form.getlist(box))
     rows = set(filter(ROW_KEY.fullmatch, offered))
     left_out = {*unticked, *offered & {*saved, *uses, *rows}} - ticked
     if len(left_out) > _UNTICKED:

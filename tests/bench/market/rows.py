@@ -167,6 +167,6 @@ def _without_amounts(text):
 
 
 def _text(element):
-    for aside in element.xpath(".//small | .//time"):
+    for aside in element.xpath(".//small | .//time | .//details"):
         aside.drop_tree()
     return " ".join(element.text_content().split())

@@ -12,6 +12,7 @@ from tests.contract.activity.rival import days
 from tests.contract.events.events_rig import SHOES
 from tests.contract.web import test_acts
 from tests.contract.web.test_acts import next_notice, read_everywhere
+from tests.contract.web.test_competitor_report import link_of
 from tests.contract.web.test_every_kind import OAK, PLACES
 from tests.contract.web.test_offers import texts
 from tests.support.site import ADA
@@ -143,6 +144,17 @@ def test_offers_stand_under_their_launch_unless_they_are_unticked(site, ada, riv
     assert texts(ada, "/lists/5", ".members summary") == [row.line.folded_label]
     assert next_notice(site).subject.endswith("launched 18 text ads, with “40% Off Sandals”")
     assert "Sandals" not in f"{without.sentence} {without.line}{without.line.folded}"
+
+
+def test_edits_follow_an_offer_under_its_launch(site, ada, rival):
+    play(rival, ("40% Off Sandals", -5, 0, 12), ("Boots From £70", -5, 0, 6), among=10)
+    sandals, boots = (one.key for one in reported(rival)[0].under)
+
+    link = link_of(ada, without={sandals}, lead=boots, **{f"words:{boots}": "Cheap boots."})
+
+    assert texts(site.visitor(), link, ".lead") == ["Cheap boots."]
+    assert "launched 18 text ads" in site.visitor().get(link).text
+    assert "Sandals" not in site.visitor().get(link).text
 
 
 def test_a_launch_of_videos_takes_no_offer_of_a_text_ad(rival):

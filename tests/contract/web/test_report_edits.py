@@ -171,3 +171,18 @@ def test_edits_and_unticked_rows_outlast_new_rules(site, ada):
     assert texts(client, link, ".lead") == [WORDS]
     assert first_price(client, link) == "Sofas From £139"
     assert "January Sale" not in client.get(link).text
+
+
+def test_unticked_rows_stay_out_when_they_move_up_or_change_their_kind(site, ada):
+    page, client, further = ada.get(FORM), site.visitor(), f"{RIVAL}/further"
+    assert "Wide Feet" in select(page, ".changes > details")[0].text
+    link = link_of(ada, page, without={further, row_key(page, "Wool Socks")})
+    assert (
+        "Wide Feet"
+        in select(press(ada, ada.get(FORM), "Show report", ticked=further), ".changes")[-1].text
+    )
+
+    site.run("UPDATE events SET kind = 'wording_new' WHERE move ->> 'kind' = 'price_cut'")
+    assert "Wool Socks" not in client.get(link).text
+    site.run("UPDATE events SET is_withdrawn = true WHERE is_offer")
+    assert "Wide Feet" not in client.get(link).text
