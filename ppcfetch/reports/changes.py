@@ -303,7 +303,11 @@ def _of_row(row: Event, period: Period, unticked: Collection[str]) -> Change:
             row = replace(row, under=[*kept, *rest], opened=kept, shown=(), shared_words="")
     elif not row.is_doubted:
         row = replace(row, opened=[one for one in row.opened if not one.is_doubted])
-    return replace(_of_event(row, period), under=under)
+    change = replace(_of_event(row, period), under=under)
+    if is_feed(row):  # Its box is for this month's row, and not for the offers that it counts.
+        key = f"{change.key}{period.last:%Y%m}"
+        return replace(change, key=key, former_keys=[key, *change.former_keys], topics=())
+    return change
 
 
 def _keys_of_members(row: Event) -> list[str]:

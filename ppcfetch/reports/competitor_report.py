@@ -121,7 +121,7 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
         listed=BIGGEST if brief.is_concise else 2 * BIGGEST,
         with_feeds=brief.is_concise,
     )
-    every = list(map(brief.edits.promote, every))
+    every = [brief.edits.promote(_with_unconfirmed_apart(one)) for one in every]
     unconfirmed = (
         set() if brief.ticked is None else unconfirmed_keys(every).difference(brief.ticked)
     )
@@ -158,11 +158,18 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
     )
 
 
+def _with_unconfirmed_apart(changes: Changes) -> Changes:
+    """Return a rival's changes, where an unconfirmed offer under an act is a row to be ticked."""
+    rows = (*changes.listed, *changes.further)
+    apart = [replace(one, place=row.place) for row in rows for one in row.under if one.is_doubted]
+    return replace(changes, further=[*changes.further, *apart], more=changes.more + len(apart))
+
+
 def _read_ads_of_rows(connection: Connection, changes: Sequence[Changes]) -> Sequence[StoredAd]:
     """Return one ad for each listed launch, move and mention that has one to show."""
-    rows = [row for own in changes for row in own.listed if row.sentence and row.ad_key]
-    ads = read_ads_by_key(connection, {row.ad_key for row in rows if row.ad_key})
-    return [ads[row.ad_key] for row in rows if row.ad_key in ads]
+    keys = [row.ad_key for own in changes for row in own.listed if row.sentence and row.ad_key]
+    ads = read_ads_by_key(connection, set(keys))
+    return [ads[key] for key in keys if key in ads]
 
 
 def _read_facts(

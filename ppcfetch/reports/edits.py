@@ -78,6 +78,7 @@ class Edits:
             replace(one, place=row.place)
             for row in (*changes.listed, *changes.further)
             for one in filter(self._is_edited, row.under)
+            if not one.is_doubted
         )
         return replace(
             changes,
@@ -102,8 +103,15 @@ def parse_edits(typed: Edits) -> Edits:
     wordings = _parse_texts(typed.wordings, MAX_WORDING, long_row)
     if len(wordings) > _MAX_REWORDED:
         raise NotAllowedNow(_("At most {} rows can be reworded.").format(_MAX_REWORDED))
-    _require_few_pins(typed.pins)
+    require_few_pins(typed.pins, _("Pin at most {} offers of {}."))
     return replace(typed, names=_parse_texts(typed.names, MAX_NAME, long_name), wordings=wordings)
+
+
+def require_few_pins(pins: Collection[str], refusal: str) -> None:
+    """Raise NotAllowedNow for a domain with too many pins. `refusal` gets limit and domain."""
+    for domain, count in Counter(map(domain_in, pins)).items():
+        if count > MAX_PINS:
+            raise NotAllowedNow(refusal.format(MAX_PINS, domain))
 
 
 def without_hidden_names(connection: Connection, list_id: int, edits: Edits) -> Edits:
@@ -125,9 +133,3 @@ def _parse_texts(typed: Mapping[str, str], longest: int, refusal: str) -> dict[s
         for key, words in typed.items()
         if (line := parse_line(words, longest, refusal.format(domain_in(key))))
     }
-
-
-def _require_few_pins(pins: Collection[str]) -> None:
-    for domain, count in Counter(map(domain_in, pins)).items():
-        if count > MAX_PINS:
-            raise NotAllowedNow(_("Pin at most {} offers of {}.").format(MAX_PINS, domain))

@@ -14,12 +14,12 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.events.selection import read_ads_by_key
 from ppcfetch.following.roles import Roles
-from ppcfetch.reports.brand_use import read_brand_uses
+from ppcfetch.reports.brand_use import BrandUse, read_brand_uses
 from ppcfetch.reports.choices import Choices, Draft, ReportChoices
-from ppcfetch.reports.edits import Edits, parse_edits
+from ppcfetch.reports.edits import Edits, parse_edits, require_few_pins
 from ppcfetch.reports.links import Link
 from ppcfetch.reports.mention_rows import read_mentions_of_client
-from ppcfetch.reports.period import Period
+from ppcfetch.reports.period import DAY, Period
 from ppcfetch.reports.report import (
     COMPARED,
     Brief,
@@ -29,14 +29,16 @@ from ppcfetch.reports.report import (
     parse_title,
 )
 from ppcfetch.reports.saved_ads import SavedAd
+from ppcfetch.verdicts.names import Likeness, likeness
 from ppcfetch.words import _, number, plural
 from web.http.visitor import require_user, services
 from web.lists.saved_ads import saved_ads
 from web.pages.ad import title_of
-from web.reports.edit_fields import ROW_KEY, edits_in, fields_of
+from web.reports.edit_fields import ROW_KEY, edits_in, fields_of, presets_in
 
 _OFFERED, _TICKED = 100, 12
 """Findings that have a box, and those of them that are ticked at first."""
+_DRAFT_DAYS = 4
 _UNTICKED = 5_000
 """What is remembered as unticked for one client."""
 
@@ -136,7 +138,7 @@ def brief_of(list_id: int, form: MultiDict[str, str]) -> Brief:
         comment=parse_comment(form.get("comment", "")),
         title=parse_title(form.get("title", "")),
         client_name=parse_client_name(form.get("client_name", "")),
-        edits=report_choices().without_hidden_names(list_id, parse_edits(edits_in(form))),
+        edits=_parse_edits(list_id, form),
     )
 
 
@@ -178,7 +180,7 @@ def read_ticks(
         recent = {
             key for key, one in saved.items() if _belongs(one, ads.get(one.key), brief.period)
         }
-        telling = {one.target for one in found[:_TICKED] if one.ads or one.is_other}
+        telling = {one.target for one in found[:_TICKED] if _is_telling(one, brief.client)}
         ticked |= (recent | telling) - left_out
     return Ticks(
         brief=replace(
@@ -216,6 +218,15 @@ def require_same_notes(brief: Brief, form: MultiDict[str, str]) -> None:
         raise NotAllowedNow(_("A note has changed meanwhile. Read it, then create the link again."))
 
 
+def _parse_edits(list_id: int, form: MultiDict[str, str]) -> Edits:
+    edits, before = parse_edits(edits_in(form)), presets_in(form).pins
+    if edits.pins - before:
+        since = report_choices().presets(list_id, require_user().id).pins - before
+        refusal = _("With a colleague’s new pins, that is more than {} of {}. Reload the page.")
+        require_few_pins(edits.pins | since, refusal)
+    return report_choices().without_hidden_names(list_id, edits)
+
+
 def _earlier_choices(list_id: int) -> Sequence[Choices]:
     """Return the person's choices for a list as they were before this request."""
     read: dict[int, Sequence[Choices]] = g.setdefault("report_choices", {})
@@ -225,13 +236,25 @@ def _earlier_choices(list_id: int) -> Sequence[Choices]:
 
 
 def _is_about(form: MultiDict[str, str], client: DomainName, period: Period) -> bool:
-    days = str(period.first), str(period.last)
-    return form["client"] in {client.name, client.unicode} and (form["from"], form["to"]) == days
+    """The last 30 days move on overnight, so a draft of them lasts a few days longer."""
+    is_month = period.first.day == period.after.day == 1
+    shifts = [n * DAY for n in range(1 if is_month else _DRAFT_DAYS + 1)]
+    return (
+        form["client"] in {client.name, client.unicode}
+        and form["from"] in {str(period.first + one) for one in shifts}
+        and form["to"] in {str(period.last + one) for one in shifts}
+    )
 
 
 def _suggested_name(client: str, clients: Sequence[DomainName]) -> str:
     known = next((one for one in clients if client in {one.name, one.unicode}), None)
     return report_choices().suggest_name(known) if known else ""
+
+
+def _is_telling(use: BrandUse, client: DomainName) -> bool:
+    """A new account that has the client's name and pays for its site may well be its own."""
+    may_be_own = use.to_client and likeness(use.name, client) >= Likeness.BEGINS
+    return use.is_other or (use.ads > 0 and not may_be_own)
 
 
 def _belongs(saved: SavedAd, stored: StoredAd | None, period: Period) -> bool:

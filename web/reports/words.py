@@ -27,6 +27,8 @@ from web.rendering.activity_chart import TimeAxis
 from web.rendering.facts import ShownFacts, show_facts, sum_up_rivals
 
 _QUOTED = 50
+_LONG = 190
+"""Characters of a first sentence: about two lines."""
 _STEADY = 0.2
 """A larger change in a rival's running ads makes no quiet period."""
 _NAMED = 3
@@ -45,6 +47,9 @@ def words_of(report: CompetitorReport) -> Mapping[str, object]:
         "report_title": brief.title or usual.format(names[client.name]),
         "names": names,
         "facts": facts,
+        "shops": sorted(
+            report.shops, key=lambda one: [client, *facts, one.domain].index(one.domain)
+        ),
         "idle": {domain for domain, one in report.facts.items() if one.running_ads == 0},
         "chapters": {one: busy.get(one) for one in (*busy, *report.facts) if one != client},
         "uncounted": _uncounted(report),
@@ -86,7 +91,7 @@ def _is_ending(row: Change) -> bool:
 def _axis(report: CompetitorReport, today: date) -> TimeAxis:
     """Return the year up to the period's end, without the months before anybody's first ad."""
     period = report.brief.period
-    last, firsts = min(period.last, today - DAY), [period.charted.first]
+    last, firsts = min(period.last, today - DAY), [period.first - DAY]
     for facts in report.facts.values():
         firsts += [act.day for act in facts.acts]
         for levels in facts.activity.levels.values():
@@ -123,6 +128,8 @@ def _summary(report: CompetitorReport) -> Sequence[str]:
 def _tell(row: Change, rival: str) -> str:
     if row.kind is ChangeKind.TAKEDOWN:
         return _("The ads of {} were removed from Google’s public archive.").format(isolate(rival))
+    if row.under and len(row.sentence) > _LONG:  # The rival's chapter has the further clauses.
+        return f"{replace(row.line, rest=row.line.rest.partition(';')[0])}."
     return row.sentence or f"{row.line}."
 
 
@@ -135,7 +142,8 @@ def _without_changes(report: CompetitorReport) -> list[str]:
     changes = [facts.change for one in rivals if (facts := report.facts.get(one.domain))]
     is_known = all(one.is_read for one in rivals) and len(changes) == len(rivals) > 0
     is_steady = all(one and abs(one.difference) <= _STEADY * one.before for one in changes)
-    if is_known and is_steady and not (report.choices or report.more_shops or report.is_unfinished):
+    has_gaps = report.choices or report.more_shops or report.is_unfinished
+    if report.brief.is_concise and is_known and is_steady and not has_gaps:
         quiet = _("Your rivals held steady: we saw no major change in their ads, prices or offers.")
         return [quiet, _in_figures(report)]
     return [_in_figures(report)]

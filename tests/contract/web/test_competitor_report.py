@@ -133,6 +133,13 @@ def test_a_link_has_only_what_was_ticked_when_it_was_made(site, ada):
     assert not re.search(f"Watch|{RIVAL}", client.get(link).text)
 
 
+def test_a_new_account_with_the_clients_name_is_offered_but_not_ticked(site, ada):
+    site.run("UPDATE advertisers SET name = 'Fir Outdoor' WHERE advertiser_id = :id", id=STRANGER)
+
+    assert "Fir Outdoor 1 ad" in texts(ada, FORM, "#choices label")
+    assert texts(ada, FORM, ".uses b") == ["oak Ltd"]
+
+
 def test_an_unticked_rival_takes_its_saved_ads_along(site, ada):
     save(ada, SALE, "Watch this")
 

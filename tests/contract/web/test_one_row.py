@@ -12,7 +12,7 @@ from tests.contract.activity.rival import days
 from tests.contract.events.events_rig import SHOES
 from tests.contract.web import test_acts
 from tests.contract.web.test_acts import next_notice, read_everywhere
-from tests.contract.web.test_competitor_report import link_of
+from tests.contract.web.test_competitor_report import FORM, link_of, row_key
 from tests.contract.web.test_every_kind import OAK, PLACES
 from tests.contract.web.test_offers import texts
 from tests.support.site import ADA
@@ -153,8 +153,31 @@ def test_edits_follow_an_offer_under_its_launch(site, ada, rival):
     link = link_of(ada, without={sandals}, lead=boots, **{f"words:{boots}": "Cheap boots."})
 
     assert texts(site.visitor(), link, ".lead") == ["Cheap boots."]
-    assert "launched 18 text ads" in site.visitor().get(link).text
+    assert "launched 18 text ads" in texts(site.visitor(), link, ".changes")[0]
     assert "Sandals" not in site.visitor().get(link).text
+
+
+def test_an_unconfirmed_offer_under_a_launch_can_be_ticked(site, ada, rival):
+    play(rival, ("40% Off Sandals", -5, 0, 18), among=10)
+    site.run("UPDATE events SET is_doubted = is_offer")
+    key = row_key(ada.get(FORM), "launched an offer")
+
+    assert "Sandals" not in texts(site.visitor(), link_of(ada), ".changes")[0]
+    assert "Sandals”†" in texts(site.visitor(), link_of(ada, confirmed=key), ".changes")[0]
+
+
+def test_the_box_of_many_price_changes_leaves_the_table_alone(site, ada, rival):
+    old = [(f"{name} Sofas From £{500 + 10 * n}", -90, -6, 1) for n, name in enumerate(NAMES)]
+    new = [(f"{name} Sofas From £{401 + 8 * n}", -5, 0, 1) for n, name in enumerate(NAMES)]
+    play(rival, *old, *new, among=50)
+    table, [row] = texts(ada, FORM, "#offers"), reported(rival)
+
+    link = link_of(ada, without={row.key})
+
+    assert "12 price" in row.sentence
+    assert texts(site.visitor(), link, ".changes, #offers") == table
+    site.run("UPDATE reports SET edits = NULL")  # as earlier releases stored it
+    assert "held steady" not in site.visitor().get(link).text
 
 
 def test_a_launch_of_videos_takes_no_offer_of_a_text_ad(rival):

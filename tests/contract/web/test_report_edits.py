@@ -4,9 +4,11 @@ import pytest
 from bs4 import BeautifulSoup
 
 from ppcfetch.audit import Action, OperatorAction
+from ppcfetch.days import archive_today
 from ppcfetch.events.rules_upgrade import queue_outdated
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.reports.edits import MAX_NAME, MAX_PINS, MAX_WORDING
+from ppcfetch.reports.period import DAY
 from tests.contract.web.test_competitor_report import FORM, OAK, link_of, press, row_key
 from tests.contract.web.test_current_offers import SHOP, row_of, store_shop
 from tests.contract.web.test_offers import GONE, RIVAL, store_agency, texts
@@ -110,7 +112,26 @@ def test_edits_wait_while_their_rival_is_unticked_and_reach_no_link(site, ada):
     page = press(ada, ada.get(FORM), "Show report", without={RIVAL}, **edits(ada.get(FORM)))
 
     assert "Sons" not in site.visitor().get(link_of(ada, page)).text
-    assert WORDS in select(press(ada, page, "Show report", rival=RIVAL), "#changes")[0].text
+    assert WORDS in select(press(ada, page, "Show report", rival=RIVAL), ".lead")[0].text
+
+
+def test_a_draft_waits_over_a_weekend_but_not_for_the_next_report(ada):
+    def days(ago):
+        last = archive_today() - ago * DAY
+        return f"{last - 20 * DAY}/{last}"
+
+    press(ada, ada.get(FORM), "Show report", period=days(5), comment="Hold", **edits(ada.get(FORM)))
+
+    assert texts(ada, f"{FORM}?period={days(1)}", ".lead, .remark") == [WORDS, "Hold"]
+    assert not {WORDS, "Hold"} & {*texts(ada, f"{FORM}?period={days(0)}", ".lead, .remark")}
+
+
+def test_two_editors_together_cannot_pin_too_much(site, ada):
+    page, pins = ada.get(FORM), [f"{RIVAL}/running{900 + n}" for n in range(MAX_PINS)]
+    site.run("INSERT INTO report_presets VALUES (5, :rival, '', :pins)", rival=RIVAL, pins=pins)
+
+    assert "colleague’s new pins" in press(ada, page, "Show report", pinned=pins[0] + "0").text
+    assert len(select(ada.get(FORM), "[name=pinned][checked]")) == MAX_PINS
 
 
 def test_typed_words_have_limits(ada):

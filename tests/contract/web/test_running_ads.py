@@ -67,10 +67,10 @@ def test_a_page_opens_with_its_year_and_a_mark_leads_to_its_ads(ada):
 
 
 def test_every_rival_has_the_same_facts_in_the_list_and_the_report(site, ada):
-    stop, check = (day(archive_day(ago(days))) for days in (18, 60))
+    check = day(archive_day(ago(60)))
     facts = {
         "53 running ads, up from 28. Started 25 video ads.",
-        f"No running ads, down from about 28. Google’s public archive shows no ad since {stop}.",
+        "No running ads, down from about 28.",
         f"9 running ads on {check}, when we last looked.",
     }
     link = link_of(ada)
