@@ -255,14 +255,14 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         _("Now says"),
         _("{who} now says {what}"),
         _NEW,
-        size=0.15,
+        size=0.2,
     ),
     MoveKind.ALSO_ADVERTISED: NewsKind(
         Weight.CHANGED,
         _("Also advertised"),
         _("{who} now also advertises {what}"),
         _NEW,
-        size=0.15,
+        size=0.2,
         step=_("also advertised {what}"),
     ),
     MoveKind.OFFER_SPREAD: NewsKind(
@@ -273,7 +273,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         size=0.1,
     ),
     MoveKind.NEW_AMOUNT: NewsKind(
-        Weight.NEW_WORDING, _("New amount"), _("{who} now says {what}"), _NEW, size=0.08
+        Weight.NEW_WORDING, _("New amount"), _("{who} now says {what}"), _NEW, size=0.05
     ),
     MoveKind.NEW_PHRASE: NewsKind(
         Weight.NEW_WORDING,

@@ -52,6 +52,17 @@ def cover_of(event: Event) -> Cover | None:
     return Cover(event.id, *days_of_ads(event.kind, event.day, event.act), is_fall, only_ads)
 
 
+def without_launching_accounts(events: list[Event]) -> list[Event]:
+    """Return the events, without the arrival of the account that launched a rival's first ads."""
+    first = {(one.domain, one.advertiser_id) for one in events if one.act and not one.act.before}
+
+    def has_launched(event: Event) -> bool:
+        is_new = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is None
+        return is_new and event.is_at_rival and (event.domain, event.advertiser_id) in first
+
+    return [one for one in events if not has_launched(one)] if first else events
+
+
 def fold_stops(rows: Sequence[Event]) -> list[Event]:
     """Return the rows, with a stop as a part of the takedown that has followed it."""
     stops = {one.domain: one for one in rows if one.kind is Kind.ADS_STOPPED and not one.resumed_on}

@@ -171,7 +171,8 @@ def _evidence(event: Event) -> str:
     quoted = [
         f"“{isolate(one)}”"
         for one in headlines
-        if one and one != shared and not any(one in other or other in one for other in told)
+        if one not in {"", shared, event.brand}
+        and not any(one in other or other in one for other in told)
     ]
     if shared:
         return _("Most say “{}”").format(isolate(shared))

@@ -20,7 +20,7 @@ from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import OPENED
 from ppcfetch.events.selection import read_events_by_id
 from ppcfetch.news_kinds import NEWS, MoveKind, Weight
-from ppcfetch.phrases.moves import LEAST_REACH, MANY, PERK_SIZE, PRICE_MOVES, UNDIRECTED
+from ppcfetch.phrases.moves import CAPPED, LEAST_REACH, MANY, PERK_SIZE, PRICE_MOVES, UNDIRECTED
 from ppcfetch.verdicts.accounts import read_owners
 
 # An end is stored under the day on which it became known, and belongs to the day last shown.
@@ -74,7 +74,7 @@ CROSS JOIN LATERAL (
             CASE WHEN away_since IS NOT NULL THEN date 'epoch' - away_since
                 WHEN old_topic IS NULL THEN coalesce(family, topic) ELSE topic END AS deed,
             share * CASE WHEN is_perk THEN least(fixed_size, {PERK_SIZE})
-                WHEN kind = '{MoveKind.PRICE_RESTORED}' THEN least(fixed_size, size)
+                WHEN kind = ANY(CAST(:capped AS text[])) THEN least(fixed_size, size)
                 ELSE least(1, coalesce(size, fixed_size)) END AS reach,
             CASE WHEN old_topic IS NULL OR kind = '{MoveKind.ALSO_ADVERTISED}' THEN (
                 SELECT max(act_id) FROM jsonb_to_recordset(covers) AS cover (
@@ -216,5 +216,6 @@ def _kinds() -> Mapping[str, object]:
     return {
         "sizes": msgspec.json.encode({kind: NEWS[kind].size for kind in MoveKind}).decode(),
         "major": [kind.value for kind in MoveKind if NEWS[kind].weight < Weight.OTHER],
+        "capped": list(map(str, CAPPED)),
         "of_prices": list(map(str, PRICE_MOVES | UNDIRECTED)),
     }

@@ -35,6 +35,10 @@ class BrandFinding(Protocol):
         """The words of an ad, if the sentence ends with them."""
 
     @property
+    def is_ordinary_word(self) -> bool:
+        """Whether the brand's name is probably meant as a plain word."""
+
+    @property
     def path(self) -> str:
         """The page with the evidence."""
 
@@ -118,7 +122,7 @@ class Event:
     is_at_rival: bool = False
     """Whether the viewer follows the domain only as a rival; see `with_clients`."""
     is_clients_move: bool = False
-    """Whether a client that has rivals made the move, so that the viewer knows of it already."""
+    """Whether a client that has rivals made the move or launch, which the viewer knows of."""
     opened: Sequence["Event"] = ()
     """The first of the `parts` or of those `under` it. Only `with_details` fills in these."""
 

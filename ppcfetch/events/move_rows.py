@@ -3,7 +3,9 @@
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from datetime import date
 
+from ppcfetch.days import RECENT
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
 from ppcfetch.events.reach import has_little_reach, reach_of
@@ -14,7 +16,7 @@ from ppcfetch.phrases.moves import MANY, Move, MoveKind
 def fold_wordings(events: Sequence[Event]) -> Iterator[Event]:
     """Yield the events, with one row for the same story in several wordings."""
     changes, rows = number_changes(events), defaultdict[Hashable, list[Event]](list)
-    for event in join_steps(events):
+    for event in join_steps(_without_known_spreads(events)):
         move, steps = event.move, event.steps or (event,)
         if move is None or event.parts:
             yield event
@@ -76,6 +78,25 @@ def biggest_first(moves: Iterable[Event]) -> list[Event]:
         return is_minor, one.is_doubted, -reach_of(one), -one.ads, one.id
 
     return sorted(moves, key=order)
+
+
+def _without_known_spreads(events: Sequence[Event]) -> Sequence[Event]:
+    """Return the events, without an offer's spread if the offer's own row counts those ads."""
+    spreads = [one for one in events if one.move and one.move.kind is MoveKind.OFFER_SPREAD]
+    if not spreads:
+        return events
+    begun = {
+        (one.domain, one.move.topic): one.day
+        for one in events
+        if one.move and one.move.level and one.move.kind is not MoveKind.OFFER_SPREAD
+        if not has_little_reach(one)
+    }
+    known = {
+        one.id
+        for one in spreads
+        if one.move and abs(one.day - begun.get((one.domain, one.move.topic), date.min)) <= RECENT
+    }
+    return [one for one in events if one.id not in known]
 
 
 def _as_one_row(members: Sequence[Event]) -> Event:

@@ -72,15 +72,23 @@ def with_folded(line: Line, row: Event) -> Line:
         label = plural(count, "{} offer ended with it", "{} offers ended with it")
     else:
         label = plural(count, "{} new offer or message", "{} new offers and messages")
-    # A quotation appears once in a row.
-    is_first_quoted = bool(biggest_under(row)) or (row.move is not None and not is_feed(row))
-    folded = [_member(one, row) for one in row.opened[is_first_quoted:]]
+    folded = [_member(one, row) for one in row.opened[_count_quoted(row) :]]
     return replace(
         line,
         folded_label=label if folded else "",
         folded=folded,
         more_folded=count - len(row.opened),
     )
+
+
+def _count_quoted(row: Event) -> int:
+    """Return how many of a row's first members its sentence quotes, so that none comes twice."""
+    if row.move is None:
+        return int(bool(biggest_under(row)))
+    if is_feed(row):
+        return int(not (is_minor(row) or row.opened[0].is_doubted))
+    is_only_counted = row.old_phrase and row.count > 1 + _QUOTED
+    return 1 + _QUOTED if row.is_offer and not is_only_counted else 1
 
 
 def _member(member: Event, row: Event) -> str:
@@ -250,7 +258,7 @@ def _others(event: Event) -> str:
         return _(", such as {}").format(_quoted(event.phrase))
     if not event.variants:
         return ""
-    if event.is_offer and event.old_phrase:
+    if event.is_offer and _count_quoted(event) == 1:
         return plural(
             event.count - 1, "; the same in {} other wording", "; the same in {} other wordings"
         )
@@ -267,7 +275,7 @@ def _others(event: Event) -> str:
 
 
 def _biggest_change(feed: Event) -> str:
-    if is_minor(feed) or not feed.opened or feed.opened[0].is_doubted:
+    if not (feed.opened and _count_quoted(feed)):
         return _(", each small or in few of its ads")
     first = replace(feed.opened[0], brand=_("it"))
     return _("; for example, {}").format(describe_move(first, first.day).sentence)
@@ -282,7 +290,14 @@ def _further_quotes(event: Event) -> str:
     ]
     if more := event.count - 1 - len(first):
         quotes.append(_("{} more").format(number(more)))
-    return _("; also {}").format(format_list(quotes, locale=LOCALE)) if quotes else ""
+    words = _("; also {}")
+    if event.old_phrase:
+        words = plural(
+            len(quotes),
+            "; the same in {} other wording: {{}}",
+            "; the same in {} other wordings: {{}}",
+        )
+    return words.format(format_list(quotes, locale=LOCALE)) if quotes else ""
 
 
 def _slots(phrase: str, variants: Iterable[str]) -> Sequence[str]:

@@ -8,7 +8,12 @@ from typing import TypeVar
 
 from ppcfetch.days import ACTIVE
 from ppcfetch.domain_name import DomainName
-from ppcfetch.events.act_rows import fold_returns, fold_stops, put_under_acts
+from ppcfetch.events.act_rows import (
+    fold_returns,
+    fold_stops,
+    put_under_acts,
+    without_launching_accounts,
+)
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
 from ppcfetch.events.move_rows import fold_earlier_phrases, fold_price_feeds, fold_wordings
@@ -45,8 +50,10 @@ def weigh(event: Event) -> Weight:
 
 def is_minor(event: Event) -> bool:
     """Return whether a row has little reach, is doubtful, or is a reseller's or a client's."""
+    if event.finding:
+        return event.finding.is_ordinary_word
     if event.move is None:
-        return _is_bookkeeping(event)
+        return event.is_clients_move or _is_bookkeeping(event)
     is_of_interest = event.is_owners and not event.is_clients_move
     return event.move.is_minor or not is_of_interest or has_little_reach(event)
 
@@ -121,6 +128,7 @@ def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
     Merge before `selection.with_details`, and only once.
     """
     events = fold_returns(list(events))
+    events = without_launching_accounts(events) if folds_moves else events
     latest_first = sorted(_merge_returns(events), key=lambda one: (one.day, one.id), reverse=True)
     groups: dict[tuple[str, str | None], list[Event]] = defaultdict(list)
     merged = []

@@ -9,6 +9,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.database.reading import planned_once
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
+from ppcfetch.events.kinds import Kind
 from ppcfetch.events.ranking import is_routine, with_clients
 from ppcfetch.following.scope import in_inbox_of, listed_for
 
@@ -68,10 +69,17 @@ def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) ->
     """Return events so that they are ranked with the person's clients before their rivals."""
     told = {one.domain for one in events if one.move or not is_routine(one)}
     rivals = read_rivals(connection, user_id, [*told]) if told else frozenset()
-    moved = [one.name for one in {one.domain for one in events if one.move} - rivals]
+    moved = [one.name for one in {one.domain for one in events if _is_planned(one)} - rivals]
     values = {"user": user_id, "domains": moved}
     clients = set(connection.scalars(_WITH_RIVALS, values)) if moved else ()
     return [
-        replace(one, is_clients_move=True) if one.move and one.domain.name in clients else one
+        replace(one, is_clients_move=True)
+        if one.domain.name in clients and _is_planned(one)
+        else one
         for one in with_clients(events, rivals)
     ]
+
+
+def _is_planned(event: Event) -> bool:
+    """Return whether a client does such a thing on purpose. A stop may be an accident."""
+    return event.move is not None or event.kind in {Kind.ADS_LAUNCHED, Kind.FORMAT_NEW}

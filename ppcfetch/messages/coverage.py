@@ -29,6 +29,8 @@ class Coverage:
     """By name, since when each of them could not be checked completely."""
     unread: Sequence[str] = ()
     """The names of those without news so far, whose ads were checked but are not all read."""
+    has_lesser: bool = False
+    """Whether some domains are not named because they have only minor changes or new ads."""
 
     @property
     def newly_failing(self) -> Sequence[str]:
@@ -54,7 +56,7 @@ class Coverage:
         count = self.quiet_domains
         if self.quiet_advertisers:
             yield _("Nothing is new for {}.").format(count_followed(count, self.quiet_advertisers))
-        elif count and (self.failing or self.unread):
+        elif count and (self.failing or self.unread or self.has_lesser):
             yield plural(
                 count, "Nothing new on {} other domain.", "Nothing new on {} other domains."
             )

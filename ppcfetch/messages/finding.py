@@ -204,9 +204,7 @@ class _Draft:
         list_id = self._subscription.choice.list_id
         found += read_mention_events(self._connection, self._viewer, self._span, list_id)
         news = merge(with_roles(self._connection, self._viewer, found))
-        named = {
-            (one.domain, one.advertiser_id) for one in news if not (is_routine(one) or one.act)
-        }
+        named = {(one.domain, one.advertiser_id) for one in news if is_update(one) and not one.act}
         standing = rank(
             standing_event(domain, payer, self.now)
             for domain, payers in self._standing.items()
@@ -321,12 +319,14 @@ class _Draft:
             self._items or self._watches.sentences
         ):
             return coverage  # It is about the latest checks, not about a period.
+        updated = {one.event.domain for one in self._items if is_update(one.event)}
         return replace(
             coverage,
             quiet_domains=domains.total - len(others) - advertisers,
             quiet_advertisers=advertisers,
             unchecked=sorted(titles[domain] for domain in unchecked),
             unread=sorted(titles[domain] for domain in unread),
+            has_lesser=not updated.issuperset(self._told_domains),
         )
 
     @cached_property

@@ -43,6 +43,8 @@ from ppcfetch.messages.notice import (
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _, number, plain, plural, with_one_full_stop
 
+_SUBJECT = 155
+"""The characters of a subject before its count, which must not be cut off."""
 _SUSPECTED = {Verdict.OTHER, None}
 _KEYWORD = re.compile(r"\{keyword:([^{}]*)\}", re.IGNORECASE)
 """Google's placeholder for a search term, with the words that it shows by default."""
@@ -196,8 +198,9 @@ def _is_first_report(item: Item) -> bool:
 def _subject(item: Item) -> str:
     news = _news(item)
     words = _about(item, replace(news, rest=_rest_of_subject(item)))
-    words += _(" (unconfirmed)") if item.line.is_doubted else ""
-    return f"[{isolate(item.list_name)}] {words}" if item.list_name else words
+    words = f"[{isolate(item.list_name)}] {words}" if item.list_name else words
+    words = words if len(words) <= _SUBJECT else f"{words[:_SUBJECT]}…"
+    return words + (_(" (unconfirmed)") if item.line.is_doubted else "")
 
 
 def _rest_of_subject(item: Item) -> str:
@@ -205,6 +208,8 @@ def _rest_of_subject(item: Item) -> str:
     event = item.event
     if biggest := biggest_under(event):
         return _(", with “{}”").format(isolate(biggest.phrase))
+    if event.old_phrase and event.count > 1 and not event.steps:
+        return plural(event.count - 1, " and {} other wording", " and {} other wordings")
     is_whole = event.act or (event.move and not event.steps) or not item.line.is_sentence
     return "" if is_whole else item.line.rest
 

@@ -39,6 +39,8 @@ REPLACING = frozenset({MoveKind.OFFER_CHANGED, *(one for one in _LEVELS if _LEVE
 
 LEAST_REACH = 0.005
 """A row with less is minor. That is a cut of 10% in one ad of 20, or anything in one ad of 220."""
+CAPPED = UNDIRECTED | {MoveKind.PRICE_RESTORED}
+"""These have at most their fixed size: two amounts may be of two products, or a cut just ends."""
 PERK_SIZE = 0.05
 """Something free, such as delivery, ranks like a cut by this share."""
 
@@ -103,8 +105,7 @@ def size_for_reach(move: Move) -> float:
     fixed = NEWS[move.kind].size
     if move.is_perk:
         return min(fixed, PERK_SIZE)
-    # The end of a temporary cut is no bigger than the end of any offer.
-    return min(move.size or fixed, fixed if move.kind is MoveKind.PRICE_RESTORED else 1)
+    return min(move.size or fixed, fixed if move.kind in CAPPED else 1)
 
 
 def weigh_move(move: Move) -> float:

@@ -32,6 +32,7 @@ from ppcfetch.phrases.misreadings import credibility, is_misread
 from ppcfetch.phrases.moves import MANY, REPLACING, SMALL, UNDIRECTED, MoveKind
 from ppcfetch.phrases.offer_keys import ANY_SALE, benefit_numbers, mentioned_numbers, wording_number
 from ppcfetch.phrases.phrase import Phrase, terms_of
+from ppcfetch.phrases.shares import find_outgrown
 from ppcfetch.prices.terms import AmountRole
 
 _DAY = timedelta(days=1)
@@ -61,6 +62,8 @@ class OfferJudge:
                 found.append(change)
                 told |= ads
                 together -= ads
+        if not found and (spread := find_outgrown(history, self._found, day, shown)):
+            return [spread]
         unended = [one for one in earlier if not self._found.has_ended(one, day)]
         if found or not (launch := find_launch(history, day, shown, unended)):
             return found

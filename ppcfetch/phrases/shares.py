@@ -4,10 +4,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date, timedelta
 
-from ppcfetch.days import LAG, RECENT
-from ppcfetch.phrases.findings import Finding
+from ppcfetch.days import ACTIVE, LAG, RECENT
+from ppcfetch.phrases.findings import Finding, Findings, finding_of
 from ppcfetch.phrases.history import SAMPLE, History, Sighting, last_seen
-from ppcfetch.phrases.moves import REPLACING
+from ppcfetch.phrases.moves import LEAST_REACH, REPLACING, MoveKind, size_for_reach, weigh_move
 from ppcfetch.phrases.offer_keys import variant_number
 
 _DAY = timedelta(days=1)
@@ -20,8 +20,7 @@ def widen_share(history: History, finding: Finding, shown: Sequence[Sighting], b
     ads = len({one.ad for one, _ in shown if one.first_day <= day <= one.last_day + _DAY})
     if finding.event_id and ads >= SAMPLE:  # Of the ads that were judged before, few are loaded.
         ads = max(ads, finding.ads)
-    # The archive lists some running ads late, so the count of the last days is too low.
-    running = max(1, ads, *(history.count_ads("", one) for one in (day, day - LAG)))
+    running = max(ads, _count_running(history, day))
     finding.move = replace(finding.move, share=max(round(ads / running, 6), finding.move.share))
 
 
@@ -34,3 +33,24 @@ def widen_share_by_old_ads(history: History, change: Finding) -> None:
     shown = history.sightings.get(variant_number(history.phrases[move.old_phrase_id]), ())
     if replaced := [one for one in shown if first <= one.version.last_day <= last]:
         widen_share(history, change, replaced, change.day - _DAY)
+
+
+def find_outgrown(
+    history: History, found: Findings, day: date, shown: Sequence[Sighting]
+) -> Finding | None:
+    """Return the spread of an offer that began in too few ads for a notification."""
+    offer = shown[0].phrase
+    begun = found.changes_to(offer.topic, offer.advertiser_id, day - ACTIVE)
+    is_stored = begun and all(one.event_id and one.day < day for one in begun)
+    if not is_stored or sum(weigh_move(one.move) for one in begun) >= LEAST_REACH:
+        return None
+    size, ads = size_for_reach(begun[0].move), history.count_showing(offer, day)
+    has_doubled = ads >= 2 * history.count_showing(offer, day - RECENT)
+    if has_doubled and size * ads >= LEAST_REACH * _count_running(history, day):
+        return finding_of(MoveKind.OFFER_SPREAD, day, shown, size=size)
+    return None
+
+
+def _count_running(history: History, day: date) -> int:
+    """The archive lists some running ads late, so the count of the last days is too low."""
+    return max(1, *(history.count_ads("", one) for one in (day, day - LAG)))

@@ -31,7 +31,7 @@ def pages_of(site, size, seen=0, **more):
     for limiter in site.app.extensions["limiter"]:
         limiter.enabled = False
     return site.signed_in(), {
-        "inbox": ("/", "New advertiser"),
+        "inbox": ("/", "new advertiser"),
         "own feed": (f"/watch/{site.services.visits.read(ADA.id).feed}.json", "New advertiser"),
         "public feed": (f"/domains/shop{size}x6.example/new.json", "New advertiser"),
         "another page": ("/privacy", "to decide"),

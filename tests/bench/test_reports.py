@@ -62,7 +62,7 @@ INSERT INTO events (
 SELECT domain, 'wording_new', advertiser_id, day, day, 1, ARRAY[creative_id], fetch_id,
     day > current_date - 7, is_offer, jsonb_build_object(
         'kind', CASE WHEN is_offer THEN 'new_offer' ELSE 'new_phrase' END,
-        'phrase_id', phrase_id, 'topic', topic
+        'phrase_id', phrase_id, 'topic', topic, 'share', 0.1
     )
 FROM (
     SELECT domain, shown.*, id AS phrase_id, topic, terms IS NOT NULL AS is_offer,

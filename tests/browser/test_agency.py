@@ -144,15 +144,15 @@ def test_a_month_of_changes_is_in_the_inbox_the_mails_and_the_reports(window, ma
     monday_comes(market, box, week=2)
     news = [
         ("Tern Boots", "launched an offer", SALE),
-        ("Dunlin Tea", "New advertiser", STRANGER),
-        ("Avocet Bikes", "New advertiser", RIVALS_AFFILIATE),
+        ("Dunlin Tea", "new advertiser", STRANGER),
+        ("Avocet Bikes", "new advertiser", RIVALS_AFFILIATE),
     ]
     for one, email in ((ann, ANN), (ben, BEN)):
         read_week(one, box, email, news=news, asked=STRANGER)
     ben.mark(STRANGER, "Somebody else")
     for one in (ann, ben):
         one.press("Mark as read")
-        one.see("Nothing to decide")
+        assert one.page.locator("#decide").count() == 0
 
     market.stop("heron-pans.example", OLD_PRICE)
     market.start("heron-pans.example", NEW_PRICE)
@@ -161,9 +161,9 @@ def test_a_month_of_changes_is_in_the_inbox_the_mails_and_the_reports(window, ma
     market.go_to(last_month(2, 3))
     monday_comes(market, box, week=3)
     news = [
-        ("Tern Boots", "Brand used", BRAND_USER),
+        ("Tern Boots", " uses “", BRAND_USER),
         ("Dunlin Tea", "£39", "£29"),
-        ("Avocet Bikes", "Takedown", TAKEN_DOWN),
+        ("Avocet Bikes", "takedown", TAKEN_DOWN),
     ]
     for one, email in ((ann, ANN), (ben, BEN)):
         read_week(one, box, email, news=news, asked=None)  # The brand's user is a listed rival.
@@ -173,7 +173,7 @@ def test_a_month_of_changes_is_in_the_inbox_the_mails_and_the_reports(window, ma
     reported = {
         "Tern Boots": (SALE, BRAND_USER, BRAND_AD),
         "Dunlin Tea": (" cut ", "from £39 to £29", STRANGER),
-        "Avocet Bikes": ("Takedown", TAKEN_DOWN),
+        "Avocet Bikes": ("takedown", TAKEN_DOWN),
     }
     client = window()
     for name, words in reported.items():

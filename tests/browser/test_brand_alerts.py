@@ -104,7 +104,7 @@ def test_a_brands_domain_leads_to_suspects_a_message_and_evidence(window, plant,
         ask(f"{plant.archive}/_emulator/ads", method="POST", json=new).raise_for_status()
     two_days_pass(plant)
     [mail] = next_mails(plant, box)
-    assert mail["Subject"].startswith(f"Brand used: {ITS_PAYER} uses “Bluebird” in 1 new ad")
+    assert mail["Subject"].startswith(f"{ITS_PAYER} uses “Bluebird” in 1 new ad")
     assert HEADLINE in text_of(mail)
     assert NAMESAKE not in text_of(mail)
 

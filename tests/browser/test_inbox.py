@@ -122,9 +122,9 @@ def test_three_watches_and_one_step_bring_the_news_of_a_week(window, plant, chat
     page.goto("/")
     [(_name, notification)] = chat.received
     rows = page.get_by_role("region", name="Watched domains").get_by_role("listitem")
-    expect(rows.filter(has_text=NEWCOMER)).to_contain_text("New advertiser")
+    expect(rows.filter(has_text=NEWCOMER)).to_contain_text("new advertiser")
     expect(rows.filter(has_text=WORDING)).to_contain_text("has a new message")
-    expect(page.get_by_role("region", name="Nothing to decide")).to_be_visible()
+    expect(page.locator("#decide")).to_have_count(0)
     assert NEWCOMER in notification["text"]
     assert WORDING in notification["text"]
 

@@ -98,5 +98,5 @@ def test_table_file_and_first_message_name_the_new_advertiser_of_the_demo_domain
     assert "Summit" in newcomer
     assert newcomer in ann.get(address).select_one("tbody").text
     assert newcomer in ann.client.get(f"{address}/domains.csv").text
-    assert f"] Not reviewed: {newcomer} ({domain})" in box.mails[0]["Subject"]
+    assert f"] {newcomer} runs " in box.mails[0]["Subject"]
     assert newcomer in " ".join(box.mails[0].get_body("plain").get_content().split())

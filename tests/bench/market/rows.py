@@ -26,7 +26,7 @@ _DIRECTIONS = {
     Direction.PRICE_DOWN: r"[Pp]rice cut|(?i:lower) price|\bcut\b",
 }
 _ALSO = re.compile(r"; the same goes for (.*?)(?:(?: and )?\d+ more(?: offers?)?)?\.?†?$")
-_QUOTED_TOO = re.compile(r"; also (?=“|\d+ more).*")
+_QUOTED_TOO = re.compile(r"; (?:also (?=“|\d+ more)|the same in \d+ other).*")
 _DATES = re.compile(rf" \((?:since|until) {_DAY}\)")
 _STORY = re.compile(
     rf"(?: on {_DAY})?, then (?P<steps>.*)"
@@ -93,8 +93,44 @@ def rows_of_report(page, rivals, *, are_folded=False):
         if element.tag == "h3":
             rival = next((one for one in rivals if one in _text(element)), rival)
         elif rival:
-            rows += rows_in(rival, _text(element))
+            rows += _rows_of_item(rival, element)
     return rows
+
+
+def rows_behind_mail(page, rivals):
+    """Return the updates that an e-mail only counts: the smaller ones, and those under a launch."""
+    rows = []
+    for item in html.fromstring(page).xpath("//ul[@class='inbox-events']/li[p[@class='move']]"):
+        fold, name = item.xpath("string(../../summary)"), item.text_content().split()[0].lower()
+        rival = next((one for one in rivals if one.startswith(name)), None)
+        if rival and "smaller" in fold:
+            rows += _rows_of_item(rival, item)
+        elif rival and not fold:
+            rows += _rows_under_launch(rival, item)
+    return rows
+
+
+def _rows_under_launch(rival, item):
+    members = map(_text, item.xpath(".//details[contains(summary, 'new offer')]/div"))
+    return [Row(rival, one, one) for one in members]
+
+
+def _rows_of_item(rival, item):
+    under = _rows_under_launch(rival, item)
+    for members in item.xpath(".//details"):
+        members.drop_tree()
+    return rows_in(rival, _text(item)) + under
+
+
+def rows_of_week(told, day, rivals):
+    """Return the updates of an e-mail, whether it quotes them or counts and links them."""
+    page = dict(told.inboxes).get(day)
+    return rows_of_mail(told.mails[day], rivals) + (rows_behind_mail(page, rivals) if page else [])
+
+
+def all_rows_of_report(page, rivals):
+    """Return each rival's biggest rows, and the further ones that open on the page."""
+    return rows_of_report(page, rivals) + rows_of_report(page, rivals, are_folded=True)
 
 
 def rows_of_history(page, rival):
@@ -124,7 +160,9 @@ def row_of_move(rival, kind, now, was):
 def rows_in(rival, text, *, is_opening=False):
     """Return the row for a sentence, or one for each step of the story that it tells."""
     if _ACTIVITY.search(text):
-        return []
+        return [
+            Row(rival, one, one, is_opening) for one in re.findall("with them came (“.*?”)", text)
+        ]
     return [replace(one, is_doubted="†" in text) for one in _steps(rival, text, is_opening)]
 
 

@@ -17,7 +17,7 @@ from dataclasses import dataclass, field, replace
 
 from fixtures.emulator.market.script import LAST_DAY
 from tests.bench.market.pictures import MISREAD
-from tests.bench.market.rows import rows_of_mail, rows_of_report
+from tests.bench.market.rows import all_rows_of_report, rows_of_week
 
 TOLD, TRUE = 0.95, 0.95
 """The goals: the share of moves told (a change at the first or second level), and of true rows."""
@@ -73,8 +73,8 @@ class Score:
 
 def score(seed, market, told):
     """Return how well the e-mails and the report tell a market's moves."""
-    mails = {day: rows_of_mail(text, market.rivals) for day, text in told.mails.items()}
-    return score_rows(seed, market, mails, rows_of_report(told.report, market.rivals))
+    mails = {day: rows_of_week(told, day, market.rivals) for day in told.mails}
+    return score_rows(seed, market, mails, all_rows_of_report(told.report, market.rivals))
 
 
 def score_rows(seed, market, mails, report):

@@ -21,10 +21,10 @@ from fixtures.emulator.market.shop_script import COMES, GOES, THRESHOLD
 from tests.bench.market.quotes import ads_with, has_amount, has_words
 from tests.bench.market.rows import (
     Row,
+    all_rows_of_report,
     rows_of_file,
     rows_of_history,
-    rows_of_mail,
-    rows_of_report,
+    rows_of_week,
 )
 from tests.bench.market.score import Score, score
 
@@ -42,10 +42,9 @@ class Rows:
 def rows_of(told, rivals):
     """Return the rows in what the site has told."""
     return Rows(
-        {day: rows_of_mail(text, rivals) for day, text in told.mails.items()},
-        rows_of_report(told.report, rivals),
+        {day: rows_of_week(told, day, rivals) for day in told.mails},
+        all_rows_of_report(told.report, rivals),
         {
-            "folded in the report": rows_of_report(told.report, rivals, are_folded=True),
             "file of offers": rows_of_file(told.offers),
             "history": [row for one in told.histories for row in rows_of_history(*one)],
         },
@@ -230,7 +229,7 @@ def _head(row):
 
 
 def _is_small(row):
-    return "small changes" in row.text.lower()
+    return " price changes" in row.text
 
 
 def _is_claim(row):

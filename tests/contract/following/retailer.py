@@ -36,10 +36,10 @@ def watch_a_retailer(site, ads):
     for day in range(DAYS):
         if day == GROWS:
             accounts.append(Account(ads // 2, ads // 2, site.now.date()))
-            awaited |= {"New advertiser": site.now, "has become dearer": site.now}
+            awaited |= {"new advertiser": site.now, "has become dearer": site.now}
         if day in {VANISHES, RETURNS}:
             site.shops[RETAILER] = accounts if day == RETURNS else []
-            awaited["Ads are back" if day == RETURNS else "Takedown"] = site.now
+            awaited["are back" if day == RETURNS else "takedown"] = site.now
         for _ in range(DAY // _STEP):
             site.passes(_STEP, step=_STEP)
             told = " ".join(text for _, text in site.notifications())
@@ -50,7 +50,7 @@ def watch_a_retailer(site, ads):
 
     assert awaited == {}, everything
     for news, delay in month.delays.items():
-        assert delay <= _ROUND * (2 if news == "Takedown" else 1), news
+        assert delay <= _ROUND * (2 if news == "takedown" else 1), news
     assert everything.count("has become dearer") == 1
     assert {state for _, state in site.checks(RETAILER)[:-1]} == {"done"}
     month.searches = site.billed

@@ -51,10 +51,10 @@ def test_a_late_ad_of_somebody_else_warns_everywhere_with_its_true_date(player, 
 
     mail = check(player, 0, late, ad(8, 100, STRANGER, stopped=5))
 
-    warning = f"{STRANGER} has 1 new ad, first shown on {late.first_day:%-d %b}"
-    assert warning in mail
+    warning = rf"{STRANGER},? has 1 new ad( for \S+)?, first shown on {late.first_day:%-d %b}"
+    assert re.search(warning, mail)
     for path in ("/", PAGE, player.list_path):
-        assert warning in page_text(player.person.get(path)), path
+        assert re.search(warning, page_text(player.person.get(path))), path
     assert "Nothing new" not in page_text(player.person.get(f"{PAGE}/fetches/2"))
     assert new_ads(player.person) == [(str(late.first_day), 1)]
     assert new_ads(outsider) == ([(str(late.first_day), 1)] if age <= 30 else [])

@@ -185,7 +185,7 @@ def test_a_list_that_is_only_subscribed_to_is_in_the_inbox_while_it_is_shared(pr
     ada.post(f"/lists/{rivals}/change", shared="yes", refresh="")
     product.site.services.subscriptions.add(bob.id, Choice(rivals), product.webhook("bob"))
     ada.check(OLD, Ad(2, "Harbor", 0, 0))
-    assert "New advertiser" in bob.get("/").text
+    assert "new advertiser" in bob.get("/").text
 
     ada.post(f"/lists/{rivals}/change", shared="no", refresh="")
     assert "Harbor" not in bob.get("/").text

@@ -240,7 +240,7 @@ def test_a_takedown_is_confirmed_although_a_full_check_did_not_fit_before_it(sta
 
     del site.shops[SHOP][0]
 
-    assert "Takedown: 2,500 ads" in live(site, 5)
+    assert "no longer lists 2,500 ads" in live(site, 5)
 
 
 @pytest.mark.parametrize(

@@ -46,7 +46,7 @@ ANN, BEN = "ann@agency.example", "ben@agency.example"
 MONDAY = "2026-11-16 12:00:00"
 PERIOD = {"from": "2026-11-01", "to": "2026-11-15"}
 SALE, NOTE = "Spring Sale: 40% Off", "Their deepest discount so far"
-OWED = ("£39", "£29", "Takedown", "rook-spokes.example", "Puffin Clogs Ltd")
+OWED = ("£39", "£29", "takedown", "rook-spokes.example", "Puffin Clogs Ltd")
 TOLD = "Kestrel Deals Ltd"
 """A rival's new advertiser, of whom the e-mails of the week before told."""
 
@@ -105,7 +105,7 @@ def test_a_backup_opens_whole_and_the_news_that_was_owed_arrives_once(redis_url,
     for mail in box.mails:
         text = mail.get_body(["plain"]).get_content()
         assert missing(text, *OWED) == []
-        assert f"New advertiser: {TOLD}" not in text
+        assert f"new advertiser, {TOLD}" not in text
 
 
 def test_up_opens_a_data_folder_whole():

@@ -1,5 +1,6 @@
 """A listed rival that names the client is quoted to the list's editors, and to nobody else."""
 
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
@@ -10,8 +11,10 @@ from ppcfetch.brands.alerts import Alerts
 from ppcfetch.brands.chore import update_alerts
 from ppcfetch.brands.findings import Review
 from ppcfetch.brands.mentions import read_mentions
+from ppcfetch.brands.news import read_brand_events
 from ppcfetch.database import migrate
 from ppcfetch.domain_name import DomainName
+from ppcfetch.events.ranking import is_update
 from ppcfetch.events.selection import Span
 from ppcfetch.following.rivalries import MAX_SOUGHT_CLIENTS
 from ppcfetch.inbox.waiting import read_waiting
@@ -223,3 +226,14 @@ def test_a_report_has_only_the_ticked_words_and_opens_with_them(site, ada):
     assert "named you" not in site.signed_in(BOB).get(f"{FORM}?confirmed={key}").text
     site.run("UPDATE ad_content SET headline = 'Cheaper Than Ever'")
     assert "named you" not in client.get(link).text
+
+
+@pytest.mark.parametrize(
+    ("said", "is_warning"), [("Ships the next day", False), ("Beats Next", True)]
+)
+def test_a_short_name_without_its_capital_is_only_a_minor_change(site, ada, said, is_warning):
+    say(site, 1)
+    [event] = site.services.catalogue.read(read_brand_events, ADA.id, Span())
+    found = replace(event.finding, word="Next", quote=replace(event.finding.quote, text=said))
+
+    assert is_update(replace(event, finding=found)) == is_warning

@@ -232,3 +232,14 @@ def test_a_client_with_rivals_is_not_mailed_its_own_moves(site, ada, rival):
 
     assert next_notice(site) is None
     assert "cut a price" in texts(ada, "/lists/5", ROWS)[0]
+
+
+def test_an_offer_that_began_too_small_for_a_mail_is_mailed_when_it_spreads(site, ada, rival):
+    ads = ("20% Off Boots", -4, 0, 1), ("20% Off Boots", -1, 0, 15)
+    play(rival, *ads, among=60, checks=(-7, -3, 0))
+    site.run(
+        "UPDATE subscriptions SET told_position = (SELECT min(position) FROM events WHERE is_offer)"
+    )
+
+    assert "20% Off Boots" in next_notice(site).subject
+    assert [(one.label, one.line.note) for one in reported(rival)] == [("New offer", "16 ads")]
