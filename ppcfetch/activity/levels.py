@@ -10,7 +10,7 @@ from datetime import date, timedelta
 from functools import cached_property
 from statistics import median_high
 
-from ppcfetch.activity.thresholds import LAUNCH_GROWTH, MONTH, SETTLED, WEEK
+from ppcfetch.activity.thresholds import LAUNCH_GROWTH, LAUNCH_PACE, MONTH, PACE_DAYS, SETTLED, WEEK
 from ppcfetch.archive.ad import AdFormat
 
 
@@ -79,9 +79,13 @@ class Activity:
 
     def may_be_launching(self, day: date) -> bool:
         """Return whether the level has jumped since a day of the last week, as after a launch."""
-        index = self._index(day)
-        is_young = 0 < (self.checked_on - day).days < WEEK
-        return is_young and self.totals[-1] >= LAUNCH_GROWTH * max(self.totals[:index][-MONTH:])
+        if not 0 < (self.checked_on - day).days < WEEK:
+            return False
+        earlier = self.started(day - timedelta(days=PACE_DAYS), day - timedelta(days=1))
+        usual_week = WEEK * sum(earlier.values()) / PACE_DAYS
+        is_fast = sum(self.started(day, self.last_day).values()) >= LAUNCH_PACE * usual_week
+        before = max(self.totals[: self._index(day)][-MONTH:])
+        return is_fast and self.totals[-1] >= LAUNCH_GROWTH * before
 
     def started(self, first: date, last: date) -> Mapping[AdFormat, int]:
         """Return how many ads of each format were first shown in a period, the most first."""

@@ -59,7 +59,7 @@ def without_strangers_acts(
     ]
 
 
-def read_silences(connection: Connection, domains: Sequence[str]) -> list[tuple[str, date, bool]]:
+def read_stop_days(connection: Connection, domains: Sequence[str]) -> list[tuple[str, date, bool]]:
     """Return the domain and the last day of each stop, and whether that stop was news.
 
     An offer ends after one week and a stop takes two, so stops that are still awaited count too.
@@ -92,7 +92,7 @@ def with_explained_endings(connection: Connection, events: list[Event]) -> list[
     """Return the events, with the advertisers and phrases marked that ended with a stop."""
     domains = list({one.domain.name for one in events if one.kind in _ENDINGS})
     stops = defaultdict[str, list[tuple[date, bool]]](list)
-    for domain, day, is_news in read_silences(connection, domains) if domains else ():
+    for domain, day, is_news in read_stop_days(connection, domains) if domains else ():
         stops[domain].append((day, is_news))
     if not stops:
         return events

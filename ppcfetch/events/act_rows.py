@@ -18,7 +18,7 @@ _CONFIRMED_WITHIN = timedelta(days=14)
 
 
 @dataclass(frozen=True, slots=True)
-class Cover:
+class ActWindow:
     """Which moves stand under an act: the beginnings, or the endings, of some days."""
 
     act_id: int
@@ -40,16 +40,16 @@ class Cover:
         )
 
 
-def cover_of(event: Event) -> Cover | None:
+def window_of(event: Event) -> ActWindow | None:
     """Return which moves stand under an event; None if it is neither an act nor a takedown."""
     if event.kind in {Kind.TAKEN_DOWN, Kind.ADS_STOPPED}:
         days = LAG if event.act else _CONFIRMED_WITHIN
-        return Cover(event.id, event.day - days, event.day, of_endings=True)
+        return ActWindow(event.id, event.day - days, event.day, of_endings=True)
     if event.act is None:
         return None
     is_fall, formats = event.kind in FALLS, event.act.started
     only_ads = event.creative_ids if formats and AdFormat.TEXT not in formats else None
-    return Cover(event.id, *days_of_ads(event.kind, event.day, event.act), is_fall, only_ads)
+    return ActWindow(event.id, *days_of_ads(event.kind, event.day, event.act), is_fall, only_ads)
 
 
 def without_launching_accounts(events: list[Event]) -> list[Event]:
@@ -78,13 +78,13 @@ def fold_stops(rows: Sequence[Event]) -> list[Event]:
 
 def put_under_acts(rows: Sequence[Event]) -> list[Event]:
     """Return the rows, with offers and messages under their launch and endings under their stop."""
-    covers = defaultdict[str, list[tuple[Cover, int]]](list)
+    windows = defaultdict[str, list[tuple[ActWindow, int]]](list)
     for row in (one for one in rows if one.move is None):
-        own = filter(None, map(cover_of, row.parts or (row,)))
-        covers[row.domain.name] += [(cover, row.id) for cover in own]
+        own = filter(None, map(window_of, row.parts or (row,)))
+        windows[row.domain.name] += [(days, row.id) for days in own]
     under = defaultdict[int | None, list[Event]](list)
     for row in rows:
-        under[_act_above(row, covers[row.domain.name])].append(row)
+        under[_act_above(row, windows[row.domain.name])].append(row)
     return [
         replace(
             one,
@@ -97,12 +97,12 @@ def put_under_acts(rows: Sequence[Event]) -> list[Event]:
     ]
 
 
-def _act_above(row: Event, covers: Sequence[tuple[Cover, int]]) -> int | None:
-    if not (covers and row.move and row.is_owners) or row.move.is_minor:
+def _act_above(row: Event, windows: Sequence[tuple[ActWindow, int]]) -> int | None:
+    if not (windows and row.move and row.is_owners) or row.move.is_minor:
         return None
     major = [one for one in row.members if one.move and not one.move.is_minor]
     moves = [one for one in major if not one.away_since] or major
-    return max((act for cover, act in covers if all(map(cover.includes, moves))), default=None)
+    return max((act for days, act in windows if all(map(days.includes, moves))), default=None)
 
 
 def fold_returns(events: list[Event]) -> list[Event]:

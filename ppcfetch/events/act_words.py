@@ -18,8 +18,8 @@ from ppcfetch.activity.thresholds import LATE, RUNNING, SETTLED
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.events.event import Event
-from ppcfetch.events.kinds import Kind
 from ppcfetch.events.line import Line, fill_in
+from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.words import LOCALE, _, isolate, number, plain, plural
 
 _FORMATS = {AdFormat.TEXT: _("text"), AdFormat.IMAGE: _("image"), AdFormat.VIDEO: _("video")}
@@ -50,7 +50,10 @@ def biggest_under(event: Event) -> Event | None:
 def _what_is_new(event: Event) -> str:
     if (biggest := biggest_under(event)) is None:
         return ""
-    words = _("; with them came “{}”").format(isolate(biggest.phrase))
+    is_known = biggest.move is not None and biggest.move.kind is MoveKind.OFFER_SPREAD
+    words = (_("; more ads now say “{}”") if is_known else _("; with them came “{}”")).format(
+        isolate(biggest.phrase)
+    )
     if last := biggest.latest.away_since:
         words += _(", last seen on {}").format(_date(last, event.day))
     return words

@@ -14,13 +14,22 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.days import ACTIVE, LAG, RECENT
 from ppcfetch.domain_name import DomainName
-from ppcfetch.events.act_reading import read_silences
-from ppcfetch.events.act_rows import Cover, cover_of
+from ppcfetch.events.act_reading import read_stop_days
+from ppcfetch.events.act_rows import ActWindow, window_of
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import OPENED
+from ppcfetch.events.move_rows import biggest_first
 from ppcfetch.events.selection import read_events_by_id
 from ppcfetch.news_kinds import NEWS, MoveKind, Weight
-from ppcfetch.phrases.moves import CAPPED, LEAST_REACH, MANY, PERK_SIZE, PRICE_MOVES, UNDIRECTED
+from ppcfetch.phrases.moves import (
+    CAPPED,
+    LEAST_REACH,
+    MANY,
+    PERK_SIZE,
+    PRICE_MOVES,
+    SMALL,
+    UNDIRECTED,
+)
 from ppcfetch.verdicts.accounts import read_owners
 
 # An end is stored under the day on which it became known, and belongs to the day last shown.
@@ -43,14 +52,19 @@ FROM unnest(CAST(:domains AS text[]), CAST(:first_days AS date[])) AS asked (nam
 JOIN events ON {_IN_PERIOD}
 """)
 
-# A `deed` is the same move in any wording, and a `story` has the deeds of the same wordings. Each
-# story goes into a `section`: a row of its own, under an act, into the feed, or among minor ones.
+# For each domain:
+# `moves` unpacks the owner's moves of the period.
+# `measured` adds each move's reach, and the launch or stop in whose days it falls.
+# `grouped` sums the reach of the same move in all wordings, such as one cut in 42 towns.
+# `steps` and `stories` join the moves of the same wordings, such as that cut and its end.
+# `placed` gives each story a section (a row of its own, under an act, among the many price
+# changes of a product feed, or minor), and marks the first of each section. The rest is counted.
 _BIGGEST = text(f"""
 SELECT name AS domain, chosen.*
 FROM unnest(
     CAST(:domains AS text[]), CAST(:first_days AS date[]), CAST(:owners AS text[]),
-    CAST(:covers AS jsonb[])
-) AS asked (name, first_day, accounts, covers)
+    CAST(:windows AS jsonb[])
+) AS asked (name, first_day, accounts, windows)
 CROSS JOIN string_to_array(accounts, ' ') AS owners
 CROSS JOIN LATERAL (
     WITH moves AS (
@@ -71,13 +85,14 @@ CROSS JOIN LATERAL (
         SELECT id, day, ads, is_doubted, away_since, kind, wording, old_topic, is_lower,
             kind = ANY(CAST(:major AS text[])) AS is_major,
             kind = ANY(CAST(:of_prices AS text[])) AND size IS NOT NULL AS changes_price,
+            size <= {SMALL} AS is_small,
             CASE WHEN away_since IS NOT NULL THEN date 'epoch' - away_since
-                WHEN old_topic IS NULL THEN coalesce(family, topic) ELSE topic END AS deed,
+                WHEN old_topic IS NULL THEN coalesce(family, topic) ELSE topic END AS same_move,
             share * CASE WHEN is_perk THEN least(fixed_size, {PERK_SIZE})
                 WHEN kind = ANY(CAST(:capped AS text[])) THEN least(fixed_size, size)
                 ELSE least(1, coalesce(size, fixed_size)) END AS reach,
             CASE WHEN old_topic IS NULL OR kind = '{MoveKind.ALSO_ADVERTISED}' THEN (
-                SELECT max(act_id) FROM jsonb_to_recordset(covers) AS cover (
+                SELECT max(act_id) FROM jsonb_to_recordset(windows) AS days (
                     act_id bigint, of_endings boolean, first date, last date, only_ads text[]
                 )
                 WHERE of_endings = (away_since IS NOT NULL)
@@ -87,7 +102,7 @@ CROSS JOIN LATERAL (
         FROM moves, LATERAL (SELECT CAST(CAST(:sizes AS jsonb) -> kind AS float) AS fixed_size) own
         WHERE kind = ANY(CAST(:major AS text[])) OR family IS NOT NULL AND old_topic IS NULL
         OFFSET 0
-    ), deeds AS (
+    ), grouped AS (
         SELECT *, min(wording) OVER same AS first_wording,
             CASE WHEN old_topic IS NULL THEN sum(reach) OVER same ELSE sum(reach) OVER (
                 same ORDER BY day
@@ -100,7 +115,7 @@ CROSS JOIN LATERAL (
                 THEN wording IN (SELECT wording FROM measured WHERE old_topic IS NOT NULL)
             END AS is_step
         ) role
-        WINDOW same AS (PARTITION BY deed, old_topic, CASE WHEN is_step THEN id END)
+        WINDOW same AS (PARTITION BY same_move, old_topic, CASE WHEN is_step THEN id END)
     ), steps AS (
         SELECT *, coalesce(
             CASE WHEN old_topic IS NOT NULL THEN first_wording END,
@@ -108,11 +123,12 @@ CROSS JOIN LATERAL (
             min(first_wording) FILTER (WHERE away_since IS NULL) OVER words,
             first_wording
         ) AS story
-        FROM deeds WINDOW words AS (PARTITION BY wording)
+        FROM grouped WINDOW words AS (PARTITION BY wording)
     ), stories AS (
         SELECT array_agg(id) AS ids, min(id) AS id, min(kind COLLATE "C") AS kind,
             max(whole_reach) AS reach, sum(ads) AS ads, max(day) AS day,
             bool_and(is_doubted) AS is_doubted, count(*) FILTER (WHERE changes_price) AS changes,
+            bool_and(changes_price AND is_small) AS is_small,
             sum(CASE WHEN NOT changes_price THEN 0 WHEN is_lower THEN reach ELSE -reach END)
                 AS fall,
             CASE WHEN bool_and(away_since IS NOT NULL) THEN max(act_id)
@@ -121,12 +137,12 @@ CROSS JOIN LATERAL (
         FROM steps GROUP BY story HAVING bool_or(is_major)
     ), placed AS (
         SELECT *, row_number() OVER (
-            PARTITION BY act_id, section, is_doubted AND section = 'own'
-            ORDER BY is_doubted, reach DESC, ads DESC, day DESC, id
+            PARTITION BY act_id, section ORDER BY is_doubted, reach DESC, ads DESC, day DESC, id
         ) <= CASE section WHEN 'own' THEN :of_each WHEN 'feed' THEN :of_feed
             WHEN 'under' THEN {OPENED} ELSE 0 END AS is_read
         FROM stories, LATERAL (
-            SELECT CASE WHEN act_id IS NOT NULL THEN 'under' WHEN reach >= {LEAST_REACH} THEN 'own'
+            SELECT CASE WHEN act_id IS NOT NULL THEN 'under'
+                WHEN reach >= {LEAST_REACH} OR :of_any_reach AND NOT is_small THEN 'own'
                 WHEN changes > 0 THEN 'feed' ELSE 'minor' END COLLATE "C" AS section
         ) sorted
         WHERE act_id IS DISTINCT FROM 0
@@ -147,10 +163,6 @@ class _BiggestMoves:
     changed: frozenset[str] = frozenset()
     """The domains that have made any move, if only a minor one."""
 
-    def in_order(self, ranked: Sequence[Event]) -> list[Event]:
-        """Return merged rows, which are in order already."""
-        return list(ranked)
-
 
 def read_biggest_moves(  # noqa: PLR0913 - its released arguments stay
     connection: Connection,
@@ -162,12 +174,13 @@ def read_biggest_moves(  # noqa: PLR0913 - its released arguments stay
     in_all: int = 0,
     with_explained: bool = False,
     beside: Sequence[Event] = (),
+    of_any_reach: bool = False,
 ) -> _BiggestMoves:
-    """Return the owner's moves for the first rows of each domain, and as many unconfirmed ones.
+    """Return the owner's moves for the first rows of each domain, unconfirmed ones last.
 
     Moves that stand under a launch or a stop among the events `beside` take no place.
     Endings that a stop of all ads explains count only `with_explained`.
-    With `in_all`, no move is left out.
+    `of_any_reach` leaves out only prices that moved little. With `in_all`, no move is left out.
     """
     names = list(map(str, first_days))
     values = {"domains": names, "first_days": list(first_days.values()), "last": last_day}
@@ -179,18 +192,20 @@ def read_biggest_moves(  # noqa: PLR0913 - its released arguments stay
     for domain, payer in read_owners(connection, list(map(tuple, payers)), viewer):
         owners[domain] += f" {payer}"
     values |= {"owners": list(owners.values()), "of_each": of_each, "of_feed": MANY, **_kinds()}
-    values["covers"] = _read_covers(connection, names, beside, with_explained=with_explained)
+    values["of_any_reach"] = of_any_reach
+    values["windows"] = _read_windows(connection, names, beside, with_explained=with_explained)
     found = connection.execute(_BIGGEST, values).all()
     moves = read_events_by_id(connection, [one for row in found for one in row.ids or ()], viewer)
     events = {one.id: one for one in moves}
     in_feeds = (events[one] for row in found if row.section == "feed" for one in row.ids or ())
-    examples = {one.domain.name: one.id for one in in_feeds if one.move and one.move.changes_price}
+    changes = biggest_first(one for one in in_feeds if one.move and one.move.changes_price)
+    examples = {one.domain.name: one.id for one in reversed(changes)}
     further, under = Counter[tuple[str, str]](), Counter[int]()
     for row in (row for row in found if not row.ids):
         if row.section == "feed":
             one = events[examples[row.domain]]
-            unread, fall = one.unread + row.changes, one.unread_fall + row.fall
-            events[one.id] = replace(one, unread=unread, unread_fall=fall)
+            unread, fall = one.unread + row.changes, one.net_reach_of_rest + row.fall
+            events[one.id] = replace(one, unread=unread, net_reach_of_rest=fall)
         elif row.section == "under":
             under[row.act_id] += row.stories
         else:
@@ -199,17 +214,17 @@ def read_biggest_moves(  # noqa: PLR0913 - its released arguments stay
     return _BiggestMoves([*others, *events.values()], further, frozenset(row[0] for row in payers))
 
 
-def _read_covers(
+def _read_windows(
     connection: Connection, domains: Sequence[str], acts: Iterable[Event], *, with_explained: bool
 ) -> list[str]:
-    """Return the covers of each domain as JSON. One without an act only hides endings."""
-    covers: dict[str, list[Cover]] = {name: [] for name in domains}
+    """Return the windows of each domain as JSON. One without an act only hides endings."""
+    windows: dict[str, list[ActWindow]] = {name: [] for name in domains}
     for act in acts:
-        if act.domain.name in covers and (cover := cover_of(act)):
-            covers[act.domain.name].append(cover)
-    for name, day, _is_news in () if with_explained else read_silences(connection, domains):
-        covers[name].append(Cover(0, day - LAG, day, of_endings=True))
-    return [msgspec.json.encode(own).decode() for own in covers.values()]
+        if act.domain.name in windows and (days := window_of(act)):
+            windows[act.domain.name].append(days)
+    for name, day, _is_news in () if with_explained else read_stop_days(connection, domains):
+        windows[name].append(ActWindow(0, day - LAG, day, of_endings=True))
+    return [msgspec.json.encode(own).decode() for own in windows.values()]
 
 
 def _kinds() -> Mapping[str, object]:

@@ -117,23 +117,23 @@ class Event:
     """The offers and messages of a launch, or the endings of a stop, the biggest first."""
     more_under: int = 0
     """Further ones that were only counted."""
-    unread_fall: float = 0
+    net_reach_of_rest: float = 0
     """The reach of the cuts among the `unread` moves, less that of the rises."""
     is_at_rival: bool = False
     """Whether the viewer follows the domain only as a rival; see `with_clients`."""
-    is_clients_move: bool = False
-    """Whether a client that has rivals made the move or launch, which the viewer knows of."""
+    is_known: bool = False
+    """Whether the viewer knows of the move or launch: from an earlier update, or as a client's."""
     opened: Sequence["Event"] = ()
     """The first of the `parts` or of those `under` it. Only `with_details` fills in these."""
 
     @property
     def first_day(self) -> date:
-        """The earliest day of all that it stands for."""
+        """The day of the earliest event in a folded row."""
         return min(one.day for one in (*self.members, *self.under))
 
     @property
     def members(self) -> list["Event"]:
-        """The stored events that its own sentence stands for."""
+        """The stored events that a row's own sentence tells: all steps of all wordings."""
         return [step for part in self.parts or (self,) for step in part.steps or (part,)]
 
     @property

@@ -8,7 +8,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.events.event import Event
 from ppcfetch.events.history import first_of_month_to, is_unfinished
-from ppcfetch.events.kinds import ACTS, WORDINGS, Kind
+from ppcfetch.events.kinds import ACTS, Kind
 from ppcfetch.events.ranking import group, is_update, merge, rank
 from ppcfetch.events.selection import Span, read_events, with_details
 
@@ -28,13 +28,15 @@ class _LatestMoves:
 
 
 def read_latest_moves(connection: Connection, domains: Sequence[str]) -> _LatestMoves:
-    """Return each domain's biggest acts and moves, of the 30 days up to the latest change."""
+    """Return each domain's biggest act and changes, of the 30 days up to the latest change."""
     is_checking = connection.scalar(_IS_BEING_CHECKED, {"domains": list(domains)})
     may_grow = is_checking or is_unfinished(connection, domains)
-    events = read_events(connection, domains, Span(), kinds=ACTS | WORDINGS)
-    days = (one.day for one in events if one.act or one.kind is Kind.WORDING_CHANGED)
-    first_day = first_of_month_to(max(days, default=date.min))
-    rows = merge(one for one in events if one.day >= first_day)
-    by_domain = group(filter(is_update, rows), lambda one: one.domain)
-    biggest = rank(one for own in by_domain.values() for one in own[:_OF_A_DOMAIN])
+    events = read_events(connection, domains, Span(), kinds={*ACTS, Kind.WORDING_CHANGED})
+    changes = [one for one in events if one.move and is_update(one)]
+    first_day = first_of_month_to(max((one.day for one in changes), default=date.min))
+    rows = filter(is_update, merge(one for one in events if one.day >= first_day))
+    groups = group(rows, lambda one: (one.domain, bool(one.act))).items()
+    biggest = rank(
+        one for (_, is_act), own in groups for one in own[: 1 if is_act else _OF_A_DOMAIN]
+    )
     return _LatestMoves(with_details(connection, biggest), may_grow)

@@ -70,6 +70,14 @@ def fold_earlier_phrases(events: Iterable[Event]) -> Iterator[Event]:
         )
 
 
+def without_doubted_parts(row: Event) -> Event:
+    """Return a confirmed row without its unconfirmed wordings, for readers who get no doubts."""
+    certain = [one for one in row.parts if not one.is_doubted]
+    if row.is_doubted or len(certain) == len(row.parts):
+        return row
+    return replace(_as_one_row(certain), move=row.move)
+
+
 def biggest_first(moves: Iterable[Event]) -> list[Event]:
     """Return the members of a row with the one to quote first: certain, and of most reach."""
 

@@ -66,7 +66,9 @@ def with_folded(line: Line, row: Event) -> Line:
     if not row.opened:
         return line
     count = row.count if row.move else len(row.under) + row.more_under
-    if row.move:
+    if row.is_offer and not (row.old_phrase or is_feed(row)):
+        label = plural(count, "{} offer", "{} offers")
+    elif row.move:
         label = quote_move(row) if is_feed(row) else plural(count, "{} wording", "{} wordings")
     elif row.opened[0].away_since:
         label = plural(count, "{} offer ended with it", "{} offers ended with it")
@@ -259,9 +261,7 @@ def _others(event: Event) -> str:
     if not event.variants:
         return ""
     if event.is_offer and _count_quoted(event) == 1:
-        return plural(
-            event.count - 1, "; the same in {} other wording", "; the same in {} other wordings"
-        )
+        return _in_other_wordings(event, event.count - 1)
     if event.is_offer:
         return _further_quotes(event)
     # A longer difference is a rewording or a misreading, and no name of a product or a place.
@@ -281,6 +281,15 @@ def _biggest_change(feed: Event) -> str:
     return _("; for example, {}").format(describe_move(first, first.day).sentence)
 
 
+def _in_other_wordings(change: Event, count: int) -> str:
+    """Return how many further wordings have a change. Only equal claims are called the same."""
+    others = plural(count, "{} other wording", "{} other wordings")
+    is_same = all(one.row is change.row for one in change.parts)
+    return (_("; the same in {}") if is_same else _("; that amount is also new in {}")).format(
+        others
+    )
+
+
 def _further_quotes(event: Event) -> str:
     """Return the first few other ads of a folded row, and the number of the rest."""
     first = event.variants[:_QUOTED]
@@ -290,13 +299,7 @@ def _further_quotes(event: Event) -> str:
     ]
     if more := event.count - 1 - len(first):
         quotes.append(_("{} more").format(number(more)))
-    words = _("; also {}")
-    if event.old_phrase:
-        words = plural(
-            len(quotes),
-            "; the same in {} other wording: {{}}",
-            "; the same in {} other wordings: {{}}",
-        )
+    words = _in_other_wordings(event, len(quotes)) + ": {}" if event.old_phrase else _("; also {}")
     return words.format(format_list(quotes, locale=LOCALE)) if quotes else ""
 
 

@@ -49,13 +49,14 @@ def weigh(event: Event) -> Weight:
 
 
 def is_minor(event: Event) -> bool:
-    """Return whether a row has little reach, is doubtful, or is a reseller's or a client's."""
+    """Return whether a row has little reach, is doubtful, is a reseller's, or is known."""
     if event.finding:
         return event.finding.is_ordinary_word
+    if event.is_known and all(one.is_known for one in (*event.members, *event.under)):
+        return True
     if event.move is None:
-        return event.is_clients_move or _is_bookkeeping(event)
-    is_of_interest = event.is_owners and not event.is_clients_move
-    return event.move.is_minor or not is_of_interest or has_little_reach(event)
+        return _is_bookkeeping(event)
+    return event.move.is_minor or not event.is_owners or has_little_reach(event)
 
 
 def is_feed(event: Event) -> bool:
@@ -111,7 +112,7 @@ def rank(events: Iterable[Event]) -> list[Event]:
         weight, age = weigh(one), -one.day.toordinal()
         is_newcomer = one.kind is Kind.ADVERTISER_ACTIVE and one.away_since is None
         lead = age if is_newcomer and weight is Weight.SOMEBODY_ELSE else -reach_of(one)
-        urgency = not one.concerns_client, *_tier(one, weight)
+        urgency = not one.concerns_client, *_tier(one, weight), bool(one.is_doubted and one.move)
         return *urgency, lead, weight, -one.ads, age, one.domain.name, one.id
 
     return sorted(events, key=order)

@@ -42,4 +42,4 @@ def _reach_of_act(event: Event, act: Act) -> float:
 def _net_fall(change: Event) -> float:
     """Return a cut's reach, and a rise's as negative, so that a feed's ups and downs cancel out."""
     sign = 1 if change.move and change.move.is_lower else -1
-    return sign * reach_of(change) + change.unread_fall
+    return sign * reach_of(change) + change.net_reach_of_rest

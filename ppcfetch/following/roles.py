@@ -11,7 +11,7 @@ from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import Kind
 from ppcfetch.events.ranking import is_routine, with_clients
-from ppcfetch.following.scope import in_inbox_of, listed_for
+from ppcfetch.following.scope import editable_by, in_inbox_of, rivals_of
 
 _ROLES = text("""
 SELECT domain, is_rival FROM list_domains WHERE list_id = :list ORDER BY is_rival, domain
@@ -23,9 +23,10 @@ WHERE NOT is_client AND domain = ANY(CAST(:domains AS text[]))
 """)
 
 _WITH_RIVALS = planned_once(f"""
-SELECT domain FROM ({listed_for(":user")}) listed
+SELECT domain FROM ({editable_by(":user")}) own JOIN list_domains listed ON list_id = own.id
 WHERE domain = ANY(CAST(:domains AS text[])) AND NOT is_rival
     AND EXISTS (SELECT FROM list_domains WHERE list_id = listed.list_id AND is_rival)
+EXCEPT {rivals_of(":user")}
 """)
 
 SET_WATCH_ROLE = text("""
@@ -73,9 +74,7 @@ def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) ->
     values = {"user": user_id, "domains": moved}
     clients = set(connection.scalars(_WITH_RIVALS, values)) if moved else ()
     return [
-        replace(one, is_clients_move=True)
-        if one.domain.name in clients and _is_planned(one)
-        else one
+        replace(one, is_known=True) if one.domain.name in clients and _is_planned(one) else one
         for one in with_clients(events, rivals)
     ]
 

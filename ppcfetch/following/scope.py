@@ -150,6 +150,11 @@ def clients_of(person: str) -> str:
     return f"SELECT domain FROM ({_ways_of(person)}) ways WHERE NOT is_rival"
 
 
+def rivals_of(person: str) -> str:
+    """Return a query of the domains that are a rival in any of a person's lists or watches."""
+    return f"SELECT domain FROM ({_ways_of(person)}) ways WHERE is_rival"
+
+
 def listed_for(person: str) -> str:
     """Return a query of the domains in each list that a person sees. Its rows can be locked."""
     return f"""

@@ -9,6 +9,7 @@ from sqlalchemy import Connection
 from ppcfetch.brands.news import read_brand_events
 from ppcfetch.days import RECENT, archive_day
 from ppcfetch.events.event import Event
+from ppcfetch.events.follow_ups import with_follow_ups
 from ppcfetch.events.kinds import Kind
 from ppcfetch.events.ranking import (
     biggest_move,
@@ -115,6 +116,7 @@ def read_inbox_news(
     domains = read_domains(connection, user_id, list_id) if list_id else followed
     kinds = {*REPORTED, Kind.TRACKING_BEGAN}
     found = read_events(connection, domains, span, user_id, kinds=kinds, summed=True)
+    found = with_follow_ups(connection, found, span.after, user_id)
     found += read_brand_events(connection, user_id, span)
     if list_id:
         places = dict.fromkeys(domains, (list_id, ""))

@@ -146,9 +146,13 @@ def _shortened(message: ChatMessage) -> Iterator[ChatMessage]:
     notes = [_line(note) for note in message.notes]
     shorter = replace(message, lead=lead, lines=(), ranked=ranked, notes=notes)
     yield shorter
+    warnings = sum(line.is_warning for line in ranked)
     for missing in range(1, len(ranked) + len(notes) + 1):
         more = plural(missing, "{} more line did not fit", "{} more lines did not fit")
-        shorter = replace(_without_last(shorter), links=[*message.links, (more, message.rest)])
+        shorter = _without_last(shorter)
+        if lost := warnings - sum(line.is_warning for line in shorter.ranked):
+            more += plural(lost, ", with {} warning", ", with {} warnings")
+        shorter = replace(shorter, links=[*message.links, (more, message.rest)])
         yield shorter
     yield ChatMessage(lead)
 

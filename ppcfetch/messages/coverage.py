@@ -30,7 +30,7 @@ class Coverage:
     unread: Sequence[str] = ()
     """The names of those without news so far, whose ads were checked but are not all read."""
     has_lesser: bool = False
-    """Whether some domains are not named because they have only minor changes or new ads."""
+    """Whether some domains have only minor changes or new ads, so that "the others" is unclear."""
 
     @property
     def newly_failing(self) -> Sequence[str]:
@@ -43,7 +43,7 @@ class Coverage:
 
     def notes(self) -> tuple[str, ...]:
         """Return the sentences that follow the news."""
-        return (*self._quiet(), *self._gaps())
+        return (*(() if self.has_lesser else self._quiet()), *self._gaps())
 
     def notice(self) -> Notice:
         """Return a notification without news."""
@@ -56,7 +56,7 @@ class Coverage:
         count = self.quiet_domains
         if self.quiet_advertisers:
             yield _("Nothing is new for {}.").format(count_followed(count, self.quiet_advertisers))
-        elif count and (self.failing or self.unread or self.has_lesser):
+        elif count and (self.failing or self.unread):
             yield plural(
                 count, "Nothing new on {} other domain.", "Nothing new on {} other domains."
             )

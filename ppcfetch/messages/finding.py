@@ -24,6 +24,7 @@ from ppcfetch.database.snapshot import snapshot
 from ppcfetch.days import RECORDS_BEGIN
 from ppcfetch.domain_name import DomainName
 from ppcfetch.events.event import Event
+from ppcfetch.events.follow_ups import with_follow_ups
 from ppcfetch.events.kinds import Kind
 from ppcfetch.events.ranking import is_routine, is_update, is_warning, merge, rank
 from ppcfetch.events.selection import REPORTED, Span, read_events, read_last_position, with_details
@@ -51,7 +52,7 @@ from ppcfetch.messages.subscriptions import Channel, Subscription, describe_rhyt
 from ppcfetch.messages.watch_notes import read_watch_notes
 from ppcfetch.messages.webhook_data import finding_data, read_domains_data
 from ppcfetch.targets import is_domain_sql
-from ppcfetch.words import _, plain
+from ppcfetch.words import _, plain, plural
 
 TESTED = timedelta(days=7)
 """A test message tells the news of this time."""
@@ -200,7 +201,10 @@ class _Draft:
         spans = {
             one.id: Span(after=None if self._is_test else one.told_position) for one in self._alerts
         }
-        found = [*self._rows_wanted(), *read_alert_events(self._connection, spans)]
+        found = with_follow_ups(
+            self._connection, self._rows_wanted(), self._span.after, self._viewer
+        )
+        found += read_alert_events(self._connection, spans)
         list_id = self._subscription.choice.list_id
         found += read_mention_events(self._connection, self._viewer, self._span, list_id)
         news = merge(with_roles(self._connection, self._viewer, found))
@@ -294,6 +298,9 @@ class _Draft:
         told = set(map(id, chosen))
         rest = [item for item in self._items if id(item) not in told]
         notice = lay_out(shown, sum(is_update(one.event) and not one.is_standing for one in rest))
+        if warnings := sum(is_warning(one.event) and not one.is_standing for one in rest):
+            among = plural(warnings, ", with {} warning", ", with {} warnings")
+            notice = replace(notice, more=notice.more + among)
         has_updates = any(map(is_update, events))
         lesser = [one.event for one in rest if not (has_updates and is_routine(one.event))]
         notes = (*notice.notes, *describe_left_out(rest), describe_lesser(lesser))

@@ -124,7 +124,7 @@ def describe_lesser(left_out: Sequence[Event]) -> str:
 def describe_left_out(items: Sequence[Item]) -> Iterator[str]:
     """Yield what the items without a row are: how many warnings, and the updates of each list."""
     updates = [one for one in items if is_update(one.event) and not one.is_standing]
-    if warnings := sum(is_warning(one.event) for one in items):
+    if warnings := sum(one.is_standing and is_warning(one.event) for one in items):
         yield plural(warnings, "{} more warning did not fit.", "{} more warnings did not fit.")
     if standing := sum(one.is_standing and not is_warning(one.event) for one in items):
         yield plural(
@@ -208,8 +208,9 @@ def _rest_of_subject(item: Item) -> str:
     event = item.event
     if biggest := biggest_under(event):
         return _(", with “{}”").format(isolate(biggest.phrase))
-    if event.old_phrase and event.count > 1 and not event.steps:
-        return plural(event.count - 1, " and {} other wording", " and {} other wordings")
+    others = sum(one.row is event.row for one in event.parts[1:])
+    if event.old_phrase and others and not event.steps:
+        return plural(others, " and {} other wording", " and {} other wordings")
     is_whole = event.act or (event.move and not event.steps) or not item.line.is_sentence
     return "" if is_whole else item.line.rest
 

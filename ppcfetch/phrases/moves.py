@@ -96,8 +96,8 @@ class Move:
 
     @property
     def is_small(self) -> bool:
-        """Whether a change of a price has too little reach for a row, unless others join it."""
-        return self.changes_price and weigh_move(self) < LEAST_REACH
+        """Whether a price has moved little. Only the links of earlier releases go by this."""
+        return (self.kind in PRICE_MOVES or self.changes_price) and self.size <= SMALL
 
 
 def size_for_reach(move: Move) -> float:

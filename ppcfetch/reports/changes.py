@@ -1,11 +1,11 @@
 """What a client's rivals did in a period, in words that the client knows."""
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
 from enum import IntEnum, auto
-from itertools import chain, compress
+from itertools import chain, compress, filterfalse
 
 from sqlalchemy import Connection
 
@@ -15,8 +15,9 @@ from ppcfetch.events.biggest_moves import read_biggest_moves
 from ppcfetch.events.event import Event
 from ppcfetch.events.kinds import ACTS, Kind
 from ppcfetch.events.line import Line
+from ppcfetch.events.move_rows import fold_wordings, without_doubted_parts
 from ppcfetch.events.move_words import describe_move, quote_move, size_of, tell_move
-from ppcfetch.events.ranking import BIGGEST, group, is_feed, is_minor, merge
+from ppcfetch.events.ranking import BIGGEST, group, is_feed, is_minor, merge, rank
 from ppcfetch.events.reach import reach_of
 from ppcfetch.events.selection import Span, read_acts, read_events, with_details
 from ppcfetch.events.sentences import describe_row
@@ -162,13 +163,14 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
             of_each=most,
             with_explained=not with_acts,
             beside=events,
+            of_any_reach=not with_feeds,
         )
         events = moves.events
         for (name, kind), count in moves.further.items():
             unread[name][_CHANGE_KINDS.get(kind, ChangeKind.OTHER)] += count
     if not with_acts:  # Without the row of a stop, the endings that it explains keep theirs.
         events = [replace(one, is_explained=False) if one.is_explained else one for one in events]
-    ranked = [one for one in _ranked(events) if (with_feeds and with_acts) or not is_feed(one)]
+    ranked = _ranked(events, with_feeds=with_feeds and with_acts)
     found = group(ranked, lambda one: one.domain)
     # Only the rows that are listed in detail get an ad beside them.
     detailed = [own for domain, own in found.items() if domain in in_detail]
@@ -232,13 +234,26 @@ def unconfirmed_keys(every: Iterable[Changes]) -> set[str]:
     return {one.key for own in every for one in (*own.listed, *own.further) if one.is_doubted}
 
 
-def _ranked(events: Iterable[Event]) -> Sequence[Event]:
+def _ranked(events: Iterable[Event], *, with_feeds: bool) -> Sequence[Event]:
     """Return a row for each major change, the unconfirmed ones last.
 
     A new advertiser is a warning to a brand's guardian, but to a client it is less than a move.
     """
-    rows = [one for one in merge(filter(_is_told, events)) if not is_minor(one)]
+    merged = merge(filter(_is_told, events))
+    major = filterfalse(is_minor, merged) if with_feeds else rank(_rows_of_older_link(merged))
+    rows = map(without_doubted_parts, major)
     return sorted(rows, key=lambda one: (one.is_doubted, one.kind is Kind.ADVERTISER_ACTIVE))
+
+
+def _rows_of_older_link(merged: Iterable[Event]) -> Iterator[Event]:
+    """Yield what an earlier release listed: each price and ending alone, however few its ads."""
+    for row in merged:
+        singles = row.parts if row.move and row.away_since else ()
+        for one in fold_wordings(row.parts) if is_feed(row) else singles or (row,):
+            move = one.move
+            was_listed = move and one.is_owners and not (move.is_minor or move.is_small)
+            if was_listed or not is_minor(one):
+                yield one
 
 
 def _changes(
@@ -301,8 +316,6 @@ def _of_row(row: Event, period: Period, unticked: Collection[str]) -> Change:
         if len(kept) < len(under):  # The launch's ads show the same words.
             rest = row.under[len(under) :]
             row = replace(row, under=[*kept, *rest], opened=kept, shown=(), shared_words="")
-    elif not row.is_doubted:
-        row = replace(row, opened=[one for one in row.opened if not one.is_doubted])
     change = replace(_of_event(row, period), under=under)
     if is_feed(row):  # Its box is for this month's row, and not for the offers that it counts.
         key = f"{change.key}{period.last:%Y%m}"

@@ -28,7 +28,7 @@ CALLED_BY_LIBRARIES = (
 )
 RELEASED_MEMBERS = (
     *("are_read", "is_gone", "is_stretched", "read_any", "user_of", "without_hearsay"),
-    *("CHANGED_HEADLINE", "ENDED_HEADLINE", "RUNNING_OFFER", "is_small"),
+    *("CHANGED_HEADLINE", "ENDED_HEADLINE", "RUNNING_OFFER"),
 )
 """These cannot move to `ppcfetch.retired` without their living class."""
 

@@ -26,7 +26,9 @@ _DIRECTIONS = {
     Direction.PRICE_DOWN: r"[Pp]rice cut|(?i:lower) price|\bcut\b",
 }
 _ALSO = re.compile(r"; the same goes for (.*?)(?:(?: and )?\d+ more(?: offers?)?)?\.?†?$")
-_QUOTED_TOO = re.compile(r"; (?:also (?=“|\d+ more)|the same in \d+ other).*")
+_QUOTED_TOO = re.compile(
+    r"; (?:also (?=“|\d+ more)|(?:the same|that amount is also new) in \d+ other).*"
+)
 _DATES = re.compile(rf" \((?:since|until) {_DAY}\)")
 _STORY = re.compile(
     rf"(?: on {_DAY})?, then (?P<steps>.*)"

@@ -176,8 +176,8 @@ def test_a_wording_is_new_if_only_new_ads_have_it(engine: Engine, catalogue: Cat
     news = since(catalogue, 5)
 
     found = [(one["text"], one["replaces"]) for one in news.data["new_wordings"]]
-    assert found == [("Desk Lamps From $24", "Desk Lamps From $29"), ("We Sell Gift Cards", None)]
-    assert [one["ads"] for one in news.data["new_wordings"]] == [2, 1]
+    assert found == [("We Sell Gift Cards", None), ("Desk Lamps From $24", "Desk Lamps From $29")]
+    assert [one["ads"] for one in news.data["new_wordings"]] == [1, 2]
     assert headline(news).startswith("Shoes cut a price from $29 to $24")
 
 

@@ -116,7 +116,7 @@ def test_until_then_a_stranger_among_the_newest_ads_is_told_and_nothing_false(si
     told += live(site, 4)
 
     [(stranger,)] = site.postgres.run("SELECT advertiser_id FROM domain_advertisers WHERE ads = 5")
-    assert told.count("5 ads since") == 1
+    assert told.count("has run 5 ads") == 1
     assert stranger in {
         row.company.name
         for row in site.site.services.catalogue.read(read_waiting, site.ada.id, 9).rows

@@ -156,6 +156,19 @@ def test_what_does_not_fit_is_counted_and_linked_and_warnings_stay(reader):
     assert parse_qs(urlsplit(data["more"]["api_url"]).query)["until"] == [str(notice.position)]
 
 
+def test_warnings_beyond_a_channels_limit_are_counted_as_warnings(reader):
+    reader.checked("shop.example", 5, new_ad(1, "Shop Ltd", 100))
+    reader.subscribed(days_ago=0)
+    for _ in range(52):
+        store_event(reader.postgres.engine, "shop.example", Kind.TAKEN_DOWN, ads=480)
+
+    notice = next_notice(reader)
+
+    for channel, text in channels(notice).items():
+        counted = re.findall(r"with (\d+) warning", text)
+        assert text.count("had a takedown") + sum(map(int, counted)) == 52, channel
+
+
 def test_a_takedown_is_a_warning_for_programs_too(reader):
     reader.checked("shop.example", 5, new_ad(1, "Shop Ltd", 100))
     reader.subscribed(days_ago=0)

@@ -15,7 +15,7 @@ from tests.contract.web.test_acts import next_notice, read_everywhere
 from tests.contract.web.test_competitor_report import FORM, link_of, row_key
 from tests.contract.web.test_every_kind import OAK, PLACES
 from tests.contract.web.test_offers import texts
-from tests.support.site import ADA
+from tests.support.site import ADA, BOB
 from tests.support.stored_events import store_event
 
 ada, rival = test_acts.ada, test_acts.rival
@@ -24,7 +24,7 @@ NAMES = TOWNS.split()
 ROWS = ".inbox-events li"
 
 
-def play(rival, *ads, among=0, checks=(-7, 0)):
+def play(rival, *ads, among=0, checks=(-7, 0), then=lambda: None):
     """Check and read some ads, each as headline, first day, last day and number of copies."""
     every = [("Good Shoes", -300, 0, among), *ads]
     planned = [
@@ -37,6 +37,19 @@ def play(rival, *ads, among=0, checks=(-7, 0)):
             if before < first <= day:
                 rival.says(words, *numbers)
         rival.sweep()
+        then()
+
+
+def subjects(site, rival, *ads, **how):
+    """Play some ads, and return the subjects of a notification after each check."""
+    notices = []
+
+    def notify():
+        notices.append(next_notice(site))
+        site.run("UPDATE subscriptions SET told_position = last_position()")
+
+    play(rival, *ads, **how, then=notify)
+    return [one.subject for one in notices if one]
 
 
 def change(words, was, now, *, on=-5, ads=1):
@@ -129,7 +142,7 @@ def test_many_little_changes_are_an_update_only_if_they_go_one_way(site, ada, ri
     assert row.startswith("Shoes made 12 price changes")
     assert texts(ada, "/lists/5", f"{ROWS} p") == ([] if rises else [row])
     assert (next_notice(site) is None) == bool(rises)
-    assert reported(rival, with_feeds=False) == []
+    assert len(reported(rival, with_feeds=False)) == 12, "as in an earlier release's link"
 
 
 def test_offers_stand_under_their_launch_unless_they_are_unticked(site, ada, rival):
@@ -232,6 +245,8 @@ def test_a_client_with_rivals_is_not_mailed_its_own_moves(site, ada, rival):
 
     assert next_notice(site) is None
     assert "cut a price" in texts(ada, "/lists/5", ROWS)[0]
+    site.run("INSERT INTO watches (user_id, domain, is_rival) VALUES (7, :name, true)", name=SHOES)
+    assert "cut a price" in next_notice(site).subject
 
 
 def test_an_offer_that_began_too_small_for_a_mail_is_mailed_when_it_spreads(site, ada, rival):
@@ -243,3 +258,67 @@ def test_an_offer_that_began_too_small_for_a_mail_is_mailed_when_it_spreads(site
 
     assert "20% Off Boots" in next_notice(site).subject
     assert [(one.label, one.line.note) for one in reported(rival)] == [("New offer", "16 ads")]
+
+
+def test_the_roles_in_somebody_elses_list_silence_nothing(site, ada, rival):
+    site.run("UPDATE list_domains SET is_rival = false")
+    site.signed_in(BOB)
+    site.run("INSERT INTO lists (id, user_id, name, shared) VALUES (6, :id, 'B', true)", id=BOB.id)
+    site.run(
+        "INSERT INTO list_domains (list_id, domain, is_rival)"
+        " SELECT 6, domain, domain <> :name FROM list_domains",
+        name=SHOES,
+    )
+
+    assert len(subjects(site, rival, *change("Tents From", 80, 60))) == 1
+
+
+@pytest.mark.parametrize("among", [10, 100])
+def test_a_cut_that_reaches_its_towns_over_three_checks_is_mailed_once(site, ada, rival, among):
+    ads = (
+        ad
+        for place, town in enumerate(NAMES[:6])
+        for ad in change(f"Aligners in {town} From", 200, 150, on=-6 + 2 * (place % 3))
+    )
+
+    [subject] = subjects(site, rival, *ads, among=among, checks=(-8, -5, -3, 0))
+
+    assert "£150" in subject
+
+
+def test_a_launch_whose_offer_was_mailed_is_not_mailed_again(site, ada, rival):
+    [subject] = subjects(site, rival, ("40% Off Sandals", -8, 0, 18), among=16, checks=(-12, -7, 0))
+
+    assert subject.endswith("launched an offer: “40% Off Sandals”")
+
+
+def test_a_message_does_not_wait_where_the_usual_pace_rules_out_a_launch(site, ada, rival):
+    ads = ("Summer Styles", -60, -50, 80), ("Winter Collection Arrives", -1, 0, 7)
+
+    assert "Winter Collection" in subjects(site, rival, *ads, among=10)[-1]
+
+
+def test_a_wording_with_both_amounts_is_not_called_cut(rival):
+    both = ("Kettles From £80", -300, 0, 1), ("Kettles From £60", -5, 0, 1)
+    play(rival, *change("Tents From", 80, 60, ads=2), *both)
+
+    [row] = reported(rival)
+
+    assert row.line.rest == "; that amount is also new in 1 other wording: “Kettles From £60”"
+    assert not row.line.folded
+
+
+def test_endings_of_one_day_share_a_row_but_an_unconfirmed_one_reaches_no_client(site, rival):
+    play(rival, ("Boots From £80", -300, -9, 3), ("25% Off Sandals", -300, -9, 2), among=10)
+    assert [len(reported(rival, with_feeds=is_new)) for is_new in (True, False)] == [1, 2]
+
+    site.run("UPDATE events SET is_doubted = true WHERE move IS NOT NULL AND ads = 2")
+
+    assert ["Sandals" in repr(one) for one in reported(rival)] == [False]
+
+
+def test_a_confirmed_row_comes_before_a_bigger_unconfirmed_one(site, ada, rival):
+    play(rival, *change("Tents From", 80, 40), *change("Mugs From", 20, 18))
+    site.run("UPDATE events SET is_doubted = true WHERE move ->> 'size' = '0.5'")
+
+    assert "Mugs" in next_notice(site).subject

@@ -103,7 +103,7 @@ def read_notification(person, message):
         part
         for line in lines
         if not re.match("Not checked|Not all ads|Could not|.*: http", line)
-        for part in re.split(r"(?<=\d); |(?<=\.) (?=\[|A new|Somebody)", line)
+        for part in re.split(r"(?<=\d); (?!other accounts)|(?<=\.) (?=\[|A new|Somebody)", line)
     ]
     link = message["links"][-1]
     whole = read_inbox(person, link["url"])
@@ -116,7 +116,7 @@ def read_notification(person, message):
         told = re.findall(r"\+\d[\d,]*|[\d,]+ new ad", message["text"])
         expect("a notification counts the new ads", sum(map(_number, told)), _count(routine))
         rows += named
-    expect("a notification counts the rest", len(named) + counted, len(rows))
+    expect(f"a notification counts the rest, {message['text']}", len(named) + counted, len(rows))
     domains = {re.search(r"[\w-]+\.example", row)[0] for row in whole}
     more = message.get("more", {"domains": 0})
     expect("its data counts the rest", len(message["domains"]) + more["domains"], len(domains))
