@@ -35,10 +35,6 @@ TABLES = {
     "offer_links": "SELECT * FROM offer_links WHERE user_id = :user ORDER BY list_id",
     "reports": "SELECT * FROM reports WHERE user_id = :user ORDER BY id",
     "report_choices": "SELECT * FROM report_choices WHERE user_id = :user ORDER BY chosen_at",
-    "report_presets": """
-        SELECT report_presets.* FROM report_presets JOIN lists ON lists.id = list_id
-        WHERE user_id = :user ORDER BY list_id, domain
-    """,
     "logo": """
         SELECT uploaded_at, encode(body, 'base64') AS webp_base64 FROM logos WHERE user_id = :user
     """,

@@ -14,6 +14,10 @@ OWN_DATA = {
         ) AS rivals
         FROM lists WHERE user_id = :user ORDER BY id
     """,
+    "report_presets": """
+        SELECT report_presets.* FROM report_presets JOIN lists ON lists.id = list_id
+        WHERE user_id = :user ORDER BY list_id, domain
+    """,
     "watch_notices": """
         SELECT domain, kind, since, running_ads FROM watch_notices
         WHERE user_id = :user ORDER BY domain, kind

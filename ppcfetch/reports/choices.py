@@ -56,7 +56,8 @@ USING (list_id, domain) WHERE list_id = :list
 
 _CHANGE_PRESET = text(f"""
 INSERT INTO report_presets AS preset (list_id, domain, name, pins)
-SELECT list_id, domain, coalesce(:name, ''), CAST(:added AS text[]) FROM list_domains
+SELECT list_id, domain, coalesce(:name, ''), CAST(:added AS text[])
+FROM ({listed_for(":user")}) listed
 WHERE list_id = :list AND domain = :domain
     AND list_id IN (SELECT id FROM ({editable_by(":user")}) edited)
 FOR KEY SHARE

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from sqlalchemy import Connection, text
 
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.following.scope import entry_of
 from ppcfetch.reports.changes import Change, Changes
 from ppcfetch.reports.typed import parse_line
 from ppcfetch.words import _
@@ -21,14 +22,14 @@ MAX_PINS = 6
 """Of one domain."""
 _MAX_REWORDED = 100
 
-_WITHOUT_HIDDEN_NAMES = text("""
+_WITHOUT_HIDDEN_NAMES = text(f"""
 SELECT typed, without_name(typed, pattern) AS shown
 FROM unnest(CAST(:texts AS text[])) AS typed, (
     SELECT string_agg(hidden_pattern(advertiser_id), '|') AS pattern
     FROM (SELECT DISTINCT advertiser_id FROM hidden_names) hidden
     WHERE EXISTS (
-        SELECT FROM domain_advertisers JOIN list_domains USING (domain)
-        WHERE list_id = :list AND advertiser_id = hidden.advertiser_id
+        SELECT FROM domain_advertisers paying
+        WHERE advertiser_id = hidden.advertiser_id AND EXISTS ({entry_of(":list", "paying.domain")})
     )
 ) hidden
 WHERE pattern IS NOT NULL
