@@ -51,7 +51,7 @@ def _what_is_new(event: Event) -> str:
     if (biggest := biggest_under(event)) is None:
         return ""
     is_known = biggest.move is not None and biggest.move.kind is MoveKind.OFFER_SPREAD
-    words = (_("; more ads now say “{}”") if is_known else _("; with them came “{}”")).format(
+    words = (_("; more ads now say “{}”") if is_known else _("; the new ads include “{}”")).format(
         isolate(biggest.phrase)
     )
     if last := biggest.latest.away_since:

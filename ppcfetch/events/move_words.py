@@ -261,7 +261,8 @@ def _others(event: Event) -> str:
     if not event.variants:
         return ""
     if event.is_offer and _count_quoted(event) == 1:
-        return _in_other_wordings(event, event.count - 1)
+        ads = event.ads - event.parts[0].ads
+        return _also_in(event).format(plural(ads, "{} other ad", "{} other ads")) if ads else ""
     if event.is_offer:
         return _further_quotes(event)
     # A longer difference is a rewording or a misreading, and no name of a product or a place.
@@ -281,13 +282,10 @@ def _biggest_change(feed: Event) -> str:
     return _("; for example, {}").format(describe_move(first, first.day).sentence)
 
 
-def _in_other_wordings(change: Event, count: int) -> str:
-    """Return how many further wordings have a change. Only equal claims are called the same."""
-    others = plural(count, "{} other wording", "{} other wordings")
+def _also_in(change: Event) -> str:
+    """Return the clause for a change's other wordings. Only equal claims are called the same."""
     is_same = all(one.row is change.row for one in change.parts)
-    return (_("; the same in {}") if is_same else _("; that amount is also new in {}")).format(
-        others
-    )
+    return _("; the same change is in {}") if is_same else _("; that amount is also new in {}")
 
 
 def _further_quotes(event: Event) -> str:
@@ -299,7 +297,7 @@ def _further_quotes(event: Event) -> str:
     ]
     if more := event.count - 1 - len(first):
         quotes.append(_("{} more").format(number(more)))
-    words = _in_other_wordings(event, len(quotes)) + ": {}" if event.old_phrase else _("; also {}")
+    words = _also_in(event) if event.old_phrase else _("; also {}")
     return words.format(format_list(quotes, locale=LOCALE)) if quotes else ""
 
 

@@ -52,6 +52,7 @@ from ppcfetch.messages.subscriptions import Channel, Subscription, describe_rhyt
 from ppcfetch.messages.watch_notes import read_watch_notes
 from ppcfetch.messages.webhook_data import finding_data, read_domains_data
 from ppcfetch.targets import is_domain_sql
+from ppcfetch.verdicts.names import Likeness
 from ppcfetch.words import _, plain, plural
 
 TESTED = timedelta(days=7)
@@ -119,6 +120,13 @@ def prepare(database: Engine, subscription: Subscription, *, is_test: bool) -> P
     with snapshot(database) as connection:
         draft = _Draft(connection, subscription, is_test=is_test)
         return Prepared(draft.notice(), draft.now, draft.position)
+
+
+def _looks_own(payer: Payer) -> bool:
+    """Return whether an unreviewed account has the domain's name and has long had most ads."""
+    record = payer.account.record
+    is_main = record.has_most_ads and record.is_established and not record.is_newcomer
+    return payer.verdict is None and is_main and record.likeness >= Likeness.BEGINS
 
 
 class _Draft:
@@ -214,6 +222,7 @@ class _Draft:
             for domain, payers in self._standing.items()
             for payer in payers
             if (domain, payer.advertiser_id) not in named
+            if self._is_for_program or not _looks_own(payer)
         )
         # The largest of them is often an agency of many years. The latest is likelier a stranger.
         standing.sort(key=lambda one: (not is_warning(one), -one.day.toordinal()))

@@ -43,8 +43,8 @@ from ppcfetch.messages.notice import (
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _, number, plain, plural, with_one_full_stop
 
-_SUBJECT = 155
-"""The characters of a subject before its count, which must not be cut off."""
+_SUBJECT = 100
+"""The characters of a subject between its list and its count, which are never cut off."""
 _SUSPECTED = {Verdict.OTHER, None}
 _KEYWORD = re.compile(r"\{keyword:([^{}]*)\}", re.IGNORECASE)
 """Google's placeholder for a search term, with the words that it shows by default."""
@@ -199,8 +199,16 @@ def _subject(item: Item) -> str:
     news = _news(item)
     words = _about(item, replace(news, rest=_rest_of_subject(item)))
     words = f"[{isolate(item.list_name)}] {words}" if item.list_name else words
-    words = words if len(words) <= _SUBJECT else f"{words[:_SUBJECT]}…"
+    if len(words) > _SUBJECT + len(item.list_name):
+        words = _cut(words, _SUBJECT + len(item.list_name))
     return words + (_(" (unconfirmed)") if item.line.is_doubted else "")
+
+
+def _cut(words: str, length: int) -> str:
+    """Return the beginning of a sentence, with no amount cut in half and its quotation closed."""
+    kept = re.sub(r"\s\S{0,20}$|[\d.,]+$", "", words[:length]).rstrip(" -|,")
+    pairs = (("\N{FIRST STRONG ISOLATE}", "\N{POP DIRECTIONAL ISOLATE}"), ("“", "”"))
+    return kept + "…" + "".join(end for start, end in pairs if kept.count(start) > kept.count(end))
 
 
 def _rest_of_subject(item: Item) -> str:
@@ -208,9 +216,9 @@ def _rest_of_subject(item: Item) -> str:
     event = item.event
     if biggest := biggest_under(event):
         return _(", with “{}”").format(isolate(biggest.phrase))
-    others = sum(one.row is event.row for one in event.parts[1:])
-    if event.old_phrase and others and not event.steps:
-        return plural(others, " and {} other wording", " and {} other wordings")
+    is_same = event.parts and all(one.row is event.row for one in event.parts)
+    if event.old_phrase and is_same and event.ads > 1 and not event.steps:
+        return _(" ({})").format(count_ads(event.ads))
     is_whole = event.act or (event.move and not event.steps) or not item.line.is_sentence
     return "" if is_whole else item.line.rest
 

@@ -27,7 +27,7 @@ _DIRECTIONS = {
 }
 _ALSO = re.compile(r"; the same goes for (.*?)(?:(?: and )?\d+ more(?: offers?)?)?\.?†?$")
 _QUOTED_TOO = re.compile(
-    r"; (?:also (?=“|\d+ more)|(?:the same|that amount is also new) in \d+ other).*"
+    r"; (?:also (?=“|\d+ more)|(?:the same change is|that amount is also new) in ).*"
 )
 _DATES = re.compile(rf" \((?:since|until) {_DAY}\)")
 _STORY = re.compile(
@@ -163,7 +163,8 @@ def rows_in(rival, text, *, is_opening=False):
     """Return the row for a sentence, or one for each step of the story that it tells."""
     if _ACTIVITY.search(text):
         return [
-            Row(rival, one, one, is_opening) for one in re.findall("with them came (“.*?”)", text)
+            Row(rival, one, one, is_opening)
+            for one in re.findall("the new ads include (“.*?”)", text)
         ]
     return [replace(one, is_doubted="†" in text) for one in _steps(rival, text, is_opening)]
 

@@ -131,6 +131,14 @@ def test_a_first_notification_names_old_advertisers_after_the_news(reader):
     assert re.search(r"Somebody else, Summit Resale, has run 1 ad .*\nNot reviewed: Owner", text)
 
 
+@pytest.mark.parametrize(("name", "is_sent"), [("Fernhill Furniture", False), ("Summit", True)])
+def test_a_main_payer_with_the_domains_name_is_worth_no_first_mail(reader, name, is_sent):
+    reader.checked("fernhill.example", 0, new_ad(1, name, 250), watched=False)
+    reader.subscriptions.add(1, Choice(watch_list(reader, "Clients", "fernhill.example")))
+
+    assert bool(next_notice(reader)) == is_sent
+
+
 def test_what_does_not_fit_is_counted_and_linked_and_warnings_stay(reader):
     domains = [f"shop-{number:02}.example" for number in range(60)]
     watch_list(reader, "First", *domains[:30])

@@ -77,7 +77,7 @@ def test_a_cut_in_many_towns_is_one_row_but_single_for_programs(site, ada, rival
     assert texts(ada, "/lists/5", ROWS) == texts(ada, "/watch", ROWS)
     assert (said["csv"], said[f"/domains/{SHOES}/history"]) == (12, 12)
     assert "'more_wordings': 2" in read["webhook"]
-    assert row.line.rest == "; the same in 11 other wordings"
+    assert row.line.rest == "; the same change is in 11 other ads"
     assert (row.line.note, len(row.line.folded), row.line.more_folded) == ("12 ads", 9, 2)
     assert texts(ada, "/watch", ".members summary") == ["12 wordings"]
     assert read["text"].count("Clear Aligners") == 1
@@ -152,7 +152,7 @@ def test_offers_stand_under_their_launch_unless_they_are_unticked(site, ada, riv
     [row] = reported(rival)
     [without] = reported(rival, unticked={row.under[0].key})
 
-    assert row.sentence.endswith("28 ads instead of 10; with them came “40% Off Sandals”.")
+    assert row.sentence.endswith("28 ads instead of 10; the new ads include “40% Off Sandals”.")
     assert row.line.folded_label == "13 new offers and messages"
     assert texts(ada, "/lists/5", ".members summary") == [row.line.folded_label]
     assert next_notice(site).subject.endswith("launched 18 text ads, with “40% Off Sandals”")
@@ -304,7 +304,7 @@ def test_a_wording_with_both_amounts_is_not_called_cut(rival):
 
     [row] = reported(rival)
 
-    assert row.line.rest == "; that amount is also new in 1 other wording: “Kettles From £60”"
+    assert row.line.rest == "; that amount is also new in “Kettles From £60”"
     assert not row.line.folded
 
 
@@ -322,3 +322,12 @@ def test_a_confirmed_row_comes_before_a_bigger_unconfirmed_one(site, ada, rival)
     site.run("UPDATE events SET is_doubted = true WHERE move ->> 'size' = '0.5'")
 
     assert "Mugs" in next_notice(site).subject
+
+
+def test_a_long_quotation_is_cut_in_the_subject_and_the_count_is_kept(site, ada, rival):
+    long = "Family Tents From", " - Light Enough for the Hills - Roomy Enough for a Week at the Sea"
+    ads = [(words + long[1], *rest) for words, *rest in change(long[0], 80, 40)]
+
+    [subject] = subjects(site, rival, *ads, *change("Mugs From", 20, 18))
+
+    assert subject.endswith("for the Hills…”, plus 1 more update")

@@ -29,7 +29,9 @@ from tests.support.servers.embedded import Databases, libpq, short_folder, tune
     type=click.IntRange(0, 3660),
     help="Begin so many days before the end; 0 is a first check. [default: all; 35 for ads]",
 )
-@click.option("--every", type=click.IntRange(1), default=1, help="Days between checks.")
+@click.option(
+    "--every", type=click.IntRange(1), default=1, help="Days between checks; below 7, Mondays too."
+)
 @click.option("--page", "pages", multiple=True, help="Also print this path of the site.")
 @click.option(
     "--serve",

@@ -48,7 +48,8 @@ class Player:
         latest = {}
         for day in days:
             latest |= {shop.domain: shop.listings[day] for shop in shops if day in shop.listings}
-            if previous is None or (day - previous).days >= every or day == days[-1]:
+            is_mail_day = day.weekday() == 0 and every < 7
+            if previous is None or (day - previous).days >= every or is_mail_day or day == days[-1]:
                 yield day, self.play_day(day, latest.values(), client, is_last=day == days[-1])
                 previous = day
 
