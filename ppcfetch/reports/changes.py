@@ -27,10 +27,12 @@ from ppcfetch.phrases.keys import key_of
 from ppcfetch.reports.offers import Offer
 from ppcfetch.reports.period import Period
 from ppcfetch.verdicts import Verdict
+from ppcfetch.words import _, isolate
 
 _OF_FURTHER_RIVALS = 2
 _FOLDED = 10
 """Further changes of a rival that open on the page, if the rival is shown in detail."""
+_LAUNCHES = (Kind.ADS_LAUNCHED, Kind.FORMAT_NEW)
 _OF_BEGINNINGS = (Kind.WORDING_NEW, Kind.WORDING_CHANGED, "running")
 """In the keys of the rows about one offer. New rules may turn one of these rows into another."""
 
@@ -180,7 +182,7 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
         *with_details(connection, [one for own in detailed for one in own[:listed]]),
         *with_details(connection, list(others), ads=0),
     ]
-    shown = [_renamed(one, names or {}) for one in shown]
+    shown = [_renamed(_without_past_level(one), names or {}) for one in shown]
     places = {one.id: place for place, one in enumerate(ranked)}
     rows = {
         domain: [replace(_of_row(one, period, unticked), place=places[one.id]) for one in own]
@@ -271,6 +273,14 @@ def _is_told(event: Event) -> bool:
     return event.row.is_reported
 
 
+def _without_past_level(event: Event) -> Event:
+    """Return a launch that names no level which has passed, as the rival's facts have another."""
+    act = event.act
+    if act and event.kind in _LAUNCHES and event.running_ads != act.after:
+        return replace(event, act=replace(act, after=act.before))
+    return event
+
+
 def _renamed(event: Event, names: Mapping[str, str]) -> Event:
     """Return an event whose sentence calls its domain as the report does."""
     name = names.get(event.domain.name)
@@ -339,6 +349,9 @@ def _of_event(event: Event, period: Period) -> Change:
         if event.move
         else describe_row(replace(event, verdict=None))
     )
+    if event.kind is Kind.TAKEN_DOWN:  # To a client, "takedown" suggests a penalty.
+        gone = _("For {}, Google’s public archive no longer lists").format(isolate(event.title))
+        line = replace(line, event=gone, is_warning=False)
     last = event.latest
     is_current = event.has_current_ad and not (event.move and event.away_since)
     ad = next((one for one in last.shown if is_current and _can_feature(last, one)), None)

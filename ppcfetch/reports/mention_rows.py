@@ -22,7 +22,7 @@ from ppcfetch.words import _, isolate
 
 _PLACE = -1
 """Before all changes."""
-_OFFERED = 5
+_OFFERED = 20
 """Quotations of one rival that have a box, besides the ticked ones."""
 
 

@@ -50,6 +50,13 @@ def words_of(report: CompetitorReport) -> Mapping[str, object]:
         "shops": sorted(
             report.shops, key=lambda one: [client, *facts, one.domain].index(one.domain)
         ),
+        "key_of_figures": _key_of_figures(report),
+        "has_figures": _key_of_figures(report) not in report.left_out,
+        "key_of_ad": _key_of_ad,
+        "ticked_ads": {
+            domain: [one for one in own.ads if _key_of_ad(one) not in report.left_out]
+            for domain, own in report.facts.items()
+        },
         "idle": {domain for domain, one in report.facts.items() if one.running_ads == 0},
         "chapters": {one: busy.get(one) for one in (*busy, *report.facts) if one != client},
         "uncounted": _uncounted(report),
@@ -65,6 +72,14 @@ def words_of(report: CompetitorReport) -> Mapping[str, object]:
     }
 
 
+def _key_of_figures(report: CompetitorReport) -> str:
+    return f"{report.brief.client.name}/figures"
+
+
+def _key_of_ad(stored: StoredAd) -> str:
+    return f"{stored.domain.name}/{stored.ad.creative_id}"
+
+
 def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
     """Return the facts in the order of the chapters.
 
@@ -78,9 +93,12 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
     ):
         if facts := report.facts.get(domain):
             one = show_facts(facts, today, axis)
-            shown[domain] = (
-                replace(one, rest="") if domain in told and not facts.running_ads else one
-            )
+            started = facts.activity.started(facts.period.first, facts.period.last)
+            if domain in told and not facts.running_ads:
+                one = replace(one, rest="")
+            elif one.rest and 0 < 2 * (facts.running_ads or 0) < sum(started.values()):
+                one = replace(one, rest=f"{one.rest} {_('Most of those no longer run.')}")
+            shown[domain] = one
     return shown
 
 
@@ -112,7 +130,7 @@ def _summary(report: CompetitorReport) -> Sequence[str]:
             biggest.setdefault((domain, is_mention(one)), one)
     rivals = list(dict.fromkeys(domain for domain, _is_mention in biggest))
     first = [
-        edits.wording_of(one) or _tell(one, report.names[domain.name])
+        edits.wording_of(one) or _tell(one)
         for (domain, _is_mention), one in biggest.items()
         if domain in rivals[:_NAMED]
     ] or _without_changes(report)
@@ -125,9 +143,7 @@ def _summary(report: CompetitorReport) -> Sequence[str]:
     return [*first, counted] if counted else first
 
 
-def _tell(row: Change, rival: str) -> str:
-    if row.kind is ChangeKind.TAKEDOWN:
-        return _("The ads of {} were removed from Google’s public archive.").format(isolate(rival))
+def _tell(row: Change) -> str:
     if row.under and len(row.sentence) > _LONG:  # The rival's chapter has the further clauses.
         return f"{replace(row.line, rest=row.line.rest.partition(';')[0])}."
     return row.sentence or f"{row.line}."
@@ -142,11 +158,12 @@ def _without_changes(report: CompetitorReport) -> list[str]:
     changes = [facts.change for one in rivals if (facts := report.facts.get(one.domain))]
     is_known = all(one.is_read for one in rivals) and len(changes) == len(rivals) > 0
     is_steady = all(one and abs(one.difference) <= _STEADY * one.before for one in changes)
+    figures = [] if _key_of_figures(report) in report.left_out else [_in_figures(report)]
     has_gaps = report.choices or report.more_shops or report.is_unfinished
     if report.brief.is_concise and is_known and is_steady and not has_gaps:
         quiet = _("Your rivals held steady: we saw no major change in their ads, prices or offers.")
-        return [quiet, _in_figures(report)]
-    return [_in_figures(report)]
+        return [quiet, *figures]
+    return figures
 
 
 def _in_figures(report: CompetitorReport) -> str:

@@ -92,7 +92,7 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
     ]
     assert [" ".join(texts(client, link, ".lead, .highlights li"))] == [
         (
-            "The ads of elm were removed from Google’s public archive."
+            "For elm, Google’s public archive no longer lists 1 ad."
             " oak launched an offer: “January Sale: 40% Off”."
             " Your brand was used by 2 advertisers."
         )

@@ -84,12 +84,12 @@ def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
     answer = ada.get(f"/api/v1{page}").json
     assert (answer["active"], bool(answer["taken_down_on"])) == (0, True)
     assert len(ada.get(f"{page}/ads.csv?shown=active").text.splitlines()) == 1
-    assert "had a takedown" in lines(ada, report_link(site, GONE), "#changes")[0]
+    assert "no longer lists 21 ads" in lines(ada, report_link(site, GONE), "#changes")[0]
 
     site.run("UPDATE events SET day = day - 100")
     assert lines(ada, page, ".lead")[0].startswith(takedown)
     assert takedown in lines(ada, page, ".events li")[0]
-    assert "had a takedown" in lines(ada, report_link(site, GONE), "#changes")[0]
+    assert "no longer lists 21 ads" in lines(ada, report_link(site, GONE), "#changes")[0]
 
     advertise(worker, GONE, "Tents again", 0)
     check(site, worker, GONE)

@@ -193,6 +193,13 @@ def test_the_box_of_many_price_changes_leaves_the_table_alone(site, ada, rival):
     assert "held steady" not in site.visitor().get(link).text
 
 
+def test_a_report_does_not_name_the_level_of_a_launch_that_is_over(ada, rival):
+    play(rival, ("Good Shoes", -25, -12, 25), among=10, checks=(-30, -20, 0))
+
+    assert f"Shoes launched 25 text ads on {rival.date(-25)}" in texts(ada, FORM, ".changes li > p")
+    assert texts(ada, FORM, ".fact-line")[0].endswith("25 text ads. Most of those no longer run.")
+
+
 def test_a_launch_of_videos_takes_no_offer_of_a_text_ad(rival):
     videos = rival.runs(25, days(-5), AdFormat.VIDEO, by=OAK)
     play(rival, ("40% Off Sandals", -5, 0, 1), among=10)

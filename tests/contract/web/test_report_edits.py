@@ -134,6 +134,15 @@ def test_two_editors_together_cannot_pin_too_much(site, ada):
     assert len(select(ada.get(FORM), "[name=pinned][checked]")) == MAX_PINS
 
 
+def test_an_ad_and_the_charts_can_be_left_out(site, ada):
+    page, (_first, *others) = ada.get(FORM), texts(ada, FORM, ".moves .headline")
+    figures, first_ad, *_rest = (one["value"] for one in select(page, "#pictures [checked]"))
+
+    link = link_of(ada, without={figures, first_ad})
+
+    assert texts(site.visitor(), link, ".moves .headline, .levels, .fact-line") == others != []
+
+
 def test_typed_words_have_limits(ada):
     page = ada.get(FORM)
     row = f"words:{row_key(page, 'Wool Socks')}"
