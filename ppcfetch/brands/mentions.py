@@ -4,6 +4,7 @@ Only the rival's own accounts count. The quotation is taken from the ad as it is
 misreading that was corrected, or a name that was hidden, leaves no mention behind.
 """
 
+import re
 from collections import defaultdict
 from collections.abc import Collection, Sequence
 from dataclasses import asdict, dataclass
@@ -26,7 +27,9 @@ from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.verdicts.store import Key
 from ppcfetch.words import plain
 
-_LONGEST_QUOTE = 300
+_LONGEST_QUOTE = 140
+_BEFORE_NAME = 60
+"""Characters of a longer text that are quoted before the name."""
 
 _IN_SPAN = planned_once(f"""
 SELECT client, rival, advertiser_id, creative_id, checksum, word, found_at, position,
@@ -97,12 +100,19 @@ def read_mentions(
 
     A span's days select the ads that were shown then, and its other limits select news.
     Without `with_alerted`, the ads that the person's brand alerts have found are left out.
-    With `by_quote`, each different text of a rival is a mention of its own.
+    With `by_quote`, each different text of a rival is a mention of its own, for an author to judge.
+    Otherwise a client whose name is an everyday word has no mentions.
     """
     only_news = any(one is not None for one in (span.after, span.until, span.known_after))
     values = asdict(span) | {"user": user_id, "list": list_id, "only_news": only_news}
-    rows = connection.execute(_IN_SPAN, values).all()
-    rows = [row for row in rows if with_alerted or not row.is_in_alert]
+    every = connection.execute(_IN_SPAN, values).all()
+    rows = [row for row in every if with_alerted or not row.is_in_alert]
+    if rows and not by_quote:
+        if only_news:
+            ever = asdict(Span()) | {"only_news": False}
+            every = connection.execute(_IN_SPAN, values | ever).all()
+        everyday = {name for name in {row.word for row in rows} if _is_everyday(name, every)}
+        rows = [row for row in rows if row.word not in everyday]
     if not rows:
         return []
     own = read_own_accounts(connection, {(row.rival, row.advertiser_id) for row in rows}, user_id)
@@ -124,6 +134,27 @@ def read_own_accounts(connection: Connection, keys: Collection[Key], user_id: in
     return followed | {key for key in owners if verdicts[key] is not Verdict.PARTNER}
 
 
+def _is_everyday(name: str, rows: Sequence[Row[Any]]) -> bool:
+    """Return whether rivals mostly, and repeatedly, write a name in lower case within a sentence.
+
+    "Order today for next day delivery" does not mean a client called Next.
+    """
+    anywhere = re.compile(rf"\b{re.escape(name)}\b", re.IGNORECASE)
+    as_a_word = re.compile(rf"\s{re.escape(name.lower())}\s")
+    texts = {one for row in rows if row.word == name for one in row.texts if anywhere.search(one)}
+    lower = sum(bool(as_a_word.search(one)) and not one.islower() for one in texts)
+    return name != name.lower() and lower > 1 and 2 * lower >= len(texts)
+
+
+def _excerpt(said: str, name: str) -> str:
+    """Return a text, or of a long one the part that has the name."""
+    found = re.search(rf"\b{re.escape(name)}\b", said, re.IGNORECASE)
+    if found and len(said) > _LONGEST_QUOTE and found.start() > _BEFORE_NAME:
+        before = said[found.start() - _BEFORE_NAME : found.start()]
+        said = f"… {before.partition(' ')[2]}{said[found.start() :]}"
+    return plain(said, _LONGEST_QUOTE)
+
+
 def _text_of(row: Row[Any]) -> str:
     return phrases_with(row.word, row.texts).get(row.checksum, "")
 
@@ -131,7 +162,7 @@ def _text_of(row: Row[Any]) -> str:
 def _mention(rows: Sequence[Row[Any]], name: str) -> Mention:
     newest, said = rows[0], _text_of(rows[0])
     from_picture = newest.source == "picture" or said == newest.picture_text
-    quoted = plain(" ".join(said.split()), _LONGEST_QUOTE)
+    quoted = _excerpt(" ".join(said.split()), newest.word)
     return Mention(
         client=DomainName(newest.client),
         rival=DomainName(newest.rival),

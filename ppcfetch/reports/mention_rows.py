@@ -52,6 +52,7 @@ def read_mention_rows(
             found[one.rival].append(one)
     for rival, own in found.items():
         rows = [_row(one, names[rival.name]) for one in own]
+        rows = list({one.key: one for one in reversed(rows)}.values())[::-1]  # equal excerpts
         rows[_OFFERED:] = [one for one in rows[_OFFERED:] if one.key in (brief.ticked or ())]
         offered.append(MentionRows(rival, rows, len(own) - len(rows)))
     return offered

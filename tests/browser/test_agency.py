@@ -106,11 +106,15 @@ def monday_comes(market, box, week):
 
 
 def link_last_month(reader, name):
-    """Return the link to a client's report, which is four clicks away from the inbox."""
+    """Return the link to a client's report, with the ads that name the client."""
     reader.page.goto("/")
     reader.page.get_by_role("heading", name=name).get_by_role("link").click()
-    for step in ("Client report", "Last month", "Create secret link"):
+    for step in ("Client report", "Last month"):
         reader.press(step)
+    reader.page.wait_for_load_state()
+    for mention in reader.page.locator("#mentions [type=checkbox]").all():
+        mention.check()
+    reader.press("Create secret link")
     return reader.page.locator(".hist a").get_attribute("href")
 
 
@@ -171,9 +175,9 @@ def test_a_month_of_changes_is_in_the_inbox_the_mails_and_the_reports(window, ma
     market.go_to(datetime.now(UTC))
     sign_in(ben, BEN)  # His session has run out.
     reported = {
-        "Tern Boots": (SALE, BRAND_USER, BRAND_AD),
+        "Tern Boots": (SALE, "Puffin Clogs named you", BRAND_AD),
         "Dunlin Tea": (" cut ", "from £39 to £29", STRANGER),
-        "Avocet Bikes": ("takedown", TAKEN_DOWN),
+        "Avocet Bikes": ("no longer lists", TAKEN_DOWN),
     }
     client = window()
     for name, words in reported.items():

@@ -87,6 +87,8 @@ class ActivityChart:
     tracked_since: date
     provisional_from: date | None = None
     events: Sequence[ChartMark] = ()
+    running_ads: int = 0
+    """A count to mark at the end. It covers three days, so the last level may be lower."""
 
     @cached_property
     def totals(self) -> Sequence[int]:
@@ -131,7 +133,7 @@ class ActivityChart:
     @cached_property
     def top(self) -> int:
         """The upper end of the scale: a round number whose half is round too."""
-        most = max(self.totals, default=0)
+        most = max((self.running_ads, *self.totals))
         tops = (step * 10**power for power in count() for step in (2, 3, 4, 6, 8, 10, 12, 16))
         return int(next(top for top in tops if top > most and top % 2 == 0))
 

@@ -98,7 +98,8 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
                 one = replace(one, rest="")
             elif one.rest and 0 < 2 * (facts.running_ads or 0) < sum(started.values()):
                 one = replace(one, rest=f"{one.rest} {_('Most of those no longer run.')}")
-            shown[domain] = one
+            chart = replace(one.chart, running_ads=facts.running_ads or 0)
+            shown[domain] = replace(one, chart=chart)
     return shown
 
 

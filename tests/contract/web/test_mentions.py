@@ -126,6 +126,18 @@ def test_the_clients_first_check_adds_its_spelling(site, ada):
     assert quoted(site) == [("Better Than Fern Hill", 1)]
 
 
+def test_a_name_that_rivals_keep_writing_in_lower_case_is_only_offered(site, ada):
+    fetched(site.engine, shown(9, FERN), domain=CLIENT)
+    say(site, 0, "Solid oak tables. " * 10 + "Walk up the fern hill today")
+    [(excerpt, _ads)] = quoted(site)
+    assert (excerpt[0], excerpt[-15:], len(excerpt) < 90) == ("…", "fern hill today", True)
+
+    say(site, 1, "Every fern hill needs a bench")
+
+    assert quoted(site) == quoted(site, known_after=ago(1)) == []
+    assert len(texts(ada, FORM, "#mentions label")) == 2
+
+
 def test_a_reseller_and_words_that_are_gone_do_not_count(site, ada):
     say(site, 6, payer=RESELLER)
     say(site, 1, "Fernhill Sofas")

@@ -196,7 +196,7 @@ def test_the_box_of_many_price_changes_leaves_the_table_alone(site, ada, rival):
 def test_a_report_does_not_name_the_level_of_a_launch_that_is_over(ada, rival):
     play(rival, ("Good Shoes", -25, -12, 25), among=10, checks=(-30, -20, 0))
 
-    assert f"Shoes launched 25 text ads on {rival.date(-25)}" in texts(ada, FORM, ".changes li > p")
+    assert f"Shoes launched 25 text ads on {rival.date(-25)}." in texts(ada, FORM, ".lead")
     assert texts(ada, FORM, ".fact-line")[0].endswith("25 text ads. Most of those no longer run.")
 
 
