@@ -399,7 +399,7 @@ def test_a_link_of_an_earlier_release_keeps_the_lowest_prices(site, ada):
     site.run("UPDATE reports SET with_acts = DEFAULT")
 
     assert offered(site.visitor(), link) == {"Prices": [*cheap, "+3 more"]}
-    assert "in most ads" not in site.visitor().get(link).text
+    assert "most advertised" not in site.visitor().get(link).text
     assert offered(ada, FORM) == {"Prices": [*dear, "+3 more"]}
 
 
