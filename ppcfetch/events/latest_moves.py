@@ -28,15 +28,16 @@ class _LatestMoves:
 
 
 def read_latest_moves(connection: Connection, domains: Sequence[str]) -> _LatestMoves:
-    """Return each domain's biggest act and changes, of the 30 days up to the latest change."""
+    """Return each domain's latest act, and its biggest changes of 30 days up to the latest."""
     is_checking = connection.scalar(_IS_BEING_CHECKED, {"domains": list(domains)})
     may_grow = is_checking or is_unfinished(connection, domains)
     events = read_events(connection, domains, Span(), kinds={*ACTS, Kind.WORDING_CHANGED})
     changes = [one for one in events if one.move and is_update(one)]
     first_day = first_of_month_to(max((one.day for one in changes), default=date.min))
-    rows = filter(is_update, merge(one for one in events if one.day >= first_day))
-    groups = group(rows, lambda one: (one.domain, bool(one.act))).items()
+    by_domain = group(merge(one for one in changes if one.day >= first_day), lambda one: one.domain)
+    acts = sorted(merge(one for one in events if one.act), key=lambda one: one.day)
+    latest_acts = {one.domain: one for one in acts}.values()
     biggest = rank(
-        one for (_, is_act), own in groups for one in own[: 1 if is_act else _OF_A_DOMAIN]
+        [*latest_acts, *(one for own in by_domain.values() for one in own[:_OF_A_DOMAIN])]
     )
     return _LatestMoves(with_details(connection, biggest), may_grow)

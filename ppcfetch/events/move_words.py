@@ -29,6 +29,8 @@ _SLOT = 4
 """Words in which a variant may differ to be named by them."""
 _QUOTED = 3
 """Further ads that a folded row quotes."""
+_IN_SIGHT = 5
+"""Rows that a reader sees together with a page's first sentence."""
 _STEPS = 3
 """Later steps that a story names. Of more, it counts all but the last."""
 
@@ -113,8 +115,8 @@ def tell_move(event: Event) -> str:
 
 
 def tell_opening(biggest: Event | None, rows: Sequence[Event]) -> str:
-    """Return the biggest move for the top of a page, unless the page's first row tells it."""
-    if biggest is None or any(one.id == biggest.id for one in rows[:1]):
+    """Return the biggest move for the top of a page, unless one of its first rows tells it."""
+    if biggest is None or any(one.id == biggest.id for one in rows[:_IN_SIGHT]):
         return ""
     return tell_move(biggest)
 

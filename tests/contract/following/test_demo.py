@@ -102,7 +102,7 @@ def test_a_first_start_shows_true_price_moves_on_any_date(agency, day):
     assert_true_moves(agency, day)
     assert set(agency.site.run("SELECT domain, kind FROM events")) >= ACTS
     assert "hx-get" not in start_page(agency).text
-    assert re.search("launched|no ad|came back", start_page(agency).text)
+    assert re.search("launched|cut back|no ad|came back", start_page(agency).text)
     agency.person.post("/lists", name="Boots", rivals="\n".join(DEMO_RIVALS), watch=1)
     assert price_moves(agency.person.get("/"), "main li")
 

@@ -94,7 +94,7 @@ def test_a_watch_keeps_up_with_growth_and_says_once_that_it_costs_more(start):
     told, later = live(site), live(site, 2)
 
     assert {state for _, state in site.checks(SHOP)} == {"done"}
-    assert "500 ads since" in told
+    assert "has run 500 ads" in told
     assert re.search(f"Watching has become dearer: {SHOP} now takes about [78] searches", told)
     assert "dearer" in site.ada.get("/").text
     assert (later, site.late()) == ("", "")
@@ -205,7 +205,7 @@ def test_a_large_domain_comes_back_after_a_takedown_and_keeps_its_agreed_size(st
     site.worker.work()
 
     assert site.checks(SHOP)[-1] == ("full", "done")
-    assert "Ads are back" in site.notifications()[0][1]
+    assert "are back" in site.notifications()[0][1]
 
 
 def test_growth_by_more_than_a_third_postpones_no_full_check_that_fits(start):
@@ -255,12 +255,12 @@ def test_a_takedown_ends_when_the_owner_starts_ads_in_another_account(
     site.shops[SHOP] = []
     live(site, 2)
     grow(site, 5)
-    assert "Ads are back" not in live(site)
+    assert "are back" not in live(site)
 
     [(new,)] = site.postgres.run("SELECT advertiser_id FROM domain_advertisers WHERE ads = 5")
     site.ada.post(f"/domains/{SHOP}/verdicts", advertiser=new, verdict=verdict)
 
-    assert ("Moved to another account: 5 ads" in live(site)) is ends
+    assert ("5 ads in another account" in live(site)) is ends
     assert site.postgres.run("SELECT FROM removals")
     assert bool(site.postgres.run("SELECT FROM takedowns")) is not ends
 

@@ -182,6 +182,20 @@ def test_lists_come_worst_first_and_each_links_its_rest(site, ada):
     assert site.signed_in(BOB).get(more["href"]).status_code == 404
 
 
+def test_a_stranger_who_pays_and_uses_the_brand_has_one_row(site, ada):
+    store_suspects(site)
+    site.run("UPDATE brand_ads SET is_new = true, found_at = now()")
+    site.run("DELETE FROM events")
+    before = rows_of(page_of(ada))
+    for (payer,) in site.run("SELECT DISTINCT advertiser_id FROM brand_ads"):
+        store_event(site.engine, DOMAIN, Kind.ADVERTISER_ACTIVE, advertiser_id=payer)
+
+    rows = rows_of(page_of(ada))
+
+    assert len(rows) == len(before)
+    assert any(f"1 ad for {DOMAIN}, and uses “" in row for row in rows)
+
+
 def test_a_brand_finding_ranks_between_somebody_else_and_a_takedown(site, ada):
     store_suspects(site)
     site.run("UPDATE brand_ads SET is_new = true, found_at = now()")

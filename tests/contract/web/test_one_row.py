@@ -338,3 +338,26 @@ def test_a_long_quotation_is_cut_in_the_subject_and_the_count_is_kept(site, ada,
     [subject] = subjects(site, rival, *ads, *change("Mugs From", 20, 18))
 
     assert subject.endswith("for the Hills…”, plus 1 more update")
+
+
+def test_a_stop_is_a_part_of_the_takedown_that_follows_it(site, ada, rival):
+    play(rival, ("Good Boots", -300, -18, 6))
+    store_event(site.engine, SHOES, Kind.TAKEN_DOWN, ads=6)
+
+    assert next_notice(site).subject.endswith(f"6 ads, last shown on {rival.date(-18)}")
+
+
+def test_a_domain_is_not_called_quiet_until_its_ads_are_read(site, ada, rival):
+    site.run(
+        "UPDATE subscriptions SET even_if_nothing = true, told_until = now() - interval '7 days'"
+    )
+    numbers = rival.runs(3, days(-300), by=OAK)
+    rival.checked(0)
+    rival.says("Good Shoes", *numbers)
+    unread = next_notice(site)
+
+    rival.sweep()
+
+    assert unread.subject == "Nothing is new on 1 of your 2 domains"
+    assert f"Not all ads are read, so news may be missing: {SHOES}." in unread.notes
+    assert next_notice(site).subject == "Nothing is new on your 2 domains"
