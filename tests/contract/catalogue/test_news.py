@@ -1,5 +1,6 @@
 """What is new on domains, on the real database."""
 
+import re
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 from functools import cache
@@ -178,7 +179,9 @@ def test_a_wording_is_new_if_only_new_ads_have_it(engine: Engine, catalogue: Cat
     found = [(one["text"], one["replaces"]) for one in news.data["new_wordings"]]
     assert found == [("We Sell Gift Cards", None), ("Desk Lamps From $24", "Desk Lamps From $29")]
     assert [one["ads"] for one in news.data["new_wordings"]] == [1, 2]
-    assert headline(news).startswith("Shoes cut a price from $29 to $24")
+    assert re.fullmatch(
+        r"Shoes cut a price from \$29 to \$24 .*\(unconfirmed\)", str(news.lines[1])
+    )
 
 
 def test_a_wording_is_no_news_while_an_older_active_ad_is_unread(engine, catalogue):

@@ -101,4 +101,4 @@ def test_small_changes_in_recombined_ads_share_a_row(shop):
     for number, thing in enumerate(things):
         edit(shop, number, f"{thing} ${198 + 50 * number}")
 
-    assert sentences(shop) == ["Shoes made small changes to 3 prices, of up to 5% each"]
+    assert sentences(shop) == ["Shoes made 3 price changes, each small or in few of its ads"]

@@ -157,11 +157,11 @@ def test_a_feed_and_a_slot_are_one_row_each_below_a_real_cut(shop):
     shop.check(0, *old, *(shop.ad(10 + place, 0, 0) for place in range(len(towns))))
     edit(shop, 1, "Tents From $60")
     for number in (3, 4, 5):
-        edit(shop, number, f"Model {number} Boots ${193 + number}")
+        edit(shop, number, f"Model {number} Boots $198.{number}0")
     for place, town in enumerate(towns):
         shop.says(f"Visit Us in {town}", 10 + place)
 
-    cut, feed, slot = sentences(shop)
+    cut, slot, feed = sentences(shop)
 
     assert cut == "Shoes cut a price from $80 to $60 (−25%): “Tents From $60”"
     assert feed.startswith("Shoes made 3 price changes, each small")
