@@ -68,7 +68,7 @@ class Item:
     def shared_label(self) -> str:
         """The row that it shares with others of its list; empty if it has a row of its own."""
         if self.is_standing and not is_warning(self.event):
-            return _("Not reviewed")
+            return _("Advertisers for you to review")
         return _("New ads") if is_routine(self.event) else ""
 
 

@@ -82,6 +82,7 @@ def test_domains_that_come_into_scope_bring_only_later_news(earlier):
             store_event(earlier.engine, f"{name}.example", "new_ads", ads=ads)
 
     run(earlier, FOLLOWED)
+    run(earlier, "UPDATE subscriptions SET even_if_nothing = true")  # New ads alone send no mail.
     all_get_new_ads(10)
     migrate.upgrade(earlier.url)
     assert told() == {"watched": 10}

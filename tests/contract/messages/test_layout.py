@@ -128,7 +128,7 @@ def test_a_first_notification_names_old_advertisers_after_the_news(reader):
     text = channels(next_notice(reader))["json"]
 
     assert text.startswith("[Clients] A new advertiser, Voucher Fox")
-    assert re.search(r"Somebody else, Summit Resale, has run 1 ad .*\nNot reviewed: Owner", text)
+    assert re.search(r"Somebody else, Summit Resale, has run 1 ad .*\n.* to review: Owner", text)
 
 
 @pytest.mark.parametrize(("name", "is_sent"), [("Fernhill Furniture", False), ("Summit", True)])
