@@ -294,8 +294,12 @@ def _further_quotes(event: Event) -> str:
     """Return the first few other ads of a folded row, and the number of the rest."""
     first = event.variants[:_QUOTED]
     headline = plain(event.phrases[0].headline) + JOINT
+    opening = event.phrase.removesuffix(plain(event.phrases[0].text))
+    shared = opening if opening.endswith(JOINT) else headline
     quotes = [
-        _quoted(one.removeprefix(headline)) for one in dict.fromkeys(first) if one != event.phrase
+        _quoted(one.removeprefix(shared if one.startswith(shared) else headline))
+        for one in dict.fromkeys(first)
+        if one != event.phrase
     ]
     if more := event.count - 1 - len(first):
         quotes.append(_("{} more").format(number(more)))

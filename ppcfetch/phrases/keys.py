@@ -12,6 +12,7 @@ _SIGNS = str.maketrans({"$": "s", "£": "e", "€": "e", "™": ""})
 _ALIKE = str.maketrans("a0i1c5f", "oollest")
 _NO_DIGITS = re.compile(r"\D")
 _GLUED = re.compile(r"(?<=[a-z]{2})(?=[A-Z])")
+_PLURAL = re.compile(r"(?<=tch|.sh)es$|s$")
 _MIN_NEAR = 6
 """Letters from which on two keys may differ in one."""
 _SCRIPTS = ("\u3041-\u309f", "\u30a1-\u30fa\u30fc", "\u3400-\u9fff", "\uac00-\ud7af")
@@ -52,7 +53,7 @@ def telling_words(text: str, language: str = "") -> frozenset[str]:
     language = language or language_of(text) or FURTHER
     words = pattern(language, "per").sub("#", plain(_GLUED.sub(" ", text)))
     found = _WORD.findall(_without(words, language, "countdowns", "stop_words", "discount_words"))
-    return frozenset(key_of(one.removesuffix("s") if one[1:].isalpha() else one) for one in found)
+    return frozenset(key_of(_PLURAL.sub("", one) if one[1:].isalpha() else one) for one in found)
 
 
 def is_message(text: str, language: str = "") -> bool:

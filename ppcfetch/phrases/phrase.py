@@ -47,7 +47,7 @@ class Phrase:
     is_variant: bool = False
     """Whether the phrase makes a known offer in other words."""
     name: "Phrase | None" = None
-    """What is quoted before an offer: the whole headline, and perhaps the preceding phrase."""
+    """What is quoted with an offer: the whole headline, and perhaps one further phrase."""
     former_topics: tuple[int, ...] = ()
     """Its topics and families under earlier rules. Unticked rows of reports are named by these."""
     language: str = ""
@@ -59,8 +59,10 @@ class Phrase:
     @property
     def quote(self) -> str:
         """The text to show: the whole headline, and the phrase if it stands elsewhere."""
-        if self.name is None or (self.place is Place.HEADLINE and self.text in self.headline):
-            return self.headline
+        if self.name is None:
+            return self.text
+        if self.place is Place.HEADLINE and self.text in self.headline:
+            return self.name.quote
         return f"{self.name.quote}{JOINT}{self.text}"
 
     @property

@@ -9,7 +9,7 @@ from bisect import insort
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
-from itertools import chain
+from itertools import chain, takewhile
 
 from ppcfetch.languages import language_of
 from ppcfetch.phrases.keys import is_near, key_of, outline_of, words_of
@@ -208,13 +208,19 @@ def _quotations(ad: Sequence[Phrase]) -> list[Phrase]:
 
 
 def _opening_sentence(offer: Phrase, ad: Sequence[Phrase]) -> Phrase | None:
-    """Return a description's first sentence if a later offer says little, as "Only £89" does."""
-    is_price = bool(terms_of(offer).of_role(AmountRole.PRICE))
-    is_short = is_price and len(offer.words) <= _FEW_WORDS and has_long_description(ad)
-    if offer.place is not Place.DESCRIPTION or not (offer.is_bare or is_short):
+    """Return a description's first sentence if an offer says too little, as "Only £89" does."""
+    if offer.place is Place.HEADLINE:
+        is_alone = sum(one.place is Place.HEADLINE for one in ad) == 1
+        is_bare_price = offer.is_bare and bool(terms_of(offer).of_role(AmountRole.PRICE))
+        says_little = is_alone and (is_bare_price or has_long_description(ad))
+    else:
+        is_short = offer.is_offer and len(offer.words) <= _FEW_WORDS and has_long_description(ad)
+        says_little = offer.place is Place.DESCRIPTION and (offer.is_bare or is_short)
+    if not says_little:
         return None
-    first = next(one for one in ad if one.place is Place.DESCRIPTION)
-    return first if first.words and not first.terms else None
+    description = (one for one in ad if one.place is Place.DESCRIPTION)
+    before = takewhile(lambda one: one is not offer, description)
+    return next((one for one in before if one.words and not one.terms), None)
 
 
 def _after(name: Phrase | None, phrase: Phrase) -> Phrase:

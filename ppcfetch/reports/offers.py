@@ -167,12 +167,12 @@ def _since(quoted: Phrase, domain: str, details: Row[Any], phrases: _Phrases) ->
 
 
 def _may_be_reworded(one: Phrase, other: Phrase) -> bool:
-    """Return whether two phrases with the same terms have their words, or a price's headline."""
+    """Return whether two phrases with the same terms share most words, or a price's headline."""
     is_price = bool(one.terms and one.terms.of_role(AmountRole.PRICE))
     if not one.is_for_a_thing or (is_price and one.headline == other.headline):
         return True
     fewer, more = sorted((one.subject, other.subject), key=len)
-    return fewer <= more
+    return not fewer or 2 * len(fewer & more) > len(fewer)
 
 
 def _wordings(domain: str, details: Row[Any], phrases: _Phrases) -> list[Phrase]:

@@ -72,6 +72,7 @@ def rows(*ads):
         ("Oakly | Camping | Tents $80 → Camping | Oakly | Tents $60", "price_cut"),
         ("London | Paris | From £49 → From £39 | London | Paris", "price_cut"),
         ("Pizzas $12 // Now hiring. → Pizzas $9 // Now hiring.", "price_cut"),
+        ("From £89 // Oak stools. → From £69 // Oak stools.", "price_cut"),
         ("Boots $60 + Tents: Was $80, Now $60", "price_cut"),
         ("Strom ab 31,5 ct/kWh → Strom ab 27,9 ct/kWh", "price_cut"),
     ],
@@ -216,6 +217,7 @@ def test_a_cut_that_says_was_is_restored_by_the_old_words():
         "Tents $60 → Tents: Was $80, Now $60",
         "Free Delivery Over £50 + Free Delivery",
         "Free Delivery Over £50 → Free Delivery",
+        "Oakly → Oakly // We bring it to your door. And it's free!",
         "Free Delivery & Returns + Free Returns",
         "Free Delivery and Returns Over £50 + Free Returns",
         "Oakly → Oakly // Solid oak. Made by hand. Oiled twice. Built to last. On sale.",
@@ -242,6 +244,7 @@ def test_other_words_and_other_sums_launch_and_end_nothing(ads):
     [
         ("Rome | £89 Return", "new_offer", "Rome - £89 Return"),
         ("Oakly // Oak stools. Only £89.", "new_offer", "Oakly - Oak stools - Only £89"),
+        ("From £89 // Oak stools.", "new_offer", "From £89 - Oak stools"),
         ("Oakly // Made to last. Stools £89.", "new_offer", "Oakly - Stools £89"),
         (
             "Oakly // Oak stools. Made by hand. Oiled twice. Built to last. A pair for only £89.",

@@ -151,7 +151,7 @@ def test_steady_runs_are_counted_and_ranked_as_if_they_were_worked_out(shop):
 
 @pytest.mark.parametrize(
     ("older", "until", "since"),
-    [("30% Off Tents", -9, -10), ("30% Off Tents", -11, -10), ("Save 30% on Boots", -9, -20)],
+    [("30% Off Tents", -9, -10), ("30% Off Tents", -11, -10), ("Save 30% on Warm Boots", -9, -20)],
 )
 def test_a_current_offer_is_quoted_and_dated_by_its_own_ads(shop, older, until, since):
     shop.check(0, shop.ad(1, -20, until), shop.ad(2, -10, 0))
