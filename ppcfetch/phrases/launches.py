@@ -12,6 +12,7 @@ from ppcfetch.phrases.findings import Finding, finding_of
 from ppcfetch.phrases.history import COUNTED, History, Sighting, best_phrase, is_certain
 from ppcfetch.phrases.keys import sale_name, telling_words, without_amounts
 from ppcfetch.phrases.levels import Evidence, state_claim
+from ppcfetch.phrases.messages import are_job_ads
 from ppcfetch.phrases.moves import MANY, MoveKind
 from ppcfetch.phrases.offer_keys import ANY_SALE, benefit_numbers, mentioned_numbers
 from ppcfetch.phrases.phrase import Phrase, has_long_description, terms_of
@@ -37,7 +38,8 @@ def find_launch(
     ]
     claim = state_claim(history, Evidence(day, quoted))
     if _new_roles(offer, known) == {AmountRole.UNKNOWN}:
-        return finding_of(MoveKind.NEW_AMOUNT, day, [claim.new])
+        kind = MoveKind.RARE_PHRASE if are_job_ads(history, shown) else MoveKind.NEW_AMOUNT
+        return finding_of(kind, day, [claim.new])
     launch = finding_of(claim.kind, day, [claim.new], size=claim.size)
     launch.is_doubted = claim.kind is MoveKind.PRICE_CUT and not is_certain(shown)
     return launch

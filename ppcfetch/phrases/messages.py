@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Sequence
 
+from ppcfetch.languages.loader import ENGLISH, pattern, plain
 from ppcfetch.phrases.history import History, Sighting, best_phrase, is_certain
 from ppcfetch.phrases.keys import has_stop_word, is_message
 from ppcfetch.phrases.moves import MANY
@@ -33,6 +34,8 @@ def is_worth_reading(
     is_in_offer = any(phrase.text in one.own_words for one in history.offers_in(version))
     if is_cut(phrase.text) or not words or (is_in_offer and not speaks):
         return False
+    if are_job_ads(history, shown):
+        return False
     if _is_widespread(shown):
         return speaks or has_stop_word(phrase.text, language)
     if known_words is None or phrase.place is not Place.HEADLINE or version.is_edit:
@@ -44,6 +47,15 @@ def is_worth_reading(
     # One picture may be misread in one word.
     unknown = sum(word not in known_words for word in words)
     return phrase.is_exact or unknown >= min(len(words), 2)
+
+
+def are_job_ads(history: History, shown: Sequence[Sighting]) -> bool:
+    """Return whether all these ads look for staff, and so sell nothing."""
+    words = pattern(ENGLISH, "jobs")
+    return all(
+        any(words.search(plain(one.text)) for one in ad if one.place is not Place.TITLE)
+        for ad in (history.phrases_in(version) for version, _ in shown)
+    )
 
 
 def _may_be_a_name(text: str) -> bool:

@@ -2,8 +2,8 @@
 
 `SEEDS=3:5 make bench ONLY=market` plays only seeds 3 and 4, and `PYTEST_ADDOPTS="-k quiet"` only
 one kind of market: `quiet`, `moving` or `noisy`. With `KEEP=var/market`, what the site has told is
-written to that folder. With `SERVERS=no`, the ads go straight through the rules for phrases, which
-takes seconds for a seed instead of minutes.
+written to that folder. With `SERVERLESS=1`, the ads go straight through the rules for phrases,
+which takes seconds for a seed instead of minutes.
 """
 
 import os
@@ -45,7 +45,7 @@ def total_of(shops, databases, redis_url):
     total, kind = Score(), shops or "noisy"
     for seed in SEEDS:
         began = perf_counter()
-        if os.environ.get("SERVERS") == "no":
+        if os.environ.get("SERVERLESS"):
             result = score_without_servers(seed, shops)
         else:
             result = score_site(seed, shops, databases, redis_url)

@@ -358,3 +358,11 @@ def test_two_readings_of_a_new_price_do_not_hide_its_change():
     [(move, _phrase)] = judge(old, new, misread, is_exact=False)
 
     assert move.level in {1, 2}
+
+
+def test_a_job_ad_is_minor_but_an_offer_beside_it_is_not():
+    def told(ad):
+        return kinds(("Oakly", -200, 0), (ad, -3, 0), with_messages=True)
+
+    assert told("We Need You in Leeds // Now hiring. £900 a week.") == []
+    assert told("Pizzas From £9 // Now hiring.") == ["new_offer"]

@@ -8,7 +8,7 @@ from ppcfetch.prices.terms import OfferKind, read_terms
 
 KNOWN = [code for code in files() if code != FURTHER]
 OPTIONAL = {"hints", "bare_price", "large_sums", "models", "abbreviations"}
-OPTIONAL |= {"earned_fee", "by_the", "units", "amenities", "jobs_and_prizes", "journeys"}
+OPTIONAL |= {"earned_fee", "by_the", "units", "amenities", "jobs", "jobs_and_prizes", "journeys"}
 NO_PATTERNS = {"has_alphabet", "letters", "own_words", "hints", "symbols", "examples"}
 NO_PATTERNS |= {"numerals", "multiples", "currencies", "large"}
 EXAMPLES = [(code, *one) for code, parts in files().items() for one in parts["examples"].items()]
