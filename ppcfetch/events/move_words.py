@@ -299,7 +299,7 @@ def _further_quotes(event: Event) -> str:
     quotes = [
         _quoted(one.removeprefix(shared if one.startswith(shared) else headline))
         for one in dict.fromkeys(first)
-        if one != event.phrase
+        if one != event.phrase and (shared == headline or one + JOINT != shared)
     ]
     if more := event.count - 1 - len(first):
         quotes.append(_("{} more").format(number(more)))

@@ -24,7 +24,7 @@ from ppcfetch.phrases.history import (
     is_certain,
     last_seen,
 )
-from ppcfetch.phrases.launches import day_of_end
+from ppcfetch.phrases.launches import day_of_end, is_unnamed_perk
 from ppcfetch.phrases.messages import is_rewording, is_worth_reading
 from ppcfetch.phrases.moves import ENDINGS, LINGERING, MoveKind
 from ppcfetch.phrases.offer_keys import benefit_numbers, variant_number
@@ -126,7 +126,7 @@ class Judge:
             return None
         has_stopped = all(one.version.is_current for one in final)
         is_sure = is_certain(self._history.sample(topic))
-        if phrase.terms and self.offers.runs_for_others(phrase):
+        if phrase.terms and (is_unnamed_perk(phrase) or self.offers.runs_for_others(phrase)):
             return None
         if phrase.is_offer and not began and self._ends_with_launch(phrase, last_seen(final)):
             return None

@@ -10,6 +10,8 @@ from ppcfetch.prices.terms import OfferKind, Terms
 
 _SIGNS = str.maketrans({"$": "s", "£": "e", "€": "e", "™": ""})
 _ALIKE = str.maketrans("a0i1c5f", "oollest")
+_MISREAD = {"l": "i", "I": "l", "1": "l", "0": "o", "o": "a", "c": "e", "f": "t"}
+"""What OCR reads, and the letter that may have stood there."""
 _NO_DIGITS = re.compile(r"\D")
 _GLUED = re.compile(r"(?<=[a-z]{2})(?=[A-Z])")
 _PLURAL = re.compile(r"(?<=tch|.sh)es$|s$")
@@ -54,6 +56,17 @@ def telling_words(text: str, language: str = "") -> frozenset[str]:
     words = pattern(language, "per").sub("#", plain(_GLUED.sub(" ", text)))
     found = _WORD.findall(_without(words, language, "countdowns", "stop_words", "discount_words"))
     return frozenset(key_of(_PLURAL.sub("", one) if one[1:].isalpha() else one) for one in found)
+
+
+@lru_cache(maxsize=50_000)
+def may_be_stop_words(text: str, language: str) -> bool:
+    """Return whether mending one letter leaves only stop words, as in "Startlng at #"."""
+    mended = (
+        text[:place] + _MISREAD[letter] + text[place + 1 :]
+        for place, letter in enumerate(text)
+        if letter in _MISREAD
+    )
+    return any(not telling_words(one, language) for one in mended)
 
 
 def is_message(text: str, language: str = "") -> bool:

@@ -31,7 +31,7 @@ def find_launch(
     if is_known or _stands_by_discount(history, offer, day):
         is_spread = offer.is_offer and _has_doubled(history, offer, day)
         return finding_of(MoveKind.OFFER_SPREAD, day, shown) if is_spread else None
-    if _is_unnamed_perk(offer) or (offer.is_sale and _is_routine_sale(history, shown, day)):
+    if is_unnamed_perk(offer) or (offer.is_sale and _is_routine_sale(history, shown, day)):
         return finding_of(MoveKind.VARIANT, day, shown)
     quoted = [one for one in shown if one.phrase.says_was] or [
         one for one in shown if one.phrase is offer
@@ -83,7 +83,7 @@ def _stands_by_discount(history: History, offer: Phrase, day: date) -> bool:
     )
 
 
-def _is_unnamed_perk(offer: Phrase) -> bool:
+def is_unnamed_perk(offer: Phrase) -> bool:
     """Return whether a sentence is like "And it's free!", which does not say what is free."""
     is_perk = terms_of(offer).detail == "other"
     return is_perk and offer.place is Place.DESCRIPTION and not offer.words

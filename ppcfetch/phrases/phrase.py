@@ -11,6 +11,7 @@ from functools import cached_property
 from ppcfetch.phrases.keys import (
     digits_of,
     key_of,
+    may_be_stop_words,
     outline_of,
     sale_name,
     shape_of,
@@ -90,7 +91,10 @@ class Phrase:
     @cached_property
     def words(self) -> frozenset[str]:
         """The keys of the words in `text`, without amounts and stop words."""
-        return telling_words(without_amounts(self.text, self.terms), self.language)
+        text = without_amounts(self.text, self.terms)
+        words = telling_words(text, self.language)
+        is_unsure = self.terms and not self.is_exact and len(words) == 1
+        return frozenset() if is_unsure and may_be_stop_words(text, self.language) else words
 
     @property
     def shape(self) -> str:

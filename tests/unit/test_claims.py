@@ -218,6 +218,7 @@ def test_a_cut_that_says_was_is_restored_by_the_old_words():
         "Free Delivery Over £50 + Free Delivery",
         "Free Delivery Over £50 → Free Delivery",
         "Oakly → Oakly // We bring it to your door. And it's free!",
+        "Oakly // We bring it to your door. And it's free! → Oakly",
         "Free Delivery & Returns + Free Returns",
         "Free Delivery and Returns Over £50 + Free Returns",
         "Oakly → Oakly // Solid oak. Made by hand. Oiled twice. Built to last. On sale.",
@@ -366,3 +367,9 @@ def test_a_job_ad_is_minor_but_an_offer_beside_it_is_not():
 
     assert told("We Need You in Leeds // Now hiring. £900 a week.") == []
     assert told("Pizzas From £9 // Now hiring.") == ["new_offer"]
+
+
+def test_a_misread_stop_word_does_not_pair_two_products():
+    ads = pair("Vols pour Rome | À portir de 149 € → Séjours pour Oslo | À partlr de 68 €")
+
+    assert kinds(*ads * 2, is_exact=False) == ["new_offer", "offer_ended"]
