@@ -143,7 +143,7 @@ def test_only_a_site_on_loopback_says_that_its_links_cannot_be_shared(site, host
     pages = {
         "Invitations open only on this computer": ada.get("/ops/people"),
         "This link opens only on this computer": ada.post("/ops/people", data=form),
-        "print this page and send the PDF": ada.get(f"/lists/5/report?client={DOMAIN}"),
+        "save a PDF and send that": ada.get(f"/lists/5/report?client={DOMAIN}"),
         "Google Sheets cannot load it": ada.get("/lists/5?tab=offers"),
         "Only a feed reader on this computer": ada.get("/"),
         "Daily checks run only while this computer is on": ada.get("/messages"),
