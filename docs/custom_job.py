@@ -15,7 +15,7 @@ decide from that checkpoint whether to send again.
 from collections.abc import Iterator
 from functools import partial
 
-from ppcfetch.database.engine import make_engine
+from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.postgres.kinds import Steps, put

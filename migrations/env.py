@@ -1,4 +1,4 @@
-"""Runs the migrations on the connection that `ppcfetch.database.migrate` hands over."""
+"""Runs the migrations on the connection that `infrastructure.database.migrate` hands over."""
 
 from alembic import context
 

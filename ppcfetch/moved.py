@@ -21,12 +21,87 @@ def _now_in(module: str, *names: str) -> dict[str, str | int]:
 
 
 MOVED: Mapping[str, str | Mapping[str, str | int]] = {
-    "ppcfetch.accounts.visits": "ppcfetch.following.visits",
-    "ppcfetch.brands.news": _now_in("ppcfetch.retired.brands", "read_brand_news"),
+    # Subjects that were gathered into folders.
+    "ppcfetch.audit": "ppcfetch.infrastructure.audit",
+    "ppcfetch.brands": "ppcfetch.tracking.brands",
+    "ppcfetch.clock": "ppcfetch.infrastructure.clock",
+    "ppcfetch.comparing": "ppcfetch.text.comparing",
+    "ppcfetch.counts": "ppcfetch.infrastructure.counts",
+    "ppcfetch.database": "ppcfetch.infrastructure.database",
+    "ppcfetch.domain_name": "ppcfetch.domains.domain_name",
+    "ppcfetch.embedded": "ppcfetch.infrastructure.embedded",
+    "ppcfetch.events": "ppcfetch.tracking.events",
+    "ppcfetch.evidence": "ppcfetch.reporting.evidence",
+    "ppcfetch.folding": "ppcfetch.text.folding",
+    "ppcfetch.http": "ppcfetch.infrastructure.http",
+    "ppcfetch.inbox": "ppcfetch.reporting.inbox",
+    "ppcfetch.languages": "ppcfetch.text.languages",
+    "ppcfetch.link_wrappers": "ppcfetch.domains.link_wrappers",
+    "ppcfetch.logs": "ppcfetch.infrastructure.logs",
+    "ppcfetch.mail": "ppcfetch.infrastructure.mail",
+    "ppcfetch.memory": "ppcfetch.infrastructure.memory",
+    "ppcfetch.messages": "ppcfetch.reporting.messages",
+    "ppcfetch.permits": "ppcfetch.fetching.permits",
+    "ppcfetch.phrases": "ppcfetch.tracking.phrases",
+    "ppcfetch.prices": "ppcfetch.text.prices",
+    "ppcfetch.redis": "ppcfetch.infrastructure.redis",
+    "ppcfetch.refresh": "ppcfetch.fetching.refresh",
+    "ppcfetch.reports": "ppcfetch.reporting.reports",
+    "ppcfetch.server_settings": "ppcfetch.settings.server_settings",
+    "ppcfetch.settings_slips": "ppcfetch.settings.likely_mistakes",
+    "ppcfetch.settings_text": "ppcfetch.settings.parsing",
+    "ppcfetch.suggestions": "ppcfetch.tracking.suggestions",
+    "ppcfetch.targets": "ppcfetch.domains.targets",
+    "ppcfetch.walk": "ppcfetch.fetching.walk",
+    # Modules of divided packages, and renamed modules.
+    "ppcfetch.fetching.refresh.domain_list": "ppcfetch.domains.domain_list",
+    "ppcfetch.fetching.refresh.list_text": "ppcfetch.domains.list_text",
+    "ppcfetch.following.attached_alerts": "ppcfetch.tracking.lists.attached_alerts",
+    "ppcfetch.following.cancelling": "ppcfetch.tracking.lists.cancelling",
+    "ppcfetch.following.choice": "ppcfetch.tracking.lists.choice",
+    "ppcfetch.following.consent": "ppcfetch.tracking.watches.consent",
+    "ppcfetch.following.cost": "ppcfetch.tracking.watches.cost",
+    "ppcfetch.following.debts": "ppcfetch.tracking.watches.debts",
+    "ppcfetch.following.due": "ppcfetch.tracking.watches.due",
+    "ppcfetch.following.editing": "ppcfetch.tracking.lists.editing",
+    "ppcfetch.following.finishing": "ppcfetch.tracking.watches.finishing",
+    "ppcfetch.following.fitting": "ppcfetch.tracking.watches.fitting",
+    "ppcfetch.following.grouping": "ppcfetch.tracking.lists.grouping",
+    "ppcfetch.following.headlines": "ppcfetch.tracking.lists.headlines",
+    "ppcfetch.following.late_reasons": "ppcfetch.tracking.watches.late_reasons",
+    "ppcfetch.following.lateness": "ppcfetch.tracking.watches.lateness",
+    "ppcfetch.following.lists": "ppcfetch.tracking.lists.lists",
+    "ppcfetch.following.news": "ppcfetch.tracking.watches.news",
+    "ppcfetch.following.people": "ppcfetch.tracking.lists.people",
+    "ppcfetch.following.plan_share": "ppcfetch.tracking.watches.plan_share",
+    "ppcfetch.following.requests": "ppcfetch.tracking.watches.requests",
+    "ppcfetch.following.rivalries": "ppcfetch.tracking.lists.rivalries",
+    "ppcfetch.following.roles": "ppcfetch.tracking.lists.roles",
+    "ppcfetch.following.rows": "ppcfetch.tracking.lists.rows",
+    "ppcfetch.following.schedule": "ppcfetch.tracking.watches.schedule",
+    "ppcfetch.following.scope": "ppcfetch.tracking.lists.scope",
+    "ppcfetch.following.search": "ppcfetch.tracking.lists.search",
+    "ppcfetch.following.share": "ppcfetch.tracking.watches.share",
+    "ppcfetch.following.spending": "ppcfetch.tracking.watches.spending",
+    "ppcfetch.following.standstills": "ppcfetch.tracking.watches.standstills",
+    "ppcfetch.following.stoppages": "ppcfetch.tracking.watches.stoppages",
+    "ppcfetch.following.stopped": "ppcfetch.tracking.watches.stopped",
+    "ppcfetch.following.strangers": "ppcfetch.tracking.lists.strangers",
+    "ppcfetch.following.summary": "ppcfetch.tracking.lists.summary",
+    "ppcfetch.following.table": "ppcfetch.tracking.lists.table",
+    "ppcfetch.following.team": "ppcfetch.tracking.lists.team",
+    "ppcfetch.following.visits": "ppcfetch.tracking.watches.visits",
+    "ppcfetch.following.watch_cost": "ppcfetch.tracking.watches.watch_cost",
+    "ppcfetch.following.watch_list": "ppcfetch.tracking.watches.watch_list",
+    "ppcfetch.following.watches": "ppcfetch.tracking.watches.watches",
+    "ppcfetch.tracking.events.words": "ppcfetch.tracking.events.descriptions",
+    # Single modules and names.
+    "ppcfetch.accounts.visits": "ppcfetch.tracking.watches.visits",
+    "ppcfetch.tracking.brands.news": _now_in("ppcfetch.retired.brands", "read_brand_news"),
     "ppcfetch.catalogue.following.feed": "ppcfetch.retired.feed",
-    "ppcfetch.catalogue.following.watch_list": "ppcfetch.following.watch_list",
-    "ppcfetch.catalogue.lists.rows": "ppcfetch.following.rows",
-    "ppcfetch.catalogue.lists.summary": "ppcfetch.following.summary",
+    "ppcfetch.catalogue.following.watch_list": "ppcfetch.tracking.watches.watch_list",
+    "ppcfetch.catalogue.lists.rows": "ppcfetch.tracking.lists.rows",
+    "ppcfetch.catalogue.lists.summary": "ppcfetch.tracking.lists.summary",
     "ppcfetch.archive.postgres.quota": _now_in(
         "ppcfetch.retired.spending", "note_purpose", "spend_extra_search", "spend_search"
     ),
@@ -59,22 +134,28 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "ppcfetch.content.transcript", "MAX_MISREAD", "corrected"
     ),
     "ppcfetch.content.window": _now_in("ppcfetch.retired.content", "lock_content", "forget_others"),
-    "ppcfetch.events.move_words": _now_in(
+    "ppcfetch.tracking.events.move_words": _now_in(
         "ppcfetch.retired.move_words", "name_move", "name_variants", "notes_on_move"
     ),
-    "ppcfetch.events.moves": {"REREADING": "ppcfetch.events.pending"},
-    "ppcfetch.events.older_ads": _now_in("ppcfetch.retired.wordings", "is_rereading", "without"),
-    "ppcfetch.events.wording_queue": {
+    "ppcfetch.tracking.events.moves": {"REREADING": "ppcfetch.tracking.events.pending"},
+    "ppcfetch.tracking.events.older_ads": _now_in(
+        "ppcfetch.retired.wordings", "is_rereading", "without"
+    ),
+    "ppcfetch.tracking.events.wording_queue": {
         "IS_UPGRADING": "ppcfetch.retired.due",
-        "REREADING": "ppcfetch.events.pending",
+        "REREADING": "ppcfetch.tracking.events.pending",
     },
-    "ppcfetch.events.wordings": "ppcfetch.retired.wordings",
-    "ppcfetch.folding": _now_in("ppcfetch.retired.catalogue", "searchable"),
+    "ppcfetch.tracking.events.wordings": "ppcfetch.retired.wordings",
+    "ppcfetch.text.folding": _now_in("ppcfetch.retired.catalogue", "searchable"),
     "ppcfetch.following.feed": "ppcfetch.retired.feed",
-    "ppcfetch.following.finishing": _now_in("ppcfetch.retired.following", "forecast_of_list"),
-    "ppcfetch.following.lists": _now_in("ppcfetch.following.cancelling", "BATCH", "requester_of"),
+    "ppcfetch.tracking.watches.finishing": _now_in(
+        "ppcfetch.retired.following", "forecast_of_list"
+    ),
+    "ppcfetch.tracking.lists.lists": _now_in(
+        "ppcfetch.tracking.lists.cancelling", "BATCH", "requester_of"
+    ),
     "ppcfetch.following.new_wordings": "ppcfetch.retired.new_wordings",
-    "ppcfetch.following.news": {
+    "ppcfetch.tracking.watches.news": {
         "CAME": 200,
         "FIRST_ADS": 8,
         "GONE": 20,
@@ -90,7 +171,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         ),
     },
     "ppcfetch.following.news_sql": {
-        **_now_in("ppcfetch.following.news", "CHECKS", "FIGURES"),
+        **_now_in("ppcfetch.tracking.watches.news", "CHECKS", "FIGURES"),
         **_now_in("ppcfetch.retired.following", "NOT_ALL_READ", "OLD_WORDINGS"),
         **_now_in("ppcfetch.retired.following", "GONE", "NEW_ADS", "NEWCOMERS", "WORDINGS"),
     },
@@ -101,91 +182,108 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     },
     "ppcfetch.following.retired": "ppcfetch.retired.following",
     "ppcfetch.following.verdicts": "ppcfetch.verdicts.store",
-    "ppcfetch.following.cost": _now_in(
+    "ppcfetch.tracking.watches.cost": _now_in(
         "ppcfetch.retired.spending", "describe_rest", "searches_for_rest"
     ),
-    "ppcfetch.following.share": {
+    "ppcfetch.tracking.watches.share": {
         "affordable": "ppcfetch.retired.following",
         **_now_in("ppcfetch.retired.spending", "cost_sql", "refresh_cost_sql"),
-        **_now_in("ppcfetch.following.debts", "AHEAD", "Debts", "note_stretch"),
+        **_now_in("ppcfetch.tracking.watches.debts", "AHEAD", "Debts", "note_stretch"),
         **_now_in(
-            "ppcfetch.following.plan_share", "Shares", "note_billed_stretch", "read_billed_stretch"
+            "ppcfetch.tracking.watches.plan_share",
+            "Shares",
+            "note_billed_stretch",
+            "read_billed_stretch",
         ),
     },
-    "ppcfetch.following.due": {"describe_waiting": "ppcfetch.retired.waiting"},
-    "ppcfetch.phrases.filed_offers": {"FiledOffers": "ppcfetch.retired.subjects"},
-    "ppcfetch.phrases.keys": _now_in("ppcfetch.retired.subjects", "EVERYTHING", "subject_of"),
-    "ppcfetch.phrases.misreadings": {"Misreadings": "ppcfetch.retired.subjects"},
-    "ppcfetch.phrases.naming": _now_in("ppcfetch.retired.subjects", "Names", "name_offers"),
-    "ppcfetch.phrases.pairing": _now_in("ppcfetch.retired.subjects", "Pair", "Pairing"),
-    "ppcfetch.phrases.phrase": _now_in("ppcfetch.retired.subjects", "own_shape_key", "subject_key"),
-    "ppcfetch.phrases.subjects": {
+    "ppcfetch.tracking.watches.due": {"describe_waiting": "ppcfetch.retired.waiting"},
+    "ppcfetch.tracking.phrases.filed_offers": {"FiledOffers": "ppcfetch.retired.subjects"},
+    "ppcfetch.tracking.phrases.keys": _now_in(
+        "ppcfetch.retired.subjects", "EVERYTHING", "subject_of"
+    ),
+    "ppcfetch.tracking.phrases.misreadings": {"Misreadings": "ppcfetch.retired.subjects"},
+    "ppcfetch.tracking.phrases.naming": _now_in(
+        "ppcfetch.retired.subjects", "Names", "name_offers"
+    ),
+    "ppcfetch.tracking.phrases.pairing": _now_in("ppcfetch.retired.subjects", "Pair", "Pairing"),
+    "ppcfetch.tracking.phrases.phrase": _now_in(
+        "ppcfetch.retired.subjects", "own_shape_key", "subject_key"
+    ),
+    "ppcfetch.tracking.phrases.subjects": {
         **_now_in("ppcfetch.retired.subjects", "has_other_conditions", "has_same_subject"),
         "is_only_offer": "ppcfetch.retired.subjects",
-        "names_old_price": "ppcfetch.phrases.equality",
-        "terms_of": "ppcfetch.phrases.phrase",
+        "names_old_price": "ppcfetch.tracking.phrases.equality",
+        "terms_of": "ppcfetch.tracking.phrases.phrase",
     },
-    "ppcfetch.phrases.things": _now_in("ppcfetch.retired.subjects", "name_thing", "says_sale"),
-    "ppcfetch.refresh.fetch": {"UNTIL_WANTED": "ppcfetch.retired.waiting"},
-    "ppcfetch.refresh.postgres.agreement": {"join_free": "ppcfetch.retired.waiting"},
-    "ppcfetch.refresh.postgres.spending": {"LIMITS": "ppcfetch.retired.waiting"},
-    "ppcfetch.following.visits": {"PAUSE": "ppcfetch.retired.following"},
-    "ppcfetch.following.watch_list": {
+    "ppcfetch.tracking.phrases.things": _now_in(
+        "ppcfetch.retired.subjects", "name_thing", "says_sale"
+    ),
+    "ppcfetch.fetching.refresh.fetch": {"UNTIL_WANTED": "ppcfetch.retired.waiting"},
+    "ppcfetch.fetching.refresh.postgres.agreement": {"join_free": "ppcfetch.retired.waiting"},
+    "ppcfetch.fetching.refresh.postgres.spending": {"LIMITS": "ppcfetch.retired.waiting"},
+    "ppcfetch.tracking.watches.visits": {"PAUSE": "ppcfetch.retired.following"},
+    "ppcfetch.tracking.watches.watch_list": {
         "MOST": 1_000,
         **_now_in("ppcfetch.retired.following", "WatchList", "watched_by", "read_watch_list"),
     },
     "ppcfetch.frozen": "ppcfetch.retired.frozen",
-    "ppcfetch.inbox.feed": {"read_own_feed": "ppcfetch.retired.inbox"},
-    "ppcfetch.inbox.followed": _now_in(
+    "ppcfetch.reporting.inbox.feed": {"read_own_feed": "ppcfetch.retired.inbox"},
+    "ppcfetch.reporting.inbox.followed": _now_in(
         "ppcfetch.retired.inbox", "PAGE", "Followed", "read_followed"
     ),
-    "ppcfetch.inbox.retired": "ppcfetch.retired.inbox",
-    "ppcfetch.messages.brand_notice": {
-        "MAX_FINDINGS": "ppcfetch.messages.notice",
+    "ppcfetch.reporting.inbox.retired": "ppcfetch.retired.inbox",
+    "ppcfetch.reporting.messages.brand_notice": {
+        "MAX_FINDINGS": "ppcfetch.reporting.messages.notice",
         "brand_notice": "ppcfetch.retired.messages",
     },
-    "ppcfetch.messages.delivery": {
+    "ppcfetch.reporting.messages.delivery": {
         **_now_in("ppcfetch.retired.messages", "AT_ONCE"),
-        "TESTED": "ppcfetch.messages.finding",
+        "TESTED": "ppcfetch.reporting.messages.finding",
     },
-    "ppcfetch.messages.due": {
-        **_now_in("ppcfetch.messages.due_rule", "MAX_WAIT", "REMIND_EVERY"),
-        **_now_in("ppcfetch.messages.scope", "ALERTS", "DOMAINS", "HAS_EVENTS", "IS_UNTOLD"),
+    "ppcfetch.reporting.messages.due": {
+        **_now_in("ppcfetch.reporting.messages.due_rule", "MAX_WAIT", "REMIND_EVERY"),
+        **_now_in(
+            "ppcfetch.reporting.messages.scope", "ALERTS", "DOMAINS", "HAS_EVENTS", "IS_UNTOLD"
+        ),
         **_now_in("ppcfetch.retired.due", "IS_ACTIVE", "IS_PENDING", "MAY_BE_FAILING"),
         "UNTOLD_NOTICES": "ppcfetch.retired.due",
-        "covers_brand": "ppcfetch.messages.scope",
+        "covers_brand": "ppcfetch.reporting.messages.scope",
     },
-    "ppcfetch.messages.finding": _now_in("ppcfetch.retired.messages", "find_news"),
-    "ppcfetch.messages.notice": {
+    "ppcfetch.reporting.messages.finding": _now_in("ppcfetch.retired.messages", "find_news"),
+    "ppcfetch.reporting.messages.notice": {
         **_now_in("ppcfetch.retired.messages", "compose", "is_worth_telling"),
         "MAX_LINES": 5,
     },
-    "ppcfetch.messages.retired": "ppcfetch.retired.messages",
-    "ppcfetch.following.wording_queue": "ppcfetch.events.wording_queue",
-    "ppcfetch.messages.webhook_data": _now_in("ppcfetch.retired.messages", "domain_data"),
-    "ppcfetch.messages.writing": {
-        "MENTIONS": "ppcfetch.messages.chat",
-        "TEAMS": "ppcfetch.messages.chat",
+    "ppcfetch.reporting.messages.retired": "ppcfetch.retired.messages",
+    "ppcfetch.following.wording_queue": "ppcfetch.tracking.events.wording_queue",
+    "ppcfetch.reporting.messages.webhook_data": _now_in("ppcfetch.retired.messages", "domain_data"),
+    "ppcfetch.reporting.messages.writing": {
+        "MENTIONS": "ppcfetch.reporting.messages.chat",
+        "TEAMS": "ppcfetch.reporting.messages.chat",
     },
     "ppcfetch.operations.monitoring.alarm_news": _now_in("ppcfetch.retired.alarm_post", "post"),
-    "ppcfetch.refresh.postgres.lists": "ppcfetch.following.lists",
-    "ppcfetch.refresh.postgres.watches": "ppcfetch.following.watches",
-    "ppcfetch.refresh.schedule": "ppcfetch.following.schedule",
-    "ppcfetch.permits.line": {"note_search": "ppcfetch.retired.spending"},
-    "ppcfetch.prices.offers": _now_in("ppcfetch.retired.offers", "amounts_of_offer", "is_discount"),
-    "ppcfetch.prices.terms": _now_in("ppcfetch.retired.offers", "SALE"),
-    "ppcfetch.reports.current_offers": _now_in(
+    "ppcfetch.fetching.refresh.postgres.lists": "ppcfetch.tracking.lists.lists",
+    "ppcfetch.fetching.refresh.postgres.watches": "ppcfetch.tracking.watches.watches",
+    "ppcfetch.fetching.refresh.schedule": "ppcfetch.tracking.watches.schedule",
+    "ppcfetch.fetching.permits.line": {"note_search": "ppcfetch.retired.spending"},
+    "ppcfetch.text.prices.offers": _now_in(
+        "ppcfetch.retired.offers", "amounts_of_offer", "is_discount"
+    ),
+    "ppcfetch.text.prices.terms": _now_in("ppcfetch.retired.offers", "SALE"),
+    "ppcfetch.reporting.reports.current_offers": _now_in(
         "ppcfetch.retired.offer_tables", "read_shops", "with_current_offers"
     ),
-    "ppcfetch.reports.offers": _now_in(
+    "ppcfetch.reporting.reports.offers": _now_in(
         "ppcfetch.retired.offer_tables",
         "is_within",
         "read_offers",
         "read_offers_with",
         "span_of_moves",
     ),
-    "ppcfetch.reports.report": _now_in("ppcfetch.retired.report_choices", "read_choices"),
-    "ppcfetch.suggestions.answers": _now_in("ppcfetch.retired.catalogue", "without_hidden"),
+    "ppcfetch.reporting.reports.report": _now_in("ppcfetch.retired.report_choices", "read_choices"),
+    "ppcfetch.tracking.suggestions.answers": _now_in(
+        "ppcfetch.retired.catalogue", "without_hidden"
+    ),
     "ppcfetch.verdicts.accounts": _now_in("ppcfetch.retired.verdicts", "read_verdicts"),
     "ppcfetch.verdicts.store": _now_in("ppcfetch.retired.verdicts", "unmark_advertiser"),
     "ppcfetch.wiring.verification": _now_in("ppcfetch.retired.verification", "watch_archive"),
@@ -218,8 +316,8 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "ppcfetch.retired.domain_page", "MOST_NAMED", "KINDS", "history_of"
     ),
     "web.domain_page.story": {
-        "NEWS": "ppcfetch.events.history:HEADLINE_DAYS",
-        "WEEKDAY": "ppcfetch.events.words",
+        "NEWS": "ppcfetch.tracking.events.history:HEADLINE_DAYS",
+        "WEEKDAY": "ppcfetch.tracking.events.descriptions",
     },
     "web.domain_page.views": {"WITHDRAWN": "web.domain_page.render"},
     "web.domain_page.wordings": _now_in("ppcfetch.retired.domain_page", "sorted_by"),
@@ -236,10 +334,10 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "LISTS": 5,
         "MAX_LISTED": 500,
     },
-    "web.lists.bar": {"PACE_OF": "ppcfetch.following.table"},
+    "web.lists.bar": {"PACE_OF": "ppcfetch.tracking.lists.table"},
     "web.lists.changes": _now_in("ppcfetch.retired.list_pages", "request_outdated"),
     "web.lists.table": {
-        "PAGE": "ppcfetch.following.table",
+        "PAGE": "ppcfetch.tracking.lists.table",
         **_now_in("ppcfetch.retired.list_pages", "page_of", "tabs_of"),
     },
     "web.messages": "web.inbox.messages",

@@ -31,9 +31,9 @@ from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
 from ppcfetch.days import archive_day
-from ppcfetch.embedded.installed import postgres_servers
-from ppcfetch.embedded.postgres import EmbeddedPostgres
-from ppcfetch.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.embedded.installed import postgres_servers
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.e2e.nursery import Nursery, nursery
 from tests.support.programs import IS_BARE, link_all_but_optional, summary_of_skips
 from tests.support.servers.embedded import Databases, flush, heal, short_folder, tune

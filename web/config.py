@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 from ppcfetch.accounts.registration import Registration
 from ppcfetch.archive.sources import GOOGLE
 from ppcfetch.archive.sources.source import Source
-from ppcfetch.refresh.fetch import WalkScope
+from ppcfetch.fetching.refresh.fetch import WalkScope
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import (
     EXAMPLES,

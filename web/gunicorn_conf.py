@@ -6,7 +6,7 @@ from typing import Any
 
 import structlog
 
-from ppcfetch import logs
+from ppcfetch.infrastructure import logs
 
 worker_class = "web.http.buffering_worker.BufferingWorker"
 preload_app = False  # it has connections and threads; `on_starting` loads only its code

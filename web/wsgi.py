@@ -11,7 +11,7 @@ from wsgiref.types import StartResponse, WSGIEnvironment
 
 from flask import Flask
 
-from ppcfetch import logs
+from ppcfetch.infrastructure import logs
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.site import open_site
 from ppcfetch.wiring.site_background import site_background

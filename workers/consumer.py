@@ -9,8 +9,8 @@ from datetime import timedelta
 
 import structlog
 
-from ppcfetch.clock import Clock
 from ppcfetch.errors import PpcFetchError
+from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.queue.lease import Budget
 from ppcfetch.queue.outcome import Done, HandBack, Outcome, Spill, decide
 from ppcfetch.queue.worker_ports import Handler

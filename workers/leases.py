@@ -19,7 +19,7 @@ from typing import Any
 import structlog
 
 from ppcfetch.errors import DatabaseUnavailable, StreamUnavailable
-from ppcfetch.logs import batched
+from ppcfetch.infrastructure.logs import batched
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Delivery, Lease, LeaseRefusal, Limits, RefusalReason
 from ppcfetch.queue.ports import LeaseRequest

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager
 from pathlib import Path
 
-from ppcfetch.memory import RELEASE_EVERY, limit_free_memory, release_memory
+from ppcfetch.infrastructure.memory import RELEASE_EVERY, limit_free_memory, release_memory
 from ppcfetch.operations.monitoring.background import repeating
 from ppcfetch.pool import Pool
 from ppcfetch.queue.worker_ports import WorkerPorts

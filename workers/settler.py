@@ -4,8 +4,8 @@ from collections.abc import Sequence
 
 import structlog
 
-from ppcfetch.counts import count, observe
 from ppcfetch.errors import DatabaseUnavailable, LeaseLost
+from ppcfetch.infrastructure.counts import count, observe
 from ppcfetch.queue.outcome import Spill, WaitForPermit
 from ppcfetch.queue.settle import Ended, settle
 from ppcfetch.queue.worker_ports import WorkerPorts

@@ -17,10 +17,10 @@ from ppcfetch.accounts.links import LIFE, PasswordLinks, invitation_life
 from ppcfetch.accounts.passwords import INVITED, UNCONFIRMED
 from ppcfetch.accounts.undelivered import note_invitation
 from ppcfetch.accounts.users import Account, EmailAddress, Users
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import MessageNotSent, MessageRefused
-from ppcfetch.following.scope import visible_to
-from ppcfetch.mail import Mail, MailboxUnavailable, render
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.mail import Mail, MailboxUnavailable, render
+from ppcfetch.tracking.lists.scope import visible_to
 from ppcfetch.words import _, duration
 
 FIRST_DELAY = timedelta(minutes=1)

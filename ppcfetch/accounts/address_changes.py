@@ -13,8 +13,8 @@ from ppcfetch.accounts.links import LIFE, LinkExpired
 from ppcfetch.accounts.passwords import NO_PASSWORD
 from ppcfetch.accounts.tokens import new_token, token_hash
 from ppcfetch.accounts.users import AddressTaken, EmailAddress, User
-from ppcfetch.audit import Action, OperatorAction, note
-from ppcfetch.database.engine import translated
+from ppcfetch.infrastructure.audit import Action, OperatorAction, note
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.words import _, duration
 
 _CONFIRM_SUBJECT = _("Confirm your new address for ppcfetch")

@@ -8,13 +8,13 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.accounts.passwords import NO_PASSWORD, Passwords
 from ppcfetch.accounts.users import SIGN_OUT, EmailAddress, User, Users, add_user
-from ppcfetch.audit import Action, OperatorAction, PostgresAudit, note
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.following.attached_alerts import detach_alerts_of
-from ppcfetch.following.cancelling import cancel_orphans
-from ppcfetch.following.people import LAST_VISITS, hand_on_lists, lock_alerts
-from ppcfetch.following.team import end_access_of, hand_over_team_lists, is_member
+from ppcfetch.infrastructure.audit import Action, OperatorAction, PostgresAudit, note
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.tracking.lists.attached_alerts import detach_alerts_of
+from ppcfetch.tracking.lists.cancelling import cancel_orphans
+from ppcfetch.tracking.lists.people import LAST_VISITS, hand_on_lists, lock_alerts
+from ppcfetch.tracking.lists.team import end_access_of, hand_over_team_lists, is_member
 from ppcfetch.verdicts.store import count_for_team
 from ppcfetch.words import _
 

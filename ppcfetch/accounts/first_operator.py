@@ -7,8 +7,8 @@ from sqlalchemy import Engine, text
 from ppcfetch.accounts.administration import change_user, create_account, user_target
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.users import SIGN_OUT, EmailAddress, Users
-from ppcfetch.audit import Action, OperatorAction, note
-from ppcfetch.database.engine import translated
+from ppcfetch.infrastructure.audit import Action, OperatorAction, note
+from ppcfetch.infrastructure.database.engine import translated
 
 _FIRST = text("""
 SELECT email FROM users WHERE operator AND disabled_at IS NULL AND email <> :other_than

@@ -9,9 +9,9 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.accounts.tokens import new_token, token_hash
 from ppcfetch.accounts.users import User
-from ppcfetch.database.engine import translated
-from ppcfetch.database.places import count_alone
 from ppcfetch.errors import DatabaseUnavailable, NotAllowedNow
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.places import count_alone
 from ppcfetch.words import _
 
 START = "ppcfetch_"

@@ -6,8 +6,8 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.accounts.tokens import new_token, token_hash
 from ppcfetch.accounts.users import SET_PASSWORD, SIGN_OUT, Account, User
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.words import _
 
 LIFE = timedelta(hours=1)

@@ -5,8 +5,8 @@ from typing import Any
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.database.engine import translated
-from ppcfetch.following.people import OWN_DATA
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.tracking.lists.people import OWN_DATA
 
 SECRET = (
     "user_id",

@@ -5,7 +5,7 @@ import unicodedata
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ppcfetch.mail import ascii_domain
+from ppcfetch.infrastructure.mail import ascii_domain
 
 if TYPE_CHECKING:  # The settings need this module, and must not load the database's libraries.
     from ppcfetch.accounts.users import EmailAddress

@@ -21,9 +21,9 @@ from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.accounts.administration import note_own
 from ppcfetch.accounts.tokens import token_hash
-from ppcfetch.audit import Action, OperatorAction, note
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.infrastructure.audit import Action, OperatorAction, note
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.words import _, duration
 
 _RECOVERY_CODES = 10

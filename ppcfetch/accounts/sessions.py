@@ -14,9 +14,9 @@ from sqlalchemy import Engine, text
 from ppcfetch.accounts.administration import note_own, user_target
 from ppcfetch.accounts.tokens import new_token, token_hash
 from ppcfetch.accounts.users import User
-from ppcfetch.audit import Action
-from ppcfetch.database.engine import translated
-from ppcfetch.database.reading import planned_once
+from ppcfetch.infrastructure.audit import Action
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.reading import planned_once
 
 _BEGIN = text("""
 INSERT INTO sessions (token_hash, user_id, expires_at, with_code)

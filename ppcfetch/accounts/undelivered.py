@@ -6,7 +6,7 @@ from typing import Any
 from sqlalchemy import Engine, Row, text
 
 from ppcfetch.accounts.passwords import NO_PASSWORD
-from ppcfetch.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translated
 
 _NOTE = text("UPDATE users SET invitation_error = :error WHERE id = :user")
 _READ = text("""

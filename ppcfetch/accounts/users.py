@@ -9,9 +9,9 @@ import idna
 from sqlalchemy import Engine, text
 
 from ppcfetch.accounts.passwords import INVITED, NO_PASSWORD, Passwords
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.mail import ascii_domain
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.mail import ascii_domain
 from ppcfetch.words import _
 
 MAX_EMAIL_LENGTH = 254

@@ -9,8 +9,8 @@ from sqlalchemy import Connection, text
 from ppcfetch.activity.counts import TODAY, Counts, add_up
 from ppcfetch.activity.levels import Activity
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.database.reading import planned_once
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.reading import planned_once
 
 _READ = planned_once("""
 SELECT domain, checked_on, tracked_from, last_shown_on, CAST(series AS text) FROM domain_activity

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
 
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 
 
 class AdFormat(StrEnum):

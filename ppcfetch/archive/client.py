@@ -20,9 +20,9 @@ from ppcfetch.archive.wire.names import advertiser_of, suggestions_for
 from ppcfetch.archive.wire.page import PATH, read_page, request_body, says_nothing
 from ppcfetch.archive.wire.question import Answer, Question
 from ppcfetch.archive.wire.refusal import refuse
-from ppcfetch.clock import Clock
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveChanged, ArchiveUnavailable, ConfigurationError, PreviewGone
+from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.words import _
 
 KNOWN_TO_ADVERTISE = DomainName("google.com")

@@ -5,8 +5,8 @@ from enum import StrEnum
 from typing import Protocol
 
 from ppcfetch.archive.ad import Preview
-from ppcfetch.domain_name import DomainName
-from ppcfetch.targets import domain_in
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import domain_in
 
 
 class Source(StrEnum):

@@ -7,9 +7,9 @@ from datetime import timedelta
 
 from ppcfetch.archive.ad import ArchivePage, Query
 from ppcfetch.archive.wire.answer import EmptyBody
-from ppcfetch.clock import Clock, SystemClock
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveBlocked, ArchiveUnavailable
+from ppcfetch.infrastructure.clock import Clock, SystemClock
 
 Search = Callable[[Query, float], ArchivePage]
 """Requests the first page of a query before a time of the monotonic clock."""

@@ -10,7 +10,7 @@ from ppcfetch.archive.ad import Query
 from ppcfetch.archive.details import Platform
 from ppcfetch.archive.regions import REGIONS
 from ppcfetch.days import start_of
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.words import _, country
 

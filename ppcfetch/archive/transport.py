@@ -11,9 +11,9 @@ from urllib.parse import quote_plus, urlsplit
 
 import certifi
 
-from ppcfetch import http
 from ppcfetch.archive.egress import Proxy
 from ppcfetch.errors import ArchiveUnavailable, ArchiveUnreached, ArchiveUnreadable, ProxyFailed
+from ppcfetch.infrastructure import http
 
 MAX_BODY_BYTES = 8 * 1024 * 1024
 """Before and after decompression; a page of a hundred ads has about fifty thousand."""

@@ -29,7 +29,7 @@ from ppcfetch.archive.transport import Reply, Request, Transport
 from ppcfetch.archive.wire.names import ADVERTISER_PATH, SUGGESTIONS_PATH
 from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.days import RECORDS_BEGIN, archive_day
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
     ArchiveUnavailable,
     NotYet,

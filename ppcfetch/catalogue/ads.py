@@ -34,11 +34,11 @@ from ppcfetch.catalogue.views import (
     StoredAd,
     StoredPicture,
 )
-from ppcfetch.database.reading import planned_once
-from ppcfetch.database.rows import as_named_tuple, as_named_tuples
 from ppcfetch.days import archive_day_sql, end_of, start_of
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.rows import as_named_tuple, as_named_tuples
 
 FEW = 50_000
 """Up to this many ads of one advertiser are collected and sorted for a list."""

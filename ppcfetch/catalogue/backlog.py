@@ -13,7 +13,7 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.pace import Lane, Pace, read_pace
 from ppcfetch.catalogue.unread import UNCLEAR, UNSUPPORTED
-from ppcfetch.database.reading import planned_once
+from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.words import _, duration, moment, plural
 
 TRANSCRIBER = "transcriber"

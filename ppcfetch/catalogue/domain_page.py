@@ -25,7 +25,7 @@ from ppcfetch.catalogue.same_wording import read_repeats
 from ppcfetch.catalogue.views import AdQuery, AdSort, DomainPage, DomainQuery
 from ppcfetch.catalogue.window import FEW_PAYERS, PAYERS, outline_choice, read_choice
 from ppcfetch.days import archive_day, start_of
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 
 NEWEST = 60
 """The advertisers of the ads that were first shown last are listed, however few ads they have."""

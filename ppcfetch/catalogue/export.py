@@ -18,12 +18,12 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.catalogue.figures import Bounds
 from ppcfetch.catalogue.period import Period
-from ppcfetch.database.driver import driver, patient
-from ppcfetch.database.snapshot import snapshot
-from ppcfetch.database.spool import spooled
 from ppcfetch.days import PACIFIC
-from ppcfetch.domain_name import DomainName
-from ppcfetch.targets import is_domain_sql
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import is_domain_sql
+from ppcfetch.infrastructure.database.driver import driver, patient
+from ppcfetch.infrastructure.database.snapshot import snapshot
+from ppcfetch.infrastructure.database.spool import spooled
 
 LINES = 100
 """Joined at once. Joining more takes longer."""

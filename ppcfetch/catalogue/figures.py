@@ -21,12 +21,12 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.ad import Ad, AdFormat
 from ppcfetch.archive.ad_codes import FORMATS
-from ppcfetch.database.reading import planned_once
 from ppcfetch.days import ACTIVE as ACTIVE  # noqa: PLC0414 - also imported from here
 from ppcfetch.days import LAG, archive_day, start_of
 from ppcfetch.days import RECENT as RECENT  # noqa: PLC0414 - also imported from here
 from ppcfetch.days import end_of as end_of  # noqa: PLC0414 - also imported from here
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.reading import planned_once
 
 MONTHS = 13
 """Twelve whole months and the current one."""

@@ -6,7 +6,7 @@ from datetime import datetime
 from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.figures import AsOf, Shown, end_of
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 
 MOST = 50
 

@@ -9,8 +9,8 @@ from sqlalchemy import Connection, text
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.several import ACTIVE_AFTER, figures_of_all
 from ppcfetch.days import archive_day_sql
-from ppcfetch.domain_name import DomainName
-from ppcfetch.targets import is_domain_sql
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import is_domain_sql
 
 BATCH = 500
 """Domains that are read at once."""

@@ -11,10 +11,10 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.catalogue.figures import HELD, SUMS, AsOf, Figures
 from ppcfetch.catalogue.titles import read_twins
-from ppcfetch.database.reading import planned_once
 from ppcfetch.days import start_of_sql
-from ppcfetch.domain_name import DomainName
-from ppcfetch.targets import is_domain_sql
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import is_domain_sql
+from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.verdicts.accounts import read_accounts, seen_by
 from ppcfetch.verdicts.names import Likeness, likeness
 from ppcfetch.verdicts.rule import Account, Verdict, suggest

@@ -9,14 +9,14 @@ from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.backlog import read_backlog
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress, Waiting
-from ppcfetch.database.reading import planned_once
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import WaitReason
-from ppcfetch.permits.forecast import read_forecast
+from ppcfetch.fetching.permits.forecast import read_forecast
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason, FetchState, Freshness
+from ppcfetch.fetching.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of, total_of
+from ppcfetch.fetching.refresh.postgres.hold import read_any_pause
+from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.pool import Pool
-from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState, Freshness
-from ppcfetch.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of, total_of
-from ppcfetch.refresh.postgres.hold import read_any_pause
 from ppcfetch.verdicts.store import version_of
 
 FETCHES = 10

@@ -17,8 +17,8 @@ from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ads
 from ppcfetch.catalogue.figures import AsOf, end_of
 from ppcfetch.catalogue.period import OVERLAPS
 from ppcfetch.catalogue.views import Content, ContentState, DomainQuery, Outline, StoredAd
-from ppcfetch.database.reading import planned_once
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.reading import planned_once
 
 MOST_DIFFERENT = 10_000
 """Different ads that a page counts; the most recently shown come first."""

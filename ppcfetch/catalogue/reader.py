@@ -24,12 +24,12 @@ from ppcfetch.catalogue.views import (
     DomainSummary,
 )
 from ppcfetch.catalogue.words import describe_gaps
-from ppcfetch.database.snapshot import snapshot
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import NotFound
-from ppcfetch.refresh.fetch import Fetch
-from ppcfetch.refresh.postgres.fetches import fetch_of
-from ppcfetch.targets import is_domain_sql
+from ppcfetch.fetching.refresh.fetch import Fetch
+from ppcfetch.fetching.refresh.postgres.fetches import fetch_of
+from ppcfetch.infrastructure.database.snapshot import snapshot
 
 P = ParamSpec("P")
 R = TypeVar("R")

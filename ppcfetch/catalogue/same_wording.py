@@ -10,8 +10,8 @@ from sqlalchemy import Connection
 from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ad
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import wordings
-from ppcfetch.database.reading import planned_once
-from ppcfetch.folding import wording_key
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.text.folding import wording_key
 
 ALIKE = 10
 """Older ads that are compared with a wording, if none has exactly its headline."""

@@ -15,8 +15,8 @@ from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.catalogue.views import AdQuery, AdSort
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.days import archive_day, archive_day_sql
-from ppcfetch.domain_name import DomainName
-from ppcfetch.targets import is_domain_sql
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import is_domain_sql
 
 CHECKS_LOOKED_AT = 200
 """The latest checks among which those with the largest changes are looked for."""

@@ -5,8 +5,8 @@ from collections.abc import Collection, Mapping
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.database.reading import planned_once
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.verdicts.names import brand_name
 from ppcfetch.words import _, plain
 

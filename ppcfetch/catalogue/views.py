@@ -20,12 +20,12 @@ from ppcfetch.catalogue.figures import AsOf, Bounds, Figures, Shown
 from ppcfetch.catalogue.named_domains import NamedDomains
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.period import Period
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import WaitReason
-from ppcfetch.permits.forecast import Forecast
+from ppcfetch.fetching.permits.forecast import Forecast
+from ppcfetch.fetching.refresh.fetch import Fetch, Freshness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
-from ppcfetch.refresh.fetch import Fetch, Freshness
 from ppcfetch.words import plain
 
 

@@ -32,7 +32,7 @@ from ppcfetch.catalogue.views import (
 )
 from ppcfetch.catalogue.wordings import landing_page
 from ppcfetch.days import archive_day
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 
 PAYERS = 50
 FEW_PAYERS = 15

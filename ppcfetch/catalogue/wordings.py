@@ -15,7 +15,7 @@ from urllib.parse import unquote, urlsplit
 
 from ppcfetch.archive.ad import Ad
 from ppcfetch.catalogue.views import Content, Outline, StoredAd
-from ppcfetch.folding import wording_key
+from ppcfetch.text.folding import wording_key
 
 ALIKE_BITS = 4
 """Pictures whose looks differ in no more bits are the same one, perhaps saved again."""

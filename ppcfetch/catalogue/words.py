@@ -6,9 +6,9 @@ from datetime import date
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.details import Exposure
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import UNEXPECTED
-from ppcfetch.refresh.fetch import Fetch, FetchState
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
 from ppcfetch.words import _, day, number, plural, shown_day
 
 FORMATS = {

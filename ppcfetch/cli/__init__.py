@@ -1,7 +1,7 @@
 """The command line. Nothing heavy is imported before a command runs.
 
 A command is a module that handles only arguments and output, like `pools`. Add it to the table
-below and to docs/commands.md, and record operators' actions with `ppcfetch.audit`.
+below and to docs/commands.md, and record operators' actions with `ppcfetch.infrastructure.audit`.
 """
 
 import importlib
@@ -83,7 +83,7 @@ def entry(context: click.Context) -> None:
     """
     if context.invoked_subcommand == "worker":  # It sets up its own log, and `--check` needs none.
         return
-    from ppcfetch import logs
+    from ppcfetch.infrastructure import logs
 
     # Warnings go to standard error, so that scripts only read results.
     logs.configure(level=logs.WARNING)

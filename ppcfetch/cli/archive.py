@@ -31,7 +31,7 @@ def archive() -> None:
 @click.option("--today", help="The day that all ads lead up to, YYYY-MM-DD.")
 def serve(host: str, port: int, seed: int, today: str | None) -> None:
     """Run the archive emulator until SIGTERM."""
-    from ppcfetch.embedded.wheels import emulator_module
+    from ppcfetch.infrastructure.embedded.wheels import emulator_module
 
     arguments = ["--host", host, "--port", str(port), "--seed", str(seed)]
     if today is not None:
@@ -69,8 +69,8 @@ def probe(domain: str, cursor: str | None) -> None:
     """
     from ppcfetch.archive.ad import Query
     from ppcfetch.cli.terminal import print_json, print_unknown_settings
+    from ppcfetch.domains.targets import parse_target
     from ppcfetch.settings import load_settings
-    from ppcfetch.targets import parse_target
     from ppcfetch.wiring.addresses import find_source
     from ppcfetch.wiring.connections import open_client
 

@@ -8,7 +8,6 @@ from typing import IO, cast
 import click
 
 from ppcfetch.archive.postgres.origin import AdKind, read_kind, read_origin, set_kind
-from ppcfetch.audit import Action, note
 from ppcfetch.cli.files import FILE, Counted, is_standard_output, new_file, source
 from ppcfetch.cli.terminal import (
     by_this_user,
@@ -18,12 +17,13 @@ from ppcfetch.cli.terminal import (
     printable,
     reason_option,
 )
-from ppcfetch.database import migrate
-from ppcfetch.database.backup import Backup, back_up, verify
-from ppcfetch.database.backup import restore as restore_from
-from ppcfetch.database.engine import translated
-from ppcfetch.database.grants import Part, grant
 from ppcfetch.errors import PpcFetchError
+from ppcfetch.infrastructure.audit import Action, note
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.database.backup import Backup, back_up, verify
+from ppcfetch.infrastructure.database.backup import restore as restore_from
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.grants import Part, grant
 from ppcfetch.operations.upkeep import note_backup, note_failed_backup
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_addresses

@@ -8,14 +8,14 @@ from pathlib import Path
 import click
 
 from ppcfetch.archive.postgres.origin import AdKind, read_kind
-from ppcfetch.audit import Action
 from ppcfetch.cli.files import FILE, is_standard_output, new_file
 from ppcfetch.cli.terminal import by_this_user, json_option, naming, print_json, reason_option
-from ppcfetch.database.engine import translated
-from ppcfetch.evidence.bundle import write_evidence
-from ppcfetch.evidence.unmark import release_pictures
+from ppcfetch.domains.targets import parse_advertiser
+from ppcfetch.infrastructure.audit import Action
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.reporting.evidence.bundle import write_evidence
+from ppcfetch.reporting.evidence.unmark import release_pictures
 from ppcfetch.settings import load_settings
-from ppcfetch.targets import parse_advertiser
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE, find_addresses, is_invented
 from ppcfetch.wiring.commands import open_commands
 from ppcfetch.wiring.connections import open_engine

@@ -8,11 +8,11 @@ from ppcfetch.cli.earlier_keys import job_keys
 from ppcfetch.cli.fetch import describe_fetch
 from ppcfetch.cli.status import print_broken_servers
 from ppcfetch.cli.terminal import JOB, json_option, print_json, printable
+from ppcfetch.domains.targets import parse_target
+from ppcfetch.fetching.refresh.fetch import Fetch
 from ppcfetch.operations.explain import Explanation, explain_job, moment
 from ppcfetch.operations.servers import Verdict
-from ppcfetch.refresh.fetch import Fetch
 from ppcfetch.settings import load_settings
-from ppcfetch.targets import parse_target
 from ppcfetch.wiring.commands import open_commands
 from ppcfetch.words import duration
 

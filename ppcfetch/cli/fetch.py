@@ -24,14 +24,14 @@ from ppcfetch.catalogue.words import (
 )
 from ppcfetch.cli.earlier_keys import UNSPLIT_FETCH
 from ppcfetch.cli.terminal import json_option, print_json, print_rows, progress_bar
+from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.following.cost import describe_rest_price
-from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState, WalkScope
-from ppcfetch.refresh.postgres.spending import read_price
-from ppcfetch.refresh.price import describe_price
-from ppcfetch.refresh.request import Request, request_refresh
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason, FetchState, WalkScope
+from ppcfetch.fetching.refresh.postgres.spending import read_price
+from ppcfetch.fetching.refresh.price import describe_price
+from ppcfetch.fetching.refresh.request import Request, request_refresh
 from ppcfetch.settings import load_settings
-from ppcfetch.targets import parse_target
+from ppcfetch.tracking.watches.cost import describe_rest_price
 from ppcfetch.wiring.commands import open_commands
 from ppcfetch.words import _, plural
 

@@ -14,19 +14,19 @@ import click
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.cli.terminal import json_option, naming, print_json, progress_bar
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_list import DomainList, Entry, UnknownColumn
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.list_text import NotText
 from ppcfetch.errors import NotAllowedNow, PpcFetchError, Unavailable
-from ppcfetch.following.cancelling import requester_of
-from ppcfetch.following.cost import read_cost
-from ppcfetch.following.lists import MAX_DOMAINS
-from ppcfetch.following.roles import Role
-from ppcfetch.refresh.domain_list import DomainList, Entry, UnknownColumn
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.import_domains import Report, import_domains
-from ppcfetch.refresh.list_text import NotText
-from ppcfetch.refresh.postgres.bulk_request import BulkRequest
-from ppcfetch.refresh.price import describe_price
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.import_domains import Report, import_domains
+from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
+from ppcfetch.fetching.refresh.price import describe_price
 from ppcfetch.settings import load_settings
+from ppcfetch.tracking.lists.cancelling import requester_of
+from ppcfetch.tracking.lists.lists import MAX_DOMAINS
+from ppcfetch.tracking.lists.roles import Role
+from ppcfetch.tracking.watches.cost import read_cost
 from ppcfetch.wiring.commands import CommandServices, open_commands
 from ppcfetch.words import plural
 

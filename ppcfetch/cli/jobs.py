@@ -7,7 +7,6 @@ from datetime import UTC, datetime
 
 import click
 
-from ppcfetch.audit import Action, job_target
 from ppcfetch.cli.earlier_keys import UNSPLIT_JOB, job_keys, with_earlier_names
 from ppcfetch.cli.terminal import (
     JOB,
@@ -18,14 +17,15 @@ from ppcfetch.cli.terminal import (
     print_rows,
     reason_option,
 )
+from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotFound, StreamUnavailable
+from ppcfetch.infrastructure.audit import Action, job_target
 from ppcfetch.operations.dead_jobs import Result, discard_dead, retry_dead
 from ppcfetch.operations.jobs import JobFilter, JobView
 from ppcfetch.operations.retry_price import describe_retry_price
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.settings import load_settings
-from ppcfetch.targets import parse_target
 from ppcfetch.wiring.commands import open_commands
 
 DEAD = frozenset({JobState.DEAD})

@@ -3,7 +3,7 @@
 import click
 
 from ppcfetch.errors import ConfigurationError, PpcFetchError
-from ppcfetch.mail import Mail, parse_address, send
+from ppcfetch.infrastructure.mail import Mail, parse_address, send
 from ppcfetch.settings import Settings, load_settings
 
 

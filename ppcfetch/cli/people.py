@@ -21,7 +21,6 @@ from ppcfetch.accounts.links import INVITATION_LIFE, PasswordLinks, invitation_l
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.second_factor import SecondFactors
 from ppcfetch.accounts.users import Account, EmailAddress, User
-from ppcfetch.audit import Action
 from ppcfetch.cli.terminal import (
     by_this_user,
     json_option,
@@ -30,6 +29,7 @@ from ppcfetch.cli.terminal import (
     reason_option,
 )
 from ppcfetch.errors import NotFound
+from ppcfetch.infrastructure.audit import Action
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.settings import Settings, load_settings
 from ppcfetch.wiring.addresses import is_local_link

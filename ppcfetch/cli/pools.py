@@ -6,7 +6,6 @@ from datetime import timedelta
 
 import click
 
-from ppcfetch.audit import Action
 from ppcfetch.cli.earlier_keys import incarnation
 from ppcfetch.cli.terminal import (
     POOL,
@@ -17,6 +16,7 @@ from ppcfetch.cli.terminal import (
     reason_option,
 )
 from ppcfetch.errors import PpcFetchError
+from ppcfetch.infrastructure.audit import Action
 from ppcfetch.operations.console.workers import Worker, read_workers
 from ppcfetch.operations.consumers import remove_consumer
 from ppcfetch.pool import Pool

@@ -9,16 +9,16 @@ import secrets
 
 import click
 
-from ppcfetch import logs
 from ppcfetch.accounts.first_operator import first_operator
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.users import AddressTaken, add_user
 from ppcfetch.cli.up import DEMO_EMAIL, DEMO_LOGIN
-from ppcfetch.domain_name import DomainName
-from ppcfetch.embedded import folder as files
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import PpcFetchError
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.request import Request, request_refresh
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.request import Request, request_refresh
+from ppcfetch.infrastructure import logs
+from ppcfetch.infrastructure.embedded import folder as files
 from ppcfetch.settings import Settings, load_settings
 from ppcfetch.wiring.addresses import DEMO_RIVALS, EXAMPLES, find_addresses, find_source
 from ppcfetch.wiring.commands import CommandServices, open_commands

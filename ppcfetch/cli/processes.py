@@ -12,7 +12,6 @@ from threading import Event
 import click
 import structlog
 
-from ppcfetch import logs
 from ppcfetch.cli.terminal import json_option, log_unknown_settings, print_rows
 from ppcfetch.content.model import (
     has_rapid_wheels,
@@ -22,6 +21,7 @@ from ppcfetch.content.model import (
 )
 from ppcfetch.content.ocr.install import ensure_engine
 from ppcfetch.errors import ConfigurationError
+from ppcfetch.infrastructure import logs
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import any_host_warning, find_addresses, may_transcribe, secret_key
 from ppcfetch.wiring.site_server import PROCESSES, THREADS, gunicorn_arguments
@@ -87,7 +87,7 @@ def transcribe(
     from ppcfetch.archive.content import Words
     from ppcfetch.content.reader_process import ReaderProcess
     from ppcfetch.content.transcribe import announced, read_sample, transcribe_all
-    from ppcfetch.database.engine import make_engine
+    from ppcfetch.infrastructure.database.engine import make_engine
     from workers.signals import on_signals
 
     settings = load_settings()

@@ -16,12 +16,12 @@ from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.cli.import_list import print_reading, reading
 from ppcfetch.cli.terminal import json_option, print_json, print_rows
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_list import Stored
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import InvalidFilter
-from ppcfetch.following.rows import domains_of_list
-from ppcfetch.refresh.domain_list import Stored
 from ppcfetch.settings import load_settings
-from ppcfetch.targets import parse_target
+from ppcfetch.tracking.lists.rows import domains_of_list
 from ppcfetch.wiring.commands import open_commands
 
 

@@ -15,9 +15,10 @@ from ppcfetch.catalogue.words import describe_scope
 from ppcfetch.cli.earlier_keys import with_earlier_names
 from ppcfetch.cli.terminal import json_option, print_json, print_rows
 from ppcfetch.cli.worker_status import print_workers
-from ppcfetch.counts import FORWARDED, OTHER_PREFIX
-from ppcfetch.embedded.running import program_of
 from ppcfetch.errors import ConfigurationError, PpcFetchError
+from ppcfetch.fetching.refresh.fetch import Fetch
+from ppcfetch.infrastructure.counts import FORWARDED, OTHER_PREFIX
+from ppcfetch.infrastructure.embedded.running import program_of
 from ppcfetch.operations.certificate import SiteCertificate
 from ppcfetch.operations.console.workers import read_workers
 from ppcfetch.operations.doctor import (
@@ -45,7 +46,6 @@ from ppcfetch.operations.status import (
 from ppcfetch.operations.sweeper import failed_chores, sweeper_turn
 from ppcfetch.operations.upkeep import findings_of_upkeep, read_backup_age
 from ppcfetch.operations.verification import last_verification
-from ppcfetch.refresh.fetch import Fetch
 from ppcfetch.settings import Settings, check_settings_file, load_settings, setting_warnings
 from ppcfetch.wiring.addresses import any_host_warning, find_source, may_transcribe
 from ppcfetch.wiring.commands import CommandServices, open_commands

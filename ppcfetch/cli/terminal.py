@@ -23,7 +23,7 @@ from ppcfetch.settings import setting_warnings
 from ppcfetch.words import plain
 
 if TYPE_CHECKING:  # `up` needs this module, and must not load the database's libraries.
-    from ppcfetch.audit import Action, OperatorAction
+    from ppcfetch.infrastructure.audit import Action, OperatorAction
 
 JOB = click.IntRange(1, 2**63 - 1)
 """The number of a job, as far as the database can count."""
@@ -37,7 +37,7 @@ reason_option = click.option("--reason", help="Why; stored in the audit log.")
 
 def by_this_user(action: "Action", reason: str | None) -> "OperatorAction":
     """Return an action of this process's user, which no environment variable can change."""
-    from ppcfetch.audit import OperatorAction
+    from ppcfetch.infrastructure.audit import OperatorAction
 
     try:
         who = pwd.getpwuid(os.getuid()).pw_name

@@ -45,8 +45,8 @@ def worker(pool: str, threads: int, alive_file: Path | None, *, check: bool) -> 
     if check:
         _check_age(alive_file or _data_dir() / name)
         return
-    from ppcfetch import logs
     from ppcfetch.cli.terminal import log_unknown_settings
+    from ppcfetch.infrastructure import logs
     from ppcfetch.settings import load_settings
     from workers.main import run_worker
 
@@ -61,7 +61,7 @@ def _data_dir() -> Path:
     """Return `Settings.data_dir` without importing the settings, which takes ten times as long."""
     from dotenv import dotenv_values
 
-    from ppcfetch.settings_text import ENV_FILE, data_folder, encoding_of
+    from ppcfetch.settings.parsing import ENV_FILE, data_folder, encoding_of
 
     given = [*os.environ.items(), *dotenv_values(ENV_FILE, encoding=encoding_of(ENV_FILE)).items()]
     found = (value for name, value in given if value and name.upper() == "PPCFETCH_DATA_DIR")

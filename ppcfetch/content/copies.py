@@ -11,7 +11,7 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.content.line import note_left
 from ppcfetch.content.window import DueAd, due_ads, due_among
-from ppcfetch.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.queue.lease import Lease
 
 _OTHER_TARGETS = text("""

@@ -18,13 +18,13 @@ from ppcfetch.archive.order import reached
 from ppcfetch.archive.placements import PLATFORMS_BEGIN, is_platform, search_in
 from ppcfetch.content.placements import most_pages
 from ppcfetch.content.window import CURRENT, NEWEST, AdKey, lock_advertisers, window_of
-from ppcfetch.database.engine import translated
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveRejected
+from ppcfetch.fetching.walk.checkpoint import MAX_RESTARTS
+from ppcfetch.fetching.walk.fetch_page import ArchiveAccess, fetch_page
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
-from ppcfetch.walk.checkpoint import MAX_RESTARTS
-from ppcfetch.walk.fetch_page import ArchiveAccess, fetch_page
 
 _CURRENT = text(f"""
 SELECT advertiser_id, creative_id, last_shown FROM ({CURRENT}) newest

@@ -10,11 +10,11 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.archive.details import AdDetails
 from ppcfetch.archive.placements import ALL_COUNTRIES
 from ppcfetch.content.countries import Placements, add_placements
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import CeilingReached, DetailsFailed, Permanent, PreviewGone
+from ppcfetch.fetching.walk.fetch_page import ArchiveAccess, ask_archive
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
-from ppcfetch.walk.fetch_page import ArchiveAccess, ask_archive
 
 _HELD = text("""
 SELECT details FROM ad_details WHERE advertiser_id = :advertiser AND creative_id = :creative

@@ -12,7 +12,7 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.archive.ad import PreviewKind
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.content.window import DueAd, Plan, Priority
-from ppcfetch.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.queue.job import Job
 
 LANES = 2

@@ -9,7 +9,7 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.archive.content import Picture
 from ppcfetch.content.store import store_pictures
-from ppcfetch.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translated
 
 _MIRROR = re.compile(r"^https://i[1-9]\.ytimg\.com/")
 """Scripts name the same poster of a video on several hosts."""

@@ -15,14 +15,12 @@ from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.ports import RateLimiter
 from ppcfetch.archive.preview.overlay import read_overlay
 from ppcfetch.catalogue.views import ContentState
-from ppcfetch.clock import Clock, SystemClock
 from ppcfetch.content.broken import BROKEN, is_broken_address
 from ppcfetch.content.copies import Claims
 from ppcfetch.content.line import LANES, note_left, rivals_of
 from ppcfetch.content.request import pass_on
 from ppcfetch.content.store import Reading, picture_at, script_at, store_readings
 from ppcfetch.content.window import FORBIDDEN, UNANSWERED, DueAd, Priority, due_ads
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import (
     ArchiveUnavailable,
     DatabaseUnavailable,
@@ -32,6 +30,8 @@ from ppcfetch.errors import (
     PreviewUnreadable,
     Retryable,
 )
+from ppcfetch.infrastructure.clock import Clock, SystemClock
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run

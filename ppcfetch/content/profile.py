@@ -10,10 +10,10 @@ from functools import partial
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.ad import Advertiser
+from ppcfetch.fetching.walk.fetch_page import ArchiveAccess, ask_archive
+from ppcfetch.fetching.walk.postgres.profile_write import store_profile
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
-from ppcfetch.walk.fetch_page import ArchiveAccess, ask_archive
-from ppcfetch.walk.postgres.profile_write import store_profile
 
 _ASKED = text("UPDATE advertisers SET profile_at = now() WHERE advertiser_id = :advertiser")
 

@@ -16,7 +16,7 @@ from typing import IO, Any
 
 from ppcfetch.content.ocr.engine import Transcript
 from ppcfetch.errors import PpcFetchError
-from ppcfetch.memory import limit_free_memory, release_memory
+from ppcfetch.infrastructure.memory import limit_free_memory, release_memory
 
 _IDLE_SECONDS = 20.0
 """Starting takes a second or two, so the process waits for pictures that are still arriving."""

@@ -22,17 +22,17 @@ from ppcfetch.content.window import (
     unread_among,
     want_pictures_again,
 )
-from ppcfetch.database.engine import translated
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed, checks_left, keep_budget
+from ppcfetch.fetching.refresh.price import with_margin
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.job import Job, NewJob
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.queue.postgres.admission import admit_committed
 from ppcfetch.queue.postgres.kinds import promote, put
-from ppcfetch.refresh.postgres.budget import BudgetUsed, checks_left, keep_budget
-from ppcfetch.refresh.price import with_margin
 from ppcfetch.words import _, plural
 
 PREVIEWS = "previews"

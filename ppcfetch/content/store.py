@@ -12,11 +12,11 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Picture, Source, Words
 from ppcfetch.catalogue.views import ContentState
-from ppcfetch.comparing.index import vector_of
 from ppcfetch.content.window import DueAd, Priority, lock_advertisers
-from ppcfetch.database.notifications import notify
-from ppcfetch.folding import wording_key
-from ppcfetch.targets import domain_in
+from ppcfetch.domains.targets import domain_in
+from ppcfetch.infrastructure.database.notifications import notify
+from ppcfetch.text.comparing.index import vector_of
+from ppcfetch.text.folding import wording_key
 
 NEW_PICTURES = "ppcfetch_pictures"
 """The channel on which transcribers hear of pictures to read."""

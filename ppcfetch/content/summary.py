@@ -6,9 +6,9 @@ from datetime import date, timedelta
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.content.request import queue_content
-from ppcfetch.events.activity import SMALL, count_if_awaited
-from ppcfetch.events.day_queue import MERGE, QueuedDays, work_through
-from ppcfetch.following.summary import store_summaries
+from ppcfetch.tracking.events.activity import SMALL, count_if_awaited
+from ppcfetch.tracking.events.day_queue import MERGE, QueuedDays, work_through
+from ppcfetch.tracking.lists.summary import store_summaries
 
 _LEAVE_TO_SWEEP = text(f"""
 INSERT INTO event_queue (domain, task, first_day, last_day)

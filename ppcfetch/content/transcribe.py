@@ -27,9 +27,9 @@ from ppcfetch.content.transcript import (
     read_before,
     store_transcript,
 )
-from ppcfetch.database.engine import translated
-from ppcfetch.database.notifications import wait_for_notification
 from ppcfetch.errors import DatabaseUnavailable
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.notifications import wait_for_notification
 
 IDLE_SECONDS = 2.0
 """How long to wait without a database, or behind a pooler when there is nothing to do."""

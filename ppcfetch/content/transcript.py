@@ -13,7 +13,7 @@ from ppcfetch.content.broken import give_back, is_broken_text
 from ppcfetch.content.ocr.engine import Transcript
 from ppcfetch.content.store import derived, domain_named_in, says_the_same, words_in
 from ppcfetch.content.window import lock_advertisers
-from ppcfetch.folding import distance
+from ppcfetch.text.folding import distance
 
 VERSION = 1
 """Of the reader. Raise it when the reader improves, and all kept pictures are read again."""

@@ -21,7 +21,7 @@ from ppcfetch.archive.ad import AdFormat, Preview
 from ppcfetch.archive.ad_codes import FORMATS, PREVIEWS
 from ppcfetch.catalogue.figures import ACTIVE, RECENT
 from ppcfetch.days import archive_day_sql
-from ppcfetch.events.kinds import Kind
+from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.verdicts.accounts import read_records
 from ppcfetch.words import _
 

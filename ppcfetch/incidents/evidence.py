@@ -5,8 +5,8 @@ from dataclasses import dataclass
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.database.engine import translated
 from ppcfetch.incidents.rig import Rig
+from ppcfetch.infrastructure.database.engine import translated
 
 Figures = Mapping[str, int | float]
 

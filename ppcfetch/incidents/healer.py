@@ -4,13 +4,13 @@ import time
 from collections import Counter
 from datetime import timedelta
 
+from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.incidents.evidence import Figures, Replay, fetches_of, losses, wait_until_all_ended
 from ppcfetch.incidents.naive import NaiveQueue
 from ppcfetch.incidents.rig import Rig
 from ppcfetch.queue.lease import Holder
 from ppcfetch.queue.postgres.sweep import PostgresDue
 from ppcfetch.queue.sweep import sweep
-from ppcfetch.refresh.fetch import FetchReason
 
 JOBS = [f"ads-{number}.example" for number in range(11, 114)]
 """None of the other replays' domains: `incident all` counts in one database."""

@@ -19,7 +19,7 @@ from redis import Redis
 
 from ppcfetch.archive.ad import Query
 from ppcfetch.archive.client import ArchiveClient
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.operations.stream_inspector import overdue
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_addresses

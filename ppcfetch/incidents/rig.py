@@ -20,15 +20,15 @@ from urllib.request import urlopen
 
 from redis import Redis
 
-from ppcfetch.database import migrate
-from ppcfetch.domain_name import DomainName
-from ppcfetch.embedded.postgres import EmbeddedPostgres
-from ppcfetch.embedded.process import start_child
-from ppcfetch.embedded.valkey import EmbeddedValkey
-from ppcfetch.embedded.wheels import require_local
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import PpcFetchError
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.request import Request, request_refresh
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.request import Request, request_refresh
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.process import start_child
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.embedded.wheels import require_local
 from ppcfetch.settings import PREFIX, Settings, load_settings
 from ppcfetch.wiring.commands import CommandServices, open_commands
 from ppcfetch.wiring.connections import open_redis

@@ -21,10 +21,9 @@ from ppcfetch.accounts.account_mail import ALARM_AFTER, lasting_failure
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.archive.postgres.quota import Hold, Quota, read_quota
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import PpcFetchError, StreamUnavailable, WaitReason
-from ppcfetch.evidence.kept import marked_for, read_kept_space
-from ppcfetch.following.lateness import count_stopped
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.certificate import SiteCertificate
 from ppcfetch.operations.ledger import Kind, Ledger, read_books
 from ppcfetch.operations.monitoring.alarm_news import (
@@ -46,7 +45,8 @@ from ppcfetch.queue.lease import Holder
 from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.queue.postgres.sweep import take_turn
 from ppcfetch.queue.redis.stream import live_messages
-from ppcfetch.redis.keys import Keys
+from ppcfetch.reporting.evidence.kept import marked_for, read_kept_space
+from ppcfetch.tracking.watches.lateness import count_stopped
 from ppcfetch.words import duration
 
 

@@ -1,6 +1,6 @@
 """After the clock was set back, correct the stored times that work would otherwise wait for.
 
-Times of complete checks stay as they are: `ppcfetch.following.due` checks those domains again.
+Times of complete checks stay as they are: `tracking.watches.due` checks those domains again.
 """
 
 from datetime import timedelta
@@ -8,7 +8,7 @@ from datetime import timedelta
 import structlog
 from sqlalchemy import Engine, text
 
-from ppcfetch.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translated
 
 _TOLERANCE = timedelta(minutes=5)
 

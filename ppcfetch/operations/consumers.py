@@ -1,7 +1,7 @@
 """Remove a consumer name that nothing uses."""
 
-from ppcfetch.audit import OperatorAction, PostgresAudit, consumer_target
 from ppcfetch.errors import NotFound
+from ppcfetch.infrastructure.audit import OperatorAction, PostgresAudit, consumer_target
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 
 

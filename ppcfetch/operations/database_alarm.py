@@ -7,9 +7,9 @@ from datetime import timedelta
 from redis import Redis
 
 from ppcfetch.errors import StreamUnavailable
+from ppcfetch.infrastructure.redis.connections import command, translated
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.monitoring.alarm_news import Post, log_alarm, news_of
-from ppcfetch.redis.connections import command, translated
-from ppcfetch.redis.keys import Keys
 
 NAME = "database_away"
 _REMEMBERED_MS = 7 * 24 * 3600 * 1000

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 
 import structlog
 
-from ppcfetch.audit import OperatorAction
 from ppcfetch.errors import NotAllowedNow, NotFound, StreamUnavailable
+from ppcfetch.infrastructure.audit import OperatorAction
 from ppcfetch.pool import Pool
 from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.ports import DeadJobs, Publisher

@@ -15,23 +15,23 @@ from sqlalchemy import Engine, Row, text
 from ppcfetch.archive.pace import Lane, read_pace, read_plan
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
 from ppcfetch.content.request import PREVIEWS
-from ppcfetch.database.engine import translated
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound, StreamUnavailable, WaitReason
-from ppcfetch.messages.due import MESSAGE
+from ppcfetch.fetching.permits.forecast import Forecast, Upcoming, read_forecast, read_upcoming
+from ppcfetch.fetching.refresh.postgres.hold import HELD_BY, read_any_pause
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.jobs import VIEW_COLUMNS, JobView, view_of
 from ppcfetch.operations.rate_limits import describe_rate
 from ppcfetch.operations.servers import Finding
 from ppcfetch.operations.stream_inspector import MessageLocation, RedisInspector
 from ppcfetch.operations.sweeper import failed_chores
-from ppcfetch.permits.forecast import Forecast, Upcoming, read_forecast, read_upcoming
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Limits
 from ppcfetch.queue.pause import Pause
 from ppcfetch.queue.sweep import longest_gap
-from ppcfetch.redis.keys import Keys
-from ppcfetch.refresh.postgres.hold import HELD_BY, read_any_pause
+from ppcfetch.reporting.messages.due import MESSAGE
 from ppcfetch.settings import Settings
 from ppcfetch.words import duration
 

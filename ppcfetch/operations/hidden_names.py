@@ -6,11 +6,11 @@ remove the name from what is stored and from all that is written later, so no ot
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.audit import OperatorAction, note
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotFound
-from ppcfetch.messages.scope import DOMAINS
-from ppcfetch.suggestions.forgetting import hide_suggested
+from ppcfetch.infrastructure.audit import OperatorAction, note
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.reporting.messages.scope import DOMAINS
+from ppcfetch.tracking.suggestions.forgetting import hide_suggested
 
 # Waits for all who are writing names, and has later ones wait: see `hidden_pattern`.
 _LOCK = text("SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.hidden names', 0))")

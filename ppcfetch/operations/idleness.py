@@ -9,9 +9,9 @@ Sweeps and alarms never stop altogether when nothing is queued: they are how a l
 
 from sqlalchemy import Engine, TextClause, exc, text
 
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import PpcFetchError
-from ppcfetch.following.scope import IS_ANY_FOLLOWED
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.tracking.lists.scope import IS_ANY_FOLLOWED
 from ppcfetch.verdicts.store import MARKED_OTHER
 
 # `correct_future_times` belongs to "scheduled". It notes the time, so it runs once a minute.

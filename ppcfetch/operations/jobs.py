@@ -6,9 +6,9 @@ from typing import Any
 
 from sqlalchemy import Engine, Row, text
 
-from ppcfetch.database.engine import translated
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 

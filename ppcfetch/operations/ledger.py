@@ -7,11 +7,11 @@ from enum import StrEnum
 from redis import Redis
 from sqlalchemy import Engine, text
 
-from ppcfetch.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Delivery
 from ppcfetch.queue.redis.stream import live_messages
-from ppcfetch.redis.keys import Keys
 
 _DUE_OR_RUNNING = text("""
 SELECT id, pool FROM jobs

@@ -5,7 +5,7 @@ from datetime import timedelta
 from sqlalchemy import Engine
 
 from ppcfetch.archive.pace import Lane, read_pace, read_plan
-from ppcfetch.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.pool import Pool
 

@@ -8,9 +8,9 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import Pace, read_pace
 from ppcfetch.archive.postgres.origin import read_origin
+from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.operations.verification import Verification, last_verification
 from ppcfetch.pool import Pool
-from ppcfetch.refresh.fetch import FetchState
 
 MOST = 10_000
 """Checks of the last day that are counted."""

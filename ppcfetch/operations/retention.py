@@ -13,10 +13,10 @@ from functools import partial
 
 from sqlalchemy import Engine, TextClause, text
 
-from ppcfetch.database.engine import translated
-from ppcfetch.evidence.kept import KEPT_PICTURES
-from ppcfetch.following.scope import is_kept, is_wanted
-from ppcfetch.suggestions.forgetting import prune_suggestions
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.reporting.evidence.kept import KEPT_PICTURES
+from ppcfetch.tracking.lists.scope import is_kept, is_wanted
+from ppcfetch.tracking.suggestions.forgetting import prune_suggestions
 
 
 @dataclass(frozen=True, slots=True)

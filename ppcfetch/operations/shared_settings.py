@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translated
 
 Values = Mapping[str, object]
 """Settings by their names in the environment."""

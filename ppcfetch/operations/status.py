@@ -8,17 +8,17 @@ from datetime import timedelta
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import StreamUnavailable
-from ppcfetch.following.watches import PostgresWatches
+from ppcfetch.fetching.refresh.fetch import Fetch
+from ppcfetch.fetching.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.planned_waiting import waits_as_planned
 from ppcfetch.operations.stream_inspector import PoolCounts, RedisInspector
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 from ppcfetch.queue.postgres.pauses import PostgresPauses
-from ppcfetch.redis.keys import Keys
-from ppcfetch.refresh.fetch import Fetch
-from ppcfetch.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of
+from ppcfetch.tracking.watches.watches import PostgresWatches
 
 MAX_FETCHES = 50
 RECENT = timedelta(days=7)

@@ -9,11 +9,11 @@ from redis import Redis
 from redis.exceptions import ResponseError
 
 from ppcfetch.archive.egress import EgressFacts
+from ppcfetch.infrastructure.redis.connections import command, translated
+from ppcfetch.infrastructure.redis.keys import GROUP, PICTURES, SCRIPTS, Keys
+from ppcfetch.infrastructure.redis.scripts import RATE_LIMIT, STREAM, Scripts
 from ppcfetch.pool import Pool
 from ppcfetch.queue.redis.consumers import ABSENT, consumers_of, place_of
-from ppcfetch.redis.connections import command, translated
-from ppcfetch.redis.keys import GROUP, PICTURES, SCRIPTS, Keys
-from ppcfetch.redis.scripts import RATE_LIMIT, STREAM, Scripts
 
 KEYS_A_STEP = 1000
 MAX_COUNTED = 1000

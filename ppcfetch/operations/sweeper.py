@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translated
 
 _TURN = text("""
 SELECT holder, expires_at - clock_timestamp() AS remaining FROM turns WHERE name = 'sweeper'

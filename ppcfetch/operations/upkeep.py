@@ -7,8 +7,8 @@ from urllib.parse import urlsplit
 
 from sqlalchemy import Connection, exc, text
 
-from ppcfetch.database.engine import maintenance_engine, translated
 from ppcfetch.errors import PpcFetchError
+from ppcfetch.infrastructure.database.engine import maintenance_engine, translated
 from ppcfetch.operations.servers import Finding, good, warn
 from ppcfetch.words import duration, plain
 

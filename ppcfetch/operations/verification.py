@@ -14,7 +14,7 @@ import msgspec
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.verify import Check
-from ppcfetch.database.engine import translated
+from ppcfetch.infrastructure.database.engine import translated
 
 _STORE = text("""
 INSERT INTO facts (name, value)

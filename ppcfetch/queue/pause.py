@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Protocol
 
-from ppcfetch.audit import OperatorAction
+from ppcfetch.infrastructure.audit import OperatorAction
 from ppcfetch.pool import Pool
 
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Protocol
 
-from ppcfetch.audit import OperatorAction
+from ppcfetch.infrastructure.audit import OperatorAction
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import (
     Delivery,

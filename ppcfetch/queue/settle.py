@@ -9,9 +9,9 @@ from typing import Any
 
 import structlog
 
-from ppcfetch.counts import count
 from ppcfetch.errors import StreamUnavailable
-from ppcfetch.logs import batched
+from ppcfetch.infrastructure.counts import count
+from ppcfetch.infrastructure.logs import batched
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Delivery, Lease, LeaseRefusal

@@ -5,8 +5,8 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Protocol, TypeVar
 
-from ppcfetch.clock import Clock
 from ppcfetch.errors import DatabaseFull, DatabaseUnavailable, DatabaseUnfit, NotYet, WaitReason
+from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.queue.job import Job
 from ppcfetch.queue.lease import Holder, Lease
 from ppcfetch.queue.pause import Pauses

@@ -1,12 +1,12 @@
-"""Retired names of `ppcfetch.brands`."""
+"""Retired names of `ppcfetch.tracking.brands`."""
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 
 from sqlalchemy import Connection
 
-from ppcfetch.brands.news import BrandNews, _read
-from ppcfetch.events.selection import Span
+from ppcfetch.tracking.brands.news import BrandNews, _read
+from ppcfetch.tracking.events.selection import Span
 
 
 def read_brand_news(

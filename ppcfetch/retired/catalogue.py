@@ -10,7 +10,7 @@ from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.catalogue.search.results import Results, look_up_words
 from ppcfetch.catalogue.several import _TAKEN_DOWN_ON, CHECKED_ON
 from ppcfetch.catalogue.views import DomainQuery, StoredAd
-from ppcfetch.comparing.index import words_of
+from ppcfetch.text.comparing.index import words_of
 
 
 def read_groups(

@@ -8,7 +8,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.content.countries import Placements, add_placements
 from ppcfetch.content.store import domain_named_in
 from ppcfetch.content.window import AdKey, lock_advertisers
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 
 
 def add_countries(connection: Connection, domain: str, ads: Mapping[AdKey, Sequence[str]]) -> None:

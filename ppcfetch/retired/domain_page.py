@@ -6,11 +6,11 @@ from dataclasses import replace
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.views import DomainPage, Outline
 from ppcfetch.catalogue.wordings import SameAds
-from ppcfetch.events import event
-from ppcfetch.events.ranking import merge
-from ppcfetch.events.selection import with_details
-from ppcfetch.events.timeline import read_check_events
-from ppcfetch.events.words import describe, quote
+from ppcfetch.tracking.events import event
+from ppcfetch.tracking.events.descriptions import describe, quote
+from ppcfetch.tracking.events.ranking import merge
+from ppcfetch.tracking.events.selection import with_details
+from ppcfetch.tracking.events.timeline import read_check_events
 from ppcfetch.words import _
 from web.domain_page.history import Check, Event, _found_by, checks_of
 from web.domain_page.selection import Order

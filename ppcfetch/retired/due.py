@@ -1,8 +1,8 @@
-"""Retired conditions of `ppcfetch.messages.due`, for statements on `subscriptions`."""
+"""Retired conditions of `ppcfetch.reporting.messages.due`, for statements on `subscriptions`."""
 
-from ppcfetch.following.news import MAY_BE_FAILING
-from ppcfetch.messages.due import MESSAGE
-from ppcfetch.messages.scope import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD, covers_brand
+from ppcfetch.reporting.messages.due import MESSAGE
+from ppcfetch.reporting.messages.scope import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD, covers_brand
+from ppcfetch.tracking.watches.news import MAY_BE_FAILING
 
 IS_UPGRADING = "EXISTS (SELECT FROM wording_queue WHERE retry_at IS NULL AND is_inherited)"
 """Whether wordings from before an upgrade are still to be stored, each with an earlier position."""

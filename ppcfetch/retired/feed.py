@@ -1,4 +1,4 @@
-"""The entries of `ppcfetch.events.feed` as `DomainNews`."""
+"""The entries of `ppcfetch.tracking.events.feed` as `DomainNews`."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -6,13 +6,13 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.feed import MOST as MOST  # noqa: PLC0414 - released here
-from ppcfetch.events.feed import into_entries
-from ppcfetch.events.feed import read_addresses_until as read_addresses_until  # noqa: PLC0414
-from ppcfetch.events.selection import Span, read_events
-from ppcfetch.following.news import read_now
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.retired.news import DomainNews, gather_news, read_statuses
+from ppcfetch.tracking.events.feed import MOST as MOST  # noqa: PLC0414 - released here
+from ppcfetch.tracking.events.feed import into_entries
+from ppcfetch.tracking.events.feed import read_addresses_until as read_addresses_until  # noqa: PLC0414
+from ppcfetch.tracking.events.selection import Span, read_events
+from ppcfetch.tracking.watches.news import read_now
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,16 +12,16 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT
 from ppcfetch.days import ACTIVE, archive_day_sql, start_of_sql
-from ppcfetch.domain_name import DomainName
-from ppcfetch.following.debts import Debts
-from ppcfetch.following.finishing import read_last_forecast
-from ppcfetch.following.news import read_now
-from ppcfetch.following.scope import followed_by
-from ppcfetch.following.share import Due
-from ppcfetch.following.watch_list import LookUp, read_look_ups
-from ppcfetch.refresh.postgres.budget import pages_read
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.postgres.budget import pages_read
 from ppcfetch.retired.news import DomainNews
 from ppcfetch.retired.news import read_news as _read_news
+from ppcfetch.tracking.lists.scope import followed_by
+from ppcfetch.tracking.watches.debts import Debts
+from ppcfetch.tracking.watches.finishing import read_last_forecast
+from ppcfetch.tracking.watches.news import read_now
+from ppcfetch.tracking.watches.share import Due
+from ppcfetch.tracking.watches.watch_list import LookUp, read_look_ups
 
 read_news = partial(_read_news, with_first=False)
 """As `ppcfetch.catalogue.news` had it: nothing is new in a first check."""

@@ -1,4 +1,4 @@
-"""Retired names of `ppcfetch.inbox`."""
+"""Retired names of `ppcfetch.reporting.inbox`."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -6,12 +6,12 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.following.news import read_now
-from ppcfetch.inbox.followed import Failure, read_scope
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.inbox.followed import Failure, read_scope
 from ppcfetch.retired.feed import Entry, read_recent
 from ppcfetch.retired.following import watched_by
 from ppcfetch.retired.news import DomainNews, read_news
+from ppcfetch.tracking.watches.news import read_now
 
 PAGE = 30
 """Domains on a page of `read_followed`."""

@@ -5,7 +5,7 @@ from datetime import datetime
 
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.catalogue.words import count_targets
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.retired.news import DomainNews
 from ppcfetch.words import _, number, plural
 

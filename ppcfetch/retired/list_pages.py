@@ -2,10 +2,10 @@
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.following.choice import Tab
-from ppcfetch.following.rows import ListedDomain, ListRows, with_countries
-from ppcfetch.following.table import PAGE, totals_of
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.tracking.lists.choice import Tab
+from ppcfetch.tracking.lists.rows import ListedDomain, ListRows, with_countries
+from ppcfetch.tracking.lists.table import PAGE, totals_of
 from web.http.requests import requests
 from web.http.visitor import services
 from web.lists.table import Choice

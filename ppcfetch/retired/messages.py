@@ -1,4 +1,4 @@
-"""Retired names of `ppcfetch.messages`."""
+"""Retired names of `ppcfetch.reporting.messages`."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -7,20 +7,20 @@ from typing import Any
 
 from sqlalchemy import Engine
 
-from ppcfetch.brands.news import BrandNews
 from ppcfetch.days import archive_day
-from ppcfetch.events.event import Event
-from ppcfetch.events.kinds import Kind
-from ppcfetch.events.ranking import merge
-from ppcfetch.following.news import BATCH
-from ppcfetch.messages.coverage import Coverage
-from ppcfetch.messages.finding import prepare
-from ppcfetch.messages.layout import Item, choose, lay_out, standing_event, worded
-from ppcfetch.messages.notice import MAX_DOMAINS, MAX_FINDINGS, MAX_NAMES, Notice
-from ppcfetch.messages.subscriptions import Subscription
-from ppcfetch.messages.webhook_data import advertisers_data, finding_data
+from ppcfetch.reporting.messages.coverage import Coverage
+from ppcfetch.reporting.messages.finding import prepare
+from ppcfetch.reporting.messages.layout import Item, choose, lay_out, standing_event, worded
+from ppcfetch.reporting.messages.notice import MAX_DOMAINS, MAX_FINDINGS, MAX_NAMES, Notice
+from ppcfetch.reporting.messages.subscriptions import Subscription
+from ppcfetch.reporting.messages.webhook_data import advertisers_data, finding_data
 from ppcfetch.retired.news import DomainNews
 from ppcfetch.retired.news_words import events_in, is_warning, said
+from ppcfetch.tracking.brands.news import BrandNews
+from ppcfetch.tracking.events.event import Event
+from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.tracking.events.ranking import merge
+from ppcfetch.tracking.watches.news import BATCH
 from ppcfetch.words import _, plural
 
 

@@ -8,14 +8,14 @@ from sqlalchemy import Connection
 from ppcfetch.catalogue.same_wording import read_older
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds, wordings
-from ppcfetch.events.older_ads import NewAds as NewAds  # noqa: PLC0414 - released here
-from ppcfetch.events.older_ads import read_ready as read_ready  # noqa: PLC0414 - released here
 from ppcfetch.retired.news import Wording as Wording  # noqa: PLC0414 - released here
 from ppcfetch.retired.replaced import ENDED as ENDED  # noqa: PLC0414 - released here
 from ppcfetch.retired.replaced import TRIES as TRIES  # noqa: PLC0414 - released here
 from ppcfetch.retired.replaced import read_replaced
 from ppcfetch.retired.wordings import is_rereading as is_rereading  # noqa: PLC0414 - released here
 from ppcfetch.retired.wordings import without
+from ppcfetch.tracking.events.older_ads import NewAds as NewAds  # noqa: PLC0414 - released here
+from ppcfetch.tracking.events.older_ads import read_ready as read_ready  # noqa: PLC0414 - released here
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,16 +8,16 @@ from decimal import Decimal
 
 from sqlalchemy import Connection
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.checks import UNSHOWN
-from ppcfetch.events.event import Event
-from ppcfetch.events.selection import Span
-from ppcfetch.phrases.moves import LINGERING
-from ppcfetch.prices.benefits import Benefit, measure_terms
-from ppcfetch.reports.current_offers import CurrentOffer, Shop, fill_shops
-from ppcfetch.reports.offer_selection import OfferSelection
-from ppcfetch.reports.offers import Offer, read_all_offers
-from ppcfetch.reports.period import Period
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.reports.current_offers import CurrentOffer, Shop, fill_shops
+from ppcfetch.reporting.reports.offer_selection import OfferSelection
+from ppcfetch.reporting.reports.offers import Offer, read_all_offers
+from ppcfetch.reporting.reports.period import Period
+from ppcfetch.text.prices.benefits import Benefit, measure_terms
+from ppcfetch.tracking.events.checks import UNSHOWN
+from ppcfetch.tracking.events.event import Event
+from ppcfetch.tracking.events.selection import Span
+from ppcfetch.tracking.phrases.moves import LINGERING
 
 
 def span_of_moves(period: Period) -> Span:

@@ -3,9 +3,9 @@
 import re
 from collections.abc import Sequence
 
-from ppcfetch.languages.loader import files, pattern
-from ppcfetch.prices.amounts import Amount
-from ppcfetch.prices.terms import AmountRole, read_terms
+from ppcfetch.text.languages.loader import files, pattern
+from ppcfetch.text.prices.amounts import Amount
+from ppcfetch.text.prices.terms import AmountRole, read_terms
 
 SALE = re.compile("|".join(pattern(code, "sale").pattern for code in files()), re.IGNORECASE)
 """The word that ends the name of a sale."""

@@ -7,7 +7,7 @@ from operator import itemgetter
 
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import Alike, SameAds, earliest, latest
-from ppcfetch.folding import fold
+from ppcfetch.text.folding import fold
 
 SIMILAR = 0.5
 """The share of their words that a wording and its successor have in common, at least."""

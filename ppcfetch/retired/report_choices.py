@@ -1,13 +1,13 @@
-"""Retired names of `ppcfetch.reports` and `web.reports`."""
+"""Retired names of `ppcfetch.reporting.reports` and `web.reports`."""
 
 from collections.abc import Mapping, Sequence
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.following.scope import listed_for
-from ppcfetch.reports.links import Link
-from ppcfetch.reports.report import COMPARED
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.reports.links import Link
+from ppcfetch.reporting.reports.report import COMPARED
+from ppcfetch.tracking.lists.scope import listed_for
 
 _CHOICES = text(f"""
 SELECT domain FROM ({listed_for(":user")}) listed

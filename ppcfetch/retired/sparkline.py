@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from ppcfetch.reports.period import Period
-from ppcfetch.reports.trends import Trend
+from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.trends import Trend
 from web.rendering.charts import _HEIGHT, _x
 
 

@@ -6,10 +6,10 @@ from typing import Any
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.postgres.quota import count_searches
-from ppcfetch.permits.line import Line, is_automatic
-from ppcfetch.permits.rule import Claim
-from ppcfetch.refresh.fetch import Fetch, FetchKind, WalkScope
-from ppcfetch.refresh.price import Size, price_check
+from ppcfetch.fetching.permits.line import Line, is_automatic
+from ppcfetch.fetching.permits.rule import Claim
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchKind, WalkScope
+from ppcfetch.fetching.refresh.price import Size, price_check
 from ppcfetch.words import _, plural
 
 _NOTE_PURPOSE = text("""

@@ -6,20 +6,20 @@ from datetime import date
 from typing import NamedTuple
 
 from ppcfetch.days import ACTIVE
-from ppcfetch.languages import language_of
-from ppcfetch.languages.loader import pattern, plain
-from ppcfetch.phrases.changes import name_change
-from ppcfetch.phrases.equality import are_comparable, are_equal_ads
-from ppcfetch.phrases.findings import Finding, Findings
-from ppcfetch.phrases.history import History, Sighting, Version, is_certain, last_seen
-from ppcfetch.phrases.judging import quote_offers
-from ppcfetch.phrases.keys import key_of, telling_words, without_amounts
-from ppcfetch.phrases.misreadings import credibility, is_misread
-from ppcfetch.phrases.offer_moves import OfferJudge
-from ppcfetch.phrases.phrase import Phrase, search_keys, terms_of
-from ppcfetch.phrases.phrasebook import Phrasebook
-from ppcfetch.phrases.splitting import Place
-from ppcfetch.prices.terms import Terms
+from ppcfetch.text.languages import language_of
+from ppcfetch.text.languages.loader import pattern, plain
+from ppcfetch.text.prices.terms import Terms
+from ppcfetch.tracking.phrases.changes import name_change
+from ppcfetch.tracking.phrases.equality import are_comparable, are_equal_ads
+from ppcfetch.tracking.phrases.findings import Finding, Findings
+from ppcfetch.tracking.phrases.history import History, Sighting, Version, is_certain, last_seen
+from ppcfetch.tracking.phrases.judging import quote_offers
+from ppcfetch.tracking.phrases.keys import key_of, telling_words, without_amounts
+from ppcfetch.tracking.phrases.misreadings import credibility, is_misread
+from ppcfetch.tracking.phrases.offer_moves import OfferJudge
+from ppcfetch.tracking.phrases.phrase import Phrase, search_keys, terms_of
+from ppcfetch.tracking.phrases.phrasebook import Phrasebook
+from ppcfetch.tracking.phrases.splitting import Place
 
 EVERYTHING = frozenset({key_of("everything")})
 

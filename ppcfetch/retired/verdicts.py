@@ -4,9 +4,9 @@ from collections.abc import Collection, Mapping
 
 from sqlalchemy import Connection, Engine
 
-from ppcfetch.audit import OperatorAction
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotFound
+from ppcfetch.infrastructure.audit import OperatorAction
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.verdicts.store import Key, remove_marks

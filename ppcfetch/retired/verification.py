@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.verify import Journal
-from ppcfetch.database.engine import Engine
+from ppcfetch.infrastructure.database.engine import Engine
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.verification import Acquire, _ask_what_is_due, _due, open_session
 

@@ -5,12 +5,12 @@ from datetime import timedelta
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.following.due import describe_limits
-from ppcfetch.refresh.postgres.agreement import read_all
-from ppcfetch.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of
-from ppcfetch.refresh.postgres.requesters import add_consent
-from ppcfetch.refresh.postgres.spending import PAYER_LIMITS
-from ppcfetch.refresh.request import Request
+from ppcfetch.fetching.refresh.postgres.agreement import read_all
+from ppcfetch.fetching.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of
+from ppcfetch.fetching.refresh.postgres.requesters import add_consent
+from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
+from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.tracking.watches.due import describe_limits
 
 UNTIL_WANTED = timedelta(days=3650)
 LIMITS = tuple(PAYER_LIMITS.values())

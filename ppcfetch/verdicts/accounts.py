@@ -6,10 +6,10 @@ from typing import Any
 
 from sqlalchemy import Connection, Row
 
-from ppcfetch.database.reading import planned_once
-from ppcfetch.database.rows import as_named_tuples
 from ppcfetch.days import RECORDS_BEGIN
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.rows import as_named_tuples
 from ppcfetch.verdicts.names import likeness
 from ppcfetch.verdicts.rule import ESTABLISHED, YEAR, Account, Record, Verdict, speaks_for_owner
 from ppcfetch.verdicts.store import Key, read_flagged, read_given_verdicts, read_said

@@ -15,8 +15,8 @@ from babel.core import get_global
 from babel.languages import get_official_languages
 from cleanco import prepare_default_terms
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.folding import fold
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.text.folding import fold
 from ppcfetch.words import LOCALE, plain
 
 MIN_LETTERS = 3

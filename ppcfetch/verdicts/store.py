@@ -6,11 +6,11 @@ from datetime import datetime
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.audit import Action, OperatorAction, note
-from ppcfetch.database.engine import translated
-from ppcfetch.database.reading import planned_once
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
+from ppcfetch.infrastructure.audit import Action, OperatorAction, note
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.verdicts.rule import Said, Verdict
 from ppcfetch.verdicts.team import is_in_team, is_team_domain
 

@@ -10,10 +10,10 @@ from pydantic import SecretStr
 
 from ppcfetch.archive.sources import EMULATOR, GOOGLE, SOURCES
 from ppcfetch.archive.sources.source import Source
-from ppcfetch.embedded import folder as files
-from ppcfetch.embedded import running
-from ppcfetch.embedded.running import Addresses
 from ppcfetch.errors import ConfigurationError
+from ppcfetch.infrastructure.embedded import folder as files
+from ppcfetch.infrastructure.embedded import running
+from ppcfetch.infrastructure.embedded.running import Addresses
 from ppcfetch.settings import Settings
 
 PUBLIC_ARCHIVE = GOOGLE.address

@@ -7,10 +7,13 @@ from datetime import timedelta
 from functools import partial
 
 from ppcfetch.accounts.users import Users
-from ppcfetch.audit import PostgresAudit
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.database.engine import Engine
-from ppcfetch.following.lists import PostgresLists
+from ppcfetch.fetching.refresh.postgres.bulk_request import PostgresImports
+from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
+from ppcfetch.infrastructure.audit import PostgresAudit
+from ppcfetch.infrastructure.database.engine import Engine
+from ppcfetch.infrastructure.redis.connections import Connections
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms import Alarms
 from ppcfetch.operations.jobs import JobViews
 from ppcfetch.operations.ledger import Books, read_books
@@ -22,11 +25,8 @@ from ppcfetch.queue.postgres.sweep import read_epoch
 from ppcfetch.queue.redis.dead_letters import RedisDeadLetters
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.stream import RedisPublisher
-from ppcfetch.redis.connections import Connections
-from ppcfetch.redis.keys import Keys
-from ppcfetch.refresh.postgres.bulk_request import PostgresImports
-from ppcfetch.refresh.postgres.fetches import PostgresFetches
 from ppcfetch.settings import Settings
+from ppcfetch.tracking.lists.lists import PostgresLists
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis
 from ppcfetch.wiring.kinds import KINDS

@@ -12,21 +12,21 @@ from ppcfetch.archive.sources.client import Pay
 from ppcfetch.archive.sources.clients import CLIENTS
 from ppcfetch.archive.sources.source import DEADLINE
 from ppcfetch.archive.transport import Transport
-from ppcfetch.clock import Clock
-from ppcfetch.database.elastic_pool import IDLE_SECONDS
-from ppcfetch.database.engine import Engine, make_engine
-from ppcfetch.domain_name import DomainName
-from ppcfetch.embedded import running
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ConfigurationError
+from ppcfetch.infrastructure.clock import Clock
+from ppcfetch.infrastructure.database.elastic_pool import IDLE_SECONDS
+from ppcfetch.infrastructure.database.engine import Engine, make_engine
+from ppcfetch.infrastructure.embedded import running
+from ppcfetch.infrastructure.redis.connections import Connections, connect
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms import Alarms, causes
 from ppcfetch.operations.database_alarm import DatabaseAlarm
 from ppcfetch.operations.idleness import quiet_alarms
 from ppcfetch.operations.monitoring.alarm_news import AlarmWebhook, Post, by_all, mail
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
-from ppcfetch.redis.connections import Connections, connect
-from ppcfetch.redis.keys import Keys
 from ppcfetch.settings import Settings
-from ppcfetch.settings_text import mail_addresses
+from ppcfetch.settings.parsing import mail_addresses
 from ppcfetch.wiring.addresses import find_source, source_key
 
 MAX_BLOCK = timedelta(seconds=2)

@@ -5,13 +5,13 @@ from dataclasses import dataclass
 from functools import partial
 
 from ppcfetch.archive.pace import Lane
-from ppcfetch.database.engine import Engine
+from ppcfetch.infrastructure.database.engine import Engine
+from ppcfetch.infrastructure.redis.connections import Connections
+from ppcfetch.infrastructure.redis.keys import PICTURES, SCRIPTS
 from ppcfetch.operations.console.activity import LastHour
 from ppcfetch.operations.console.overview import Overview, read_overview
 from ppcfetch.operations.explain import Explanation, explain_job, explain_jobs
 from ppcfetch.operations.stream_inspector import RedisInspector
-from ppcfetch.redis.connections import Connections
-from ppcfetch.redis.keys import PICTURES, SCRIPTS
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.commands import CommandServices, command_services
 

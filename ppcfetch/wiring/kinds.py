@@ -1,8 +1,8 @@
 """What ends of jobs mean in this product, by kind."""
 
-from ppcfetch.messages.delivery import MessageJobs
-from ppcfetch.messages.due import MESSAGE
+from ppcfetch.fetching.refresh.postgres import ends
 from ppcfetch.queue.postgres.kinds import Kinds
-from ppcfetch.refresh.postgres import ends
+from ppcfetch.reporting.messages.delivery import MessageJobs
+from ppcfetch.reporting.messages.due import MESSAGE
 
 KINDS: Kinds = {**ends.KINDS, MESSAGE: MessageJobs()}

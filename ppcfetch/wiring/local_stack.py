@@ -17,19 +17,24 @@ from pathlib import Path
 
 import structlog
 
-from ppcfetch import logs
 from ppcfetch.content.model import missing_part
-from ppcfetch.embedded import folder as files
-from ppcfetch.embedded import running
-from ppcfetch.embedded.installed import postgres_servers, stream_servers
-from ppcfetch.embedded.postgres import EmbeddedPostgres
-from ppcfetch.embedded.running import Addresses
-from ppcfetch.embedded.server import EmbeddedServer
-from ppcfetch.embedded.supervisor import FIRST_PAUSE_SECONDS, MAX_PAUSE_SECONDS, Program, Supervisor
-from ppcfetch.embedded.valkey import EmbeddedValkey
-from ppcfetch.embedded.wheels import require_local
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.memory import fill_gaps, release_memory
+from ppcfetch.infrastructure import logs
+from ppcfetch.infrastructure.embedded import folder as files
+from ppcfetch.infrastructure.embedded import running
+from ppcfetch.infrastructure.embedded.installed import postgres_servers, stream_servers
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.running import Addresses
+from ppcfetch.infrastructure.embedded.server import EmbeddedServer
+from ppcfetch.infrastructure.embedded.supervisor import (
+    FIRST_PAUSE_SECONDS,
+    MAX_PAUSE_SECONDS,
+    Program,
+    Supervisor,
+)
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.embedded.wheels import require_local
+from ppcfetch.infrastructure.memory import fill_gaps, release_memory
 from ppcfetch.pool import Pool
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import ensure_secret_key, find_source, may_transcribe, source_key

@@ -6,10 +6,10 @@ import structlog
 
 from ppcfetch.archive.postgres.origin import Origin, note_source, read_origin
 from ppcfetch.archive.sources.source import Source
-from ppcfetch.database.engine import Engine, translated
+from ppcfetch.fetching.refresh.postgres.hold import GuardedPauses
+from ppcfetch.infrastructure.database.engine import Engine, translated
 from ppcfetch.operations.verification import forget_verification
 from ppcfetch.queue.postgres.pauses import PostgresPauses
-from ppcfetch.refresh.postgres.hold import GuardedPauses
 
 
 def start_with(database: Engine, source: Source) -> Origin:

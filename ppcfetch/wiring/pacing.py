@@ -12,12 +12,12 @@ from ppcfetch.archive.postgres.quota import choose_provider, read_quota
 from ppcfetch.archive.rate_limit.billed import BilledRateLimiter
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
 from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
-from ppcfetch.clock import Clock
-from ppcfetch.database.engine import Engine, translated
-from ppcfetch.permits.gate import Gate
+from ppcfetch.fetching.permits.gate import Gate
+from ppcfetch.infrastructure.clock import Clock
+from ppcfetch.infrastructure.database.engine import Engine, translated
+from ppcfetch.infrastructure.redis.connections import Connections
+from ppcfetch.infrastructure.redis.keys import PICTURES, SCRIPTS, Keys
 from ppcfetch.pool import Pool
-from ppcfetch.redis.connections import Connections
-from ppcfetch.redis.keys import PICTURES, SCRIPTS, Keys
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import find_source, is_invented
 

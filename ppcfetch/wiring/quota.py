@@ -7,7 +7,7 @@ from threading import Thread
 from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.rate_limit.billed import update_quota
 from ppcfetch.archive.sources.client import ProviderClient
-from ppcfetch.database.engine import Engine
+from ppcfetch.infrastructure.database.engine import Engine
 from ppcfetch.queue.sweep import attempt
 
 

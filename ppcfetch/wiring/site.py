@@ -17,32 +17,32 @@ from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.second_factor import SecondFactors
 from ppcfetch.accounts.sessions import Sessions
 from ppcfetch.accounts.users import EmailAddress, Users
-from ppcfetch.brands.alerts import Alerts
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.content.request import ContentRequests
-from ppcfetch.evidence.bundle import write_evidence
-from ppcfetch.following.lists import PostgresLists
-from ppcfetch.following.visits import Visits
-from ppcfetch.following.watches import PostgresWatches
-from ppcfetch.mail import Mail, can_send_to, send
-from ppcfetch.messages.subscriptions import Subscriptions
+from ppcfetch.fetching.refresh.postgres.bulk_request import PostgresImports
+from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
+from ppcfetch.fetching.refresh.postgres.requesters import PostgresRequesters
+from ppcfetch.infrastructure.mail import Mail, can_send_to, send
+from ppcfetch.infrastructure.redis.form_answers import FormAnswers
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.monitoring.metrics import Metrics
 from ppcfetch.operations.servers import DatabaseFacts, database_facts, require_writes
 from ppcfetch.operations.servers.new_connections import ConnectionProbe
 from ppcfetch.queue.redis.stream import RedisPublisher
-from ppcfetch.redis.form_answers import FormAnswers
-from ppcfetch.redis.keys import Keys
-from ppcfetch.refresh.postgres.bulk_request import PostgresImports
-from ppcfetch.refresh.postgres.fetches import PostgresFetches
-from ppcfetch.refresh.postgres.requesters import PostgresRequesters
-from ppcfetch.reports.choices import ReportChoices
-from ppcfetch.reports.links import ReportLinks
-from ppcfetch.reports.list_addresses import ListAddresses
-from ppcfetch.reports.logos import Logos
-from ppcfetch.reports.offer_links import OfferLinks
-from ppcfetch.reports.saved_ads import SavedAds
+from ppcfetch.reporting.evidence.bundle import write_evidence
+from ppcfetch.reporting.messages.subscriptions import Subscriptions
+from ppcfetch.reporting.reports.choices import ReportChoices
+from ppcfetch.reporting.reports.links import ReportLinks
+from ppcfetch.reporting.reports.list_addresses import ListAddresses
+from ppcfetch.reporting.reports.logos import Logos
+from ppcfetch.reporting.reports.offer_links import OfferLinks
+from ppcfetch.reporting.reports.saved_ads import SavedAds
 from ppcfetch.settings import Settings
-from ppcfetch.suggestions.request import SuggestionRequests
+from ppcfetch.tracking.brands.alerts import Alerts
+from ppcfetch.tracking.lists.lists import PostgresLists
+from ppcfetch.tracking.suggestions.request import SuggestionRequests
+from ppcfetch.tracking.watches.visits import Visits
+from ppcfetch.tracking.watches.watches import PostgresWatches
 from ppcfetch.verdicts.store import PostgresVerdicts
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis

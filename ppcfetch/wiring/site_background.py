@@ -5,15 +5,15 @@ from contextlib import ExitStack, contextmanager
 from functools import partial
 
 from ppcfetch.accounts.account_mail import AccountMail
-from ppcfetch.mail import send
-from ppcfetch.memory import RELEASE_EVERY, limit_free_memory, release_memory
+from ppcfetch.infrastructure.mail import send
+from ppcfetch.infrastructure.memory import RELEASE_EVERY, limit_free_memory, release_memory
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.monitoring.background import repeating, watch_without_workers
 from ppcfetch.operations.monitoring.shared_counts import sharing_counts
 from ppcfetch.operations.shared_settings import note_settings
 from ppcfetch.queue.lease import Holder
 from ppcfetch.queue.redis.consumers import this_process
 from ppcfetch.queue.sweep import TURN_IN_ROUNDS, attempt
-from ppcfetch.redis.keys import Keys
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import make_alarms, make_database_alarm, open_engine, open_redis

@@ -4,8 +4,8 @@ import time
 from collections.abc import Callable
 from datetime import timedelta
 
-from ppcfetch.database.engine import maintenance_engine
 from ppcfetch.errors import PpcFetchError
+from ppcfetch.infrastructure.database.engine import maintenance_engine
 from ppcfetch.operations.alarms import Alarms
 
 _SILENCE = timedelta(seconds=5)

@@ -12,17 +12,17 @@ from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.rate_limit.local import LocalRateLimiter
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
 from ppcfetch.archive.verify import Journal, Session, answers_as_expected, verify
-from ppcfetch.clock import Clock, SystemClock
-from ppcfetch.database.engine import Engine, translated
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotYet, Retryable
+from ppcfetch.fetching.permits.gate import Gate
+from ppcfetch.infrastructure.clock import Clock, SystemClock
+from ppcfetch.infrastructure.database.engine import Engine, translated
 from ppcfetch.operations.verification import (
     Due,
     due_question,
     note_answer,
     store_verification,
 )
-from ppcfetch.permits.gate import Gate
 from ppcfetch.pool import Pool
 from ppcfetch.queue.sweep import attempt
 from ppcfetch.settings import Settings

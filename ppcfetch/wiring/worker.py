@@ -12,8 +12,6 @@ from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.archive.transport import Transport
-from ppcfetch.brands.chore import update_alerts
-from ppcfetch.clock import Clock, SystemClock
 from ppcfetch.content.countries import read_countries
 from ppcfetch.content.details import read_details, read_many_details
 from ppcfetch.content.line import LANES
@@ -22,27 +20,27 @@ from ppcfetch.content.previews import STEP, PreviewAccess, read_previews
 from ppcfetch.content.profile import read_profile
 from ppcfetch.content.request import COUNTRIES, DETAILS, PREVIEWS, PROFILE, catch_up
 from ppcfetch.content.summary import finish_queued, finish_walk
-from ppcfetch.database.engine import Engine
-from ppcfetch.embedded.running import Addresses
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable, StreamUnavailable, Unavailable
-from ppcfetch.events.activity import count_queued
-from ppcfetch.events.day_queue import Failures
-from ppcfetch.events.past import fill_past
-from ppcfetch.events.rules_upgrade import queue_outdated
-from ppcfetch.events.wording_queue import judge_wordings
-from ppcfetch.following.schedule import schedule
-from ppcfetch.following.summary import store_missing
-from ppcfetch.following.watches import PostgresWatches
-from ppcfetch.messages.delivery import Outlet, send_message
-from ppcfetch.messages.due import MESSAGE, queue_due
+from ppcfetch.fetching.permits.gate import Gate
+from ppcfetch.fetching.permits.meter import Meter
+from ppcfetch.fetching.refresh.fetch import WALK
+from ppcfetch.fetching.refresh.postgres.bulk_request import PostgresImports
+from ppcfetch.fetching.walk.billing import Provider
+from ppcfetch.fetching.walk.fetch_page import ArchiveAccess
+from ppcfetch.fetching.walk.postgres.history import read_history
+from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
+from ppcfetch.fetching.walk.run_job import run_job
+from ppcfetch.infrastructure.clock import Clock, SystemClock
+from ppcfetch.infrastructure.database.engine import Engine
+from ppcfetch.infrastructure.embedded.running import Addresses
+from ppcfetch.infrastructure.redis.connections import Connections
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.clock_change import correct_future_times
 from ppcfetch.operations.idleness import idle_chores
 from ppcfetch.operations.monitoring.shared_counts import sharing_counts
 from ppcfetch.operations.servers import Verdict, database_facts, examine_servers, redis_facts
 from ppcfetch.operations.shared_settings import note_settings
 from ppcfetch.operations.sweeper import sweeper_turn
-from ppcfetch.permits.gate import Gate
-from ppcfetch.permits.meter import Meter
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pauses
 from ppcfetch.queue.postgres.jobs import PostgresJobs
@@ -53,18 +51,20 @@ from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.stream import RedisAcknowledger, RedisDeliveries, RedisPublisher
 from ppcfetch.queue.sweep import TURN_IN_ROUNDS, Schedule
 from ppcfetch.queue.worker_ports import Handler, Run, WorkerPorts
-from ppcfetch.redis.connections import Connections
-from ppcfetch.redis.keys import Keys
-from ppcfetch.refresh.fetch import WALK
-from ppcfetch.refresh.postgres.bulk_request import PostgresImports
+from ppcfetch.reporting.messages.delivery import Outlet, send_message
+from ppcfetch.reporting.messages.due import MESSAGE, queue_due
 from ppcfetch.settings import Settings
-from ppcfetch.suggestions.job import fetch_suggestions
-from ppcfetch.suggestions.request import SUGGESTIONS
-from ppcfetch.walk.billing import Provider
-from ppcfetch.walk.fetch_page import ArchiveAccess
-from ppcfetch.walk.postgres.history import read_history
-from ppcfetch.walk.postgres.page_write import PostgresPages
-from ppcfetch.walk.run_job import run_job
+from ppcfetch.tracking.brands.chore import update_alerts
+from ppcfetch.tracking.events.activity import count_queued
+from ppcfetch.tracking.events.day_queue import Failures
+from ppcfetch.tracking.events.past import fill_past
+from ppcfetch.tracking.events.rules_upgrade import queue_outdated
+from ppcfetch.tracking.events.wording_queue import judge_wordings
+from ppcfetch.tracking.lists.summary import store_missing
+from ppcfetch.tracking.suggestions.job import fetch_suggestions
+from ppcfetch.tracking.suggestions.request import SUGGESTIONS
+from ppcfetch.tracking.watches.schedule import schedule
+from ppcfetch.tracking.watches.watches import PostgresWatches
 from ppcfetch.wiring.addresses import find_addresses, find_source, is_invented
 from ppcfetch.wiring.connections import (
     make_alarms,

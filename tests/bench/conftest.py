@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 import structlog
 
-from ppcfetch.database.engine import make_engine
+from ppcfetch.infrastructure.database.engine import make_engine
 from tests.bench.huge import load
 from tests.bench.used_site import load_old_site, upgrade_site
 

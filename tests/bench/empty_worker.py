@@ -7,7 +7,7 @@ import sys
 import time
 from collections.abc import Iterator
 
-from ppcfetch import logs
+from ppcfetch.infrastructure import logs
 from ppcfetch.pool import Pool
 from ppcfetch.queue.worker_ports import Handler, Run
 from ppcfetch.settings import load_settings

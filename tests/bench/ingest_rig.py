@@ -14,9 +14,9 @@ from sqlalchemy import Engine, text
 from ppcfetch.archive.ad import Query
 from ppcfetch.archive.ad_codes import FORMAT_CODES, PREVIEW_CODES
 from ppcfetch.archive.wire.page import read_page
-from ppcfetch.domain_name import DomainName
-from ppcfetch.walk.checkpoint import Checkpoint, checkpoint_after
-from ppcfetch.walk.postgres.page_write import PostgresPages
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.walk.checkpoint import Checkpoint, checkpoint_after
+from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
 from tests.contract.pages_rig import lease_of
 from tests.support.archives import emulated
 from tests.support.archives.answers import NOW

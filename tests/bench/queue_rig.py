@@ -13,10 +13,10 @@ from pathlib import Path
 import psycopg
 from redis import Redis
 
+from ppcfetch.infrastructure.redis.connections import connect
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
 from ppcfetch.queue.redis.stream import RedisPublisher
-from ppcfetch.redis.connections import connect
-from ppcfetch.redis.keys import Keys
 from ppcfetch.wiring.connections import MAX_BLOCK
 from tests.bench.raw_worker import GROUP, STREAM
 from tests.support.servers.embedded import libpq

@@ -12,10 +12,10 @@ from time import perf_counter
 from sqlalchemy import text
 
 from ppcfetch.content.summary import finish_queued, finish_walk
-from ppcfetch.events.activity import count_queued
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
 from ppcfetch.settings import Settings
-from ppcfetch.walk.checkpoint import Checkpoint
-from ppcfetch.walk.postgres.page_write import PostgresPages
+from ppcfetch.tracking.events.activity import count_queued
 from tests.bench.huge import HUGE, SMALL
 from tests.contract.pages_rig import ad, lease_of, page, row
 

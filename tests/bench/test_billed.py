@@ -9,11 +9,11 @@ import pytest
 from fixtures.emulator.behaviour import Behaviour
 from fixtures.emulator.providers.billing import Plan
 from ppcfetch.days import archive_today
-from ppcfetch.domain_name import DomainName
-from ppcfetch.refresh.fetch import FetchReason, WalkScope
-from ppcfetch.refresh.postgres.spending import read_sizes
-from ppcfetch.refresh.price import price_check
-from ppcfetch.refresh.request import Request
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import FetchReason, WalkScope
+from ppcfetch.fetching.refresh.postgres.spending import read_sizes
+from ppcfetch.fetching.refresh.price import price_check
+from ppcfetch.fetching.refresh.request import Request
 from tests.bench.test_requests import DOMAINS, fewest_pages
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.database_rig import RealRig

@@ -4,11 +4,11 @@ from datetime import timedelta
 from statistics import median
 from time import perf_counter
 
-from ppcfetch.brands.alerts import Alerts
-from ppcfetch.brands.chore import update_alerts
-from ppcfetch.brands.news import read_alert_events
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.selection import Span
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.tracking.brands.alerts import Alerts
+from ppcfetch.tracking.brands.chore import update_alerts
+from ppcfetch.tracking.brands.news import read_alert_events
+from ppcfetch.tracking.events.selection import Span
 from tests.contract.database_rig import RealRig
 
 STORED, NEW, ROUNDS = 20_000, 1_000, 9

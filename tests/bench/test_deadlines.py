@@ -5,8 +5,8 @@ from time import thread_time
 
 from sqlalchemy import create_engine, text
 
-from ppcfetch.database.driver import ask, lent
-from ppcfetch.database.engine import make_engine
+from ppcfetch.infrastructure.database.driver import ask, lent
+from ppcfetch.infrastructure.database.engine import make_engine
 
 PAIRS = 15
 MAX_RATIO = 1.5

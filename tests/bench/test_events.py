@@ -12,8 +12,8 @@ from time import perf_counter
 import pytest
 from sqlalchemy import create_engine, text
 
-from ppcfetch.events.past import fill_past
-from ppcfetch.folding import wording_key
+from ppcfetch.text.folding import wording_key
+from ppcfetch.tracking.events.past import fill_past
 from tests.bench.baseline import BASELINE, unpack_baseline
 from tests.bench.huge import ADS, HUGE
 from tests.contract.events.events_rig import Shop

@@ -7,7 +7,7 @@ from statistics import median, quantiles
 
 import pytest
 
-from ppcfetch.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.fetch import FetchReason
 from tests.e2e.plant import Plant
 from tests.support.waiting import wait_until
 

@@ -7,8 +7,8 @@ import psycopg
 import pytest
 from sqlalchemy import Engine
 
-from ppcfetch.database.engine import make_engine
-from ppcfetch.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.database.engine import make_engine
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from tests.bench.ingest_rig import (
     BareCopy,
     Pipeline,

@@ -11,7 +11,7 @@ FEW, MANY = 20_000, 200_000
 READ = """
 import os, resource, sys
 from pathlib import Path
-from ppcfetch.refresh.domain_list import DomainList
+from ppcfetch.domains.domain_list import DomainList
 before = sum(os.times()[:4])
 with open(sys.argv[1], "rb") as file:
     count = sum(entry.domain is not None for entry in DomainList(file))

@@ -6,9 +6,9 @@ from time import perf_counter
 
 from lxml import html
 
-from ppcfetch.folding import wording_key
-from ppcfetch.following.due import DAY, read_next_check
-from ppcfetch.following.schedule import MAX_PER_ROUND
+from ppcfetch.text.folding import wording_key
+from ppcfetch.tracking.watches.due import DAY, read_next_check
+from ppcfetch.tracking.watches.schedule import MAX_PER_ROUND
 from tests.contract.following.conftest import product  # noqa: F401 - a fixture
 from tests.contract.following.year.installation import DEFAULTS, Person
 from tests.contract.following.year.model import Ad

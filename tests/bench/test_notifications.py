@@ -4,9 +4,9 @@ from contextlib import ExitStack
 from statistics import median
 from time import perf_counter
 
-from ppcfetch.messages.finding import prepare
-from ppcfetch.messages.subscriptions import Choice
-from ppcfetch.messages.writing import Places, write_html, write_text
+from ppcfetch.reporting.messages.finding import prepare
+from ppcfetch.reporting.messages.subscriptions import Choice
+from ppcfetch.reporting.messages.writing import Places, write_html, write_text
 from tests.bench.test_inbox import CASES, LIMIT, ROUNDS, WARM_UP, pages_of
 from tests.support.site import ADA, open_test_site
 

@@ -23,10 +23,10 @@ from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.catalogue.search.results import look_up_words
 from ppcfetch.catalogue.views import AdQuery, AdSort, DomainQuery
-from ppcfetch.database.engine import make_engine
-from ppcfetch.domain_name import DomainName
-from ppcfetch.embedded.valkey import EmbeddedValkey
-from ppcfetch.events.activity import record_activity
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.engine import make_engine
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.tracking.events.activity import record_activity
 from tests.bench.huge import HUGE, SMALL
 from tests.support.servers.embedded import libpq
 from tests.support.site import ADA, Site, open_test_site

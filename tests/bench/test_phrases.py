@@ -16,9 +16,9 @@ from time import perf_counter, thread_time
 import pytest
 from sqlalchemy import text
 
-from ppcfetch.database.engine import make_engine
-from ppcfetch.events.wording_queue import judge_wordings
+from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.settings import Settings
+from ppcfetch.tracking.events.wording_queue import judge_wordings
 from tests.bench.test_news import LETTERS, check, say
 from tests.contract.following.conftest import product  # noqa: F401 - a fixture
 from tests.contract.following.year.installation import DEFAULTS

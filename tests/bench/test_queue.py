@@ -11,8 +11,8 @@ from time import monotonic_ns
 
 import pytest
 
-from ppcfetch.embedded.postgres import EmbeddedPostgres
-from ppcfetch.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.bench.baseline import GUARDED_RELEASE, MIN_SPEED, run_release, unpack_baseline
 from tests.bench.queue_rig import Empty, Queues, Raw, empty_workers, raw_loops
 from tests.support.servers.embedded import Databases, short_folder

@@ -7,8 +7,8 @@ from statistics import median
 import pytest
 
 from ppcfetch.days import archive_today
-from ppcfetch.events.offer_store import store_offers
-from ppcfetch.following.summary import store_summaries
+from ppcfetch.tracking.events.offer_store import store_offers
+from ppcfetch.tracking.lists.summary import store_summaries
 from tests.bench.huge import HUGE, SMALL, load
 from tests.bench.test_pages import times
 from tests.support.routes import store_list

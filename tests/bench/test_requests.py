@@ -20,9 +20,9 @@ from PIL import Image
 from fixtures.emulator.faults import Reply
 from ppcfetch.archive.pace import Lane
 from ppcfetch.days import archive_today
-from ppcfetch.domain_name import DomainName
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.request import Request
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.request import Request
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.pacing import plan_of
 from tests.contract.archive.paced_rig import PacedWorker

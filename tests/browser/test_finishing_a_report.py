@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
-from ppcfetch.reports.logos import MAX_LOGO_BYTES
+from ppcfetch.reporting.reports.logos import MAX_LOGO_BYTES
 from tests.browser.accessibility import load_axe, violations
 from tests.browser.test_site_in_a_browser import sign_in
 from tests.contract.web.test_competitor_report import FORM

@@ -7,7 +7,7 @@ from threading import Thread
 import pytest
 from playwright.sync_api import expect
 
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from tests.browser.accessibility import load_axe, violations
 from tests.browser.walk_throughs import BUSY, Reader, subscribe, watch_rivals
 from tests.contract.following.year.installation import Receiver

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 from sqlalchemy import Engine
 
-from ppcfetch.database.engine import make_engine
-from ppcfetch.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.database.engine import make_engine
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.contract import database_rig
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.queue.redis.stream_rig import FakeRig, RealRig, Rig

@@ -10,11 +10,18 @@ from typing import Any
 from sqlalchemy import Row, text
 
 from ppcfetch.archive.ad import Ad, ArchivePage
-from ppcfetch.audit import PostgresAudit
-from ppcfetch.database.engine import make_engine
-from ppcfetch.domain_name import DomainName
-from ppcfetch.following.lists import PostgresLists
-from ppcfetch.following.watches import PostgresWatches
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import WALK, FetchReason, Freshness, WalkTask
+from ppcfetch.fetching.refresh.postgres.bulk_request import PostgresImports
+from ppcfetch.fetching.refresh.postgres.ends import KINDS, stop_check
+from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
+from ppcfetch.fetching.refresh.postgres.requesters import PostgresRequesters
+from ppcfetch.fetching.refresh.request import Fetches, RefreshResult, Request
+from ppcfetch.fetching.walk.checkpoint import Checkpoint, checkpoint_after
+from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
+from ppcfetch.fetching.walk.run_job import Pages, Progress
+from ppcfetch.infrastructure.audit import PostgresAudit
+from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
@@ -26,15 +33,8 @@ from ppcfetch.queue.postgres.dead_jobs import PostgresDeadJobs
 from ppcfetch.queue.postgres.jobs import PostgresJobs, job_of
 from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.queue.postgres.sweep import PostgresDue
-from ppcfetch.refresh.fetch import WALK, FetchReason, Freshness, WalkTask
-from ppcfetch.refresh.postgres.bulk_request import PostgresImports
-from ppcfetch.refresh.postgres.ends import KINDS, stop_check
-from ppcfetch.refresh.postgres.fetches import PostgresFetches
-from ppcfetch.refresh.postgres.requesters import PostgresRequesters
-from ppcfetch.refresh.request import Fetches, RefreshResult, Request
-from ppcfetch.walk.checkpoint import Checkpoint, checkpoint_after
-from ppcfetch.walk.postgres.page_write import PostgresPages
-from ppcfetch.walk.run_job import Pages, Progress
+from ppcfetch.tracking.lists.lists import PostgresLists
+from ppcfetch.tracking.watches.watches import PostgresWatches
 from tests.support import builders
 from tests.support.fakes.database import FakeDatabase
 from tests.support.fakes.tables import LIMITS

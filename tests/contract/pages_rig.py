@@ -9,18 +9,18 @@ from typing import Any
 from sqlalchemy import Engine, text
 
 from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview, PreviewKind, TotalRange
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import WALK, FetchReason, WalkScope, WalkTask
+from ppcfetch.fetching.refresh.postgres.ends import KINDS
+from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
+from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
+from ppcfetch.fetching.walk.run_job import Progress
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Holder, Lease
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.jobs import PostgresJobs
-from ppcfetch.refresh.fetch import WALK, FetchReason, WalkScope, WalkTask
-from ppcfetch.refresh.postgres.ends import KINDS
-from ppcfetch.refresh.postgres.fetches import PostgresFetches
-from ppcfetch.refresh.request import Request
-from ppcfetch.walk.checkpoint import Checkpoint
-from ppcfetch.walk.postgres.page_write import PostgresPages
-from ppcfetch.walk.run_job import Progress
 from tests.support.fakes.tables import LIMITS
 
 NOON = datetime(2026, 11, 1, 12, tzinfo=UTC)

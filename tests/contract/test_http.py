@@ -6,8 +6,8 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch import http
 from ppcfetch.errors import ConfigurationError
+from ppcfetch.infrastructure import http
 from tests.support.servers.raw_server import serving
 from tests.support.source import ROOT
 

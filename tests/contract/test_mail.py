@@ -11,7 +11,7 @@ from urllib.parse import quote
 import pytest
 
 from ppcfetch.errors import MessageNotSent, MessageRefused
-from ppcfetch.mail import Mail, MailServer, parse_address, send
+from ppcfetch.infrastructure.mail import Mail, MailServer, parse_address, send
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.connections import poster
 from tests.support.servers.mail import CERTIFICATE, PASSWORD, USER, mailbox

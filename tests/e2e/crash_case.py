@@ -9,11 +9,11 @@ from time import monotonic
 
 from redis import Redis
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.request import Request, request_refresh
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import parse_target
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.request import Request, request_refresh
 from ppcfetch.settings import load_settings
-from ppcfetch.targets import parse_target
 from ppcfetch.wiring.site import Services, open_site
 from tests.e2e.crash_points import Point
 from tests.e2e.crashing_worker import REACHED, VARIABLE

@@ -21,11 +21,11 @@ import click
 import structlog
 from sqlalchemy import Connection, Engine, event
 
-from ppcfetch import logs
 from ppcfetch.errors import StreamUnavailable
+from ppcfetch.fetching.refresh.fetch import WALK
+from ppcfetch.infrastructure import logs
 from ppcfetch.pool import Pool
 from ppcfetch.queue.worker_ports import WorkerPorts
-from ppcfetch.refresh.fetch import WALK
 from ppcfetch.settings import Settings, load_settings
 from ppcfetch.wiring.worker import open_worker
 from workers.main import run_worker

@@ -20,9 +20,9 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import ppcfetch.cli
-from ppcfetch import http
 from ppcfetch.cli import main
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure import http
 from tests.e2e import crashing_worker
 from tests.support.templates import share_compiled_templates
 
@@ -31,7 +31,7 @@ WARM = (
     "fixtures.emulator.server",
     "gunicorn.app.wsgiapp",
     "gunicorn.workers.gthread",
-    "ppcfetch.logs",
+    "ppcfetch.infrastructure.logs",
     "ppcfetch.wiring.worker",
     "workers.main",
     "web.wsgi",

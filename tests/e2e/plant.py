@@ -19,9 +19,9 @@ import httpx
 import psycopg
 from redis import Redis
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.request import Request, request_refresh
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.request import Request, request_refresh
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.local_stack import free_port
 from ppcfetch.wiring.site import open_site

@@ -22,12 +22,12 @@ import httpx
 import structlog
 from redis import Redis
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.embedded.postgres import EmbeddedPostgres
-from ppcfetch.embedded.valkey import EmbeddedValkey
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import Unavailable
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.request import Request, request_refresh
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.request import Request, request_refresh
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.site import Services, open_site
 from tests.e2e.loopback import ask

@@ -5,11 +5,11 @@ import json
 import pytest
 from redis import Redis
 
+from ppcfetch.infrastructure.redis.keys import GROUP, Keys
 from ppcfetch.operations.alarms import MAX_DELIVERIES
 from ppcfetch.pool import Pool
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.stream import FIELD, RedisPublisher, encode
-from ppcfetch.redis.keys import GROUP, Keys
 from tests.e2e.loopback import ask
 from tests.e2e.plant import SECRET, SHORT_LEASES, Plant
 from tests.support.servers.mail import mailbox

@@ -3,7 +3,7 @@
 import pytest
 from redis import Redis
 
-from ppcfetch.redis.keys import Keys
+from ppcfetch.infrastructure.redis.keys import Keys
 from tests.e2e.plant import SHORT_LEASES, SLOW_PAGE_MS, Plant, assert_truth
 from tests.support.servers.embedded import Databases
 from tests.support.waiting import wait_until

@@ -14,10 +14,10 @@ import yaml
 from redis import Redis
 from sqlalchemy import make_url
 
-from ppcfetch.database import migrate
-from ppcfetch.embedded import wheels
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.embedded import wheels
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
-from ppcfetch.redis.keys import Keys
 from ppcfetch.settings import by_setting, load_settings
 from ppcfetch.wiring.worker import open_worker
 from tests.support.servers.daemons import daemons, program

@@ -15,8 +15,8 @@ from typing import Any
 import pytest
 
 from ppcfetch.days import archive_today
-from ppcfetch.embedded.valkey import EmbeddedValkey
-from ppcfetch.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.e2e.crash_case import SETTINGS
 from tests.e2e.crashing_worker import REACHED, VARIABLE, WRITES
 from tests.e2e.loopback import ask

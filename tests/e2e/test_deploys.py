@@ -10,8 +10,8 @@ from datetime import timedelta
 import pytest
 from redis import Redis
 
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
-from ppcfetch.redis.keys import Keys
 from tests.e2e.plant import SHORT_LEASES, SLOW_PAGE_MS, Plant, Process, assert_truth
 from tests.support.waiting import wait_until
 

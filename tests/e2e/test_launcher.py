@@ -7,8 +7,8 @@ import sys
 import psycopg
 import pytest
 
-from ppcfetch.database import migrate
-from ppcfetch.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.wiring.local_stack import _SHARED_CODE, free_port
 from tests.e2e.test_up import PATIENCE, SETTINGS, up
 from tests.support.servers.embedded import libpq, short_folder

@@ -3,7 +3,7 @@
 import pytest
 from redis import Redis
 
-from ppcfetch.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.fetch import FetchReason
 from tests.e2e.plant import SHORT_LEASES, Plant, assert_truth
 from tests.support.waiting import wait_until
 

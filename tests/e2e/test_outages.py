@@ -5,9 +5,9 @@ import signal
 import pytest
 from redis import Redis
 
-from ppcfetch.database.connection import PROMPT_SECONDS
-from ppcfetch.embedded.postgres import EmbeddedPostgres
-from ppcfetch.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.database.connection import PROMPT_SECONDS
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.e2e.loopback import ask
 from tests.e2e.plant import SHORT_LEASES, SLOW_PAGE_MS, Plant, assert_truth
 from tests.e2e.test_fetches import DOMAIN, LAP, PAGES

@@ -14,7 +14,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from ppcfetch.embedded import running
+from ppcfetch.infrastructure.embedded import running
 from ppcfetch.wiring.addresses import DEMO_RIVALS
 from ppcfetch.wiring.local_stack import free_port
 from tests.contract.embedded.servers_rig import processes_in

@@ -6,7 +6,7 @@ import signal
 import pytest
 import yaml
 
-from ppcfetch.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.e2e.plant import Plant
 from tests.support.servers.embedded import heal
 from tests.support.source import ROOT

@@ -6,7 +6,7 @@ from datetime import date, datetime, timedelta
 from sqlalchemy import create_engine
 
 from ppcfetch.days import archive_day
-from ppcfetch.events.past import fill_past
+from ppcfetch.tracking.events.past import fill_past
 from tests.support.waiting import wait_until
 
 DAY = timedelta(days=1)

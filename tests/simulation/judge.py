@@ -3,10 +3,10 @@
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from ppcfetch.fetching.refresh.fetch import WALK, FetchState
+from ppcfetch.fetching.walk.run_job import MAX_BARREN_PAGES
 from ppcfetch.queue.job import ACTIVE, JobState
 from ppcfetch.queue.outcome import MAX_DELAY
-from ppcfetch.refresh.fetch import WALK, FetchState
-from ppcfetch.walk.run_job import MAX_BARREN_PAGES
 from tests.simulation.process import Process
 from tests.support.fakes.tables import JobRow
 

@@ -8,11 +8,11 @@ from datetime import datetime
 
 from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.errors import ArchiveRejected, ArchiveUnavailable, ArchiveUnreadable
+from ppcfetch.fetching.refresh.fetch import WalkTask
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
 from ppcfetch.queue.lease import Lease, Limits
 from ppcfetch.queue.outcome import ATTEMPTS_IN_OUTAGE, Dead, Outcome
-from ppcfetch.refresh.fetch import WalkTask
 
 Shown = tuple[datetime | None, datetime | None]
 

@@ -184,14 +184,14 @@ ppcfetch/queue/after_commit.py
 * a request needs no Redis (unit/workers/test_turns.py)
 -     except Unavailable as error:
 +     except ZeroDivisionError as error:
-ppcfetch/walk/run_job.py
+ppcfetch/fetching/walk/run_job.py
 * a walk without an end is left (seeds)
 - if after.lap_pages >= progress.job.pages - progress.barren + MAX_BARREN_PAGES:
 + if False:
 * a task that only a newer release can read waits for it (unit/walk/test_run_job.py)
 - except (InvalidDomain, KeyError, TypeError, ValueError) as unknown:
 + except ZeroDivisionError as unknown:
-ppcfetch/walk/fetch_page.py
+ppcfetch/fetching/walk/fetch_page.py
 * nobody asks the archive without a permit (seeds)
 - while not isinstance(permit := access.acquire(run.lease.job), Permit):
 + while not isinstance(permit := Permit('direct'), Permit):
@@ -269,19 +269,19 @@ ppcfetch/queue/postgres/kinds.py
 * cancelling a job takes its lease away (contract/refresh/test_fetches_end.py)
 - UPDATE jobs SET state = 'cancelled', request = NULL,
 + UPDATE jobs SET state = 'running',
-ppcfetch/refresh/postgres/ends.py
+ppcfetch/fetching/refresh/postgres/ends.py
 * domains are locked in one order (contract/queue/postgres/test_jobs_races.py)
 -     ORDER BY domain
 +     ORDER BY domain DESC
 * a retry is refused when a newer fetch has read the domain (contract/refresh/test_fetches_end.py)
 -         if newer is not None:
 +         if newer == 0:
-ppcfetch/database/engine.py
+ppcfetch/infrastructure/database/engine.py
 * a worker paused inside a transaction loses it before its lease (contract/database/test_engine.py)
 -         "idle_in_transaction_session_timeout": _milliseconds(idle),
 * no statement waits long for a lock (contract/database/test_engine.py)
 -         "lock_timeout": _milliseconds(lock),
-ppcfetch/redis/connections.py
+ppcfetch/infrastructure/redis/connections.py
 * the Redis client repeats nothing (contract/queue/redis/test_stream_servers.py)
 - retry=Retry(NoBackoff(), 0),
 + retry=Retry(NoBackoff(), 3),
@@ -329,7 +329,7 @@ ppcfetch/queue/redis/scripts/keep_name.lua
 * one process at a time has a name (contract/queue/redis/test_consumer_names.py)
 - elseif owner == ARGV[1] then
 + elseif owner then
-ppcfetch/redis/connections.py
+ppcfetch/infrastructure/redis/connections.py
 * after a fail-over the client connects again (contract/queue/redis/test_stream_servers.py)
 -             if _is_from_wrong_server(exc):
 +             if False:
@@ -337,7 +337,7 @@ ppcfetch/queue/sweep.py
 * a chore that fails stops no other (unit/queue/test_sweep.py)
 -     except PpcFetchError as error:
 +     except ZeroDivisionError as error:
-ppcfetch/walk/run_job.py
+ppcfetch/fetching/walk/run_job.py
 * a refused cursor starts the walk again (unit/walk/test_run_job.py)
 - ArchiveRejected) and before.may_restart:
 + ArchiveRejected) and False:
@@ -353,7 +353,7 @@ ppcfetch/archive/wire/rows.py
 * ads of another domain are not stored for this one (unit/archive/test_wire_rows.py)
 - if self.domain and (mismatch := _mismatch(row, self.domain)):
 + if False:
-ppcfetch/following/scope.py
+ppcfetch/tracking/lists/scope.py
 * a brand's guardian follows its domain (contract/following/test_year.py)
 - created_at, false, true FROM brand_alerts
 + created_at, false, false FROM brand_alerts
@@ -363,11 +363,11 @@ ppcfetch/following/scope.py
 * a disabled account wants nothing (contract/following/test_year.py)
 - users.id = wishes.user_id AND users.disabled_at IS NULL
 + users.id = wishes.user_id
-ppcfetch/following/lists.py
+ppcfetch/tracking/lists/lists.py
 * a list's checks end with it (contract/following/test_year.py)
 - names = connection.scalars(_NAMES, {"list": list_id}).all()
 + names = []
-ppcfetch/following/people.py
+ppcfetch/tracking/lists/people.py
 * a shared list is handed on to its subscribers (contract/following/test_year.py)
 - user_id FROM subscriptions
 + user_id FROM subscriptions WHERE false
@@ -378,11 +378,11 @@ ppcfetch/verdicts/store.py
 * another user's warning changes nothing (contract/following/test_year.py)
 - AND (by_operator OR {is_theirs})
 + AND (by_operator OR verdict = 'other' OR {is_theirs})
-ppcfetch/reports/report.py
+ppcfetch/reporting/reports/report.py
 * a report names only the chosen rivals (contract/following/test_year.py)
 - AND (domain = :client OR coalesce(
 + AND (true OR coalesce(
-ppcfetch/events/checks.py
+ppcfetch/tracking/events/checks.py
 * a stranger ends no takedown (contract/following/test_year.py)
 - if ads := back + moved:
 + if ads := before.new:
@@ -398,80 +398,80 @@ ppcfetch/events/checks.py
 * no window hides a new ad (contract/following/test_crowded_year.py)
 - FROM found,
 + FROM (SELECT * FROM found ORDER BY creative_id DESC LIMIT 300) found,
-ppcfetch/events/past.py
+ppcfetch/tracking/events/past.py
 * the past repeats no ad (contract/events/test_checks.py)
 - UNION ALL SELECT advertiser_id, day, -ads FROM reported
 + UNION ALL SELECT advertiser_id, day, 0 FROM reported
-ppcfetch/refresh/postgres/missing_ads.py
+ppcfetch/fetching/refresh/postgres/missing_ads.py
 * a loss of ads is believed the second time (contract/following/test_year.py)
 - was_doubted=check.was_doubted
 + was_doubted=False
 * ads that aged out are not missed (contract/following/test_year.py)
 - coalesce(last_shown >= asked_at - %(listed_for)s, true)
 + true
-ppcfetch/refresh/missing_ads.py
+ppcfetch/fetching/refresh/missing_ads.py
 * a short check can begin a takedown (contract/following/test_year.py)
 - if every is None:
 + if every is None and not (of_running := Shrinkage()).lost:
-ppcfetch/following/due.py
+ppcfetch/tracking/watches/due.py
 * a Stop postpones nobody else's check (contract/following/test_year.py)
 - coalesce(domains.checked_at + rhythm.every
 + coalesce(domains.attempted_at + rhythm.every
-ppcfetch/events/older_ads.py
+ppcfetch/tracking/events/older_ads.py
 * a large domain has new wordings (contract/following/test_year.py)
 - WHERE CASE WHEN asked.active > unasked.most
 + WHERE CASE WHEN false
 * no wording waits for a deleted picture (contract/events/test_wordings.py)
 - OR picture IS NULL OR old.format
 + OR old.format
-ppcfetch/events/pending.py
+ppcfetch/tracking/events/pending.py
 * a wording waits for the older ads (contract/following/test_late_wordings.py)
 - if not (is_all_read or read_ready(connection, [older])):
 + if False:
-ppcfetch/phrases/judging.py
+ppcfetch/tracking/phrases/judging.py
 * a wording is told once (contract/events/test_wordings.py)
 - topic not in earlier and not history.sample(topic)
 + topic not in earlier
-ppcfetch/brands/ads.py
+ppcfetch/tracking/brands/ads.py
 * an ad that is resumed is new again (contract/following/test_brand_alerts.py)
 - WHERE excluded.is_new AND
 + WHERE false AND
 * an old alert calls no old ad new (contract/following/test_brand_alerts.py)
 - (is_fresh AND (
 + (is_fresh AND (:since < (SELECT min(first_shown) FROM ads WHERE creative_id = creative) OR
-ppcfetch/brands/news.py
+ppcfetch/tracking/brands/news.py
 * an ad with a brand word is told once (contract/following/test_brand_alerts.py)
 - AND (is_new OR is_first)
 -         AND position > after
 + AND (is_new OR is_first)
-ppcfetch/brands/suspects.py
+ppcfetch/tracking/brands/suspects.py
 * a cleared finding is no longer checked (contract/following/test_year.py)
 - AND (NOT is_cleared OR target IN (
 + AND (true OR target IN (
 * a domain that its payers have cleared is still checked (contract/following/test_year.py)
 - :alert AND review IS NULL AND
 + :alert AND false AND
-ppcfetch/messages/finding.py
+ppcfetch/reporting/messages/finding.py
 * a notification does not go by the clock (contract/messages/test_when.py)
 - else Span(after=after)
 + else Span(known_after=self._since)
-ppcfetch/messages/due.py
+ppcfetch/reporting/messages/due.py
 * a notification is planned anew after a clock change (contract/following/test_crowded_year.py)
 - if row.is_planned_too_late:
 + if False:
-ppcfetch/messages/due_rule.py
+ppcfetch/reporting/messages/due_rule.py
 * a late notification waits for checks (contract/following/test_crowded_year.py)
 - if not (news.has_checks if is_late else news.has_missed_checks):
 + if True:
-ppcfetch/messages/writing.py
+ppcfetch/reporting/messages/writing.py
 * a webhook links the domains that it cuts (contract/following/test_crowded_year.py)
 - if notice.more_data:
 + if False:
-ppcfetch/messages/coverage.py
+ppcfetch/reporting/messages/coverage.py
 * what cannot be read is not called nothing new (unit/messages/test_notice.py)
 - if quiet < count:
 + if False:
-ppcfetch/events/ranking.py
+ppcfetch/tracking/events/ranking.py
 * new ads of somebody else are a warning (contract/following/test_crowded_year.py)
 - and event.kind in _PAYING
 + and event.kind is Kind.ADVERTISER_ACTIVE
@@ -482,7 +482,7 @@ ppcfetch/verdicts/rule.py
 * an account that the first check missed is not suggested (contract/following/test_newcomers.py)
 - or (record.came_later and not record.is_established)
 + or False
-ppcfetch/following/roles.py
+ppcfetch/tracking/lists/roles.py
 * a client's stranger ranks before a rival (contract/messages/test_layout.py)
 - read_rivals(connection, user_id, [*told]) if told else frozenset()
 + frozenset()
@@ -494,11 +494,11 @@ ppcfetch/cli/database.py
 * a failed backup is an alarm (contract/cli/test_upkeep.py)
 - note_failed_backup(url, str(failure))
 + pass
-ppcfetch/following/stoppages.py
+ppcfetch/tracking/watches/stoppages.py
 * the inbox says why checks have stopped (contract/web/test_stoppages.py)
 - if pace.block or pace.hold in _HOLDS else
 + if pace.block else
-ppcfetch/messages/delivery.py
+ppcfetch/reporting/messages/delivery.py
 * a dead mail server is noted (contract/messages/test_stoppages.py)
 - "is_failing": is_ours
 + "is_failing": False
@@ -506,11 +506,11 @@ ppcfetch/accounts/undelivered.py
 * an undelivered invitation is listed (contract/web/test_stoppages.py)
 - WHERE invitation_error IS NOT NULL
 + WHERE false
-ppcfetch/following/roles.py
+ppcfetch/tracking/lists/roles.py
 * a watch changes no role in a list (contract/web/test_rivals.py)
 - UPDATE watches SET is_rival
 + WITH lists AS (UPDATE list_domains SET is_rival = :is_rival) UPDATE watches SET is_rival
-ppcfetch/reports/list_addresses.py
+ppcfetch/reporting/reports/list_addresses.py
 * an owner revokes a colleague's link (contract/web/test_team.py)
 - DELETE FROM reports WHERE
 + DELETE FROM reports WHERE user_id = (SELECT user_id FROM lists WHERE id = :list) AND
@@ -518,7 +518,7 @@ ppcfetch/verdicts/store.py
 * the team keeps a leaver's verdict (contract/web/test_team.py)
 - connection.execute(_LEAVE_TO_TEAM, values)
 + pass
-ppcfetch/following/requests.py
+ppcfetch/tracking/watches/requests.py
 * a list's checks are charged to its owner (contract/web/test_team.py)
 - self.wish(owner, window)
 + self.wish(user_id, window)
@@ -534,11 +534,11 @@ web/templates/inbox/decide.html
 * two cards fit on the first screen (browser/test_inbox.py)
 - is_brief=whole != "decisions"
 + is_brief=false
-ppcfetch/following/debts.py
+ppcfetch/tracking/watches/debts.py
 * a large check delays only its owner (contract/refresh/test_due.py)
 - for debt in self._owed.values() if debt < self._large)
 + for debt in self._owed.values())
-ppcfetch/following/fitting.py
+ppcfetch/tracking/watches/fitting.py
 * a full check that does not fit is postponed (contract/following/test_spending.py)
 - is not short.kind and not (may_be_full and price.estimate <= most)
 + is not short.kind and False
@@ -546,11 +546,11 @@ ppcfetch/archive/sources/searchapi/responses.py
 * a paid plan's allowance counts as left (contract/following/test_spending.py)
 - count_of(plan.searches_left)
 + count_of(plan.remaining_credits)
-ppcfetch/permits/meter.py
+ppcfetch/fetching/permits/meter.py
 * a later check has a ceiling like the first (contract/following/test_random_spending.py)
 - if row.searches + searches > ceiling:
 + if row.searches + searches > ceiling and job.task.get("unconfirmed"):
-ppcfetch/refresh/postgres/spending.py
+ppcfetch/fetching/refresh/postgres/spending.py
 * reading all keeps to the daily allowance (contract/following/test_spending.py)
 - (self.today, WaitReason.DAILY_ALLOWANCE),
 + (None, WaitReason.DAILY_ALLOWANCE),
@@ -560,11 +560,11 @@ ppcfetch/refresh/postgres/spending.py
 * a watched giant stops at its watcher's share (contract/following/test_spending.py)
 - (self.automatic if purpose == "automatic" else None, WaitReason.SHARE),
 + (None, WaitReason.SHARE),
-ppcfetch/following/cost.py
+ppcfetch/tracking/watches/cost.py
 * a list's price is that of the check that is due (contract/following/test_spending.py)
 - price_check(size, reach or WalkScope())
 + price_check(size, WalkScope().without_full_checks)
-ppcfetch/refresh/postgres/agreement.py
+ppcfetch/fetching/refresh/postgres/agreement.py
 * taking a scheduled check over needs its price (contract/following/test_spending.py)
 - if accepted is None and price.needs_agreement and not request.is_unattended:
 + if False:
@@ -576,7 +576,7 @@ ppcfetch/archive/postgres/quota.py
 * another key starts afresh (contract/following/test_spending.py)
 - OR key_hash <> :key
 + OR false AND key_hash <> :key
-ppcfetch/following/stopped.py
+ppcfetch/tracking/watches/stopped.py
 * watches: a check at its ceiling goes on (contract/following/test_random_spending.py)
 - WHERE is_at_ceiling OR limited_by IS NOT NULL
 + WHERE limited_by IS NOT NULL
@@ -589,26 +589,26 @@ ppcfetch/following/stopped.py
 * watches: it goes on once in an interval (contract/following/test_watches.py)
 - (continued_at > clock_timestamp() - every) IS NOT true
 + true
-ppcfetch/following/lateness.py
+ppcfetch/tracking/watches/lateness.py
 * watches: a late one is told (contract/following/test_random_spending.py)
 - WHERE begins OR goes_along AND any_begins
 + WHERE false
-ppcfetch/refresh/postgres/missing_ads.py
+ppcfetch/fetching/refresh/postgres/missing_ads.py
 * watches: a doubt keeps its ads (contract/refresh/test_walks.py)
 - check.doubted_from or check.until
 + check.until
-ppcfetch/refresh/postgres/ends.py
+ppcfetch/fetching/refresh/postgres/ends.py
 * watches: no check lowers what was agreed (contract/following/test_watches.py)
 - greatest(domains.agreed_ads, CASE
 + greatest(0, CASE
-ppcfetch/following/fitting.py
+ppcfetch/tracking/watches/fitting.py
 * watches: a stopped check is no worse than none (contract/following/test_random_spending.py)
 - if continued := _fit_rest(due, stopped, size, most):
 + if (continued := _fit_rest(due, stopped, size, most)) or not is_optional:
 * watches: growth postpones no full check that fits (contract/following/test_watches.py)
 - most = short.estimate + room.part(_OPTIONAL_PART)
 + most = min(short.estimate + room.part(_OPTIONAL_PART), price.unattended)
-ppcfetch/refresh/price.py
+ppcfetch/fetching/refresh/price.py
 * watches: a doubt spends no share (contract/following/test_watches.py)
 - if size.doubted_from and reach == reach.without_full_checks:
 + if False:

@@ -7,10 +7,10 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
 from ppcfetch.errors import PpcFetchError, StreamUnavailable
+from ppcfetch.fetching.refresh.fetch import WALK
+from ppcfetch.fetching.walk.run_job import Progress, run_job
 from ppcfetch.pool import Pool
 from ppcfetch.queue.worker_ports import Run, WorkerPorts
-from ppcfetch.refresh.fetch import WALK
-from ppcfetch.walk.run_job import Progress, run_job
 from tests.simulation.scheduler import Scheduler, Signal
 from tests.simulation.servers import Visit
 from tests.simulation.wires import Server, Wire

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ppcfetch.archive.ad import Ad, ArchivePage, Query
 from ppcfetch.archive.egress import DIRECT, Permit
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
     ArchiveUnavailable,
     ArchiveUnreadable,
@@ -16,14 +16,14 @@ from ppcfetch.errors import (
     PpcFetchError,
     Retryable,
 )
+from ppcfetch.fetching.refresh.fetch import FetchState
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.fetching.walk.run_job import Progress
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Holder, Lease, LeaseRefusal, Limits
 from ppcfetch.queue.outcome import Outcome
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.worker_ports import Run
-from ppcfetch.refresh.fetch import FetchState
-from ppcfetch.walk.checkpoint import Checkpoint
-from ppcfetch.walk.run_job import Progress
 from tests.simulation.ledger import Ledger
 from tests.simulation.scheduler import Signal
 from tests.simulation.wires import Server

@@ -10,10 +10,10 @@ from ppcfetch.errors import (
     ArchiveThrottled,
     ArchiveUnreadable,
 )
+from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState, NewJob
 from ppcfetch.queue.pause import Pause
-from ppcfetch.refresh.fetch import FetchState
 from tests.simulation.faults import Fault
 from tests.simulation.process import Process
 from tests.simulation.servers import cut_body

@@ -9,10 +9,10 @@ from typing import Any
 
 from ppcfetch.archive.rate_limit.shared import RateRules
 from ppcfetch.errors import DatabaseUnavailable, NotAllowedNow, StreamUnavailable
+from ppcfetch.fetching.refresh.fetch import FetchReason, WalkScope
+from ppcfetch.fetching.refresh.request import Request, request_refresh
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Budget, Limits
-from ppcfetch.refresh.fetch import FetchReason, WalkScope
-from ppcfetch.refresh.request import Request, request_refresh
 from tests.simulation.fates import Fates
 from tests.simulation.faults import draw, draw_clogs
 from tests.simulation.judge import Judge

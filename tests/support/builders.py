@@ -4,11 +4,11 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview, PreviewKind
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import WALK, WalkTask
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job, JobState
 from ppcfetch.queue.lease import Holder, Lease, Limits
-from ppcfetch.refresh.fetch import WALK, WalkTask
 
 NOON = datetime(2026, 11, 30, 12, tzinfo=UTC)
 BLUEBIRD = DomainName("bluebird.example")

@@ -11,7 +11,7 @@ from babel.core import get_global
 from babel.languages import get_official_languages
 from babel.numbers import get_currency_symbol, get_territory_currencies
 
-from ppcfetch.prices.amounts import SYMBOLS_FILE
+from ppcfetch.text.prices.amounts import SYMBOLS_FILE
 
 IN_USE_SINCE = date(2021, 10, 25)
 """The archive's records begin on this day."""

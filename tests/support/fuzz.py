@@ -23,12 +23,12 @@ with atheris.instrument_imports(include=["ppcfetch"]):
     from ppcfetch.archive.sources.serpapi import responses as serpapi
     from ppcfetch.archive.transport import Reply
     from ppcfetch.archive.wire.page import read_page
-    from ppcfetch.domain_name import DomainName
+    from ppcfetch.domains.domain_list import DomainList
+    from ppcfetch.domains.domain_name import DomainName
     from ppcfetch.errors import PpcFetchError
     from ppcfetch.pool import Pool
     from ppcfetch.queue.lease import Token
     from ppcfetch.queue.redis.stream import decode, encode
-    from ppcfetch.refresh.domain_list import DomainList
 
 from fixtures.emulator.archive import Archive
 from fixtures.emulator.behaviour import Director

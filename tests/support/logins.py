@@ -5,7 +5,7 @@ from threading import Lock
 import psycopg
 from sqlalchemy import make_url
 
-from ppcfetch.database.grants import Part, grant
+from ppcfetch.infrastructure.database.grants import Part, grant
 from tests.support.servers.embedded import libpq
 
 _CHANGING_ROLES = Lock()

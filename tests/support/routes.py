@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from hashlib import sha256
 
 from ppcfetch.accounts.tokens import token_hash
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from tests.support.site import (
     ADA,
     ADDRESS,

@@ -7,8 +7,8 @@ import re
 import subprocess
 from pathlib import Path
 
-from ppcfetch.embedded.postgres import EmbeddedPostgres
-from ppcfetch.embedded.wheels import postgres_programs, postgres_wheel
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.wheels import postgres_programs, postgres_wheel
 from tests.support.servers.embedded import Databases, libpq, short_folder
 
 FILE = Path(__file__).parents[2] / "migrations" / "schema.sql"

@@ -13,6 +13,9 @@ from ppcfetch.archive.ad import Ad, ArchivePage, Query
 from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.archive.ports import Archive
 from ppcfetch.errors import ArchiveUnreadable, Retryable
+from ppcfetch.fetching.refresh.fetch import WALK, FetchReason
+from ppcfetch.fetching.refresh.request import RefreshResult, Request, request_refresh
+from ppcfetch.fetching.walk.run_job import Progress, run_job
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Budget, Limits
 from ppcfetch.queue.outcome import Outcome
@@ -20,9 +23,6 @@ from ppcfetch.queue.ports import Deliveries
 from ppcfetch.queue.settle import Ended
 from ppcfetch.queue.sweep import Schedule, SweepReport, nothing_scheduled, sweep
 from ppcfetch.queue.worker_ports import Run, WorkerPorts
-from ppcfetch.refresh.fetch import WALK, FetchReason
-from ppcfetch.refresh.request import RefreshResult, Request, request_refresh
-from ppcfetch.walk.run_job import Progress, run_job
 from tests.support.builders import BLUEBIRD, a_limits, a_page, an_ad
 from tests.support.fakes.consumer import FakeDeliveries, FakeName
 from tests.support.fakes.database import FakeDatabase

@@ -3,7 +3,7 @@
 from datetime import timedelta
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from tests.support.site import ADA, DOMAIN, NOW, a_fetch, an_ad
 
 RESELLER, OUTLET, BAKERY = (f"AR{number:020}" for number in (1, 2, 3))

@@ -2,11 +2,11 @@
 
 from typing import Any, NamedTuple
 
-from ppcfetch.events.ranking import merge
-from ppcfetch.events.selection import Span, read_events, with_details
-from ppcfetch.events.words import describe
-from ppcfetch.following.news import read_domain_statuses, read_now
-from ppcfetch.messages.webhook_data import read_domains_data
+from ppcfetch.reporting.messages.webhook_data import read_domains_data
+from ppcfetch.tracking.events.descriptions import describe
+from ppcfetch.tracking.events.ranking import merge
+from ppcfetch.tracking.events.selection import Span, read_events, with_details
+from ppcfetch.tracking.watches.news import read_domain_statuses, read_now
 
 
 class Told(NamedTuple):

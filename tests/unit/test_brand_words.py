@@ -6,10 +6,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ppcfetch.brands.matching import is_named, parse_words, says
-from ppcfetch.brands.suspects import searches_for
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.tracking.brands.matching import is_named, parse_words, says
+from ppcfetch.tracking.brands.suspects import searches_for
 
 USES = {
     "Bluebird": "BLUEBIRD sale/Bluébírd/Bluebird’s/Bluebirdʼs/Bluebird™/[Bluebird]/Bluebird-Jacken"

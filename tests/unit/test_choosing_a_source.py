@@ -5,8 +5,8 @@ from contextlib import ExitStack
 
 import pytest
 
-from ppcfetch.embedded import folder, running
 from ppcfetch.errors import ConfigurationError
+from ppcfetch.infrastructure.embedded import folder, running
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_source
 from ppcfetch.wiring.connections import open_client

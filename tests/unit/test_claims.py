@@ -10,11 +10,11 @@ from datetime import date, timedelta
 import pytest
 
 from ppcfetch.days import RECENT
-from ppcfetch.phrases.findings import Findings
-from ppcfetch.phrases.history import History, Version
-from ppcfetch.phrases.judging import Judge
-from ppcfetch.phrases.phrasebook import Phrasebook
-from ppcfetch.phrases.splitting import split_ad
+from ppcfetch.tracking.phrases.findings import Findings
+from ppcfetch.tracking.phrases.history import History, Version
+from ppcfetch.tracking.phrases.judging import Judge
+from ppcfetch.tracking.phrases.phrasebook import Phrasebook
+from ppcfetch.tracking.phrases.splitting import split_ad
 
 TODAY, DAY = date(2026, 6, 30), timedelta(days=1)
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.domain_name import MAX_LENGTH, DomainName
+from ppcfetch.domains.domain_name import MAX_LENGTH, DomainName
 from ppcfetch.errors import InvalidDomain
 
 MEANT = [

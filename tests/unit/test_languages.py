@@ -2,9 +2,9 @@
 
 import pytest
 
-from ppcfetch.languages import fingerprint, language_of
-from ppcfetch.languages.loader import ENGLISH, FURTHER, files, pattern, plain
-from ppcfetch.prices.terms import OfferKind, read_terms
+from ppcfetch.text.languages import fingerprint, language_of
+from ppcfetch.text.languages.loader import ENGLISH, FURTHER, files, pattern, plain
+from ppcfetch.text.prices.terms import OfferKind, read_terms
 
 KNOWN = [code for code in files() if code != FURTHER]
 OPTIONAL = {"hints", "bare_price", "large_sums", "models", "abbreviations"}

@@ -6,7 +6,7 @@ import pytest
 from PIL import Image, ImageCms, ImageDraw
 
 from ppcfetch.errors import PreviewUnreadable
-from ppcfetch.reports.logo_picture import make_logo
+from ppcfetch.reporting.reports.logo_picture import make_logo
 
 
 def word_mark(letters="black", background=(0, 0, 0, 0)):

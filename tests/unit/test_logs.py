@@ -10,12 +10,12 @@ from types import SimpleNamespace
 import pytest
 import structlog
 
-from ppcfetch import logs
+from ppcfetch.infrastructure import logs
 
 SPEAK = """
 import logging, sys
 import structlog
-from ppcfetch import logs
+from ppcfetch.infrastructure import logs
 logs.configure()
 for _ in range(3):
     structlog.get_logger().info("spoken")

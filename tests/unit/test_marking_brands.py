@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.brands.marking import find_brand
+from ppcfetch.tracking.brands.marking import find_brand
 
 
 @pytest.mark.parametrize(

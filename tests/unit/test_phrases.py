@@ -7,12 +7,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ppcfetch.phrases.findings import Findings
-from ppcfetch.phrases.history import History, Version
-from ppcfetch.phrases.judging import Judge
-from ppcfetch.phrases.moves import PRICE_MOVES, Move, MoveKind, weigh_move
-from ppcfetch.phrases.phrasebook import Phrasebook
-from ppcfetch.phrases.splitting import split_ad
+from ppcfetch.tracking.phrases.findings import Findings
+from ppcfetch.tracking.phrases.history import History, Version
+from ppcfetch.tracking.phrases.judging import Judge
+from ppcfetch.tracking.phrases.moves import PRICE_MOVES, Move, MoveKind, weigh_move
+from ppcfetch.tracking.phrases.phrasebook import Phrasebook
+from ppcfetch.tracking.phrases.splitting import split_ad
 
 START, DAY = date(2026, 1, 1), timedelta(days=1)
 

@@ -7,9 +7,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ppcfetch.prices.amounts import SYMBOLS_FILE, find_amounts
-from ppcfetch.prices.offers import is_offer
-from ppcfetch.prices.terms import Terms, changed_terms, read_terms
+from ppcfetch.text.prices.amounts import SYMBOLS_FILE, find_amounts
+from ppcfetch.text.prices.offers import is_offer
+from ppcfetch.text.prices.terms import Terms, changed_terms, read_terms
 from tests.support.currencies import symbols
 
 

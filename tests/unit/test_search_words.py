@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ppcfetch.catalogue.search.query import ArchiveReference, SearchWords
-from ppcfetch.folding import distance, fold, folded_words
+from ppcfetch.text.folding import distance, fold, folded_words
 
 
 @pytest.mark.parametrize(

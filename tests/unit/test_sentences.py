@@ -4,16 +4,16 @@ from datetime import UTC, date, datetime
 
 import pytest
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.event import Event
-from ppcfetch.events.move_words import describe_move
-from ppcfetch.events.words import describe
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import Kind
-from ppcfetch.phrases.changes import name_change
-from ppcfetch.phrases.moves import SETTLED, Move
-from ppcfetch.phrases.phrase import Phrase
-from ppcfetch.phrases.splitting import Place
-from ppcfetch.prices.terms import read_terms
+from ppcfetch.text.prices.terms import read_terms
+from ppcfetch.tracking.events.descriptions import describe
+from ppcfetch.tracking.events.event import Event
+from ppcfetch.tracking.events.move_words import describe_move
+from ppcfetch.tracking.phrases.changes import name_change
+from ppcfetch.tracking.phrases.moves import SETTLED, Move
+from ppcfetch.tracking.phrases.phrase import Phrase
+from ppcfetch.tracking.phrases.splitting import Place
 from ppcfetch.verdicts.names import brand_name
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.redis.connections import ANSWER, make_pool
+from ppcfetch.infrastructure.redis.connections import ANSWER, make_pool
 
 
 def pool_of(rest):

@@ -6,10 +6,9 @@ import sys
 
 import pytest
 
-from ppcfetch import server_settings
 from ppcfetch.cli.setup.settings_file import SettingsFile
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.settings import check_settings_file, load_settings, setting_warnings
+from ppcfetch.settings import check_settings_file, load_settings, server_settings, setting_warnings
 
 AS_SYSTEMD_READS = {
     "Alder Agency <ads@agency.example>": "Alder Agency <ads@agency.example>",

@@ -5,11 +5,11 @@
 
 from datetime import timedelta
 
+from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Budget
 from ppcfetch.queue.outcome import Done, Spill
-from ppcfetch.refresh.fetch import FetchState
 from tests.support.stage import Stage
 
 LAP = [None]

@@ -5,9 +5,9 @@ from urllib.parse import quote
 import pytest
 
 from ppcfetch.archive.content import Words
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import parse_advertiser, parse_target
 from ppcfetch.errors import InvalidAdvertiser
-from ppcfetch.targets import parse_advertiser, parse_target
 
 ID = "AR01234567890123456789"
 LINK = f"https://adstransparency.google.com/advertiser/{ID}"

@@ -2,16 +2,16 @@
 
 import pytest
 
-from ppcfetch.languages import language_of
-from ppcfetch.phrases.keys import (
+from ppcfetch.text.languages import language_of
+from ppcfetch.text.prices.terms import read_terms
+from ppcfetch.tracking.phrases.keys import (
     has_stop_word,
     is_message,
     shape_of,
     telling_words,
     without_amounts,
 )
-from ppcfetch.phrases.splitting import split_ad
-from ppcfetch.prices.terms import read_terms
+from ppcfetch.tracking.phrases.splitting import split_ad
 
 
 def own_words(text):

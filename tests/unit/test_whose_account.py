@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.catalogue.payers import has_name_of
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.verdicts.names import Likeness, likeness
 from ppcfetch.verdicts.rule import Record, Verdict, suggest
 from tests.support.builders import NOON

@@ -16,7 +16,7 @@ from ppcfetch.accounts.links import LIFE, LinkExpired
 from ppcfetch.accounts.passwords import MIN_PASSWORD_LENGTH
 from ppcfetch.accounts.users import MAX_EMAIL_LENGTH, EmailAddress, User
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.mail import parse_address
+from ppcfetch.infrastructure.mail import parse_address
 from ppcfetch.queue.sweep import attempt
 from ppcfetch.words import _, duration
 from web.accounts.own_password import second_factors

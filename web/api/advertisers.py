@@ -1,6 +1,6 @@
 """Checks of advertisers in the API. They work like those of domains."""
 
-from ppcfetch.targets import parse_advertiser
+from ppcfetch.domains.targets import parse_advertiser
 from web.api.answers import Ads, Check, Checks
 from web.api.domains import ads_of, confirm_check, latest_checks, one_check, start_check
 from web.api.operations import Reply

@@ -18,8 +18,8 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds, landing_page
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.days import archive_day
-from ppcfetch.refresh.fetch import Fetch, FetchState, WalkScope
-from ppcfetch.refresh.price import Price, Size, price_check
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchState, WalkScope
+from ppcfetch.fetching.refresh.price import Price, Size, price_check
 from ppcfetch.verdicts import Verdict
 from web.domain_page.payers import evidence_of
 from web.http.visitor import current_user, may_browse, services

@@ -4,10 +4,10 @@ from datetime import datetime
 
 from pydantic import Field
 
-from ppcfetch.brands.alerts import read_alerts
-from ppcfetch.brands.findings import PAGE, Finding, Review, read_findings
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
+from ppcfetch.tracking.brands.alerts import read_alerts
+from ppcfetch.tracking.brands.findings import PAGE, Finding, Review, read_findings
 from ppcfetch.verdicts import Verdict
 from web.api.answers import Answer
 from web.api.questions import Question

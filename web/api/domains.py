@@ -12,11 +12,11 @@ from ppcfetch.catalogue.overview import BATCH, DomainRow, read_rows
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainQuery
 from ppcfetch.catalogue.wordings import by_wording
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, InvalidFilter, NotFound
-from ppcfetch.refresh.fetch import Fetch, FetchState
-from ppcfetch.refresh.postgres.spending import read_price
-from ppcfetch.refresh.request import AlreadyFresh
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
+from ppcfetch.fetching.refresh.postgres.spending import read_price
+from ppcfetch.fetching.refresh.request import AlreadyFresh
 from web.api.answers import (
     Ads,
     Check,

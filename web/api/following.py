@@ -7,11 +7,11 @@ from http import HTTPStatus
 from flask import url_for
 from pydantic import Field
 
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotFound
-from ppcfetch.following.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
-from ppcfetch.following.roles import Role
-from ppcfetch.following.rows import Standing, read_list_rows, with_takedowns
+from ppcfetch.tracking.lists.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
+from ppcfetch.tracking.lists.roles import Role
+from ppcfetch.tracking.lists.rows import Standing, read_list_rows, with_takedowns
 from ppcfetch.verdicts import Verdict
 from web.api.answers import Answer, RunningAds, day_of
 from web.api.operations import Reply

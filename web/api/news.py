@@ -7,15 +7,15 @@ from typing import Any
 from flask import request, url_for
 from pydantic import Field, field_validator
 
-from ppcfetch.events.act_words import act_data
-from ppcfetch.events.event import Event
-from ppcfetch.events.kinds import Kind
-from ppcfetch.events.selection import Span
-from ppcfetch.events.words import describe
-from ppcfetch.following.watch_list import read_since
-from ppcfetch.inbox.news import Selection
-from ppcfetch.inbox.watched import NewsPage, read_news_page
-from ppcfetch.phrases.moves import MoveKind
+from ppcfetch.reporting.inbox.news import Selection
+from ppcfetch.reporting.inbox.watched import NewsPage, read_news_page
+from ppcfetch.tracking.events.act_words import act_data
+from ppcfetch.tracking.events.descriptions import describe
+from ppcfetch.tracking.events.event import Event
+from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.tracking.events.selection import Span
+from ppcfetch.tracking.phrases.moves import MoveKind
+from ppcfetch.tracking.watches.watch_list import read_since
 from ppcfetch.verdicts import Verdict
 from web.api.answers import Answer, RunningAds
 from web.api.questions import Question

@@ -4,13 +4,13 @@ from datetime import date
 
 from pydantic import Field
 
-from ppcfetch.following.roles import Role
-from ppcfetch.phrases.moves import MoveKind
-from ppcfetch.phrases.splitting import Place
-from ppcfetch.prices.terms import AmountRole
-from ppcfetch.reports.current_offers import Benefit
-from ppcfetch.reports.offers import OfferState
-from ppcfetch.reports.overview import read_list_offers
+from ppcfetch.reporting.reports.current_offers import Benefit
+from ppcfetch.reporting.reports.offers import OfferState
+from ppcfetch.reporting.reports.overview import read_list_offers
+from ppcfetch.text.prices.terms import AmountRole
+from ppcfetch.tracking.lists.roles import Role
+from ppcfetch.tracking.phrases.moves import MoveKind
+from ppcfetch.tracking.phrases.splitting import Place
 from web.api.answers import Answer
 from web.api.following import parse_list_id
 from web.api.questions import Day, Question

@@ -6,9 +6,9 @@ from ppcfetch.archive.ad import Advertiser as Profile
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.views import DomainPage, DomainQuery
 from ppcfetch.catalogue.words import describe_no_ads
+from ppcfetch.domains.targets import parse_advertiser
 from ppcfetch.errors import NotFound
-from ppcfetch.following.search import search_for
-from ppcfetch.targets import parse_advertiser
+from ppcfetch.tracking.lists.search import search_for
 from web.api.answers import (
     Ad,
     Advertiser,

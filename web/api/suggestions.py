@@ -6,7 +6,7 @@ from http import HTTPStatus
 from flask import url_for
 from pydantic import Field
 
-from ppcfetch.suggestions.answers import MAX_LENGTH, MIN_LENGTH, SearchState, read_search
+from ppcfetch.tracking.suggestions.answers import MAX_LENGTH, MIN_LENGTH, SearchState, read_search
 from web.api.answers import Answer
 from web.api.operations import Reply
 from web.api.questions import Question

@@ -9,21 +9,21 @@ from flask import Blueprint, make_response, redirect, render_template, request, 
 from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response
 
-from ppcfetch.brands.accounts import MAX_OFFERED, Account, read_accounts
-from ppcfetch.brands.ads import MAX_ADVERTISERS
-from ppcfetch.brands.alerts import Alert, Alerts, read_alerts
-from ppcfetch.brands.companies import read_companies
-from ppcfetch.brands.findings import PAGE, Review
-from ppcfetch.brands.matching import DISTINCTIVE, MAX_WORDS
-from ppcfetch.brands.progress import is_following_up
-from ppcfetch.brands.suspects import GIANT, MAX_CHECKED
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import parse_advertiser, parse_target
 from ppcfetch.errors import InvalidAdvertiser, NotAllowedNow, NotFound
-from ppcfetch.inbox.reviews import read_review
-from ppcfetch.messages.rhythm import Rhythm
-from ppcfetch.messages.subscriptions import Choice
-from ppcfetch.suggestions.answers import read_answers
-from ppcfetch.targets import parse_advertiser, parse_target
+from ppcfetch.reporting.inbox.reviews import read_review
+from ppcfetch.reporting.messages.rhythm import Rhythm
+from ppcfetch.reporting.messages.subscriptions import Choice
+from ppcfetch.tracking.brands.accounts import MAX_OFFERED, Account, read_accounts
+from ppcfetch.tracking.brands.ads import MAX_ADVERTISERS
+from ppcfetch.tracking.brands.alerts import Alert, Alerts, read_alerts
+from ppcfetch.tracking.brands.companies import read_companies
+from ppcfetch.tracking.brands.findings import PAGE, Review
+from ppcfetch.tracking.brands.matching import DISTINCTIVE, MAX_WORDS
+from ppcfetch.tracking.brands.progress import is_following_up
+from ppcfetch.tracking.brands.suspects import GIANT, MAX_CHECKED
+from ppcfetch.tracking.suggestions.answers import read_answers
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.words import VERDICTS
 from ppcfetch.words import _, plural

@@ -7,15 +7,15 @@ from markupsafe import Markup
 from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response
 
-from ppcfetch.brands.cases import MAX_ADS, Case, read_case, read_exhibits, read_payers_of
-from ppcfetch.brands.findings import Review
-from ppcfetch.brands.marking import find_brand
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.titles import read_twins
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotFound
-from ppcfetch.evidence.stored import Choice
-from ppcfetch.targets import parse_target
+from ppcfetch.reporting.evidence.stored import Choice
+from ppcfetch.tracking.brands.cases import MAX_ADS, Case, read_case, read_exhibits, read_payers_of
+from ppcfetch.tracking.brands.findings import Review
+from ppcfetch.tracking.brands.marking import find_brand
 from ppcfetch.words import _
 from web.brands import evidence
 from web.deciding.rows import REVIEWS

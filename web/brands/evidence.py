@@ -15,18 +15,18 @@ from werkzeug.wrappers import Response as Answer
 from ppcfetch.archive.pace import read_ordinary_searches
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.content.request import DETAILS_AT_ONCE
-from ppcfetch.database.spool import spooled
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.evidence.gaps import (
+from ppcfetch.fetching.refresh.price import describe_price, with_margin
+from ppcfetch.infrastructure.database.spool import spooled
+from ppcfetch.reporting.evidence.gaps import (
     Gaps,
     count_at_least,
     read_gaps,
     request_countries,
     request_unread,
 )
-from ppcfetch.evidence.kept import MAX_KEPT, read_keeping
-from ppcfetch.evidence.stored import Choice, Subject, read_subject
-from ppcfetch.refresh.price import describe_price, with_margin
+from ppcfetch.reporting.evidence.kept import MAX_KEPT, read_keeping
+from ppcfetch.reporting.evidence.stored import Choice, Subject, read_subject
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
 from ppcfetch.words import _, number
 from web.http.requests import require_feature

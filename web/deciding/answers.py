@@ -8,11 +8,11 @@ from flask import redirect, request, url_for
 from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response
 
-from ppcfetch.brands.findings import Review
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotFound
-from ppcfetch.inbox.decisions import MAX_QUESTIONS, PAGE
-from ppcfetch.targets import parse_target
+from ppcfetch.reporting.inbox.decisions import MAX_QUESTIONS, PAGE
+from ppcfetch.tracking.brands.findings import Review
 from ppcfetch.words import _, plural
 from web.deciding import blueprint
 from web.deciding.rows import FINDING, PAYER, REVIEWS, is_in_place

@@ -4,9 +4,9 @@ from collections.abc import Iterable, Mapping
 
 from flask import request
 
-from ppcfetch.brands.findings import Review
 from ppcfetch.catalogue.payers import Payer
-from ppcfetch.inbox.decisions import Decision, Question
+from ppcfetch.reporting.inbox.decisions import Decision, Question
+from ppcfetch.tracking.brands.findings import Review
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.words import VERDICTS
 from ppcfetch.words import _

@@ -9,11 +9,11 @@ from ppcfetch.catalogue.words import (
     public_error,
 )
 from ppcfetch.errors import WaitReason
-from ppcfetch.permits.forecast import Forecast
+from ppcfetch.fetching.permits.forecast import Forecast
+from ppcfetch.fetching.refresh.fetch import Fetch
+from ppcfetch.fetching.refresh.postgres.agreement import Rest
+from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
 from ppcfetch.queue.pause import Pause
-from ppcfetch.refresh.fetch import Fetch
-from ppcfetch.refresh.postgres.agreement import Rest
-from ppcfetch.refresh.postgres.spending import PAYER_LIMITS
 from ppcfetch.words import _, duration, moment, number, plural, roughly
 from web.domain_page.bar import Bar, State, describe_total, joined
 from web.domain_page.estimates import PROMPT, left_of, pages_of, wait_of

@@ -6,7 +6,7 @@ from enum import StrEnum
 from markupsafe import Markup, escape
 
 from ppcfetch.archive.ad import TotalRange
-from ppcfetch.refresh.fetch import Fetch
+from ppcfetch.fetching.refresh.fetch import Fetch
 from ppcfetch.words import _, number
 
 NOTHING = Markup()

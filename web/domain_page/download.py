@@ -10,7 +10,7 @@ from ppcfetch.catalogue.cohort import Cohort
 from ppcfetch.catalogue.export import FileFormat, Selection
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.days import archive_today
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import _
 from web.domain_page.every_ad import list_query

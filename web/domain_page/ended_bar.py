@@ -16,9 +16,9 @@ from ppcfetch.catalogue.words import (
     describe_no_ads,
     public_error,
 )
-from ppcfetch.following.cost import describe_rest_price
-from ppcfetch.refresh.fetch import Fetch, FetchState
-from ppcfetch.refresh.postgres.agreement import Rest
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
+from ppcfetch.fetching.refresh.postgres.agreement import Rest
+from ppcfetch.tracking.watches.cost import describe_rest_price
 from ppcfetch.words import _, ago, moment, number
 from web.domain_page.bar import Bar, State, describe_total, joined
 from web.domain_page.estimates import pages_of, round_up

@@ -5,7 +5,7 @@ from math import ceil
 
 from ppcfetch.archive.pace import Pace
 from ppcfetch.catalogue.views import Waiting
-from ppcfetch.refresh.fetch import Fetch
+from ppcfetch.fetching.refresh.fetch import Fetch
 from ppcfetch.words import _, duration
 
 ADS_PER_PAGE = 100

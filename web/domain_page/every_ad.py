@@ -15,7 +15,7 @@ from ppcfetch.catalogue.views import AdList, AdQuery, AdSort, DomainQuery
 from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.catalogue.words import FORMATS, count_ads
 from ppcfetch.days import archive_today
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.words import _
 from web.domain_page.facets import SHOWN, Option
 from web.domain_page.selection import one_of, period_and_platform, selection_from

@@ -8,10 +8,10 @@ from markupsafe import Markup
 from ppcfetch.accounts.users import User
 from ppcfetch.catalogue.backlog import describe
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState
-from ppcfetch.refresh.postgres.agreement import Rest
-from ppcfetch.refresh.postgres.spending import PAYER_LIMITS
-from ppcfetch.refresh.price import Price, describe_price
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason, FetchState
+from ppcfetch.fetching.refresh.postgres.agreement import Rest
+from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
+from ppcfetch.fetching.refresh.price import Price, describe_price
 from ppcfetch.words import _, duration
 from web.domain_page.active_bar import active_bar
 from web.domain_page.bar import Action, Bar, joined

@@ -5,10 +5,10 @@ from dataclasses import dataclass
 
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.catalogue.words import STATES, count_ads
-from ppcfetch.events import event
-from ppcfetch.events.kinds import Kind
-from ppcfetch.events.words import describe
-from ppcfetch.refresh.fetch import Fetch, FetchState
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
+from ppcfetch.tracking.events import event
+from ppcfetch.tracking.events.descriptions import describe
+from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.words import _, plural
 
 

@@ -6,12 +6,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from ppcfetch.brands.cases import Standing, read_standings
 from ppcfetch.catalogue.named_domains import NamedDomain
 from ppcfetch.catalogue.pages.advertiser import AdvertiserPage, PaidDomain
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
-from ppcfetch.domain_name import DomainName
-from ppcfetch.folding import folded_words
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.text.folding import folded_words
+from ppcfetch.tracking.brands.cases import Standing, read_standings
 from ppcfetch.verdicts.accounts import read_accounts
 from ppcfetch.verdicts.rule import Account, Verdict
 from ppcfetch.verdicts.store import Key

@@ -12,7 +12,7 @@ from ppcfetch.catalogue.figures import Figures, Shown
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.content.placements import MOST_ADS, most_pages
 from ppcfetch.days import archive_today
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter, NotAllowedNow, NotFound
 from ppcfetch.words import _
 from web.domain_page.selection import Selection, selection_from

@@ -1,8 +1,8 @@
 """Checks that people request, with the button on a page or with an API key."""
 
 from ppcfetch.accounts.users import User
-from ppcfetch.domain_name import DomainName
-from ppcfetch.refresh.fetch import Fetch
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import Fetch
 from web.http.requests import requests
 
 

@@ -17,14 +17,14 @@ from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.payers import twins_among
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
-from ppcfetch.events.history import describe_wording_limit
-from ppcfetch.events.line import Line
-from ppcfetch.events.timeline import Recent, read_recent
-from ppcfetch.refresh.fetch import FetchState
-from ppcfetch.refresh.postgres.agreement import read_rest
-from ppcfetch.refresh.postgres.spending import read_price
-from ppcfetch.reports.facts import Facts, read_marks
-from ppcfetch.reports.period import Period
+from ppcfetch.fetching.refresh.fetch import FetchState
+from ppcfetch.fetching.refresh.postgres.agreement import read_rest
+from ppcfetch.fetching.refresh.postgres.spending import read_price
+from ppcfetch.reporting.reports.facts import Facts, read_marks
+from ppcfetch.reporting.reports.period import Period
+from ppcfetch.tracking.events.history import describe_wording_limit
+from ppcfetch.tracking.events.line import Line
+from ppcfetch.tracking.events.timeline import Recent, read_recent
 from ppcfetch.words import _
 from web.domain_page.bar import Action, Bar, State
 from web.domain_page.cache import data_version, page_cache

@@ -14,7 +14,7 @@ from ppcfetch.archive.placements import parse_countries, parse_platform
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainQuery
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.words import _
 

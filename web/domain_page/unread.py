@@ -8,7 +8,7 @@ from flask import request
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.views import ContentState, DomainPage, StoredAd
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.pool import Pool
 from web.domain_page.watching import digest

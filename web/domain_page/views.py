@@ -21,9 +21,9 @@ from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.payers import read_payers
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.days import archive_day, archive_today
+from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotFound
-from ppcfetch.refresh.request import AlreadyFresh
-from ppcfetch.targets import parse_target
+from ppcfetch.fetching.refresh.request import AlreadyFresh
 from ppcfetch.verdicts import Verdict
 from web.domain_page import every_ad, render, timeline
 from web.domain_page.download import download_ads

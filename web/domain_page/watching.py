@@ -11,7 +11,7 @@ from hashlib import blake2s
 
 from ppcfetch.catalogue.backlog import describe
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.pool import Pool
 from web.domain_page.cache import data_version
 

@@ -27,8 +27,8 @@ from ppcfetch.errors import (
     NotFound,
     Unavailable,
 )
-from ppcfetch.refresh.request import TooManyActive
-from ppcfetch.reports.logos import LOGO_RULE
+from ppcfetch.fetching.refresh.request import TooManyActive
+from ppcfetch.reporting.reports.logos import LOGO_RULE
 from ppcfetch.words import _
 from web.http.forms import SAFE_METHODS, ForeignForm, FormExpired, NotOverHttps
 from web.http.notes import Note, leave_note

@@ -14,7 +14,7 @@ import structlog
 from flask import Flask, Request, Response, g, request
 from werkzeug.exceptions import BadRequest, Forbidden
 
-from ppcfetch.reports.logos import MAX_LOGO_BYTES
+from ppcfetch.reporting.reports.logos import MAX_LOGO_BYTES
 from ppcfetch.words import _
 from web.http.visitor import cookie, is_api, keep_private, session_token, set_cookie, site
 

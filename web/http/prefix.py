@@ -10,7 +10,7 @@ from typing import Any
 import structlog
 from werkzeug.routing import Map
 
-from ppcfetch.counts import OTHER_PREFIX, count
+from ppcfetch.infrastructure.counts import OTHER_PREFIX, count
 
 
 class UnderPrefix:

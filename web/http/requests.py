@@ -4,7 +4,7 @@ from flask import request
 
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.errors import ConfigurationError, NotAllowedNow
-from ppcfetch.following.requests import Requests
+from ppcfetch.tracking.watches.requests import Requests
 from web.http.visitor import services, site
 
 

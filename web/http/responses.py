@@ -9,7 +9,7 @@ from collections.abc import Mapping
 import structlog
 from flask import Flask, Response, g, request
 
-from ppcfetch.counts import count, observe
+from ppcfetch.infrastructure.counts import count, observe
 
 POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "

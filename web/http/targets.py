@@ -8,9 +8,9 @@ from flask import Flask, request
 from werkzeug.exceptions import BadRequest
 from werkzeug.routing import BaseConverter, ValidationError
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.following.roles import Role
-from ppcfetch.targets import parse_advertiser
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import parse_advertiser
+from ppcfetch.tracking.lists.roles import Role
 from ppcfetch.words import _
 from web.http.visitor import API
 

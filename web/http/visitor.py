@@ -16,7 +16,7 @@ from werkzeug.wrappers import Response as Answer
 from ppcfetch.accounts.keys import KeyOwner
 from ppcfetch.accounts.sessions import Session
 from ppcfetch.accounts.users import User
-from ppcfetch.counts import FORWARDED, count
+from ppcfetch.infrastructure.counts import FORWARDED, count
 from ppcfetch.wiring.site import Services
 from web.config import SiteConfig
 

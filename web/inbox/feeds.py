@@ -11,16 +11,16 @@ from xml.etree import ElementTree as ET
 
 from flask import Response, render_template, request, url_for
 
-from ppcfetch.brands.news import BrandNews
 from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.errors import NotFound
-from ppcfetch.events.event import Event
-from ppcfetch.events.feed import FeedEntry, read_addresses_until, read_feed_page
-from ppcfetch.events.kinds import SHOWN, Kind
-from ppcfetch.events.selection import Span, read_events
-from ppcfetch.events.words import describe
-from ppcfetch.following.news import read_now
-from ppcfetch.inbox.watched import read_feed_events
+from ppcfetch.reporting.inbox.watched import read_feed_events
+from ppcfetch.tracking.brands.news import BrandNews
+from ppcfetch.tracking.events.descriptions import describe
+from ppcfetch.tracking.events.event import Event
+from ppcfetch.tracking.events.feed import FeedEntry, read_addresses_until, read_feed_page
+from ppcfetch.tracking.events.kinds import SHOWN, Kind
+from ppcfetch.tracking.events.selection import Span, read_events
+from ppcfetch.tracking.watches.news import read_now
 from ppcfetch.words import _
 from web.http.targets import target_of
 from web.http.visitor import keep_private, services

@@ -12,16 +12,16 @@ from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.errors import UNEXPECTED, NotAllowedNow
-from ppcfetch.messages.chat import Service, service_of
-from ppcfetch.messages.rhythm import Rhythm, is_time_zone, time_zones
-from ppcfetch.messages.subscriptions import (
+from ppcfetch.reporting.messages.chat import Service, service_of
+from ppcfetch.reporting.messages.rhythm import Rhythm, is_time_zone, time_zones
+from ppcfetch.reporting.messages.subscriptions import (
     DAYS,
     Choice,
     Subscription,
     Subscriptions,
     describe_rhythm,
 )
-from ppcfetch.messages.webhook import masked
+from ppcfetch.reporting.messages.webhook import masked
 from ppcfetch.words import LOCALE, _
 from web.http.notes import Note, leave_note
 from web.http.visitor import require_user, services, site

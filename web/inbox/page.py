@@ -6,32 +6,32 @@ from functools import cache, partial
 from babel.dates import format_date
 from flask import render_template, request, url_for
 
-from ppcfetch.brands.alerts import read_full_alerts
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.wordings import changes
 from ppcfetch.catalogue.words import count_targets
 from ppcfetch.days import archive_day
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.move_words import tell_opening
-from ppcfetch.events.ranking import group, is_routine, is_update, set_aside
-from ppcfetch.events.sentences import count_rows, describe_row
-from ppcfetch.events.words import name_day, since_tracking_began
-from ppcfetch.following.due import DAY
-from ppcfetch.following.grouping import read_checked_lists
-from ppcfetch.following.late_reasons import explain_late
-from ppcfetch.following.lateness import read_late_watches
-from ppcfetch.following.news import read_now
-from ppcfetch.following.roles import read_rivals
-from ppcfetch.following.stoppages import read_stoppages
-from ppcfetch.following.visits import Visit
-from ppcfetch.following.watch_cost import read_growth
-from ppcfetch.following.watch_list import read_look_ups, read_since
-from ppcfetch.following.watches import MAX_WATCHES
-from ppcfetch.inbox import decisions
-from ppcfetch.inbox.followed import Scope, read_scope
-from ppcfetch.inbox.news import InboxNews, Selection, bound_unread, read_inbox_news
-from ppcfetch.messages.subscriptions import describe_rhythm
-from ppcfetch.refresh.postgres.budget import pages_read
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.postgres.budget import pages_read
+from ppcfetch.reporting.inbox import decisions
+from ppcfetch.reporting.inbox.followed import Scope, read_scope
+from ppcfetch.reporting.inbox.news import InboxNews, Selection, bound_unread, read_inbox_news
+from ppcfetch.reporting.messages.subscriptions import describe_rhythm
+from ppcfetch.tracking.brands.alerts import read_full_alerts
+from ppcfetch.tracking.events.descriptions import name_day, since_tracking_began
+from ppcfetch.tracking.events.move_words import tell_opening
+from ppcfetch.tracking.events.ranking import group, is_routine, is_update, set_aside
+from ppcfetch.tracking.events.sentences import count_rows, describe_row
+from ppcfetch.tracking.lists.grouping import read_checked_lists
+from ppcfetch.tracking.lists.roles import read_rivals
+from ppcfetch.tracking.watches.due import DAY
+from ppcfetch.tracking.watches.late_reasons import explain_late
+from ppcfetch.tracking.watches.lateness import read_late_watches
+from ppcfetch.tracking.watches.news import read_now
+from ppcfetch.tracking.watches.stoppages import read_stoppages
+from ppcfetch.tracking.watches.visits import Visit
+from ppcfetch.tracking.watches.watch_cost import read_growth
+from ppcfetch.tracking.watches.watch_list import read_look_ups, read_since
+from ppcfetch.tracking.watches.watches import MAX_WATCHES
 from ppcfetch.words import LOCALE, _
 from web.deciding import rows
 from web.http.visitor import require_user, services, site

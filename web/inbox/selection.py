@@ -7,10 +7,10 @@ from datetime import date
 from flask import request
 
 from ppcfetch.catalogue.figures import RECENT
-from ppcfetch.events.selection import Span
-from ppcfetch.following.news import read_now
-from ppcfetch.following.visits import Visit
-from ppcfetch.inbox.news import Selection
+from ppcfetch.reporting.inbox.news import Selection
+from ppcfetch.tracking.events.selection import Span
+from ppcfetch.tracking.watches.news import read_now
+from ppcfetch.tracking.watches.visits import Visit
 from web.http.visitor import services
 
 _MAX_DIGITS = 18

@@ -7,13 +7,13 @@ from flask import url_for
 
 from ppcfetch.catalogue.words import count_targets
 from ppcfetch.days import archive_day
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.event import Event
-from ppcfetch.events.ranking import is_warning
-from ppcfetch.events.words import describe, name_day
-from ppcfetch.following.news import failing
-from ppcfetch.following.news import since as since_day
-from ppcfetch.inbox.watched import Watched
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.inbox.watched import Watched
+from ppcfetch.tracking.events.descriptions import describe, name_day
+from ppcfetch.tracking.events.event import Event
+from ppcfetch.tracking.events.ranking import is_warning
+from ppcfetch.tracking.watches.news import failing
+from ppcfetch.tracking.watches.news import since as since_day
 from ppcfetch.words import _, number, plural
 
 DAY = timedelta(days=1)

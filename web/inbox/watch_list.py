@@ -12,10 +12,10 @@ from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.catalogue.export import harmless
 from ppcfetch.days import archive_day
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import InvalidDomain, NotAllowedNow
-from ppcfetch.inbox.watched import Watched, read_news_page
-from ppcfetch.targets import parse_target
+from ppcfetch.reporting.inbox.watched import Watched, read_news_page
 from ppcfetch.words import _, number
 from web.domain_page.download import BYTE_ORDER_MARK
 from web.http.notes import Note, leave_note

@@ -7,9 +7,9 @@ from zlib import crc32
 
 from ppcfetch.archive.pace import Pace
 from ppcfetch.catalogue.backlog import Backlog, describe
-from ppcfetch.following.choice import Tab
-from ppcfetch.following.rows import ListRows
-from ppcfetch.following.table import Totals, totals_of
+from ppcfetch.tracking.lists.choice import Tab
+from ppcfetch.tracking.lists.rows import ListRows
+from ppcfetch.tracking.lists.table import Totals, totals_of
 from ppcfetch.words import _, ago, number, plural, roughly
 from web.rendering.costs import describe_hourly_limit, describe_shortfall
 

@@ -6,7 +6,7 @@ from http import HTTPStatus
 from flask import redirect, request, url_for
 from werkzeug.wrappers import Response as Answer
 
-from ppcfetch.refresh.postgres.bulk_request import BulkRequest
+from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
 from ppcfetch.words import _, plural
 from web.http.notes import Note, leave_note
 from web.http.requests import requests

@@ -10,7 +10,7 @@ from flask import Response
 
 from ppcfetch.catalogue.export import FileFormat, harmless
 from ppcfetch.days import archive_day
-from ppcfetch.following.rows import ListedDomain, with_countries, with_takedowns
+from ppcfetch.tracking.lists.rows import ListedDomain, with_countries, with_takedowns
 from web.domain_page.download import BYTE_ORDER_MARK, TYPES
 from web.http.visitor import services
 

@@ -9,11 +9,11 @@ from itertools import islice
 
 from flask import has_app_context, request
 
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_list import Column, DomainList, Entry, UnknownColumn
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.list_text import NotText
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.following.lists import MAX_DOMAINS
-from ppcfetch.refresh.domain_list import Column, DomainList, Entry, UnknownColumn
-from ppcfetch.refresh.list_text import NotText
+from ppcfetch.tracking.lists.lists import MAX_DOMAINS
 from ppcfetch.words import _, number
 from web.http.forms import LARGE_FORMS
 from web.http.visitor import services

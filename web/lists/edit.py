@@ -6,13 +6,13 @@ from flask import redirect, render_template, request, url_for
 from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response
 
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotFound
-from ppcfetch.following.attached_alerts import read_list_alerts
-from ppcfetch.following.rivalries import MAX_SOUGHT_CLIENTS, read_shows_mentions
-from ppcfetch.following.roles import Role, read_rivals, read_roles
-from ppcfetch.reports.list_addresses import AddressKind, ListAddresses
-from ppcfetch.targets import parse_target
+from ppcfetch.reporting.reports.list_addresses import AddressKind, ListAddresses
+from ppcfetch.tracking.lists.attached_alerts import read_list_alerts
+from ppcfetch.tracking.lists.rivalries import MAX_SOUGHT_CLIENTS, read_shows_mentions
+from ppcfetch.tracking.lists.roles import Role, read_rivals, read_roles
 from ppcfetch.words import _, plural
 from web.deciding.rows import asked_page
 from web.domain_page.selection import one_of

@@ -7,10 +7,10 @@ from pathlib import PurePath
 from flask import make_response, redirect, render_template, request, url_for
 from werkzeug.wrappers import Response as Answer
 
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.following.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
-from ppcfetch.following.roles import read_roles
+from ppcfetch.tracking.lists.lists import MAX_DOMAINS, MAX_NAME_LENGTH, KeptList
+from ppcfetch.tracking.lists.roles import read_roles
 from ppcfetch.words import plural
 from web.http.notes import Note, leave_note
 from web.http.requests import requests

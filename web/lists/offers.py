@@ -9,10 +9,10 @@ from flask import Response, redirect, request, url_for
 from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.errors import NotFound
-from ppcfetch.following.roles import Role
-from ppcfetch.reports.current_offers import CurrentOffer
-from ppcfetch.reports.offer_links import OfferLinks
-from ppcfetch.reports.overview import ListOffers, read_list_offers
+from ppcfetch.reporting.reports.current_offers import CurrentOffer
+from ppcfetch.reporting.reports.offer_links import OfferLinks
+from ppcfetch.reporting.reports.overview import ListOffers, read_list_offers
+from ppcfetch.tracking.lists.roles import Role
 from ppcfetch.words import _, plural
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint

@@ -11,15 +11,15 @@ from flask import request, url_for
 from ppcfetch.catalogue.wordings import changes
 from ppcfetch.days import archive_today
 from ppcfetch.errors import InvalidFilter
-from ppcfetch.events.history import describe_wording_limit
-from ppcfetch.events.kinds import Kind
-from ppcfetch.events.move_words import tell_opening
-from ppcfetch.events.sentences import describe_row
-from ppcfetch.following.lists import KeptList
-from ppcfetch.reports.facts import read_facts_page
-from ppcfetch.reports.offers import Offer, OfferState
-from ppcfetch.reports.overview import Overview, read_overview
-from ppcfetch.reports.period import Period
+from ppcfetch.reporting.reports.facts import read_facts_page
+from ppcfetch.reporting.reports.offers import Offer, OfferState
+from ppcfetch.reporting.reports.overview import Overview, read_overview
+from ppcfetch.reporting.reports.period import Period
+from ppcfetch.tracking.events.history import describe_wording_limit
+from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.tracking.events.move_words import tell_opening
+from ppcfetch.tracking.events.sentences import describe_row
+from ppcfetch.tracking.lists.lists import KeptList
 from ppcfetch.words import LOCALE, _, plural
 from web.http.visitor import require_user, services, site
 from web.lists.offers import describe_left_out, offer_links

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from ppcfetch.days import archive_today
 from ppcfetch.errors import InvalidFilter, NotAllowedNow
-from ppcfetch.reports.period import Period
+from ppcfetch.reporting.reports.period import Period
 from ppcfetch.words import _, day
 
 

@@ -6,9 +6,9 @@ from flask import redirect, render_template, request, url_for
 from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response as Answer
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.following.table import PAGE
-from ppcfetch.inbox.reviews import read_list_review
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.inbox.reviews import read_list_review
+from ppcfetch.tracking.lists.table import PAGE
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _, plural
 from web.domain_page.selection import one_of

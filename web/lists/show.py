@@ -7,14 +7,14 @@ from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.export import FileFormat
-from ppcfetch.following.choice import RowChoice
-from ppcfetch.following.finishing import read_last_forecast, read_waiting
-from ppcfetch.following.headlines import read_headlines, read_taken_down
-from ppcfetch.following.lists import KeptList
-from ppcfetch.following.rows import backlog_of_list, read_list_rows
-from ppcfetch.following.strangers import has_flagged
-from ppcfetch.following.table import PAGE, Table, Totals, read_table
-from ppcfetch.reports.overview import is_list_unfinished
+from ppcfetch.reporting.reports.overview import is_list_unfinished
+from ppcfetch.tracking.lists.choice import RowChoice
+from ppcfetch.tracking.lists.headlines import read_headlines, read_taken_down
+from ppcfetch.tracking.lists.lists import KeptList
+from ppcfetch.tracking.lists.rows import backlog_of_list, read_list_rows
+from ppcfetch.tracking.lists.strangers import has_flagged
+from ppcfetch.tracking.lists.table import PAGE, Table, Totals, read_table
+from ppcfetch.tracking.watches.finishing import read_last_forecast, read_waiting
 from web.domain_page.payers import VERDICTS
 from web.domain_page.views import FILLS
 from web.http.visitor import require_user, services, site

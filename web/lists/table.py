@@ -7,12 +7,12 @@ from typing import Any
 from flask import url_for
 
 from ppcfetch.catalogue.figures import RECENT
-from ppcfetch.following.choice import RowChoice, Sort, Tab, choose
-from ppcfetch.following.rows import (
+from ppcfetch.tracking.lists.choice import RowChoice, Sort, Tab, choose
+from ppcfetch.tracking.lists.rows import (
     ListedDomain,
     ListRows,
 )
-from ppcfetch.following.table import Totals, totals_of
+from ppcfetch.tracking.lists.table import Totals, totals_of
 from ppcfetch.words import _, plural
 from web.domain_page.selection import one_of
 from web.http.visitor import services

@@ -2,7 +2,7 @@
 
 from werkzeug.wrappers import Response
 
-from ppcfetch.audit import Action
+from ppcfetch.infrastructure.audit import Action
 from ppcfetch.operations.console.audit_log import read_audit_log
 from web.ops import blueprint
 from web.ops.requests import after_id, commands, field

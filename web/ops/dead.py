@@ -5,8 +5,8 @@ from collections.abc import Sequence
 from flask import request
 from werkzeug.wrappers import Response
 
-from ppcfetch.audit import Action
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.infrastructure.audit import Action
 from ppcfetch.operations.console.dead_groups import read_dead_groups
 from ppcfetch.operations.dead_jobs import Result, discard_dead, retry_dead
 from ppcfetch.operations.retry_price import describe_retry_price

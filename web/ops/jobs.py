@@ -4,12 +4,12 @@ from collections.abc import Mapping
 
 from werkzeug.wrappers import Response
 
-from ppcfetch.audit import job_target
+from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import InvalidDomain, NotAllowedNow
+from ppcfetch.infrastructure.audit import job_target
 from ppcfetch.operations.jobs import JobFilter
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
-from ppcfetch.targets import parse_target
 from ppcfetch.words import _
 from web.ops import blueprint
 from web.ops.requests import after_id, commands, console, field, parse_id

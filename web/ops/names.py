@@ -5,8 +5,8 @@ import re
 from flask import request
 from werkzeug.wrappers import Response
 
-from ppcfetch.audit import Action
 from ppcfetch.errors import NotFound
+from ppcfetch.infrastructure.audit import Action
 from ppcfetch.operations.hidden_names import hidden_advertisers, hide_name
 from ppcfetch.words import _
 from web.ops import blueprint

@@ -9,9 +9,8 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.accounts.undelivered import read_undelivered
 from ppcfetch.archive.pace import Pace
-from ppcfetch.audit import SIGN_INS
 from ppcfetch.catalogue.backlog import describe
-from ppcfetch.following.spending import read_spending
+from ppcfetch.infrastructure.audit import SIGN_INS
 from ppcfetch.operations.alarms import Alarm
 from ppcfetch.operations.console.audit_log import read_audit_log
 from ppcfetch.operations.console.overview import MAX_READ, Overview, PoolOverview
@@ -19,6 +18,7 @@ from ppcfetch.operations.doctor import Condition
 from ppcfetch.operations.plan import finding_of_plan
 from ppcfetch.operations.status import MAX_COUNTED
 from ppcfetch.pool import Pool
+from ppcfetch.tracking.watches.spending import read_spending
 from ppcfetch.words import _, plural
 from web.http.visitor import site
 from web.ops import blueprint

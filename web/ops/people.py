@@ -17,8 +17,8 @@ from ppcfetch.accounts.administration import (
 from ppcfetch.accounts.links import invitation_life
 from ppcfetch.accounts.undelivered import note_invitation, read_undelivered
 from ppcfetch.accounts.users import Account, EmailAddress
-from ppcfetch.audit import Action
 from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.infrastructure.audit import Action
 from ppcfetch.words import _
 from web.accounts.own_password import INCORRECT, knows_password, second_factors
 from web.accounts.password_links import queue_link

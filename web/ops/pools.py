@@ -2,8 +2,8 @@
 
 from werkzeug.wrappers import Response
 
-from ppcfetch.audit import Action
 from ppcfetch.errors import NotAllowedNow, NotFound, StreamUnavailable
+from ppcfetch.infrastructure.audit import Action
 from ppcfetch.operations.console.workers import read_workers
 from ppcfetch.operations.consumers import remove_consumer
 from ppcfetch.operations.status import MAX_COUNTED, pool_states

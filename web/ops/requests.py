@@ -4,8 +4,8 @@ import re
 
 from flask import request
 
-from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.wiring.commands import CommandServices
 from ppcfetch.wiring.console import Console
 from ppcfetch.words import _, plain

@@ -5,7 +5,7 @@ from http import HTTPStatus
 from flask import make_response, redirect, render_template, request, url_for
 from werkzeug.wrappers import Response
 
-from ppcfetch.logs import without_passwords
+from ppcfetch.infrastructure.logs import without_passwords
 from ppcfetch.words import plain
 from web.http.notes import Note, leave_note
 

@@ -20,10 +20,10 @@ from ppcfetch.content.store import MAX_EARLIER
 from ppcfetch.content.window import unread_among
 from ppcfetch.days import ACTIVE, archive_day, archive_today
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.events.selection import read_ads_by_key
-from ppcfetch.reports.offer_steps import Steps, read_steps_of_ad
-from ppcfetch.reports.period import Period
-from ppcfetch.reports.report import ARCHIVED
+from ppcfetch.reporting.reports.offer_steps import Steps, read_steps_of_ad
+from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.report import ARCHIVED
+from ppcfetch.tracking.events.selection import read_ads_by_key
 from ppcfetch.words import UNKNOWN, _, country, day, moment, number, shown_day, with_one_full_stop
 from web.http.requests import require_feature
 from web.http.visitor import may_browse, require_user, services

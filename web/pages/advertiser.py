@@ -6,8 +6,8 @@ from flask import abort, g, make_response, redirect, request, url_for
 from werkzeug.wrappers import Response
 
 from ppcfetch.days import archive_today
-from ppcfetch.domain_name import DomainName
-from ppcfetch.targets import parse_advertiser
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import parse_advertiser
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _
 from web.domain_page.render import render_page

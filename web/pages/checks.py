@@ -17,7 +17,7 @@ from ppcfetch.catalogue.words import (
     count_pages,
     describe_loss,
 )
-from ppcfetch.refresh.fetch import Fetch, FetchReason, FetchState
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason, FetchState
 from ppcfetch.words import _, day, duration, plural, shown_day
 from web.domain_page.bar import describe_total
 from web.http.targets import target_of

@@ -14,7 +14,7 @@ from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.catalogue.words import FORMATS
 from ppcfetch.days import archive_today
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.words import _, number
 from web.domain_page.figures import Figure, figures_of

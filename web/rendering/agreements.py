@@ -6,18 +6,18 @@ from dataclasses import dataclass
 from flask import request
 
 from ppcfetch.archive.pace import read_ordinary_searches
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.following.consent import (
+from ppcfetch.tracking.lists.rows import domains_of_list
+from ppcfetch.tracking.watches.consent import (
     MAX_QUOTED,
     FirstCheck,
     describe_searches,
     read_first_checks,
     read_questions,
 )
-from ppcfetch.following.rows import domains_of_list
-from ppcfetch.following.watch_cost import describe_share
-from ppcfetch.targets import parse_target
+from ppcfetch.tracking.watches.watch_cost import describe_share
 from ppcfetch.words import _, number
 from web.http.visitor import current_user, require_user, services, site
 

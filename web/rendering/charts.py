@@ -4,9 +4,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 
-from ppcfetch.reports.offer_steps import Steps
-from ppcfetch.reports.offers import Offer, OfferState
-from ppcfetch.reports.period import DAY, Period
+from ppcfetch.reporting.reports.offer_steps import Steps
+from ppcfetch.reporting.reports.offers import Offer, OfferState
+from ppcfetch.reporting.reports.period import DAY, Period
 
 _WIDTH, _HEIGHT = 100, 40
 _THINNEST = 4

@@ -7,13 +7,13 @@ from datetime import timedelta
 from ppcfetch.archive.pace import read_ordinary_searches
 from ppcfetch.archive.postgres.quota import Quota, read_quota
 from ppcfetch.archive.sources.source import Feature
-from ppcfetch.brands.suspects import MAX_CHECKED
-from ppcfetch.domain_name import DomainName
-from ppcfetch.following.cost import read_cost
-from ppcfetch.following.rows import Standing, domains_of_list, read_list_rows
-from ppcfetch.following.watch_cost import describe_watch_cost
-from ppcfetch.refresh.postgres.spending import read_allowance
-from ppcfetch.refresh.price import describe_price
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.postgres.spending import read_allowance
+from ppcfetch.fetching.refresh.price import describe_price
+from ppcfetch.tracking.brands.suspects import MAX_CHECKED
+from ppcfetch.tracking.lists.rows import Standing, domains_of_list, read_list_rows
+from ppcfetch.tracking.watches.cost import read_cost
+from ppcfetch.tracking.watches.watch_cost import describe_watch_cost
 from ppcfetch.words import _, number, plural
 from web.http.visitor import current_user, services, site
 from web.rendering.agreements import watch_limit

@@ -11,11 +11,11 @@ from ppcfetch.activity.acts import FALLS
 from ppcfetch.activity.levels import Activity, Change
 from ppcfetch.activity.thresholds import HORIZON, SETTLED
 from ppcfetch.catalogue.words import FORMATS, count_ads
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.event import Event
-from ppcfetch.events.kinds import Kind
-from ppcfetch.events.words import describe
-from ppcfetch.reports.facts import Facts
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.reports.facts import Facts
+from ppcfetch.tracking.events.descriptions import describe
+from ppcfetch.tracking.events.event import Event
+from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.words import LOCALE, _, day, number, plural
 from web.rendering.activity_chart import ActivityChart, ChartMark, TimeAxis
 

@@ -2,10 +2,10 @@
 
 from collections.abc import Collection
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.following.due import read_next_check
-from ppcfetch.following.lists import KeptList
-from ppcfetch.following.rows import domains_of_list
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.tracking.lists.lists import KeptList
+from ppcfetch.tracking.lists.rows import domains_of_list
+from ppcfetch.tracking.watches.due import read_next_check
 from ppcfetch.words import _
 from web.http.visitor import current_user, services, site
 

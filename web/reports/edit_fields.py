@@ -9,9 +9,9 @@ from collections.abc import Mapping
 
 from werkzeug.datastructures import MultiDict
 
-from ppcfetch.reports.competitor_report import CompetitorReport
-from ppcfetch.reports.edits import Edits, domain_in
-from ppcfetch.reports.pins import PIN
+from ppcfetch.reporting.reports.competitor_report import CompetitorReport
+from ppcfetch.reporting.reports.edits import Edits, domain_in
+from ppcfetch.reporting.reports.pins import PIN
 
 ROW_KEY = re.compile(r"[\w.-]{1,253}/\w{1,30}", re.ASCII)
 """The key of a row about a rival."""

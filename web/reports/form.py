@@ -10,17 +10,15 @@ from werkzeug.datastructures import MultiDict
 
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.days import archive_day, archive_today
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.events.selection import read_ads_by_key
-from ppcfetch.following.roles import Roles
-from ppcfetch.reports.brand_use import BrandUse, read_brand_uses
-from ppcfetch.reports.choices import Choices, Draft, ReportChoices
-from ppcfetch.reports.edits import Edits, parse_edits, require_few_pins
-from ppcfetch.reports.links import Link
-from ppcfetch.reports.mention_rows import read_mentions_of_client
-from ppcfetch.reports.period import DAY, Period
-from ppcfetch.reports.report import (
+from ppcfetch.reporting.reports.brand_use import BrandUse, read_brand_uses
+from ppcfetch.reporting.reports.choices import Choices, Draft, ReportChoices
+from ppcfetch.reporting.reports.edits import Edits, parse_edits, require_few_pins
+from ppcfetch.reporting.reports.links import Link
+from ppcfetch.reporting.reports.mention_rows import read_mentions_of_client
+from ppcfetch.reporting.reports.period import DAY, Period
+from ppcfetch.reporting.reports.report import (
     COMPARED,
     Brief,
     parse_client_name,
@@ -28,7 +26,9 @@ from ppcfetch.reports.report import (
     parse_sender,
     parse_title,
 )
-from ppcfetch.reports.saved_ads import SavedAd
+from ppcfetch.reporting.reports.saved_ads import SavedAd
+from ppcfetch.tracking.events.selection import read_ads_by_key
+from ppcfetch.tracking.lists.roles import Roles
 from ppcfetch.verdicts.names import Likeness, likeness
 from ppcfetch.words import _, number, plural
 from web.http.visitor import require_user, services

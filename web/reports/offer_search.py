@@ -5,12 +5,12 @@ from dataclasses import dataclass
 
 from werkzeug.datastructures import MultiDict
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.reports.competitor_report import CompetitorReport
-from ppcfetch.reports.current_offers import CurrentOffer, find_offers
-from ppcfetch.reports.edits import MAX_NAME, domain_in
-from ppcfetch.reports.pins import quote_pins
-from ppcfetch.reports.typed import parse_line
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.reports.competitor_report import CompetitorReport
+from ppcfetch.reporting.reports.current_offers import CurrentOffer, find_offers
+from ppcfetch.reporting.reports.edits import MAX_NAME, domain_in
+from ppcfetch.reporting.reports.pins import quote_pins
+from ppcfetch.reporting.reports.typed import parse_line
 from ppcfetch.words import _
 from web.http.visitor import services
 

@@ -13,14 +13,20 @@ from werkzeug.wrappers import Response as Answer
 
 from ppcfetch.days import archive_today
 from ppcfetch.errors import InvalidDomain, NotAllowedNow, NotFound
-from ppcfetch.events.history import describe_wording_limit
-from ppcfetch.following.roles import read_roles
-from ppcfetch.reports.competitor_report import CompetitorReport, read_competitor_report
-from ppcfetch.reports.edits import MAX_NAME, MAX_PINS, MAX_WORDING
-from ppcfetch.reports.links import ReportLinks
-from ppcfetch.reports.logos import LOGO_RULE, MAX_LOGO_BYTES, Logos
-from ppcfetch.reports.period import DAY
-from ppcfetch.reports.report import COMPARED, MAX_COMMENT, MAX_SENDER, MAX_TITLE, read_report
+from ppcfetch.reporting.reports.competitor_report import CompetitorReport, read_competitor_report
+from ppcfetch.reporting.reports.edits import MAX_NAME, MAX_PINS, MAX_WORDING
+from ppcfetch.reporting.reports.links import ReportLinks
+from ppcfetch.reporting.reports.logos import LOGO_RULE, MAX_LOGO_BYTES, Logos
+from ppcfetch.reporting.reports.period import DAY
+from ppcfetch.reporting.reports.report import (
+    COMPARED,
+    MAX_COMMENT,
+    MAX_SENDER,
+    MAX_TITLE,
+    read_report,
+)
+from ppcfetch.tracking.events.history import describe_wording_limit
+from ppcfetch.tracking.lists.roles import read_roles
 from ppcfetch.verdicts.words import VERDICTS
 from ppcfetch.words import _
 from web.http.notes import Note, leave_note

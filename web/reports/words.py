@@ -14,13 +14,13 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import KINDS
 from ppcfetch.days import LAG, archive_day
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.kinds import Kind
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import NEWS
-from ppcfetch.reports.changes import Change, ChangeKind, keys_of_offers, unconfirmed_keys
-from ppcfetch.reports.competitor_report import CompetitorReport
-from ppcfetch.reports.mention_rows import is_mention
-from ppcfetch.reports.period import DAY, Period
+from ppcfetch.reporting.reports.changes import Change, ChangeKind, keys_of_offers, unconfirmed_keys
+from ppcfetch.reporting.reports.competitor_report import CompetitorReport
+from ppcfetch.reporting.reports.mention_rows import is_mention
+from ppcfetch.reporting.reports.period import DAY, Period
+from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.words import LOCALE, _, isolate, number, plain, plural
 from web.lists.overview import name_period
 from web.rendering.activity_chart import TimeAxis

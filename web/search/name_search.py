@@ -12,9 +12,9 @@ from ppcfetch.archive.suggestions import LIMIT, SuggestedAdvertiser
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.catalogue.titles import short_id
 from ppcfetch.catalogue.words import count_ads
-from ppcfetch.domain_name import DomainName
-from ppcfetch.folding import fold
-from ppcfetch.suggestions.answers import (
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.text.folding import fold
+from ppcfetch.tracking.suggestions.answers import (
     InvalidName,
     NameSearch,
     checked_text,

@@ -23,10 +23,10 @@ from ppcfetch.catalogue.titles import id_first, read_twins, short_id
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.catalogue.words import count_ads
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import InvalidDomain
-from ppcfetch.following.search import search_for
-from ppcfetch.targets import parse_target
+from ppcfetch.tracking.lists.search import search_for
 from ppcfetch.words import _, plural
 from web.domain_page.facets import Group, Option
 from web.http.visitor import current_user, may_browse, services, site

@@ -4,7 +4,7 @@ import re
 from urllib.parse import urlsplit
 
 from ppcfetch.archive.preview.javascript import join_halves
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
 
 MAX_LENGTH = 1_000

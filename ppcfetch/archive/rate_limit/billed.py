@@ -17,7 +17,6 @@ from ppcfetch.archive.postgres.quota import (
 from ppcfetch.archive.rate_limit.polite import WITHOUT_DATABASE, PoliteRateLimiter
 from ppcfetch.archive.rate_limit.shared import NO_TIME
 from ppcfetch.archive.sources.source import Account
-from ppcfetch.database.engine import Engine, translated
 from ppcfetch.errors import (
     AllowanceUsed,
     DatabaseUnavailable,
@@ -27,6 +26,7 @@ from ppcfetch.errors import (
     ProviderRefused,
     Retryable,
 )
+from ppcfetch.infrastructure.database.engine import Engine, translated
 from ppcfetch.pool import Pool
 
 _RETRY = timedelta(minutes=1)

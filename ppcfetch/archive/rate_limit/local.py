@@ -6,7 +6,7 @@ from datetime import timedelta
 from threading import Lock
 
 from ppcfetch.archive.egress import Permit
-from ppcfetch.clock import Clock
+from ppcfetch.infrastructure.clock import Clock
 
 UNKNOWN_ASKERS = 8
 """How many processes share the rate, until Redis has said it once."""

@@ -27,9 +27,9 @@ from ppcfetch.archive.rate_limit.shared import (
     RedisRateLimiter,
     is_refusal,
 )
-from ppcfetch.clock import Clock
-from ppcfetch.database.engine import Engine, translated
 from ppcfetch.errors import ArchiveBlocked, ArchiveUnreadable, DatabaseUnavailable, Retryable
+from ppcfetch.infrastructure.clock import Clock
+from ppcfetch.infrastructure.database.engine import Engine, translated
 from ppcfetch.pool import Pool
 
 WITHOUT_DATABASE = timedelta(seconds=2)

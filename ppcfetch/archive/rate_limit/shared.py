@@ -20,7 +20,6 @@ from redis import Redis
 from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.postgres.blocks import TRIAL
 from ppcfetch.archive.rate_limit.local import LocalRateLimiter
-from ppcfetch.clock import Clock
 from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveThrottled,
@@ -30,9 +29,10 @@ from ppcfetch.errors import (
     Retryable,
     StreamUnavailable,
 )
+from ppcfetch.infrastructure.clock import Clock
+from ppcfetch.infrastructure.redis.keys import Keys
+from ppcfetch.infrastructure.redis.scripts import RATE_LIMIT, Argument, Scripts
 from ppcfetch.pool import Pool
-from ppcfetch.redis.keys import Keys
-from ppcfetch.redis.scripts import RATE_LIMIT, Argument, Scripts
 
 CACHED_SECONDS = 0.1
 RETRY_SECONDS = 5.0
@@ -67,7 +67,7 @@ class RateRules:
     reserve: float = 0.25
     """The part of a full bucket that bulk jobs leave to interactive ones."""
     bulk_share: float = 0.1
-    """Without effect: `ppcfetch.permits.rule` gives background work its share."""
+    """Without effect: `ppcfetch.fetching.permits.rule` gives background work its share."""
     starts_full: bool = False
     """Whether an egress that was never used allows a burst at once."""
 

@@ -15,7 +15,7 @@ from ppcfetch.archive.wire.answer import decode, decode_as
 from ppcfetch.archive.wire.page import read_total, refuse_error
 from ppcfetch.archive.wire.question import Question, form
 from ppcfetch.archive.wire.rows import ADVERTISER, MAX_NAME_LENGTH
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnreadable, InvalidDomain
 
 ADVERTISER_PATH = "/anji/_/rpc/LookupService/GetAdvertiserById?authuser=0"

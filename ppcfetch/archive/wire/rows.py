@@ -9,7 +9,7 @@ from ppcfetch.archive.ad import Ad, AdFormat, Preview
 from ppcfetch.archive.wire.anomalies import Anomalies
 from ppcfetch.archive.wire.answer import Moment, Row
 from ppcfetch.archive.wire.preview import read_preview
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnreadable, InvalidDomain
 
 FORMATS = {1: AdFormat.TEXT, 2: AdFormat.IMAGE, 3: AdFormat.VIDEO}

@@ -15,10 +15,10 @@ from ppcfetch.catalogue.search.names import AdvertiserHit, find_advertisers
 from ppcfetch.catalogue.several import ACTIVE_AFTER, figures_of_all
 from ppcfetch.catalogue.views import AdQuery, AdSort, StoredAd
 from ppcfetch.days import archive_day_sql
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import NotFound
-from ppcfetch.folding import fold
-from ppcfetch.targets import is_domain_sql
+from ppcfetch.text.folding import fold
 
 DOMAINS = 50
 """Domains that are listed."""

@@ -11,10 +11,10 @@ from ppcfetch.catalogue.ads import CONTENT, WITH_CONTENT, stored_ad
 from ppcfetch.catalogue.progress import FETCH
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.days import archive_day, first_new_day, start_of
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
-from ppcfetch.refresh.fetch import Fetch
-from ppcfetch.refresh.postgres.fetches import fetch_of
+from ppcfetch.fetching.refresh.fetch import Fetch
+from ppcfetch.fetching.refresh.postgres.fetches import fetch_of
 
 LOOKED_AT = 5_000
 """Of each format, the newest ads among which those of the check are looked for."""

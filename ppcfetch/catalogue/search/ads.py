@@ -13,8 +13,8 @@ from ppcfetch.catalogue.search import filters
 from ppcfetch.catalogue.search.query import IN_TEXT, SearchWords
 from ppcfetch.catalogue.search.signs import signs_in
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.database.planner import without_table_scans
-from ppcfetch.targets import ads_once_sql, is_domain_sql
+from ppcfetch.domains.targets import ads_once_sql, is_domain_sql
+from ppcfetch.infrastructure.database.planner import without_table_scans
 from ppcfetch.words import _, number
 
 MAX_MATCHES = 2_000

@@ -9,7 +9,7 @@ from sqlalchemy import Connection
 from ppcfetch.archive.regions import REGIONS
 from ppcfetch.catalogue.search.names import find_advertisers, find_domains
 from ppcfetch.catalogue.search.query import FILTERS, ArchiveReference, SearchWords
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.words import _, country
 

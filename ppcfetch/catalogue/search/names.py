@@ -11,10 +11,10 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.database.planner import without_table_scans
-from ppcfetch.domain_name import DomainName
-from ppcfetch.folding import distance
-from ppcfetch.targets import ads_once_sql, is_domain_sql
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import ads_once_sql, is_domain_sql
+from ppcfetch.infrastructure.database.planner import without_table_scans
+from ppcfetch.text.folding import distance
 
 MAX_CANDIDATES = 200
 """Rows with a part of the name that are compared."""

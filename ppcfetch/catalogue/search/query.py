@@ -7,8 +7,8 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from ppcfetch.catalogue.search.signs import is_signed_in, join_signs, signs_in
-from ppcfetch.comparing.index import certain, possible, words_of_term
-from ppcfetch.comparing.terms import Term, is_spaced
+from ppcfetch.text.comparing.index import certain, possible, words_of_term
+from ppcfetch.text.comparing.terms import Term, is_spaced
 from ppcfetch.words import _
 
 MAX_PHRASES = 12

@@ -19,7 +19,7 @@ from ppcfetch.catalogue.search.signs import signs_in
 from ppcfetch.catalogue.search.spelling import corrected
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import wordings
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.words import _
 

@@ -3,7 +3,7 @@
 import re
 import unicodedata
 
-from ppcfetch.comparing.terms import Term
+from ppcfetch.text.comparing.terms import Term
 
 _NEAR = 2
 """A sign belongs to words if it is among this many characters before or after them."""

@@ -5,9 +5,9 @@ from collections.abc import Iterator, Sequence
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.comparing.index import words_of
-from ppcfetch.database.planner import without_table_scans
-from ppcfetch.folding import distance
+from ppcfetch.infrastructure.database.planner import without_table_scans
+from ppcfetch.text.comparing.index import words_of
+from ppcfetch.text.folding import distance
 
 MIN_LENGTH, MAX_LENGTH = 4, 30
 """Other words are not corrected."""

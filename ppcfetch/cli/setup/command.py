@@ -13,18 +13,18 @@ from ppcfetch.accounts.address_changes import AddressChanges
 from ppcfetch.accounts.first_operator import first_operator, set_up_operator
 from ppcfetch.accounts.users import EmailAddress, Users
 from ppcfetch.archive.postgres.origin import is_demo_in_use
-from ppcfetch.audit import Action
 from ppcfetch.cli.files import refuse_dash
 from ppcfetch.cli.setup.questions import REAL_SOURCES, Questions
 from ppcfetch.cli.setup.settings_file import SettingsFile
 from ppcfetch.cli.terminal import by_this_user
 from ppcfetch.cli.up import DEMO_EMAIL, DEMO_LOGIN
-from ppcfetch.database import migrate
-from ppcfetch.database.engine import Engine, translated
-from ppcfetch.embedded import running
 from ppcfetch.errors import ConfigurationError, NotAllowedNow
+from ppcfetch.infrastructure.audit import Action
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.database.engine import Engine, translated
+from ppcfetch.infrastructure.embedded import running
 from ppcfetch.settings import PREFIX, Settings, settings_in_environment
-from ppcfetch.settings_text import data_folder
+from ppcfetch.settings.parsing import data_folder
 from ppcfetch.wiring.addresses import find_source
 from ppcfetch.wiring.connections import open_engine
 from ppcfetch.wiring.local_stack import running_database

@@ -17,14 +17,14 @@ from ppcfetch.archive.sources.source import Account
 from ppcfetch.cli.mail import send_test_mail
 from ppcfetch.cli.setup.settings_file import line_for
 from ppcfetch.cli.terminal import printable
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveUnavailable,
     ConfigurationError,
     PpcFetchError,
 )
-from ppcfetch.mail import PORTS, MailServer
+from ppcfetch.infrastructure.mail import PORTS, MailServer
 from ppcfetch.settings import Settings, settings_from
 from ppcfetch.wiring.addresses import find_source
 from ppcfetch.wiring.connections import open_client

@@ -8,11 +8,11 @@ import re
 from collections.abc import Mapping
 from pathlib import Path
 
-from ppcfetch.embedded import folder as files
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.server_settings import with_lines
+from ppcfetch.infrastructure.embedded import folder as files
 from ppcfetch.settings import PREFIX, server_file
-from ppcfetch.settings_text import entries_of, read_lines
+from ppcfetch.settings.parsing import entries_of, read_lines
+from ppcfetch.settings.server_settings import with_lines
 
 
 class SettingsFile:

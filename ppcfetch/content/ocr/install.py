@@ -17,7 +17,7 @@ from pathlib import Path
 import structlog
 
 from ppcfetch.content.model import ADDED, TESSERACT, installed_engines
-from ppcfetch.embedded.process import start_child
+from ppcfetch.infrastructure.embedded.process import start_child
 
 RETRY_SECONDS = 300
 COPY = "installed.lock"

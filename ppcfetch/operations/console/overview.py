@@ -10,8 +10,9 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.archive.pace import Lane, Pace, Plan, read_pace, read_plan
 from ppcfetch.archive.postgres.request_count import database_time, requests_today
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import StreamUnavailable
+from ppcfetch.fetching.permits.forecast import Upcoming, read_upcoming
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.operations.alarms import Alarm, Alarms
 from ppcfetch.operations.console.activity import Activity, LastHour
 from ppcfetch.operations.console.egresses import EgressPace, read_egresses
@@ -19,7 +20,6 @@ from ppcfetch.operations.doctor import Condition, condition_of
 from ppcfetch.operations.status import MAX_COUNTED, PoolState, pool_states
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.verification import Verification, last_verification
-from ppcfetch.permits.forecast import Upcoming, read_upcoming
 
 MAX_READ = 500
 """How many rows of dead jobs, and of each pool's line, are read."""

@@ -9,8 +9,8 @@ from typing import Literal
 from sqlalchemy import Engine, text
 
 from ppcfetch.archive.postgres.request_count import database_time
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import StreamUnavailable
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.operations.jobs import VIEW_COLUMNS, JobView, view_of
 from ppcfetch.operations.recoveries import Recovery, read_recent_recoveries
 from ppcfetch.operations.stream_inspector import RedisInspector

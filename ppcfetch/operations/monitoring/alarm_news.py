@@ -10,10 +10,10 @@ from urllib.parse import urlsplit
 import structlog
 
 from ppcfetch.errors import MessageNotSent, MessageRefused
-from ppcfetch.mail import Mail, MailServer, send
-from ppcfetch.messages.chat import ChatMessage, service_of, write_body
-from ppcfetch.messages.webhook import send_json
+from ppcfetch.infrastructure.mail import Mail, MailServer, send
 from ppcfetch.pool import Pool
+from ppcfetch.reporting.messages.chat import ChatMessage, service_of, write_body
+from ppcfetch.reporting.messages.webhook import send_json
 
 Post = Callable[[Mapping[str, object]], bool]
 """Sends news of an alarm; returns whether it was received."""

@@ -23,10 +23,10 @@ from prometheus_client.registry import Collector
 from redis import Redis
 from sqlalchemy import Engine
 
-from ppcfetch.counts import BUCKETS
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import PpcFetchError
-from ppcfetch.following.lateness import count_stopped
+from ppcfetch.infrastructure.counts import BUCKETS
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms import Alarms
 from ppcfetch.operations.monitoring.shared_counts import read_counts
 from ppcfetch.operations.recoveries import count_recoveries
@@ -34,7 +34,7 @@ from ppcfetch.operations.servers import DatabaseFacts, refused_write
 from ppcfetch.operations.status import PoolState, pool_states
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.pool import Pool
-from ppcfetch.redis.keys import Keys
+from ppcfetch.tracking.watches.lateness import count_stopped
 
 CONTENT_TYPE = CONTENT_TYPE_PLAIN_0_0_4
 NOTHING = timedelta(0)

@@ -11,11 +11,11 @@ from functools import partial
 
 from redis import Redis
 
-from ppcfetch import counts
 from ppcfetch.errors import StreamUnavailable
+from ppcfetch.infrastructure import counts
+from ppcfetch.infrastructure.redis.connections import translated
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.monitoring.background import repeating
-from ppcfetch.redis.connections import translated
-from ppcfetch.redis.keys import Keys
 
 EVERY = timedelta(seconds=5)
 

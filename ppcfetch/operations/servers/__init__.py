@@ -5,8 +5,8 @@ Facts are read first and judged afterwards, so that each judgement can be tested
 
 from collections.abc import Callable
 
-from ppcfetch.database.connection import has_no_slot
 from ppcfetch.errors import PpcFetchError, Unavailable
+from ppcfetch.infrastructure.database.connection import has_no_slot
 from ppcfetch.operations.servers.finding import (
     MAX_OFFSET,
     MAX_OFFSET_TO_WORK_WITH,

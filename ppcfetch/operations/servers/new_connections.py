@@ -4,9 +4,9 @@ import time
 from collections.abc import Callable
 from math import inf
 
-from ppcfetch.database.connection import has_no_slot
-from ppcfetch.database.engine import maintenance_engine, translated
 from ppcfetch.errors import DatabaseUnavailable
+from ppcfetch.infrastructure.database.connection import has_no_slot
+from ppcfetch.infrastructure.database.engine import maintenance_engine, translated
 
 _TRUSTED_SECONDS = 20.0
 

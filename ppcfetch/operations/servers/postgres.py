@@ -6,12 +6,12 @@ from datetime import UTC, datetime, timedelta
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.database import migrate
-from ppcfetch.database.engine import forgotten_settings, translated
 from ppcfetch.errors import (
     DatabaseUnavailable,
     DatabaseUnfit,
 )
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.database.engine import forgotten_settings, translated
 from ppcfetch.operations.servers.finding import Finding, bad, good, judge_clock, warn
 
 _DATABASE = text("""

@@ -20,12 +20,12 @@ from ppcfetch.errors import (
     ConfigurationError,
     StreamUnavailable,
 )
+from ppcfetch.infrastructure.redis.connections import command
+from ppcfetch.infrastructure.redis.connections import translated as translated_redis
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.servers.finding import Finding, bad, good, judge_clock, warn
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
-from ppcfetch.redis.connections import command
-from ppcfetch.redis.connections import translated as translated_redis
-from ppcfetch.redis.keys import Keys
 
 OLDEST_REDIS = (6, 2)
 MAX_MEMORY_USED = 0.9

@@ -7,7 +7,7 @@ the same requester, but never less than the turn that is being served. So reques
 thousand jobs of one person never delay the single job of another, and admission reads only the jobs
 that it admits, however many wait.
 
-This shares out threads. A job that waits for the rate limit is admitted by `ppcfetch.permits`.
+This shares out threads. A job that waits for the rate limit is admitted by `fetching.permits`.
 
 Admission takes and releases its lock in one round trip, so a frozen client cannot hold it.
 """
@@ -18,8 +18,8 @@ from psycopg import ClientCursor
 from psycopg.rows import namedtuple_row
 from sqlalchemy import Engine
 
-from ppcfetch.database.driver import ask, lent
-from ppcfetch.database.engine import translated
+from ppcfetch.infrastructure.database.driver import ask, lent
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.after_commit import or_at_the_next_sweep
 

@@ -3,9 +3,9 @@
 from sqlalchemy import Engine, text
 from sqlalchemy.exc import IntegrityError
 
-from ppcfetch.audit import OperatorAction, job_target, note
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import NotFound
+from ppcfetch.infrastructure.audit import OperatorAction, job_target, note
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.ports import RetryResult
 from ppcfetch.queue.postgres.admission import admit_committed

@@ -12,9 +12,9 @@ from typing import Any
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.database.driver import Raw, array, ask, driver, lent
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import WaitReason
+from ppcfetch.infrastructure.database.driver import Raw, array, ask, driver, lent
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job, JobState
 from ppcfetch.queue.lease import Holder, Lease, LeaseRefusal, Limits, RefusalReason

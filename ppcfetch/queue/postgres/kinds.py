@@ -11,10 +11,10 @@ from typing import Any, Protocol
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.clock import Clock
-from ppcfetch.database.driver import ask, driver
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import LeaseLost
+from ppcfetch.infrastructure.clock import Clock
+from ppcfetch.infrastructure.database.driver import ask, driver
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.worker_ports import Run, until_answered

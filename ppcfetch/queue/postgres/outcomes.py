@@ -5,8 +5,8 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import Any, NamedTuple
 
-from ppcfetch.database.driver import Raw, array, ask
 from ppcfetch.errors import WaitReason
+from ppcfetch.infrastructure.database.driver import Raw, array, ask
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Lease

@@ -2,8 +2,8 @@
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.audit import OperatorAction, note, pool_target
-from ppcfetch.database.engine import translated
+from ppcfetch.infrastructure.audit import OperatorAction, note, pool_target
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 

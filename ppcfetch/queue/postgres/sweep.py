@@ -5,8 +5,8 @@ from datetime import timedelta
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.database.engine import translated
 from ppcfetch.errors import ConfigurationError
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Holder, Limits
 from ppcfetch.queue.postgres.admission import WINDOW, admit

@@ -20,11 +20,11 @@ from redis import Redis
 from redis.exceptions import ResponseError
 
 from ppcfetch.errors import NameLost
+from ppcfetch.infrastructure.redis.connections import command, translated
+from ppcfetch.infrastructure.redis.keys import GROUP, Keys
+from ppcfetch.infrastructure.redis.scripts import STREAM, Argument, Scripts
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Holder
-from ppcfetch.redis.connections import command, translated
-from ppcfetch.redis.keys import GROUP, Keys
-from ppcfetch.redis.scripts import STREAM, Argument, Scripts
 
 ABSENT = ("NOGROUP", "no such key")
 

@@ -7,9 +7,9 @@ from typing import Any
 
 from redis import Redis
 
+from ppcfetch.infrastructure.redis.connections import command, translated
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
-from ppcfetch.redis.connections import command, translated
-from ppcfetch.redis.keys import Keys
 
 LETTERS_A_STEP = 500
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)

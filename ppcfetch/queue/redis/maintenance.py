@@ -6,11 +6,11 @@ from datetime import timedelta
 from redis import Redis
 
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.infrastructure.redis.connections import translated
+from ppcfetch.infrastructure.redis.keys import Keys
+from ppcfetch.infrastructure.redis.scripts import STREAM, Argument, Scripts
 from ppcfetch.pool import Pool
 from ppcfetch.queue.redis.consumers import consumers_of, ensure_group
-from ppcfetch.redis.connections import translated
-from ppcfetch.redis.keys import Keys
-from ppcfetch.redis.scripts import STREAM, Argument, Scripts
 
 ORPHANS_A_STEP = 200
 STEPS_A_CALL = 50

@@ -9,12 +9,12 @@ from typing import Any
 from redis import Redis
 from redis.exceptions import ResponseError
 
+from ppcfetch.infrastructure.redis.connections import Connections, command, translated
+from ppcfetch.infrastructure.redis.keys import GROUP, Keys
+from ppcfetch.infrastructure.redis.scripts import STREAM, Argument, Scripts
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Delivery, PendingDelivery, Token
 from ppcfetch.queue.redis.consumers import ensure_group
-from ppcfetch.redis.connections import Connections, command, translated
-from ppcfetch.redis.keys import GROUP, Keys
-from ppcfetch.redis.scripts import STREAM, Argument, Scripts
 
 FIELD = b"d"
 VERSION = 1

@@ -14,8 +14,8 @@ from lxml import html
 from fixtures.emulator.market.play import play
 from fixtures.emulator.market.script import LAST_DAY
 from ppcfetch.content.transcribe import transcribe_next
-from ppcfetch.database.engine import make_engine
 from ppcfetch.errors import Retryable
+from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.pool import Pool
 from ppcfetch.queue.outcome import decide
 from ppcfetch.queue.ports import LeaseRequest

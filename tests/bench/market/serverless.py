@@ -12,14 +12,14 @@ from typing import NamedTuple
 
 from fixtures.emulator.market.play import play
 from fixtures.emulator.market.script import LAST_DAY
-from ppcfetch.events.checks import PAST, UNSHOWN
-from ppcfetch.events.ranking import group
-from ppcfetch.phrases.findings import Findings
-from ppcfetch.phrases.history import History, Version
-from ppcfetch.phrases.judging import Judge, quote_offers
-from ppcfetch.phrases.moves import MANY, weigh_move
-from ppcfetch.phrases.phrasebook import Phrasebook
-from ppcfetch.phrases.splitting import split_ad
+from ppcfetch.tracking.events.checks import PAST, UNSHOWN
+from ppcfetch.tracking.events.ranking import group
+from ppcfetch.tracking.phrases.findings import Findings
+from ppcfetch.tracking.phrases.history import History, Version
+from ppcfetch.tracking.phrases.judging import Judge, quote_offers
+from ppcfetch.tracking.phrases.moves import MANY, weigh_move
+from ppcfetch.tracking.phrases.phrasebook import Phrasebook
+from ppcfetch.tracking.phrases.splitting import split_ad
 from tests.bench.market.pictures import ON_A_SLOW_DAY, read_wording
 from tests.bench.market.rows import row_of_move
 from tests.bench.market.score import score_rows

@@ -14,11 +14,11 @@ import psycopg
 from sqlalchemy import create_engine
 
 from ppcfetch.accounts.passwords import Passwords
-from ppcfetch.database.migrate import upgrade
-from ppcfetch.events.activity import count_queued
-from ppcfetch.events.past import fill_past
-from ppcfetch.events.wording_queue import judge_wordings
-from ppcfetch.following.summary import store_missing
+from ppcfetch.infrastructure.database.migrate import upgrade
+from ppcfetch.tracking.events.activity import count_queued
+from ppcfetch.tracking.events.past import fill_past
+from ppcfetch.tracking.events.wording_queue import judge_wordings
+from ppcfetch.tracking.lists.summary import store_missing
 from tests.bench.huge import COUNTERS
 from tests.bench.used_site.market import DOMAINS, MARKET, invent_markets, reseller_of
 from tests.bench.used_site.wordings import BRANDS

@@ -6,11 +6,11 @@ from itertools import count
 
 from ppcfetch.activity.store import read_activity
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.events.activity import count_queued
-from ppcfetch.events.kinds import ACTS
-from ppcfetch.events.ranking import merge
-from ppcfetch.events.selection import Span, read_events, with_details
-from ppcfetch.events.words import describe
+from ppcfetch.tracking.events.activity import count_queued
+from ppcfetch.tracking.events.descriptions import describe
+from ppcfetch.tracking.events.kinds import ACTS
+from ppcfetch.tracking.events.ranking import merge
+from ppcfetch.tracking.events.selection import Span, read_events, with_details
 from tests.contract.events.events_rig import SHOES, Shop
 
 

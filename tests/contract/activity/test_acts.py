@@ -3,7 +3,7 @@
 import pytest
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.events.kinds import ACTS, Kind
+from ppcfetch.tracking.events.kinds import ACTS, Kind
 from tests.contract.activity.rival import days
 
 VIDEO = AdFormat.VIDEO

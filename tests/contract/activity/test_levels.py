@@ -9,7 +9,7 @@ from ppcfetch.activity.counting import count_by_day
 from ppcfetch.activity.levels import Change
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.content.summary import finish_queued, finish_walk
-from ppcfetch.events.activity import count_if_awaited
+from ppcfetch.tracking.events.activity import count_if_awaited
 from tests.contract.activity.rival import days
 from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import rows

@@ -7,15 +7,15 @@ from uuid import uuid4
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.archive.rate_limit.billed import update_quota
 from ppcfetch.content.request import catch_up
-from ppcfetch.database.engine import make_engine
-from ppcfetch.embedded.running import Addresses
 from ppcfetch.errors import PpcFetchError
+from ppcfetch.infrastructure.database.engine import make_engine
+from ppcfetch.infrastructure.embedded.running import Addresses
+from ppcfetch.infrastructure.redis.connections import connect
+from ppcfetch.infrastructure.redis.keys import PICTURES, SCRIPTS, Keys
 from ppcfetch.pool import Pool
 from ppcfetch.queue.outcome import decide
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.jobs import PostgresJobs
-from ppcfetch.redis.connections import connect
-from ppcfetch.redis.keys import PICTURES, SCRIPTS, Keys
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.connections import open_client
 from ppcfetch.wiring.kinds import KINDS

@@ -7,9 +7,9 @@ from redis.commands.core import Script
 from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.archive.ports import RateLimiter
 from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
+from ppcfetch.infrastructure.redis.connections import connect
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
-from ppcfetch.redis.connections import connect
-from ppcfetch.redis.keys import Keys
 from tests.support.fakes.rate_limit import FakeRateLimiter
 from tests.support.stage import StageClock
 

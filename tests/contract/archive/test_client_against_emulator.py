@@ -16,7 +16,7 @@ from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.content import AdContent
 from ppcfetch.archive.egress import DIRECT
 from ppcfetch.archive.preview.client import PreviewClient
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveRejected,

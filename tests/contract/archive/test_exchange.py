@@ -8,7 +8,7 @@ import pytest
 
 from ppcfetch.archive.ad import Query
 from ppcfetch.archive.client import ArchiveClient
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveBlocked, ArchiveChanged, ArchiveThrottled, ArchiveUnavailable
 from tests.support.archives.answers import answer, row
 from tests.support.archives.answers import written as wire

@@ -13,7 +13,7 @@ from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.suggestions import LIMIT, SuggestedAdvertiser, Suggestions
 from ppcfetch.archive.wire.names import read_advertiser, read_suggestions
 from ppcfetch.archive.wire.page import request_body
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveThrottled,

@@ -8,10 +8,10 @@ import pytest
 from ppcfetch.archive.postgres.origin import AdKind, read_origin
 from ppcfetch.archive.sources import EMULATOR, GOOGLE, SERPAPI
 from ppcfetch.archive.verify import Check
-from ppcfetch.database.backup import restore
+from ppcfetch.fetching.refresh.postgres.hold import GuardedPauses
+from ppcfetch.infrastructure.database.backup import restore
 from ppcfetch.operations.verification import last_verification, store_verification
 from ppcfetch.pool import Pool
-from ppcfetch.refresh.postgres.hold import GuardedPauses
 from ppcfetch.wiring.origin import start_with
 from tests.contract.database_rig import RealRig
 from tests.support.source import ROOT

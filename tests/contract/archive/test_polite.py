@@ -11,8 +11,8 @@ from fixtures.emulator.calls import KINDS, PICTURES, QUESTIONS, SCRIPTS, SEARCHE
 from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.archive.pace import Lane, Pace
 from ppcfetch.errors import ArchiveBlocked, ArchiveThrottled, ArchiveUnavailable, ProxyFailed
+from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.pool import Pool
-from ppcfetch.refresh.fetch import FetchReason
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
 from ppcfetch.wiring.pacing import plan_of

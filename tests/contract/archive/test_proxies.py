@@ -14,21 +14,21 @@ from pathlib import Path
 import pytest
 
 from fixtures.emulator.server import EmulatorServer
-from ppcfetch import logs
 from ppcfetch.archive.ad import Query
 from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.egress import Permit, egress_names, parse_proxies
 from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
 from ppcfetch.archive.transport import Transport
-from ppcfetch.clock import SystemClock
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ProxyFailed
+from ppcfetch.fetching.refresh.fetch import WALK
+from ppcfetch.fetching.walk.fetch_page import ArchiveAccess, fetch_page
+from ppcfetch.infrastructure import logs
+from ppcfetch.infrastructure.clock import SystemClock
+from ppcfetch.infrastructure.redis.connections import Connections, connect
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
-from ppcfetch.redis.connections import Connections, connect
-from ppcfetch.redis.keys import Keys
-from ppcfetch.refresh.fetch import WALK
 from ppcfetch.settings import load_settings
-from ppcfetch.walk.fetch_page import ArchiveAccess, fetch_page
 from ppcfetch.wiring.worker import open_worker
 from tests.contract.cli.commands_rig import Commands
 from tests.support.archives.answers import NOW

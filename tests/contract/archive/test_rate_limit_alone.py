@@ -10,11 +10,11 @@ import pytest
 
 from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
-from ppcfetch.embedded.valkey import EmbeddedValkey
 from ppcfetch.errors import ArchiveThrottled, ArchiveUnavailable, DatabaseUnavailable
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.redis.connections import connect
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
-from ppcfetch.redis.connections import connect
-from ppcfetch.redis.keys import Keys
 from tests.contract.archive.rate_limit_rig import (
     NO_WAIT,
     PERMIT,

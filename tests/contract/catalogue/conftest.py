@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy import Engine
 
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.database.engine import make_engine
+from ppcfetch.infrastructure.database.engine import make_engine
 
 
 @pytest.fixture

@@ -13,9 +13,9 @@ from ppcfetch.catalogue.ads import FEW, list_ads
 from ppcfetch.catalogue.figures import Bounds
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.views import AdList, AdQuery, AdSort, Counts
-from ppcfetch.database.snapshot import snapshot
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
+from ppcfetch.infrastructure.database.snapshot import snapshot
 from tests.contract.pages_rig import NOON, ad, fetched
 
 DAY = timedelta(days=1)

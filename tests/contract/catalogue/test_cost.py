@@ -15,8 +15,8 @@ from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.catalogue.search.results import look_up_words, suggest
 from ppcfetch.catalogue.views import AdQuery, AdSort, DomainQuery
-from ppcfetch.database.engine import make_engine
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.engine import make_engine
 from tests.support.told import read_told
 
 HUGE = DomainName("huge.example")

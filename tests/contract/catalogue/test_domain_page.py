@@ -13,11 +13,11 @@ from ppcfetch.archive.ad import Ad, AdFormat, TotalRange
 from ppcfetch.catalogue.figures import AsOf, Figures, Shown
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.views import DomainQuery, DomainSummary, Facet
-from ppcfetch.database.engine import make_engine
 from ppcfetch.days import PACIFIC, archive_day
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
-from ppcfetch.refresh.fetch import FetchState
+from ppcfetch.fetching.refresh.fetch import FetchState
+from ppcfetch.infrastructure.database.engine import make_engine
 from tests.contract.pages_rig import NOON, ad, fetched, lease_of, page, row, walk
 
 DAY = timedelta(days=1)

@@ -12,7 +12,7 @@ from sqlalchemy import Engine, text
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.export import COLUMNS, FileFormat, Selection, export_ads
 from ppcfetch.catalogue.figures import Bounds
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable
 from tests.contract.pages_rig import NOON, ad, fetched
 

@@ -9,10 +9,10 @@ from sqlalchemy import Engine, event, text
 from ppcfetch.catalogue.overview import read_rows
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.content.summary import finish_walk
-from ppcfetch.domain_name import DomainName
-from ppcfetch.following.rows import ListedDomain, Standing, read_list_rows
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
+from ppcfetch.tracking.lists.rows import ListedDomain, Standing, read_list_rows
 from ppcfetch.verdicts import Verdict
-from ppcfetch.walk.postgres.page_write import PostgresPages
 from tests.contract.database_rig import stop_at_ceiling
 from tests.contract.pages_rig import NOON, ad, lease_of, page, rows, write
 

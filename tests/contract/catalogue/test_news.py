@@ -12,12 +12,12 @@ from sqlalchemy import Engine, text
 from ppcfetch.archive.ad import Ad
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.days import PACIFIC
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.ranking import group, merge
-from ppcfetch.events.selection import Span, read_events
-from ppcfetch.folding import wording_key
-from ppcfetch.following.news import DomainStatus
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.queue.job import JobState
+from ppcfetch.text.folding import wording_key
+from ppcfetch.tracking.events.ranking import group, merge
+from ppcfetch.tracking.events.selection import Span, read_events
+from ppcfetch.tracking.watches.news import DomainStatus
 from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
 from tests.support.told import Told, read_told
 from tests.support.wordings import judge_now

@@ -7,11 +7,11 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from sqlalchemy import create_engine, text
 
-from ppcfetch.brands.matching import parse_words, says
 from ppcfetch.catalogue.search.ads import find_ads
 from ppcfetch.catalogue.search.query import SearchWords
-from ppcfetch.comparing.index import vector_of
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.text.comparing.index import vector_of
+from ppcfetch.tracking.brands.matching import parse_words, says
 from tests.contract.pages_rig import ad, fetched
 
 SAME = {

@@ -8,13 +8,13 @@ from typing import Any
 from click.testing import CliRunner, Result
 
 from ppcfetch.cli import entry
+from ppcfetch.infrastructure.redis.connections import Connections, connect
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Holder
 from ppcfetch.queue.redis.consumers import take_name
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.stream import RedisDeliveries, RedisPublisher
-from ppcfetch.redis.connections import Connections, connect
-from ppcfetch.redis.keys import Keys
 from tests.contract.database_rig import LEASE, RealRig
 
 SECRET = "only-for-tests-" + "x" * 32

@@ -3,8 +3,8 @@
 import pytest
 
 from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
-from ppcfetch.redis.keys import Keys
 from tests.contract.cli.commands_rig import Commands
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.pool import Pool
 from tests.contract.cli.commands_rig import Commands
 

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.pool import Pool
 from tests.contract.cli.commands_rig import Commands
 from tests.support.workbooks import xlsx

@@ -11,9 +11,9 @@ from redis.exceptions import MovedError
 from sqlalchemy import make_url
 
 from ppcfetch.errors import StreamUnavailable
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.servers import findings_of_redis, redis_facts, require_writes
 from ppcfetch.pool import Pool
-from ppcfetch.redis.keys import Keys
 from tests.contract.cli.commands_rig import Commands
 from tests.support.servers.embedded import Databases, libpq
 

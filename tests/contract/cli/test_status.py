@@ -3,14 +3,14 @@
 from datetime import timedelta
 from typing import Any
 
-from ppcfetch import counts
-from ppcfetch.audit import Action, OperatorAction
+from ppcfetch.infrastructure import counts
+from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.monitoring.shared_counts import share_counts
 from ppcfetch.operations.shared_settings import note_settings
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Holder
 from ppcfetch.queue.outcome import Dead, Rest
-from ppcfetch.redis.keys import Keys
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.worker import open_worker
 from tests.contract.cli.commands_rig import NOWHERE, Commands

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from ppcfetch.database import migrate
+from ppcfetch.infrastructure.database import migrate
 from ppcfetch.operations.alarms import Alarms, causes
 from ppcfetch.operations.idleness import quiet_alarms
 from ppcfetch.wiring.terminal_alarms import TerminalAlarms

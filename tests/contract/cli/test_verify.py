@@ -11,8 +11,8 @@ import pytest
 from fixtures.emulator.server import EmulatorServer
 from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.archive.pace import Lane
-from ppcfetch.clock import SystemClock
 from ppcfetch.errors import NotYet
+from ppcfetch.infrastructure.clock import SystemClock
 from ppcfetch.pool import Pool
 from ppcfetch.queue.outcome import Dead
 from ppcfetch.settings import Settings

@@ -20,14 +20,14 @@ from ppcfetch.content.request import (
     queue_content,
     queue_previews,
 )
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.postgres.ends import KINDS
+from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.jobs import PostgresJobs
 from ppcfetch.queue.postgres.kinds import Steps
-from ppcfetch.refresh.postgres.ends import KINDS
-from ppcfetch.walk.postgres.page_write import PostgresPages
 from tests.contract.database_rig import ANNA, RealRig
 from tests.support.archives.emulated import LoneRun
 from tests.support.builders import an_ad

@@ -18,11 +18,11 @@ from ppcfetch.catalogue.views import DomainQuery
 from ppcfetch.content.countries import Placements, add_placements
 from ppcfetch.content.previews import STEP
 from ppcfetch.content.transcribe import transcribe_next
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotYet, PreviewGone
-from ppcfetch.evidence.gaps import read_gaps
 from ppcfetch.pool import Pool
 from ppcfetch.queue.ports import LeaseRequest
+from ppcfetch.reporting.evidence.gaps import read_gaps
 from tests.contract.at_once import waiting_behind
 from tests.contract.content.content_rig import DOMAIN, Content, image, script, text_ad
 from tests.contract.content.test_previews import asked

@@ -12,9 +12,9 @@ from ppcfetch.archive.details import AdDetails, Exposure
 from ppcfetch.content.countries import read_countries
 from ppcfetch.content.details import read_details
 from ppcfetch.content.request import COUNTRIES, queue_countries
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveBlocked, ArchiveRejected, NotYet
-from ppcfetch.walk.fetch_page import ArchiveAccess
+from ppcfetch.fetching.walk.fetch_page import ArchiveAccess
 from tests.contract.content.content_rig import DOMAIN, Content, text_ad
 from tests.support.archives.emulated import LoneRun
 from tests.support.stage import StageClock, StageRateLimiter

@@ -19,7 +19,7 @@ from ppcfetch.content.model import RAPID, TESSERACT, installed_engines
 from ppcfetch.content.picture_cache import PictureCache
 from ppcfetch.content.screenshots import PictureReader
 from ppcfetch.content.transcribe import transcribe_next
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from tests.contract.content.content_rig import Content, picture
 from tests.support.archives.emulated import NOW, SEED, TODAY, InProcess
 from tests.support.programs import require

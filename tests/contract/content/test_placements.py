@@ -11,10 +11,10 @@ from ppcfetch.content.countries import read_countries
 from ppcfetch.content.details import read_details, read_many_details
 from ppcfetch.content.placements import most_pages
 from ppcfetch.content.request import COUNTRIES, JOBS_AT_ONCE, queue_countries
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveRejected, ArchiveUnreadable, NotAllowedNow
-from ppcfetch.refresh.postgres.budget import BudgetUsed, pages_read
-from ppcfetch.walk.fetch_page import ArchiveAccess
+from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed, pages_read
+from ppcfetch.fetching.walk.fetch_page import ArchiveAccess
 from tests.contract.content.content_rig import DOMAIN, text_ad
 from tests.support.stage import StageClock, StageRateLimiter
 

@@ -8,7 +8,7 @@ import pytest
 from ppcfetch.archive.ad import Advertiser
 from ppcfetch.content.profile import read_profile
 from ppcfetch.content.request import PROFILE
-from ppcfetch.walk.fetch_page import ArchiveAccess
+from ppcfetch.fetching.walk.fetch_page import ArchiveAccess
 from tests.contract.content.content_rig import Content, text_ad
 from tests.support.stage import StageClock, StageRateLimiter
 

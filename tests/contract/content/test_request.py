@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.content.request import JOBS_AT_ONCE, queue_previews
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.pool import Pool
 from ppcfetch.queue.outcome import Rest

@@ -11,7 +11,7 @@ from ppcfetch.archive.content import AdContent, Words
 from ppcfetch.content import transcribe
 from ppcfetch.content.transcribe import transcribe_all, transcribe_next
 from ppcfetch.content.transcript import corrected
-from ppcfetch.database.engine import make_engine
+from ppcfetch.infrastructure.database.engine import make_engine
 from tests.contract.content.content_rig import Content, image, picture, text_ad
 from tests.contract.content.test_previews import asked
 from tests.support.waiting import wait_until

@@ -11,9 +11,9 @@ import pytest
 from click.testing import CliRunner
 
 from ppcfetch.cli import entry
-from ppcfetch.database import migrate
-from ppcfetch.database.backup import back_up, restore
 from ppcfetch.errors import ConfigurationError, PpcFetchError
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.database.backup import back_up, restore
 from tests.contract.database.test_migrations import ROWS_OF_THE_FIRST_REVISION, epoch
 from tests.support.schema import FILE, dump
 from tests.support.servers.embedded import libpq

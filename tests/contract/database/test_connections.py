@@ -8,18 +8,18 @@ from threading import Event
 import pytest
 from sqlalchemy import text
 
-from ppcfetch.database.connection import longest_wait
-from ppcfetch.database.driver import driver, lent, patient
-from ppcfetch.database.engine import (
+from ppcfetch.errors import ConfigurationError, DatabaseUnavailable
+from ppcfetch.infrastructure.database.connection import longest_wait
+from ppcfetch.infrastructure.database.driver import driver, lent, patient
+from ppcfetch.infrastructure.database.engine import (
     address_of,
     forgotten_settings,
     maintenance_engine,
     make_engine,
     translated,
 )
-from ppcfetch.database.notifications import wait_for_notification
-from ppcfetch.database.snapshot import snapshot
-from ppcfetch.errors import ConfigurationError, DatabaseUnavailable
+from ppcfetch.infrastructure.database.notifications import wait_for_notification
+from ppcfetch.infrastructure.database.snapshot import snapshot
 from ppcfetch.operations.servers import database_facts, findings_of_database
 from ppcfetch.operations.servers.new_connections import ConnectionProbe
 from ppcfetch.wiring.connections import open_engine

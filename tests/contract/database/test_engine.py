@@ -8,14 +8,14 @@ import psycopg
 import pytest
 from sqlalchemy import Engine, exc, text
 
-from ppcfetch.database.driver import lent
-from ppcfetch.database.engine import forgotten_settings, make_engine, translated
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ConfigurationError, DatabaseFull, DatabaseUnavailable
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
+from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.infrastructure.database.driver import lent
+from ppcfetch.infrastructure.database.engine import forgotten_settings, make_engine, translated
 from ppcfetch.queue.job import JobState
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.postgres.fetches import PostgresFetches
-from ppcfetch.refresh.request import Request
 from tests.contract.database_rig import RealRig
 from tests.support.servers.link import engine_over_link
 from tests.support.waiting import wait_until

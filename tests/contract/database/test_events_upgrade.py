@@ -3,7 +3,7 @@
 import pytest
 from sqlalchemy import create_engine
 
-from ppcfetch.database import migrate
+from ppcfetch.infrastructure.database import migrate
 from tests.contract.events.events_rig import Shop
 from tests.contract.pages_rig import row, rows
 

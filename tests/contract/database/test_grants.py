@@ -3,9 +3,9 @@
 import psycopg
 import pytest
 
-from ppcfetch.database import migrate
-from ppcfetch.database.grants import RIGHTS, Part, grant
 from ppcfetch.errors import ConfigurationError
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.database.grants import RIGHTS, Part, grant
 from tests.support.logins import as_login
 from tests.support.servers.embedded import libpq
 

@@ -5,10 +5,10 @@ from datetime import timedelta
 import pytest
 from sqlalchemy import create_engine, text
 
-from ppcfetch.database import migrate
-from ppcfetch.domain_name import DomainName
-from ppcfetch.following.news import read_now
-from ppcfetch.messages.due import queue_due
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.reporting.messages.due import queue_due
+from ppcfetch.tracking.watches.news import read_now
 from tests.support.told import read_told
 from tests.support.wordings import judge_now
 

@@ -11,9 +11,9 @@ from click.testing import CliRunner
 from sqlalchemy import exc, make_url, text
 
 from ppcfetch.cli import entry
-from ppcfetch.database import migrate
-from ppcfetch.database.engine import make_engine, translated
 from ppcfetch.errors import DatabaseUnavailable
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.database.engine import make_engine, translated
 from ppcfetch.operations.servers import database_facts
 from tests.contract.database_rig import RealRig
 from tests.support.schema import FILE, dump

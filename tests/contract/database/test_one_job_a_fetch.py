@@ -8,11 +8,11 @@ import psycopg
 import pytest
 
 from ppcfetch.archive.ad import ArchivePage
-from ppcfetch.database import migrate
 from ppcfetch.errors import LeaseLost
+from ppcfetch.fetching.refresh.fetch import FetchState
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.infrastructure.database import migrate
 from ppcfetch.queue.job import JobState
-from ppcfetch.refresh.fetch import FetchState
-from ppcfetch.walk.checkpoint import Checkpoint
 from tests.contract.database_rig import RealRig, an_ad
 from tests.support.servers.embedded import libpq
 

@@ -7,8 +7,8 @@ from datetime import UTC, date, datetime, timedelta
 
 import psycopg
 
-from ppcfetch.database import migrate
 from ppcfetch.days import archive_day, archive_day_sql, end_of, start_of, start_of_sql
+from ppcfetch.infrastructure.database import migrate
 from ppcfetch.words import shown_day
 from tests.support.servers.embedded import libpq
 

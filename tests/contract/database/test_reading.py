@@ -3,9 +3,9 @@
 import pytest
 from sqlalchemy import exc, text
 
-from ppcfetch.database.engine import make_engine
-from ppcfetch.database.reading import planned_once
-from ppcfetch.database.snapshot import snapshot
+from ppcfetch.infrastructure.database.engine import make_engine
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.snapshot import snapshot
 
 QUERY = "SELECT count(*) FROM ads WHERE domain = :domain"
 PREPARED = text("SELECT generic_plans, custom_plans FROM pg_prepared_statements")

@@ -4,8 +4,8 @@ from sqlalchemy import create_engine, text
 
 from ppcfetch.catalogue.search.ads import find_ads
 from ppcfetch.catalogue.search.query import SearchWords
-from ppcfetch.database import migrate
-from ppcfetch.following.summary import store_missing
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.tracking.lists.summary import store_missing
 
 PERSIAN, ARABIC = "\u06a9\u06cc\u0627", "\u0643\u064a\u0627"
 STORED = f"""

@@ -4,10 +4,10 @@ from datetime import timedelta
 
 from sqlalchemy import create_engine, text
 
-from ppcfetch.brands.chore import update_alerts
 from ppcfetch.catalogue.search.ads import find_ads
 from ppcfetch.catalogue.search.query import SearchWords
-from ppcfetch.database import migrate
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.tracking.brands.chore import update_alerts
 
 STORED = """
 INSERT INTO users (id, email, password_hash) VALUES (1, 'ann@mail.example', '');

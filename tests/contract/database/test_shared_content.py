@@ -3,7 +3,7 @@
 import psycopg
 from psycopg.rows import dict_row
 
-from ppcfetch.database import migrate
+from ppcfetch.infrastructure.database import migrate
 from tests.support.servers.embedded import libpq
 
 READ_APART = """

@@ -2,7 +2,7 @@
 
 import psycopg
 
-from ppcfetch.database import migrate
+from ppcfetch.infrastructure.database import migrate
 from tests.support.servers.embedded import libpq
 
 EARLIER = """

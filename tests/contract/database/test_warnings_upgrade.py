@@ -2,9 +2,9 @@
 
 import pytest
 
-from ppcfetch.database import migrate
-from ppcfetch.messages.finding import prepare
-from ppcfetch.messages.subscriptions import read_subscription
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.reporting.messages.finding import prepare
+from ppcfetch.reporting.messages.subscriptions import read_subscription
 from tests.contract.database_rig import RealRig
 from tests.contract.pages_rig import ad, fetched
 from tests.support.stored_events import store_event

@@ -6,10 +6,10 @@ from types import SimpleNamespace
 
 import psycopg
 
-from ppcfetch.database import migrate
-from ppcfetch.following.schedule import schedule
-from ppcfetch.refresh.fetch import WalkScope
-from ppcfetch.refresh.postgres.spending import PAYER_LIMITS
+from ppcfetch.fetching.refresh.fetch import WalkScope
+from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.tracking.watches.schedule import schedule
 from tests.contract.database_rig import RealRig
 from tests.support.servers.embedded import libpq
 

@@ -5,7 +5,7 @@ from functools import cache
 
 import pytest
 
-from ppcfetch.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 
 
 @pytest.fixture(scope="session")

@@ -13,10 +13,10 @@ import psycopg
 from redis import Redis
 from redis.exceptions import AuthenticationError
 
-from ppcfetch.embedded.postgres import EmbeddedPostgres
-from ppcfetch.embedded.server import EmbeddedServer
-from ppcfetch.embedded.valkey import EmbeddedValkey
-from ppcfetch.embedded.wheels import postgres_wheel
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.server import EmbeddedServer
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.embedded.wheels import postgres_wheel
 from tests.support.servers.embedded import libpq, short_folder
 
 ROOT = Path(__file__).parents[3]
@@ -24,8 +24,8 @@ ROOT = Path(__file__).parents[3]
 _OWNER = """
 import sys
 from pathlib import Path
-from ppcfetch.embedded.postgres import EmbeddedPostgres
-from ppcfetch.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 kind = {"postgres": EmbeddedPostgres, "valkey": EmbeddedValkey}[sys.argv[1]]
 with kind(Path(sys.argv[2])) as server:
     print(server.pid, server.url, flush=True)

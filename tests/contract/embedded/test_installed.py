@@ -6,12 +6,12 @@ import psycopg
 import pytest
 from redis import Redis
 
-from ppcfetch.database import migrate
-from ppcfetch.embedded import wheels
-from ppcfetch.embedded.installed import Installed, postgres_servers, stream_servers
-from ppcfetch.embedded.postgres import EmbeddedPostgres
-from ppcfetch.embedded.running import program_of
-from ppcfetch.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.embedded import wheels
+from ppcfetch.infrastructure.embedded.installed import Installed, postgres_servers, stream_servers
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.running import program_of
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.support.servers.embedded import libpq, require, short_folder
 
 

@@ -10,8 +10,8 @@ from pathlib import Path
 import psutil
 import pytest
 
-from ppcfetch.embedded.postgres import EmbeddedPostgres
 from ppcfetch.errors import ConfigurationError
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from tests.contract.embedded.servers_rig import Postgres, playground, processes_in
 from tests.support.waiting import wait_until
 

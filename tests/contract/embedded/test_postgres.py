@@ -15,10 +15,10 @@ import psutil
 import psycopg
 import pytest
 
-from ppcfetch.embedded import wheels
-from ppcfetch.embedded.postgres import EmbeddedPostgres
-from ppcfetch.embedded.system_user import Account, reachable
 from ppcfetch.errors import ConfigurationError
+from ppcfetch.infrastructure.embedded import wheels
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.system_user import Account, reachable
 from tests.contract.embedded.servers_rig import Postgres, foreign_owner, playground, processes_in
 from tests.support.servers.embedded import libpq, require, short_folder
 from tests.support.waiting import wait_until

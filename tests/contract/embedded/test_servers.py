@@ -11,8 +11,8 @@ from typing import cast
 import psutil
 import pytest
 
-from ppcfetch.embedded.server import EmbeddedServer
 from ppcfetch.errors import ConfigurationError
+from ppcfetch.infrastructure.embedded.server import EmbeddedServer
 from tests.contract.embedded.servers_rig import (
     Kind,
     Postgres,

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from redis import Redis
 
-from ppcfetch.embedded.valkey import EmbeddedValkey
 from ppcfetch.errors import ConfigurationError
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.support.servers.embedded import short_folder
 
 

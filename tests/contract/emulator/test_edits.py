@@ -10,7 +10,7 @@ from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.egress import DIRECT
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.days import archive_day
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from tests.support.archives.emulated import running_emulator
 
 TENTS = {"domain": "tents.example", "advertiser": "Tents Ltd", "headline": "Tents From $80"}

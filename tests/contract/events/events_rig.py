@@ -5,9 +5,9 @@ from datetime import datetime, timedelta
 from sqlalchemy import text
 
 from ppcfetch.days import PACIFIC
-from ppcfetch.folding import wording_key
+from ppcfetch.fetching.refresh.postgres.ends import KINDS
 from ppcfetch.queue.postgres.kinds import cancel
-from ppcfetch.refresh.postgres.ends import KINDS
+from ppcfetch.text.folding import wording_key
 from tests.contract.pages_rig import ad, fetched, lease_of, page, rows, walk
 from tests.support.wordings import judge_now
 

@@ -4,11 +4,11 @@ from random import Random
 
 import pytest
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.biggest_moves import read_biggest_moves
-from ppcfetch.events.ranking import is_feed, is_minor, merge
-from ppcfetch.events.reach import reach_of
-from ppcfetch.events.selection import Span, read_events
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.tracking.events.biggest_moves import read_biggest_moves
+from ppcfetch.tracking.events.ranking import is_feed, is_minor, merge
+from ppcfetch.tracking.events.reach import reach_of
+from ppcfetch.tracking.events.selection import Span, read_events
 from tests.contract.events.events_rig import SHOES
 
 THINGS = "Tents Stoves Kayaks Lamps Boots Ropes Knives Flasks Gloves Hammocks Paddles Socks"

@@ -6,11 +6,11 @@ import pytest
 from sqlalchemy import text
 
 from ppcfetch.catalogue.figures import read_as_of, read_figures
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.kinds import SHOWN
-from ppcfetch.events.past import fill_past
-from ppcfetch.following.news import read_domain_statuses
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
+from ppcfetch.tracking.events.kinds import SHOWN
+from ppcfetch.tracking.events.past import fill_past
+from ppcfetch.tracking.watches.news import read_domain_statuses
 from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import fetched, row, rows
 

@@ -3,12 +3,12 @@
 import pytest
 from sqlalchemy import text
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.event import Event
-from ppcfetch.events.kinds import Kind
-from ppcfetch.events.move_store import read_findings
-from ppcfetch.events.stories import with_restored_prices
-from ppcfetch.phrases.moves import Move, MoveKind
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.tracking.events.event import Event
+from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.tracking.events.move_store import read_findings
+from ppcfetch.tracking.events.stories import with_restored_prices
+from ppcfetch.tracking.phrases.moves import Move, MoveKind
 
 PRICES = 2_000
 SHOP, NEIGHBOUR = "tents.example", "boots.example"

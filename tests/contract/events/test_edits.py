@@ -7,14 +7,14 @@ from functools import partial
 import pytest
 from sqlalchemy import create_engine
 
-from ppcfetch.database import migrate
-from ppcfetch.events.day_queue import work_through
-from ppcfetch.events.moves import write_moves
-from ppcfetch.events.ranking import merge
-from ppcfetch.events.rules_upgrade import queue_outdated
-from ppcfetch.events.selection import Span, read_events, with_details
-from ppcfetch.events.words import describe
-from ppcfetch.folding import wording_key
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.text.folding import wording_key
+from ppcfetch.tracking.events.day_queue import work_through
+from ppcfetch.tracking.events.descriptions import describe
+from ppcfetch.tracking.events.moves import write_moves
+from ppcfetch.tracking.events.ranking import merge
+from ppcfetch.tracking.events.rules_upgrade import queue_outdated
+from ppcfetch.tracking.events.selection import Span, read_events, with_details
 from tests.contract.events.events_rig import SHOES, Shop
 from tests.contract.pages_rig import rows
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from ppcfetch.events.rules_upgrade import queue_outdated
-from ppcfetch.phrases.moves import MoveKind
+from ppcfetch.tracking.events.rules_upgrade import queue_outdated
+from ppcfetch.tracking.phrases.moves import MoveKind
 from tests.contract.events.test_readings import major_moves
 from tests.contract.pages_rig import rows
 

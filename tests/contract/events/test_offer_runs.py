@@ -5,12 +5,12 @@ from random import Random
 
 import pytest
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.day_queue import take_step
-from ppcfetch.events.moves import write_moves
-from ppcfetch.reports.offer_selection import OfferSelection
-from ppcfetch.reports.offers import read_all_offers
-from ppcfetch.reports.period import Period
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.reports.offer_selection import OfferSelection
+from ppcfetch.reporting.reports.offers import read_all_offers
+from ppcfetch.reporting.reports.period import Period
+from ppcfetch.tracking.events.day_queue import take_step
+from ppcfetch.tracking.events.moves import write_moves
 from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import rows
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from ppcfetch.events.selection import Span, read_events, with_details
-from ppcfetch.phrases.moves import MoveKind
+from ppcfetch.tracking.events.selection import Span, read_events, with_details
+from ppcfetch.tracking.phrases.moves import MoveKind
 from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import rows
 

@@ -6,10 +6,10 @@ from functools import partial
 import pytest
 from sqlalchemy.exc import DBAPIError
 
-from ppcfetch.events.day_queue import work_through
-from ppcfetch.events.moves import write_moves
-from ppcfetch.events.rules_upgrade import queue_outdated
-from ppcfetch.events.wording_queue import BATCH, judge_wordings
+from ppcfetch.tracking.events.day_queue import work_through
+from ppcfetch.tracking.events.moves import write_moves
+from ppcfetch.tracking.events.rules_upgrade import queue_outdated
+from ppcfetch.tracking.events.wording_queue import BATCH, judge_wordings
 from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import fetched, rows
 

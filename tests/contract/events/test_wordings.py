@@ -4,10 +4,10 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.events.ranking import merge
-from ppcfetch.events.selection import Span, read_events
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
-from ppcfetch.phrases.moves import MoveKind
+from ppcfetch.tracking.events.ranking import merge
+from ppcfetch.tracking.events.selection import Span, read_events
+from ppcfetch.tracking.phrases.moves import MoveKind
 from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import rows
 

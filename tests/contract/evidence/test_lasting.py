@@ -6,13 +6,13 @@ import pytest
 
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.content import AdContent, Words
-from ppcfetch.brands.alerts import Alerts
 from ppcfetch.content.transcribe import transcribe_next
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound, PreviewGone, PreviewUnreadable
-from ppcfetch.evidence.kept import MAX_KEPT
 from ppcfetch.operations.alarms import causes
 from ppcfetch.operations.idleness import quiet_alarms
+from ppcfetch.reporting.evidence.kept import MAX_KEPT
+from ppcfetch.tracking.brands.alerts import Alerts
 from ppcfetch.verdicts import Verdict
 from tests.contract.content.content_rig import DOMAIN, image, picture, script, text_ad
 from tests.contract.database_rig import KEEPING, LEASE

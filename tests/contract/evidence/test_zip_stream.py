@@ -8,7 +8,7 @@ from zipfile import ZipFile
 
 import pytest
 
-from ppcfetch.evidence.zip_stream import ZipStream
+from ppcfetch.reporting.evidence.zip_stream import ZipStream
 from tests.support.programs import require
 
 

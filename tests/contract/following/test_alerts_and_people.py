@@ -6,17 +6,17 @@ import pytest
 from sqlalchemy import text
 
 from ppcfetch.accounts.users import EmailAddress
-from ppcfetch.audit import Action, OperatorAction
-from ppcfetch.brands.ads import COMPARISONS, match_queued
-from ppcfetch.brands.chore import update_alerts
-from ppcfetch.brands.suspects import update_suspects
-from ppcfetch.clock import SystemClock
 from ppcfetch.errors import MessageNotSent
-from ppcfetch.messages.delivery import Outlet, send_message
-from ppcfetch.messages.due import queue_due
+from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.clock import SystemClock
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.queue.outcome import decide
 from ppcfetch.queue.postgres.kinds import Steps
+from ppcfetch.reporting.messages.delivery import Outlet, send_message
+from ppcfetch.reporting.messages.due import queue_due
+from ppcfetch.tracking.brands.ads import COMPARISONS, match_queued
+from ppcfetch.tracking.brands.chore import update_alerts
+from ppcfetch.tracking.brands.suspects import update_suspects
 from ppcfetch.wiring.kinds import KINDS
 from tests.contract.following.test_brand_alerts import PAGE, Owner
 from tests.contract.following.year.installation import DAY

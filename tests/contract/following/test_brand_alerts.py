@@ -8,16 +8,16 @@ from lxml import html
 from sqlalchemy import text
 
 from ppcfetch.archive.ad import Advertiser, TotalRange
-from ppcfetch.audit import Action, OperatorAction
-from ppcfetch.brands.ads import MAX_ADVERTISERS, SCAN_BATCH, match_queued
-from ppcfetch.brands.alerts import MAX_ALERTS
-from ppcfetch.brands.chore import update_alerts
-from ppcfetch.brands.news import read_brand_feed
-from ppcfetch.brands.suspects import GIANT, MAX_CHECKED
-from ppcfetch.messages.rhythm import Rhythm
-from ppcfetch.messages.subscriptions import Choice
+from ppcfetch.fetching.walk.postgres.profile_write import store_profile
+from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.operations.hidden_names import hide_name
-from ppcfetch.walk.postgres.profile_write import store_profile
+from ppcfetch.reporting.messages.rhythm import Rhythm
+from ppcfetch.reporting.messages.subscriptions import Choice
+from ppcfetch.tracking.brands.ads import MAX_ADVERTISERS, SCAN_BATCH, match_queued
+from ppcfetch.tracking.brands.alerts import MAX_ALERTS
+from ppcfetch.tracking.brands.chore import update_alerts
+from ppcfetch.tracking.brands.news import read_brand_feed
+from ppcfetch.tracking.brands.suspects import GIANT, MAX_CHECKED
 from tests.contract import pages_rig
 from tests.contract.database_rig import stop_at_ceiling
 from tests.contract.following.year.installation import PAGES_PER_DAY, Person

@@ -6,11 +6,11 @@ from datetime import timedelta
 import pytest
 from lxml import html
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.inbox.waiting import read_waiting
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.postgres.bulk_request import BulkRequest
+from ppcfetch.reporting.inbox.waiting import read_waiting
 from tests.contract.following.billed_rig import DAY, HOUR
 from tests.contract.following.shops import Account
 from tests.contract.following.test_watches import ASKS_AT_3, SHOP, grow, live

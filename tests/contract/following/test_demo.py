@@ -9,9 +9,9 @@ from bs4 import BeautifulSoup
 from fixtures.emulator.archive import Archive
 from fixtures.emulator.calls import Calls
 from fixtures.emulator.days import day_of
-from ppcfetch.domain_name import DomainName
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.request import Request, request_refresh
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.request import Request, request_refresh
 from ppcfetch.wiring.addresses import DEMO_RIVALS, EXAMPLES
 from tests.bench.market.agency import CHECK_HOUR, date_of, open_agency
 from tests.support.archives.emulated import SEED

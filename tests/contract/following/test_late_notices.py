@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.messages.rhythm import Rhythm
+from ppcfetch.reporting.messages.rhythm import Rhythm
 from tests.contract.following.billed_rig import DAY, HOUR
 from tests.contract.following.shops import Account
 from tests.contract.following.test_watches import (

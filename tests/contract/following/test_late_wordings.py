@@ -12,9 +12,9 @@ from ppcfetch.content.ocr.engine import Transcript
 from ppcfetch.content.store import Reading, store_readings
 from ppcfetch.content.transcribe import Rereading, transcribe_next
 from ppcfetch.content.window import DueAd
-from ppcfetch.events.wording_queue import judge_domain, take_next
-from ppcfetch.messages.rhythm import Rhythm
-from ppcfetch.messages.subscriptions import Choice
+from ppcfetch.reporting.messages.rhythm import Rhythm
+from ppcfetch.reporting.messages.subscriptions import Choice
+from ppcfetch.tracking.events.wording_queue import judge_domain, take_next
 from tests.contract import pages_rig
 from tests.contract.following.year.doors import mark_as_read
 from tests.contract.following.year.installation import DEFAULTS, Person

@@ -9,10 +9,10 @@ from hypothesis import strategies as st
 
 from ppcfetch.catalogue.figures import read_as_of
 from ppcfetch.catalogue.payers import read_payers
-from ppcfetch.domain_name import DomainName
-from ppcfetch.following.news import read_now
-from ppcfetch.following.strangers import read_strangers
-from ppcfetch.following.summary import summarise
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.tracking.lists.strangers import read_strangers
+from ppcfetch.tracking.lists.summary import summarise
+from ppcfetch.tracking.watches.news import read_now
 from ppcfetch.verdicts import Verdict
 from tests.contract.pages_rig import ad, fetched
 from tests.support.told import read_told

@@ -7,7 +7,7 @@ import pytest
 
 from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.postgres.blocks import note_block
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import LeaseLost
 from ppcfetch.operations.plan import finding_of_plan
 from ppcfetch.pool import Pool

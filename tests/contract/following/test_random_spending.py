@@ -18,10 +18,10 @@ from random import Random
 import pytest
 
 from fixtures.emulator.answers import rounded
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnavailable
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.request import Request
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.request import Request
 from tests.contract.following.billed_rig import DAY, HOUR
 from tests.contract.following.shops import Account
 from tests.contract.following.year.installation import Person

@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from ppcfetch.cli.jobs import dead
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnavailable, ConfigurationError
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.following.billed_rig import DAY, HOUR, RENEWAL

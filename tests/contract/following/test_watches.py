@@ -6,10 +6,10 @@ from datetime import timedelta
 import pytest
 from lxml import html
 
-from ppcfetch.audit import Action, OperatorAction
-from ppcfetch.messages.rhythm import Rhythm
+from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.pool import Pool
+from ppcfetch.reporting.messages.rhythm import Rhythm
 from tests.contract.database_rig import stop_at_ceiling
 from tests.contract.following.billed_rig import DAY, HOUR, RENEWAL
 from tests.contract.following.retailer import watch_a_retailer

@@ -6,20 +6,20 @@ from typing import Any
 from zlib import crc32
 
 from ppcfetch.archive.ad import Ad
-from ppcfetch.clock import SystemClock
 from ppcfetch.errors import LeaseLost, PpcFetchError
-from ppcfetch.events.activity import count_queued
-from ppcfetch.folding import wording_key
-from ppcfetch.mail import MailServer
-from ppcfetch.messages.delivery import Outlet, send_message
-from ppcfetch.messages.due import MESSAGE, queue_due
-from ppcfetch.messages.subscriptions import Choice, Subscription, Subscriptions
+from ppcfetch.infrastructure.clock import SystemClock
+from ppcfetch.infrastructure.mail import MailServer
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.outcome import decide
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.jobs import PostgresJobs
 from ppcfetch.queue.postgres.kinds import Steps
+from ppcfetch.reporting.messages.delivery import Outlet, send_message
+from ppcfetch.reporting.messages.due import MESSAGE, queue_due
+from ppcfetch.reporting.messages.subscriptions import Choice, Subscription, Subscriptions
+from ppcfetch.text.folding import wording_key
+from ppcfetch.tracking.events.activity import count_queued
 from ppcfetch.wiring.kinds import KINDS
 from tests.contract.content.content_rig import Bell
 from tests.contract.database_rig import ANNA, RealRig

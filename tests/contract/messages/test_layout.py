@@ -7,12 +7,12 @@ from urllib.parse import parse_qs, urlsplit
 import pytest
 from bs4 import BeautifulSoup
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.kinds import Kind
-from ppcfetch.messages.chat import service_of
-from ppcfetch.messages.finding import prepare
-from ppcfetch.messages.subscriptions import Choice
-from ppcfetch.messages.writing import Places, write_html, write_json, write_text
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.messages.chat import service_of
+from ppcfetch.reporting.messages.finding import prepare
+from ppcfetch.reporting.messages.subscriptions import Choice
+from ppcfetch.reporting.messages.writing import Places, write_html, write_json, write_text
+from ppcfetch.tracking.events.kinds import Kind
 from tests.contract.messages.messages_rig import SITE, new_ad, says
 from tests.support.chats import CHATS
 from tests.support.stored_events import store_event

@@ -10,14 +10,14 @@ from ipaddress import ip_network
 import pytest
 from sqlalchemy import text as sql
 
-from ppcfetch.audit import Action, OperatorAction
-from ppcfetch.domain_name import DomainName
-from ppcfetch.messages.rhythm import Rhythm
-from ppcfetch.messages.subscriptions import Choice, Subscriptions
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.redis.connections import connect
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.queue.redis.stream import RedisPublisher
-from ppcfetch.redis.connections import connect
-from ppcfetch.redis.keys import Keys
+from ppcfetch.reporting.messages.rhythm import Rhythm
+from ppcfetch.reporting.messages.subscriptions import Choice, Subscriptions
 from tests.contract.database_rig import RealRig
 from tests.contract.messages.messages_rig import DAY, SITE, Dying, Reader, new_ad, says
 from tests.support.servers.mail import Mailbox

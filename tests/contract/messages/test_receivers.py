@@ -6,9 +6,9 @@ from ipaddress import ip_network
 
 import pytest
 
-from ppcfetch.messages.subscriptions import Choice
 from ppcfetch.operations.monitoring.alarm_news import AlarmWebhook, by_all, news_of
 from ppcfetch.queue.outcome import ATTEMPTS_IN_OUTAGE
+from ppcfetch.reporting.messages.subscriptions import Choice
 from tests.contract.messages.messages_rig import new_ad
 from tests.support.chats import CHATS
 from tests.support.servers.raw_server import serving

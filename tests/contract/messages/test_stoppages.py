@@ -2,10 +2,10 @@
 
 import pytest
 
-from ppcfetch.messages.rhythm import Rhythm
-from ppcfetch.messages.subscriptions import Choice
 from ppcfetch.operations.alarms import causes
 from ppcfetch.operations.idleness import quiet_alarms
+from ppcfetch.reporting.messages.rhythm import Rhythm
+from ppcfetch.reporting.messages.subscriptions import Choice
 from tests.contract.messages.messages_rig import DAY, new_ad
 from tests.contract.messages.test_messages import SHOP, body
 from tests.support.stoppages import CAUSES, stop_checks

@@ -9,7 +9,7 @@ from ipaddress import ip_address, ip_network
 import pytest
 
 from ppcfetch.errors import MessageNotSent, MessageRefused, PpcFetchError
-from ppcfetch.messages.webhook import Webhook, is_public, is_webhook, new_secret, post
+from ppcfetch.reporting.messages.webhook import Webhook, is_public, is_webhook, new_secret, post
 from tests.support.servers.raw_server import Connection, serving
 
 LOOPBACK = (ip_network("127.0.0.0/8"),)

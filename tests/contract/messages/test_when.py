@@ -6,10 +6,10 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.messages.due import MAX_PER_ROUND, queue_due
-from ppcfetch.messages.due_rule import MAX_WAIT
-from ppcfetch.messages.rhythm import Rhythm
-from ppcfetch.messages.subscriptions import Choice
+from ppcfetch.reporting.messages.due import MAX_PER_ROUND, queue_due
+from ppcfetch.reporting.messages.due_rule import MAX_WAIT
+from ppcfetch.reporting.messages.rhythm import Rhythm
+from ppcfetch.reporting.messages.subscriptions import Choice
 from tests.contract.at_once import waiting_behind
 from tests.contract.database_rig import stop_at_ceiling
 from tests.contract.messages.messages_rig import DAY, new_ad

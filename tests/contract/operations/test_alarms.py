@@ -14,9 +14,10 @@ from redis.retry import Retry
 from structlog.testing import capture_logs
 
 from ppcfetch.archive.egress import DIRECT
-from ppcfetch.audit import Action, OperatorAction
-from ppcfetch.database.engine import NO_ROOM, make_engine
 from ppcfetch.errors import StreamUnavailable, WaitReason
+from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.database.engine import NO_ROOM, make_engine
+from ppcfetch.infrastructure.redis.keys import GROUP, Keys
 from ppcfetch.operations.alarms import (
     MAX_DEAD_PER_HOUR,
     MAX_DELIVERIES,
@@ -36,7 +37,6 @@ from ppcfetch.queue.lease import Holder
 from ppcfetch.queue.outcome import Dead, Done, Rest
 from ppcfetch.queue.postgres.sweep import take_turn
 from ppcfetch.queue.redis.stream import FIELD, encode
-from ppcfetch.redis.keys import GROUP, Keys
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.database_rig import LEASE, MOMENT, RealRig
 from tests.support.source import ROOT

@@ -14,9 +14,6 @@ from sqlalchemy import make_url
 from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.archive.rate_limit.shared import RedisRateLimiter
 from ppcfetch.archive.verify import Check
-from ppcfetch.audit import Action, OperatorAction
-from ppcfetch.clock import SystemClock
-from ppcfetch.database.engine import NO_ROOM, make_engine
 from ppcfetch.errors import (
     ArchiveChanged,
     ArchiveUnavailable,
@@ -24,14 +21,17 @@ from ppcfetch.errors import (
     NotYet,
     WaitReason,
 )
+from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.clock import SystemClock
+from ppcfetch.infrastructure.database.engine import NO_ROOM, make_engine
+from ppcfetch.infrastructure.redis.connections import connect
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms import Alarms, causes
 from ppcfetch.operations.database_alarm import DatabaseAlarm
 from ppcfetch.operations.verification import store_verification
 from ppcfetch.pool import Pool
 from ppcfetch.queue.outcome import decide
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
-from ppcfetch.redis.connections import connect
-from ppcfetch.redis.keys import Keys
 from tests.contract.cli.commands_rig import NOWHERE, Commands
 from tests.contract.database_rig import LEASE, MOMENT, RealRig
 from tests.support.servers.embedded import libpq

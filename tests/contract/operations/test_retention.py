@@ -4,7 +4,7 @@ from dataclasses import replace
 from datetime import timedelta
 
 from ppcfetch.archive.ad import ArchivePage
-from ppcfetch.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.queue.outcome import Dead
 from ppcfetch.queue.postgres.sweep import PostgresDue

@@ -3,7 +3,7 @@
 from dataclasses import replace
 from datetime import timedelta
 
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.operations.retention import Pruner
 from tests.contract.database_rig import KEEPING, MOMENT, RealRig
 

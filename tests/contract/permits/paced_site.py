@@ -19,12 +19,14 @@ from ppcfetch.archive.ad import ArchivePage, TotalRange
 from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.suggestions import Suggestions
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.database.driver import lent
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveBlocked
-from ppcfetch.following.requests import Requests
-from ppcfetch.following.schedule import schedule
-from ppcfetch.permits.forecast import read_forecast
+from ppcfetch.fetching.permits.forecast import read_forecast
+from ppcfetch.fetching.refresh.fetch import WALK
+from ppcfetch.fetching.walk.fetch_page import ArchiveAccess
+from ppcfetch.fetching.walk.run_job import run_job
+from ppcfetch.infrastructure.database.driver import lent
+from ppcfetch.infrastructure.redis.connections import connect
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.outcome import WaitForPermit
@@ -32,13 +34,15 @@ from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.jobs import PostgresJobs
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.sweep import admit
-from ppcfetch.redis.connections import connect
-from ppcfetch.refresh.fetch import WALK
 from ppcfetch.settings import Settings
-from ppcfetch.suggestions.job import fetch_suggestions
-from ppcfetch.suggestions.request import SUGGESTIONS, SuggestionRequests, request_suggestions
-from ppcfetch.walk.fetch_page import ArchiveAccess
-from ppcfetch.walk.run_job import run_job
+from ppcfetch.tracking.suggestions.job import fetch_suggestions
+from ppcfetch.tracking.suggestions.request import (
+    SUGGESTIONS,
+    SuggestionRequests,
+    request_suggestions,
+)
+from ppcfetch.tracking.watches.requests import Requests
+from ppcfetch.tracking.watches.schedule import schedule
 from ppcfetch.wiring.kinds import KINDS
 from ppcfetch.wiring.pacing import open_gate, open_limiters
 from tests.contract.archive.rate_limit_rig import SERVER_TIME

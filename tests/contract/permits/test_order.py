@@ -6,7 +6,7 @@ import pytest
 
 from ppcfetch.content.request import queue_countries
 from ppcfetch.errors import ArchiveRejected
-from ppcfetch.permits.forecast import read_upcoming
+from ppcfetch.fetching.permits.forecast import read_upcoming
 from ppcfetch.pool import Pool
 from tests.contract.permits.mix import BUSY, HUGE, THREE_LOOK_UPS, Ask, Mix
 from tests.simulation.process import ActorMailbox

@@ -7,13 +7,13 @@ from typing import Any
 import pytest
 from sqlalchemy import Connection, event
 
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
+from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
+from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest, BulkResult
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Dead, Done
-from ppcfetch.refresh.fetch import FetchReason, FetchState
-from ppcfetch.refresh.postgres.bulk_request import BulkRequest, BulkResult
 from tests.contract.database_rig import RealRig
 
 DAY = timedelta(days=1)

@@ -6,12 +6,12 @@ import pytest
 
 from ppcfetch.archive.postgres.blocks import note_block, read_standings
 from ppcfetch.archive.postgres.request_count import database_time
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.postgres.budget import pages_read
+from ppcfetch.fetching.refresh.request import Request
 from ppcfetch.operations.clock_change import correct_future_times
 from ppcfetch.queue.outcome import Dead, Rest
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.postgres.budget import pages_read
-from ppcfetch.refresh.request import Request
 from tests.contract.database_rig import ANNA, BERT
 from tests.contract.refresh.test_due import DAY, HOUR, finish, limit, sweep, watch
 

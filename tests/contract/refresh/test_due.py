@@ -5,14 +5,14 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.archive.pace import Lane, Plan, note_plan
-from ppcfetch.domain_name import DomainName
-from ppcfetch.following.due import read_next_check
-from ppcfetch.following.schedule import schedule
-from ppcfetch.following.share import stretches
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import FetchReason, WalkScope
+from ppcfetch.fetching.refresh.postgres.ends import cancel_fetch
 from ppcfetch.pool import Pool
 from ppcfetch.queue.outcome import Dead, Done
-from ppcfetch.refresh.fetch import FetchReason, WalkScope
-from ppcfetch.refresh.postgres.ends import cancel_fetch
+from ppcfetch.tracking.watches.due import read_next_check
+from ppcfetch.tracking.watches.schedule import schedule
+from ppcfetch.tracking.watches.share import stretches
 from tests.support.fakes.redis import FakeRedis
 
 HOUR, DAY = timedelta(hours=1), timedelta(days=1)

@@ -2,10 +2,10 @@
 
 import pytest
 
-from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
+from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.queue.outcome import Dead
-from ppcfetch.refresh.fetch import FetchReason, FetchState
 from tests.contract.database_rig import RealRig
 
 RETRY = OperatorAction("ann", Action.RETRY, "the archive is repaired")

@@ -3,11 +3,11 @@
 import pytest
 
 from ppcfetch.errors import LeaseLost, NotAllowedNow
+from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState, Freshness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Dead, RetryLater
 from ppcfetch.queue.ports import RetryResult
-from ppcfetch.refresh.fetch import FetchReason, FetchState, Freshness
 from tests.contract.database_rig import LEASE, Rig, an_ad
 
 

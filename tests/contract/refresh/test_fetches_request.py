@@ -5,16 +5,16 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.archive.ad import ArchivePage
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.following.watches import PostgresWatches
+from ppcfetch.fetching.refresh.fetch import WALK, FetchReason, FetchState
+from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed
+from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest, PostgresImports
+from ppcfetch.fetching.refresh.request import AlreadyFresh, RefreshResult, Request
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Dead, Done, Rest
-from ppcfetch.refresh.fetch import WALK, FetchReason, FetchState
-from ppcfetch.refresh.postgres.budget import BudgetUsed
-from ppcfetch.refresh.postgres.bulk_request import BulkRequest, PostgresImports
-from ppcfetch.refresh.request import AlreadyFresh, RefreshResult, Request
+from ppcfetch.tracking.watches.watches import PostgresWatches
 from tests.contract.database_rig import MOMENT, RealRig, Rig, stop_at_ceiling
 
 SHOP = DomainName("shop.example")

@@ -5,13 +5,13 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound, PpcFetchError
-from ppcfetch.following.cancelling import requester_of
-from ppcfetch.following.lists import MAX_DOMAINS, PostgresLists
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
 from ppcfetch.queue.outcome import Done
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.postgres.bulk_request import BulkRequest
+from ppcfetch.tracking.lists.cancelling import requester_of
+from ppcfetch.tracking.lists.lists import MAX_DOMAINS, PostgresLists
 from tests.contract.database_rig import RealRig
 
 DAY = timedelta(days=1)

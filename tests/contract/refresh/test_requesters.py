@@ -7,14 +7,14 @@ from datetime import timedelta
 import pytest
 from sqlalchemy import text
 
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
+from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed
+from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
+from ppcfetch.fetching.refresh.request import RefreshResult, Request
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Done
-from ppcfetch.refresh.fetch import FetchReason, FetchState
-from ppcfetch.refresh.postgres.budget import BudgetUsed
-from ppcfetch.refresh.postgres.bulk_request import BulkRequest
-from ppcfetch.refresh.request import RefreshResult, Request
 from tests.contract.database_rig import RealRig
 from tests.support.waiting import wait_until
 

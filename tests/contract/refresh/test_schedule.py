@@ -2,11 +2,11 @@
 
 from datetime import timedelta
 
-from ppcfetch.audit import Action, OperatorAction
-from ppcfetch.domain_name import DomainName
-from ppcfetch.following.schedule import MAX_PER_ROUND, schedule
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import WalkScope
+from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.pool import Pool
-from ppcfetch.refresh.fetch import WalkScope
+from ppcfetch.tracking.watches.schedule import MAX_PER_ROUND, schedule
 from tests.contract.database_rig import RealRig
 from tests.support.fakes.redis import FakeRedis
 

@@ -6,13 +6,13 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from ppcfetch.archive.ad import Ad, ArchivePage
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchKind, FetchReason, FetchState, WalkScope
+from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.outcome import Dead
-from ppcfetch.refresh.fetch import Fetch, FetchKind, FetchReason, FetchState, WalkScope
-from ppcfetch.refresh.request import Request
-from ppcfetch.walk.checkpoint import Checkpoint
 from tests.contract.database_rig import Rig, an_ad
 
 DAY = timedelta(days=1)

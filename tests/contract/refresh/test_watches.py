@@ -2,10 +2,10 @@
 
 from datetime import timedelta
 
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
 from ppcfetch.queue.outcome import Done
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.postgres.bulk_request import BulkRequest
 from tests.contract.database_rig import MOMENT, RealRig
 
 DAY = timedelta(days=1)

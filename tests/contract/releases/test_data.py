@@ -12,9 +12,9 @@ from click.testing import CliRunner
 
 from ppcfetch.cli import entry
 from ppcfetch.content.request import catch_up
-from ppcfetch.database import migrate
-from ppcfetch.database.backup import restore, verify
 from ppcfetch.errors import PpcFetchError
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.database.backup import restore, verify
 from tests.support.servers.embedded import libpq
 from tests.support.site import open_test_site
 

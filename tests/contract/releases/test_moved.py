@@ -23,17 +23,30 @@ assert web.account is web.accounts.views
 import ppcfetch.catalogue.lists.rows
 import ppcfetch.following.rows
 assert ppcfetch.catalogue.lists.rows is ppcfetch.following.rows
-assert ppcfetch.following.rows.__spec__.name == "ppcfetch.following.rows"
+assert ppcfetch.following.rows.__spec__.name == "ppcfetch.tracking.lists.rows"
 
 from ppcfetch.refresh import schedule
 from ppcfetch.refresh.postgres.lists import BATCH, PostgresLists
-assert schedule.schedule.__module__ == "ppcfetch.following.schedule"
+assert schedule.schedule.__module__ == "ppcfetch.tracking.watches.schedule"
 
 from ppcfetch.catalogue.news import *
 from web.brands import save
 from web.watch_list.views import LISTS, WEEK
 assert (read_news.keywords, LISTS, WEEK.days) == ({"with_first": False}, 5, 7)
 assert save is web.brands.alerts.save
+
+import pickle
+import ppcfetch.walk.postgres.page_write as old
+import ppcfetch.fetching.walk.postgres.page_write as new
+from ppcfetch import logs
+from ppcfetch.events import words
+from ppcfetch.refresh.domain_list.reader import __name__ as reader
+from ppcfetch.settings import *
+assert (old, logs) == (new, ppcfetch.infrastructure.logs)
+assert words is ppcfetch.tracking.events.descriptions
+assert reader == "ppcfetch.domains.domain_list.reader"
+assert Settings is ppcfetch.settings.definitions.Settings
+assert pickle.loads(b"cppcfetch.walk.postgres.page_write\\nPostgresPages\\n.") is new.PostgresPages
 """
 
 
@@ -70,7 +83,13 @@ def test_no_released_name_loads_a_second_copy_of_a_module():
 
 
 @pytest.mark.parametrize(
-    "name", ["web.nothing", "ppcfetch.catalogue.lists.news", "ppcfetch.catalogue.news.feed"]
+    "name",
+    [
+        "web.nothing",
+        "ppcfetch.walk.nothing",
+        "ppcfetch.catalogue.lists.news",
+        "ppcfetch.catalogue.news.feed",
+    ],
 )
 def test_what_never_existed_is_not_found(name):
     package, _, last = name.rpartition(".")

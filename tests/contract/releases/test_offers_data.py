@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 from lxml import html
 
-from ppcfetch.database.backup import restore
+from ppcfetch.infrastructure.database.backup import restore
 from tests.contract.following.conftest import product  # noqa: F401 - a fixture
 from tests.contract.following.year.installation import DEFAULTS, Person
 from tests.support.logins import as_login

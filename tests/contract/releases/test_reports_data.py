@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from lxml import html
 
-from ppcfetch.database.backup import restore
+from ppcfetch.infrastructure.database.backup import restore
 from tests.bench.market.agency import MAIL_HOUR, open_agency
 from tests.support.logins import as_login
 

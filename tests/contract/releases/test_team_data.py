@@ -12,11 +12,11 @@ from io import BytesIO
 import psycopg
 import pytest
 
-from ppcfetch.database import migrate
-from ppcfetch.database.backup import _copy_all, restore
-from ppcfetch.database.engine import maintenance_engine
-from ppcfetch.embedded import running
-from ppcfetch.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.database.backup import _copy_all, restore
+from ppcfetch.infrastructure.database.engine import maintenance_engine
+from ppcfetch.infrastructure.embedded import running
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.wiring.local_stack import free_port
 from tests.contract.releases.test_data import assert_every_row_is_stored, tables
 from tests.contract.releases.test_upgrade import ANY_CLOCK, FOLDER

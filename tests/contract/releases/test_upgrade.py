@@ -13,7 +13,7 @@ from pathlib import Path
 import psycopg
 import pytest
 
-from ppcfetch.database.backup import back_up, restore, verify
+from ppcfetch.infrastructure.database.backup import back_up, restore, verify
 from ppcfetch.wiring.local_stack import free_port
 from tests.browser.test_brand_alerts import settle
 from tests.contract.releases.test_data import assert_every_row_is_stored, tables

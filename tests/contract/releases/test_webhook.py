@@ -11,7 +11,7 @@ from ipaddress import ip_network
 from pathlib import Path
 from threading import Thread
 
-from ppcfetch.events.kinds import Kind
+from ppcfetch.tracking.events.kinds import Kind
 from tests.contract.following.year.installation import Receiver
 from tests.contract.messages.messages_rig import Reader, new_ad, says
 from tests.support.stored_events import store_event

@@ -1,9 +1,9 @@
 """Where a notification about findings leads."""
 
-from ppcfetch.brands.findings import Review
-from ppcfetch.brands.news import BrandNews
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.retired.messages import brand_notice
+from ppcfetch.tracking.brands.findings import Review
+from ppcfetch.tracking.brands.news import BrandNews
 from tests.support.site import DOMAIN, NOW
 
 

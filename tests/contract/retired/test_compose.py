@@ -8,9 +8,9 @@ import pytest
 
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.payers import Payer
-from ppcfetch.domain_name import DomainName
-from ppcfetch.messages.notice import Notice
-from ppcfetch.messages.writing import Places, write_text
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.messages.notice import Notice
+from ppcfetch.reporting.messages.writing import Places, write_text
 from ppcfetch.retired.messages import compose, is_worth_telling
 from ppcfetch.retired.news import DomainNews
 from ppcfetch.verdicts import Verdict

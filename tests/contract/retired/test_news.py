@@ -3,14 +3,14 @@
 from dataclasses import replace
 from datetime import timedelta
 
-from ppcfetch.events.kinds import ACTS, Kind
-from ppcfetch.events.selection import Span, read_ads_by_key, read_events
-from ppcfetch.following.news import read_now
 from ppcfetch.retired import following, offers, wordings
 from ppcfetch.retired.inbox import read_followed, read_own_feed
 from ppcfetch.retired.messages import domain_data
 from ppcfetch.retired.news import Window, read_news
 from ppcfetch.retired.news_words import headline, is_warning
+from ppcfetch.tracking.events.kinds import ACTS, Kind
+from ppcfetch.tracking.events.selection import Span, read_ads_by_key, read_events
+from ppcfetch.tracking.watches.news import read_now
 from tests.contract.catalogue.test_news import (
     SHOES,
     STRANGER,

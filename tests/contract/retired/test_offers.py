@@ -3,8 +3,8 @@
 import pytest
 
 from ppcfetch.catalogue.wordings import SameAds
-from ppcfetch.domain_name import DomainName
-from ppcfetch.reports.period import Period
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.reports.period import Period
 from ppcfetch.retired.offer_tables import read_offers_with, read_shops
 from ppcfetch.retired.predecessors import predecessor
 from tests.contract.events.events_rig import SHOES, Shop

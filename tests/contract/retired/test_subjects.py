@@ -3,15 +3,15 @@
 from datetime import date
 from importlib import import_module
 
-from ppcfetch.phrases.findings import Findings
-from ppcfetch.phrases.history import History, Version
-from ppcfetch.phrases.judging import Judge
-from ppcfetch.phrases.phrasebook import Phrasebook
-from ppcfetch.phrases.splitting import split_ad
+from ppcfetch.tracking.phrases.findings import Findings
+from ppcfetch.tracking.phrases.history import History, Version
+from ppcfetch.tracking.phrases.judging import Judge
+from ppcfetch.tracking.phrases.phrasebook import Phrasebook
+from ppcfetch.tracking.phrases.splitting import split_ad
 
 
 def released(module, name):
-    return getattr(import_module(f"ppcfetch.phrases.{module}"), name)
+    return getattr(import_module(f"ppcfetch.tracking.phrases.{module}"), name)
 
 
 def test_named_offers_are_judged_and_paired():

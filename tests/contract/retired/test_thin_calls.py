@@ -5,8 +5,8 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.archive.egress import DIRECT, Permit
-from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.errors import NotFound
+from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.retired.brands import read_brand_news
 from ppcfetch.retired.catalogue import look_up, searchable
 from ppcfetch.retired.content import add_countries, lock_content

@@ -2,9 +2,9 @@
 
 from importlib import import_module
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.request import Request
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.request import Request
 from tests.contract.database_rig import stop_at_ceiling
 
 SHOP = DomainName("shop.example")
@@ -14,7 +14,7 @@ def test_join_free_continues_a_stopped_check(postgres):
     [(job, _)] = postgres.ask(SHOP.name).jobs
     postgres.write(postgres.lease(job))
     stop_at_ceiling(postgres.engine, SHOP)
-    join_free = import_module("ppcfetch.refresh.postgres.agreement").join_free
+    join_free = import_module("ppcfetch.fetching.refresh.postgres.agreement").join_free
 
     with postgres.engine.begin() as connection:
         join_free(connection, Request(SHOP, FetchReason.COMMAND), job)
@@ -23,8 +23,8 @@ def test_join_free_continues_a_stopped_check(postgres):
 
 
 def test_describe_waiting_still_takes_sentences():
-    limits = import_module("ppcfetch.refresh.postgres.spending").LIMITS
+    limits = import_module("ppcfetch.fetching.refresh.postgres.spending").LIMITS
 
-    said = import_module("ppcfetch.following.due").describe_waiting(0, limits)
+    said = import_module("ppcfetch.tracking.watches.due").describe_waiting(0, limits)
 
     assert said.startswith("1 check waits for its share of the plan. 2 checks wait for an allow")

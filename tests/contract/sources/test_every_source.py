@@ -9,7 +9,7 @@ from fixtures.emulator.behaviour import Behaviour
 from ppcfetch.archive.ad import PreviewKind, Query, TotalRange
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.archive.sources.source import Feature
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
     ArchiveRejected,
     ArchiveUnavailable,

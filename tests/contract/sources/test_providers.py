@@ -11,7 +11,7 @@ from fixtures.emulator.faults import Reply
 from fixtures.emulator.providers.faults import PROVIDER_FAULTS
 from ppcfetch.archive.ad import Query
 from ppcfetch.archive.sources.source import Account
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveThrottled,

@@ -9,9 +9,9 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.archive.ad import AdFormat, Preview, PreviewKind, TotalRange
 from ppcfetch.errors import DatabaseFull, LeaseLost
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
 from ppcfetch.queue.job import JobState
-from ppcfetch.walk.checkpoint import Checkpoint
-from ppcfetch.walk.postgres.page_write import PostgresPages
 from tests.contract.pages_rig import (
     NOON,
     ad,

@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 from sqlalchemy import Engine, text
 
-from ppcfetch.database.engine import make_engine
+from ppcfetch.infrastructure.database.engine import make_engine
 from tests.contract.pages_rig import ad, fetched, row
 
 ADS = 20_000

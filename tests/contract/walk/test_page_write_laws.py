@@ -10,8 +10,8 @@ import pytest
 from sqlalchemy import Engine
 
 from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview, PreviewKind
+from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
 from ppcfetch.queue.lease import Lease
-from ppcfetch.walk.postgres.page_write import PostgresPages
 from tests.contract.pages_rig import NOON, ad, lease_of, page, rows, walk, write
 from tests.contract.recount import drift
 from tests.support.tiers import first_only

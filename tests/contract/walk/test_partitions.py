@@ -10,8 +10,8 @@ from threading import Event
 import pytest
 from sqlalchemy import Engine, inspect
 
-from ppcfetch.database.engine import make_engine
-from ppcfetch.walk.postgres.page_write import PostgresPages
+from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
+from ppcfetch.infrastructure.database.engine import make_engine
 from tests.contract.pages_rig import ad, fetched, lease_of, page, rows, walk, write
 from tests.contract.recount import drift
 from tests.contract.walk.test_page_write_laws import any_pages

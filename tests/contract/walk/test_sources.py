@@ -10,11 +10,11 @@ from fixtures.emulator.behaviour import Behaviour
 from ppcfetch.archive.ad import Advertiser
 from ppcfetch.archive.details import AdDetails, Criterion, Exposure, Impressions, Selection
 from ppcfetch.content.details import store_details
-from ppcfetch.domain_name import DomainName
-from ppcfetch.refresh.fetch import FetchReason, WalkScope
-from ppcfetch.refresh.request import Request
-from ppcfetch.walk.checkpoint import Checkpoint, keeps_order
-from ppcfetch.walk.postgres.profile_write import store_profile
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import FetchReason, WalkScope
+from ppcfetch.fetching.refresh.request import Request
+from ppcfetch.fetching.walk.checkpoint import Checkpoint, keeps_order
+from ppcfetch.fetching.walk.postgres.profile_write import store_profile
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.support.archives.emulated import InProcess
 from tests.support.archives.sources import PROVIDERS, REAL_SOURCES, settings_for

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from ppcfetch.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.support.logins import as_login
 from tests.support.servers.embedded import Databases, flush, heal, migrate
 from tests.support.site import Site, open_test_site

@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from ppcfetch.accounts.registration import Registration
-from ppcfetch.domain_name import DomainName
-from ppcfetch.mail import Mail
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.mail import Mail
 from tests.support.routes import AD, ROUTES, store_examples
 from tests.support.site import ADA, ADDRESS, ADVERTISER, DOMAIN, Site, a_fetch, an_ad, send
 from tests.support.waiting import wait_until

@@ -7,11 +7,11 @@ from functools import partial
 import pytest
 from structlog.testing import capture_logs
 
-from ppcfetch import mail
 from ppcfetch.accounts.account_mail import lasting_failure
 from ppcfetch.accounts.registration import Registration
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.errors import MessageNotSent
+from ppcfetch.infrastructure import mail
 from tests.support.servers.mail import mailbox
 from tests.support.site import ADA, send
 from tests.support.waiting import wait_until

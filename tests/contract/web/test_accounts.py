@@ -7,8 +7,8 @@ from flask.testing import FlaskClient
 
 from ppcfetch.accounts.sessions import Sessions
 from ppcfetch.accounts.users import AddressTaken, EmailAddress, Users
-from ppcfetch.database.engine import make_engine
 from ppcfetch.errors import DatabaseUnavailable
+from ppcfetch.infrastructure.database.engine import make_engine
 from tests.support.site import ADA, BOB, OPERATOR, PASSWORD, Site, send
 
 NEW = "eleven quiet otters"

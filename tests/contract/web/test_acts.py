@@ -6,12 +6,12 @@ import pytest
 from bs4 import BeautifulSoup
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.domain_name import DomainName
-from ppcfetch.messages.finding import prepare
-from ppcfetch.messages.subscriptions import Choice, Subscriptions
-from ppcfetch.messages.writing import write_html, write_json, write_text
-from ppcfetch.reports.changes import read_changes
-from ppcfetch.reports.period import Period
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.messages.finding import prepare
+from ppcfetch.reporting.messages.subscriptions import Choice, Subscriptions
+from ppcfetch.reporting.messages.writing import write_html, write_json, write_text
+from ppcfetch.reporting.reports.changes import read_changes
+from ppcfetch.reporting.reports.period import Period
 from tests.contract.activity.rival import Rival, days
 from tests.contract.content.content_rig import Bell
 from tests.contract.events.events_rig import SHOES

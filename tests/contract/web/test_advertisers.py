@@ -4,10 +4,10 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.messages.finding import prepare
-from ppcfetch.messages.subscriptions import Choice
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
+from ppcfetch.reporting.messages.finding import prepare
+from ppcfetch.reporting.messages.subscriptions import Choice
 from tests.support.site import ADA, ADVERTISER, DOMAIN, NAME, a_fetch, an_ad
 
 TARGET = DomainName(ADVERTISER)

@@ -8,9 +8,9 @@ from bs4 import BeautifulSoup
 from werkzeug.datastructures import MultiDict
 
 from ppcfetch.days import archive_day, archive_today
-from ppcfetch.domain_name import DomainName
-from ppcfetch.reports.period import Period
-from ppcfetch.reports.report import NAMED
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.report import NAMED
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_offers import CLIENT, GONE, RIVAL, ago, store_agency, texts
 from tests.support.site import ADA, BOB, send

@@ -3,11 +3,11 @@
 import pytest
 from bs4 import BeautifulSoup
 
-from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.days import archive_day, archive_today
-from ppcfetch.events.rules_upgrade import queue_outdated
+from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.operations.hidden_names import hide_name
-from ppcfetch.reports.report import RIVALS
+from ppcfetch.reporting.reports.report import RIVALS
+from ppcfetch.tracking.events.rules_upgrade import queue_outdated
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import FORM, link_of, press, row_key
 from tests.contract.web.test_offers import (

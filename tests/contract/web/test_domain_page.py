@@ -11,8 +11,8 @@ import pytest
 from ppcfetch.archive.ad import Ad, AdFormat
 from ppcfetch.catalogue.words import HIDDEN
 from ppcfetch.days import archive_today
-from ppcfetch.domain_name import DomainName
-from ppcfetch.refresh.fetch import Fetch, FetchKind, FetchState
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchKind, FetchState
 from ppcfetch.words import day
 from tests.support.site import (
     ADDRESS,

@@ -7,8 +7,8 @@ from datetime import timedelta
 import pytest
 import redis
 
-from ppcfetch.redis.form_answers import FormAnswers
-from ppcfetch.redis.keys import Keys
+from ppcfetch.infrastructure.redis.form_answers import FormAnswers
+from ppcfetch.infrastructure.redis.keys import Keys
 from tests.contract.web.test_second_factor import (
     SECRET,
     SETUP,

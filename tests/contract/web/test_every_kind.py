@@ -5,12 +5,12 @@ import json
 import pytest
 from bs4 import BeautifulSoup
 
-from ppcfetch.events.selection import REPORTED
-from ppcfetch.messages.finding import prepare
-from ppcfetch.messages.subscriptions import Choice, Subscriptions
-from ppcfetch.messages.writing import Places, write_html, write_json, write_text
 from ppcfetch.news_kinds import NEWS, Kind, MoveKind, Weight
-from ppcfetch.phrases.moves import ENDINGS, MANY
+from ppcfetch.reporting.messages.finding import prepare
+from ppcfetch.reporting.messages.subscriptions import Choice, Subscriptions
+from ppcfetch.reporting.messages.writing import Places, write_html, write_json, write_text
+from ppcfetch.tracking.events.selection import REPORTED
+from ppcfetch.tracking.phrases.moves import ENDINGS, MANY
 from tests.contract.content.content_rig import Bell
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_offers import ago, store_list, texts

@@ -9,8 +9,8 @@ from bs4 import BeautifulSoup
 from fixtures.emulator.added import NewAd
 from ppcfetch.catalogue.views import DomainQuery
 from ppcfetch.days import archive_today
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.kinds import Kind
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.tracking.events.kinds import Kind
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.database_rig import RealRig
 from tests.support.routes import store_list

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from ppcfetch.accounts.users import EmailAddress
-from ppcfetch.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.wiring.addresses import is_local_link
 from tests.support.routes import NEW_PASSWORD, store_examples
 from tests.support.site import ADA, DOMAIN, OPERATOR, PASSWORD, send, token_in

@@ -6,11 +6,11 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from ppcfetch.accounts.keys import MAX_KEYS
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.following.lists import MAX_LISTS
-from ppcfetch.following.watches import MAX_WATCHES
-from ppcfetch.messages.subscriptions import MAX_SUBSCRIPTIONS, Choice
+from ppcfetch.reporting.messages.subscriptions import MAX_SUBSCRIPTIONS, Choice
+from ppcfetch.tracking.lists.lists import MAX_LISTS
+from ppcfetch.tracking.watches.watches import MAX_WATCHES
 from ppcfetch.wiring.site import Services
 from tests.support.site import ADA, Site
 

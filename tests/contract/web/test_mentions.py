@@ -7,20 +7,20 @@ import pytest
 from bs4 import BeautifulSoup
 from sqlalchemy import create_engine, text
 
-from ppcfetch.brands.alerts import Alerts
-from ppcfetch.brands.chore import update_alerts
-from ppcfetch.brands.findings import Review
-from ppcfetch.brands.mentions import read_mentions
-from ppcfetch.brands.news import read_brand_events
-from ppcfetch.database import migrate
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.ranking import is_update
-from ppcfetch.events.selection import Span
-from ppcfetch.following.rivalries import MAX_SOUGHT_CLIENTS
-from ppcfetch.inbox.waiting import read_waiting
-from ppcfetch.messages.due_facts import read_news
-from ppcfetch.messages.finding import prepare
-from ppcfetch.messages.subscriptions import read_subscription
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.reporting.inbox.waiting import read_waiting
+from ppcfetch.reporting.messages.due_facts import read_news
+from ppcfetch.reporting.messages.finding import prepare
+from ppcfetch.reporting.messages.subscriptions import read_subscription
+from ppcfetch.tracking.brands.alerts import Alerts
+from ppcfetch.tracking.brands.chore import update_alerts
+from ppcfetch.tracking.brands.findings import Review
+from ppcfetch.tracking.brands.mentions import read_mentions
+from ppcfetch.tracking.brands.news import read_brand_events
+from ppcfetch.tracking.events.ranking import is_update
+from ppcfetch.tracking.events.selection import Span
+from ppcfetch.tracking.lists.rivalries import MAX_SOUGHT_CLIENTS
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import FORM, link_of
 from tests.contract.web.test_inbox import key_of

@@ -6,11 +6,11 @@ import pytest
 import redis
 from prometheus_client.parser import text_string_to_metric_families
 
-from ppcfetch import counts
-from ppcfetch.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure import counts
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.monitoring.shared_counts import share_counts
 from ppcfetch.operations.status import MAX_COUNTED
-from ppcfetch.redis.keys import Keys
 from tests.support.routes import METRICS
 from tests.support.site import Site, open_test_site
 

@@ -12,9 +12,9 @@ from ppcfetch.accounts.tokens import token_hash
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.suggestions import LIMIT
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.fetching.refresh.postgres.budget import checks_left
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
-from ppcfetch.refresh.postgres.budget import checks_left
-from ppcfetch.suggestions.request import SEARCHES_AT_ONCE, request_suggestions
+from ppcfetch.tracking.suggestions.request import SEARCHES_AT_ONCE, request_suggestions
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.at_once import blocked, waiting_behind
 from tests.contract.database_rig import RealRig

@@ -9,10 +9,10 @@ from sqlalchemy import text
 
 from ppcfetch.accounts.administration import change_user
 from ppcfetch.accounts.users import EmailAddress
-from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.days import archive_today
-from ppcfetch.events.kinds import Kind
-from ppcfetch.following.scope import alerts_of
+from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.tracking.lists.scope import alerts_of
 from tests.contract.web.test_inbox import key_of, page_of, words
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, OPERATOR, a_fetch, an_ad, send
 from tests.support.stored_events import store_event

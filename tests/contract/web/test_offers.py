@@ -10,11 +10,11 @@ from bs4 import BeautifulSoup
 
 from ppcfetch.accounts.administration import change_user
 from ppcfetch.accounts.users import EmailAddress
-from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.days import archive_day, archive_today
-from ppcfetch.events.activity import count_queued
-from ppcfetch.events.kinds import Kind
-from ppcfetch.reports.report import COMPARED
+from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.reporting.reports.report import COMPARED
+from ppcfetch.tracking.events.activity import count_queued
+from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.words import day
 from tests.contract.pages_rig import ad, fetched
 from tests.support.routes import store_list

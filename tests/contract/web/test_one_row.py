@@ -3,11 +3,11 @@
 import pytest
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.kinds import Kind
-from ppcfetch.messages.writing import write_text
-from ppcfetch.reports.changes import read_changes
-from ppcfetch.reports.period import Period
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.messages.writing import write_text
+from ppcfetch.reporting.reports.changes import read_changes
+from ppcfetch.reporting.reports.period import Period
+from ppcfetch.tracking.events.kinds import Kind
 from tests.contract.activity.rival import days
 from tests.contract.events.events_rig import SHOES
 from tests.contract.web import test_acts

@@ -10,12 +10,12 @@ from redis import Redis
 
 from ppcfetch.archive.pace import Lane, Plan, note_plan
 from ppcfetch.archive.postgres.blocks import note_block
+from ppcfetch.infrastructure.redis.keys import GROUP, Keys
 from ppcfetch.operations.alarms import Alarms, causes
 from ppcfetch.operations.console.activity import LastHour
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.sweep import note_worker
 from ppcfetch.queue.redis.consumers import ensure_group, take_name
-from ppcfetch.redis.keys import GROUP, Keys
 from ppcfetch.verdicts import Verdict
 from tests.support.jobs import store_jobs
 from tests.support.site import (

@@ -10,7 +10,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from ppcfetch.accounts.own_data import SECRET, TABLES
-from ppcfetch.mail import Mail
+from ppcfetch.infrastructure.mail import Mail
 from tests.support.routes import KEY, LINK, store_examples
 from tests.support.site import ADA, BOB, OPERATOR, PASSWORD, Site, send, token_in
 from tests.support.waiting import wait_until

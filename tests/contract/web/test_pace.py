@@ -8,7 +8,7 @@ from ppcfetch.archive.egress import DIRECT
 from ppcfetch.archive.pace import Lane, Plan, note_plan
 from ppcfetch.archive.postgres.blocks import note_block
 from ppcfetch.days import RECORDS_BEGIN
-from ppcfetch.refresh.fetch import FetchState
+from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.words import moment
 from tests.contract.web.test_lists import words
 from tests.support.site import ADA, ADDRESS, BOB, OPERATOR, a_fetch, an_ad, send

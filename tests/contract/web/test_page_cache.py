@@ -6,7 +6,7 @@ from datetime import timedelta
 from flask import template_rendered
 from sqlalchemy import text
 
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.verdicts import Verdict
 from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
 from tests.support.site import ADA, ADDRESS, ADVERTISER, BOB, DOMAIN, NOW, OPERATOR, a_fetch, an_ad

@@ -6,9 +6,9 @@ import pytest
 from structlog.testing import capture_logs
 
 from ppcfetch.archive.verify import Check
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.operations.verification import store_verification
-from ppcfetch.refresh.fetch import FetchState
 from tests.support.site import ADDRESS, ADVERTISER, DOMAIN, NAME, Site, a_fetch, an_ad, send
 
 GOOGLE = "Google’s public ad archive"

@@ -13,11 +13,11 @@ import yaml
 from prometheus_client.parser import text_string_to_metric_families
 from redis import Redis
 
-from ppcfetch import counts
+from ppcfetch.infrastructure import counts
+from ppcfetch.infrastructure.redis.keys import GROUP, Keys
 from ppcfetch.operations.monitoring.shared_counts import share_counts
 from ppcfetch.pool import Pool
 from ppcfetch.queue.redis.consumers import take_name
-from ppcfetch.redis.keys import GROUP, Keys
 from tests.contract.database_rig import LEASE
 from tests.support.routes import METRICS
 from tests.support.servers.embedded import require

@@ -11,8 +11,8 @@ from werkzeug.test import encode_multipart
 
 from ppcfetch.accounts.administration import change_user
 from ppcfetch.accounts.users import EmailAddress
-from ppcfetch.audit import Action, OperatorAction
-from ppcfetch.reports.logos import LOGO_RULE, MAX_LOGO_BYTES
+from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.reporting.reports.logos import LOGO_RULE, MAX_LOGO_BYTES
 from tests.contract.web.test_competitor_report import FORM, link_of, press
 from tests.contract.web.test_offers import store_agency, texts
 from tests.support.site import ADA, BOB, PASSWORD, send

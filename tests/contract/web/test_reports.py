@@ -9,9 +9,9 @@ from bs4 import BeautifulSoup
 from structlog.testing import capture_logs
 
 from ppcfetch.accounts.users import EmailAddress
-from ppcfetch.database.backup import back_up, restore
 from ppcfetch.days import archive_day
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.backup import back_up, restore
 from tests.support.routes import store_list
 from tests.support.site import (
     ADA,

@@ -10,7 +10,7 @@ import redis
 from flask.testing import FlaskClient
 from werkzeug.test import TestResponse
 
-from ppcfetch.redis.keys import Keys
+from ppcfetch.infrastructure.redis.keys import Keys
 from tests.support.routes import ADDRESSES, KEY, PAGES, ROUTES, Route, store_examples
 from tests.support.site import ADDRESS, ADVERTISER, Site, token_in
 from tests.support.tiers import first_only, sample

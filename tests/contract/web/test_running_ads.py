@@ -9,8 +9,8 @@ from bs4 import BeautifulSoup
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import archive_day, archive_today
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.activity import count_queued
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.tracking.events.activity import count_queued
 from ppcfetch.words import day
 from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
 from tests.contract.web.test_competitor_report import FORM, link_of, row_key

@@ -5,8 +5,8 @@ from html import unescape
 
 import pytest
 
-from ppcfetch.comparing.index import vector_of
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.text.comparing.index import vector_of
 from tests.support.site import ADVERTISER, DOMAIN, a_fetch, an_ad
 
 RIVAL = DomainName("rival.example")

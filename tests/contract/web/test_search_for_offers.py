@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.comparing.index import vector_of
+from ppcfetch.text.comparing.index import vector_of
 from tests.contract.web.test_search import RIVAL, found, search
 from tests.support.routes import store_list
 from tests.support.site import ADA, BOB, DOMAIN, a_fetch, an_ad

@@ -11,8 +11,8 @@ from io import BytesIO
 import pytest
 from structlog.testing import capture_logs
 
-from ppcfetch.database.backup import back_up, restore
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.infrastructure.database.backup import back_up, restore
 from tests.support.routes import FEED, KEY, NEW_PASSWORD, ROUTES, store_examples
 from tests.support.site import ADA, BOB, OPERATOR, PASSWORD, open_test_site, send, token_in
 

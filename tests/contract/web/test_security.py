@@ -9,10 +9,10 @@ import pytest
 from structlog.testing import capture_logs
 
 import web
-from ppcfetch import counts
 from ppcfetch.accounts.sessions import Sessions
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.database.engine import make_engine
+from ppcfetch.infrastructure import counts
+from ppcfetch.infrastructure.database.engine import make_engine
 from tests.support.routes import ADDRESSES
 from tests.support.site import ADDRESS, SITE, Site, a_fetch, an_ad, token_in
 

@@ -1,7 +1,7 @@
 """The start page of a visitor."""
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.refresh.fetch import FetchState
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.wiring.addresses import DEMO_RIVALS
 from tests.contract.web.test_lists import words
 from tests.support.site import NAME, a_fetch, an_ad

@@ -10,10 +10,10 @@ from secrets import token_hex
 import pytest
 from bs4 import BeautifulSoup
 
-from ppcfetch.following.choice import RowChoice, Sort, Tab, choose
-from ppcfetch.following.rows import read_list_rows
-from ppcfetch.following.summary import store_missing
-from ppcfetch.following.table import read_table, totals_of
+from ppcfetch.tracking.lists.choice import RowChoice, Sort, Tab, choose
+from ppcfetch.tracking.lists.rows import read_list_rows
+from ppcfetch.tracking.lists.summary import store_missing
+from ppcfetch.tracking.lists.table import read_table, totals_of
 from ppcfetch.verdicts import Verdict
 from tests.contract.web.test_lists import words
 from tests.support.long_lists import store_long_list

@@ -4,7 +4,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from ppcfetch.database.migrate import upgrade
+from ppcfetch.infrastructure.database.migrate import upgrade
 from tests.e2e.plant import Plant
 from tests.support.servers.daemons import daemons
 

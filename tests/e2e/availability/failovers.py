@@ -8,7 +8,7 @@ after a freeze), and the check moves within one lease (two with a lagging standb
 
 import pytest
 
-from ppcfetch.embedded.installed import postgres_servers
+from ppcfetch.infrastructure.embedded.installed import postgres_servers
 from tests.e2e.availability.drill import Drill
 from tests.support.servers import postgres_setups as setups
 from tests.support.servers.daemons import find

@@ -8,7 +8,7 @@ import psycopg
 import pytest
 
 from ppcfetch.errors import StreamUnavailable
-from ppcfetch.redis.connections import ANSWER, connect, translated
+from ppcfetch.infrastructure.redis.connections import ANSWER, connect, translated
 from tests.e2e.availability.drill import Drill
 from tests.e2e.loopback import ask
 from tests.e2e.plant import assert_truth

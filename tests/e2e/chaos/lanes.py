@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from queue import SimpleQueue
 
-from ppcfetch.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from tests.e2e.nursery import Nursery, nursery
 from tests.e2e.plant import Plant
 from tests.support.servers.embedded import Databases, short_folder, tune

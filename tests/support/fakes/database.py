@@ -6,16 +6,16 @@ The contract suites run the same tests on this and on the real server.
 from dataclasses import replace
 
 from ppcfetch.archive.ad import ArchivePage
-from ppcfetch.audit import OperatorAction
 from ppcfetch.errors import DatabaseFull, LeaseLost
+from ppcfetch.fetching.refresh.fetch import FetchKind, WalkTask
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.fetching.walk.page_changes import Known, PageChanges, changes
+from ppcfetch.fetching.walk.run_job import Progress
+from ppcfetch.infrastructure.audit import OperatorAction
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.pause import Pause
-from ppcfetch.refresh.fetch import FetchKind, WalkTask
-from ppcfetch.walk.checkpoint import Checkpoint
-from ppcfetch.walk.page_changes import Known, PageChanges, changes
-from ppcfetch.walk.run_job import Progress
 from tests.support.fakes.fetches import FakeDue
 from tests.support.fakes.tables import LoggedPage
 

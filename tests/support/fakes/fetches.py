@@ -4,14 +4,9 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import timedelta
 
-from ppcfetch.audit import OperatorAction
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.pool import Pool
-from ppcfetch.queue.job import ACTIVE, Job, JobState, NewJob
-from ppcfetch.queue.lease import Holder
-from ppcfetch.queue.ports import RetryResult
-from ppcfetch.refresh.fetch import (
+from ppcfetch.fetching.refresh.fetch import (
     WALK,
     Fetch,
     FetchKind,
@@ -20,9 +15,14 @@ from ppcfetch.refresh.fetch import (
     WalkTask,
     kind_of,
 )
-from ppcfetch.refresh.postgres.fetches import POOLS
-from ppcfetch.refresh.request import AlreadyFresh, RefreshResult, Request
-from ppcfetch.walk.checkpoint import Checkpoint
+from ppcfetch.fetching.refresh.postgres.fetches import POOLS
+from ppcfetch.fetching.refresh.request import AlreadyFresh, RefreshResult, Request
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.infrastructure.audit import OperatorAction
+from ppcfetch.pool import Pool
+from ppcfetch.queue.job import ACTIVE, Job, JobState, NewJob
+from ppcfetch.queue.lease import Holder
+from ppcfetch.queue.ports import RetryResult
 from tests.support.fakes.jobs import FakeJobs
 from tests.support.fakes.tables import DomainRow, JobRow
 

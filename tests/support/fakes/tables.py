@@ -14,11 +14,7 @@ from threading import RLock
 
 from ppcfetch.archive.ad import TotalRange
 from ppcfetch.errors import DatabaseUnavailable
-from ppcfetch.pool import Pool
-from ppcfetch.queue.job import ACTIVE, Job, JobState
-from ppcfetch.queue.lease import Holder, Lease, Limits
-from ppcfetch.queue.pause import Pause
-from ppcfetch.refresh.fetch import (
+from ppcfetch.fetching.refresh.fetch import (
     WALK,
     Fetch,
     FetchKind,
@@ -26,7 +22,11 @@ from ppcfetch.refresh.fetch import (
     WalkTask,
     outcome_of,
 )
-from ppcfetch.walk.page_changes import StoredAd
+from ppcfetch.fetching.walk.page_changes import StoredAd
+from ppcfetch.pool import Pool
+from ppcfetch.queue.job import ACTIVE, Job, JobState
+from ppcfetch.queue.lease import Holder, Lease, Limits
+from ppcfetch.queue.pause import Pause
 from tests.support.builders import a_limits
 
 ZERO = datetime(2026, 1, 1, tzinfo=UTC)

@@ -12,8 +12,8 @@ import structlog
 from werkzeug.serving import make_server
 
 from ppcfetch.days import archive_today
-from ppcfetch.embedded.postgres import EmbeddedPostgres
-from ppcfetch.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.support.replay.files import ReplayError, read_shops
 from tests.support.replay.output import event_lines, mail_text, page_text, totals_line
 from tests.support.replay.player import IDLE_CLIENT, open_player

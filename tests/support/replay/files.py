@@ -25,7 +25,7 @@ import msgspec
 from msgspec.structs import replace
 
 from fixtures.emulator.listings import AdNumber, DaysShown, DomainListing, Format, ListedAd
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import PpcFetchError
 
 _ADS_OF_AN_ACCOUNT = 10_000

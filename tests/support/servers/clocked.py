@@ -4,9 +4,9 @@ import shlex
 from dataclasses import replace
 from pathlib import Path
 
-from ppcfetch.embedded import wheels
-from ppcfetch.embedded.postgres import EmbeddedPostgres
-from ppcfetch.embedded.valkey import EmbeddedValkey
+from ppcfetch.infrastructure.embedded import wheels
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 
 FAKETIME = next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1"), None)
 """From Debian's package `faketime`; without it the clock cannot be set."""

@@ -15,8 +15,8 @@ import psycopg
 from redis import Redis
 from sqlalchemy import Connection, make_url, text
 
-from ppcfetch.embedded.postgres import EmbeddedPostgres
-from ppcfetch.embedded.server import EmbeddedServer
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.server import EmbeddedServer
 from tests.support.programs import require  # noqa: F401 - tests import it from here
 from tests.support.waiting import wait_until
 
@@ -44,7 +44,7 @@ _RESTART_IDS = text("SELECT setval(seqrelid, :first, false) FROM pg_sequence")
 
 def migrate(url: str) -> None:
     """Upgrade an empty database to the newest schema."""
-    import_module("ppcfetch.database.migrate").upgrade(url)
+    import_module("ppcfetch.infrastructure.database.migrate").upgrade(url)
 
 
 def libpq(url: str) -> str:

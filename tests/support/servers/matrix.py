@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from ppcfetch.embedded.wheels import valkey_program
+from ppcfetch.infrastructure.embedded.wheels import valkey_program
 from tests.support.programs import IS_BARE, require
 from tests.support.source import ROOT
 

@@ -7,7 +7,7 @@ import pytest
 from ppcfetch.archive.ad import ArchivePage, Query, TotalRange
 from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.transport import Reply
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveRejected,

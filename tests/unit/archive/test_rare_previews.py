@@ -18,7 +18,7 @@ from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.preview.html_ad import read_html_ad
 from ppcfetch.archive.preview.overlay import read_overlay
 from ppcfetch.archive.preview.script import read_script
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveBlocked, PreviewUnreadable
 from tests.support.archives.emulated import NOW, InProcess
 from tests.support.archives.scripts import display_page, message, page_script

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from ppcfetch.archive.ad import ArchivePage, Query
 from ppcfetch.archive.wire.page import read_page, request_body, says_nothing
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
     ArchiveChanged,
     ArchiveRejected,

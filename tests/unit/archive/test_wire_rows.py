@@ -7,7 +7,7 @@ import pytest
 
 from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview, PreviewKind, Query, TotalRange
 from ppcfetch.archive.wire.page import read_page
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from tests.support.archives.answers import (
     ADVERTISER,
     NOW,

@@ -16,8 +16,8 @@ from ppcfetch.catalogue.wordings import (
     landing_page,
     wordings,
 )
-from ppcfetch.domain_name import DomainName
-from ppcfetch.folding import wording_key
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.text.folding import wording_key
 from tests.support.site import DOMAIN, NOW, an_ad
 
 DAY = timedelta(days=1)

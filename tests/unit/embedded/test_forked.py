@@ -11,7 +11,7 @@ pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux fork
 
 PARENT = """
 import atexit, fcntl, signal, sys
-from ppcfetch.embedded.forked import Forked
+from ppcfetch.infrastructure.embedded.forked import Forked
 
 atexit.register(print, "parent ends")
 signal.signal(signal.SIGTERM, lambda *_: None)

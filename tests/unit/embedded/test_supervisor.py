@@ -6,7 +6,7 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from ppcfetch.embedded.supervisor import MAX_LOG_BYTES, Program, Supervisor
+from ppcfetch.infrastructure.embedded.supervisor import MAX_LOG_BYTES, Program, Supervisor
 from tests.support.waiting import wait_until
 
 TALKS = """

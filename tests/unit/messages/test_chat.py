@@ -10,9 +10,9 @@ from hypothesis import strategies as st
 from markdown_it import MarkdownIt
 
 from ppcfetch.catalogue.wordings import Change
-from ppcfetch.messages.chat import Service, service_of
-from ppcfetch.messages.notice import AdText, Link, News, Notice, Row
-from ppcfetch.messages.writing import Places, write_html, write_json
+from ppcfetch.reporting.messages.chat import Service, service_of
+from ppcfetch.reporting.messages.notice import AdText, Link, News, Notice, Row
+from ppcfetch.reporting.messages.writing import Places, write_html, write_json
 from tests.support.chats import CHATS
 
 PLACES = Places("https://ads.example", "https://ads.example/stop")

@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from ppcfetch.messages.due_rule import (
+from ppcfetch.reporting.messages.due_rule import (
     MAX_WAIT,
     QUIET_AFTER,
     REMIND_EVERY,
@@ -14,7 +14,7 @@ from ppcfetch.messages.due_rule import (
     decide,
     is_quiet,
 )
-from ppcfetch.messages.rhythm import PAUSE, Rhythm
+from ppcfetch.reporting.messages.rhythm import PAUSE, Rhythm
 
 NOW = datetime(2026, 3, 2, 8, tzinfo=UTC)
 SECOND = timedelta(seconds=1)

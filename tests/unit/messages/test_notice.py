@@ -5,15 +5,15 @@ from datetime import UTC, date, datetime, timedelta
 
 import pytest
 
-from ppcfetch.brands.findings import Review
-from ppcfetch.brands.news import BrandNews
-from ppcfetch.domain_name import DomainName
-from ppcfetch.events.event import Event
-from ppcfetch.events.kinds import Kind
-from ppcfetch.messages.coverage import Coverage
-from ppcfetch.messages.layout import Item, lay_out, worded
-from ppcfetch.messages.notice import Notice
-from ppcfetch.messages.writing import Places, write_json, write_text
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.messages.coverage import Coverage
+from ppcfetch.reporting.messages.layout import Item, lay_out, worded
+from ppcfetch.reporting.messages.notice import Notice
+from ppcfetch.reporting.messages.writing import Places, write_json, write_text
+from ppcfetch.tracking.brands.findings import Review
+from ppcfetch.tracking.brands.news import BrandNews
+from ppcfetch.tracking.events.event import Event
+from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.verdicts import Verdict
 
 NOW = datetime(2026, 12, 14, 7, tzinfo=UTC)

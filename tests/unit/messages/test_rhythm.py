@@ -5,7 +5,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from ppcfetch.messages.rhythm import Rhythm, next_time
+from ppcfetch.reporting.messages.rhythm import Rhythm, next_time
 
 DAILY, WEEKLY, AT_ONCE = Rhythm.DAILY, Rhythm.WEEKLY, Rhythm.AT_ONCE
 

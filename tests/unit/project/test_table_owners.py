@@ -1,4 +1,4 @@
-"""Only `following` and `verdicts` name their tables, so that each rule is written once."""
+"""Only `lists`, `watches` and `verdicts` name their tables, so that each rule is written once."""
 
 import re
 
@@ -7,15 +7,18 @@ import pytest
 from tests.support.source import ROOT
 
 OWNERS = {
-    "ppcfetch/following": "lists|list_domains|list_watches|watches|watched_domains|visits",
-    "ppcfetch/verdicts": "verdicts",
+    "lists|list_domains|list_watches|watches|watched_domains|visits": {
+        "ppcfetch/tracking/lists",
+        "ppcfetch/tracking/watches",
+    },
+    "verdicts": {"ppcfetch/verdicts"},
 }
 
 
-@pytest.mark.parametrize(("owner", "tables"), OWNERS.items())
-def test_only_their_subject_names_these_tables(owner, tables):
+@pytest.mark.parametrize(("tables", "owners"), OWNERS.items())
+def test_only_their_subject_names_these_tables(tables, owners):
     named = re.compile(rf"\b(?:FROM|JOIN|INTO|UPDATE|TABLE|USING)\s+(?:\w+,\s*)*(?:{tables})\b")
     files = [file for top in ("ppcfetch", "web", "workers") for file in (ROOT / top).rglob("*.py")]
     naming = [file.relative_to(ROOT) for file in files if named.search(file.read_text("utf-8"))]
 
-    assert {file.parent.as_posix() for file in naming} == {owner}
+    assert {file.parent.as_posix() for file in naming} == owners

@@ -4,9 +4,9 @@ from datetime import timedelta
 
 import pytest
 
+from ppcfetch.fetching.refresh.fetch import FetchState, Freshness, outcome_of
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Budget
-from ppcfetch.refresh.fetch import FetchState, Freshness, outcome_of
 from tests.support.builders import NOON, a_job
 
 DAY = timedelta(days=1)

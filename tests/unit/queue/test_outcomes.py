@@ -4,7 +4,6 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.clock import SystemClock
 from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveChanged,
@@ -18,6 +17,7 @@ from ppcfetch.errors import (
     LeaseLost,
     NotYet,
 )
+from ppcfetch.infrastructure.clock import SystemClock
 from ppcfetch.queue.job import Job
 from ppcfetch.queue.lease import RefusalReason
 from ppcfetch.queue.outcome import (

@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ppcfetch.refresh.domain_list import DomainList, TooManyCells, UnknownColumn
-from ppcfetch.refresh.list_text import NotText
+from ppcfetch.domains.domain_list import DomainList, TooManyCells, UnknownColumn
+from ppcfetch.domains.list_text import NotText
 
 
 def understood(content: bytes | str, column: str | None = None) -> list[str]:

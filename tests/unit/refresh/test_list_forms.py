@@ -12,9 +12,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.refresh.domain_list import DomainList
-from ppcfetch.refresh.list_text import NotText
+from ppcfetch.domains.domain_list import DomainList
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.list_text import NotText
 from tests.support.tiers import first_only
 from tests.support.workbooks import excel_xml, flat_ods, formula, link, ods, xlsx
 

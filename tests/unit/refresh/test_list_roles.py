@@ -5,7 +5,7 @@ from io import BytesIO
 
 import pytest
 
-from ppcfetch.refresh.domain_list import DomainList
+from ppcfetch.domains.domain_list import DomainList
 from tests.support.workbooks import excel_xml, ods, xlsx
 
 CLIENT, RIVALS = "fir.example", ["oak.example", "elm.example"]

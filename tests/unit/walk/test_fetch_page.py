@@ -15,7 +15,7 @@ from ppcfetch.errors import (
     ProxyFailed,
     Retryable,
 )
-from ppcfetch.walk.fetch_page import ArchiveAccess, fetch_page
+from ppcfetch.fetching.walk.fetch_page import ArchiveAccess, fetch_page
 from tests.support.archives.emulated import LoneRun
 from tests.support.builders import BLUEBIRD, a_job
 from tests.support.fakes.rate_limit import FakeRateLimiter

@@ -7,9 +7,9 @@ import pytest
 from fixtures.emulator.behaviour import Behaviour
 from ppcfetch.archive.ad import Query
 from ppcfetch.archive.client import ArchiveClient
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.walk.checkpoint import Checkpoint, checkpoint_after
 from ppcfetch.settings import Settings
-from ppcfetch.walk.checkpoint import Checkpoint, checkpoint_after
 from tests.support.archives.emulated import NOW, InProcess
 from tests.unit.walk.test_checkpoint import after, at, down_to, page
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
-from ppcfetch.walk.page_changes import (
+from ppcfetch.fetching.walk.page_changes import (
     ALL_ADVERTISERS,
     DayChange,
     Known,

@@ -13,9 +13,9 @@ from ppcfetch.errors import (
     ArchiveUnavailable,
     ArchiveUnreadable,
 )
+from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Dead, Done, HandBack, Leave, Rest, RetryLater, Stopped
-from ppcfetch.refresh.fetch import FetchState
 from tests.support.builders import a_page, an_ad
 from tests.support.stage import Stage
 

@@ -16,11 +16,11 @@ from ppcfetch.errors import (
     ArchiveUnavailable,
     ArchiveUnreadable,
 )
+from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
+from ppcfetch.fetching.walk.run_job import MAX_BARREN_PAGES
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Budget
-from ppcfetch.refresh.fetch import FetchReason, FetchState
-from ppcfetch.walk.run_job import MAX_BARREN_PAGES
 from tests.support.archives.answers import NOW, answer, row, seconds, written
 from tests.support.stage import Stage
 

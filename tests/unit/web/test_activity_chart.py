@@ -6,8 +6,8 @@ import pytest
 
 from ppcfetch.activity.levels import Activity
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.reports.facts import Facts
-from ppcfetch.reports.period import Period
+from ppcfetch.reporting.reports.facts import Facts
+from ppcfetch.reporting.reports.period import Period
 from web.rendering.activity_chart import ActivityChart, ChartMark, TimeAxis
 from web.rendering.facts import show_facts
 

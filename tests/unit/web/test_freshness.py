@@ -8,9 +8,9 @@ import pytest
 from ppcfetch.accounts.users import User
 from ppcfetch.archive.ad import TotalRange
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress, Waiting
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchKind, FetchState, Freshness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
-from ppcfetch.refresh.fetch import Fetch, FetchKind, FetchState, Freshness
 from tests.support.site import ADA, DOMAIN, NOW, OPERATOR, a_fetch
 from web.domain_page.bar import Action, Bar
 from web.domain_page.freshness import bar_for

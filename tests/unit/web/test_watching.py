@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from web.domain_page.watching import MOMENT, SharedProgress, update_interval
 
 SHOES, HATS = DomainName("shoes.example"), DomainName("hats.example")

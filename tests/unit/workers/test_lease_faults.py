@@ -4,13 +4,13 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import LeaseLost
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.request import Request, request_refresh
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Done, HandBack
-from ppcfetch.refresh.fetch import FetchReason
-from ppcfetch.refresh.request import Request, request_refresh
 from tests.support.builders import a_limits
 from tests.support.stage import Stage
 

@@ -9,11 +9,11 @@ from functools import partial
 import pytest
 
 from ppcfetch.errors import DatabaseUnavailable, LeaseLost, StreamUnavailable
+from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.outcome import Done, HandBack, Leave
-from ppcfetch.refresh.fetch import FetchState
 from tests.support.builders import a_limits
 from tests.support.fakes.database import FakeDatabase
 from tests.support.stage import Stage

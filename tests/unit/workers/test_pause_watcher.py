@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 from structlog.testing import capture_logs
 
-from ppcfetch.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Done, HandBack

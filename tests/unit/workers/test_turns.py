@@ -4,14 +4,14 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
+from ppcfetch.fetching.refresh.request import Request, request_refresh
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Budget
 from ppcfetch.queue.outcome import Done, Outcome, Spill, WaitForPermit
 from ppcfetch.queue.settle import Ended
-from ppcfetch.refresh.fetch import FetchReason, FetchState
-from ppcfetch.refresh.request import Request, request_refresh
 from tests.support.stage import Seat, Stage
 
 SHORT = Budget(pages=2, time=timedelta(hours=1))

@@ -8,9 +8,9 @@ import re
 from collections import Counter, defaultdict
 from dataclasses import replace
 
-from ppcfetch.domain_name import DomainName
-from ppcfetch.messages.rhythm import Rhythm
-from ppcfetch.messages.subscriptions import Choice
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.messages.rhythm import Rhythm
+from ppcfetch.reporting.messages.subscriptions import Choice
 from tests.contract.following.year import doors
 from tests.contract.following.year.installation import BEGINNING, DAY, DEFAULTS, Person
 from tests.contract.following.year.judge import expect

@@ -1,7 +1,7 @@
 """Somebody who registers only to change what others read."""
 
 from ppcfetch.accounts.users import EmailAddress
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from tests.contract.following.year.installation import Person
 from tests.contract.following.year.judge import expect
 from tests.contract.following.year.model import DOMAINS, id_of

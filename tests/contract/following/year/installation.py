@@ -15,25 +15,18 @@ from click.testing import CliRunner
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Picture, Words
 from ppcfetch.archive.pace import note_plan
-from ppcfetch.brands.chore import update_alerts
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.cli.results import show
-from ppcfetch.clock import SystemClock
 from ppcfetch.content.request import DETAILS
 from ppcfetch.content.store import Reading, store_readings
 from ppcfetch.content.summary import finish_walk
 from ppcfetch.content.window import DueAd
-from ppcfetch.database.backup import back_up, restore
 from ppcfetch.errors import ArchiveRejected
-from ppcfetch.events.activity import count_queued
-from ppcfetch.events.wording_queue import judge_wordings
-from ppcfetch.following.schedule import schedule
-from ppcfetch.following.summary import store_missing
-from ppcfetch.messages.delivery import Outlet, send_message
-from ppcfetch.messages.due import MESSAGE, queue_due
-from ppcfetch.messages.due_rule import MAX_WAIT
-from ppcfetch.messages.finding import prepare
-from ppcfetch.messages.subscriptions import Choice
+from ppcfetch.fetching.refresh.fetch import WALK
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.fetching.walk.postgres.page_write import PostgresPages
+from ppcfetch.infrastructure.clock import SystemClock
+from ppcfetch.infrastructure.database.backup import back_up, restore
 from ppcfetch.operations.shared_settings import note_settings
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
@@ -41,10 +34,17 @@ from ppcfetch.queue.outcome import decide
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.jobs import PostgresJobs
 from ppcfetch.queue.postgres.kinds import Steps
-from ppcfetch.refresh.fetch import WALK
+from ppcfetch.reporting.messages.delivery import Outlet, send_message
+from ppcfetch.reporting.messages.due import MESSAGE, queue_due
+from ppcfetch.reporting.messages.due_rule import MAX_WAIT
+from ppcfetch.reporting.messages.finding import prepare
+from ppcfetch.reporting.messages.subscriptions import Choice
 from ppcfetch.settings import Settings
-from ppcfetch.walk.checkpoint import Checkpoint
-from ppcfetch.walk.postgres.page_write import PostgresPages
+from ppcfetch.tracking.brands.chore import update_alerts
+from ppcfetch.tracking.events.activity import count_queued
+from ppcfetch.tracking.events.wording_queue import judge_wordings
+from ppcfetch.tracking.lists.summary import store_missing
+from ppcfetch.tracking.watches.schedule import schedule
 from ppcfetch.wiring.kinds import KINDS
 from ppcfetch.wiring.pacing import plan_of
 from tests.contract import pages_rig

@@ -5,8 +5,8 @@ import re
 from hypothesis import strategies as st
 from hypothesis.stateful import invariant, rule
 
-from ppcfetch.messages.rhythm import Rhythm
-from ppcfetch.messages.subscriptions import Choice
+from ppcfetch.reporting.messages.rhythm import Rhythm
+from ppcfetch.reporting.messages.subscriptions import Choice
 from tests.contract.following.year import judge
 from tests.contract.following.year.hostile import make_mischief
 from tests.contract.following.year.installation import BEGINNING, DAY

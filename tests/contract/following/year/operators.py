@@ -4,8 +4,8 @@ from hypothesis.stateful import precondition, rule
 
 from ppcfetch.accounts.administration import change_user
 from ppcfetch.accounts.users import EmailAddress
-from ppcfetch.audit import Action, OperatorAction
 from ppcfetch.content.request import DETAILS
+from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob

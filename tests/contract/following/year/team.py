@@ -4,7 +4,7 @@ from hypothesis.stateful import rule
 
 from ppcfetch.accounts.administration import change_user
 from ppcfetch.accounts.users import EmailAddress
-from ppcfetch.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import Action, OperatorAction
 from tests.contract.following.year.judge import expect
 from tests.contract.following.year.model import DOMAINS
 from tests.contract.following.year.stage import Stage, domains, people, picks, users, with_lists

@@ -8,12 +8,12 @@ import pytest
 from sqlalchemy import text
 
 from ppcfetch.errors import DatabaseUnavailable
+from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.outcome import Dead, HandBack, Rest, RetryLater, Spill
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.admission import admit
-from ppcfetch.refresh.fetch import FetchReason
 from tests.contract.database_rig import ANNA, LEASE, MOMENT, RealRig, Rig
 from tests.support.servers.link import engine_over_link
 from tests.support.waiting import wait_until

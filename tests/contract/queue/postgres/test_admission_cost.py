@@ -7,8 +7,8 @@ from threading import Barrier
 import pytest
 from sqlalchemy import text
 
-from ppcfetch.database.driver import lent
-from ppcfetch.database.engine import maintenance_engine
+from ppcfetch.infrastructure.database.driver import lent
+from ppcfetch.infrastructure.database.engine import maintenance_engine
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.admission import ADMIT, WAITS
 from tests.contract.database_rig import RealRig

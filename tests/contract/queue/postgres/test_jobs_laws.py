@@ -8,15 +8,15 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import PpcFetchError
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason
+from ppcfetch.fetching.refresh.request import RefreshResult, Request
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
 from ppcfetch.queue.lease import Holder, Lease
 from ppcfetch.queue.outcome import Dead, Done, HandBack, Outcome, Rest, RetryLater, Spill
 from ppcfetch.queue.ports import LeaseRequest
-from ppcfetch.refresh.fetch import Fetch, FetchReason
-from ppcfetch.refresh.request import RefreshResult, Request
 from tests.contract.database_rig import FakeRig, RealRig, Rig, an_ad
 from tests.support.fakes.tables import ZERO
 from tests.support.tiers import first_only

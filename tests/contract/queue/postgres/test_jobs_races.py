@@ -8,16 +8,16 @@ from functools import partial
 import pytest
 from sqlalchemy import text
 
-from ppcfetch.domain_name import DomainName
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import LeaseLost, NotAllowedNow
+from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
+from ppcfetch.fetching.refresh.request import Request
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Holder, Lease, RefusalReason
 from ppcfetch.queue.lease import LeaseRefusal as NotLeased
 from ppcfetch.queue.outcome import Dead, Done, HandBack, Outcome
 from ppcfetch.queue.ports import LeaseRequest
-from ppcfetch.refresh.fetch import FetchReason, FetchState
-from ppcfetch.refresh.request import Request
 from tests.contract.at_once import at_once, waiting_behind
 from tests.contract.database_rig import ANNA, BERT, LEASE, RealRig, an_ad
 

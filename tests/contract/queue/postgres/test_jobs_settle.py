@@ -4,10 +4,10 @@ from datetime import timedelta
 
 import pytest
 
+from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Dead, Done, HandBack, Outcome, Rest, RetryLater, Spill
-from ppcfetch.refresh.fetch import FetchState
 from tests.contract.database_rig import ANNA, BERT, LEASE, Rig
 
 LATER = timedelta(seconds=300)

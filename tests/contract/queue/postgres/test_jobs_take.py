@@ -2,12 +2,12 @@
 
 import pytest
 
+from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Holder, Lease, LeaseRefusal, RefusalReason
 from ppcfetch.queue.outcome import Dead, Done
 from ppcfetch.queue.ports import LeaseRequest
-from ppcfetch.refresh.fetch import FetchReason, FetchState
 from tests.contract.database_rig import ANNA, BERT, LEASE, MOMENT, RealRig, Rig
 from tests.support.fakes.tables import LIMITS
 

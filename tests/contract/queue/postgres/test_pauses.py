@@ -1,6 +1,6 @@
 """Pauses of pools, and their entries in the audit log."""
 
-from ppcfetch.audit import Action, OperatorAction
+from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.pool import Pool
 from tests.contract.database_rig import MOMENT, RealRig
 

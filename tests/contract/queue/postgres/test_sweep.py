@@ -5,7 +5,10 @@ from datetime import datetime, timedelta
 import pytest
 from sqlalchemy import text
 
-from ppcfetch.database.engine import make_engine
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.infrastructure.database.engine import make_engine
+from ppcfetch.infrastructure.redis.connections import connect
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
 from ppcfetch.queue.outcome import RetryLater
 from ppcfetch.queue.postgres.admission import _LOCK as ADMISSION_LOCK
@@ -13,9 +16,6 @@ from ppcfetch.queue.postgres.sweep import PostgresDue
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.stream import RedisPublisher, live_messages
 from ppcfetch.queue.sweep import sweep
-from ppcfetch.redis.connections import connect
-from ppcfetch.redis.keys import Keys
-from ppcfetch.refresh.fetch import FetchReason
 from tests.contract.database_rig import ANNA, BERT, LEASE, MOMENT, RealRig, Rig
 from tests.support.fakes.tables import LIMITS
 

@@ -7,6 +7,8 @@ from typing import cast
 
 from redis import Redis
 
+from ppcfetch.infrastructure.redis.connections import command, connect
+from ppcfetch.infrastructure.redis.keys import GROUP, Keys
 from ppcfetch.operations.stream_inspector import MessageLocation, PoolCounts, RedisInspector
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Delivery
@@ -15,8 +17,6 @@ from ppcfetch.queue.redis.consumers import ConsumerName, take_name
 from ppcfetch.queue.redis.dead_letters import RedisDeadLetters
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.stream import RedisAcknowledger, RedisDeliveries, RedisPublisher
-from ppcfetch.redis.connections import command, connect
-from ppcfetch.redis.keys import GROUP, Keys
 from tests.support.fakes.consumer import FakeName
 from tests.support.fakes.redis import FakeRedis
 from tests.support.fakes.stream import parse, show

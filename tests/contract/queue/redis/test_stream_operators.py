@@ -5,8 +5,8 @@ from typing import Any
 
 from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.rate_limit.shared import RedisRateLimiter
-from ppcfetch.clock import SystemClock
 from ppcfetch.errors import ArchiveThrottled
+from ppcfetch.infrastructure.clock import SystemClock
 from ppcfetch.queue.redis.stream import MAX_BATCH, MAX_RAW_BYTES, MAX_REASON_LENGTH, live_messages
 from tests.contract.queue.redis.stream_rig import BULK, INTERACTIVE, NOW, RealRig, Rig
 

@@ -11,9 +11,9 @@ import pytest
 from redis import Redis
 
 from ppcfetch.errors import ConfigurationError, StreamUnavailable
+from ppcfetch.infrastructure.redis.connections import Connections, command, connect, translated
+from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.queue.redis.stream import RedisDeliveries, RedisPublisher
-from ppcfetch.redis.connections import Connections, command, connect, translated
-from ppcfetch.redis.keys import Keys
 from tests.contract.queue.redis.stream_rig import INTERACTIVE, LEASE, NOW, RealRig
 from tests.support.servers.matrix import SPARE
 from tests.support.servers.raw_server import Connection, serving

@@ -1,0 +1,221 @@
+"""The end of a fetch: it ends with its job and gets its events, all in one transaction.
+
+Every transaction locks jobs first, by id, then domains by name, then fetches by id.
+"""
+
+from collections.abc import Collection, Sequence
+from typing import Any
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.errors import NotAllowedNow
+from ppcfetch.fetching.refresh.fetch import WALK, FetchState, Shrinkage, outcome_of
+from ppcfetch.fetching.refresh.postgres.missing_ads import judge_check, running_from
+from ppcfetch.infrastructure.database.driver import Raw, ask, driver
+from ppcfetch.queue.job import ACTIVE, JobState
+from ppcfetch.queue.postgres.kinds import Kinds, cancel
+from ppcfetch.tracking.events.checks import CompleteCheck, write_events
+
+# The domains are locked before the first fetch, because the fetches are joined with them.
+# A short check of a partly read domain completes nothing: it ends like one at its ceiling.
+_LOCK = b"""
+WITH locked AS MATERIALIZED (
+    SELECT domain, ads, walked_in, complete_fetch_id, checked_at, doubted_from, partly_read_at
+    FROM domains
+    WHERE domain IN (SELECT domain FROM fetches WHERE job_id = ANY(CAST(%(jobs)s AS bigint[])))
+    ORDER BY domain
+    FOR NO KEY UPDATE
+)
+SELECT fetches.id, fetches.state, fetches.kind, fetches.pages, fetches.found,
+    fetches.new, fetches.until, fetches.domain, locked.checked_at, locked.ads, locked.walked_in,
+    locked.doubted_from, (
+        SELECT shrunk OR is_doubted FROM fetches previous
+        WHERE previous.id = locked.complete_fetch_id AND previous.id < fetches.id
+    ) IS true AS was_doubted,
+    jobs.state AS job_state, jobs.error, (
+        jobs.needs_consent
+        OR jobs.state = 'done' AND fetches.kind = 'refresh' AND locked.partly_read_at IS NOT NULL
+    ) IS true AS at_ceiling, locked.partly_read_at, jobs.task ? 'confirmed_by' AS is_read_all
+FROM fetches JOIN locked ON locked.domain = fetches.domain
+LEFT JOIN jobs ON jobs.id = fetches.job_id
+WHERE fetches.job_id = ANY(CAST(%(jobs)s AS bigint[]))
+ORDER BY fetches.id
+FOR UPDATE OF fetches
+"""
+
+# This fetch found each ad of the domain or it did not, and `found` counts every ad once. So the
+# rest is the number of unseen ads, without counting two million rows.
+# A retried job may end an older fetch after a newer one: the newest complete one stays, and so
+# does its mark.
+_END_FETCHES = b"""
+WITH over AS (
+    UPDATE fetches SET
+        state = ended.state,
+        finished_at = clock_timestamp(),
+        error = ended.error,
+        shrunk = ended.shrunk,
+        is_doubted = ended.is_doubted,
+        lost = ended.lost,
+        needs_consent = ended.at_ceiling,
+        unseen = CASE WHEN %(saw_all)s AND ended.state = 'done' AND NOT ended.shrunk
+            THEN greatest(domains.ads - fetches.found, 0) END
+    FROM unnest(
+            CAST(%(ids)s AS bigint[]), CAST(%(states)s AS text[]), CAST(%(errors)s AS text[]),
+            CAST(%(shrunk)s AS boolean[]), CAST(%(doubted)s AS boolean[]),
+            CAST(%(lost)s AS bigint[]), CAST(%(at_ceiling)s AS boolean[]),
+            CAST(%(doubted_from)s AS timestamptz[])
+        ) AS ended (id, state, error, shrunk, is_doubted, lost, at_ceiling, doubted_from),
+        domains
+    WHERE fetches.id = ended.id AND domains.domain = fetches.domain
+    RETURNING fetches.id, fetches.domain, fetches.state, fetches.finished_at,
+        fetches.total_lower, fetches.total_upper, fetches.found, ended.at_ceiling,
+        CASE WHEN fetches.in_order AND NOT ended.is_doubted THEN fetches.start_mark END AS mark,
+        fetches.kind = 'full' AND NOT ended.shrunk AS walked, ended.is_doubted, ended.doubted_from,
+        ended.state = 'done' AND fetches.id >= coalesce(domains.complete_fetch_id, 0) AS newest
+)
+UPDATE domains SET
+    attempted_at = over.finished_at,
+    checked_at = CASE WHEN over.state = 'done' THEN over.finished_at ELSE domains.checked_at END,
+    partly_read_at = CASE WHEN over.state = 'done' OR domains.checked_at IS NOT NULL THEN NULL
+        WHEN over.at_ceiling AND over.found > 0 THEN over.finished_at
+        ELSE domains.partly_read_at END,
+    complete_fetch_id = CASE WHEN over.state = 'done'
+        THEN greatest(domains.complete_fetch_id, over.id) ELSE domains.complete_fetch_id END,
+    mark = CASE WHEN over.newest THEN over.mark ELSE domains.mark END,
+    doubted_from = CASE WHEN over.newest THEN over.doubted_from ELSE domains.doubted_from END,
+    agreed_ads = greatest(domains.agreed_ads, CASE WHEN over.state = 'done' THEN over.found END),
+    walked_at = CASE WHEN over.newest AND over.walked
+        THEN over.finished_at ELSE domains.walked_at END,
+    walked_ads = CASE WHEN over.newest AND over.walked AND NOT over.is_doubted
+        THEN over.found ELSE domains.walked_ads END,
+    walked_in = CASE WHEN over.newest AND over.walked AND NOT over.is_doubted
+        THEN over.id ELSE domains.walked_in END,
+    total_lower = coalesce(over.total_lower, domains.total_lower),
+    total_upper = coalesce(over.total_upper, domains.total_upper)
+FROM over WHERE domains.domain = over.domain
+RETURNING over.id, over.finished_at
+"""
+
+_JOB_OF = text("SELECT job_id FROM fetches WHERE id = :fetch AND state = 'active'")
+
+_MARK_STOPPED = text("""
+UPDATE jobs SET needs_consent = true, error = :error, wait_reason = NULL
+WHERE id = :job AND state IN ('queued', 'running')
+""")
+
+_NEWER = text("""
+SELECT max(newer.id) FROM fetches AS newer JOIN fetches AS reopened
+    ON reopened.domain = newer.domain AND reopened.job_id = :job AND reopened.id <> newer.id
+WHERE newer.state = 'active' OR newer.id > reopened.id AND newer.pages > 0
+""")
+
+_REOPEN = text("""
+UPDATE fetches SET state = 'active', finished_at = NULL, error = NULL, unseen = NULL
+WHERE job_id = :job AND state <> 'active'
+""")
+
+
+def close_fetches(
+    connection: Connection, job_ids: Collection[int], *, saw_all: bool = False
+) -> int:
+    """End the active fetches whose jobs have ended; return how many.
+
+    Call it in the transaction that ended the jobs. saw_all says that the walks found every ad that
+    the archive has: then the others are counted as unseen.
+    """
+    if not job_ids:
+        return 0
+    with driver(connection) as raw:
+        rows = ask(raw, _LOCK, {"jobs": list(job_ids)}).fetchall()
+        over = [
+            row for row in rows if row.state == FetchState.ACTIVE and row.job_state not in ACTIVE
+        ]
+        if over:
+            _end(raw, over, saw_all=saw_all)
+    return len(over)
+
+
+class FetchJobs:
+    """What the end of a walk means: the end of its fetch (`ppcfetch.queue.postgres.kinds.Kind`)."""
+
+    def ended(self, connection: Connection, job_ids: Sequence[int]) -> None:
+        """End the fetches of these jobs."""
+        close_fetches(connection, job_ids)
+
+    def reopened(self, connection: Connection, job_id: int) -> None:
+        """Reopen the job's fetch, unless a newer one has read the domain or is about to."""
+        with driver(connection) as raw:
+            ask(raw, _LOCK, {"jobs": [job_id]})
+        newer = connection.scalar(_NEWER, {"job": job_id})
+        if newer is not None:
+            raise NotAllowedNow(f"superseded by fetch {newer}")
+        connection.execute(_REOPEN, {"job": job_id})
+
+
+KINDS: Kinds = {WALK: FetchJobs()}
+"""What ends of jobs mean in this product."""
+
+
+def _end(raw: Raw, over: Sequence[Any], *, saw_all: bool) -> None:
+    states = [_state_of(row) for row in over]
+    sizes = [
+        judge_check(raw, row) if state is FetchState.DONE else Shrinkage()
+        for row, state in zip(over, states, strict=True)
+    ]
+    ended = {
+        "ids": [row.id for row in over],
+        "states": [state.value for state in states],
+        "errors": [_error_of(row) for row in over],
+        "shrunk": [size.shrunk for size in sizes],
+        "doubted": [size.is_doubted for size in sizes],
+        "lost": [size.lost for size in sizes],
+        "at_ceiling": [row.at_ceiling for row in over],
+        "doubted_from": [
+            running_from(raw, row) if size.is_doubted else None
+            for row, size in zip(over, sizes, strict=True)
+        ],
+        "saw_all": saw_all,
+    }
+    finished_at = dict(ask(raw, _END_FETCHES, ended).fetchall())
+    for row, state, size in zip(over, states, sizes, strict=True):
+        if state is FetchState.DONE and not size.shrunk:
+            check = CompleteCheck(
+                domain=row.domain,
+                fetch_id=row.id,
+                finished_at=finished_at[row.id],
+                checked_before=row.checked_at,
+                found=row.found,
+                lost=size.lost,
+            )
+            write_events(raw, check)
+        elif row.at_ceiling and row.partly_read_at and not row.is_read_all:
+            check = CompleteCheck(
+                row.domain, row.id, finished_at[row.id], row.partly_read_at, row.found
+            )
+            write_events(raw, check, is_partial=True)
+
+
+def _state_of(row: Any) -> FetchState:
+    if row.job_state is None:
+        return FetchState.FAILED  # it was deleted by hand: nobody can say that it was done
+    return outcome_of(JobState(row.job_state), row.pages, at_ceiling=row.at_ceiling)
+
+
+def _error_of(row: Any) -> str | None:
+    if row.job_state is None:
+        return "its job is gone"
+    return row.error if row.job_state == JobState.DEAD or row.at_ceiling else None
+
+
+def cancel_fetch(connection: Connection, fetch_id: int) -> bool:
+    """End an active fetch and keep what was read; return False if it was not active."""
+    job_id = connection.scalar(_JOB_OF, {"fetch": fetch_id})
+    if job_id is None:
+        return False
+    return cancel(connection, [job_id], KINDS) or bool(close_fetches(connection, [job_id]))
+
+
+def stop_check(connection: Connection, job_id: int, why: str) -> None:
+    """End a job's check as if it had reached its ceiling, so that the check can be continued."""
+    connection.execute(_MARK_STOPPED, {"job": job_id, "error": why})
+    cancel(connection, [job_id], KINDS)

@@ -1,0 +1,70 @@
+"""Workers whose source has the wrong kind of ads for the database hold all jobs, as in a pause.
+
+Such a worker keeps running, so that pages and alarms can say why. Each compares its own source, so
+a stray one cannot halt the others. The hold is not stored as a pause, which `resume` could delete.
+"""
+
+from collections.abc import Callable
+from datetime import timedelta
+from time import monotonic
+
+from sqlalchemy import Connection, Engine
+
+from ppcfetch.archive.postgres.origin import AdKind, Origin, note_source, read_origin
+from ppcfetch.archive.sources.source import Source
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.pool import Pool
+from ppcfetch.queue.pause import Pause
+from ppcfetch.queue.postgres.pauses import PostgresPauses, read_pause
+
+HELD_BY = "ppcfetch itself"
+"""In place of an operator's name. `ppcfetch resume` cannot end such a pause."""
+_RECHECK_SECONDS = 3.0
+_SILENCE = timedelta(seconds=30)
+"""After it, a worker that was holding its jobs is taken to have stopped."""
+
+
+def read_any_pause(connection: Connection, pool: Pool) -> Pause | None:
+    """Return why a pool starts nothing: the wrong kind of source, or an operator's pause."""
+    return _hold(read_origin(connection), pool) or read_pause(connection, pool)
+
+
+class GuardedPauses(PostgresPauses):
+    """The pauses as one worker sees them. Only its own source counts, not that of other workers."""
+
+    def __init__(
+        self, engine: Engine, source: Source, on_release: Callable[[], None] = lambda: None
+    ) -> None:
+        """`on_release` is called before a worker that was held goes to work."""
+        super().__init__(engine)
+        self._source = source
+        self._on_release = on_release
+        self._held = Origin()
+        self._recheck_at = 0.0
+
+    def pause_of(self, pool: Pool) -> Pause | None:
+        """Return the hold or the pool's pause. Raises: DatabaseUnavailable."""
+        with translated(), self._engine.begin() as connection:
+            origin = self._check_origin(connection) if monotonic() >= self._recheck_at else None
+            pause = read_pause(connection, pool)
+        if origin is not None:
+            may_work = origin.kind is AdKind.of(self._source)
+            if may_work and self._held.problem:
+                self._on_release()
+            self._held = Origin() if may_work else origin
+            self._recheck_at = monotonic() + _RECHECK_SECONDS
+        return _hold(self._held, pool) or pause
+
+    def _check_origin(self, connection: Connection) -> Origin:
+        """Return the origin, after telling pages of a problem that has begun or ended."""
+        origin = read_origin(connection)
+        is_left_over = origin.problem and origin.source_age > _SILENCE
+        if origin.kind is not AdKind.of(self._source) or is_left_over:
+            return note_source(connection, self._source)
+        return origin
+
+
+def _hold(origin: Origin, pool: Pool) -> Pause | None:
+    if origin.source is None or not origin.problem:
+        return None
+    return Pause(pool, origin.source.at, HELD_BY, origin.problem)

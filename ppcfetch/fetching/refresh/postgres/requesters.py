@@ -1,0 +1,135 @@
+"""The people who request a fetch: one row each, until they withdraw."""
+
+from collections.abc import Sequence
+
+from sqlalchemy import Connection, Engine, text
+
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.postgres.ends import cancel_fetch, stop_check
+from ppcfetch.infrastructure.database.engine import translated
+
+# Requests for the same fetch and withdrawals wait for each other, so that nobody is added to what
+# is just being ended. It comes before any row is locked, so the order of locks is not touched.
+_ONE_BY_ONE = text("SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.follow', :fetch))")
+
+_IS_ACTIVE = text("SELECT true FROM fetches WHERE id = :fetch AND state = 'active'")
+
+# The requester may be someone whose account is gone: then nobody is noted.
+_ADD = text("""
+INSERT INTO followers (fetch_id, user_id, joined_at)
+SELECT :fetch, id, clock_timestamp() FROM users WHERE id = :user
+ON CONFLICT (fetch_id, user_id) DO NOTHING
+""")
+
+_WANT_ALSO = text("UPDATE fetches SET also_wanted = true WHERE id = :fetch")
+
+_INCLUDES = text("""
+SELECT EXISTS (SELECT FROM followers WHERE fetch_id = :fetch AND user_id = :user)
+""")
+
+_REQUESTED_BY = text("""
+SELECT fetches.domain FROM followers JOIN fetches ON fetches.id = followers.fetch_id
+WHERE followers.user_id = :user AND fetches.state = 'active'
+ORDER BY fetches.id LIMIT :count
+""")
+
+# What a command, an import or the schedule requests is a request as well. There is no row if the
+# fetch has ended, or if this person does not request it.
+_HAS_OTHERS = text("""
+SELECT reason <> 'person' OR also_wanted
+    OR EXISTS (SELECT FROM followers WHERE fetch_id = fetches.id AND user_id <> :user)
+FROM fetches
+WHERE id = :fetch AND state = 'active'
+    AND EXISTS (SELECT FROM followers WHERE fetch_id = fetches.id AND user_id = :user)
+""")
+
+_REMOVE = text("DELETE FROM followers WHERE fetch_id = :fetch AND user_id = :user")
+
+# `confirmed_by` names those who have chosen to read all: a user's number, or "command".
+_ADD_CONSENT = text("""
+UPDATE jobs SET task = (task - 'unconfirmed') || jsonb_build_object(
+    'confirmed_by',
+    (coalesce(task -> 'confirmed_by', '[]') - CAST(:who AS text)) || to_jsonb(CAST(:who AS text))
+)
+WHERE id = :job AND task ? 'confirmed_by'
+""")
+
+_REMOVE_CONSENT = text("""
+UPDATE jobs
+SET task = jsonb_set(task, '{confirmed_by}', (task -> 'confirmed_by') - CAST(:who AS text)),
+    payer = coalesce(((task -> 'confirmed_by') - CAST(:who AS text)) ->> -1, payer)
+WHERE id = (SELECT job_id FROM fetches WHERE id = :fetch)
+    AND (task -> 'confirmed_by') ? CAST(:who AS text)
+RETURNING id, task -> 'confirmed_by' = '[]' AS was_last
+""")
+
+# Otherwise the schedule would at once continue what the person has stopped.
+_HOLD_BACK = text("""
+UPDATE domains SET continued_at = now()
+WHERE domain = (SELECT domain FROM fetches WHERE id = :fetch)
+""")
+
+
+def keep_active(connection: Connection, fetch_id: int) -> bool:
+    """Delay withdrawals until the transaction ends; return False if the fetch has ended."""
+    connection.execute(_ONE_BY_ONE, {"fetch": fetch_id})
+    return connection.scalar(_IS_ACTIVE, {"fetch": fetch_id}) is not None
+
+
+def add_requester(connection: Connection, fetch_id: int, user_id: int | None) -> None:
+    """Add a person to those who request a fetch, or note that a command requests it.
+
+    Either locks the fetch, so its job has to be locked before.
+    """
+    statement = _WANT_ALSO if user_id is None else _ADD
+    connection.execute(statement, {"fetch": fetch_id, "user": user_id})
+
+
+def add_consent(connection: Connection, job_id: int, user_id: int | None) -> None:
+    """Note that a person or a command wants all of a check that somebody has agreed to."""
+    who = "command" if user_id is None else str(user_id)
+    connection.execute(_ADD_CONSENT, {"job": job_id, "who": who})
+
+
+def _remove_consent(connection: Connection, fetch_id: int, user_id: int) -> None:
+    """Take back a person's consent. If it was the last one, the check ends as at its ceiling."""
+    job = connection.execute(_REMOVE_CONSENT, {"fetch": fetch_id, "who": str(user_id)}).first()
+    if job and job.was_last:
+        stop_check(connection, job.id, "it was stopped: the rest is read when somebody asks for it")
+        connection.execute(_HOLD_BACK, {"fetch": fetch_id})
+
+
+class PostgresRequesters:
+    """Who requests a fetch; reads go to an engine that may be unable to write."""
+
+    def __init__(self, reading: Engine, writing: Engine) -> None:
+        self._reading = reading
+        self._writing = writing
+
+    def include(self, fetch_id: int, user_id: int) -> bool:
+        """Return whether a person requests a fetch."""
+        with translated(), self._reading.begin() as connection:
+            asked = {"fetch": fetch_id, "user": user_id}
+            return connection.execute(_INCLUDES, asked).scalar_one() is True
+
+    def active_of(self, user_id: int, count: int) -> Sequence[DomainName]:
+        """Return the domains of active fetches that a person requests, oldest first."""
+        with translated(), self._reading.begin() as connection:
+            asked = {"user": user_id, "count": count}
+            return [DomainName(name) for name in connection.scalars(_REQUESTED_BY, asked)]
+
+    def withdraw(self, fetch_id: int, user_id: int) -> bool:
+        """Withdraw a person's request; without any request left, the fetch ends.
+
+        Their consent to read all goes with it. Return whether somebody else wants the fetch.
+        """
+        asked = {"fetch": fetch_id, "user": user_id}
+        with translated(), self._writing.begin() as connection:
+            connection.execute(_ONE_BY_ONE, {"fetch": fetch_id})
+            has_others = connection.scalar(_HAS_OTHERS, asked)
+            if has_others:
+                _remove_consent(connection, fetch_id, user_id)
+                connection.execute(_REMOVE, asked)
+            elif has_others is not None:
+                cancel_fetch(connection, fetch_id)
+        return has_others is True

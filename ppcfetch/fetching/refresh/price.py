@@ -1,0 +1,127 @@
+"""The price of a check at a provider, and whether the check is short or full."""
+
+from dataclasses import dataclass
+from datetime import datetime
+from math import ceil
+
+from ppcfetch.archive.pace import ORDINARY_SEARCHES
+from ppcfetch.archive.wire.page import PAGE_SIZE
+from ppcfetch.fetching.refresh.fetch import SAME_TOP, Fetch, FetchKind, WalkScope, kind_of
+from ppcfetch.words import _, number, plural
+
+_CONFIRMATION = 2
+"""The searches that confirm an empty response: its repeat, and the control query."""
+_OUTGROWN = 1.05
+"""A check may find a few more ads than the total, since ads start and expire while it runs."""
+
+
+@dataclass(frozen=True, slots=True)
+class Size:
+    """What is known of a domain before a check; by default nothing."""
+
+    now: datetime
+    ordinary: int = ORDINARY_SEARCHES
+    """The searches that a look-up may use without anybody's agreement."""
+    mark: datetime | None = None
+    walked_at: datetime | None = None
+    checked_at: datetime | None = None
+    ads: int = 0
+    agreed_ads: int = 0
+    """The most ads that one check has read to its end. Somebody has agreed to pay for as many."""
+    short_requests: int = 1
+    doubted_from: datetime | None = None
+    """While a takedown is in doubt: how far back the check has read that raised the doubt."""
+    partly_read_ads: int = 0
+    """Until a check is complete: the ads that are stored."""
+    partly_read_mark: datetime | None = None
+    """Until a check is complete: the `mark` of the checks that have stopped."""
+
+
+@dataclass(frozen=True, slots=True)
+class Price:
+    """How far a check reads, and its cost in searches."""
+
+    kind: FetchKind
+    until: datetime | None
+    """How far back a short check reads."""
+    estimate: int
+    ceiling: int
+    ordinary: int
+    unattended: int
+    """The ceiling where nobody can be asked: in the schedule, the API and commands."""
+    is_known: bool = True
+    """False if the source gives no total, or one that the ads found so far have disproved."""
+
+    @property
+    def needs_agreement(self) -> bool:
+        """Whether a person has to see the price before the check may use its ceiling."""
+        return self.estimate > self.ordinary
+
+    def allowed(self, accepted: int | None, *, is_unattended: bool = False) -> int:
+        """Return the searches that the check may use if somebody has accepted so many."""
+        if is_unattended and accepted is None:
+            return self.unattended
+        return max(min(accepted or 0, self.ceiling), self.ordinary)
+
+
+def price_check(size: Size, reach: WalkScope, running: Fetch | None = None) -> Price:
+    """Return the price of a domain's next check, or of the rest of the `running` one."""
+    kind = kind_of(
+        size.mark, size.walked_at, now=size.now, full_every=reach.full_every, full=reach.full
+    )
+    until = size.mark - reach.overlap if size.mark and kind is FetchKind.REFRESH else None
+    if size.doubted_from and reach == reach.without_full_checks:
+        kind, until = FetchKind.REFRESH, size.doubted_from
+    # The rest of a partly read domain is all of it, also after a check of its newest ads.
+    if running and not (running.needs_consent and size.partly_read_ads):
+        kind, until = running.kind, running.until
+    found = max(size.partly_read_ads, running.found if running else 0)
+    total = running.total if running else None
+    if total and found > total.upper * _OUTGROWN:
+        total = None
+    is_known = True
+    pages = running.pages if running else 0
+    # What a check finds raises `short_requests`, so a stopped one always seems to be near its end.
+    near_end = _CONFIRMATION if running and running.needs_consent and pages else 0
+    if kind is FetchKind.REFRESH and pages + near_end <= size.short_requests:
+        estimate = size.short_requests
+    elif total:  # also of a short check that has proved longer than expected
+        estimate = ceil((total.lower + total.upper) / 2 / PAGE_SIZE)
+    else:
+        estimate = _full_check(max(size.ads, found)) if size.ads or size.checked_at else 1
+        is_known = not running or size.ads > found
+    estimate = max(estimate - pages, 1)
+    if running and running.finished_at and size.now - running.finished_at > SAME_TOP:
+        estimate += pages if running.needs_consent else 0  # to read the top again
+    ceiling = with_margin(estimate) if estimate > size.ordinary else size.ordinary
+    agreed = with_margin(_full_check(size.agreed_ads)) if size.agreed_ads else 0
+    return Price(
+        kind, until, estimate, ceiling, size.ordinary, max(agreed, size.ordinary), is_known
+    )
+
+
+def price_short_check(size: Size, reach: WalkScope) -> Price:
+    """Return the price of the check that the schedule starts in place of a full one.
+
+    If the domain has never been read whole, it reads the newest ads with the unasked searches.
+    """
+    if size.checked_at or size.partly_read_mark is None:
+        return price_check(size, reach.without_full_checks)
+    until, most = size.partly_read_mark - reach.overlap, size.ordinary
+    return Price(FetchKind.REFRESH, until, 1, ceiling=most, ordinary=most, unattended=most)
+
+
+def with_margin(estimate: int) -> int:
+    """Return the ceiling of an estimate: a third more, for growth and repeated requests."""
+    return max(ceil(estimate * 4 / 3), estimate + _CONFIRMATION)
+
+
+def describe_price(estimate: int, ceiling: int) -> str:
+    """Return a price such as "about 60 searches, at most 80"."""
+    searches = plural(estimate, "{} search", "{} searches")
+    return _("about {}, at most {}").format(searches, number(ceiling))
+
+
+def _full_check(ads: int) -> int:
+    """Return the pages, and one more to read the top again or to confirm that there are no ads."""
+    return 1 if 0 < ads <= PAGE_SIZE else max(ceil(ads / PAGE_SIZE), 1) + 1

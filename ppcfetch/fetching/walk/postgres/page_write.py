@@ -1,0 +1,429 @@
+"""The fenced write of an archive page: its ads, counters and checkpoint, or nothing.
+
+Everybody locks in this order: jobs by ID, the domain, advertisers by ID, the fetch. While the
+domain's row is locked nobody else can write its ads or counters, so what is read here is still true
+when the changes are stored. Advertisers are shared between domains: they are written in the order
+of their IDs, and only if they are new or renamed.
+
+No statement may read more than the rows of the page, whatever the planner believes. So rows are
+looked up one by one, which LATERAL with OFFSET 0 enforces: a domain that is new to the statistics
+looks tiny. And statements are planned at each run: for a tiny table any index will do, but a plan
+that kept the wrong one would read the whole domain later.
+"""
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Any, TypeAlias
+
+import msgspec
+from sqlalchemy import Connection, Engine
+
+from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview
+from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS, PREVIEW_CODES, PREVIEWS
+from ppcfetch.days import ACTIVE, LAG, LATE, RECENT, archive_day_sql, start_of_sql
+from ppcfetch.errors import LeaseLost
+from ppcfetch.fetching.refresh.fetch import WalkTask
+from ppcfetch.fetching.refresh.postgres.ends import close_fetches
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.fetching.walk.page_changes import Known, PageChanges, StoredAd, changes
+from ppcfetch.fetching.walk.postgres.profile_write import store_profile
+from ppcfetch.fetching.walk.run_job import Progress
+from ppcfetch.infrastructure.database.driver import Cursor, Raw, ask, driver
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.queue.lease import Lease
+from ppcfetch.queue.postgres.kinds import STEP, STORED_BEFORE, step
+from ppcfetch.verdicts.store import MARKED_OTHER
+
+_PLAN_AT_EACH_RUN = b"SET LOCAL plan_cache_mode = force_custom_plan"
+
+# No ad that was first shown before `new_from` can be new. The last complete check is no older than
+# the last full walk, and a day is added for whole days.
+_LOCK_DOMAIN = f"""
+SELECT least(checked_at, walked_at, now(), (SELECT asked_at FROM fetches WHERE id = %(fetch)s))
+        - CASE WHEN checked_at IS NULL THEN {RECENT.days + 1} ELSE {LATE.days + 1} END
+            * interval '1 day' AS new_from,
+    {start_of_sql(f"{archive_day_sql('least(checked_at, now())')} - {LAG.days}")} AS running_from,
+    ARRAY(SELECT advertiser_id FROM ({MARKED_OTHER}) marked WHERE domain = %(domain)s) AS others
+FROM domains WHERE domain = %(domain)s FOR NO KEY UPDATE
+""".encode()  # noqa: S608 -- our own text
+
+_STORED_ADS = b"""
+SELECT stored.* FROM json_populate_recordset(NULL::ads, %(rows)s) page
+CROSS JOIN LATERAL (
+    SELECT advertiser_id, creative_id, format, first_shown, last_shown, days_shown,
+        preview_kind, preview_url, preview_width, preview_height,
+        first_fetch_id, last_fetch_id, changed_fetch_id
+    FROM ads
+    WHERE domain = %(domain)s
+        AND advertiser_id = page.advertiser_id AND creative_id = page.creative_id
+    OFFSET 0
+) stored
+"""
+
+_STORED_ADVERTISERS = b"""
+SELECT stored.*, here.ads IS NOT NULL AS is_in_domain
+FROM json_populate_recordset(NULL::advertisers, %(rows)s) page
+CROSS JOIN LATERAL (
+    SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = page.advertiser_id OFFSET 0
+) stored
+LEFT JOIN LATERAL (
+    SELECT ads FROM domain_advertisers
+    WHERE domain = %(domain)s AND advertiser_id = page.advertiser_id
+    OFFSET 0
+) here ON true
+"""
+
+_WRITTEN_BEFORE = b"""
+SELECT log.new, log.changed, fetches.found, fetches.barren
+FROM page_log log JOIN fetches ON fetches.job_id = log.job_id
+WHERE log.job_id = %(job)s AND log.page = %(pages)s + 1 AND log.fence = %(fence)s
+"""
+
+_ADD_ADS = b"""
+INSERT INTO ads (
+    domain, advertiser_id, creative_id, format, first_shown, last_shown, days_shown,
+    preview_kind, preview_url, preview_width, preview_height,
+    first_fetch_id, last_fetch_id, changed_fetch_id
+)
+SELECT
+    %(domain)s, advertiser_id, creative_id, format, first_shown, last_shown, days_shown,
+    preview_kind, preview_url, preview_width, preview_height,
+    first_fetch_id, last_fetch_id, changed_fetch_id
+FROM json_populate_recordset(NULL::ads, %(rows)s)
+"""
+
+_RUNNING_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {LAG.days - 1}")
+
+# With `resumed_after`, judging need not go through the running ads to find those that had stopped.
+_STORE_ADS = (
+    _ADD_ADS
+    + f"""
+ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET
+    format = excluded.format,
+    first_shown = excluded.first_shown,
+    last_shown = excluded.last_shown,
+    days_shown = excluded.days_shown,
+    preview_kind = excluded.preview_kind,
+    preview_url = excluded.preview_url,
+    preview_width = excluded.preview_width,
+    preview_height = excluded.preview_height,
+    last_fetch_id = excluded.last_fetch_id,
+    changed_fetch_id = excluded.changed_fetch_id,
+    resumed_after = CASE
+        WHEN excluded.last_shown IS NOT DISTINCT FROM ads.last_shown
+            OR ads.last_shown >= (SELECT {_RUNNING_FROM} FROM domains WHERE domain = %(domain)s)
+        THEN ads.resumed_after
+        ELSE (SELECT checked_at FROM domains WHERE domain = %(domain)s)
+    END
+""".encode()  # noqa: S608 -- our own text
+)
+
+_NOTE_PENDING = b"""
+INSERT INTO pending_ads (domain, advertiser_id, creative_id, first_shown, may_warn)
+SELECT %(domain)s, advertiser_id, creative_id, first_shown, may_warn
+FROM json_populate_recordset(NULL::pending_ads, %(rows)s)
+"""
+
+_STORE_NAMES = b"""
+INSERT INTO advertisers (advertiser_id, name)
+SELECT advertiser_id, name FROM json_populate_recordset(NULL::advertisers, %(rows)s)
+ORDER BY advertiser_id
+ON CONFLICT (advertiser_id) DO UPDATE SET name = coalesce(excluded.name, advertisers.name)
+"""
+
+_ACTIVE_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {ACTIVE.days - 1}")
+
+_COUNT_ADVERTISERS = b"""
+INSERT INTO domain_advertisers AS stored
+    (domain, advertiser_id, ads, first_shown, last_shown, seen_in, came_later)
+SELECT %(domain)s, advertiser_id, ads, first_shown, last_shown, %(fetch)s,
+    (SELECT checked_at IS NOT NULL FROM domains WHERE domain = %(domain)s)
+FROM json_populate_recordset(NULL::domain_advertisers, %(rows)s)
+ON CONFLICT (domain, advertiser_id) DO UPDATE SET
+    ads = stored.ads + excluded.ads,
+    first_shown = least(stored.first_shown, excluded.first_shown),
+    last_shown = greatest(stored.last_shown, excluded.last_shown),
+    is_removed = false,
+    seen_in = excluded.seen_in
+"""
+
+# An ad is back if it was not active at the last check, and now would have been. Another target that
+# lists it may have noticed the end of the same pause.
+_NOTE_RESUMED = f"""
+INSERT INTO resumed_ads (domain, advertiser_id, creative_id, shown_at, found_at)
+SELECT domain, advertiser_id, creative_id, shown_at, clock_timestamp()
+FROM domains, json_to_recordset(%(rows)s)
+    AS page (advertiser_id text, creative_id text, paused_at timestamptz, shown_at timestamptz)
+WHERE domain = %(domain)s AND paused_at < {_ACTIVE_FROM} AND shown_at >= {_ACTIVE_FROM}
+    AND NOT EXISTS (
+        SELECT FROM resumed_ads
+        WHERE advertiser_id = page.advertiser_id AND creative_id = page.creative_id
+            AND shown_at > page.paused_at
+        OFFSET 0
+    )
+""".encode()  # noqa: S608 -- our own text
+
+_COUNT_DAYS = b"""
+INSERT INTO ad_days AS stored (domain, advertiser_id, format, day, started, ended)
+SELECT %(domain)s, advertiser_id, format, day, started, ended
+FROM json_populate_recordset(NULL::ad_days, %(rows)s)
+ON CONFLICT (domain, advertiser_id, day, format) DO UPDATE SET
+    started = stored.started + excluded.started,
+    ended = stored.ended + excluded.ended
+"""
+
+_COUNT_DOMAIN = b"""
+UPDATE domains SET
+    ads = ads + %(new)s,
+    text_ads = text_ads + %(text_ads)s,
+    image_ads = image_ads + %(image_ads)s,
+    video_ads = video_ads + %(video_ads)s,
+    advertisers = advertisers + %(new_advertisers)s,
+    total_lower = coalesce(%(lower)s, total_lower),
+    total_upper = coalesce(%(upper)s, total_upper)
+WHERE domain = %(domain)s
+"""
+
+_LOG_PAGE = b"""
+INSERT INTO page_log (job_id, page, fence, holder, cursor_in, cursor_out, ads, new, changed)
+VALUES (%(job)s, %(pages)s + 1, %(fence)s, %(holder)s, %(cursor_in)s, %(cursor)s,
+    %(ads)s, %(new)s, %(changed)s)
+"""
+
+_COUNT_FETCH = b"""
+UPDATE fetches SET
+    pages = pages + 1,
+    found = found + %(found)s,
+    barren = CASE %(found)s WHEN 0 THEN barren + 1 ELSE 0 END,
+    new = new + %(new)s,
+    changed = changed + %(changed)s,
+    warnings = warnings + %(warnings)s,
+    started_at = coalesce(started_at, (SELECT taken_at FROM jobs WHERE id = %(job)s)),
+    -- An ad of tomorrow must not hide what will be shown until then.
+    start_mark = CASE
+        WHEN pages > 0 THEN start_mark
+        WHEN %(newest)s > asked_at THEN asked_at
+        ELSE %(newest)s
+    END,
+    in_order = in_order AND %(in_order)s,
+    kind = CASE WHEN %(to_end)s THEN 'full' ELSE kind END,
+    total_lower = coalesce(%(lower)s, total_lower),
+    total_upper = coalesce(%(upper)s, total_upper)
+WHERE id = %(fetch)s
+RETURNING found, barren
+"""
+
+_Counts: TypeAlias = tuple[int, int, int, int]
+"""`new`, `changed`, `found` and `barren` of `Progress`."""
+
+
+class PostgresPages:
+    """The port `ppcfetch.fetching.walk.run_job.Pages` on PostgreSQL."""
+
+    def __init__(
+        self,
+        engine: Engine,
+        after_walk: Callable[[Connection, str], object] = lambda _connection, _domain: None,
+    ) -> None:
+        """Keep what else to do for a domain in the transaction that ends its walk."""
+        self._engine = engine
+        self._after_walk = after_walk
+
+    def write_page(self, lease: Lease, page: ArchivePage, checkpoint: Checkpoint) -> Progress:
+        """Store a page as the port says, in one transaction of three round trips."""
+        task = WalkTask.from_json(lease.job.task)
+        values = _values(lease, page, checkpoint, task)
+        with translated(), self._engine.connect() as connection:
+            with connection.begin(), driver(connection) as raw:
+                locked = _lock_and_read(raw, page.ads, values)
+                if locked is None:
+                    return _progress(lease, checkpoint, _written_before(raw, values))
+                known, domain = locked
+                changed = changes(page.ads, known, task.fetch_id)
+                if page.advertiser:
+                    store_profile(connection, page.advertiser)
+                if resumed := list(_long_unseen(changed, known)):
+                    _send(raw, _NOTE_RESUMED, values, resumed)
+                counts = _store(raw, changed, values, list(_perhaps_new(changed, known, domain)))
+                if checkpoint.ended:
+                    close_fetches(connection, [lease.job.id], saw_all=checkpoint.saw_all)
+                    self._after_walk(connection, task.domain.name)
+            return _progress(lease, checkpoint, counts)
+
+
+def _values(
+    lease: Lease, page: ArchivePage, checkpoint: Checkpoint, task: WalkTask
+) -> dict[str, Any]:
+    """Return the parameters that do not depend on what is stored."""
+    job, total = lease.job, page.total
+    return {
+        **step(lease, checkpoint.to_json(), ended=checkpoint.ended),
+        "fence": lease.fence,
+        "domain": task.domain.name,
+        "fetch": task.fetch_id,
+        "holder": lease.holder.consumer,
+        "cursor_in": Checkpoint.from_json(job.checkpoint).cursor,
+        "cursor": checkpoint.cursor,
+        "newest": checkpoint.newest,
+        "in_order": not checkpoint.dirty,
+        "to_end": checkpoint.whole or checkpoint.dirty,
+        "lower": total and total.lower,
+        "upper": total and total.upper,
+        "ads": len(page.ads),
+        "warnings": len(page.warnings),
+    }
+
+
+def _lock_and_read(
+    raw: Raw, page: Sequence[Ad], values: Mapping[str, Any]
+) -> tuple[Known, Any] | None:
+    """Move the job and lock the domain; return what is known, and which ads may be new.
+
+    Return None if the job is not as leased.
+    """
+    ad_keys = [{"advertiser_id": ad.advertiser_id, "creative_id": ad.creative_id} for ad in page]
+    advertiser_keys = [{"advertiser_id": each} for each in {ad.advertiser_id for ad in page}]
+    with raw.pipeline():
+        raw.execute(_PLAN_AT_EACH_RUN)
+        moved = ask(raw, STEP, values)
+        domain = ask(raw, _LOCK_DOMAIN, values)
+        ads = _send(raw, _STORED_ADS, values, ad_keys)
+        advertisers = _send(raw, _STORED_ADVERTISERS, values, advertiser_keys)
+    if moved.rowcount != 1:
+        return None
+    owners = advertisers.fetchall()
+    known = Known(
+        ads={(row.advertiser_id, row.creative_id): _stored_ad(row) for row in ads.fetchall()},
+        names={row.advertiser_id: row.name for row in owners},
+        in_domain={row.advertiser_id for row in owners if row.is_in_domain},
+    )
+    return known, domain.fetchall()[0]
+
+
+def _written_before(raw: Raw, values: Mapping[str, Any]) -> _Counts:
+    """Return the counts of a write that was committed although its answer was lost."""
+    row = None
+    if ask(raw, STORED_BEFORE, values).fetchone():
+        row = ask(raw, _WRITTEN_BEFORE, values).fetchone()
+    if row is None:
+        raise LeaseLost(f"job {values['job']} has been leased again or cancelled")
+    return row.new, row.changed, row.found, row.barren
+
+
+def _long_unseen(page: PageChanges, known: Known) -> Iterator[Mapping[str, Any]]:
+    """Yield the ads that may have had a pause. Perhaps the domain was only not checked."""
+    for ad in (stored.ad for stored in page.ads):
+        before = known.ads.get((ad.advertiser_id, ad.creative_id))
+        paused = before and before.ad.last_shown
+        if paused and ad.last_shown and ad.last_shown - paused >= ACTIVE:
+            key = {"advertiser_id": ad.advertiser_id, "creative_id": ad.creative_id}
+            yield {**key, "paused_at": paused, "shown_at": ad.last_shown}
+
+
+def _perhaps_new(page: PageChanges, known: Known, domain: Any) -> Iterator[Mapping[str, Any]]:
+    """Yield the ads that were not stored before, and began recently or run for somebody else."""
+    for ad in (stored.ad for stored in page.ads):
+        is_recent = ad.first_shown is not None and ad.first_shown >= domain.new_from
+        is_running = ad.last_shown is not None and ad.last_shown >= domain.running_from
+        may_warn = is_running and ad.advertiser_id in domain.others
+        if (is_recent or may_warn) and (ad.advertiser_id, ad.creative_id) not in known.ads:
+            key = {"advertiser_id": ad.advertiser_id, "creative_id": ad.creative_id}
+            yield {**key, "first_shown": ad.first_shown or ad.last_shown, "may_warn": may_warn}
+
+
+def _store(
+    raw: Raw, page: PageChanges, values: Mapping[str, Any], started: Sequence[Mapping[str, Any]]
+) -> _Counts:
+    """Write the ads and all counters; return what `Progress` says of them."""
+    counts = {
+        **values,
+        "found": page.found,
+        "new": page.new,
+        "changed": page.changed,
+        "text_ads": page.formats[AdFormat.TEXT],
+        "image_ads": page.formats[AdFormat.IMAGE],
+        "video_ads": page.formats[AdFormat.VIDEO],
+        "new_advertisers": page.new_advertisers,
+    }
+    names = [{"advertiser_id": each, "name": name} for each, name in page.names.items()]
+    advertisers = [
+        {
+            "advertiser_id": each,
+            "ads": a.ads,
+            "first_shown": a.first_shown,
+            "last_shown": a.last_shown,
+        }
+        for each, a in page.advertisers.items()
+    ]
+    days = (
+        {
+            "advertiser_id": advertiser,
+            "format": FORMAT_CODES[ad_format],
+            "day": day or "-infinity",
+            "started": change.started,
+            "ended": change.ended,
+        }
+        for (advertiser, ad_format, day), change in page.days.items()
+        if change.started or change.ended
+    )
+    with raw.pipeline():
+        # Looking for conflicts costs a search for each row, and new ads have none.
+        statement = _ADD_ADS if page.new == len(page.ads) else _STORE_ADS
+        _send(raw, statement, values, map(_row, page.ads))
+        if started:
+            _send(raw, _NOTE_PENDING, values, started)
+        if names:
+            _send(raw, _STORE_NAMES, values, names)
+        _send(raw, _COUNT_ADVERTISERS, values, advertisers)
+        _send(raw, _COUNT_DAYS, values, days)
+        ask(raw, _COUNT_DOMAIN, counts)
+        ask(raw, _LOG_PAGE, counts)
+        counted = ask(raw, _COUNT_FETCH, counts)
+    fetch = counted.fetchall()[0]
+    return page.new, page.changed, fetch.found, fetch.barren
+
+
+def _send(
+    raw: Raw, statement: bytes, values: Mapping[str, Any], rows: Iterable[Mapping[str, Any]]
+) -> Cursor:
+    """Send a statement with rows as JSON: PostgreSQL knows the types of its columns."""
+    return ask(raw, statement, {**values, "rows": msgspec.json.encode([*rows]).decode()})
+
+
+def _progress(lease: Lease, checkpoint: Checkpoint, counts: _Counts) -> Progress:
+    new, changed, found, barren = counts
+    job = lease.job.advanced(checkpoint.to_json(), ended=checkpoint.ended)
+    return Progress(job, new=new, changed=changed, found=found, barren=barren)
+
+
+def _stored_ad(row: Any) -> StoredAd:
+    kind = PREVIEWS[row.preview_kind]
+    ad = Ad(
+        advertiser_id=row.advertiser_id,
+        creative_id=row.creative_id,
+        advertiser_name=None,
+        format=FORMATS[row.format],
+        first_shown=row.first_shown,
+        last_shown=row.last_shown,
+        days_shown=row.days_shown,
+        preview=Preview(kind, row.preview_url, row.preview_width, row.preview_height),
+    )
+    return StoredAd(ad, row.first_fetch_id, row.last_fetch_id, row.changed_fetch_id)
+
+
+def _row(stored: StoredAd) -> Mapping[str, Any]:
+    ad, preview = stored.ad, stored.ad.preview
+    return {
+        "advertiser_id": ad.advertiser_id,
+        "creative_id": ad.creative_id,
+        "format": FORMAT_CODES[ad.format],
+        "first_shown": ad.first_shown,
+        "last_shown": ad.last_shown,
+        "days_shown": ad.days_shown,
+        "preview_kind": PREVIEW_CODES[preview.kind],
+        "preview_url": preview.url,
+        "preview_width": preview.width,
+        "preview_height": preview.height,
+        "first_fetch_id": stored.first_fetch_id,
+        "last_fetch_id": stored.last_fetch_id,
+        "changed_fetch_id": stored.changed_fetch_id,
+    }

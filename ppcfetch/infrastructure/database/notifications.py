@@ -1,0 +1,40 @@
+"""PostgreSQL's LISTEN and NOTIFY, so that a waiting process need not keep asking."""
+
+from threading import Event
+from time import monotonic
+
+from psycopg import sql
+from sqlalchemy import Connection, Engine, text
+
+from ppcfetch.infrastructure.database.connection import GuardedConnection
+from ppcfetch.infrastructure.database.driver import lent
+from ppcfetch.infrastructure.database.engine import translated
+
+_NOTIFY = text("SELECT pg_notify(:channel, '')")
+_STOP_WITHIN_SECONDS = 0.25
+
+
+def notify(connection: Connection, channel: str) -> None:
+    """Wake those who wait for the channel, when the transaction commits."""
+    connection.execute(_NOTIFY, {"channel": channel})
+
+
+def wait_for_notification(engine: Engine, channel: str, seconds: float, stopping: Event) -> bool:
+    """Wait at most this long; return False at once behind a pooler, where nobody can listen.
+
+    A notification since the last call ends the wait. So does a connection that has only now begun
+    to listen, since it may have missed one. The engine should have a single connection.
+    Raises: DatabaseUnavailable.
+    """
+    deadline = monotonic() + seconds
+    with translated(), lent(engine) as raw:
+        if not isinstance(raw, GuardedConnection) or raw.is_pooled:
+            return False
+        if channel not in raw.channels:
+            raw.execute(sql.SQL("LISTEN {}").format(sql.Identifier(channel)))
+            raw.channels |= {channel}
+            return True
+        while not stopping.is_set() and monotonic() < deadline:
+            if list(raw.notifies(timeout=_STOP_WITHIN_SECONDS, stop_after=1)):
+                break
+    return True

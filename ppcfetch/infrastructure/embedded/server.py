@@ -1,0 +1,165 @@
+"""Start, watch and stop an embedded server, whatever its kind."""
+
+import contextlib
+import errno
+import os
+import shutil
+import subprocess
+import time
+from abc import ABC, abstractmethod
+from pathlib import Path
+from types import TracebackType
+from typing import ClassVar, Self
+
+from ppcfetch.errors import ConfigurationError
+from ppcfetch.infrastructure.embedded import folder as files
+from ppcfetch.infrastructure.embedded.process import Launch, clear, end, spawn
+
+PROGRAM = "program"
+"""The file in a server's folder that names the program which ran there last."""
+_POLL_SECONDS = 0.02
+_READY_SECONDS = 120.0  # after a crash, a server first replays its log
+_LOG_LINE = 300
+_NO_ROOM_BYTES = 2**24  # PostgreSQL writes its log in files of this size
+_FULL_DISK = "the disk is full: make room"
+
+
+class EmbeddedServer(ABC):
+    """A server with its data in one folder, which ends with this process.
+
+    It only listens on a private socket.
+
+    Start it from a thread that lives as long as the server should (see ``process.spawn``). If the
+    server dies, ``start`` brings it back with the same data and address. ``start`` raises
+    ConfigurationError if the server cannot run, and the message says what to do.
+    """
+
+    name: ClassVar[str]
+
+    def __init__(self, folder: Path) -> None:
+        """Store the folder; ``start`` does the work."""
+        self.folder = folder.resolve()
+        self._locks: dict[Path, int] = {}
+        self._process: subprocess.Popen[bytes] | None = None
+        self._launch: Launch | None = None
+        self._socket: Path | None = None
+        self._password = ""
+        self.loss: str | None = None
+        """What the last start had to give up, in a sentence."""
+
+    def start(self) -> None:
+        """Start the server unless it is running, and wait until it answers."""
+        if self.alive():
+            return
+        self.loss = None
+        with contextlib.ExitStack() as undo:
+            undo.callback(self.stop)
+            try:
+                self._launch = self._prepare()
+                clear(self._launch)
+                self._run(self._launch)
+                files.write(self.folder / PROGRAM, self._launch.command[0])
+            except OSError as exc:
+                advice = "check its owner and mode, or choose another PPCFETCH_DATA_DIR"
+                if exc.errno in {errno.ENOSPC, errno.EDQUOT}:
+                    advice = _FULL_DISK
+                raise ConfigurationError(
+                    f"{self.name} cannot use {exc.filename or self.folder}: {exc.strerror}; "
+                    f"{advice}"
+                ) from exc
+            undo.pop_all()
+
+    def stop(self) -> None:
+        """Stop the server if it is running, and unlock its folder."""
+        if self._process is not None and self._launch is not None:
+            end(self._process, self._launch)
+            clear(self._launch)
+        self._process = None
+        # Without the lock, folder and sockets already belong to another process.
+        if self._locks and self._socket is not None:
+            files.remove_socket_folder(self._socket)
+        for lock in self._locks.values():
+            os.close(lock)
+        self._locks.clear()
+
+    def destroy(self) -> None:
+        """Stop the server and delete all its data."""
+        self.stop()
+        shutil.rmtree(self.folder, ignore_errors=True)
+
+    def alive(self) -> bool:
+        """Return whether the process exists, even if it is suspended or still starting."""
+        return self._process is not None and self._process.poll() is None
+
+    def answers(self) -> bool:
+        """Return whether the server answers requests now."""
+        return self._process is not None and self.alive() and self._ready(self._process.pid)
+
+    @property
+    def pid(self) -> int:
+        """The server's process ID, also after it has died."""
+        if self._process is None:
+            raise ConfigurationError(f"{self.name} in {self.folder} has not been started")
+        return self._process.pid
+
+    @property
+    def url(self) -> str:
+        """The address, including the password. It stays the same after a restart."""
+        if self._socket is None:
+            raise ConfigurationError(f"{self.name} in {self.folder} has not been started")
+        return self._address(self._socket)
+
+    @property
+    def log(self) -> Path:
+        """The file with the server's messages."""
+        return self.folder / "server.log"
+
+    def __enter__(self) -> Self:
+        self.start()
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        trace: TracebackType | None,
+    ) -> None:
+        self.stop()
+
+    @abstractmethod
+    def _prepare(self) -> Launch:
+        """Prepare the folder and return what to run."""
+
+    @abstractmethod
+    def _ready(self, pid: int) -> bool:
+        """Return whether the server with this process ID answers requests now."""
+
+    @abstractmethod
+    def _address(self, socket: Path) -> str:
+        """Return the address for clients."""
+
+    def _claim(self, folder: Path) -> None:
+        if folder not in self._locks:
+            self._locks[folder] = files.lock(folder)
+
+    def _run(self, launch: Launch) -> None:
+        log = files.open_log(self.log)
+        try:
+            self._process = spawn(launch, log=log)
+        finally:
+            os.close(log)
+        deadline = time.monotonic() + _READY_SECONDS
+        while not self._ready(self._process.pid):
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                self._process.wait(_POLL_SECONDS)
+                raise ConfigurationError(f"{self.name} did not start: {self._last_words()}")
+            if time.monotonic() > deadline:
+                raise ConfigurationError(
+                    f"{self.name} is not ready after {_READY_SECONDS:.0f} s: see {self.log}"
+                )
+
+    def _last_words(self) -> str:
+        if shutil.disk_usage(self.folder).free < _NO_ROOM_BYTES:  # The log may lack the reason.
+            return f"{_FULL_DISK} in {self.folder}"
+        lines = self.log.read_bytes()[-4096:].decode(errors="replace").strip().splitlines()
+        return f"{lines[-1][:_LOG_LINE] if lines else 'no message'} (see {self.log})"

@@ -1,0 +1,41 @@
+"""Lua scripts, ready to be called on one client. Each is atomic."""
+
+from collections.abc import Mapping, Sequence
+from functools import cache
+from importlib.resources import files
+from typing import Any
+
+from redis import Redis
+
+from ppcfetch.infrastructure.redis.connections import translated
+
+PRELUDE = "prelude.lua"
+STREAM = "ppcfetch.queue.redis"
+RATE_LIMIT = "ppcfetch.archive.rate_limit"
+"""Packages that have a folder of scripts."""
+
+Argument = str | bytes | int | float
+
+
+class Scripts:
+    """The scripts of one subject on one client, by the names of their files without the ending."""
+
+    def __init__(self, client: Redis, subject: str) -> None:
+        sources = _read_sources(subject)
+        self._scripts = {name: client.register_script(lua) for name, lua in sources.items()}
+
+    def run(self, script: str, keys: Sequence[str], arguments: Sequence[Argument] = ()) -> Any:
+        """Return the reply of a script. Raises: StreamUnavailable."""
+        with translated():
+            return self._scripts[script](keys=list(keys), args=list(arguments))
+
+
+@cache
+def _read_sources(subject: str) -> Mapping[str, str]:
+    folder = files(subject) / "scripts"
+    prelude = (folder / PRELUDE).read_text(encoding="utf-8")
+    return {
+        file.name.removesuffix(".lua"): prelude + file.read_text(encoding="utf-8")
+        for file in folder.iterdir()
+        if file.name.endswith(".lua") and file.name != PRELUDE
+    }

@@ -1,6 +1,0 @@
-"""The words that shops use in each language, and which language a text is in."""
-
-from ppcfetch.languages.detection import language_of
-from ppcfetch.languages.loader import fingerprint
-
-__all__ = ["fingerprint", "language_of"]

@@ -1,0 +1,152 @@
+"""Put the evidence together: pages, CSV files and pictures from one snapshot, in one ZIP."""
+
+from collections import Counter
+from collections.abc import Generator, Iterator
+from contextlib import closing
+from functools import cache, partial
+from importlib.metadata import version
+from math import ceil
+from tempfile import gettempdir
+
+import jinja2
+from sqlalchemy import Connection, Engine
+
+from ppcfetch.archive.content import Source
+from ppcfetch.catalogue.views import ContentState
+from ppcfetch.catalogue.words import KINDS, count_ads, describe_first_day
+from ppcfetch.errors import Unavailable
+from ppcfetch.infrastructure.database.driver import driver, patient
+from ppcfetch.infrastructure.database.snapshot import snapshot
+from ppcfetch.reporting.evidence.record import Origin, Record, picture_file
+from ppcfetch.reporting.evidence.stored import (
+    Choice,
+    Subject,
+    read_pictures,
+    read_records,
+    read_subject,
+)
+from ppcfetch.reporting.evidence.tables import Table, ad_row, earlier_row
+from ppcfetch.reporting.evidence.zip_stream import Member, ZipStream, scratch_file
+from ppcfetch.words import country, day, moment, number, plain, shown_day
+
+ADS_A_PAGE = 100
+_BEGIN = b"""
+SET LOCAL statement_timeout = '30min'; SET LOCAL plan_cache_mode = force_custom_plan;
+SET LOCAL cursor_tuple_fraction = 1
+"""
+
+
+def write_evidence(
+    engine: Engine,
+    advertiser_id: str,
+    creative_id: str | None = None,
+    *,
+    archive: str,
+    invented: bool,
+    choice: Choice | None = None,
+) -> Generator[bytes]:
+    """Yield the ZIP in parts. It holds a connection, so pass it to a slow reader `spooled`.
+
+    `archive` is the website to link to, and `invented` says that the ads are an emulator's.
+    Raises: NotFound before the first part; DatabaseUnavailable, Unavailable.
+    """
+    with snapshot(engine) as connection, driver(connection) as raw, patient(raw):
+        raw.execute(_BEGIN, prepare=False)
+        subject = read_subject(connection, advertiser_id, creative_id, choice)
+        try:
+            with closing(ZipStream(subject.read_at)) as out:
+                yield from _write_ads(out, connection, subject, archive=archive, invented=invented)
+                with closing(read_pictures(connection, subject)) as pictures:
+                    for digest, body in pictures:
+                        yield from out.add_file(picture_file(digest), body)
+                yield from out.finish()
+        except OSError as error:
+            raise Unavailable(f"{gettempdir()} cannot be written: {error.strerror}") from error
+
+
+def _write_ads(
+    out: ZipStream, connection: Connection, subject: Subject, *, archive: str, invented: bool
+) -> Iterator[bytes]:
+    """Yield the pages and the tables. The first page comes last, since it has the totals."""
+    render = partial(
+        _page().render,
+        subject=subject,
+        archive=archive,
+        invented=invented,
+        pages=ceil(subject.ads / ADS_A_PAGE),
+    )
+    row_of = partial(
+        ad_row,
+        name=subject.name,
+        archive=archive,
+        legal_name=subject.legal_name,
+        is_verified=subject.is_verified,
+    )
+    totals: Counter[str] = Counter()
+    first: list[Record] = []
+    with (
+        scratch_file() as of_ads,
+        scratch_file() as of_earlier,
+        closing(read_records(connection, subject, ADS_A_PAGE)) as batches,
+    ):
+        ads, earlier = Table(Member("ads.csv", of_ads)), Table(Member("earlier.csv", of_earlier))
+        for page, records in enumerate(batches, 1):
+            for record in records:
+                totals.update(_counts(record))
+                ads.add(row_of(record, page=_path(page)))
+                for old in record.earlier:
+                    earlier.add(earlier_row(record, old))
+            if page == 1:
+                first = records
+            else:
+                yield from out.add_file(_path(page), render(page=page, records=records, root="../"))
+        yield from out.add_file(_path(1), render(page=1, records=first, root="", totals=totals))
+        yield from out.add(ads.member)
+        if earlier.member.size:
+            yield from out.add(earlier.member)
+
+
+def _counts(record: Record) -> list[str]:
+    """Return the totals that an ad adds to."""
+    content, is_unread = record.content, record.state is ContentState.WAITING
+    facts = {
+        "exact": content.source is Source.SCRIPT,
+        "transcribed": content.source is Source.PICTURE,
+        "picture": content.picture,
+        "pruned": content.is_pruned,
+        "unread": is_unread,
+        "empty": not (is_unread or content.has_words or content.picture or content.is_pruned),
+        "countries": record.countries,
+        "named": record.origin is Origin.AD,
+        "earlier": record.earlier,
+    }
+    return [name for name, holds in facts.items() if holds]
+
+
+def _path(page: int) -> str:
+    return "index.html" if page == 1 else f"pages/{page}.html"
+
+
+@cache
+def _page() -> jinja2.Template:
+    environment = jinja2.Environment(
+        loader=jinja2.PackageLoader("ppcfetch.reporting.evidence"),
+        autoescape=True,
+        undefined=jinja2.StrictUndefined,
+        trim_blocks=True,
+        lstrip_blocks=True,
+    )
+    environment.globals.update(
+        count_ads=count_ads,
+        country=country,
+        day=day,
+        first_day=describe_first_day,
+        kinds=KINDS,
+        moment=moment,
+        number=number,
+        path=_path,
+        release=version("ppcfetch"),
+        shown_day=shown_day,
+        visible=lambda words: plain(" ".join(words.split()), 100_000),
+    )
+    return environment.get_template("page.html")

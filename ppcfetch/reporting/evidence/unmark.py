@@ -1,0 +1,48 @@
+"""Stop keeping an advertiser's pictures as evidence, whichever kind of mark keeps them."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from sqlalchemy import Engine, text
+
+from ppcfetch.errors import NotFound
+from ppcfetch.infrastructure.audit import OperatorAction
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.tracking.brands.findings import MARKED_PAYERS
+from ppcfetch.verdicts.store import note_removed_mark, remove_marks
+
+_UNMARK_LOOK_ALIKES = text(f"""
+UPDATE brand_findings finding SET review = NULL
+FROM brand_alerts owner
+WHERE owner.id = finding.alert_id AND finding.review = 'other'
+    AND finding.target IN (SELECT domain FROM domain_advertisers WHERE advertiser_id = :advertiser)
+    AND (owner.domain, owner.user_id) IN (
+        SELECT domain, set_by FROM ({MARKED_PAYERS}) keeping WHERE advertiser_id = :advertiser
+    )
+RETURNING owner.domain, finding.target, owner.user_id
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class Unmarked:
+    """The marks that were removed."""
+
+    verdicts: int
+    look_alikes: Sequence[str]
+    """Domains that the advertiser pays for, and that are up for review again."""
+
+
+def release_pictures(engine: Engine, advertiser_id: str, action: OperatorAction) -> Unmarked:
+    """Remove "somebody else" from an advertiser and from its look-alike domains, for everybody.
+
+    Raises: NotFound.
+    """
+    with translated(), engine.begin() as connection:
+        # Verdicts first: a look-alike domain keeps only the pictures of advertisers without one.
+        verdicts = remove_marks(connection, advertiser_id, action)
+        rows = connection.execute(_UNMARK_LOOK_ALIKES, {"advertiser": advertiser_id}).all()
+        for row in rows:
+            note_removed_mark(connection, action, (row.domain, row.target), row.user_id)
+    if not verdicts and not rows:
+        raise NotFound(f"nobody has marked {advertiser_id} as somebody else")
+    return Unmarked(verdicts, sorted({row.target for row in rows}))

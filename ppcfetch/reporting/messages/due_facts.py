@@ -1,0 +1,107 @@
+"""Read the facts by which `due_rule` decides. Columns have the names and order of its fields."""
+
+from collections.abc import Mapping, Sequence
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.reporting.messages.due_rule import QUIET_AFTER, Candidate, News
+from ppcfetch.tracking.lists.scope import alerts_of, entry_of, followed_by, listed_for
+
+# While wordings from before an upgrade are stored, each with an earlier position, there are none.
+# A disabled account is sent nothing, but its quiet days are skipped.
+_CANDIDATES = text(f"""
+SELECT sub.id, sub.id || '/' || sub.xmin AS version, now, (SELECT last_position()), rhythm, next_at,
+    told_until, sent_at, waiting_since, disabled_at IS NOT NULL AS is_disabled,
+    rhythm = 'at once' AND EXISTS (
+        SELECT FROM watch_notices
+        WHERE user_id = sub.user_id AND position > told_notice
+            AND (kind <> 'cost' OR since > sub.created_at)
+            AND (ended_at < sub.created_at) IS NOT true
+            AND (sub.list_id IS NULL OR domain IN (
+                SELECT domain FROM ({listed_for("sub.user_id")}) listed WHERE list_id = sub.list_id
+            ))
+    ) AS has_notices
+FROM subscriptions sub JOIN users ON users.id = user_id, clock_timestamp() AS now
+WHERE next_at <= now
+    AND (disabled_at IS NULL OR rhythm = 'at once' AND told_until < now - CAST(:quiet AS interval))
+    AND NOT EXISTS (
+        SELECT FROM jobs WHERE kind = 'message' AND subject = 'message ' || sub.id
+            AND state IN ('queued', 'running')
+    )
+    AND NOT EXISTS (SELECT FROM wording_queue WHERE retry_at IS NULL AND is_inherited)
+""")  # noqa: S608 -- our own text
+
+# Without OFFSET 0, all domains may be scanned for each subscription. An alert that is new to a
+# subscription is told from its start. An upgrade of rules that fails holds nothing for over a day.
+_NEWS = text(f"""
+SELECT sub.id, count(domain) > 0 AS has_domains,
+    count(*) FILTER (WHERE is_untold) > 0 AS has_untold,
+    count(*) FILTER (WHERE is_untold AND is_being_read) > 0 AS is_being_read,
+    min(attempted_at) FILTER (WHERE is_untold) AS first_check_at,
+    max(attempted_at) FILTER (WHERE is_untold) AS last_check_at,
+    rhythm = 'at once' AND EXISTS (
+        SELECT FROM brand_alerts alert
+        LEFT JOIN LATERAL ({entry_of("sub.list_id", "alert.domain")}) listed ON true,
+        LATERAL (
+            SELECT CASE WHEN greatest(chosen_at, added_at) >= told_until THEN 0
+                ELSE told_position END AS after
+        ) told
+        WHERE alert.id = ANY(ARRAY({alerts_of("sub.user_id")}))
+            AND (sub.list_id IS NULL OR list_id IS NOT NULL AND count(followed.domain) > 0)
+            AND (EXISTS (SELECT FROM brand_ads WHERE alert_id = alert.id AND position > after)
+            OR EXISTS (SELECT FROM brand_findings WHERE alert_id = alert.id AND position > after))
+    ) AS has_findings,
+    count(*) FILTER (WHERE is_busy) > 0 AS has_checks,
+    count(*) FILTER (WHERE (checked_at > told_until) IS NOT true AND is_busy) > 0
+        AS has_missed_checks,
+    count(*) FILTER (WHERE domain IN (
+        SELECT domain FROM phrase_rules JOIN event_queue USING (domain)
+        WHERE is_upgrading AND task = 'endings' AND queued_at > now() - interval '1 day'
+    ) AND EXISTS (
+        SELECT FROM events
+        WHERE domain = followed.domain AND position > told_position AND move IS NOT NULL
+    )) > 0 AS awaits_new_rules
+FROM subscriptions sub
+LEFT JOIN LATERAL ({followed_by("sub.user_id", "sub.list_id")}) followed ON true
+LEFT JOIN LATERAL (
+    SELECT checked_at, attempted_at, rhythm = 'at once' AND (
+        EXISTS (SELECT FROM events WHERE domain = domains.domain AND position > told_position)
+        OR EXISTS (SELECT FROM mentions WHERE client = domains.domain AND position > told_position)
+        OR checked_at IS NOT NULL AND greatest(since, chosen_at) >= told_until
+        OR attempted_at > told_until AND (
+            even_if_nothing OR attempted_at IS DISTINCT FROM checked_at
+            OR complete_fetch_id IN (SELECT id FROM fetches WHERE shrunk)
+        )
+    ) AS is_untold
+    FROM domains WHERE domain = followed.domain OFFSET 0
+) stored ON true
+CROSS JOIN LATERAL (
+    SELECT EXISTS (
+            SELECT FROM jobs WHERE kind = 'previews' AND subject = followed.domain
+                AND state IN ('queued', 'running')
+        ) OR EXISTS (SELECT FROM preview_backlog WHERE domain = followed.domain AND ads > 0)
+        OR EXISTS (
+            SELECT FROM event_queue
+            WHERE domain = followed.domain AND task IN ('activity', 'summary')
+        )
+        OR EXISTS (SELECT FROM wording_queue WHERE domain = followed.domain) AS is_being_read
+) reading
+CROSS JOIN LATERAL (
+    SELECT rhythm <> 'at once' AND (
+        EXISTS (SELECT FROM fetches WHERE domain = followed.domain AND state = 'active')
+        OR checked_at > next_at AND is_being_read
+    ) AS is_busy
+) checking
+WHERE sub.id = ANY(:ids) GROUP BY sub.id
+""")  # noqa: S608 -- our own text
+
+
+def read_candidates(connection: Connection) -> Sequence[Candidate]:
+    """Return the subscriptions that may be due. They are not locked."""
+    return [Candidate(*row) for row in connection.execute(_CANDIDATES, {"quiet": QUIET_AFTER})]
+
+
+def read_news(connection: Connection, ids: Sequence[int]) -> Mapping[int, News]:
+    """Return the news of subscriptions by ID, as far as it matters to the rhythm of each."""
+    rows = connection.execute(_NEWS, {"ids": ids}).all() if ids else ()
+    return {row.id: News(*row[1:]) for row in rows}

@@ -1,0 +1,378 @@
+"""Subscriptions: who gets messages about what, where and when."""
+
+import secrets
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from enum import StrEnum
+from typing import Any
+
+from sqlalchemy import Connection, Engine, Row, text
+
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.places import count_alone
+from ppcfetch.queue.after_commit import publish_committed
+from ppcfetch.queue.ports import Publisher
+from ppcfetch.queue.postgres.admission import admit_committed
+from ppcfetch.reporting.messages.due import put_message
+from ppcfetch.reporting.messages.due_facts import read_news
+from ppcfetch.reporting.messages.rhythm import Rhythm, is_time_zone, next_time
+from ppcfetch.reporting.messages.scope import DOMAINS, covers_brand
+from ppcfetch.reporting.messages.webhook import Network, Webhook, is_webhook, new_secret
+from ppcfetch.tracking.lists.scope import WANTED, visible_to
+from ppcfetch.words import _, number
+
+MAX_SUBSCRIPTIONS = 20
+"""Of one person."""
+TOKEN_BYTES = 24
+DAYS = (
+    _("Monday"),
+    _("Tuesday"),
+    _("Wednesday"),
+    _("Thursday"),
+    _("Friday"),
+    _("Saturday"),
+    _("Sunday"),
+)
+
+
+class Channel(StrEnum):
+    """How a message reaches its reader."""
+
+    MAIL = "mail"
+    WEBHOOK = "webhook"
+
+
+@dataclass(frozen=True, slots=True)
+class Choice:
+    """What a person chooses."""
+
+    list_id: int | None = None
+    """None: everything that the person watches."""
+    rhythm: Rhythm = Rhythm.WEEKLY
+    weekday: int = 1
+    """1 for Monday to 7 for Sunday."""
+    hour: int = 8
+    even_if_nothing: bool = False
+    """Whether a message is sent when nothing is new."""
+
+
+@dataclass(frozen=True, slots=True)
+class Subscription:
+    """One subscription, as its owner may see it."""
+
+    id: int
+    user_id: int
+    choice: Choice
+    channel: Channel
+    address: str = field(repr=False)
+    secret: str | None = field(repr=False)
+    stop_token: str = field(repr=False)
+    told_until: datetime
+    """When it last looked for news. What it has been told is `told_position`."""
+    next_at: datetime | None
+    """None: paused."""
+    sent_at: datetime | None
+    problem: str | None
+    list_name: str | None = None
+    """None also if the list is no longer shared with the person."""
+    is_active: bool = False
+    """Whether a message is being sent."""
+    is_pending: bool = False
+    """Whether something has happened that a message at once has still to look at."""
+    time_zone: str = "UTC"
+    told_position: int = 0
+    """The events up to this position have been sent."""
+    mail_failing_since: datetime | None = None
+    """When the site's mail server first failed to take the notification that is owed."""
+
+
+_READ = f"""
+SELECT subscriptions.id, subscriptions.user_id, subscriptions.list_id, channel, secret, rhythm,
+    weekday, hour, even_if_nothing, stop_token, told_until, told_position, sent_at, time_zone,
+    mail_failing_since,
+    CASE WHEN disabled_at IS NULL THEN next_at END AS next_at,
+    CASE channel WHEN 'mail' THEN users.email ELSE address END AS address,
+    coalesce(trying.error, problem) AS problem, chosen.name AS list_name,
+    trying.id IS NOT NULL AS is_active, rhythm = 'at once' AND next_at IS NOT NULL AS is_listening
+FROM subscriptions JOIN users ON users.id = subscriptions.user_id
+LEFT JOIN LATERAL ({visible_to("users.id")}) chosen ON chosen.id = subscriptions.list_id
+LEFT JOIN LATERAL (
+    SELECT id, error FROM jobs WHERE kind = 'message' AND subject = 'message ' || subscriptions.id
+        AND state IN ('queued', 'running') AND kind <> 'walk'
+    ORDER BY error IS NULL, id DESC LIMIT 1
+) trying ON true
+WHERE {{chosen}}
+"""  # noqa: S608 -- our own text
+
+_BY_ID = text(_READ.format(chosen="subscriptions.id = :id"))
+_OF_PERSON = text(_READ.format(chosen="subscriptions.user_id = :user ORDER BY subscriptions.id"))
+
+_LISTS = text(f"""
+SELECT id, name FROM ({visible_to(":user")}) seen
+ORDER BY user_id = :user DESC, lower(name), id LIMIT 500
+""")  # noqa: S608 -- our own text
+_IS_VISIBLE = text(f"SELECT true FROM ({visible_to(':user')}) seen WHERE id = :list")  # noqa: S608 -- our own text
+_TIME_ZONE = text("SELECT time_zone, clock_timestamp() AS now FROM users WHERE id = :user")
+
+_UNSCHEDULED = text(f"""
+SELECT id FROM subscriptions WHERE user_id = :user AND EXISTS (
+    SELECT FROM ({DOMAINS}) AS wanted
+    WHERE NOT EXISTS (
+        SELECT FROM ({WANTED}) scheduled
+        WHERE scheduled.domain = wanted.domain AND (:watched OR every IS NOT NULL)
+    )
+)
+""")  # noqa: S608 -- our own text
+
+_COVERING = text(f"""
+SELECT true FROM subscriptions
+WHERE user_id = :user AND next_at IS NOT NULL AND {covers_brand(":domain")} LIMIT 1
+""")  # noqa: S608 -- our own text
+
+_ADD = text("""
+INSERT INTO subscriptions (user_id, list_id, channel, address, secret, rhythm, weekday, hour,
+    even_if_nothing, stop_token, next_at)
+SELECT :user, :list_id, :channel, :address, :secret, :rhythm, :weekday, :hour, :even_if_nothing,
+    :token, :next
+WHERE (SELECT count(*) FROM subscriptions WHERE user_id = :user) < :most
+RETURNING id
+""")
+
+_CHANGE = text("""
+UPDATE subscriptions SET list_id = :list_id, rhythm = :rhythm, weekday = :weekday, hour = :hour,
+    even_if_nothing = :even_if_nothing, next_at = CASE WHEN next_at IS NOT NULL THEN :next END,
+    chosen_at = CASE WHEN list_id IS DISTINCT FROM :list_id THEN now() ELSE chosen_at END
+WHERE id = :id AND user_id = :user RETURNING id
+""")
+_SET_NEXT = text("""
+UPDATE subscriptions SET next_at = :next,
+    problem = CASE WHEN CAST(:next AS timestamptz) IS NULL THEN problem END
+WHERE id = :id AND user_id = :user RETURNING id
+""")
+_MOVE = text("""
+UPDATE subscriptions SET next_at = :next
+WHERE id = :id AND next_at IS NOT NULL AND rhythm <> 'at once'
+""")
+_DELETE = text("DELETE FROM subscriptions WHERE id = :id AND user_id = :user RETURNING id")
+_SET_ZONE = text("UPDATE users SET time_zone = :zone WHERE id = :user")
+_BY_TOKEN = text("SELECT next_at IS NULL FROM subscriptions WHERE stop_token = :token")
+_STOP = text("UPDATE subscriptions SET next_at = NULL WHERE stop_token = :token RETURNING id")
+
+
+def read_subscription(connection: Connection, subscription_id: int) -> Subscription | None:
+    """Return a subscription, or None if it was deleted."""
+    rows = connection.execute(_BY_ID, {"id": subscription_id}).all()
+    return _subscriptions(connection, rows)[0] if rows else None
+
+
+class Subscriptions:
+    """What people can do with their own subscriptions. Raises: NotFound for those of others."""
+
+    def __init__(
+        self,
+        engine: Engine,
+        publisher: Publisher,
+        *,
+        window: int,
+        networks: Sequence[Network] | None = None,
+    ) -> None:
+        """Keep connections, and how many jobs of a pool are ready in the stream.
+
+        Given the private `networks` that webhooks may reach, those out of reach are refused.
+        """
+        self._networks = networks
+        self._engine = engine
+        self._publisher = publisher
+        self._window = window
+
+    def of(self, user: int) -> Sequence[Subscription]:
+        """Return the subscriptions of a person, the oldest first."""
+        with translated(), self._engine.connect() as connection:
+            return _subscriptions(connection, connection.execute(_OF_PERSON, {"user": user}).all())
+
+    def unscheduled(self, user: int, *, watched: bool) -> Collection[int]:
+        """Return the subscriptions with domains that are only checked when somebody asks.
+
+        Args:
+            user: the person.
+            watched: whether watched domains are checked automatically.
+        """
+        with translated(), self._engine.connect() as connection:
+            return set(connection.scalars(_UNSCHEDULED, {"user": user, "watched": watched}))
+
+    def cover_brand(self, user: int, domain: DomainName) -> bool:
+        """Return whether any of a person's messages would report their brand alert for a domain."""
+        with translated(), self._engine.connect() as connection:
+            return bool(connection.scalar(_COVERING, {"user": user, "domain": domain.name}))
+
+    def lists_of(self, user: int) -> Sequence[tuple[int, str]]:
+        """Return the numbers and names of the lists that a person can choose."""
+        with translated(), self._engine.connect() as connection:
+            return [(row.id, row.name) for row in connection.execute(_LISTS, {"user": user})]
+
+    def time_zone_of(self, user: int) -> str:
+        """Return the time zone in which a person reads times."""
+        with translated(), self._engine.connect() as connection:
+            zone: str = connection.execute(_TIME_ZONE, {"user": user}).one().time_zone
+        return zone
+
+    def add(self, user: int, choice: Choice, webhook: str | None = None) -> str | None:
+        """Subscribe a person, by mail or to a webhook; return the webhook's new secret.
+
+        Raises: NotAllowedNow with the reason.
+        """
+        if webhook is not None and not is_webhook(webhook):
+            raise NotAllowedNow(_("A webhook URL must look like https://chat.example/hook."))
+        networks = self._networks
+        if webhook and networks is not None and Webhook(webhook, "", networks).is_out_of_reach:
+            raise NotAllowedNow(
+                _(
+                    "Notifications go only to public https:// addresses. An operator can allow"
+                    " others with PPCFETCH_WEBHOOK_NETWORKS."
+                )
+            )
+        secret = None if webhook is None else new_secret()
+        with translated(), self._engine.begin() as connection:
+            count_alone(connection, user)
+            values = {
+                **self._values(connection, user, choice),
+                "channel": Channel.MAIL if webhook is None else Channel.WEBHOOK,
+                "address": webhook or "",
+                "secret": secret,
+                "token": secrets.token_urlsafe(TOKEN_BYTES),
+                "most": MAX_SUBSCRIPTIONS,
+            }
+            if connection.scalar(_ADD, values) is None:
+                sentence = _("You already have {} subscriptions, the maximum.")
+                raise NotAllowedNow(sentence.format(number(MAX_SUBSCRIPTIONS)))
+        return secret
+
+    def change(self, user: int, subscription_id: int, choice: Choice) -> None:
+        """Change what is sent, and when. Raises: NotAllowedNow with the reason."""
+        with translated(), self._engine.begin() as connection:
+            values = {**self._values(connection, user, choice), "id": subscription_id}
+            _must_exist(connection.scalar(_CHANGE, values))
+
+    def pause(self, user: int, subscription_id: int) -> None:
+        """Send nothing until it is resumed. What is new in the meantime is sent then."""
+        self._set_next(user, subscription_id, None)
+
+    def resume(self, user: int, subscription_id: int) -> None:
+        """Continue at the usual time."""
+        chosen = self._own(user, subscription_id)
+        with translated(), self._engine.begin() as connection:
+            following = self._values(connection, user, chosen.choice)["next"]
+        self._set_next(user, subscription_id, following)
+
+    def delete(self, user: int, subscription_id: int) -> None:
+        """Delete a subscription."""
+        with translated(), self._engine.begin() as connection:
+            _must_exist(connection.scalar(_DELETE, {"id": subscription_id, "user": user}))
+
+    def test(self, user: int, subscription_id: int) -> None:
+        """Send a message now, with the news of the last week."""
+        self._own(user, subscription_id)
+        with translated(), self._engine.begin() as connection:
+            job = put_message(connection, subscription_id, user, is_test=True)
+        publish_committed(self._publisher, admit_committed(self._engine, self._window, [job]))
+
+    def set_time_zone(self, user: int, zone: str) -> None:
+        """Store a person's time zone, and move their messages to it. Raises: NotAllowedNow."""
+        if not is_time_zone(zone):
+            raise NotAllowedNow(_("That is not a time zone such as Europe/Berlin."))
+        with translated(), self._engine.begin() as connection:
+            connection.execute(_SET_ZONE, {"user": user, "zone": zone})
+            for row in connection.execute(_OF_PERSON, {"user": user}).all():
+                following = _next_time(connection, user, _subscription(row).choice)
+                connection.execute(_MOVE, {"id": row.id, "next": following})
+
+    def is_stopped(self, token: str) -> bool:
+        """Return whether the subscription of a link is stopped. Raises: NotFound."""
+        with translated(), self._engine.connect() as connection:
+            found: bool | None = connection.scalar(_BY_TOKEN, _by_token(token))
+        _must_exist(found)
+        return bool(found)
+
+    def stop(self, token: str) -> None:
+        """Stop the subscription of a link in a message. Raises: NotFound."""
+        with translated(), self._engine.begin() as connection:
+            _must_exist(connection.scalar(_STOP, _by_token(token)))
+
+    def _own(self, user: int, subscription_id: int) -> Subscription:
+        found = next((one for one in self.of(user) if one.id == subscription_id), None)
+        if found is None:
+            raise NotFound("there is no such subscription")
+        return found
+
+    def _set_next(self, user: int, subscription_id: int, following: datetime | None) -> None:
+        values = {"id": subscription_id, "user": user, "next": following}
+        with translated(), self._engine.begin() as connection:
+            _must_exist(connection.scalar(_SET_NEXT, values))
+
+    def _values(self, connection: Connection, user: int, choice: Choice) -> dict[str, Any]:
+        """Return the columns of a choice. Raises: NotAllowedNow if its list cannot be seen."""
+        asked = {"user": user, "list": choice.list_id}
+        if choice.list_id is not None and not connection.scalar(_IS_VISIBLE, asked):
+            raise NotAllowedNow(_("This list does not exist any more."))
+        return {
+            "user": user,
+            "list_id": choice.list_id,
+            "rhythm": choice.rhythm,
+            "weekday": choice.weekday,
+            "hour": choice.hour,
+            "even_if_nothing": choice.even_if_nothing,
+            "next": _next_time(connection, user, choice),
+        }
+
+
+def _next_time(connection: Connection, user: int, choice: Choice) -> datetime:
+    zone, now = connection.execute(_TIME_ZONE, {"user": user}).one()
+    return next_time(choice.rhythm, now, weekday=choice.weekday, hour=choice.hour, time_zone=zone)
+
+
+def _by_token(token: str) -> dict[str, str | None]:
+    return {"token": None if "\0" in token else token}  # PostgreSQL refuses NUL
+
+
+def describe_rhythm(choice: Choice) -> str:
+    """Return when messages are sent, such as on Mondays at 8:00."""
+    if choice.rhythm is Rhythm.AT_ONCE:
+        return _("soon after a check has found something new")
+    if choice.rhythm is Rhythm.DAILY:
+        return _("every day at {}:00").format(choice.hour)
+    return _("every {} at {}:00").format(DAYS[choice.weekday - 1], choice.hour)
+
+
+def _must_exist(found: object) -> None:
+    if found is None:
+        raise NotFound("there is no such subscription")
+
+
+def _subscriptions(connection: Connection, rows: Sequence[Row[Any]]) -> Sequence[Subscription]:
+    news = read_news(connection, [row.id for row in rows if row.is_listening])
+    return [_subscription(row, is_pending=row.id in news and news[row.id].is_owed) for row in rows]
+
+
+def _subscription(row: Row[Any], *, is_pending: bool = False) -> Subscription:
+    return Subscription(
+        id=row.id,
+        user_id=row.user_id,
+        choice=Choice(row.list_id, Rhythm(row.rhythm), row.weekday, row.hour, row.even_if_nothing),
+        channel=Channel(row.channel),
+        address=row.address,
+        secret=row.secret,
+        stop_token=row.stop_token,
+        told_until=row.told_until,
+        next_at=row.next_at,
+        sent_at=row.sent_at,
+        problem=row.problem,
+        list_name=row.list_name,
+        is_active=row.is_active,
+        is_pending=is_pending,
+        time_zone=row.time_zone,
+        told_position=row.told_position,
+        mail_failing_since=row.mail_failing_since,
+    )

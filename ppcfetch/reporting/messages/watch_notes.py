@@ -1,0 +1,103 @@
+"""What a notification says once about watches: that they are late, large or dearer."""
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.catalogue.titles import read_titles
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.messages.notice import MAX_NAMES, isolate
+from ppcfetch.reporting.messages.scope import covers_brand
+from ppcfetch.tracking.watches.consent import FirstCheck, describe_searches, read_first_checks
+from ppcfetch.tracking.watches.late_reasons import explain_late
+from ppcfetch.tracking.watches.lateness import Concern, WatchNotice
+from ppcfetch.tracking.watches.watch_cost import describe_growth
+from ppcfetch.words import _, number, plural
+
+_UNTOLD = text(f"""
+SELECT domain, kind, payer, since, position, coalesce(reason, '') AS reason
+FROM subscriptions JOIN watch_notices USING (user_id)
+WHERE id = :id AND position > told_notice AND (kind <> 'cost' OR since > created_at)
+    AND (ended_at < created_at) IS NOT true AND {covers_brand("domain")}
+ORDER BY since, domain
+""")  # noqa: S608 -- our own text
+
+
+@dataclass(frozen=True, slots=True)
+class WatchNotes:
+    """What a subscription has not been told about its watches."""
+
+    sentences: Sequence[str] = ()
+    subject: str = ""
+    """For a notification that has nothing else to say."""
+    late: Collection[DomainName] = ()
+    position: int = 0
+    """Of the last row of `watch_notices` that the sentences cover."""
+    partly_read: Collection[DomainName] = ()
+    """The domains whose first check waits for an agreement or for searches."""
+
+
+def read_watch_notes(connection: Connection, subscription_id: int, user_id: int) -> WatchNotes:
+    """Return the sentences for a subscription's next notification, the worst first."""
+    rows = connection.execute(_UNTOLD, {"id": subscription_id}).all()
+    if not rows:
+        return WatchNotes()
+    every = [
+        WatchNotice(DomainName(row.domain), Concern(row.kind), row.payer, row.since, row.reason)
+        for row in rows
+    ]
+    late = {one.domain: one for one in every if one.kind is Concern.SLOWED}
+    late |= {one.domain: one for one in every if one.kind is Concern.STOPPED}
+    resumed = [one for one in every if one.kind is Concern.RESUMED]
+    stoppages = explain_late(connection, user_id, [*late.values(), *resumed])
+    sentences = [
+        f"{one.opening} {', '.join(map(isolate, one.titles.values()))}{one.more}. {one.reason}"
+        for one in stoppages
+    ]
+    grown = describe_growth(connection, [one.domain for one in every if one.kind is Concern.COST])
+    postponed = [one.domain for one in every if one.kind is Concern.POSTPONED]
+    subject = _("Watching has become dearer") if grown else _("A full check is postponed")
+    asked = read_first_checks(
+        connection, [one.domain for one in every if one.kind is Concern.ASKING]
+    )
+    subject = _("Checks have resumed") if resumed else subject
+    subject = _("A large domain needs your agreement") if asked else subject
+    if late:
+        subject = plural(
+            len(late), "{} watch is not checked on time", "{} watches are not checked on time"
+        )
+    sentences += filter(
+        None,
+        (_describe_asked(connection, asked), grown, _describe_postponed(connection, postponed)),
+    )
+    position = max(row.position for row in rows)
+    partly_read = [one.domain for one in (*asked, *read_first_checks(connection, postponed))]
+    return WatchNotes(sentences, subject, late, position, partly_read)
+
+
+def _describe_asked(connection: Connection, asked: Sequence[FirstCheck]) -> str:
+    if not asked:
+        return ""
+    words = _(
+        "Only the newest ads of {} are checked. Reading all costs {}. Your inbox has the button to"
+        " agree."
+    )
+    return words.format(_name(connection, [one.domain for one in asked]), describe_searches(asked))
+
+
+def _describe_postponed(connection: Connection, domains: Sequence[DomainName]) -> str:
+    if not domains:
+        return ""
+    words = _(
+        "The full check of {} is postponed: it does not fit the watcher’s share or allowance."
+        " Short checks go on, but cannot confirm a takedown. You can start it on its page."
+    )
+    return words.format(_name(connection, domains))
+
+
+def _name(connection: Connection, domains: Sequence[DomainName]) -> str:
+    names = ", ".join(map(isolate, read_titles(connection, domains[:MAX_NAMES]).values()))
+    if more := len(domains[MAX_NAMES:]):
+        names += _(" and {} more").format(number(more))
+    return names

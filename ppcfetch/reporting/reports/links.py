@@ -1,0 +1,147 @@
+"""Secret links to reports.
+
+PostgreSQL draws the secret and finds it by its hash, so it is in no statement that could be logged.
+
+It is also stored unhashed, so that the author can copy it again. A link stores its choices and not
+its content, so a name that is hidden later disappears from it. Only notes are copied, so that a
+later remark for colleagues reaches no client.
+"""
+
+import json
+from collections.abc import Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+import msgspec
+from sqlalchemy import Engine, Row, text
+
+from ppcfetch.accounts.tokens import token_hash
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.errors import NotAllowedNow
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.places import count_alone
+from ppcfetch.reporting.reports.edits import Edits, without_hidden_names
+from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.report import Brief, not_listed, require_rivals
+from ppcfetch.reporting.reports.saved_ads import SavedAd, read_saved
+from ppcfetch.tracking.lists.scope import listed_for, visible_to
+from ppcfetch.words import _
+
+MAX_LINKS = 200
+"""Of one person for one list."""
+
+_LOCK = text(f"""
+SELECT true FROM ({listed_for(":user")}) listed
+WHERE list_id = :list AND domain = :client FOR SHARE
+""")
+
+_CREATE = text(f"""
+INSERT INTO reports (
+    user_id, list_id, client, first_day, last_day, rivals, sender, comment, with_changes,
+    title, notes, findings, client_name, unticked, ticked, with_acts, edits
+)
+SELECT :user, :list, :client, :first, :last, CAST(:rivals AS text[]), :sender, :comment, :changes,
+    :title, CAST(:notes AS jsonb), CAST(:findings AS text[]), :client_name,
+    CAST(:unticked AS text[]), CAST(:ticked AS text[]), :acts, CAST(:edits AS jsonb)
+WHERE (SELECT count(*) FROM reports WHERE user_id = :user AND list_id = :list) < {MAX_LINKS}
+""")
+
+_OWN = text("SELECT * FROM reports WHERE user_id = :user AND list_id = :list ORDER BY id DESC")
+
+_FIND = text(f"""
+SELECT reports.* FROM reports JOIN users ON users.id = user_id AND disabled_at IS NULL
+WHERE sha256(decode(secret, 'escape')) = :hash
+    AND list_id IN (SELECT id FROM ({visible_to("reports.user_id")}) seen)
+""")
+
+_REVOKE = text("DELETE FROM reports WHERE id = :id AND user_id = :user AND list_id = :list")
+
+
+@dataclass(frozen=True, slots=True)
+class Link:
+    """A report that anybody with the secret can read."""
+
+    id: int
+    brief: Brief
+    secret: str = field(repr=False)
+
+
+class ReportLinks:
+    """The links of all people. Raises: DatabaseUnavailable from every method."""
+
+    def __init__(self, engine: Engine) -> None:
+        self._engine = engine
+
+    def create(self, brief: Brief) -> None:
+        """Store a new link. Raises: NotAllowedNow, which says why not."""
+        edits = msgspec.json.encode(brief.edits, order="sorted").decode()
+        values = {
+            **brief.values,
+            "sender": brief.sender,
+            "comment": brief.comment,
+            "changes": brief.with_changes,
+            "acts": brief.with_acts,
+            "edits": edits if brief.is_concise else None,
+            "title": brief.title,
+            "notes": json.dumps({one.id: one.note for one in brief.saved}),
+            "findings": sorted(brief.findings),
+            "client_name": brief.client_name,
+            "unticked": sorted(brief.unticked),
+            "ticked": None if brief.ticked is None else sorted(brief.ticked),
+            "first": brief.period.first,
+            "last": brief.period.last,
+        }
+        with translated(), self._engine.begin() as connection:
+            count_alone(connection, brief.user_id)
+            if not connection.scalar(_LOCK, values):
+                raise not_listed(brief.client)
+            require_rivals(connection, brief)
+            if not connection.execute(_CREATE, values).rowcount:
+                sentence = _("You already have {} links for this list. Revoke one first.")
+                raise NotAllowedNow(sentence.format(MAX_LINKS))
+
+    def of_list(self, list_id: int, user_id: int) -> Sequence[Link]:
+        """Return a person's own links for a list, newest first, without their saved ads."""
+        with translated(), self._engine.connect() as connection:
+            rows = connection.execute(_OWN, {"list": list_id, "user": user_id})
+            return [Link(row.id, _brief(row), row.secret) for row in rows]
+
+    def find(self, secret: str) -> Brief | None:
+        """Return what a link shows, None unless its author could open the report too."""
+        with translated(), self._engine.connect() as connection:
+            row = connection.execute(_FIND, {"hash": token_hash(secret)}).one_or_none()
+            if row is None:
+                return None
+            saved = read_saved(connection, row.list_id, row.user_id) if row.notes else ()
+            ticked = [one for one in saved if str(one.id) in row.notes]
+            brief = _brief(row, [replace(one, note=row.notes[str(one.id)]) for one in ticked])
+            return replace(brief, edits=without_hidden_names(connection, row.list_id, brief.edits))
+
+    def revoke(self, list_id: int, user_id: int, link_id: int) -> bool:
+        """Delete one of a person's links; return whether they had it."""
+        with translated(), self._engine.begin() as connection:
+            values = {"id": link_id, "list": list_id, "user": user_id}
+            return bool(connection.execute(_REVOKE, values).rowcount)
+
+
+def _brief(row: Row[Any], saved: Sequence[SavedAd] = ()) -> Brief:
+    return Brief(
+        user_id=row.user_id,
+        list_id=row.list_id,
+        client=DomainName(row.client),
+        period=Period(row.first_day, row.last_day),
+        listed_by=row.created_at,
+        rivals=None if row.rivals is None else tuple(map(DomainName, row.rivals)),
+        sender=row.sender,
+        comment=row.comment,
+        with_changes=row.with_changes,
+        with_acts=row.with_acts,
+        title=row.title,
+        saved=saved,
+        findings=frozenset(row.findings),
+        client_name=row.client_name,
+        unticked=frozenset(row.unticked),
+        ticked=None if row.ticked is None else frozenset(row.ticked),
+        edits=msgspec.convert(row.edits or {}, Edits),
+        is_concise=row.edits is not None,
+    )

@@ -1,0 +1,76 @@
+"""The secret addresses of a list as its owner sees them: who made each and when, never a secret."""
+
+from collections.abc import Sequence
+from enum import StrEnum
+from typing import Any, NamedTuple
+
+from sqlalchemy import Engine, Row, text
+
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.tracking.lists.editing import log_edit, require_owner
+from ppcfetch.tracking.lists.scope import editable_by
+
+_PAGE = 30
+
+# The key is the ID of a report, or of the person who made a CSV address.
+_READ = text(f"""
+SELECT kind, key, email AS author, made.created_at, client FROM (
+    SELECT 'report' AS kind, id AS key, user_id, created_at, client
+    FROM reports WHERE list_id = :list
+    UNION ALL
+    SELECT 'csv', user_id, user_id, created_at, NULL FROM offer_links WHERE list_id = :list
+) made JOIN users ON users.id = made.user_id
+WHERE EXISTS (SELECT FROM ({editable_by(":owner")}) own WHERE id = :list AND user_id = :owner)
+ORDER BY made.created_at DESC NULLS LAST, kind, key
+""")
+
+
+class AddressKind(StrEnum):
+    """What a secret address opens."""
+
+    REPORT = "report"
+    CSV = "csv"
+
+
+_REVOKE = {
+    AddressKind.REPORT: text("""
+        DELETE FROM reports WHERE list_id = :list AND id = CAST(:key AS numeric) RETURNING user_id
+    """),
+    AddressKind.CSV: text("""
+        DELETE FROM offer_links WHERE list_id = :list AND user_id = CAST(:key AS numeric)
+        RETURNING user_id
+    """),
+}
+
+
+class _Page(NamedTuple):
+    rows: Sequence[Row[Any]]
+    number: int
+    pages: int
+
+
+class ListAddresses:
+    """Report links and CSV addresses together. Raises: DatabaseUnavailable from every method."""
+
+    def __init__(self, engine: Engine) -> None:
+        self._engine = engine
+
+    def page(self, list_id: int, user_id: int, number: int) -> _Page:
+        """Return a page of a list's addresses, newest first. Only the list's owner gets any."""
+        with translated(), self._engine.connect() as connection:
+            rows = connection.execute(_READ, {"list": list_id, "owner": user_id}).all()
+        pages = -(-len(rows) // _PAGE)
+        number = max(min(number, pages), 1)
+        return _Page(rows[(number - 1) * _PAGE : number * _PAGE], number, pages)
+
+    def revoke(self, list_id: int, user_id: int, kind: AddressKind, key: int) -> bool:
+        """Delete an address of an own list; return whether it existed.
+
+        Raises: NotFound, NotAllowedNow.
+        """
+        with translated(), self._engine.begin() as connection:
+            require_owner(connection, list_id, user_id)
+            author = connection.scalar(_REVOKE[kind], {"list": list_id, "key": key})
+            if author is not None:
+                log_edit(connection, list_id, user_id, f"revoked a {kind} address of user {author}")
+        return author is not None

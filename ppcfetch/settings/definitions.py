@@ -1,0 +1,688 @@
+"""Settings: the only reader of the environment.
+
+Each is an environment variable `PPCFETCH_<NAME>` or a line of `.env`. Units are in the names, and
+fractions are allowed. All mistakes are reported at once.
+
+A new one is a field of `Settings` with limits, and in `SECRET` if it is one. Pass it down from
+`wiring` or `web.config`, and add it to docs/settings.md.
+"""
+
+import os
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from datetime import timedelta
+from difflib import get_close_matches
+from ipaddress import IPv4Network, IPv6Network, ip_network
+from math import ceil, inf
+from pathlib import Path
+from typing import Annotated, Any, Self
+from urllib.parse import urlsplit
+
+from pydantic import AfterValidator, Field, SecretStr, ValidationError, model_validator
+from pydantic_settings import BaseSettings, SettingsConfigDict
+
+from ppcfetch.accounts.registration import Registration
+from ppcfetch.archive.egress import Proxy, egress_names, parse_proxies
+from ppcfetch.archive.placements import parse_countries, parse_platform
+from ppcfetch.archive.sources import EMULATOR, GOOGLE, SOURCES
+from ppcfetch.errors import ConfigurationError
+from ppcfetch.fetching.refresh.fetch import WalkScope
+from ppcfetch.fetching.walk.checkpoint import LOOKS_AT_NOTHING
+from ppcfetch.infrastructure.mail import MailServer, parse_address
+from ppcfetch.pool import Pool
+from ppcfetch.queue.lease import Budget, Limits
+from ppcfetch.settings.likely_mistakes import Slip, find_slips, harm_of
+from ppcfetch.settings.parsing import (
+    ENV_FILE,
+    Line,
+    data_folder,
+    encoding_of,
+    host_names,
+    mail_addresses,
+    read_lines,
+)
+
+PREFIX = "PPCFETCH_"
+ELSEWHERE = frozenset({"PPCFETCH_CRASH_AT", "PPCFETCH_USER_EMAIL", "PPCFETCH_USER_PASSWORD"})
+"""Read by the worker of the crash tests, and by `ppcfetch setup` and `ppcfetch user add`."""
+_SERVER_FILE = "PPCFETCH_SETTINGS_FILE"
+"""Names a server's file of settings, which is read in place of `.env`."""
+_OVERRIDES = ("site", "workers")
+"""The files beside a server's file that override it for some services."""
+OF_KUBERNETES = re.compile(r"PPCFETCH_(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d+_(TCP|UDP))\w*")
+"""What Kubernetes sets for a Service with our name."""
+SECRET = frozenset(
+    {
+        "database_url",
+        "redis_url",
+        "archive_url",
+        "alarm_url",
+        "mail_url",
+        "metrics_token",
+        "previous_secret_key",
+        "proxies",
+        "secret_key",
+        "source_key",
+        "source_url",
+    }
+)
+"""Never repeated in a message."""
+SHARED = (
+    "ask_above_pages", "countries", "full_walk_days", "lease_seconds", "overlap_hours", "previews",
+    "pages_per_day", "schedule_hours", "stale_hours", "window",
+)  # fmt: skip
+"""Site and workers must agree on these."""
+CAUTIOUS_RATE = 0.2
+"""Searches a second. No rate is known to be safe; other clients report blocks at higher ones."""
+_PROVIDER_RATE = 5.0
+"""The most searches a second. As a rule, the hourly limit of the account allows fewer."""
+_PROVIDER_DEFAULTS = {"registration": "closed", "ask_above_pages": 20}
+"""Neither a stranger nor one large domain should spend the operator's money unasked."""
+MIN_SECRET_LENGTH = 32
+MAX_COUNTRIES = 20
+"""Each costs several requests after every fetch."""
+MAX_NAME_LENGTH = 80
+MAX_VALUE_LENGTH = 60
+READERS = ("everyone", "signed-in")
+KINDS = {"integer": "a whole number", "number": "a number", "boolean": "true or false"}
+BOUNDS = {"exclusiveMinimum": "above {:g}", "minimum": "at least {:g}", "maximum": "at most {:g}"}
+
+
+def _url(*schemes: str, example: str) -> AfterValidator:
+    """Return a check that an address begins with one of these schemes."""
+
+    def check(value: SecretStr | str) -> SecretStr | str:
+        url = value if isinstance(value, str) else value.get_secret_value()
+        if not url.startswith(schemes):
+            raise ValueError(f"must begin with {' or '.join(schemes)}, such as {example}")
+        return value
+
+    return AfterValidator(check)
+
+
+def _site_url(url: str) -> str:
+    url = url.rstrip("/")
+    if not re.fullmatch(r"https?://[^/?#\s]+(/[\w~-][\w.~-]*)*", url, re.ASCII):
+        raise ValueError(
+            "must be a host and perhaps a path of letters, digits and - _ . ~,"
+            " such as https://agency.example/ppc"
+        )
+    return url
+
+
+def _secret_key(value: SecretStr) -> SecretStr:
+    if len(value.get_secret_value()) < MIN_SECRET_LENGTH:
+        raise ValueError(f"must have at least {MIN_SECRET_LENGTH} random characters")
+    return value
+
+
+def _proxies(value: SecretStr) -> SecretStr:
+    parse_proxies(value.get_secret_value())
+    return value
+
+
+def _sender(value: str) -> str:
+    parse_address(value)
+    return value
+
+
+def _recipients(value: str) -> str:
+    parse_address(mail_addresses(value)[0])
+    return value
+
+
+def _networks(value: str) -> str:
+    for name in value.replace(",", " ").split():
+        try:
+            ip_network(name)
+        except ValueError:
+            raise ValueError(
+                f"{name[:MAX_NAME_LENGTH]!r} is not a network such as 10.0.0.0/8"
+            ) from None
+    return value
+
+
+def _countries(value: str) -> str:
+    codes = parse_countries(value)
+    if len(codes) > MAX_COUNTRIES:
+        raise ValueError(f"are {len(codes)}, at most {MAX_COUNTRIES} are allowed")
+    return ",".join(codes)
+
+
+def _platforms(value: str) -> str:
+    return ",".join(dict.fromkeys(map(parse_platform, value.replace(",", " ").split())))
+
+
+def _registration(value: str) -> str:
+    rule = value.strip().lower()
+    Registration.parse(rule)
+    return rule
+
+
+def _worker_name(value: str) -> str:
+    if len(value) > MAX_NAME_LENGTH or not value.isprintable():
+        raise ValueError(f"must be at most {MAX_NAME_LENGTH} printable characters")
+    return value
+
+
+def _source(value: str) -> str:
+    name = value.strip().lower()
+    if name not in SOURCES:
+        # Without the value: it may be the key, in the wrong variable.
+        raise ValueError(f"must be one of {', '.join(SOURCES)}")
+    return name
+
+
+def _source_key(value: SecretStr) -> SecretStr:
+    key = value.get_secret_value().strip()
+    if not re.fullmatch(r"[!-~]{1,500}", key):
+        raise ValueError("must be the key as the provider shows it, without spaces or line breaks")
+    return SecretStr(key)
+
+
+def _source_url(url: str) -> str:
+    if not re.fullmatch(r"https?://([\w.-]+|\[[0-9a-fA-F:]+\])(:[0-9]{1,5})?(/[^?#\s]*)?", url):
+        raise ValueError("must be an address without password or query, such as https://host:8100")
+    return url.rstrip("/")
+
+
+def _readers(value: str) -> str:
+    who = "-".join(re.findall("[a-z]+", value.lower()))
+    if who not in READERS:
+        raise ValueError(f"must be {' or '.join(READERS)}")
+    return who
+
+
+Seconds = Annotated[float, Field(gt=0, le=86_400)]
+Days = Annotated[float, Field(gt=0, le=36_500)]
+DatabaseUrl = Annotated[
+    SecretStr,
+    _url(
+        "postgresql://",
+        "postgres://",
+        "postgresql+psycopg://",
+        example="postgresql://user:password@host/name",
+    ),
+]
+RedisUrl = Annotated[
+    SecretStr,
+    _url(
+        "redis://",
+        "rediss://",
+        "unix://",
+        "redis+sentinel://",
+        "rediss+sentinel://",
+        example="redis://host:6379/0",
+    ),
+]
+SiteUrl = Annotated[
+    str,
+    _url("https://", "http://", example="https://ppc.example"),
+    AfterValidator(_site_url),
+]
+
+
+class Settings(BaseSettings):
+    """Everything that can be set, with its default."""
+
+    model_config = SettingsConfigDict(
+        env_prefix=PREFIX,
+        env_file=".env",
+        env_file_encoding="utf-8",
+        env_ignore_empty=True,
+        extra="ignore",
+        frozen=True,
+    )
+
+    data_dir: Annotated[Path, AfterValidator(data_folder)] = Path("var")
+    host: str = "127.0.0.1"
+    port: int = Field(default=8000, ge=0, le=65_535)
+    # Without an address, the embedded part of a running `ppcfetch up` is used.
+    database_url: DatabaseUrl | None = None
+    redis_url: RedisUrl | None = None
+    source: Annotated[str, AfterValidator(_source)] | None = None
+    source_key: Annotated[SecretStr, AfterValidator(_source_key)] | None = None
+    source_url: Annotated[str, AfterValidator(_source_url)] | None = None
+    archive_url: (
+        Annotated[str, _url("https://", "http://", example="https://archive.example")] | None
+    ) = None
+    archive_emulated: bool | None = Field(default=None, examples=[True])
+    archive_control_domain: str = "google.com"
+    archive_requests_per_second: float | None = Field(default=None, gt=0, le=10_000, examples=[1])
+    requests_per_day: int | None = Field(default=None, ge=10, le=10**9, examples=[5000])
+    block_rest_minutes: float | None = Field(default=None, gt=0, le=720, examples=[15])
+    proxies: Annotated[SecretStr, AfterValidator(_proxies)] | None = None
+    secret_key: Annotated[SecretStr, AfterValidator(_secret_key)] | None = None
+    previous_secret_key: Annotated[SecretStr, AfterValidator(_secret_key)] | None = None
+    contact: (
+        Annotated[str, _url("mailto:", "https://", example="mailto:ads@shop.example")] | None
+    ) = None
+    https: bool = False
+    proxy_hops: int = Field(default=0, ge=0, le=5)
+    trusted_hosts: Annotated[str, AfterValidator(host_names)] = ""
+    registration: Annotated[str, AfterValidator(_registration)] = "open"
+    readers: Annotated[str, AfterValidator(_readers)] = "everyone"
+    public: bool | None = Field(default=None, examples=[True])
+    previews: int = Field(default=2_000, ge=0, le=20_000)
+    previews_per_second: float | None = Field(default=None, gt=0, le=10_000, examples=[1])
+    pictures_mb: int = Field(default=1024, ge=1)
+    transcribe: bool | None = Field(default=None, examples=[True])
+    countries: Annotated[str, AfterValidator(_countries)] = ""
+    platforms: Annotated[str, AfterValidator(_platforms)] = ""
+    stale_hours: float = Field(default=24, gt=0, le=87_600)
+    schedule_hours: float | None = Field(default=None, ge=0, le=87_600, examples=[24])
+    fetches_at_once: int = Field(default=20, ge=1)
+    pages_per_day: int | None = Field(default=None, ge=1, examples=[5000])
+    lease_seconds: Seconds = 60
+    renew_seconds: Seconds | None = Field(default=None, examples=[15])
+    worker_name: Annotated[str, AfterValidator(_worker_name)] | None = None
+    # These two have no effect, since a fetch has one job. Files written for 0.1 may contain them.
+    split_ads: int | None = None
+    parts_at_once: int | None = None
+    stall_seconds: Seconds | None = Field(default=None, examples=[180])
+    interactive_pages: int = Field(default=20, ge=1)
+    interactive_seconds: Seconds = 20
+    bulk_pages: int = Field(default=200, ge=1)
+    bulk_seconds: Seconds = 60
+    window: int = Field(default=8, ge=2, le=100_000)
+    full_walk_days: Days = 30
+    ask_above_pages: int | None = Field(default=None, ge=1, examples=[500])
+    overlap_hours: float = Field(default=72, ge=0, le=8_760)
+    max_starts: int = Field(default=5, ge=1)
+    max_attempts: int = Field(default=8, ge=LOOKS_AT_NOTHING)
+    sweep_seconds: Seconds = 15
+    keep_fetches_days: Days = 730
+    keep_jobs_days: Days = 30
+    backup_days: float = Field(default=2, ge=0, le=36_500)
+    alarm_url: (
+        Annotated[SecretStr, _url("https://", "http://", example="https://chat.example/hooks/1")]
+        | None
+    ) = None
+    alarm_mail: Annotated[str, AfterValidator(_recipients)] | None = None
+    metrics_token: Annotated[SecretStr, AfterValidator(_secret_key)] | None = None
+    site_url: SiteUrl | None = None
+    mail_url: (
+        Annotated[SecretStr, _url("smtp://", "smtps://", example="smtp://user:password@host:587")]
+        | None
+    ) = None
+    mail_from: Annotated[str, AfterValidator(_sender)] | None = None
+    webhook_networks: Annotated[str, AfterValidator(_networks)] = ""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _port_of_platform(cls, given: dict[str, Any]) -> dict[str, Any]:
+        """Ignore the address that Kubernetes puts into our variable, and fall back to PORT."""
+        if "port" in given and not str(given["port"]).startswith("tcp://"):
+            return given
+        rest = {name: value for name, value in given.items() if name != "port"}
+        port = os.environ.get("PORT", "")
+        return rest | {"port": port} if port.isascii() and port.isdigit() else rest
+
+    @model_validator(mode="before")
+    @classmethod
+    def _defaults_of_provider(cls, given: dict[str, Any]) -> dict[str, Any]:
+        source = SOURCES.get(str(given.get("source")).strip().lower())
+        return _PROVIDER_DEFAULTS | given if source and source.is_billed else given
+
+    @model_validator(mode="after")
+    def _can_work(self) -> Self:
+        if self.limits.stall < self.limits.lease:
+            raise ValueError(
+                f"{PREFIX}STALL_SECONDS ({self.stall_seconds:g}) must be at least"
+                f" {PREFIX}LEASE_SECONDS ({self.lease_seconds:g}): a page may take that long"
+            )
+        if self.mail_url and not self.mail_from:
+            raise ValueError(f"{PREFIX}MAIL_URL also needs {PREFIX}MAIL_FROM, the sender's address")
+        if self.mail_url and self.mail_needs_site_url:
+            raise ValueError(f"{PREFIX}MAIL_URL also needs {PREFIX}SITE_URL, for links in mail")
+        if self.alarm_mail and not self.mail_url:
+            raise ValueError(
+                f"{PREFIX}ALARM_MAIL also needs {PREFIX}MAIL_URL, which sends the mail"
+            )
+        try:
+            _ = self.mail_server
+        except ValueError as error:
+            raise ValueError(f"{PREFIX}MAIL_URL {error}") from None
+        return self
+
+    @model_validator(mode="after")
+    def _has_one_source(self) -> Self:
+        if self.source is None and self.source_url:
+            raise ValueError(f"{PREFIX}SOURCE_URL also needs {PREFIX}SOURCE, which says what it is")
+        host = urlsplit(self.source_address or "").hostname if self.source else None
+        if self.source == EMULATOR.name and host == urlsplit(GOOGLE.address).hostname:
+            raise ValueError(
+                f"{PREFIX}SOURCE is the emulator, but the address is Google's: unset"
+                f" {PREFIX}{'SOURCE' if self.source_url else 'ARCHIVE'}_URL"
+            )
+        return self
+
+    @property
+    def source_address(self) -> str | None:
+        """Where searches go; None for the source of a running `ppcfetch up`, or its emulator.
+
+        A real source ignores `archive_url`, which deployment files always set: neither can a key
+        go there, nor can an emulator there pass for real.
+        """
+        if self.source is None:
+            return self.archive_url
+        return self.source_url or SOURCES[self.source].address or self.archive_url
+
+    @property
+    def is_billed(self) -> bool:
+        """Whether the source is a provider, which charges for each search."""
+        return self.source is not None and SOURCES[self.source].is_billed
+
+    @property
+    def says_invented(self) -> bool | None:
+        """Whether the settings call the source's ads invented; None if they do not say."""
+        if self.source is None:
+            return self.archive_emulated
+        return SOURCES[self.source].is_invented or bool(self.source_url and self.archive_emulated)
+
+    @property
+    def mail_server(self) -> MailServer | None:
+        """The server that sends our mail; None if there is none."""
+        if self.mail_url is None or self.mail_from is None:
+            return None
+        return MailServer.parse(self.mail_url.get_secret_value(), self.mail_from)
+
+    @property
+    def mail_needs_site_url(self) -> bool:
+        """Whether links would be a guess: only `ppcfetch up` on loopback knows its own address."""
+        return not self.site_url and (self.database_url is not None or self.host != "127.0.0.1")
+
+    @property
+    def links_to(self) -> str:
+        """The address that links in messages begin with."""
+        own = f"[{self.host}]" if ":" in self.host else self.host
+        own = "localhost" if own in {"0.0.0.0", "[::]"} else own  # noqa: S104 - no browser opens these
+        host = self.trusted_hosts.partition(",")[0].strip() or f"{own}:{self.port}"
+        if host in {"localhost", "127.0.0.1", "[::1]"} and not (self.https or self.proxy_hops):
+            host = f"{host}:{self.port}"
+        return self.site_url or f"{'https' if self.https else 'http'}://{host}"
+
+    @property
+    def certificate_address(self) -> str | None:
+        """The address whose certificate is watched; None unless the site has https and a name."""
+        has_name = self.site_url or self.trusted_hosts
+        return self.links_to if self.https and has_name and "https://" in self.links_to else None
+
+    @property
+    def private_networks(self) -> tuple[IPv4Network | IPv6Network, ...]:
+        """Networks that webhooks may be in although they are not public."""
+        return tuple(map(ip_network, self.webhook_networks.replace(",", " ").split()))
+
+    @property
+    def limits(self) -> Limits:
+        """The numbers of the lease protocol."""
+        lease = self.lease_seconds
+        return Limits(
+            lease=timedelta(seconds=lease),
+            renew=timedelta(seconds=min(self.renew_seconds or lease / 4, lease / 3)),
+            stall=timedelta(seconds=self.stall_seconds or lease * 3),
+            max_starts=self.max_starts,
+            max_attempts=self.max_attempts,
+        )
+
+    def budget_of(self, pool: Pool) -> Budget:
+        """Return how long one job may keep a thread of the pool from others."""
+        if pool is Pool.INTERACTIVE:
+            return Budget(self.interactive_pages, timedelta(seconds=self.interactive_seconds))
+        # A job that waits for the rate limit is not running, so its seconds are counted in pages.
+        rate = (self.requests_per_second or inf) * len(self.egresses)
+        pages = ceil(min(self.bulk_pages, self.bulk_seconds * rate))
+        return Budget(pages, timedelta(seconds=self.bulk_seconds))
+
+    @property
+    def reach(self) -> WalkScope:
+        """How far back a fetch looks."""
+        return WalkScope(
+            full_every=timedelta(days=self.full_walk_days),
+            overlap=timedelta(hours=self.overlap_hours),
+        )
+
+    @property
+    def stale_after(self) -> timedelta:
+        """The age at which a domain is outdated."""
+        return timedelta(hours=self.stale_hours)
+
+    @property
+    def schedule_every(self) -> timedelta | None:
+        """The age at which a watched domain is refreshed automatically, None for never."""
+        hours = 24 if self.schedule_hours is None else self.schedule_hours
+        return timedelta(hours=hours) if hours else None
+
+    @property
+    def sweep_every(self) -> timedelta:
+        """The time between two sweeps."""
+        return timedelta(seconds=self.sweep_seconds)
+
+    @property
+    def shared(self) -> Mapping[str, object]:
+        """What site and workers must agree on, by the names in the environment."""
+        return {f"{PREFIX}{name.upper()}": getattr(self, name) for name in SHARED}
+
+    @property
+    def backup_overdue(self) -> timedelta:
+        """The age at which the last backup raises an alarm; zero turns that alarm off."""
+        return timedelta(days=self.backup_days)
+
+    @property
+    def ways(self) -> tuple[Proxy, ...]:
+        """The proxies to the archive; empty for direct requests."""
+        return parse_proxies(self.proxies.get_secret_value()) if self.proxies else ()
+
+    @property
+    def egresses(self) -> tuple[str, ...]:
+        """The names of the proxies, or of the direct way."""
+        return egress_names(self.ways)
+
+    @property
+    def is_cautious(self) -> bool:
+        """Whether the archive may be the real one, and nobody has chosen a rate for it."""
+        may_be_real = self.source_address is not None and not self.says_invented
+        return may_be_real and not self.is_billed and self.archive_requests_per_second is None
+
+    @property
+    def requests_per_second(self) -> float | None:
+        """The rate limit of each egress; None for no limit, as for the embedded emulator."""
+        if self.is_billed:
+            return self.archive_requests_per_second or _PROVIDER_RATE
+        if self.archive_requests_per_second is None and self.source_address is not None:
+            return CAUTIOUS_RATE if self.is_cautious else 1.0
+        return self.archive_requests_per_second
+
+    @property
+    def pictures_per_second(self) -> float | None:
+        """The rate limit of previews over each egress; None for no limit, as for requests."""
+        if self.previews_per_second is None and self.source_address is not None:
+            return 1.0
+        return self.previews_per_second
+
+    @property
+    def country_codes(self) -> tuple[str, ...]:
+        """The ISO codes of the countries that ads are looked up in."""
+        return tuple(self.countries.split(",")) if self.countries else ()
+
+    @property
+    def placements(self) -> tuple[str, ...]:
+        """The countries and platforms that active ads are looked up in after each check."""
+        return (*self.country_codes, *filter(None, self.platforms.split(",")))
+
+
+def load_settings(**overrides: object) -> Settings:
+    """Read the settings; overrides are options of a command and take precedence.
+
+    Raises: ConfigurationError that names every wrong setting, but no value that may be secret.
+    """
+    return settings_from({name: one for name, one in overrides.items() if one is not None})
+
+
+def settings_from(values: Mapping[str, object]) -> Settings:
+    """Do as `load_settings`, but let a value of None unset its setting."""
+    return _checked(values, _lines(), is_of_server=server_file() is not None)
+
+
+def server_file() -> Path | None:
+    """Return the file of settings that commands use on an installed server; elsewhere None."""
+    name = os.environ.get(_SERVER_FILE)
+    return Path(name) if name else None
+
+
+def check_settings_file(file: Path) -> list[str]:
+    """Return warnings about a server's file, and about the `server_file` that overrides it.
+
+    Raises: ConfigurationError.
+    """
+    lines = read_lines(file, is_of_server=True)
+    arrived = _names_in_environment()
+    if "INVOCATION_ID" in os.environ and any(line.name in arrived for line in lines):
+        # In a systemd unit, the program after this check gets only what is in the environment.
+        lines = [line if line.name in arrived else replace(line, is_read=False) for line in lines]
+    if (override := server_file()) and override.name in _OVERRIDES:
+        lines = _overridden(lines, read_lines(override, is_of_server=True))
+    _checked({}, lines, is_of_server=True)
+    return [slip.sentence for slip in _slips(lines)]
+
+
+def _checked(
+    values: Mapping[str, object], lines: Sequence[Line], *, is_of_server: bool
+) -> Settings:
+    try:
+        if is_of_server:
+            in_file, hidden = _values(lines), _names_in_environment()
+            rest = {name: value for name, value in in_file.items() if name not in hidden}
+            settings = Settings(**{**rest, **values}, _env_file=None)  # type: ignore[arg-type]  # pydantic checks them
+        else:
+            settings = Settings(**values, _env_file_encoding=encoding_of(ENV_FILE))  # type: ignore[arg-type]  # as above
+    except ValidationError as invalid:
+        raise ConfigurationError(_explained(invalid, lines)) from None
+    harms = [
+        f"{slip.sentence}. {harm}"
+        for slip in _slips(lines)
+        if (harm := harm_of(slip, dict(settings), is_real=settings.says_invented is False))
+    ]
+    if harms:
+        raise ConfigurationError("\n".join(harms))
+    return settings
+
+
+def _lines() -> list[Line]:
+    file = server_file()
+    return read_lines(file or ENV_FILE, is_of_server=file is not None)
+
+
+def _values(lines: Sequence[Line]) -> dict[str, str]:
+    last = {line.name: line.value for line in lines if line.is_read}
+    return {name: value for name, value in last.items() if value and name in Settings.model_fields}
+
+
+def _overridden(lines: Sequence[Line], overrides: Sequence[Line]) -> list[Line]:
+    names = {line.name for line in overrides if line.is_read}
+    return [*(line for line in lines if line.name not in names), *overrides]
+
+
+def _names_in_environment() -> set[str]:
+    """Return the settings that have a variable, even an empty one."""
+    return set(by_setting(dict.fromkeys(os.environ, "set")))
+
+
+def _slips(lines: Sequence[Line]) -> Iterator[Slip]:
+    return find_slips(lines, settings_in_environment(), Settings.model_fields)
+
+
+def _override_warnings() -> Iterator[str]:
+    """Yield what is wrong in the files that only a server's site or workers read."""
+    if (file := server_file()) is None:
+        return
+    for name in _OVERRIDES:
+        try:
+            if lines := read_lines(file.with_name(name), is_of_server=True):
+                _checked(_values(lines), _overridden(_lines(), lines), is_of_server=True)
+                yield from (slip.sentence for slip in find_slips(lines, {}, Settings.model_fields))
+        except ConfigurationError as error:
+            yield f"the {name} cannot start: {error}"
+
+
+def by_setting(variables: Mapping[str, str | None]) -> dict[str, str]:
+    """Return the values of our variables that are not empty, by names such as `source_key`."""
+    return {
+        name[len(PREFIX) :].lower(): value
+        for name, value in variables.items()
+        if value and name.upper().startswith(PREFIX)
+    }
+
+
+def settings_in_environment() -> dict[str, str]:
+    """Return the settings that environment variables give, unchecked and without `.env`."""
+    return by_setting(os.environ)
+
+
+def unknown_settings() -> list[str]:
+    """Return a sentence for each setting of the environment or `.env` that nothing reads.
+
+    They are no errors, because another release may know them.
+    """
+    try:
+        in_file = [PREFIX + line.name for line in _lines() if line.is_read]
+    except ConfigurationError:
+        return []  # `load_settings` says so.
+    given = {name.upper() for name in (*os.environ, *in_file)}
+    known = {f"{PREFIX}{name.upper()}" for name in Settings.model_fields}
+    known |= {*ELSEWHERE, _SERVER_FILE}
+    sentences = []
+    for name in sorted(given - known):
+        if name.startswith(PREFIX) and not OF_KUBERNETES.fullmatch(name):
+            close = get_close_matches(name, known, n=1, cutoff=0.8)
+            hint = f"did you mean {close[0]}?" if close else "nothing reads it"
+            sentences.append(f"unknown setting {ascii(name[:MAX_NAME_LENGTH])[1:-1]}: {hint}")
+    return sentences
+
+
+def setting_warnings() -> list[str]:
+    """Return a sentence for each setting that is unknown, or probably not read as it was meant."""
+    try:
+        slips = [slip.sentence for slip in _slips(_lines()) if not slip.is_unknown]
+    except ConfigurationError:
+        return []  # `load_settings` says so.
+    return [*unknown_settings(), *slips, *_override_warnings()]
+
+
+def _explained(invalid: ValidationError, in_files: Sequence[Line]) -> str:
+    places = {(line.name, line.value): f"{line.place}: " for line in in_files}
+    known = Settings.model_json_schema()["properties"]
+    lines = []
+    for error in invalid.errors(include_url=False):
+        text = error["msg"].removeprefix("Value error, ")
+        field = str(error["loc"][0]) if error["loc"] else ""
+        name = f"{PREFIX}{field.upper()}"
+        if field and field not in SECRET and error["type"] != "value_error":
+            text = _wrong_value(str(error["input"]), known[field], name)
+        place = places.get((field, str(error["input"])), "")
+        if not field:  # A rule about several settings begins with the name of one.
+            place = next((at for (one, _), at in places.items() if _begins(text, one)), "")
+        lines.append(f"{place}{name}: {text}" if field else place + text)
+        lines += [
+            f"  It {one.doubt}." for one in in_files if one.doubt and place == f"{one.place}: "
+        ]
+    return "\n".join(lines)
+
+
+def _begins(sentence: str, setting: str) -> bool:
+    return sentence.startswith(f"{PREFIX}{setting.upper()} ")
+
+
+def _wrong_value(value: str, schema: Mapping[str, Any], name: str) -> str:
+    """Return what is expected instead of a value, according to its JSON schema."""
+    kind = next(one for one in schema.get("anyOf", [schema]) if one.get("type") != "null")
+    bounds = [words.format(kind[key]) for key, words in BOUNDS.items() if key in kind]
+    expected = ", ".join([KINDS.get(str(kind.get("type")), "something else"), *bounds])
+    example = schema.get("examples", [schema.get("default")])[0]
+    such = "" if example is None else f", such as {name}={str(example).lower()}"
+    digits = "" if value.isascii() else "; its digits must be 0 to 9"
+    shown = repr(value if len(value) <= MAX_VALUE_LENGTH else f"{value[:MAX_VALUE_LENGTH]}…")
+    if "@" in value or "://" in value:  # It may contain a password.
+        shown = "what is set"
+    return f"{shown} must be {expected}{such}{digits}"

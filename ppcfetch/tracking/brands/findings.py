@@ -1,0 +1,220 @@
+"""Read what alerts have found: advertisers and domains, each with its review."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from enum import StrEnum
+from typing import Any
+
+from sqlalchemy import Connection, Row, TextClause, text
+
+from ppcfetch.catalogue.titles import read_twins
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import is_domain_sql
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.verdicts.accounts import read_accounts
+from ppcfetch.verdicts.rule import Account, Verdict
+from ppcfetch.verdicts.store import own_verdict_sql
+from ppcfetch.words import plain
+
+PAGE = 25
+SHOWN = 3
+"""Quotations and payers of a finding."""
+
+
+class Review(StrEnum):
+    """What the owner of an alert has said about a finding."""
+
+    UNKNOWN = "unknown"
+    OTHER = Verdict.OTHER.value
+    OWN = Verdict.OWN.value
+    PARTNER = Verdict.PARTNER.value
+    UNRELATED = "unrelated"
+    """A namesake. This is no verdict: it says nothing about who may advertise the domain."""
+
+    @property
+    def verdict(self) -> Verdict | None:
+        """The verdict that this mark gives to an advertiser."""
+        return None if self in {Review.UNKNOWN, Review.UNRELATED} else Verdict(self.value)
+
+
+@dataclass(frozen=True, slots=True)
+class Quote:
+    """The part of an ad that had a brand word when it was found."""
+
+    creative_id: str
+    word: str
+    text: str
+    from_picture: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """An advertiser or a domain that uses a brand."""
+
+    target: DomainName
+    name: str
+    review: Review
+    named: str | None
+    """The brand word in its name, if the archive has suggested it."""
+    found_at: datetime
+    ads: int
+    """Those with a brand word."""
+    quotes: Sequence[Quote]
+    payers: Mapping[str, str]
+    """The names of a domain's largest advertisers, by ID."""
+    stored_ads: int
+    checked_at: datetime | None
+    is_failing: bool
+    check_every: timedelta | None
+    account: Account = Account()
+    """Whose account an advertiser is for the brand's domain. Only `review` silences the alert."""
+    twin_name: str | None = None
+    """Its name with a part of its ID, if another advertiser has the same."""
+    is_political: bool = False
+    """Whether it is a political advertiser, whose political ads no check finds."""
+
+
+SUSPECT = "('unknown', 'other')"
+"""The reviews with which a finding is still checked and reported."""
+
+# A domain without a review follows its advertisers, once all of them have one.
+_BY_PAYERS = f"""
+SELECT CASE WHEN bool_and(review <> 'unknown') THEN min(review) END FROM (
+    SELECT coalesce({own_verdict_sql("alert.domain", "paying.advertiser_id", "alert.user_id")}, (
+        SELECT review FROM brand_findings
+        WHERE alert_id = alert.id AND target = paying.advertiser_id
+    ), 'unknown') AS review
+    FROM domain_advertisers paying
+    WHERE paying.domain = found.target AND {is_domain_sql("found.target")}
+) payers
+"""
+
+# Whoever advertises a domain that is marked as somebody else is that too. Clearing is not passed
+# on this way: anybody can buy an ad to a cleared domain.
+_BY_LOOK_ALIKE = """
+SELECT 'other' FROM domain_advertisers paying
+JOIN brand_findings marked ON marked.alert_id = alert.id AND marked.target = paying.domain
+WHERE paying.advertiser_id = found.target AND marked.review = 'other' LIMIT 1
+"""
+
+MARKED_PAYERS = f"""
+SELECT alert.domain, paying.advertiser_id, user_id AS set_by, marked.found_at AS set_at,
+    false AS by_operator
+FROM brand_alerts alert JOIN brand_findings marked ON alert_id = alert.id AND review = 'other'
+JOIN domain_advertisers paying ON paying.domain = marked.target
+WHERE {own_verdict_sql("alert.domain", "paying.advertiser_id", "alert.user_id")} IS NULL
+"""
+"""Those who are somebody else because they advertise a marked domain, like `MARKED_OTHER`."""
+
+FINDINGS = f"""
+SELECT alert_id, target, found.found_at, said_at, check_every,
+    coalesce(known.name, found.name) AS name, named,
+    coalesce(
+        {own_verdict_sql("alert.domain", "found.target", "alert.user_id")},
+        found.review, ({_BY_PAYERS}), ({_BY_LOOK_ALIKE}), 'unknown'
+    ) AS review
+FROM brand_findings found JOIN brand_alerts alert ON alert.id = alert_id
+LEFT JOIN LATERAL (
+    SELECT name FROM advertisers WHERE advertiser_id = target OFFSET 0
+) known ON true
+WHERE said_at IS NOT NULL OR named IS NOT NULL
+"""
+"""Findings as their owner sees them. Only their own mark clears one."""
+
+ITS_ADS = "brand_ads WHERE alert_id = finding.alert_id AND advertiser_id = finding.target"
+QUOTE = "jsonb_build_array(creative_id, word, quote, from_picture)"
+
+_READ = f"""
+SELECT finding.*, checked_at, coalesce(domains.ads, 0) AS stored_ads,
+    (SELECT political FROM advertisers WHERE advertiser_id = target) IS true AS is_political,
+    attempted_at > coalesce(checked_at, '-infinity') AS is_failing,
+    (SELECT count(*) FROM {ITS_ADS}) AS ads,
+    ARRAY(
+        SELECT {QUOTE} FROM (
+            SELECT DISTINCT ON (quote) * FROM {ITS_ADS} ORDER BY quote, found_at DESC, creative_id
+        ) different ORDER BY is_new DESC, found_at DESC, from_picture, creative_id LIMIT {SHOWN}
+    ) AS quotes,
+    ARRAY(
+        SELECT jsonb_build_array(advertiser_id, advertisers.name)
+        FROM domain_advertisers paying LEFT JOIN advertisers USING (advertiser_id)
+        WHERE paying.domain = target AND {is_domain_sql("target")}
+        ORDER BY paying.ads DESC, advertiser_id LIMIT {SHOWN}
+    ) AS payers
+FROM (
+    SELECT * FROM ({FINDINGS}) every WHERE alert_id = :alert AND {{chosen}}
+) finding LEFT JOIN domains ON domains.domain = target
+ORDER BY found_at DESC, target
+"""
+_NEWEST = f"review = :review ORDER BY found_at DESC, target LIMIT {PAGE} OFFSET :skipped"
+_PAGE = text(_READ.format(chosen=_NEWEST))
+_CHOSEN = planned_once(_READ.format(chosen="target = ANY(CAST(:targets AS text[]))"))
+
+_ALERT = planned_once("SELECT domain, user_id FROM brand_alerts WHERE id = :alert")
+_COUNTS = text(
+    f"SELECT review, count(*) FROM ({FINDINGS}) every WHERE alert_id = :alert GROUP BY 1"
+)
+
+
+def count_findings(connection: Connection, alert_id: int) -> Mapping[Review, int]:
+    """Return how many findings have each review."""
+    counts = {row[0]: row[1] for row in connection.execute(_COUNTS, {"alert": alert_id})}
+    return {review: counts.get(review, 0) for review in Review}
+
+
+def read_findings(
+    connection: Connection, alert_id: int, review: Review, page: int = 1
+) -> Sequence[Finding]:
+    """Return a page of the findings with one review, the newest first."""
+    values = {"alert": alert_id, "review": review.value, "skipped": (page - 1) * PAGE}
+    return _read(connection, _PAGE, values)
+
+
+def read_chosen(connection: Connection, alert_id: int, targets: Sequence[str]) -> Sequence[Finding]:
+    """Return the findings of an alert among some advertisers and domains."""
+    return _read(connection, _CHOSEN, {"alert": alert_id, "targets": list(targets)})
+
+
+def _read(
+    connection: Connection, statement: TextClause, values: Mapping[str, object]
+) -> Sequence[Finding]:
+    findings = [_finding(row) for row in connection.execute(statement, values)]
+    alert = connection.execute(_ALERT, values).first()
+    if alert is None:
+        return []
+    names = {one.target.name: one.name for one in findings if one.target.advertiser_id}
+    accounts = read_accounts(connection, [(alert.domain, key) for key in names], alert.user_id)
+    payers = {key: name for one in findings for key, name in one.payers.items()}
+    twins = read_twins(connection, payers | names)
+    return [
+        replace(
+            one,
+            account=accounts.get((alert.domain, one.target.name), Account()),
+            twin_name=twins.get(one.target.name),
+            payers={key: twins.get(key, name) for key, name in one.payers.items()},
+        )
+        for one in findings
+    ]
+
+
+def name_in(row: Row[Any]) -> str:
+    """Return what a row of `FINDINGS` is called."""
+    return plain(row.name) or DomainName(row.target).unicode
+
+
+def _finding(row: Row[Any]) -> Finding:
+    return Finding(
+        target=DomainName(row.target),
+        name=name_in(row),
+        review=Review(row.review),
+        named=row.named,
+        found_at=row.found_at,
+        ads=row.ads,
+        quotes=[Quote(*one) for one in row.quotes],
+        payers={advertiser: plain(name) or advertiser for advertiser, name in row.payers},
+        stored_ads=row.stored_ads,
+        is_political=row.is_political,
+        checked_at=row.checked_at,
+        is_failing=bool(row.is_failing),
+        check_every=row.check_every,
+    )

@@ -1,0 +1,308 @@
+"""Write the events of a complete check, in the transaction that ends it.
+
+Only an earlier takedown makes this read the table of ads. Saving a page notes its recently started
+ads in `pending_ads`, and `domain_advertisers.state` says what each advertiser was at the last
+complete check. So what an incomplete check has found belongs to the next complete one.
+
+An ad is new in the check that first finds it, unless it began before `days.first_new_day`: then a
+more thorough check has found an old ad. Such an ad is still a warning if it runs and its advertiser
+is somebody else. To a first check, the ads of its last 7 days are new.
+"""
+
+from dataclasses import dataclass
+from datetime import date, datetime, timedelta
+from typing import Any
+
+from ppcfetch.days import ACTIVE, RECENT, archive_day, archive_day_sql, first_new_day, start_of
+from ppcfetch.infrastructure.database.driver import Raw, ask
+from ppcfetch.tracking.events.day_queue import MERGE
+from ppcfetch.tracking.events.kinds import SHOWN, Kind
+
+PAST = timedelta(days=365)
+"""How far before a domain's first check its events are filled in."""
+UNSHOWN = timedelta(days=7)
+"""A phrase has ended when no ad has shown it for this long."""
+
+_DAY = timedelta(days=1)
+
+_BEFORE = f"""
+SELECT previous.finished_at AS compared_at, (
+    SELECT day FROM events
+    WHERE domain = %(domain)s AND advertiser_id IS NULL AND kind = '{Kind.TRACKING_BEGAN}' LIMIT 1
+) AS tracked_from, (SELECT max(day) FROM takedowns WHERE domain = %(domain)s) AS taken_down_on, (
+    SELECT CAST(sum(new) AS bigint) FROM fetches
+    WHERE domain = %(domain)s AND id > coalesce(previous.id, 0)
+) AS new, EXISTS (
+    SELECT FROM removals, fetches
+    WHERE removals.domain = %(domain)s AND fetches.id = %(fetch)s AND fetches.kind = 'full'
+) AS may_find_removed
+FROM (SELECT) one LEFT JOIN (
+    SELECT id, finished_at FROM complete_checks WHERE domain = %(domain)s AND id < %(fetch)s
+    ORDER BY id DESC LIMIT 1
+) previous ON true
+""".encode()
+
+_OF_DOMAIN = b"""
+INSERT INTO events (domain, kind, fetch_id, known_at, day, ads, away_since)
+VALUES (%(domain)s, %(kind)s, %(fetch)s, %(known_at)s, %(day)s, %(ads)s, %(away_since)s)
+"""
+
+# Whoever of them is seen again is back, however recently their ads were shown.
+_REMOVE_ADVERTISERS = b"""
+UPDATE domain_advertisers held SET is_removed = true, state = 'removed', away_since = last_shown
+WHERE domain = %(domain)s AND seen_in IS DISTINCT FROM %(fetch)s
+"""
+
+# The ads that have returned or are new, of the advertisers that the lasting takedown has hit.
+_BACK = b"""
+SELECT CAST(coalesce(sum(listed.ads - held.ads_left), 0) AS bigint) AS ads
+FROM takedowns JOIN domain_advertisers held USING (domain), LATERAL (
+    SELECT count(*) AS ads FROM ads
+    WHERE domain = held.domain AND advertiser_id = held.advertiser_id
+        AND last_fetch_id >= takedowns.fetch_id
+) listed
+WHERE takedowns.domain = %(domain)s AND ads_left IS NOT NULL AND seen_in > takedowns.fetch_id
+"""
+
+# The ads that the owner has started in another account since the old ones were last found.
+_MOVED = f"""
+SELECT count(*) AS ads
+FROM takedowns JOIN owner_accounts USING (domain)
+JOIN domain_advertisers USING (domain, advertiser_id) JOIN ads USING (domain, advertiser_id)
+WHERE domain = %(domain)s AND ads_left IS NULL AND last_fetch_id >= takedowns.fetch_id
+    AND {archive_day_sql("ads.first_shown")} >= takedowns.day - {RECENT.days}
+    AND first_fetch_id > (
+        SELECT coalesce(max(id), 0) FROM complete_checks
+        WHERE domain = %(domain)s AND id < takedowns.fetch_id AND NOT is_doubted
+    )
+""".encode()
+
+_END_TAKEDOWN = b"""
+UPDATE domain_advertisers SET ads_left = NULL WHERE domain = %(domain)s AND ads_left IS NOT NULL
+"""
+
+# Removed ads count again once more have returned than are still missing of the active ones. Only a
+# full check looks, and the one that ends the warning.
+_UNDO_REMOVAL = f"""
+UPDATE events down SET is_undone = true
+WHERE domain = %(domain)s AND kind = '{Kind.TAKEN_DOWN}' AND advertiser_id IS NULL
+    AND NOT is_undone AND (
+        SELECT count(*) FILTER (WHERE last_fetch_id > down.fetch_id) > count(*) FILTER (
+            WHERE last_fetch_id < down.fetch_id AND last_shown > down.day - {ACTIVE.days}
+        )
+        FROM ads WHERE domain = down.domain AND first_fetch_id < down.fetch_id
+    )
+""".encode()
+
+# An advertiser has come if it was not active at the last check, and now would have been. It must
+# have been shown since: otherwise only the clock was set back.
+_CHANGED_ADVERTISERS = b"""
+SELECT advertiser_id, state, first_shown, last_shown, away_since, has_come, was_active, is_active
+FROM domain_advertisers, LATERAL (
+    SELECT state IS DISTINCT FROM 'active' AND last_shown >= %(was_active_from)s
+        AND (state = 'quiet' AND last_shown <= away_since) IS NOT true AS has_come
+) arrival, LATERAL (
+    SELECT (has_come OR state = 'active') IS true AS was_active,
+        ((has_come OR state = 'active') AND last_shown >= %(active_from)s) IS true AS is_active
+) judged
+WHERE domain = %(domain)s AND NOT is_removed AND (
+    state IS DISTINCT FROM CASE WHEN is_active THEN 'active' ELSE 'quiet' END
+    OR NOT is_active AND away_since IS DISTINCT FROM last_shown
+)
+"""
+
+# In the same shape: the active advertisers that no earlier check of the newest ads has found.
+_NEWCOMERS = b"""
+SELECT advertiser_id, state, first_shown, last_shown, away_since,
+    true AS has_come, true AS was_active, true AS is_active
+FROM domain_advertisers held, (
+    SELECT max(id) AS id FROM fetches WHERE domain = %(domain)s AND id < %(fetch)s AND needs_consent
+) earlier
+WHERE domain = %(domain)s AND state IS NULL AND last_shown >= %(active_from)s
+    AND earlier.id IS NOT NULL AND NOT EXISTS (
+        SELECT FROM ads WHERE domain = held.domain AND advertiser_id = held.advertiser_id
+            AND first_fetch_id <= earlier.id
+    )
+"""
+
+_NOTE_STATE = b"""
+UPDATE domain_advertisers SET state = %(state)s,
+    away_since = CASE %(state)s WHEN 'active' THEN away_since ELSE last_shown END
+WHERE domain = %(domain)s AND advertiser_id = ANY(CAST(%(advertisers)s AS text[]))
+"""
+
+# Of those who pay at a first check, only those are new whose ads all are. An advertiser is not new
+# to its own check. One that has come and gone between two checks is no news.
+_CAME = f"""
+INSERT INTO events (domain, kind, fetch_id, known_at, advertiser_id, day, away_since, ads, is_news)
+SELECT %(domain)s, '{Kind.ADVERTISER_ACTIVE}', %(fetch)s, %(known_at)s, came.advertiser_id,
+    least(came.day, resumed.day), away_since, counted.ads, is_news
+FROM unnest(
+    CAST(%(advertisers)s AS text[]), CAST(%(days)s AS date[]), CAST(%(away)s AS date[]),
+    CAST(%(news)s AS boolean[])
+) AS came (advertiser_id, day, away_since, is_news)
+CROSS JOIN LATERAL (
+    SELECT coalesce(sum(ended) FILTER (WHERE day > %(quiet_until)s), 0) AS ads,
+        bool_or(day = '-infinity' AND started > 0) AS is_undated
+    FROM ad_days WHERE domain = %(domain)s AND advertiser_id = came.advertiser_id
+) counted
+CROSS JOIN LATERAL (
+    SELECT min(day) AS day FROM ad_days
+    WHERE domain = %(domain)s AND advertiser_id = came.advertiser_id AND started > 0
+        AND day > came.away_since
+) resumed
+WHERE (%(is_first)s AND is_undated) IS NOT true
+ORDER BY came.advertiser_id
+""".encode()
+
+_WENT_QUIET = f"""
+INSERT INTO events (domain, kind, fetch_id, known_at, advertiser_id, day, away_since, is_news)
+SELECT %(domain)s, '{Kind.ADVERTISER_QUIET}', %(fetch)s, %(known_at)s, advertiser_id,
+    away_since + {ACTIVE.days}, away_since, is_news
+FROM unnest(
+    CAST(%(advertisers)s AS text[]), CAST(%(away)s AS date[]), CAST(%(news)s AS boolean[])
+) AS gone (advertiser_id, away_since, is_news)
+ORDER BY advertiser_id
+""".encode()
+
+_NEW_ADS = f"""
+WITH found AS (
+    DELETE FROM pending_ads WHERE domain = %(domain)s
+    RETURNING *, {archive_day_sql("first_shown")} AS day
+)
+INSERT INTO events
+    (domain, kind, fetch_id, known_at, advertiser_id, day, ads, creative_ids, is_news, only_warns)
+SELECT %(domain)s, '{Kind.NEW_ADS}', %(fetch)s, %(known_at)s, advertiser_id, day, count(*),
+    (array_agg(creative_id ORDER BY first_shown DESC, creative_id))[:{SHOWN}],
+    is_new OR only_warns, only_warns
+FROM found,
+    LATERAL (SELECT day > %(old_until)s AS is_new) dated,
+    LATERAL (SELECT may_warn AND NOT (is_new OR %(is_first)s) AS only_warns) older
+GROUP BY advertiser_id, day, is_new, only_warns ORDER BY day, advertiser_id
+RETURNING ads
+""".encode()
+
+_QUEUE_PAST = f"""
+INSERT INTO event_queue (domain, task, first_day, last_day)
+VALUES (%(domain)s, 'past', %(past_from)s, %(today)s) {MERGE}
+""".encode()
+
+_QUEUE_ACTIVITY = f"""
+INSERT INTO event_queue (domain, task, first_day, last_day, news_from)
+VALUES (%(domain)s, 'activity', %(today)s, %(today)s, %(news_from)s) {MERGE}
+""".encode()
+
+_QUEUE_ENDINGS = f"""
+INSERT INTO event_queue (domain, task, first_day, last_day, news_from)
+SELECT %(domain)s, 'endings', %(next_day)s, %(today)s, %(next_day)s
+WHERE EXISTS (SELECT FROM ad_versions WHERE domain = %(domain)s) {MERGE}
+""".encode()
+
+
+@dataclass(frozen=True, slots=True)
+class CompleteCheck:
+    """A check that has just read its domain to the end, and is believed."""
+
+    domain: str
+    fetch_id: int
+    finished_at: datetime
+    checked_before: datetime | None
+    """End of the check before it that reached the end, believed or not."""
+    found: int
+    listed_before: int = 0
+    """Without effect."""
+    lost: int = 0
+
+
+def write_events(raw: Raw, check: CompleteCheck, *, is_partial: bool = False) -> None:
+    """Store what a check has found, and queue what takes longer. Its domain must be locked.
+
+    A check that `is_partial` has read the newest ads of a domain that has never been read whole. It
+    proves which advertisers and ads have come, and nothing about those that it has not found.
+    """
+    values: dict[str, Any] = {"domain": check.domain, "fetch": check.fetch_id}
+    before = ask(raw, _BEFORE, values).fetchall()[0]
+    is_first, today = before.tracked_from is None and not is_partial, archive_day(check.finished_at)
+    # Retention may have deleted the previous fetch, and the clock may have been set back.
+    compared_at = None if is_first else before.compared_at or check.checked_before
+    then = min(archive_day(compared_at or check.finished_at), today)
+    values |= {
+        "known_at": check.finished_at,
+        "is_first": is_first,
+        "today": today,
+        "next_day": then + _DAY,
+        "old_until": then - RECENT if is_first else first_new_day(today, then) - _DAY,
+        "quiet_until": today - ACTIVE,
+        "active_from": start_of(today - ACTIVE + _DAY),
+        "was_active_from": start_of(then - ACTIVE + _DAY),
+        "past_from": (before.tracked_from or today) - PAST,
+    }
+    if is_partial:
+        _write_for_advertisers(raw, values, ask(raw, _NEWCOMERS, values).fetchall())
+        ask(raw, _NEW_ADS, values)
+        return
+    _write_for_domain(raw, check, before, values)
+    _write_for_advertisers(raw, values, ask(raw, _CHANGED_ADVERTISERS, values).fetchall())
+    recent = sum(row.ads for row in ask(raw, _NEW_ADS, values).fetchall())
+    if recent < (before.new or 0) or (is_first and check.found):
+        ask(raw, _QUEUE_PAST, values)
+    ask(raw, _QUEUE_ACTIVITY, {**values, "news_from": today if is_first else then + _DAY})
+    if today > then:
+        ask(raw, _QUEUE_ENDINGS, values)
+
+
+def _write_for_domain(raw: Raw, check: CompleteCheck, before: Any, values: dict[str, Any]) -> None:
+    def write(kind: Kind, **columns: object) -> None:
+        defaults = {"day": values["today"], "ads": check.found, "away_since": None}
+        ask(raw, _OF_DOMAIN, {**values, **defaults, "kind": kind.value, **columns})
+
+    if values["is_first"]:
+        write(Kind.TRACKING_BEGAN)
+    if check.lost:
+        ask(raw, _REMOVE_ADVERTISERS, values)
+        first_missed = archive_day(check.checked_before or check.finished_at)
+        write(Kind.TAKEN_DOWN, ads=check.lost, day=min(first_missed, values["today"]))
+    elif before.taken_down_on:
+        back, moved = (ask(raw, count, values).fetchall()[0].ads for count in (_BACK, _MOVED))
+        if ads := back + moved:
+            ask(raw, _END_TAKEDOWN, values)
+            ask(raw, _UNDO_REMOVAL, values)
+            kind = Kind.ADS_BACK if back else Kind.ADS_MOVED
+            write(kind, ads=ads, away_since=before.taken_down_on)
+    elif before.may_find_removed:
+        ask(raw, _UNDO_REMOVAL, values)
+
+
+def _write_for_advertisers(raw: Raw, values: dict[str, Any], changed: list[Any]) -> None:
+    for state, is_active in (("active", True), ("quiet", False)):
+        if advertisers := [row.advertiser_id for row in changed if row.is_active == is_active]:
+            ask(raw, _NOTE_STATE, {**values, "state": state, "advertisers": advertisers})
+    if came := [row for row in changed if row.has_come and _is_arrival(row, values)]:
+        rows = {
+            "advertisers": [row.advertiser_id for row in came],
+            "days": [min(_arrived_on(row, values), values["today"]) for row in came],
+            "away": [row.away_since and archive_day(row.away_since) for row in came],
+            "news": [row.is_active for row in came],
+        }
+        ask(raw, _CAME, values | rows)
+    if gone := [row for row in changed if row.was_active and row.last_shown and not row.is_active]:
+        rows = {
+            "advertisers": [row.advertiser_id for row in gone],
+            "away": [archive_day(row.last_shown) for row in gone],
+            "news": [not row.has_come for row in gone],
+        }
+        ask(raw, _WENT_QUIET, values | rows)
+
+
+def _is_arrival(row: Any, values: dict[str, Any]) -> bool:
+    if row.away_since is not None:
+        return True
+    is_recent = row.first_shown and archive_day(row.first_shown) > values["old_until"]
+    return row.advertiser_id != values["domain"] and bool(is_recent or not values["is_first"])
+
+
+def _arrived_on(row: Any, values: dict[str, Any]) -> date:
+    """Return the day by which an advertiser had arrived. A new ad may prove an earlier one."""
+    if row.state == "removed":
+        return archive_day(values["known_at"])
+    return archive_day(row.last_shown if row.away_since else row.first_shown or row.last_shown)

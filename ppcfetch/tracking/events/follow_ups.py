@@ -1,0 +1,77 @@
+"""An act that several checks find is one update, however many notifications lie between them.
+
+A cut that reaches two more towns each day is an update on the day on which it has enough reach.
+Its later towns are minor changes. So is a launch of ads whose offer was an update already.
+"""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import replace
+
+from sqlalchemy import Connection
+
+from ppcfetch.days import RECENT
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.news_kinds import Kind
+from ppcfetch.tracking.events.act_rows import window_of
+from ppcfetch.tracking.events.event import Event
+from ppcfetch.tracking.events.ranking import is_update
+from ppcfetch.tracking.events.reach import reach_of
+from ppcfetch.tracking.events.selection import read_events_by_id
+from ppcfetch.tracking.events.stories import number_changes
+from ppcfetch.tracking.phrases.moves import LEAST_REACH
+
+_EARLIER = planned_once(f"""
+SELECT DISTINCT earlier.id FROM events new
+CROSS JOIN LATERAL (
+    SELECT id, position, is_withdrawn FROM events
+    WHERE domain || '' = new.domain AND day >= new.day - {RECENT.days}
+        AND CAST(move ->> 'topic' AS integer) = CAST(new.move ->> 'topic' AS integer)
+        AND move -> 'old_topic' = new.move -> 'old_topic'
+    UNION ALL
+    SELECT id, position, is_withdrawn FROM events
+    WHERE new.act IS NOT NULL AND domain = new.domain AND is_offer AND 2 * ads > new.ads
+        AND day BETWEEN new.day AND new.day + {RECENT.days}
+    OFFSET 0
+) earlier
+WHERE new.id = ANY(CAST(:ids AS bigint[]))
+    AND earlier.position <= :after AND NOT earlier.is_withdrawn
+""")
+
+
+def with_follow_ups(
+    connection: Connection, events: Sequence[Event], after: int | None, viewer: int
+) -> list[Event]:
+    """Return the news after a position, with the events marked that continue an earlier update.
+
+    Earlier wordings of a change are added if the change only now has enough reach.
+    """
+    ids = [one.id for one in events if one.kind in {Kind.WORDING_CHANGED, Kind.ADS_LAUNCHED}]
+    found = (
+        connection.scalars(_EARLIER, {"ids": ids, "after": after}).all() if ids and after else ()
+    )
+    if not found:
+        return list(events)
+    earlier = read_events_by_id(connection, found, viewer)
+    known = {one.id for one in events if one.kind is Kind.ADS_LAUNCHED and _was_told(one, earlier)}
+    numbers, added = number_changes([*earlier, *events]), []
+    sides = defaultdict[int, tuple[list[Event], list[Event]]](lambda: ([], []))
+    for side, some in enumerate((earlier, events)):
+        for one in (one for one in some if one.id in numbers):
+            sides[numbers[one.id]][side].append(one)
+    for old, new in sides.values():
+        # The same words with the same cut again are a second cut, after a return to the old price.
+        wordings = {one.move.wording for one in old if one.move}
+        further = [one for one in new if one.move and one.move.wording not in wordings]
+        if sum(map(reach_of, old)) >= LEAST_REACH:
+            known.update(one.id for one in further)
+        elif sum(map(reach_of, old + further)) >= LEAST_REACH:
+            added += old
+    return [replace(one, is_known=True) if one.id in known else one for one in (*events, *added)]
+
+
+def _was_told(launch: Event, earlier: Sequence[Event]) -> bool:
+    """Return whether most ads of a launch have an offer that was an update."""
+    window = window_of(launch)
+    offers = (one for one in earlier if one.domain == launch.domain and 2 * one.ads > launch.ads)
+    return window is not None and any(window.includes(one) and is_update(one) for one in offers)

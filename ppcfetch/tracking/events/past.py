@@ -1,0 +1,141 @@
+"""Fill in the events of ads and advertisers that no check has reported, from the ads' dates.
+
+That is the year before a domain's first check, and old ads that a later one finds. Only what is
+missing is written, so doing it again adds nothing. None of it is news.
+"""
+
+from datetime import date, timedelta
+
+from sqlalchemy import Connection, Engine, text
+
+from ppcfetch.archive.ad_codes import FORMATS
+from ppcfetch.days import ACTIVE, archive_day_sql, start_of_sql
+from ppcfetch.tracking.events.day_queue import QueuedDays, work_through
+from ppcfetch.tracking.events.kinds import SHOWN, Kind
+
+_STEP = 20_000
+"""About as many ads as one transaction reads, unless more have started on a single day."""
+_PAYERS = 250
+"""Advertisers whose days one statement reads."""
+
+_FIRST_OF_STEP = text("""
+SELECT max(day) FROM (
+    SELECT day, sum(sum(started)) OVER (ORDER BY day DESC) AS ads FROM ad_days
+    WHERE domain = :domain AND advertiser_id = '' AND day BETWEEN :first_day AND :last_day
+    GROUP BY day
+) latest WHERE ads >= :step
+""")
+
+_FIRST_CHECK = text(f"""
+SELECT min(fetch_id) FROM events
+WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS NULL
+""")
+
+_RECENT_ADVERTISERS = text(f"""
+SELECT advertiser_id FROM domain_advertisers
+WHERE domain = :domain AND state IS NOT NULL
+    AND last_shown >= {start_of_sql(f"CAST(:first_day AS date) - {ACTIVE.days}")}
+ORDER BY advertiser_id
+""")
+
+_ADS = text(f"""
+WITH reported AS MATERIALIZED (
+    SELECT advertiser_id, day, ads, creative_ids FROM events
+    WHERE domain = :domain AND kind = '{Kind.NEW_ADS}' AND day BETWEEN :first_day AND :last_day
+    UNION ALL
+    SELECT advertiser_id, {archive_day_sql("first_shown")}, 1, ARRAY[creative_id] FROM pending_ads
+    WHERE domain = :domain
+), missing AS MATERIALIZED (
+    SELECT advertiser_id, day, CAST(sum(ads) AS integer) AS ads FROM (
+        SELECT advertiser_id, day, started AS ads FROM ad_days
+        WHERE domain = :domain AND advertiser_id <> '' AND day BETWEEN :first_day AND :last_day
+        UNION ALL SELECT advertiser_id, day, -ads FROM reported
+    ) counted
+    GROUP BY advertiser_id, day HAVING sum(ads) > 0
+), started AS (
+    SELECT advertiser_id, day, creative_id, first_shown, first_fetch_id
+    FROM (SELECT DISTINCT day FROM missing) days
+    CROSS JOIN unnest(CAST(:formats AS smallint[])) AS wanted (format)
+    CROSS JOIN LATERAL (
+        SELECT * FROM ads
+        WHERE format = wanted.format AND domain = :domain
+            AND first_shown >= {start_of_sql("day")} AND first_shown < {start_of_sql("day + 1")}
+        OFFSET 0
+    ) found
+    WHERE creative_id NOT IN (SELECT unnest(creative_ids) FROM reported)
+)
+INSERT INTO events (domain, kind, fetch_id, is_news, advertiser_id, day, ads, creative_ids)
+SELECT :domain, '{Kind.NEW_ADS}', :fetch, false, advertiser_id, day, max(ads), coalesce((
+    array_agg(creative_id ORDER BY first_fetch_id DESC, first_shown DESC, creative_id)
+        FILTER (WHERE creative_id IS NOT NULL)
+)[1 : least(max(ads), {SHOWN})], '{{}}')
+FROM (
+    SELECT advertiser_id, day, ads, NULL, NULL, NULL FROM missing
+    UNION ALL SELECT advertiser_id, day, NULL, creative_id, first_shown, first_fetch_id FROM started
+) every (advertiser_id, day, ads, creative_id, first_shown, first_fetch_id)
+GROUP BY day, advertiser_id HAVING max(ads) > 0 ORDER BY day, advertiser_id
+""")
+
+# An ad is active from its first day until 30 days after its last. An advertiser comes and goes when
+# the number of its active ads leaves or reaches zero. From its first event on, checks tell that.
+# Ads without a last day were never active, so they are taken out again.
+_ADVERTISERS = text(f"""
+WITH changes AS (
+    SELECT advertiser_id, turn.*
+    FROM ad_days,
+        LATERAL (VALUES (day, started), (day + {ACTIVE.days}, -ended)) AS turn (day, change)
+    WHERE domain = :domain AND advertiser_id = ANY(:advertisers) AND change <> 0
+    UNION ALL
+    SELECT advertiser_id, coalesce(turn.day, '-infinity'), change
+    FROM ads,
+        LATERAL (VALUES ({archive_day_sql("first_shown")}, -1), (NULL, 1)) AS turn (day, change)
+    WHERE format = ANY(CAST(:formats AS smallint[])) AND domain = :domain AND last_shown IS NULL
+        AND advertiser_id = ANY(:advertisers)
+), counted AS (
+    SELECT advertiser_id, day, sum(change) AS change,
+        sum(sum(change)) OVER (PARTITION BY advertiser_id ORDER BY day) AS active
+    FROM changes GROUP BY advertiser_id, day
+), turns AS (
+    SELECT advertiser_id, day, active,
+        CASE active WHEN 0 THEN '{Kind.ADVERTISER_QUIET}' ELSE '{Kind.ADVERTISER_ACTIVE}' END
+            AS kind,
+        CASE active WHEN 0 THEN day ELSE lag(day) OVER (PARTITION BY advertiser_id ORDER BY day) END
+            - {ACTIVE.days} AS away_since
+    FROM counted WHERE change <> 0 AND active IN (0, change)
+), reported AS (
+    SELECT advertiser_id, min(day) AS day, array_agg(concat(kind, away_since)) AS turns FROM events
+    WHERE domain = :domain AND kind IN ('{Kind.ADVERTISER_ACTIVE}', '{Kind.ADVERTISER_QUIET}')
+        AND advertiser_id = ANY(:advertisers)
+    GROUP BY advertiser_id
+)
+INSERT INTO events (domain, kind, fetch_id, is_news, advertiser_id, day, away_since, ads)
+SELECT :domain, kind, :fetch, false, advertiser_id, turns.day, away_since, active
+FROM turns LEFT JOIN reported USING (advertiser_id)
+WHERE turns.day BETWEEN :first_day
+        AND (SELECT {archive_day_sql("checked_at")} FROM domains WHERE domain = :domain)
+    AND (turns.day >= reported.day OR concat(kind, away_since) = ANY(reported.turns)) IS NOT true
+    AND (advertiser_id <> :domain OR away_since IS NOT NULL)
+ORDER BY turns.day, advertiser_id
+""")
+
+
+def fill_past(engine: Engine, length: timedelta) -> int:
+    """Fill in the past of queued domains for this long, the latest days first; return the steps.
+
+    Raises: DatabaseUnavailable.
+    """
+    return work_through(engine, "past", length, _fill_last_days)
+
+
+def _fill_last_days(connection: Connection, queued: QueuedDays) -> date:
+    days = {"domain": queued.domain, "first_day": queued.first_day, "last_day": queued.last_day}
+    first: date = connection.scalar(_FIRST_OF_STEP, {**days, "step": _STEP}) or queued.first_day
+    fetch_id = connection.scalar(_FIRST_CHECK, days)
+    values = {**days, "first_day": first, "fetch": fetch_id, "formats": sorted(FORMATS)}
+    connection.execute(_ADS, values)
+    if first == queued.first_day:
+        every = connection.scalars(_RECENT_ADVERTISERS, values).all()
+        for start in range(0, len(every), _PAYERS):
+            some = list(every[start : start + _PAYERS])
+            connection.execute(_ADVERTISERS, {**values, "advertisers": some})
+    return first

@@ -1,0 +1,66 @@
+"""Cancel the checks of lists. Those that somebody else wants continue; what was read is kept."""
+
+from collections.abc import Sequence
+
+from sqlalchemy import Engine, text
+
+from ppcfetch.fetching.refresh.postgres.ends import KINDS
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.queue.postgres.kinds import cancel
+from ppcfetch.tracking.lists.scope import is_wanted
+
+BATCH = 500
+"""Checks that are cancelled in one transaction."""
+
+_CHECKS = """
+SELECT fetches.id, fetches.job_id FROM fetches JOIN jobs ON jobs.id = fetches.job_id
+WHERE fetches.state = 'active' AND NOT fetches.also_wanted
+    AND NOT EXISTS (SELECT FROM followers WHERE fetch_id = fetches.id)
+"""
+_OF_LIST = f"""
+{_CHECKS} AND jobs.requester = :requester
+    AND fetches.domain IN (SELECT domain FROM list_domains WHERE list_id = :list)
+"""
+_ORPHANS = f"""
+{_CHECKS} AND (jobs.requester = :requester OR reason = 'schedule' AND asked_by = :user)
+    AND (CAST(:domains AS text[]) IS NULL OR fetches.domain = ANY(CAST(:domains AS text[])))
+    AND NOT {is_wanted("fetches.domain")}
+    AND NOT EXISTS (
+        SELECT FROM list_domains JOIN lists ON lists.id = list_id JOIN users ON users.id = user_id
+        WHERE list_domains.domain = fetches.domain AND disabled_at IS NULL
+    )
+"""
+_KEEP_FROM_JOINING = text("""
+SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.follow', id))
+FROM unnest(CAST(:ids AS bigint[])) AS asked (id)
+""")
+
+
+def requester_of(user_id: int) -> str:
+    """Return whose turn checks of a person's lists take: not that of their single checks."""
+    return f"lists:{user_id}"
+
+
+def cancel_list(engine: Engine, list_id: int, user_id: int) -> int:
+    """Cancel the checks that the owner requested for a list; return how many."""
+    return _cancel(engine, _OF_LIST, list=list_id, requester=requester_of(user_id))
+
+
+def cancel_orphans(engine: Engine, user_id: int, domains: Sequence[str] | None = None) -> int:
+    """Cancel a person's checks of these or any domains that no list or watch needs any more."""
+    return _cancel(engine, _ORPHANS, user=user_id, requester=requester_of(user_id), domains=domains)
+
+
+def _cancel(engine: Engine, checks: str, **values: object) -> int:
+    following = text(f"{checks} AND fetches.id > :after ORDER BY fetches.id LIMIT {BATCH}")
+    same = text(f"{checks} AND fetches.id = ANY(CAST(:ids AS bigint[]))")
+    cancelled, after = 0, 0
+    while True:
+        with translated(), engine.begin() as connection:
+            ids = connection.scalars(following, {**values, "after": after}).all()
+            if not ids:
+                return cancelled
+            connection.execute(_KEEP_FROM_JOINING, {"ids": ids})
+            jobs = [row.job_id for row in connection.execute(same, {**values, "ids": ids})]
+            cancel(connection, jobs, KINDS)
+        cancelled, after = cancelled + len(jobs), ids[-1]

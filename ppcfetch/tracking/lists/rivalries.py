@@ -1,0 +1,64 @@
+"""Which domain is whose rival: a list pairs each of its rivals with each of its clients."""
+
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.tracking.lists.scope import editable_by
+
+MAX_SOUGHT_CLIENTS = 50
+"""Of one list, in the order of their adding: a rival's ads are searched for so many names."""
+
+_CLIENTS = text(f"""
+SELECT DISTINCT rival.domain, client.domain FROM list_domains rival
+CROSS JOIN LATERAL (
+    SELECT domain FROM list_domains WHERE list_id = rival.list_id AND NOT is_rival
+    ORDER BY added_at NULLS FIRST, domain LIMIT {MAX_SOUGHT_CLIENTS}
+) client
+WHERE rival.is_rival AND rival.domain = ANY(CAST(:rivals AS text[]))
+""")
+
+_EDITED = planned_once(f"""
+SELECT array_agg(domain) FILTER (WHERE NOT is_rival) AS clients,
+    array_agg(domain) FILTER (WHERE is_rival) AS rivals
+FROM ({editable_by(":user")}) edited JOIN list_domains ON list_id = edited.id
+GROUP BY edited.id HAVING bool_or(is_rival) AND NOT bool_and(is_rival)
+""")
+
+VISIBLE_MENTIONS = f"""
+SELECT DISTINCT mentions.* FROM ({editable_by(":user")}) edited
+JOIN list_domains client ON client.list_id = edited.id AND NOT client.is_rival
+JOIN mentions ON mentions.client = client.domain
+JOIN list_domains rival ON (rival.list_id, rival.domain) = (edited.id, mentions.rival)
+WHERE shows_mentions AND rival.is_rival AND edited.id = coalesce(CAST(:list AS bigint), edited.id)
+"""
+"""The mentions in the lists that `:user` edits, or in `:list` alone."""
+
+SHOW_MENTIONS = text("UPDATE lists SET shows_mentions = :shows WHERE id = :list")
+_SHOWS_MENTIONS = text("SELECT shows_mentions FROM lists WHERE id = :list")
+
+
+def read_clients_of(connection: Connection, rivals: Collection[str]) -> Mapping[str, Sequence[str]]:
+    """Return the clients in anybody's lists for those of some domains that are rivals there."""
+    clients = defaultdict(list)
+    for rival, client in connection.execute(_CLIENTS, {"rivals": list(rivals)}):
+        clients[rival].append(client)
+    return dict(clients)
+
+
+def read_rivals_of(
+    connection: Connection, user_id: int, clients: Collection[str]
+) -> Mapping[str, set[str]]:
+    """Return the rivals of each of some clients, from the lists that a person edits."""
+    rivals: dict[str, set[str]] = {client: set() for client in clients}
+    for row in connection.execute(_EDITED, {"user": user_id}):
+        for client in rivals.keys() & row.clients:
+            rivals[client].update(row.rivals)
+    return rivals
+
+
+def read_shows_mentions(connection: Connection, list_id: int) -> bool:
+    """Return whether a list's editors are told when a rival's ad names a client."""
+    return bool(connection.scalar(_SHOWS_MENTIONS, {"list": list_id}))

@@ -1,0 +1,116 @@
+"""The evidence for "launched" and "ended".
+
+An offer is its terms, in whichever words. "Only $6/month" is no launch while another ad says
+"Protect your photos for $6/month", and has not ended while that ad runs.
+"""
+
+from collections.abc import Sequence
+from datetime import date
+
+from ppcfetch.days import ACTIVE, LAG, RECENT
+from ppcfetch.text.prices.terms import AmountRole
+from ppcfetch.tracking.phrases.findings import Finding, finding_of
+from ppcfetch.tracking.phrases.history import COUNTED, History, Sighting, best_phrase, is_certain
+from ppcfetch.tracking.phrases.keys import sale_name, telling_words, without_amounts
+from ppcfetch.tracking.phrases.levels import Evidence, state_claim
+from ppcfetch.tracking.phrases.messages import are_job_ads
+from ppcfetch.tracking.phrases.moves import MANY, MoveKind
+from ppcfetch.tracking.phrases.offer_keys import ANY_SALE, benefit_numbers, mentioned_numbers
+from ppcfetch.tracking.phrases.phrase import Phrase, has_long_description, terms_of
+from ppcfetch.tracking.phrases.runs import Run, join_runs
+from ppcfetch.tracking.phrases.splitting import Place
+
+
+def find_launch(
+    history: History, day: date, shown: list[Sighting], earlier: list[Sighting]
+) -> Finding | None:
+    """Return the launch or the spread of an offer that replaces no other; None if it is no news."""
+    offer = best_phrase(shown)
+    known = _known_keys(history, offer, day, earlier)
+    is_known = offer.topic in known or known.issuperset(benefit_numbers(offer))
+    if is_known or _stands_by_discount(history, offer, day):
+        is_spread = offer.is_offer and _has_doubled(history, offer, day)
+        return finding_of(MoveKind.OFFER_SPREAD, day, shown) if is_spread else None
+    if is_unnamed_perk(offer) or (offer.is_sale and _is_routine_sale(history, shown, day)):
+        return finding_of(MoveKind.VARIANT, day, shown)
+    quoted = [one for one in shown if one.phrase.says_was] or [
+        one for one in shown if one.phrase is offer
+    ]
+    claim = state_claim(history, Evidence(day, quoted))
+    if _new_roles(offer, known) == {AmountRole.UNKNOWN}:
+        kind = MoveKind.RARE_PHRASE if are_job_ads(history, shown) else MoveKind.NEW_AMOUNT
+        return finding_of(kind, day, [claim.new])
+    launch = finding_of(claim.kind, day, [claim.new], size=claim.size)
+    launch.is_doubted = claim.kind is MoveKind.PRICE_CUT and not is_certain(shown)
+    return launch
+
+
+def day_of_end(shown: Sequence[Sighting]) -> date:
+    """Return the day from which an offer counts as ended, given its latest sightings."""
+    ads = (Run(one.first_day, one.last_day, one.longest_pause) for one, _ in shown)
+    return join_runs(ads)[-1].ends_on
+
+
+def _known_keys(history: History, offer: Phrase, day: date, earlier: list[Sighting]) -> set[int]:
+    """Return the keys of the offers, amounts and perks in similar ads of the last 30 days."""
+    if offer.says_was:  # Another product with the new price takes nothing from a cut.
+        words = telling_words(without_amounts(offer.quote, offer.terms))
+        earlier = [one for one in earlier if not words or words & telling_words(one.phrase.quote)]
+    # A reseller's offer is news again when a larger account takes it up.
+    size = history.active[offer.advertiser_id]
+    return {
+        key
+        for version, other in earlier
+        if history.active[other.advertiser_id] >= size and version.last_day >= day - ACTIVE
+        for key in (other.topic, *mentioned_numbers(other.text, terms_of(other)))
+    }
+
+
+def _new_roles(offer: Phrase, known: set[int]) -> set[AmountRole]:
+    """Return the roles of those amounts of an offer that were not shown before."""
+    amounts = zip(terms_of(offer).amounts, benefit_numbers(offer), strict=False)
+    return {term.role for term, key in amounts if key not in known}
+
+
+def _stands_by_discount(history: History, offer: Phrase, day: date) -> bool:
+    """Return whether an offer is a sale whose discount another ad launches on the same day."""
+    shown = history.sample(benefit_numbers(offer)[0], offer.advertiser_id) if offer.is_sale else ()
+    return any(
+        terms_of(other).of_role(AmountRole.DISCOUNT)
+        and all(ad.first_day == day for ad, _ in history.sample(other.topic))
+        for version, _ in shown
+        for other in history.offers_in(version)
+    )
+
+
+def is_unnamed_perk(offer: Phrase) -> bool:
+    """Return whether a sentence is like "And it's free!", which does not say what is free."""
+    is_perk = terms_of(offer).detail == "other"
+    return is_perk and offer.place is Place.DESCRIPTION and not offer.words
+
+
+def _is_routine_sale(history: History, shown: list[Sighting], day: date) -> bool:
+    """Return whether a sale joins two other sales, or is only mentioned in a long text."""
+    offer = best_phrase(shown)
+    is_aside = len(sale_name(offer.text, offer.language).split()) >= MANY or all(
+        has_long_description(history.phrases_in(one.version)) for one in shown
+    )
+    others = {
+        other.topic
+        for version, other in history.sample(ANY_SALE, offer.advertiser_id)
+        if other.is_sale and version.first_day < day <= version.last_day + RECENT
+    }
+    return len(others) > 1 or (offer.place is Place.DESCRIPTION and is_aside)
+
+
+def _has_doubled(history: History, offer: Phrase, day: date) -> bool:
+    """Return whether an offer has gained three ads in a week, and twice its share of all ads."""
+    payer, then = offer.advertiser_id, day - RECENT
+    # Previews take turns, so one day may have had few by chance.
+    before = max(history.count_showing(offer, then - step * LAG) for step in range(6))
+    now = history.count_showing(offer, day)
+    if not 0 < before < COUNTED or now < before + MANY:
+        return False
+    # The archive lists some running ads late, so the count of the last days is too low.
+    ads = max(history.count_ads(payer, one) for one in (day, min(day, history.today - LAG)))
+    return now * history.count_ads(payer, then) >= 2 * before * ads

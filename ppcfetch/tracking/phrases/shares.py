@@ -1,0 +1,62 @@
+"""The share of a domain's ads that a move concerns: before or after it, whichever is larger."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import date, timedelta
+
+from ppcfetch.days import ACTIVE, LAG, RECENT
+from ppcfetch.tracking.phrases.findings import Finding, Findings, finding_of
+from ppcfetch.tracking.phrases.history import SAMPLE, History, Sighting, last_seen
+from ppcfetch.tracking.phrases.moves import (
+    LEAST_REACH,
+    REPLACING,
+    MoveKind,
+    size_for_reach,
+    weigh_move,
+)
+from ppcfetch.tracking.phrases.offer_keys import variant_number
+
+_DAY = timedelta(days=1)
+
+
+def widen_share(history: History, finding: Finding, shown: Sequence[Sighting], by: date) -> None:
+    """Raise a move's share to that of some ads on a day, or on their last day before it."""
+    day = min(by, last_seen(shown))
+    # Ads that follow each other with one phrase do not give it more reach.
+    ads = len({one.ad for one, _ in shown if one.first_day <= day <= one.last_day + _DAY})
+    if finding.event_id and ads >= SAMPLE:  # Of the ads that were judged before, few are loaded.
+        ads = max(ads, finding.ads)
+    running = max(ads, _count_running(history, day))
+    finding.move = replace(finding.move, share=max(round(ads / running, 6), finding.move.share))
+
+
+def widen_share_by_old_ads(history: History, change: Finding) -> None:
+    """Raise the share of a change to that of the ads which it has replaced."""
+    move = change.move
+    if move.kind not in REPLACING or not move.old_phrase_id:
+        return
+    first, last = change.day - RECENT, max(change.day, move.old_last_day or change.day)
+    shown = history.sightings.get(variant_number(history.phrases[move.old_phrase_id]), ())
+    if replaced := [one for one in shown if first <= one.version.last_day <= last]:
+        widen_share(history, change, replaced, change.day - _DAY)
+
+
+def find_outgrown(
+    history: History, found: Findings, day: date, shown: Sequence[Sighting]
+) -> Finding | None:
+    """Return the spread of an offer that began in too few ads for a notification."""
+    offer = shown[0].phrase
+    begun = found.changes_to(offer.topic, offer.advertiser_id, day - ACTIVE)
+    is_stored = begun and all(one.event_id and one.day < day for one in begun)
+    if not is_stored or sum(weigh_move(one.move) for one in begun) >= LEAST_REACH:
+        return None
+    size, ads = size_for_reach(begun[0].move), history.count_showing(offer, day)
+    has_doubled = ads >= 2 * history.count_showing(offer, day - RECENT)
+    if has_doubled and size * ads >= LEAST_REACH * _count_running(history, day):
+        return finding_of(MoveKind.OFFER_SPREAD, day, shown, size=size)
+    return None
+
+
+def _count_running(history: History, day: date) -> int:
+    """The archive lists some running ads late, so the count of the last days is too low."""
+    return max(1, *(history.count_ads("", one) for one in (day, day - LAG)))

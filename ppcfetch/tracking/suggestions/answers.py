@@ -1,0 +1,187 @@
+"""The kept answers to searches by name, and how far a person's search is."""
+
+import re
+import unicodedata
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+from enum import StrEnum
+from typing import Any
+
+from sqlalchemy import Connection, Row
+from sqlalchemy import text as sql
+
+from ppcfetch.archive.pace import Lane, read_pace
+from ppcfetch.archive.suggestions import SuggestedAdvertiser
+from ppcfetch.catalogue.words import public_error
+from ppcfetch.errors import InvalidDomain, WaitReason
+from ppcfetch.fetching.permits.forecast import read_forecast
+from ppcfetch.fetching.refresh.postgres.hold import read_any_pause
+from ppcfetch.pool import Pool
+from ppcfetch.words import _, roughly
+
+MIN_LENGTH, MAX_LENGTH = 2, 100
+DISTINCTIVE = 6
+"""Letters from which the first word of a name is worth a search of its own."""
+FRESH_SECONDS = 86_400
+"""How long an answer is given to everybody who asks, without another request."""
+
+
+class InvalidName(InvalidDomain):
+    """The text cannot be searched for in the archive; the message says why."""
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    """What the archive last suggested for a text, without advertisers whose names are hidden."""
+
+    text: str
+    read_at: datetime
+    advertisers: tuple[SuggestedAdvertiser, ...]
+    domains: tuple[str, ...]
+    truncated: bool
+
+
+class SearchState(StrEnum):
+    """How far a search by name is."""
+
+    NOT_REQUESTED = "not_requested"
+    WAITING = "waiting"
+    DONE = "done"
+    FAILED = "failed"
+
+
+@dataclass(frozen=True, slots=True)
+class NameSearch:
+    """A search as one person sees it. While it waits or has failed, the answer is an older one."""
+
+    text: str
+    state: SearchState = SearchState.NOT_REQUESTED
+    answer: Answer | None = None
+    is_fresh: bool = False
+    reason: str = ""
+    """Why it waits longer than usual, or why it failed."""
+
+
+_ANSWERS = sql("""
+SELECT text, read_at, domains, truncated, advertisers
+FROM suggestions WHERE text = ANY(CAST(:texts AS text[])) AND read_at IS NOT NULL
+""")
+
+_SEARCH = sql("""
+SELECT jobs.id, jobs.state, jobs.error, jobs.wait_reason, jobs.pool, jobs.needs_permit,
+    read_at > clock_timestamp() - :fresh * interval '1 second' AS is_fresh
+FROM suggestions LEFT JOIN jobs ON jobs.id = job_id
+WHERE text = :text
+    AND EXISTS (SELECT FROM suggestion_requests WHERE user_id = :user AND text = :text)
+""")
+
+
+_CHECKED = sql("""
+SELECT domain, ads FROM domains
+WHERE domain = ANY(CAST(:targets AS text[])) AND checked_at IS NOT NULL
+""")
+
+
+def search_text(typed: str) -> str:
+    """Return a name as it is sent and kept: in lower case, with single spaces."""
+    visible = "".join(char for char in typed if char.isprintable() or char.isspace())
+    return " ".join(unicodedata.normalize("NFC", visible.lower()).split())
+
+
+def checked_text(typed: str) -> str:
+    """Return the `search_text` of a name. Raises: InvalidName."""
+    text = search_text(typed) if len(typed) <= 10 * MAX_LENGTH else typed
+    if not MIN_LENGTH <= len(text) <= MAX_LENGTH:
+        raise InvalidName(_("Enter a name of {} to {} characters.").format(MIN_LENGTH, MAX_LENGTH))
+    return text
+
+
+def spellings(text: str) -> Sequence[str]:
+    """Return what to ask for a `search_text`. The archive finds no domain for one with spaces.
+
+    A distinctive first word also finds the name run together, or with another legal form.
+    """
+    words = re.findall(r"[^\W_]+", re.sub("['\u2019]", "", text))
+    if " " not in text or not words[1:]:
+        return [text]
+    broad = words[0] if len(words[0]) >= DISTINCTIVE else "".join(words)
+    return [text, "-".join(words), broad]
+
+
+def read_answers(connection: Connection, texts: Iterable[str]) -> dict[str, Answer]:
+    """Return the kept answers by their `search_text`, whoever requested them."""
+    return {
+        row.text: Answer(
+            text=row.text,
+            read_at=row.read_at,
+            advertisers=tuple(SuggestedAdvertiser(**one) for one in row.advertisers),
+            domains=tuple(row.domains),
+            truncated=row.truncated,
+        )
+        for row in connection.execute(_ANSWERS, {"texts": list(map(search_text, texts))})
+    }
+
+
+def read_search(connection: Connection, typed: str, user_id: int) -> NameSearch:
+    """Return a person's search; what only others have requested looks as if nobody had.
+
+    The answers to all its `spellings` are joined, the closest first. Raises: InvalidName.
+    """
+    exact, *others = (_read_one(connection, one, user_id) for one in spellings(checked_text(typed)))
+    if exact.state is SearchState.NOT_REQUESTED:
+        return exact
+    searches = [exact, *others]
+    waiting = [one for one in searches if one.state is SearchState.WAITING]
+    failed = [one for one in searches if one.state is SearchState.FAILED]
+    first = [*waiting, *failed, exact][0]
+    answers = [one.answer for one in searches if one.answer]
+    is_fresh = all(one.is_fresh for one in searches)
+    answer = _joined(exact.text, answers) if answers else None
+    return replace(first, text=exact.text, answer=answer, is_fresh=is_fresh)
+
+
+def _joined(text: str, answers: Sequence[Answer]) -> Answer:
+    advertisers = {one.advertiser_id: one for answer in answers for one in answer.advertisers}
+    return Answer(
+        text=text,
+        read_at=min(answer.read_at for answer in answers),
+        advertisers=tuple(advertisers.values()),
+        domains=tuple(dict.fromkeys(one for answer in answers for one in answer.domains)),
+        truncated=any(answer.truncated for answer in answers),
+    )
+
+
+def _read_one(connection: Connection, text: str, user_id: int) -> NameSearch:
+    values = {"text": text, "user": user_id, "fresh": FRESH_SECONDS}
+    row = connection.execute(_SEARCH, values).one_or_none()
+    if row is None:
+        return NameSearch(text)
+    answer = read_answers(connection, [text]).get(text)
+    state, reason = SearchState.DONE, ""
+    if row.state in {"queued", "running"}:
+        state, reason = SearchState.WAITING, _why_waiting(connection, row)
+    elif row.state == "dead":
+        state = SearchState.FAILED
+        reason = _("The search failed: {}.").format(public_error(row.error))
+    elif row.state == "cancelled" or answer is None:
+        state, reason = SearchState.FAILED, _("The search was stopped before the archive answered.")
+    return NameSearch(text, state, answer, bool(row.is_fresh), reason)
+
+
+def read_checked(connection: Connection, targets: Collection[str]) -> dict[str, int]:
+    """Return the number of stored ads for those domains and advertisers that have been checked."""
+    return {row.domain: row.ads for row in connection.execute(_CHECKED, {"targets": list(targets)})}
+
+
+def _why_waiting(connection: Connection, job: Row[Any]) -> str:
+    pool, error = Pool(job.pool), job.error
+    if read_any_pause(connection, pool):
+        return _("An operator has paused this work. The search continues afterwards.")
+    pace = read_pace(connection, Lane.SEARCHES, pool, is_automatic=pool is Pool.BULK)
+    forecast = read_forecast(connection, job.id) if job.needs_permit else None
+    if forecast and forecast.ahead and not pace.continues_at:
+        return _("The archive is asked in about {}.").format(roughly(forecast.next))
+    if pace.continues_at or pace.outage or not error or job.wait_reason == WaitReason.RATE_LIMIT:
+        return pace.sentence
+    return _("The last attempt failed: {}. It will be repeated.").format(public_error(error))

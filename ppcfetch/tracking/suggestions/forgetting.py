@@ -1,0 +1,47 @@
+"""Delete old searches by name, and hide advertisers that only they know."""
+
+import json
+
+from sqlalchemy import Connection, Engine, text
+
+from ppcfetch.infrastructure.database.engine import translated
+
+KEEP_DAYS = 30
+
+_OLD_REQUESTS = text("""
+DELETE FROM suggestion_requests WHERE id IN (
+    SELECT id FROM suggestion_requests WHERE asked_at < now() - :days * interval '1 day'
+    LIMIT :count
+)
+""")
+
+# `wanted_at` protects a text whose new request this statement cannot see yet.
+_UNWANTED = text("""
+DELETE FROM suggestions WHERE id IN (
+    SELECT id FROM suggestions
+    WHERE wanted_at < now() - interval '1 hour'
+        AND NOT EXISTS (SELECT FROM suggestion_requests WHERE text = suggestions.text)
+    LIMIT :count
+    FOR UPDATE SKIP LOCKED
+)
+""")
+
+_HIDE = text("""
+INSERT INTO advertisers (advertiser_id, hidden)
+SELECT :advertiser, true
+WHERE EXISTS (SELECT FROM suggestions WHERE advertisers @> CAST(:entry AS jsonb))
+ON CONFLICT (advertiser_id) DO UPDATE SET hidden = true
+""")
+
+
+def prune_suggestions(engine: Engine, count: int) -> int:
+    """Delete a batch of old requests, and one of texts without any; return how many rows."""
+    values = {"days": KEEP_DAYS, "count": count}
+    with translated(), engine.begin() as connection:
+        return sum(connection.execute(one, values).rowcount for one in (_OLD_REQUESTS, _UNWANTED))
+
+
+def hide_suggested(connection: Connection, advertiser_id: str) -> None:
+    """Hide an advertiser that a kept answer names, even if none of its ads is stored."""
+    values = {"advertiser": advertiser_id, "entry": json.dumps([{"advertiser_id": advertiser_id}])}
+    connection.execute(_HIDE, values)

@@ -1,0 +1,72 @@
+"""What checks will cost at a provider, in searches."""
+
+from collections.abc import Collection
+from dataclasses import dataclass
+from datetime import timedelta
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.fetch import Fetch, WalkScope
+from ppcfetch.fetching.refresh.postgres.spending import read_sizes
+from ppcfetch.fetching.refresh.price import Price, describe_price, price_check
+from ppcfetch.words import _
+
+_OUTDATED = text("""
+SELECT asked.domain FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+LEFT JOIN domains ON domains.domain = asked.domain
+WHERE (checked_at > now() - CAST(:window AS interval)) IS NOT true
+    AND NOT EXISTS (SELECT FROM fetches WHERE fetches.domain = asked.domain AND state = 'active')
+    AND NOT EXISTS (
+        SELECT FROM stopped_checks
+        WHERE domain = asked.domain AND finished_at > now() - CAST(:window AS interval)
+    )
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class Cost:
+    """The searches for one check of each of some domains."""
+
+    searches: int
+    """The estimate, with one for each unknown domain, which is the least."""
+    unknown: int
+    """Domains whose size is not known."""
+    ceiling: int = 0
+    unattended: int = 0
+    """The ceiling if the API or a command requests the checks."""
+    ordinary: int = 0
+    """The part of the estimate that needs no agreement."""
+
+
+def read_cost(
+    connection: Connection,
+    domains: Collection[DomainName],
+    window: timedelta | None = None,
+    reach: WalkScope | None = None,
+) -> Cost:
+    """Return what the next checks of the domains are expected to cost, but not of fresh ones.
+
+    `window` is the age at which a domain is outdated. With it, domains that have an active check
+    cost nothing more; without it, all count.
+    """
+    names = [domain.name for domain in domains]
+    if window is not None:
+        names = list(connection.scalars(_OUTDATED, {"domains": names, "window": window}))
+    sizes = read_sizes(connection, names).values()
+    prices = [price_check(size, reach or WalkScope()) for size in sizes]
+    return Cost(
+        searches=sum(price.estimate for price in prices),
+        unknown=sum(size.checked_at is None and not size.ads for size in sizes),
+        ceiling=sum(price.ceiling for price in prices),
+        unattended=sum(price.unattended for price in prices),
+        ordinary=sum(min(price.estimate, price.ordinary) for price in prices),
+    )
+
+
+def describe_rest_price(fetch: Fetch, price: Price) -> str:
+    """Return what the rest of a check costs, as a sentence."""
+    if not price.is_known or (fetch.total is None and not price.needs_agreement):
+        words = _("The number of ads is unknown. The next {} searches read 100 ads each.")
+        return words.format(price.ceiling)
+    return _("The rest costs {}.").format(describe_price(price.estimate, price.ceiling))

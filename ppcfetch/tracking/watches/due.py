@@ -1,0 +1,256 @@
+"""When a domain is due: one rule for watches, lists and brand alerts, each with its rhythm.
+
+A domain is due one rhythm after its last complete check, plus up to a quarter of the rhythm, so
+that domains which were checked together drift apart. No other outcome moves that time, with two
+exceptions. A scheduled check that began after it and has failed is repeated with a backoff.
+And a person's own Stop holds back their own next check. A time in the future says nothing, since
+the clock has been set back: a domain with such a check is due at once.
+
+There is no calendar, so nothing needs repair after an outage.
+"""
+
+import json
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from sqlalchemy import Connection
+
+from ppcfetch.archive.postgres.quota import Hold, read_quota
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.errors import WaitReason
+from ppcfetch.fetching.refresh.fetch import IN_THE_FUTURE
+from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES, read_allowance
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.tracking.lists.scope import WANTED
+from ppcfetch.words import _, duration, plural
+
+DAY = timedelta(days=1)
+FIRST_RETRY = timedelta(hours=1)
+"""After a scheduled check that failed. It doubles each time, up to a day or the rhythm."""
+SOON = timedelta(minutes=5)
+MEAN_SPREAD = 1.125
+"""How much longer than its rhythm the time between two checks is on average."""
+
+
+def stretch_of(person: str, every: str) -> str:
+    """Return SQL for the factor by which a share stretches a rhythm, which is null for a watch.
+
+    That of watches can always be stretched, and with a provider any other too.
+    """
+    return f"""coalesce(CASE WHEN {every} IS NULL OR EXISTS (SELECT FROM quota) THEN CAST(
+        (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch') ->> CAST({person} AS text)
+        AS float8
+    ) END, 1)"""
+
+
+# `:every` is the rhythm of watches, null for never. The spread depends on the name and the last
+# complete check, so all rounds agree.
+DUE_TIMES = f"""
+SELECT wish.user_id, wish.domain, wish.every IS NULL AS is_watch, rhythm.every, rhythm.stretch,
+    greatest(regular.at, tried.again_at) AS due_at
+FROM ({WANTED}) wish
+LEFT JOIN domains ON domains.domain = wish.domain
+CROSS JOIN LATERAL (
+    SELECT coalesce(wish.every, CAST(:every AS interval)) * stretch AS every, stretch
+    FROM (SELECT {stretch_of("user_id", "wish.every")} AS stretch) stretched
+) rhythm
+CROSS JOIN LATERAL (
+    SELECT CASE WHEN coalesce(domains.checked_at, wish.since) {IN_THE_FUTURE} THEN '-infinity'
+            ELSE coalesce(domains.checked_at + rhythm.every, wish.since, '-infinity') END
+        + CASE WHEN domains.checked_at IS NULL THEN least(rhythm.every, interval '1 day')
+            ELSE rhythm.every END
+        * (abs(hashtextextended(wish.domain, coalesce(domains.complete_fetch_id, 0)) % 1000) / 4e3)
+        AS at
+) regular
+CROSS JOIN LATERAL (
+    SELECT greatest(
+        max(finished_at) FILTER (WHERE reason = 'schedule') + least(
+            rhythm.every, interval '1 day', interval '{FIRST_RETRY.seconds} seconds'
+                * 2 ^ least(count(*) FILTER (WHERE reason = 'schedule') - 1, 10)
+        ),
+        max(finished_at) FILTER (WHERE reason <> 'schedule') + least(rhythm.every, interval '1 day')
+    ) AS again_at
+    FROM fetches
+    WHERE domains.attempted_at IS DISTINCT FROM domains.checked_at
+        AND fetches.domain = wish.domain AND fetches.id > coalesce(domains.complete_fetch_id, 0)
+        AND NOT finished_at {IN_THE_FUTURE} AND NOT needs_consent
+        AND CASE WHEN reason = 'schedule' THEN asked_at >= regular.at
+            ELSE state = 'cancelled' AND asked_by = wish.user_id END
+) tried
+WHERE rhythm.every IS NOT NULL
+"""
+"""When each domain is due for each reason that a person has to want it."""
+
+RUNNING = """
+SELECT fetches.domain, false AS needs_consent,
+    CASE WHEN wait_reason = ANY(CAST(:limits AS text[])) AND due_at > now() THEN wait_reason END
+        AS limited_by,
+    fetches.id AS fetch_id
+FROM fetches JOIN jobs ON jobs.id = job_id WHERE fetches.state = 'active'
+UNION ALL
+SELECT domain, true, NULL, id FROM stopped_checks
+"""
+"""The active and the stopped checks, and for which of the `:limits` of its payer each waits."""
+
+# The domains are the keys of an object, which is searched faster than an array.
+_NEXT = planned_once(f"""
+SELECT greatest(
+        min(due_at) FILTER (WHERE needs_consent IS NOT true AND limited_by IS NULL), now()
+    ) AS at,
+    now() AS now, min(every) AS every,
+    max(every) FILTER (WHERE stretch > 1) AS stretched_to,
+    max(every) AS longest,
+    count(*) FILTER (WHERE NOT needs_consent AND limited_by IS NULL) AS active,
+    array_remove(array_agg(limited_by), NULL) AS limits,
+    count(*) FILTER (WHERE needs_consent) AS unconfirmed, count(*) AS domains,
+    count(*) FILTER (WHERE EXISTS (SELECT FROM quota) AND (
+        SELECT postpones_full FROM domains JOIN fetches ON fetches.id = complete_fetch_id
+        WHERE domains.domain = fastest.domain
+    )) AS postponed
+FROM (
+    SELECT DISTINCT ON (domain) domain, stretch, every,
+        min(due_at) OVER (PARTITION BY domain) AS due_at
+    FROM ({DUE_TIMES}) times
+    WHERE user_id = :user
+        AND (CAST(:domains AS jsonb) IS NULL OR CAST(:domains AS jsonb) ? domain)
+    ORDER BY domain, every
+) fastest
+LEFT JOIN ({RUNNING}) running USING (domain)
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class NextCheck:
+    """When the first of some domains is checked next, and how often they are."""
+
+    at: datetime
+    """Never before `now`."""
+    now: datetime
+    every: timedelta
+    """The shortest of their rhythms."""
+    longest: timedelta
+    stretched_to: timedelta | None = None
+    """The rhythm of the watched ones, if more is watched than the archive's pace allows."""
+    is_under_way: bool = False
+    """Whether a check of one of them is queued or running."""
+    unconfirmed: int = 0
+    """How many of them have a check that has ended at its ceiling."""
+    is_all_unconfirmed: bool = False
+    is_billed: bool = False
+    """Whether the searches in a provider's plan set the rhythm."""
+    held: str = ""
+    """Why that plan allows no automatic check now."""
+    postponed: int = 0
+    """How many of them had a short check because their full one did not fit into the share."""
+    limits: Sequence[str] = ()
+    """For each check that waits for a limit of its payer, the `WaitReason`."""
+    is_all_waiting: bool = False
+
+    @property
+    def is_stretched(self) -> bool:
+        """Whether watched domains are checked less often than they should be."""
+        return self.stretched_to is not None
+
+    @property
+    def sentence(self) -> str:
+        """All of it, for a page."""
+        if self.is_all_unconfirmed:
+            return describe_limits(self.unconfirmed, ())
+        if self.held:
+            return self.held
+        wait = self.at - self.now
+        when = _("Next check in about {}.").format(duration(wait))
+        if self.is_under_way:
+            when = _("A check is under way.")
+        elif wait < SOON:
+            when = "" if self.is_all_waiting else _("The next check is due.")
+        waiting = describe_limits(self.unconfirmed, self.limits)
+        postponed = plural(
+            self.postponed,
+            "The full check of {} domain is postponed: it does not fit your share or allowance."
+            " Short checks go on, and “Check now” on its page shows the price.",
+            "The full checks of {} domains are postponed: they do not fit your share or allowance."
+            " Short checks go on, and “Check now” on their pages shows the price.",
+        )
+        parts = [self._rhythm, when, waiting, self.postponed and postponed]
+        return " ".join(part for part in parts if part)
+
+    @property
+    def _rhythm(self) -> str:
+        if self.stretched_to and self.is_billed:
+            words = _("Checked only about every {}: the searches in the plan allow no more.")
+            if self.every != self.longest:
+                words = _("Some are checked only about every {}: the plan’s searches are few.")
+            return words.format(duration(self.longest))
+        if self.stretched_to:
+            stretched = _(
+                "Watched domains are checked only about every {}: you watch more than your share"
+                " of the archive’s pace allows."
+            )
+            return stretched.format(duration(self.stretched_to))
+        if self.every != self.longest:
+            return _("Checked about every {} or more often.").format(duration(self.longest))
+        named = {DAY: _("Checked about once a day."), 7 * DAY: _("Checked about once a week.")}
+        return named.get(self.every) or _("Checked about every {}.").format(duration(self.every))
+
+
+def describe_limits(unconfirmed: int, limits: Sequence[str]) -> str:
+    """Return how many checks have stopped, or wait for a share or an allowance; empty if none."""
+    shares = limits.count(WaitReason.SHARE)
+    allowances = len(limits) - shares
+    for_consent = plural(
+        unconfirmed,
+        "{} check has stopped at its ceiling. “Read all” on its page reads the rest. Until then,"
+        " a watch checks the newest ads.",
+        "{} checks have stopped at their ceilings. “Read all” on their pages reads the rest. Until"
+        " then, a watch checks the newest ads.",
+    )
+    for_share = plural(
+        shares,
+        "{} check waits for its share of the plan.",
+        "{} checks wait for their share of the plan.",
+    )
+    for_allowance = plural(
+        allowances,
+        "{} check waits for an allowance. Somebody with searches left can continue it.",
+        "{} checks wait for an allowance. Somebody with searches left can continue them.",
+    )
+    parts = [unconfirmed and for_consent, shares and for_share, allowances and for_allowance]
+    return " ".join(part for part in parts if part)
+
+
+def read_next_check(
+    connection: Connection,
+    user_id: int,
+    every: timedelta | None,
+    domains: Collection[DomainName] | None = None,
+) -> NextCheck | None:
+    """Return the next check of all that a person follows, or of these domains; None for never.
+
+    `every` is the rhythm of watches. What others follow is not considered: that is private.
+    """
+    names = None if domains is None else json.dumps({one.name: None for one in domains})
+    values = {"user": user_id, "every": every, "domains": names, "limits": LIMIT_CODES}
+    row = connection.execute(_NEXT, values).one()
+    if row.every is None:
+        return None
+    quota = read_quota(connection)
+    hold = quota.hold(is_automatic=True) if quota else None
+    if quota and not hold and read_allowance(connection, quota, user_id, None).automatic == 0:
+        hold = Hold.SHARE_USED
+    return NextCheck(
+        row.at,
+        row.now,
+        row.every,
+        row.longest,
+        row.stretched_to,
+        is_under_way=row.active > 0,
+        unconfirmed=row.unconfirmed,
+        is_all_unconfirmed=row.unconfirmed == row.domains,
+        is_billed=quota is not None,
+        held=quota.explain(hold) if quota and hold and hold is not Hold.HOURLY else "",
+        postponed=row.postponed,
+        limits=tuple(row.limits),
+        is_all_waiting=row.unconfirmed + len(row.limits) == row.domains,
+    )

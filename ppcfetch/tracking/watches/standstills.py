@@ -1,0 +1,77 @@
+"""Times in which no automatic check could run. They explain watches that are late afterwards.
+
+The schedule notes in each round what stops it, if anything does. A long time without a note means
+that ppcfetch was not running.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.fetching.refresh.postgres.hold import read_any_pause
+from ppcfetch.pool import Pool
+from ppcfetch.tracking.watches.stoppages import why_checks_stopped
+from ppcfetch.words import _
+
+_NOTED_EVERY = timedelta(minutes=5)
+_OFF_AFTER = timedelta(hours=1)
+
+_REASONS = {
+    "off": _("ppcfetch was not running, and is catching up."),
+    "paused": _("Automatic checks were paused, and are catching up."),
+    "no worker": _("No worker was running, and the checks are catching up."),
+    "refused": _("The source allowed no automatic checks for a while. They are catching up."),
+}
+
+_LAST = text("""
+SELECT now() AS now, max(ended_at) AS noted_at,
+    EXISTS (SELECT FROM workers WHERE consumer LIKE 'bulk.%' AND expires_at > now()) AS has_worker
+FROM standstills
+""")
+
+_NOTE = text("""
+INSERT INTO standstills AS noted (cause, began_at, ended_at) VALUES (:cause, :since, now())
+ON CONFLICT (cause) DO UPDATE SET ended_at = now(),
+    began_at = CASE WHEN noted.ended_at >= :since THEN noted.began_at ELSE :since END
+""")
+
+_ALL = text("SELECT cause, began_at, ended_at, now() AS now FROM standstills WHERE cause <> 'none'")
+
+
+@dataclass(frozen=True, slots=True)
+class Standstill:
+    """The last time that one cause stopped all automatic checks."""
+
+    reason: str
+    began_at: datetime
+    ended_at: datetime
+    now: datetime
+
+    def explains(self, checked_at: datetime) -> bool:
+        """Return whether it took up a quarter of the time since a domain's last check."""
+        return self.ended_at - max(self.began_at, checked_at) > (self.now - checked_at) / 4
+
+
+def note_standstill(connection: Connection) -> None:
+    """Store what has stopped automatic checks since the last note, or that nothing has."""
+    last = connection.execute(_LAST).one()
+    since = last.noted_at or last.now
+    if last.noted_at and last.now - since < _NOTED_EVERY:
+        return
+    if read_any_pause(connection, Pool.BULK):
+        cause = "paused"
+    elif last.now - since > _OFF_AFTER + _NOTED_EVERY:
+        cause = "off"
+    elif not last.has_worker:
+        cause = "no worker"
+    else:
+        cause = "refused" if why_checks_stopped(connection) else "none"
+    connection.execute(_NOTE, {"cause": cause, "since": since})
+
+
+def read_standstills(connection: Connection) -> Sequence[Standstill]:
+    """Return the last standstill of each cause, the longest first."""
+    rows = sorted(connection.execute(_ALL), key=lambda row: row.began_at - row.ended_at)
+    return [Standstill(_REASONS[row.cause], row.began_at, row.ended_at, row.now) for row in rows]

@@ -1,0 +1,48 @@
+"""What a person's watchlist shows: what is new there, and what they have looked up."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import UTC, date, datetime, time
+
+from sqlalchemy import Connection
+
+from ppcfetch.catalogue.figures import RECENT
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.tracking.watches.news import read_now
+
+LOOK_UPS = 5
+
+
+_LOOK_UPS = planned_once("""
+SELECT latest.domain, fetches.found, fetches.finished_at
+FROM (
+    SELECT fetches.domain, max(fetches.id) AS id
+    FROM followers JOIN fetches ON fetches.id = followers.fetch_id
+    WHERE followers.user_id = :user
+    GROUP BY fetches.domain ORDER BY max(followers.joined_at) DESC LIMIT :count
+) latest JOIN fetches ON fetches.id = latest.id
+ORDER BY latest.id DESC
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class LookUp:
+    """A domain that a person had checked."""
+
+    domain: DomainName
+    found: int
+    finished_at: datetime | None
+    """None while it is being checked."""
+
+
+def read_since(connection: Connection, day: date | None, visit: datetime | None = None) -> datetime:
+    """Return since when a person is shown news: a chosen day, their last visit, or a week."""
+    now = read_now(connection)
+    return min(datetime.combine(day, time.min, UTC), now) if day else visit or now - RECENT
+
+
+def read_look_ups(connection: Connection, user_id: int) -> Sequence[LookUp]:
+    """Return the domains that a person had checked last."""
+    rows = connection.execute(_LOOK_UPS, {"user": user_id, "count": LOOK_UPS})
+    return [LookUp(DomainName(row.domain), row.found, row.finished_at) for row in rows]
