@@ -16,8 +16,8 @@ from ppcfetch.text.folding import wording_key
 from ppcfetch.tracking.events.past import fill_past
 from tests.bench.baseline import BASELINE, unpack_baseline
 from tests.bench.huge import ADS, HUGE
-from tests.contract.events.events_rig import Shop
 from tests.contract.pages_rig import ad, lease_of, page, row, walk
+from tests.contract.tracking.events.events_rig import Shop
 from tests.e2e.plant import Plant
 from tests.support.servers.embedded import flush
 from tests.support.source import ROOT

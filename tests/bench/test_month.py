@@ -3,9 +3,9 @@
 from statistics import mean
 
 from tests.bench.test_requests import DOMAINS
-from tests.contract.following.billed_rig import HOUR, RENEWAL, BilledSite
-from tests.contract.following.test_month import live_a_month
-from tests.contract.following.year.installation import installed, prepare_for_installing
+from tests.contract.tracking.over_time.billed_rig import HOUR, RENEWAL, BilledSite
+from tests.contract.tracking.over_time.test_month import live_a_month
+from tests.contract.tracking.over_time.year.installation import installed, prepare_for_installing
 
 
 def test_200_domains_are_checked_daily(empty_database_url, redis_url):

@@ -9,10 +9,10 @@ from lxml import html
 from ppcfetch.text.folding import wording_key
 from ppcfetch.tracking.watches.due import DAY, read_next_check
 from ppcfetch.tracking.watches.schedule import MAX_PER_ROUND
-from tests.contract.following.conftest import product  # noqa: F401 - a fixture
-from tests.contract.following.year.installation import DEFAULTS, Person
-from tests.contract.following.year.model import Ad
-from tests.contract.refresh.test_due import OUTDATED
+from tests.contract.tracking.over_time.conftest import product  # noqa: F401 - a fixture
+from tests.contract.tracking.over_time.year.installation import DEFAULTS, Person
+from tests.contract.tracking.over_time.year.model import Ad
+from tests.contract.tracking.watches.test_due import OUTDATED
 
 OLD, PAGE, LOOKS = 20_000, 500, 40
 LIMIT = 1.5

@@ -20,9 +20,9 @@ from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.settings import Settings
 from ppcfetch.tracking.events.wording_queue import judge_wordings
 from tests.bench.test_news import LETTERS, check, say
-from tests.contract.following.conftest import product  # noqa: F401 - a fixture
-from tests.contract.following.year.installation import DEFAULTS
-from tests.contract.following.year.model import Ad
+from tests.contract.tracking.over_time.conftest import product  # noqa: F401 - a fixture
+from tests.contract.tracking.over_time.year.installation import DEFAULTS
+from tests.contract.tracking.over_time.year.model import Ad
 
 DOMAIN, LIMIT, USUAL = "tents.example", 12, Settings()
 NEIGHBOUR = 4_000

@@ -17,7 +17,7 @@ import pytest
 from ppcfetch.infrastructure.embedded import running
 from ppcfetch.wiring.addresses import DEMO_RIVALS
 from ppcfetch.wiring.local_stack import free_port
-from tests.contract.embedded.servers_rig import processes_in
+from tests.contract.infrastructure.embedded.servers_rig import processes_in
 from tests.e2e.loopback import ask
 from tests.e2e.visitor import Visitor
 from tests.support.servers.embedded import short_folder

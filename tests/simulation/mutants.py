@@ -107,7 +107,7 @@ workers/heartbeat.py
 -             self._name.keep()
 +             pass
 workers/active_leases.py
-* without an accepted heartbeat work ends at the local deadline (unit/walk/test_run_job.py)
+* without an accepted heartbeat work ends at the local deadline (unit/fetching/walk/test_run_job.py)
 - if silence > self._limits.local_deadline.total_seconds():
 + if silence < 0:
 * a job without progress gets no heartbeats (unit/workers/test_leases.py)
@@ -157,7 +157,7 @@ ppcfetch/queue/outcome.py
 * a message in the wrong pool is moved (unit/workers/test_leases.py)
 - RefusalReason.OTHER_POOL: Answer.MOVE,
 + RefusalReason.OTHER_POOL: Answer.LEAVE,
-* waiting for the archive uses up no attempt (unit/walk/test_run_job.py)
+* waiting for the archive uses up no attempt (unit/fetching/walk/test_run_job.py)
 - return Rest(_wait(job, jitter, error.retry_after), text, reason=error.reason)
 + return RetryLater(_wait(job, jitter, error.retry_after), text)
 * a job outlasts an archive that fails for one domain (seeds)
@@ -177,7 +177,7 @@ ppcfetch/queue/sweep.py
 -     maintenance.ensure_groups()
 +     maintenance.ensure_groups(); maintenance.restore(epoch)
 ppcfetch/queue/worker_ports.py
-* a full disk makes a job wait (unit/walk/test_run_job.py)
+* a full disk makes a job wait (unit/fetching/walk/test_run_job.py)
 -         except (DatabaseFull, DatabaseUnfit) as lack:
 +         except ZeroDivisionError as lack:
 ppcfetch/queue/after_commit.py
@@ -188,7 +188,7 @@ ppcfetch/fetching/walk/run_job.py
 * a walk without an end is left (seeds)
 - if after.lap_pages >= progress.job.pages - progress.barren + MAX_BARREN_PAGES:
 + if False:
-* a task that only a newer release can read waits for it (unit/walk/test_run_job.py)
+* a task that only a newer release can read waits for it (unit/fetching/walk/test_run_job.py)
 - except (InvalidDomain, KeyError, TypeError, ValueError) as unknown:
 + except ZeroDivisionError as unknown:
 ppcfetch/fetching/walk/fetch_page.py
@@ -263,23 +263,23 @@ ppcfetch/queue/postgres/kinds.py
 * a page write compares the request (contract/queue/postgres/test_jobs_beat.py)
 - WHERE id = %(job)s AND request = %(request)s AND pages = %(pages)s AND state = 'running'
 + WHERE id = %(job)s AND pages = %(pages)s AND state = 'running'
-* a page write compares the number of pages (contract/walk/test_page_write.py)
+* a page write compares the number of pages (contract/fetching/walk/test_page_write.py)
 - WHERE id = %(job)s AND request = %(request)s AND pages = %(pages)s AND state = 'running'
 + WHERE id = %(job)s AND request = %(request)s AND state = 'running'
-* cancelling a job takes its lease away (contract/refresh/test_fetches_end.py)
+* cancelling a job takes its lease away (contract/fetching/refresh/test_fetches_end.py)
 - UPDATE jobs SET state = 'cancelled', request = NULL,
 + UPDATE jobs SET state = 'running',
 ppcfetch/fetching/refresh/postgres/ends.py
 * domains are locked in one order (contract/queue/postgres/test_jobs_races.py)
 -     ORDER BY domain
 +     ORDER BY domain DESC
-* a retry is refused when a newer fetch has read the domain (contract/refresh/test_fetches_end.py)
+* a retry is refused when a newer fetch has read the domain (contract/fetching/refresh/test_fetches_end.py)
 -         if newer is not None:
 +         if newer == 0:
 ppcfetch/infrastructure/database/engine.py
-* a worker paused inside a transaction loses it before its lease (contract/database/test_engine.py)
+* a worker paused inside a transaction loses it before its lease (contract/infrastructure/database/test_engine.py)
 -         "idle_in_transaction_session_timeout": _milliseconds(idle),
-* no statement waits long for a lock (contract/database/test_engine.py)
+* no statement waits long for a lock (contract/infrastructure/database/test_engine.py)
 -         "lock_timeout": _milliseconds(lock),
 ppcfetch/infrastructure/redis/connections.py
 * the Redis client repeats nothing (contract/queue/redis/test_stream_servers.py)
@@ -338,10 +338,10 @@ ppcfetch/queue/sweep.py
 -     except PpcFetchError as error:
 +     except ZeroDivisionError as error:
 ppcfetch/fetching/walk/run_job.py
-* a refused cursor starts the walk again (unit/walk/test_run_job.py)
+* a refused cursor starts the walk again (unit/fetching/walk/test_run_job.py)
 - ArchiveRejected) and before.may_restart:
 + ArchiveRejected) and False:
-* a page is stored before its cursor is judged (unit/walk/test_run_job.py)
+* a page is stored before its cursor is judged (unit/fetching/walk/test_run_job.py)
 -         progress = _store(run, page, after, pages=pages, clock=clock)
 +         if before.is_cycle(after.cursor): raise ArchiveChanged('x', field='2')
 +         progress = _store(run, page, after, pages=pages, clock=clock)
@@ -354,136 +354,136 @@ ppcfetch/archive/wire/rows.py
 - if self.domain and (mismatch := _mismatch(row, self.domain)):
 + if False:
 ppcfetch/tracking/lists/scope.py
-* a brand's guardian follows its domain (contract/following/test_year.py)
+* a brand's guardian follows its domain (contract/tracking/over_time/test_year.py)
 - created_at, false, true FROM brand_alerts
 + created_at, false, false FROM brand_alerts
-* the owner of a scheduled list follows its domains (contract/following/test_year.py)
+* the owner of a scheduled list follows its domains (contract/tracking/over_time/test_year.py)
 - SELECT id, refresh_every IS NOT NULL OR for_team
 + SELECT id, for_team AND refresh_every IS NOT NULL OR for_team
-* a disabled account wants nothing (contract/following/test_year.py)
+* a disabled account wants nothing (contract/tracking/over_time/test_year.py)
 - users.id = wishes.user_id AND users.disabled_at IS NULL
 + users.id = wishes.user_id
 ppcfetch/tracking/lists/lists.py
-* a list's checks end with it (contract/following/test_year.py)
+* a list's checks end with it (contract/tracking/over_time/test_year.py)
 - names = connection.scalars(_NAMES, {"list": list_id}).all()
 + names = []
 ppcfetch/tracking/lists/people.py
-* a shared list is handed on to its subscribers (contract/following/test_year.py)
+* a shared list is handed on to its subscribers (contract/tracking/over_time/test_year.py)
 - user_id FROM subscriptions
 + user_id FROM subscriptions WHERE false
 ppcfetch/verdicts/store.py
-* only its author changes a verdict (contract/following/test_year.py)
+* only its author changes a verdict (contract/tracking/over_time/test_year.py)
 - AND set_by = coalesce(CAST(:user AS bigint), set_by)
 + AND true
-* another user's warning changes nothing (contract/following/test_year.py)
+* another user's warning changes nothing (contract/tracking/over_time/test_year.py)
 - AND (by_operator OR {is_theirs})
 + AND (by_operator OR verdict = 'other' OR {is_theirs})
 ppcfetch/reporting/reports/report.py
-* a report names only the chosen rivals (contract/following/test_year.py)
+* a report names only the chosen rivals (contract/tracking/over_time/test_year.py)
 - AND (domain = :client OR coalesce(
 + AND (true OR coalesce(
 ppcfetch/tracking/events/checks.py
-* a stranger ends no takedown (contract/following/test_year.py)
+* a stranger ends no takedown (contract/tracking/over_time/test_year.py)
 - if ads := back + moved:
 + if ads := before.new:
-* an advertiser that is listed late is news (contract/following/test_year.py)
+* an advertiser that is listed late is news (contract/tracking/over_time/test_year.py)
 - bool(is_recent or not values["is_first"])
 + bool(is_recent)
-* an advertiser is not back because the clock is (contract/events/test_checks.py)
+* an advertiser is not back because the clock is (contract/tracking/events/test_checks.py)
 - AND (state = 'quiet' AND last_shown <= away_since) IS NOT true
 + AND true
-* a takedown lasts until ads return (contract/events/test_checks.py)
+* a takedown lasts until ads return (contract/tracking/events/test_checks.py)
 - if ads := back + moved:
 + if ads := 1:
-* no window hides a new ad (contract/following/test_crowded_year.py)
+* no window hides a new ad (contract/tracking/over_time/test_crowded_year.py)
 - FROM found,
 + FROM (SELECT * FROM found ORDER BY creative_id DESC LIMIT 300) found,
 ppcfetch/tracking/events/past.py
-* the past repeats no ad (contract/events/test_checks.py)
+* the past repeats no ad (contract/tracking/events/test_checks.py)
 - UNION ALL SELECT advertiser_id, day, -ads FROM reported
 + UNION ALL SELECT advertiser_id, day, 0 FROM reported
 ppcfetch/fetching/refresh/postgres/missing_ads.py
-* a loss of ads is believed the second time (contract/following/test_year.py)
+* a loss of ads is believed the second time (contract/tracking/over_time/test_year.py)
 - was_doubted=check.was_doubted
 + was_doubted=False
-* ads that aged out are not missed (contract/following/test_year.py)
+* ads that aged out are not missed (contract/tracking/over_time/test_year.py)
 - coalesce(last_shown >= asked_at - %(listed_for)s, true)
 + true
 ppcfetch/fetching/refresh/missing_ads.py
-* a short check can begin a takedown (contract/following/test_year.py)
+* a short check can begin a takedown (contract/tracking/over_time/test_year.py)
 - if every is None:
 + if every is None and not (of_running := Shrinkage()).lost:
 ppcfetch/tracking/watches/due.py
-* a Stop postpones nobody else's check (contract/following/test_year.py)
+* a Stop postpones nobody else's check (contract/tracking/over_time/test_year.py)
 - coalesce(domains.checked_at + rhythm.every
 + coalesce(domains.attempted_at + rhythm.every
 ppcfetch/tracking/events/older_ads.py
-* a large domain has new wordings (contract/following/test_year.py)
+* a large domain has new wordings (contract/tracking/over_time/test_year.py)
 - WHERE CASE WHEN asked.active > unasked.most
 + WHERE CASE WHEN false
-* no wording waits for a deleted picture (contract/events/test_wordings.py)
+* no wording waits for a deleted picture (contract/tracking/events/test_wordings.py)
 - OR picture IS NULL OR old.format
 + OR old.format
 ppcfetch/tracking/events/pending.py
-* a wording waits for the older ads (contract/following/test_late_wordings.py)
+* a wording waits for the older ads (contract/tracking/over_time/test_late_wordings.py)
 - if not (is_all_read or read_ready(connection, [older])):
 + if False:
 ppcfetch/tracking/phrases/judging.py
-* a wording is told once (contract/events/test_wordings.py)
+* a wording is told once (contract/tracking/events/test_wordings.py)
 - topic not in earlier and not history.sample(topic)
 + topic not in earlier
 ppcfetch/tracking/brands/ads.py
-* an ad that is resumed is new again (contract/following/test_brand_alerts.py)
+* an ad that is resumed is new again (contract/tracking/over_time/test_brand_alerts.py)
 - WHERE excluded.is_new AND
 + WHERE false AND
-* an old alert calls no old ad new (contract/following/test_brand_alerts.py)
+* an old alert calls no old ad new (contract/tracking/over_time/test_brand_alerts.py)
 - (is_fresh AND (
 + (is_fresh AND (:since < (SELECT min(first_shown) FROM ads WHERE creative_id = creative) OR
 ppcfetch/tracking/brands/news.py
-* an ad with a brand word is told once (contract/following/test_brand_alerts.py)
+* an ad with a brand word is told once (contract/tracking/over_time/test_brand_alerts.py)
 - AND (is_new OR is_first)
 -         AND position > after
 + AND (is_new OR is_first)
 ppcfetch/tracking/brands/suspects.py
-* a cleared finding is no longer checked (contract/following/test_year.py)
+* a cleared finding is no longer checked (contract/tracking/over_time/test_year.py)
 - AND (NOT is_cleared OR target IN (
 + AND (true OR target IN (
-* a domain that its payers have cleared is still checked (contract/following/test_year.py)
+* a domain that its payers have cleared is still checked (contract/tracking/over_time/test_year.py)
 - :alert AND review IS NULL AND
 + :alert AND false AND
 ppcfetch/reporting/messages/finding.py
-* a notification does not go by the clock (contract/messages/test_when.py)
+* a notification does not go by the clock (contract/reporting/messages/test_when.py)
 - else Span(after=after)
 + else Span(known_after=self._since)
 ppcfetch/reporting/messages/due.py
-* a notification is planned anew after a clock change (contract/following/test_crowded_year.py)
+* a notification is planned anew after a clock change (contract/tracking/over_time/test_crowded_year.py)
 - if row.is_planned_too_late:
 + if False:
 ppcfetch/reporting/messages/due_rule.py
-* a late notification waits for checks (contract/following/test_crowded_year.py)
+* a late notification waits for checks (contract/tracking/over_time/test_crowded_year.py)
 - if not (news.has_checks if is_late else news.has_missed_checks):
 + if True:
 ppcfetch/reporting/messages/writing.py
-* a webhook links the domains that it cuts (contract/following/test_crowded_year.py)
+* a webhook links the domains that it cuts (contract/tracking/over_time/test_crowded_year.py)
 - if notice.more_data:
 + if False:
 ppcfetch/reporting/messages/coverage.py
-* what cannot be read is not called nothing new (unit/messages/test_notice.py)
+* what cannot be read is not called nothing new (unit/reporting/messages/test_notice.py)
 - if quiet < count:
 + if False:
 ppcfetch/tracking/events/ranking.py
-* new ads of somebody else are a warning (contract/following/test_crowded_year.py)
+* new ads of somebody else are a warning (contract/tracking/over_time/test_crowded_year.py)
 - and event.kind in _PAYING
 + and event.kind is Kind.ADVERTISER_ACTIVE
 ppcfetch/verdicts/rule.py
-* a name counts only with a history (contract/following/test_newcomers.py)
+* a name counts only with a history (contract/tracking/over_time/test_newcomers.py)
 - self.share and self.is_established and not self.is_newcomer
 + self.share and not (self.follows_established and self.is_newcomer)
-* an account that the first check missed is not suggested (contract/following/test_newcomers.py)
+* an account that the first check missed is not suggested (contract/tracking/over_time/test_newcomers.py)
 - or (record.came_later and not record.is_established)
 + or False
 ppcfetch/tracking/lists/roles.py
-* a client's stranger ranks before a rival (contract/messages/test_layout.py)
+* a client's stranger ranks before a rival (contract/reporting/messages/test_layout.py)
 - read_rivals(connection, user_id, [*told]) if told else frozenset()
 + frozenset()
 ppcfetch/operations/alarms.py
@@ -499,7 +499,7 @@ ppcfetch/tracking/watches/stoppages.py
 - if pace.block or pace.hold in _HOLDS else
 + if pace.block else
 ppcfetch/reporting/messages/delivery.py
-* a dead mail server is noted (contract/messages/test_stoppages.py)
+* a dead mail server is noted (contract/reporting/messages/test_stoppages.py)
 - "is_failing": is_ours
 + "is_failing": False
 ppcfetch/accounts/undelivered.py
@@ -535,83 +535,83 @@ web/templates/inbox/decide.html
 - is_brief=whole != "decisions"
 + is_brief=false
 ppcfetch/tracking/watches/debts.py
-* a large check delays only its owner (contract/refresh/test_due.py)
+* a large check delays only its owner (contract/tracking/watches/test_due.py)
 - for debt in self._owed.values() if debt < self._large)
 + for debt in self._owed.values())
 ppcfetch/tracking/watches/fitting.py
-* a full check that does not fit is postponed (contract/following/test_spending.py)
+* a full check that does not fit is postponed (contract/tracking/over_time/test_spending.py)
 - is not short.kind and not (may_be_full and price.estimate <= most)
 + is not short.kind and False
 ppcfetch/archive/sources/searchapi/responses.py
-* a paid plan's allowance counts as left (contract/following/test_spending.py)
+* a paid plan's allowance counts as left (contract/tracking/over_time/test_spending.py)
 - count_of(plan.searches_left)
 + count_of(plan.remaining_credits)
 ppcfetch/fetching/permits/meter.py
-* a later check has a ceiling like the first (contract/following/test_random_spending.py)
+* a later check has a ceiling like the first (contract/tracking/over_time/test_random_spending.py)
 - if row.searches + searches > ceiling:
 + if row.searches + searches > ceiling and job.task.get("unconfirmed"):
 ppcfetch/fetching/refresh/postgres/spending.py
-* reading all keeps to the daily allowance (contract/following/test_spending.py)
+* reading all keeps to the daily allowance (contract/tracking/over_time/test_spending.py)
 - (self.today, WaitReason.DAILY_ALLOWANCE),
 + (None, WaitReason.DAILY_ALLOWANCE),
-* a person agrees to a tenth of the plan (contract/following/test_random_spending.py)
+* a person agrees to a tenth of the plan (contract/tracking/over_time/test_random_spending.py)
 - // _AGREED_PART
 + // 1
-* a watched giant stops at its watcher's share (contract/following/test_spending.py)
+* a watched giant stops at its watcher's share (contract/tracking/over_time/test_spending.py)
 - (self.automatic if purpose == "automatic" else None, WaitReason.SHARE),
 + (None, WaitReason.SHARE),
 ppcfetch/tracking/watches/cost.py
-* a list's price is that of the check that is due (contract/following/test_spending.py)
+* a list's price is that of the check that is due (contract/tracking/over_time/test_spending.py)
 - price_check(size, reach or WalkScope())
 + price_check(size, WalkScope().without_full_checks)
 ppcfetch/fetching/refresh/postgres/agreement.py
-* taking a scheduled check over needs its price (contract/following/test_spending.py)
+* taking a scheduled check over needs its price (contract/tracking/over_time/test_spending.py)
 - if accepted is None and price.needs_agreement and not request.is_unattended:
 + if False:
 ppcfetch/archive/sources/client.py
-* a search that times out is counted (contract/following/test_spending.py)
+* a search that times out is counted (contract/tracking/over_time/test_spending.py)
 - except (ArchiveUnreached, ProxyFailed):
 + except (ArchiveUnavailable, ProxyFailed):
 ppcfetch/archive/postgres/quota.py
-* another key starts afresh (contract/following/test_spending.py)
+* another key starts afresh (contract/tracking/over_time/test_spending.py)
 - OR key_hash <> :key
 + OR false AND key_hash <> :key
 ppcfetch/tracking/watches/stopped.py
-* watches: a check at its ceiling goes on (contract/following/test_random_spending.py)
+* watches: a check at its ceiling goes on (contract/tracking/over_time/test_random_spending.py)
 - WHERE is_at_ceiling OR limited_by IS NOT NULL
 + WHERE limited_by IS NOT NULL
-* watches: a first check needs an agreement (contract/following/test_random_spending.py)
+* watches: a first check needs an agreement (contract/tracking/over_time/test_random_spending.py)
 - and (wish.user_id, wish.domain) not in unagreed
 + and True
-* watches: it goes on whoever began it (contract/following/test_watches.py)
+* watches: it goes on whoever began it (contract/tracking/over_time/test_watches.py)
 - if not (binds_watcher and row.payer == str(wish.user_id)):
 + if row.reason == "schedule":
-* watches: it goes on once in an interval (contract/following/test_watches.py)
+* watches: it goes on once in an interval (contract/tracking/over_time/test_watches.py)
 - (continued_at > clock_timestamp() - every) IS NOT true
 + true
 ppcfetch/tracking/watches/lateness.py
-* watches: a late one is told (contract/following/test_random_spending.py)
+* watches: a late one is told (contract/tracking/over_time/test_random_spending.py)
 - WHERE begins OR goes_along AND any_begins
 + WHERE false
 ppcfetch/fetching/refresh/postgres/missing_ads.py
-* watches: a doubt keeps its ads (contract/refresh/test_walks.py)
+* watches: a doubt keeps its ads (contract/fetching/refresh/test_walks.py)
 - check.doubted_from or check.until
 + check.until
 ppcfetch/fetching/refresh/postgres/ends.py
-* watches: no check lowers what was agreed (contract/following/test_watches.py)
+* watches: no check lowers what was agreed (contract/tracking/over_time/test_watches.py)
 - greatest(domains.agreed_ads, CASE
 + greatest(0, CASE
 ppcfetch/tracking/watches/fitting.py
-* watches: a stopped check is no worse than none (contract/following/test_random_spending.py)
+* watches: a stopped check is no worse than none (contract/tracking/over_time/test_random_spending.py)
 - if continued := _fit_rest(due, stopped, size, most):
 + if (continued := _fit_rest(due, stopped, size, most)) or not is_optional:
-* watches: growth postpones no full check that fits (contract/following/test_watches.py)
+* watches: growth postpones no full check that fits (contract/tracking/over_time/test_watches.py)
 - most = short.estimate + room.part(_OPTIONAL_PART)
 + most = min(short.estimate + room.part(_OPTIONAL_PART), price.unattended)
 ppcfetch/fetching/refresh/price.py
-* watches: a doubt spends no share (contract/following/test_watches.py)
+* watches: a doubt spends no share (contract/tracking/over_time/test_watches.py)
 - if size.doubted_from and reach == reach.without_full_checks:
 + if False:
-"""
+"""  # noqa: E501 - an entry names its tests on one line
 
 ALL = tuple(read(SAFEGUARDS))

@@ -24,7 +24,7 @@ from ppcfetch.settings import Settings
 from ppcfetch.wiring.worker import all_kinds, open_worker
 from tests.bench.market.pictures import ON_A_SLOW_DAY, NumberedPictures
 from tests.contract.database_rig import RealRig
-from tests.contract.following.year.installation import Person, migrate_with_clock
+from tests.contract.tracking.over_time.year.installation import Person, migrate_with_clock
 from tests.support.archives.emulated import LoneRun
 from tests.support.logins import as_login
 from tests.support.servers.mail import mailbox

@@ -11,7 +11,7 @@ from ppcfetch.tracking.events.descriptions import describe
 from ppcfetch.tracking.events.kinds import ACTS
 from ppcfetch.tracking.events.ranking import merge
 from ppcfetch.tracking.events.selection import Span, read_events, with_details
-from tests.contract.events.events_rig import SHOES, Shop
+from tests.contract.tracking.events.events_rig import SHOES, Shop
 
 
 @dataclass

@@ -11,8 +11,8 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.content.summary import finish_queued, finish_walk
 from ppcfetch.tracking.events.activity import count_if_awaited
 from tests.contract.activity.rival import days
-from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import rows
+from tests.contract.tracking.events.events_rig import SHOES
 
 TEXT, VIDEO = AdFormat.TEXT, AdFormat.VIDEO
 

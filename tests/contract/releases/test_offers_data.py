@@ -17,8 +17,8 @@ import pytest
 from lxml import html
 
 from ppcfetch.infrastructure.database.backup import restore
-from tests.contract.following.conftest import product  # noqa: F401 - a fixture
-from tests.contract.following.year.installation import DEFAULTS, Person
+from tests.contract.tracking.over_time.conftest import product  # noqa: F401 - a fixture
+from tests.contract.tracking.over_time.year.installation import DEFAULTS, Person
 from tests.support.logins import as_login
 
 BACKUP = Path(__file__).with_name("0.6.0-offers.backup").read_bytes()

@@ -7,7 +7,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.period import Period
 from ppcfetch.retired.offer_tables import read_offers_with, read_shops
 from ppcfetch.retired.predecessors import predecessor
-from tests.contract.events.events_rig import SHOES, Shop
+from tests.contract.tracking.events.events_rig import SHOES, Shop
 from tests.unit.catalogue.test_wordings import DAY, NOW, stored
 
 

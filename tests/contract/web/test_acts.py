@@ -14,8 +14,8 @@ from ppcfetch.reporting.reports.changes import read_changes
 from ppcfetch.reporting.reports.period import Period
 from tests.contract.activity.rival import Rival, days
 from tests.contract.content.content_rig import Bell
-from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import fetched
+from tests.contract.tracking.events.events_rig import SHOES
 from tests.contract.web.test_competitor_report import link_of
 from tests.contract.web.test_every_kind import CLIENT, OAK, PLACES
 from tests.contract.web.test_offers import store_list, texts

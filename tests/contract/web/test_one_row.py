@@ -9,7 +9,7 @@ from ppcfetch.reporting.reports.changes import read_changes
 from ppcfetch.reporting.reports.period import Period
 from ppcfetch.tracking.events.kinds import Kind
 from tests.contract.activity.rival import days
-from tests.contract.events.events_rig import SHOES
+from tests.contract.tracking.events.events_rig import SHOES
 from tests.contract.web import test_acts
 from tests.contract.web.test_acts import next_notice, read_everywhere
 from tests.contract.web.test_competitor_report import FORM, link_of, row_key

@@ -16,7 +16,7 @@ from ppcfetch.reporting.reports.logos import LOGO_RULE, MAX_LOGO_BYTES
 from tests.contract.web.test_competitor_report import FORM, link_of, press
 from tests.contract.web.test_offers import store_agency, texts
 from tests.support.site import ADA, BOB, PASSWORD, send
-from tests.unit.test_logo_pictures import saved, word_mark
+from tests.unit.reporting.test_logo_pictures import saved, word_mark
 
 
 @pytest.fixture

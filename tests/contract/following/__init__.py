@@ -1,1 +1,0 @@
-"""Lists, watches, verdicts and news, on real servers."""

@@ -1,0 +1,1 @@
+"""The database, embedded servers, HTTP and mail."""

@@ -1,0 +1,1 @@
+"""Events, lists, watches and brand alerts."""

@@ -1,0 +1,31 @@
+"""The product on a database whose clock the tests set."""
+
+from contextlib import ExitStack
+
+import pytest
+
+from tests.contract.tracking.over_time.billed_rig import BilledSite
+from tests.contract.tracking.over_time.year.installation import installed, prepare_for_installing
+from tests.support.servers.embedded import heal
+
+
+@pytest.fixture(scope="module")
+def product(databases, valkey_server):
+    heal(valkey_server)
+    url = databases.prepared(prepare_for_installing)
+    with installed(url, valkey_server.url) as made:
+        yield made
+    databases.drop(url)
+
+
+@pytest.fixture
+def start(product):
+    """Start the product with an emulated provider."""
+    with ExitStack() as stack:
+
+        def started(*arguments, **plan):
+            site = BilledSite(product, *arguments, **plan)
+            stack.enter_context(site.worker.stack)
+            return site
+
+        yield started

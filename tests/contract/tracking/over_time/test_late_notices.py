@@ -1,0 +1,159 @@
+"""What watchers and operators are told about late watches is true, and is told once."""
+
+import pytest
+
+from ppcfetch.reporting.messages.rhythm import Rhythm
+from tests.contract.tracking.over_time.billed_rig import DAY, HOUR
+from tests.contract.tracking.over_time.shops import Account
+from tests.contract.tracking.over_time.test_watches import (
+    ROUND,
+    SHOP,
+    SMALL,
+    grow,
+    live,
+    pause,
+    watched,
+)
+
+
+def test_a_request_that_is_never_served_makes_no_second_stoppage(start):
+    site = watched(start, Account(5, 5))
+    site.worker.passes(3 * DAY)
+    assert len(site.notifications()) == 1
+
+    site.ada.post(f"/domains/{SHOP}/refresh")
+
+    for _ in range(4):
+        site.worker.passes(HOUR / 2)
+        assert site.notifications() == []
+    assert SHOP in site.late()
+
+
+def test_watches_that_stop_together_are_told_in_few_notifications_and_each_on_time(start):
+    site = start(per_month=15_000, per_hour=3000)
+    domains = [f"ads-{number}.example" for number in range(1, 9)]
+    for domain in domains:
+        site.look_up(domain)
+        site.watch([domain])
+        site.worker.passes(3 * HOUR)
+    site.subscribe()
+    site.notifications()
+    pause(site)
+
+    told = []
+    for _ in range(50):
+        site.worker.passes(HOUR)
+        told += [text for _, text in site.notifications() if "Not checked since" in text]
+        late = site.late()
+        assert all(one in " ".join(told) for one in domains if one in late)
+
+    assert [" ".join(told).count(one) for one in domains] == [1] * 8
+    assert len(told) == 2
+
+
+def test_one_late_watch_takes_no_punctual_one_along(start):
+    site = watched(start, Account(150, 120), plan=100)
+    site.watch([SMALL])
+    grow(site, 9000)
+
+    told = live(site, 4)
+
+    assert f"2026: {SHOP}. Its check has stopped" in told
+    assert told.count("Not checked since") == 1
+
+
+def test_a_slowed_watch_that_has_been_checked_meanwhile_is_not_called_unchecked(start):
+    site = watched(start, Account(250, 250), plan=30)
+    live(site, 6)
+    assert len(site.checks(SHOP)) >= 2
+    site.postgres.run("DELETE FROM subscriptions")
+    site.subscribe(rhythm=Rhythm.DAILY)
+
+    told = live(site)
+
+    assert "Not checked since 1 Nov" not in told
+    assert f"Checked less often than planned: {SHOP}. The watcher’s share" in told
+
+
+def test_a_stopped_check_does_not_hide_that_nothing_runs(start):
+    site = watched(start, Account(150, 120))
+    grow(site, 500)
+    site.worker.passes(ROUND)
+    site.look_up(SHOP)
+    pause(site)
+
+    site.passes(DAY, step=DAY)
+
+    assert f"{SHOP}. Automatic checks are paused." in site.late()
+
+
+def test_a_domain_beyond_its_share_does_not_keep_the_alarm_from_telling_the_next_stoppage(start):
+    site = watched(start, Account(150, 120), plan=100)
+    site.watch([SMALL])
+    grow(site, 9000)
+    live(site, 2)
+    assert SHOP in site.alarms(["watches_stopped"])["watches_stopped"]
+
+    live(site, 2)
+
+    assert site.alarms(["watches_stopped"]) == {}
+    assert "ppcfetch_watches_stopped 1.0" in site.site.services.read_metrics().decode()
+    site.worker.passes(9 * DAY)
+    assert f"1, longest {SMALL}" in site.alarms(["watches_stopped"])["watches_stopped"]
+
+
+def test_a_watcher_whose_check_had_stopped_before_the_upgrade_is_told_of_the_growth(start):
+    site = watched(start, Account(150, 120))
+    grow(site, 230)
+    site.worker.passes(ROUND)
+    site.look_up(SHOP)
+    assert site.states() == {SHOP: "partial"}
+    site.postgres.run("DELETE FROM watch_notices")
+
+    assert live(site, 2).count("Watching has become dearer: ") == 1
+
+
+@pytest.mark.parametrize(
+    ("is_paused", "reason"),
+    [(False, "ppcfetch was not running, and is"), (True, "Automatic checks were paused, and are")],
+)
+def test_a_watch_that_waits_its_turn_afterwards_is_told_why_it_was_missed(start, is_paused, reason):
+    site = watched(start, Account(5, 5))
+    if is_paused:
+        pause(site)
+    site.worker.passes(63 * HOUR)
+    site.schedule()
+    site.postgres.run("DELETE FROM pauses")
+    for _ in range(3):
+        site.schedule()
+        site.worker.passes(HOUR / 2)
+
+    [(_, told)] = site.notifications()
+
+    for text in (told, site.late()):
+        assert f"{SHOP}. {reason} catching up." in text
+        assert "can fix that" not in text
+
+
+def test_the_notice_that_no_bulk_worker_runs_is_left_to_the_others(start):
+    site = watched(start, Account(5, 5))
+    site.postgres.run("UPDATE workers SET consumer = 'interactive.1'")
+    site.worker.passes(3 * DAY)
+
+    assert "No worker is running." in site.notifications()[0][1]
+    assert site.postgres.run("SELECT pool FROM jobs ORDER BY id")[-1] == ("interactive",)
+
+
+def test_a_stoppage_between_two_weekly_notifications_is_told_once_with_its_reason(start):
+    site = watched(start, Account(5, 5))
+    site.subscribe(rhythm=Rhythm.WEEKLY)
+    live(site)
+    pause(site)
+    assert live(site, 2).count("Automatic checks are paused.") == 1
+    site.postgres.run("DELETE FROM pauses")
+
+    told = live(site, 10)
+
+    assert told.count("Checked again, after a gap that began on") == 1
+    assert f"{SHOP}. The reason then: Automatic checks are paused." in told
+    assert site.postgres.run("SELECT kind FROM watch_notices") == [("cost",)]

@@ -1,0 +1,1 @@
+"""Logs, addresses and embedded servers."""

@@ -1,0 +1,1 @@
+"""Settings, as variables and in files."""

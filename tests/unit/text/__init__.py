@@ -1,0 +1,1 @@
+"""Languages, amounts and search words."""

@@ -1,0 +1,1 @@
+"""Brand words, phrases, moves and their sentences."""

@@ -1,0 +1,1 @@
+"""Whose account an advertiser is."""
