@@ -34,7 +34,7 @@ from ppcfetch.days import archive_day
 from ppcfetch.infrastructure.embedded.installed import postgres_servers
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
-from tests.e2e.nursery import Nursery, nursery
+from tests.e2e.fork_server import ForkServer, open_fork_server
 from tests.support.programs import IS_BARE, link_all_but_optional, summary_of_skips
 from tests.support.servers.embedded import Databases, flush, heal, short_folder, tune
 from tests.support.templates import share_compiled_templates
@@ -215,7 +215,7 @@ def redis_url(valkey_server: EmbeddedValkey) -> str:
 
 
 @pytest.fixture(scope="session")
-def born() -> Iterator[Nursery]:
+def fork_server() -> Iterator[ForkServer]:
     """Start the process that programs are forked from, because importing takes each a second."""
-    with nursery() as made:
+    with open_fork_server() as made:
         yield made

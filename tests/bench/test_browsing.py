@@ -16,7 +16,7 @@ import pytest
 
 from tests.bench.baseline import GUARDED_RELEASE, MIN_SPEED, run_release, unpack_baseline
 from tests.bench.used_site.visits import PEOPLE, choose_pages, read_ads
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
 from tests.support.servers.embedded import flush
 from tests.support.source import ROOT
 
@@ -25,7 +25,7 @@ UPGRADE = "import sys; from tests.bench.used_site import upgrade_site; upgrade_s
 
 
 @pytest.fixture
-def plants(used_sites, databases, redis_url, tmp_path):
+def deployments(used_sites, databases, redis_url, tmp_path):
     """Return the earlier release's site and this checkout's."""
     made = []
     sources = unpack_baseline(tmp_path / "before", GUARDED_RELEASE), ROOT
@@ -40,16 +40,16 @@ def plants(used_sites, databases, redis_url, tmp_path):
             "PPCFETCH_PROXY_HOPS": "1",
             "PPCFETCH_PREVIEWS": "",
         }
-        made.append(Plant(folder, url, redis_url.replace("db=0", f"db={number}"), settings))
+        made.append(Deployment(folder, url, redis_url.replace("db=0", f"db={number}"), settings))
     try:
-        for plant in made:
-            assert plant.run("db", "upgrade")[0] == 0  # each gives the rights that it needs
-            plant.start_site(processes=None)
+        for deployment in made:
+            assert deployment.run("db", "upgrade")[0] == 0  # each gives the rights that it needs
+            deployment.start_site(processes=None)
         yield made
     finally:
-        for plant in made:
-            plant.stop()
-            databases.drop(plant.database)
+        for deployment in made:
+            deployment.stop()
+            databases.drop(deployment.database)
         flush(redis_url)
 
 
@@ -72,18 +72,18 @@ def browse(site, ads, seed, person):
             assert "Sign out" in page.text, address
 
 
-def test_pages_per_cpu_second(plants, postgres_server, valkey_server):
-    ads, spent = read_ads(plants[0].database), (Counter(), Counter())
+def test_pages_per_cpu_second(deployments, postgres_server, valkey_server):
+    ads, spent = read_ads(deployments[0].database), (Counter(), Counter())
     for seed in range(1 + ROUNDS):
-        for plant, seconds in zip(plants, spent, strict=True):
+        for deployment, seconds in zip(deployments, spent, strict=True):
             parts = {
-                "site": plant.processes[-1].popen.pid,
+                "site": deployment.processes[-1].popen.pid,
                 "PostgreSQL": postgres_server.pid,
                 "Redis": valkey_server.pid,
             }
             before = {part: cpu_seconds(pid) for part, pid in parts.items()}
             with ThreadPoolExecutor(len(PEOPLE)) as people:
-                list(people.map(partial(browse, plant.site, ads, seed), PEOPLE))
+                list(people.map(partial(browse, deployment.site, ads, seed), PEOPLE))
             if seed:
                 seconds.update({part: cpu_seconds(parts[part]) - before[part] for part in parts})
     pages = ROUNDS * len(PEOPLE) * PAGES_EACH

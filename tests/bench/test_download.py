@@ -6,19 +6,19 @@ import httpx
 import psutil
 
 from tests.bench import huge
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
 
 
 def test_the_peak_over_two_million_ads_against_three_hundred(address, redis_url, tmp_path):
-    plant = Plant(tmp_path, address, redis_url)
+    deployment = Deployment(tmp_path, address, redis_url)
     try:
-        plant.start_archive()
-        [site] = psutil.Process(plant.start_site().popen.pid).children()
+        deployment.start_archive()
+        [site] = psutil.Process(deployment.start_site().popen.pid).children()
         for ending, header in (("csv", 1), ("jsonl", 0)):
             peaks = []
             for domain, ads in ((huge.SMALL, huge.FEW), (huge.HUGE, huge.ADS)):
                 began, lines, size, peak = perf_counter(), 0, 0, 0
-                link = f"{plant.site}/domains/{domain}/ads.{ending}"
+                link = f"{deployment.site}/domains/{domain}/ads.{ending}"
                 with httpx.stream("GET", link, timeout=300) as response:
                     for part in response.iter_bytes(2**20):
                         lines, size = lines + part.count(b"\n"), size + len(part)
@@ -31,4 +31,4 @@ def test_the_peak_over_two_million_ads_against_three_hundred(address, redis_url,
                 f" for {size / 2**20:,.0f} MiB in {perf_counter() - began:.0f} s"
             )
     finally:
-        plant.stop()
+        deployment.stop()

@@ -18,7 +18,7 @@ from tests.bench.baseline import BASELINE, unpack_baseline
 from tests.bench.huge import ADS, HUGE
 from tests.contract.pages_rig import ad, lease_of, page, row, walk
 from tests.contract.tracking.events.events_rig import Shop
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
 from tests.support.servers.embedded import flush
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
@@ -46,49 +46,49 @@ SIZE = "SELECT count(*) AS rows, pg_total_relation_size('events') AS bytes FROM 
 
 
 @pytest.fixture
-def plants(databases, redis_url, tmp_path):
+def deployments(databases, redis_url, tmp_path):
     """Return an installation of the release before events, and one of this checkout."""
     made = []
     for number, source in enumerate((unpack_baseline(tmp_path / "before"), ROOT), 1):
         (folder := tmp_path / str(number)).mkdir()
         url, redis = databases.empty(), redis_url.replace("db=0", f"db={number}")
         settings = {"PYTHONPATH": str(source), "PPCFETCH_DATABASE_URL": url}
-        made.append(Plant(folder, url, redis, settings | {"PPCFETCH_SWEEP_SECONDS": "15"}))
+        made.append(Deployment(folder, url, redis, settings | {"PPCFETCH_SWEEP_SECONDS": "15"}))
     try:
         made[1].start_archive()
-        for plant in made:
-            plant.archive = made[1].archive
-            assert plant.run("db", "upgrade")[0] == 0
-            plant.start_worker("bulk", threads=1)
+        for deployment in made:
+            deployment.archive = made[1].archive
+            assert deployment.run("db", "upgrade")[0] == 0
+            deployment.start_worker("bulk", threads=1)
         yield made
     finally:
-        for plant in made:
-            plant.stop()
+        for deployment in made:
+            deployment.stop()
         flush(redis_url)
 
 
-def check(plant, domains):
+def check(deployment, domains):
     """Import domains; return the seconds from the first request to the end of the last check."""
-    before = plant.one("SELECT coalesce(max(id), 0) FROM fetches")
-    (plant.folder / "domains.txt").write_text("\n".join(domains))
-    assert plant.run("import", "domains.txt")[0] == 0
-    wait_until(lambda: plant.query(TOOK, before), describe="all are checked", timeout=300)
-    return plant.one(TOOK, before)
+    before = deployment.one("SELECT coalesce(max(id), 0) FROM fetches")
+    (deployment.folder / "domains.txt").write_text("\n".join(domains))
+    assert deployment.run("import", "domains.txt")[0] == 0
+    wait_until(lambda: deployment.query(TOOK, before), describe="all are checked", timeout=300)
+    return deployment.one(TOOK, before)
 
 
 @pytest.mark.parametrize("latency", [LATENCY_MS, 0])
 @pytest.mark.parametrize("load", LOADS)
-def test_a_check_against_the_release_before_events(plants, load, latency):
+def test_a_check_against_the_release_before_events(deployments, load, latency):
     (count, size), ratios = LOADS[load], []
-    plants[1].behave(latency_ms=latency)
+    deployments[1].behave(latency_ms=latency)
     for number in range(ROUNDS):
         domains = [f"ads-{size - number * count - one}.example" for one in range(count)]
         if count > 1:
             domains = [f"ads-{size - one}.example" for one in range(count)]
-            for plant in plants:
-                plant.query(OUTDATE)
-        took = {id(one): check(one, domains) for one in plants[:: (-1) ** number]}
-        ratios.append(took[id(plants[1])] / took[id(plants[0])])
+            for deployment in deployments:
+                deployment.query(OUTDATE)
+        took = {id(one): check(one, domains) for one in deployments[:: (-1) ** number]}
+        ratios.append(took[id(deployments[1])] / took[id(deployments[0])])
 
     print(f"\ncheck, {load} at {latency} ms: {median(ratios):.3f} times {BASELINE}")
     assert not latency or median(ratios) < LIMIT

@@ -6,7 +6,7 @@ from time import perf_counter
 
 import psutil
 
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
 from tests.e2e.visitor import Visitor
 from tests.support.evidence import unpack
 from tests.support.site import ADA, PASSWORD, open_test_site
@@ -42,11 +42,11 @@ def test_the_peak_for_ten_thousand_ads_against_one_thousand(database_url, redis_
         stored.clear()
         for ads in SIZES:
             stored.run(_LOAD, id=f"AR{ads:020}", ads=ads)
-    plant, peaks = Plant(tmp_path, database_url, redis_url), []
+    deployment, peaks = Deployment(tmp_path, database_url, redis_url), []
     try:
-        plant.start_archive()
-        [site] = psutil.Process(plant.start_site().popen.pid).children()
-        visitor = Visitor(plant.site)
+        deployment.start_archive()
+        [site] = psutil.Process(deployment.start_site().popen.pid).children()
+        visitor = Visitor(deployment.site)
         visitor.log_in(ADA.email, PASSWORD)
         for ads in SIZES:
             # Resets the kernel's peak, which hashing the password has raised.
@@ -58,7 +58,7 @@ def test_the_peak_for_ten_thousand_ads_against_one_thousand(database_url, redis_
             assert len(list(unpack(file, tmp_path / str(ads)).glob("pictures/*"))) == ads
         visitor.close()
     finally:
-        plant.stop()
+        deployment.stop()
     print(
         f"\nevidence: {peaks[1] / peaks[0]:.2f} times the memory ({peaks[1]:.0f} against"
         f" {peaks[0]:.0f} MiB) for {file.stat().st_size / 2**20:,.0f} MiB in {took:.1f} s"

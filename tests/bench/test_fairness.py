@@ -8,7 +8,7 @@ from statistics import median, quantiles
 import pytest
 
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
 from tests.support.waiting import wait_until
 
 pytestmark = [pytest.mark.bench, pytest.mark.timeout(1800)]
@@ -30,9 +30,9 @@ WHERE id = ANY(%s) AND state = 'done' ORDER BY id
 
 
 @pytest.fixture
-def plant(database_url: str, redis_url: str, tmp_path: Path) -> Iterator[Plant]:
+def deployment(database_url: str, redis_url: str, tmp_path: Path) -> Iterator[Deployment]:
     """Emulator, servers, and a worker of two slots for people, one of four for bulk."""
-    made = Plant(tmp_path, database_url, redis_url)
+    made = Deployment(tmp_path, database_url, redis_url)
     made.settings |= {"PPCFETCH_LEASE_SECONDS": "60", "PPCFETCH_SWEEP_SECONDS": "15"}
     try:
         made.start_archive()
@@ -44,20 +44,24 @@ def plant(database_url: str, redis_url: str, tmp_path: Path) -> Iterator[Plant]:
         made.stop()
 
 
-def test_fairness(plant: Plant) -> None:
+def test_fairness(deployment: Deployment) -> None:
     """Starts of interactive jobs, from request to lease, by the database clock."""
-    alone, _ = one_after_another(plant, first=1)
-    plant.ask(GIANT, reason=FetchReason.IMPORT)
+    alone, _ = one_after_another(deployment, first=1)
+    deployment.ask(GIANT, reason=FetchReason.IMPORT)
     crowd = [f"ads-{2000 + number}.example" for number in range(CROWD)]
-    plant.ask(*crowd, reason=FetchReason.IMPORT)
-    wait_until(lambda: plant.one(BUSY) == SLOTS, describe="bulk is full", timeout=60)
+    deployment.ask(*crowd, reason=FetchReason.IMPORT)
+    wait_until(lambda: deployment.one(BUSY) == SLOTS, describe="bulk is full", timeout=60)
 
-    ids = plant.ask("ads-950.example", reason=FetchReason.SCHEDULE)
-    loaded, busy = one_after_another(plant, first=1 + JOBS)
-    wait_until(lambda: plant.query(WAITED, ids), describe="the other's job is done", timeout=600)
+    ids = deployment.ask("ads-950.example", reason=FetchReason.SCHEDULE)
+    loaded, busy = one_after_another(deployment, first=1 + JOBS)
+    wait_until(
+        lambda: deployment.query(WAITED, ids), describe="the other's job is done", timeout=600
+    )
 
-    [row] = plant.query(WAITED, ids)
-    still = plant.one("SELECT count(*) FROM fetches WHERE state = 'active' AND reason = 'import'")
+    [row] = deployment.query(WAITED, ids)
+    still = deployment.one(
+        "SELECT count(*) FROM fetches WHERE state = 'active' AND reason = 'import'"
+    )
     report(alone, loaded)
     print(
         f"fairness: the one bulk domain of another started after {row['seconds']:.2f} s, while"
@@ -65,35 +69,35 @@ def test_fairness(plant: Plant) -> None:
         f" {len(busy)} looks"
     )
     assert busy == [SLOTS] * JOBS
-    assert plant.one(BACKLOG) > 0
-    assert plant.one("SELECT state FROM fetches WHERE domain = %s", GIANT) == "active"
+    assert deployment.one(BACKLOG) > 0
+    assert deployment.one("SELECT state FROM fetches WHERE domain = %s", GIANT) == "active"
     assert still > CROWD // 2
 
 
-def one_after_another(plant: Plant, *, first: int) -> tuple[list[float], list[int]]:
+def one_after_another(deployment: Deployment, *, first: int) -> tuple[list[float], list[int]]:
     """Ask for domains one by one; gives how long each waited, and how full bulk was meanwhile."""
     waited, busy = [], []
     for number in range(JOBS):
-        ids = plant.ask(f"ads-{first + number}.example", reason=FetchReason.COMMAND)
-        busy.append(fullest(plant))
-        waited.append(seconds(plant, ids))
+        ids = deployment.ask(f"ads-{first + number}.example", reason=FetchReason.COMMAND)
+        busy.append(fullest(deployment))
+        waited.append(seconds(deployment, ids))
     return waited, busy
 
 
-def fullest(plant: Plant) -> int:
+def fullest(deployment: Deployment) -> int:
     """Count the busy bulk slots, looking again while one is between two jobs."""
     counts: list[int] = []
     for _ in range(LOOKS):
-        counts.append(int(plant.one(BUSY)))
+        counts.append(int(deployment.one(BUSY)))
         if counts[-1] >= SLOTS:
             break
     return max(counts)
 
 
-def seconds(plant: Plant, ids: Sequence[int]) -> float:
+def seconds(deployment: Deployment, ids: Sequence[int]) -> float:
     """Wait for the end of a fetch; gives how long it waited for its start."""
     [row] = wait_until(
-        lambda: plant.query(WAITED, ids), describe="the fetch has ended", timeout=120
+        lambda: deployment.query(WAITED, ids), describe="the fetch has ended", timeout=120
     )
     return float(row["seconds"])
 

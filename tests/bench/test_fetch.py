@@ -20,7 +20,7 @@ from ppcfetch.archive.transport import Request, Transport
 from ppcfetch.archive.wire.page import PATH, request_body
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
 from tests.support.waiting import wait_until
 
 PAGES = 100
@@ -33,9 +33,9 @@ FROM fetches WHERE id = %s AND state = 'done'
 
 
 @pytest.fixture
-def plant(database_url: str, redis_url: str, tmp_path: Path) -> Iterator[Plant]:
+def deployment(database_url: str, redis_url: str, tmp_path: Path) -> Iterator[Deployment]:
     """Return an emulated archive and a bulk worker with one thread."""
-    made = Plant(tmp_path, database_url, redis_url)
+    made = Deployment(tmp_path, database_url, redis_url)
     made.settings |= {"PPCFETCH_LEASE_SECONDS": "60", "PPCFETCH_SWEEP_SECONDS": "15"}
     try:
         made.start_archive()
@@ -46,25 +46,25 @@ def plant(database_url: str, redis_url: str, tmp_path: Path) -> Iterator[Plant]:
 
 
 @pytest.mark.parametrize("requests_per_second", [10_000, 5])
-def test_a_fetch_of_a_hundred_pages(plant: Plant, requests_per_second: int) -> None:
-    plant.settings["PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND"] = str(requests_per_second)
-    plant.start_worker("bulk", threads=1)
+def test_a_fetch_of_a_hundred_pages(deployment: Deployment, requests_per_second: int) -> None:
+    deployment.settings["PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND"] = str(requests_per_second)
+    deployment.start_worker("bulk", threads=1)
     pairs = []
     for number in range(ROUNDS):
         domain = f"ads-{PAGES * 100 - number}.example"
-        bare = bare_loop(plant.archive, domain, requests_per_second)
-        pairs.append((fetch(plant, domain), bare))
+        bare = bare_loop(deployment.archive, domain, requests_per_second)
+        pairs.append((fetch(deployment, domain), bare))
 
     ours, bare = (median(pair[place] for pair in pairs) for place in (0, 1))
     print(f"\n{PAGES} pages, at most {requests_per_second:,} a second: {ours / bare:.3f} times the")
     print(f"bare loop ({ours:.2f} s against {bare:.2f} s)")
 
 
-def fetch(plant: Plant, domain: str) -> float:
+def fetch(deployment: Deployment, domain: str) -> float:
     """Fetch a domain; return the seconds from its lease to its end, as the database knows them."""
-    [number] = plant.ask(domain, reason=FetchReason.IMPORT)
-    wait_until(lambda: plant.query(TOOK, number), describe=f"{domain} is fetched", timeout=120)
-    [row] = plant.query(TOOK, number)
+    [number] = deployment.ask(domain, reason=FetchReason.IMPORT)
+    wait_until(lambda: deployment.query(TOOK, number), describe=f"{domain} is fetched", timeout=120)
+    [row] = deployment.query(TOOK, number)
     assert row["pages"] >= PAGES
     seconds: float = row["seconds"] * PAGES / row["pages"]
     return seconds

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e.plant import Plant, Process
+from tests.e2e.deployment import Deployment, Process
 
 FEW, MANY = 5_000, 200_000
 MAX_MIB = 150
@@ -14,9 +14,9 @@ MINUTES = 20
 
 
 @pytest.fixture
-def plant(database_url: str, redis_url: str, tmp_path: Path) -> Iterator[Plant]:
+def deployment(database_url: str, redis_url: str, tmp_path: Path) -> Iterator[Deployment]:
     """Start the emulator."""
-    made = Plant(tmp_path, database_url, redis_url)
+    made = Deployment(tmp_path, database_url, redis_url)
     try:
         made.start_archive()
         yield made
@@ -24,21 +24,21 @@ def plant(database_url: str, redis_url: str, tmp_path: Path) -> Iterator[Plant]:
         made.stop()
 
 
-def test_the_peak_over_many_ads_against_the_peak_over_few(plant: Plant) -> None:
-    few, many = (peak_of_fetching(plant, ads) for ads in (FEW, MANY))
+def test_the_peak_over_many_ads_against_the_peak_over_few(deployment: Deployment) -> None:
+    few, many = (peak_of_fetching(deployment, ads) for ads in (FEW, MANY))
 
     print(
         f"\nmemory: {many / few:.2f} times over {MANY:,} ads what it is over {FEW:,}"
         f" ({many:.1f} against {few:.1f} MiB; at most {MAX_MIB} MiB)"
     )
-    assert plant.one("SELECT count(*) FROM ads") == FEW + MANY
+    assert deployment.one("SELECT count(*) FROM ads") == FEW + MANY
 
 
-def peak_of_fetching(plant: Plant, ads: int) -> float:
+def peak_of_fetching(deployment: Deployment, ads: int) -> float:
     """Let a new worker read a domain with this many ads; return its peak memory in MiB."""
     domain = f"ads-{ads}.example"
-    worker = plant.start_worker()
-    fetching = plant.command("fetch", domain, "--wait")
+    worker = deployment.start_worker()
+    fetching = deployment.command("fetch", domain, "--wait")
     assert fetching.wait(MINUTES * 60) == 0, fetching.log.read_text()
     peak = high_water(worker)
     worker.signal(signal.SIGTERM)

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from ppcfetch.settings import CAUTIOUS_RATE
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
 from tests.support.waiting import wait_until
 
 SPEED = float(os.environ.get("SPEED", "10"))
@@ -22,7 +22,7 @@ WHERE domain = ANY(%s) ORDER BY 1
 """
 
 
-class BusySite(Plant):
+class BusySite(Deployment):
     """One person reads a domain of two million ads, and another a list of 200."""
 
     def open(self):

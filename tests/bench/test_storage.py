@@ -9,7 +9,7 @@ import psycopg
 from psycopg import sql
 
 from tests.bench.huge import FEW, TABLES, load
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
 from tests.support.servers.embedded import libpq
 from tests.support.waiting import wait_until
 
@@ -26,18 +26,20 @@ def test_bytes_per_listed_ad(database_url):
 
 
 def test_bytes_per_ad_whose_preview_was_read(database_url, redis_url, tmp_path):
-    plant = Plant(tmp_path, database_url, redis_url)
-    plant.settings["PPCFETCH_PREVIEWS"] = str(READ)
+    deployment = Deployment(tmp_path, database_url, redis_url)
+    deployment.settings["PPCFETCH_PREVIEWS"] = str(READ)
     read = "SELECT count(*) FROM ad_content WHERE state <> 'waiting'"
     try:
-        plant.start_archive()
-        plant.start_worker()
-        plant.start_worker("bulk")
-        plant.ask("bluebird-outdoor.example")
-        wait_until(lambda: plant.one(read) >= READ, describe="the previews are read", timeout=600)
-        ads = plant.one(read)
+        deployment.start_archive()
+        deployment.start_worker()
+        deployment.start_worker("bulk")
+        deployment.ask("bluebird-outdoor.example")
+        wait_until(
+            lambda: deployment.one(read) >= READ, describe="the previews are read", timeout=600
+        )
+        ads = deployment.one(read)
     finally:
-        plant.stop()
+        deployment.stop()
 
     print(f"\n{ads:,} ads whose previews were read")
     rows = print_sizes(database_url, ("ad_content", "pictures"), ads)

@@ -12,7 +12,7 @@ import pytest
 from playwright.sync_api import Browser, sync_playwright
 
 from tests.browser.conftest import CHROMIUM, FLAGS
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
 from tests.e2e.visitor import PASSWORD
 
 LATENCY_MS = 100
@@ -33,9 +33,9 @@ PAINTED = """() => new Promise((done) => {
 
 
 @pytest.fixture
-def plant(database_url: str, redis_url: str, tmp_path: Path) -> Iterator[Plant]:
+def deployment(database_url: str, redis_url: str, tmp_path: Path) -> Iterator[Deployment]:
     """Return the whole product with an archive that takes its time."""
-    made = Plant(tmp_path, database_url, redis_url)
+    made = Deployment(tmp_path, database_url, redis_url)
     made.settings["PPCFETCH_LEASE_SECONDS"] = "60"
     try:
         made.start_archive()
@@ -57,9 +57,9 @@ def browser() -> Iterator[Browser]:
 
 
 def test_the_first_ads_are_painted_soon_after_they_were_stored(
-    plant: Plant, browser: Browser
+    deployment: Deployment, browser: Browser
 ) -> None:
-    page = browser.new_page(base_url=plant.site)
+    page = browser.new_page(base_url=deployment.site)
     page.goto("/register")
     page.get_by_label("E-mail address").fill("ann@mail.example")
     page.get_by_label("Password").fill(PASSWORD)
@@ -70,7 +70,7 @@ def test_the_first_ads_are_painted_soon_after_they_were_stored(
         domain = f"ads-{1000 + number}.example"
         page.goto(f"/domains/{domain}")
         painted = page.evaluate(PAINTED)
-        [row] = plant.query(STORED, domain)
+        [row] = deployment.query(STORED, domain)
         waits.append((painted - row["at"]) * 1000)
     print(
         f"\nwatching, first ads painted after they were stored: median {median(waits):.0f} ms,"
@@ -78,11 +78,11 @@ def test_the_first_ads_are_painted_soon_after_they_were_stored(
     )
 
 
-def test_people_who_watch_do_not_slow_the_pages_of_others(plant: Plant) -> None:
-    plant.ask("ads-900000.example", "ads-1200.example")
-    alone = looks(plant.site)
-    with watching(plant.site, "ads-900000.example") as answers:
-        beside = looks(plant.site)
+def test_people_who_watch_do_not_slow_the_pages_of_others(deployment: Deployment) -> None:
+    deployment.ask("ads-900000.example", "ads-1200.example")
+    alone = looks(deployment.site)
+    with watching(deployment.site, "ads-900000.example") as answers:
+        beside = looks(deployment.site)
     before, after = median(alone), median(beside)
     print(
         f"\nwatching, a page beside {WATCHERS} watchers: median {after / before:.2f} times"

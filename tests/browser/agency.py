@@ -5,8 +5,8 @@ from datetime import UTC, datetime, time, timedelta
 
 from ppcfetch.days import archive_today
 from tests.browser.walk_throughs import BUSY
+from tests.e2e.deployment import Deployment
 from tests.e2e.loopback import ask
-from tests.e2e.plant import Plant
 from tests.support.waiting import wait_until
 
 CLIENTS = {
@@ -40,7 +40,7 @@ def last_month(week, days=0, hour=20):
 class Market:
     """Who advertises what. Each running headline gets a fresh ad before every round of checks."""
 
-    plant: Plant
+    deployment: Deployment
     running: dict[tuple[str, str], str] = field(default_factory=dict)
     """The advertiser of each domain and headline."""
 
@@ -60,12 +60,12 @@ class Market:
             self._tell("ads", **ad, shown_at=when.isoformat())
 
     def set_clock(self, when):
-        self.plant.query(
+        self.deployment.query(
             "UPDATE simulated.clock SET ahead = %s - pg_catalog.now() RETURNING 1", when
         )
 
     def settle(self):
-        wait_until(lambda: self.plant.one(_CHECKED), describe="all lists are checked and read")
+        wait_until(lambda: self.deployment.one(_CHECKED), describe="all lists are checked and read")
 
     def go_to(self, when):
         """Let the days pass, and wait for the checks that become due by themselves."""
@@ -74,4 +74,6 @@ class Market:
         self.settle()
 
     def _tell(self, what, **body):
-        ask(f"{self.plant.archive}/_emulator/{what}", method="POST", json=body).raise_for_status()
+        ask(
+            f"{self.deployment.archive}/_emulator/{what}", method="POST", json=body
+        ).raise_for_status()

@@ -10,8 +10,8 @@ import pytest
 from playwright.sync_api import Browser, Page, ViewportSize, expect, sync_playwright
 from werkzeug.serving import WSGIRequestHandler, make_server
 
-from tests.e2e.nursery import Nursery
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
+from tests.e2e.fork_server import ForkServer
 from tests.support.servers.embedded import require
 from tests.support.site import Site, open_test_site
 from tests.support.waiting import PATIENCE
@@ -60,9 +60,11 @@ def browser() -> Iterator[Browser]:
 
 
 @pytest.fixture
-def plant(database_url: str, redis_url: str, tmp_path: Path, born: Nursery) -> Iterator[Plant]:
+def deployment(
+    database_url: str, redis_url: str, tmp_path: Path, fork_server: ForkServer
+) -> Iterator[Deployment]:
     """Servers, emulator and site; a test starts the workers."""
-    made = Plant(tmp_path, database_url, redis_url, nursery=born)
+    made = Deployment(tmp_path, database_url, redis_url, fork_server=fork_server)
     try:
         made.start_archive()
         made.start_site()

@@ -9,7 +9,7 @@ from playwright.sync_api import expect
 from tests.browser.agency import CLIENTS, Market, last_month, owner_of
 from tests.browser.walk_throughs import Reader, create_list
 from tests.contract.tracking.over_time.year.installation import migrate_with_clock
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
 from tests.support.servers.mail import mailbox
 from tests.support.site import PASSWORD
 from tests.support.waiting import wait_until
@@ -31,27 +31,27 @@ def box():
 
 
 @pytest.fixture
-def plant(empty_database_url, redis_url, tmp_path, born):
+def deployment(empty_database_url, redis_url, tmp_path, fork_server):
     migrate_with_clock(empty_database_url)
-    made = Plant(tmp_path, empty_database_url, redis_url, nursery=born)
+    made = Deployment(tmp_path, empty_database_url, redis_url, fork_server=fork_server)
     yield made
     made.stop()
 
 
 @pytest.fixture
-def market(plant, box):
+def market(deployment, box):
     """Defaults, but for the pace and a mail server."""
-    plant.settings["PPCFETCH_PREVIEWS"] = ""
+    deployment.settings["PPCFETCH_PREVIEWS"] = ""
     mail = {
         "PPCFETCH_MAIL_URL": f"smtp://127.0.0.1:{box.port}",
         "PPCFETCH_MAIL_FROM": "ads@agency.example",
         "PPCFETCH_SITE_URL": "http://127.0.0.1",
     }
-    plant.start_archive()
-    plant.start_site(**mail)
-    plant.start_worker(**mail)
-    plant.start_worker("bulk", **mail)
-    made = Market(plant)
+    deployment.start_archive()
+    deployment.start_site(**mail)
+    deployment.start_worker(**mail)
+    deployment.start_worker("bulk", **mail)
+    made = Market(deployment)
     made.set_clock(last_month(1))  # Only now, since workers do not start with a wrong clock.
     return made
 
@@ -67,11 +67,11 @@ def sign_in(reader, email):
 
 def join(window, market, email):
     """Return a new colleague at a laptop."""
-    page = window(base_url=market.plant.site)
+    page = window(base_url=market.deployment.site)
     page.set_viewport_size({"width": 1280, "height": 800})
     reader = Reader(page, market.settle)
     for command in (("add", email, "--password", PASSWORD), ("colleague", email)):
-        code, output = market.plant.run("user", *command)
+        code, output = market.deployment.run("user", *command)
         assert code == 0, output
     sign_in(reader, email)
     return reader

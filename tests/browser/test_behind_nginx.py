@@ -32,10 +32,10 @@ CERTIFICATE = "req -x509 -newkey ec -pkeyopt group:prime256v1 -nodes -subj /CN=l
 
 
 @pytest.fixture
-def nginx(plant):
+def nginx(deployment):
     with daemons() as prepare:
         proxy = prepare("nginx")
-        plant.start_site(
+        deployment.start_site(
             PPCFETCH_SITE_URL=f"https://localhost:{proxy.port}/ads",
             PPCFETCH_HTTPS="true",
             PPCFETCH_PROXY_HOPS="1",
@@ -43,12 +43,12 @@ def nginx(plant):
         pem = subprocess.check_output([program("openssl"), *CERTIFICATE.split()], text=True)
         proxy.write("both.pem", pem)
         ours = (ROOT / "deploy/nginx-path.conf").read_text("utf-8")
-        ours = ours.replace("http://127.0.0.1:8000", plant.site)
+        ours = ours.replace("http://127.0.0.1:8000", deployment.site)
         file = proxy.write("conf", CONFIGURATION.format(port=proxy.port, ours=ours))
         yield proxy.start(program("nginx"), "-p", proxy.folder, "-e", "stderr", "-c", file)
 
 
-def test_a_person_signs_in_sees_a_domain_fill_and_shares_a_report(window, plant, nginx):
+def test_a_person_signs_in_sees_a_domain_fill_and_shares_a_report(window, deployment, nginx):
     site, failed = f"https://localhost:{nginx.port}/ads", []
     page, client = window(ignore_https_errors=True), window(ignore_https_errors=True)
     for one in (page, client):
@@ -67,7 +67,7 @@ def test_a_person_signs_in_sees_a_domain_fill_and_shares_a_report(window, plant,
     page.keyboard.press("Enter")
     expect(page.locator("[hx-get]").first).to_be_attached()
     page.evaluate("window.isSamePage = true")
-    plant.start_worker(PPCFETCH_PREVIEWS="20")
+    deployment.start_worker(PPCFETCH_PREVIEWS="20")
     expect(page.locator(f"{CARDS} img").first).not_to_have_js_property("naturalWidth", 0)
     expect(page.locator("[hx-get]")).to_have_count(0)
     assert (page.url, page.evaluate("window.isSamePage")) == (f"{site}/domains/{DOMAIN}", True)

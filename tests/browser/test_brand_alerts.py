@@ -5,8 +5,8 @@ from playwright.sync_api import expect
 
 from tests.browser import walk_throughs as steps
 from tests.browser.walk_throughs import BUSY, ITS_PAYER, LOOK_ALIKE, NAMESAKE, RESELLER
+from tests.e2e.deployment import Deployment
 from tests.e2e.loopback import ask
-from tests.e2e.plant import Plant
 from tests.support.evidence import unpack
 from tests.support.servers.mail import mailbox
 from tests.support.site import PASSWORD
@@ -23,8 +23,8 @@ def box():
 
 
 @pytest.fixture
-def plant(database_url, redis_url, tmp_path, born, *, box):
-    made = Plant(tmp_path, database_url, redis_url, nursery=born)
+def deployment(database_url, redis_url, tmp_path, fork_server, *, box):
+    made = Deployment(tmp_path, database_url, redis_url, fork_server=fork_server)
     made.settings |= {
         "PPCFETCH_MAIL_URL": f"smtp://127.0.0.1:{box.port}",
         "PPCFETCH_MAIL_FROM": "ads@agency.example",
@@ -42,32 +42,32 @@ def plant(database_url, redis_url, tmp_path, born, *, box):
         made.stop()
 
 
-def settle(plant):
+def settle(deployment):
     idle = f"SELECT NOT EXISTS ({BUSY})"
-    wait_until(lambda: plant.one(idle), describe="the workers have nothing left to do")
+    wait_until(lambda: deployment.one(idle), describe="the workers have nothing left to do")
 
 
-def two_days_pass(plant):
+def two_days_pass(deployment):
     """Let the checks of the look-alike and the namesake grow old."""
-    plant.query(
+    deployment.query(
         "UPDATE domains SET checked_at = checked_at - interval '2 days', walked_at = NULL,"
         " attempted_at = attempted_at - interval '2 days' WHERE domain IN ("
         "SELECT domain FROM domain_advertisers JOIN advertisers USING (advertiser_id)"
         " WHERE name = ANY(%s)) RETURNING 1",
         [ITS_PAYER, NAMESAKE],
     )
-    settle(plant)
+    settle(deployment)
 
 
-def next_mails(plant, box):
+def next_mails(deployment, box):
     """Skip the pause between two messages; return what is sent then."""
     before = len(box.mails)
-    plant.query("UPDATE subscriptions SET next_at = now() RETURNING 1")
+    deployment.query("UPDATE subscriptions SET next_at = now() RETURNING 1")
     told = (
         "SELECT told_position >= ALL (SELECT position FROM brand_ads"
         " UNION SELECT position FROM brand_findings) FROM subscriptions"
     )
-    wait_until(lambda: plant.one(told), describe="all findings are told")
+    wait_until(lambda: deployment.one(told), describe="all findings are told")
     return box.mails[before:]
 
 
@@ -87,33 +87,35 @@ def register(page, box):
 
 
 @pytest.mark.proof
-def test_a_brands_domain_leads_to_suspects_a_message_and_evidence(window, plant, box, tmp_path):
-    page = window(1280, base_url=plant.site)
+def test_a_brands_domain_leads_to_suspects_a_message_and_evidence(
+    window, deployment, box, tmp_path
+):
+    page = window(1280, base_url=deployment.site)
     register(page, box)
-    reader = steps.Reader(page, lambda: settle(plant))
+    reader = steps.Reader(page, lambda: settle(deployment))
     steps.create_alert(reader)
     for domain in (LOOK_ALIKE, ITS_DOMAIN):
         expect(page.get_by_label(domain)).to_have_count(0)  # it is in its payer's row
     steps.review_findings(reader)
-    [standing] = next_mails(plant, box)
+    [standing] = next_mails(deployment, box)
     assert RESELLER in text_of(standing)
     assert NAMESAKE not in text_of(standing)
 
     for domain, advertiser in ((LOOK_ALIKE, ITS_PAYER), (ITS_DOMAIN, NAMESAKE)):
         new = {"domain": domain, "advertiser": advertiser, "headline": HEADLINE}
-        ask(f"{plant.archive}/_emulator/ads", method="POST", json=new).raise_for_status()
-    two_days_pass(plant)
-    [mail] = next_mails(plant, box)
+        ask(f"{deployment.archive}/_emulator/ads", method="POST", json=new).raise_for_status()
+    two_days_pass(deployment)
+    [mail] = next_mails(deployment, box)
     assert mail["Subject"].startswith(f"{ITS_PAYER} uses “Bluebird” in 1 new ad")
     assert HEADLINE in text_of(mail)
     assert NAMESAKE not in text_of(mail)
 
-    creative = plant.one("SELECT creative_id FROM brand_ads WHERE quote = %s", HEADLINE)
+    creative = deployment.one("SELECT creative_id FROM brand_ads WHERE quote = %s", HEADLINE)
     gone = {"target": LOOK_ALIKE, "creative": creative}
-    ask(f"{plant.archive}/_emulator/removals", method="POST", json=gone).raise_for_status()
-    two_days_pass(plant)
-    assert creative not in plant.truth(LOOK_ALIKE)
-    assert next_mails(plant, box) == []
+    ask(f"{deployment.archive}/_emulator/removals", method="POST", json=gone).raise_for_status()
+    two_days_pass(deployment)
+    assert creative not in deployment.truth(LOOK_ALIKE)
+    assert next_mails(deployment, box) == []
 
     folder = unpack(steps.download_evidence(reader), tmp_path / "evidence")
     assert reader.has_missed("Guard a brand") == set()

@@ -52,11 +52,11 @@ def test_a_card_stays_in_place_while_all_around_it_fills(window, site, address, 
 
 
 @pytest.mark.proof
-def test_pages_fill_at_a_slow_pace_until_they_are_complete(window, plant):
+def test_pages_fill_at_a_slow_pace_until_they_are_complete(window, deployment):
     """Real workers read a domain that is new, then the ads of it that ended long ago."""
     pace = {"PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND": "0.5", "PPCFETCH_PREVIEWS_PER_SECOND": "4"}
-    plant.start_worker(**pace)
-    page = window(base_url=plant.site)
+    deployment.start_worker(**pace)
+    page = window(base_url=deployment.site)
     page.goto("/register")
     page.get_by_label("E-mail address").fill("ann@mail.example")
     page.get_by_label("Password").fill(PASSWORD)

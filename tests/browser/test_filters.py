@@ -14,18 +14,18 @@ PAGE = "/domains/bluebird-outdoor.example"
 
 
 @pytest.mark.proof
-def test_a_person_has_platforms_looked_up_and_filters_by_them(window, plant):
-    plant.settings |= {"PPCFETCH_PREVIEWS": "0", "PPCFETCH_SWEEP_SECONDS": "0.5"}
-    plant.start_worker()
-    plant.start_worker("bulk")
-    page = window(base_url=plant.site)
+def test_a_person_has_platforms_looked_up_and_filters_by_them(window, deployment):
+    deployment.settings |= {"PPCFETCH_PREVIEWS": "0", "PPCFETCH_SWEEP_SECONDS": "0.5"}
+    deployment.start_worker()
+    deployment.start_worker("bulk")
+    page = window(base_url=deployment.site)
     page.goto("/register")
     page.get_by_label("E-mail address").fill("ann@mail.example")
     page.get_by_label("Password").fill(PASSWORD)
     page.get_by_role("button", name="Register").click()
     page.goto(PAGE)
     checked = "SELECT count(checked_at) FROM domains"
-    wait_until(lambda: plant.one(checked), describe="the domain is checked")
+    wait_until(lambda: deployment.one(checked), describe="the domain is checked")
 
     page.goto(f"{PAGE}?platform=youtube&shown=all")
     expect(page.locator("#gaps")).to_contain_text("This platform is known for 0 of")

@@ -40,10 +40,14 @@ def receive(page, link):
     return requests
 
 
-def test_pasted_domains_lead_to_a_report_with_one_rival_and_the_authors_verdicts(window, plant):
-    plant.start_worker("bulk", PPCFETCH_PREVIEWS="2000")
-    page, idle = window(base_url=plant.site), f"SELECT NOT EXISTS ({steps.BUSY})"
-    reader = steps.Reader(page, lambda: wait_until(lambda: plant.one(idle), describe="all is done"))
+def test_pasted_domains_lead_to_a_report_with_one_rival_and_the_authors_verdicts(
+    window, deployment
+):
+    deployment.start_worker("bulk", PPCFETCH_PREVIEWS="2000")
+    page, idle = window(base_url=deployment.site), f"SELECT NOT EXISTS ({steps.BUSY})"
+    reader = steps.Reader(
+        page, lambda: wait_until(lambda: deployment.one(idle), describe="all is done")
+    )
     page.goto("/register")
     reader.fill("E-mail address", "ann@mail.example")
     reader.fill("Password", PASSWORD)

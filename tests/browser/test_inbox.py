@@ -11,8 +11,8 @@ from ppcfetch.domains.domain_name import DomainName
 from tests.browser.accessibility import load_axe, violations
 from tests.browser.walk_throughs import BUSY, Reader, subscribe, watch_rivals
 from tests.contract.tracking.over_time.year.installation import Receiver
+from tests.e2e.deployment import Deployment
 from tests.e2e.loopback import ask
-from tests.e2e.plant import Plant
 from tests.support.evidence import unpack
 from tests.support.routes import store_list
 from tests.support.site import ADA, ADDRESS, DOMAIN, PASSWORD, a_fetch, an_ad
@@ -47,9 +47,9 @@ def chat():
 
 
 @pytest.fixture
-def plant(database_url, redis_url, tmp_path, born):
+def deployment(database_url, redis_url, tmp_path, fork_server):
     """Defaults, but for the pace, and for letting a webhook reach this machine."""
-    made = Plant(tmp_path, database_url, redis_url, nursery=born)
+    made = Deployment(tmp_path, database_url, redis_url, fork_server=fork_server)
     made.settings |= {"PPCFETCH_PREVIEWS": "", "PPCFETCH_WEBHOOK_NETWORKS": "127.0.0.1/32"}
     try:
         made.start_archive()
@@ -73,17 +73,17 @@ def ada(window, site, address):
     return signed_in
 
 
-def advertise(plant, domain, advertiser, headline, **more):
+def advertise(deployment, domain, advertiser, headline, **more):
     ad = {"domain": domain, "advertiser": advertiser, "headline": headline, **more}
-    ask(f"{plant.archive}/_emulator/ads", method="POST", json=ad).raise_for_status()
+    ask(f"{deployment.archive}/_emulator/ads", method="POST", json=ad).raise_for_status()
 
 
-def settle(plant):
+def settle(deployment):
     idle = f"SELECT NOT EXISTS ({BUSY})"
-    wait_until(lambda: plant.one(idle), describe="the watched domains are checked and read")
+    wait_until(lambda: deployment.one(idle), describe="the watched domains are checked and read")
 
 
-def a_week_passes(plant):
+def a_week_passes(deployment):
     """Age all that dates checks and visits. Monday comes once the workers have caught up."""
     changes = (
         f"{table}_aged AS (UPDATE {table} SET "  # noqa: S608 - our own names
@@ -91,13 +91,13 @@ def a_week_passes(plant):
         + ")"
         for table, columns in _TIMES.items()
     )
-    plant.query(f"WITH {', '.join(changes)} SELECT 1")
-    settle(plant)
-    plant.query("UPDATE subscriptions SET next_at = next_at - interval '7 days' RETURNING 1")
+    deployment.query(f"WITH {', '.join(changes)} SELECT 1")
+    settle(deployment)
+    deployment.query("UPDATE subscriptions SET next_at = next_at - interval '7 days' RETURNING 1")
 
 
-def test_three_watches_and_one_step_bring_the_news_of_a_week(window, plant, chat):
-    page = window(1280, base_url=plant.site)
+def test_three_watches_and_one_step_bring_the_news_of_a_week(window, deployment, chat):
+    page = window(1280, base_url=deployment.site)
     page.goto("/register")
     page.get_by_label("E-mail address").fill("ann@mail.example")
     page.get_by_label("Password").fill(PASSWORD)
@@ -105,19 +105,21 @@ def test_three_watches_and_one_step_bring_the_news_of_a_week(window, plant, chat
     expect(page.get_by_role("heading", name="Study rivals")).to_be_visible()
     earlier = (datetime.now(UTC) - timedelta(days=20)).isoformat()
     for rival, owner in RIVALS.items():
-        advertise(plant, rival, owner, "Winter sale", description="Ends soon.", shown_at=earlier)
-    reader = Reader(page, lambda: settle(plant))
+        advertise(
+            deployment, rival, owner, "Winter sale", description="Ends soon.", shown_at=earlier
+        )
+    reader = Reader(page, lambda: settle(deployment))
 
     watch_rivals(reader, list(RIVALS))
     subscribe(reader, f"http://127.0.0.1:{chat.server_port}/ann")
     assert reader.actions == [*["Watch as a rival"] * 3, "Inbox", "Webhook URL", "Subscribe"]
     assert reader.has_missed("Study rivals") == set()
 
-    advertise(plant, "tern-boots.example", NEWCOMER, "Tern for less")
-    advertise(plant, "wren-sandals.example", "Wren Sandals", WORDING)
-    a_week_passes(plant)
-    wait_until(lambda: plant.one("SELECT sent_at FROM subscriptions"), describe="it is sent")
-    settle(plant)
+    advertise(deployment, "tern-boots.example", NEWCOMER, "Tern for less")
+    advertise(deployment, "wren-sandals.example", "Wren Sandals", WORDING)
+    a_week_passes(deployment)
+    wait_until(lambda: deployment.one("SELECT sent_at FROM subscriptions"), describe="it is sent")
+    settle(deployment)
 
     page.goto("/")
     [(_name, notification)] = chat.received

@@ -9,8 +9,8 @@ from tests.support.site import PASSWORD
 
 @pytest.mark.proof
 @pytest.mark.parametrize(("width", "scripts"), [(1200, True), (390, False)])
-def test_a_name_leads_to_an_advertiser_that_nobody_has_checked(window, plant, width, scripts):
-    page = window(width, base_url=plant.site, java_script_enabled=scripts)
+def test_a_name_leads_to_an_advertiser_that_nobody_has_checked(window, deployment, width, scripts):
+    page = window(width, base_url=deployment.site, java_script_enabled=scripts)
     load_axe(page)
     page.goto("/register")
     page.get_by_label("E-mail address").fill("ann@mail.example")
@@ -20,7 +20,7 @@ def test_a_name_leads_to_an_advertiser_that_nobody_has_checked(window, plant, wi
     page.get_by_role("button", name="Ask the archive").click()
     expect(page.get_by_text("Asking the archive")).to_be_visible()
 
-    plant.start_worker()
+    deployment.start_worker()
 
     expect(page.get_by_role("link", name="bluebird-outlet.example")).to_be_visible()
     if scripts:

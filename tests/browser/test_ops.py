@@ -8,7 +8,7 @@ from redis import Redis
 
 from ppcfetch.cli.database import REDIS_RIGHTS
 from tests.browser.accessibility import load_axe, violations
-from tests.e2e.plant import Plant, assert_truth
+from tests.e2e.deployment import Deployment, assert_truth
 from tests.support.jobs import store_jobs
 from tests.support.site import ADA, OPERATOR, PASSWORD
 from tests.support.waiting import wait_until
@@ -21,8 +21,8 @@ LET_TIME_PASS = "document.getAnimations().forEach((one) => one.finish())"
 
 
 @pytest.fixture
-def plant(database_url, redis_url, tmp_path, born):
-    made = Plant(tmp_path, database_url, redis_url, nursery=born)
+def deployment(database_url, redis_url, tmp_path, fork_server):
+    made = Deployment(tmp_path, database_url, redis_url, fork_server=fork_server)
     with Redis.from_url(redis_url) as redis:
         redis.execute_command("ACL", "SETUSER", "console", *REDIS_RIGHTS.split())
         try:
@@ -41,15 +41,15 @@ def assert_accessible(page, colours, width):
     assert page.evaluate(TOO_WIDE) == 0, page.url
 
 
-def test_an_operator_finds_a_stopped_pool_retries_dead_jobs_and_resumes(site, plant, window):
-    plant.start_worker()
-    plant.behave(fault="bad_request_400")
-    plant.ask(*DOMAINS)
+def test_an_operator_finds_a_stopped_pool_retries_dead_jobs_and_resumes(site, deployment, window):
+    deployment.start_worker()
+    deployment.behave(fault="bad_request_400")
+    deployment.ask(*DOMAINS)
     for domain in DOMAINS:
-        plant.wait_for_end(domain, "failed")
-    plant.behave()
-    assert plant.run("pause", "interactive", "--reason", "the archive sends errors")[0] == 0
-    page = window(base_url=plant.site)
+        deployment.wait_for_end(domain, "failed")
+    deployment.behave()
+    assert deployment.run("pause", "interactive", "--reason", "the archive sends errors")[0] == 0
+    page = window(base_url=deployment.site)
     load_axe(page)
     concerns = page.locator("#concerns h2")
 
@@ -76,14 +76,14 @@ def test_an_operator_finds_a_stopped_pool_retries_dead_jobs_and_resumes(site, pl
     outdated = page.get_by_text("This page is not updating")
     wait_until(lambda: page.evaluate(LET_TIME_PASS) or outdated.is_visible(), describe="it warns")
     page.context.set_offline(offline=False)
-    plant.start_worker("bulk")
+    deployment.start_worker("bulk")
 
     expect(concerns).to_have_text(["Nothing needs your attention."])
     expect(page.locator("#pool-interactive")).to_contain_text("2 pages saved in the last hour")
     expect(outdated).to_be_hidden()
     expect(page.get_by_role("link", name="Pause bulk")).to_be_focused()
     for domain in DOMAINS:
-        assert_truth(plant, domain)
+        assert_truth(deployment, domain)
 
     [job, _] = store_jobs(site, 2, "dead", error="long" * 40)
     store_jobs(site, 1, "running", holder="bulk.9")

@@ -13,7 +13,7 @@ from ppcfetch.archive.ad import AdFormat, TotalRange
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
 from tests.browser.accessibility import OF_APPEARANCE, load_axe, violations
 from tests.browser.conftest import Window
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
 from tests.support.routes import ADDRESSES, store_list
 from tests.support.site import ADA, ADDRESS, ADVERTISER, DOMAIN, NOW, PASSWORD, Site, a_fetch, an_ad
 from tests.support.tiers import sample
@@ -155,13 +155,13 @@ def test_every_page_is_accessible_and_loads_nothing_from_other_sites(
 
 
 def test_a_stale_page_requests_a_refresh_and_fills_during_the_fetch(
-    window: Window, plant: Plant
+    window: Window, deployment: Deployment
 ) -> None:
     """The only click after registering is on *Look up*."""
-    page = window(base_url=plant.site)
+    page = window(base_url=deployment.site)
     load_axe(page)
-    plant.behave(latency_ms=2000)
-    plant.start_worker()
+    deployment.behave(latency_ms=2000)
+    deployment.start_worker()
     page.goto("/register")
     page.get_by_label("E-mail address").fill("ann@mail.example")
     page.get_by_label("Password").fill(PASSWORD)
@@ -173,12 +173,12 @@ def test_a_stale_page_requests_a_refresh_and_fills_during_the_fetch(
     page.wait_for_url(f"**{ADDRESS}")
     bar = page.get_by_role("region", name="Freshness")
     expect(bar).to_contain_text("First check of about 1,000–2,000 ads.")
-    plant.behave(latency_ms=0)
+    deployment.behave(latency_ms=0)
     expect(page.get_by_role("heading", name="Who pays")).to_be_visible()
     expect(bar).to_contain_text("1,200 ads stored")
 
     expect(page.locator(".browse .ads > li")).to_have_count(6)
-    assert plant.one("SELECT count(*) FROM fetches") == 1
+    assert deployment.one("SELECT count(*) FROM fetches") == 1
     assert violations(page) == []
     page.get_by_role("link", name="whole history").click()
     expect(page.get_by_role("main")).to_contain_text("First check: 1,200 ads")

@@ -5,14 +5,16 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e.nursery import Nursery
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
+from tests.e2e.fork_server import ForkServer
 
 
 @pytest.fixture
-def plant(database_url: str, redis_url: str, tmp_path: Path, born: Nursery) -> Iterator[Plant]:
+def deployment(
+    database_url: str, redis_url: str, tmp_path: Path, fork_server: ForkServer
+) -> Iterator[Deployment]:
     """Start the emulator; tests start workers and the site themselves."""
-    made = Plant(tmp_path, database_url, redis_url, nursery=born)
+    made = Deployment(tmp_path, database_url, redis_url, fork_server=fork_server)
     try:
         made.start_archive()
         yield made

@@ -17,8 +17,8 @@ from ppcfetch.settings import load_settings
 from ppcfetch.wiring.site import Services, open_site
 from tests.e2e.crash_points import Point
 from tests.e2e.crashing_worker import REACHED, VARIABLE
-from tests.e2e.nursery import Nursery
-from tests.e2e.plant import Plant, Process, assert_truth
+from tests.e2e.deployment import Deployment, Process, assert_truth
+from tests.e2e.fork_server import ForkServer
 from tests.e2e.true_events import wrong_events
 from tests.support.tiers import IS_SOAK
 from tests.support.waiting import PATIENCE, wait_until
@@ -57,7 +57,7 @@ class Lane:
     number: int
     archive: str
     redis: str
-    nursery: Nursery
+    fork_server: ForkServer
     folder: Path
     database: Callable[[], str]
 
@@ -70,7 +70,7 @@ class Case:
     action: str
     domain: str
     lane: Lane = field(init=False)
-    plant: Plant = field(init=False)
+    deployment: Deployment = field(init=False)
     _others: list[Process] = field(default_factory=list)
 
     @property
@@ -88,18 +88,23 @@ class Case:
     def run(self) -> None:
         """Let a worker crash, and compare everything when another one has finished its jobs."""
         folder = Path(mkdtemp(prefix=self.name.replace("/", "-"), dir=self.lane.folder))
-        self.plant = Plant(folder, self.lane.database(), self.lane.redis, dict(SETTINGS))
-        self.plant.archive, self.plant.nursery = self.lane.archive, self.lane.nursery
-        with Redis.from_url(self.plant.redis) as redis:
+        self.deployment = Deployment(folder, self.lane.database(), self.lane.redis, dict(SETTINGS))
+        self.deployment.archive, self.deployment.fork_server = (
+            self.lane.archive,
+            self.lane.fork_server,
+        )
+        with Redis.from_url(self.deployment.redis) as redis:
             redis.flushdb()
         try:
             self._run()
         finally:
-            self.plant.stop()
+            self.deployment.stop()
 
     def _run(self) -> None:
         before = self._asked()
-        settings = load_settings(database_url=self.plant.database, redis_url=self.plant.redis)
+        settings = load_settings(
+            database_url=self.deployment.database, redis_url=self.deployment.redis
+        )
         with open_site(settings, threads=1) as site:
             self._ask(site)
         crashing = self._meet_the_crash()
@@ -129,11 +134,11 @@ class Case:
             owner = "interactive.1" if setting == "restarted" else "gone.interactive.1"
             self._deliver_to(owner)
         if setting == "spill":
-            self.plant.settings["PPCFETCH_INTERACTIVE_PAGES"] = "2"
+            self.deployment.settings["PPCFETCH_INTERACTIVE_PAGES"] = "2"
 
     def _deliver_to(self, consumer: str) -> None:
         """Deliver the message to a consumer that has been idle for long."""
-        with Redis.from_url(self.plant.redis) as redis:
+        with Redis.from_url(self.deployment.redis) as redis:
             redis.xgroup_create(STREAM, GROUP, id="0")
             ((_, messages),) = redis.xreadgroup(GROUP, consumer, {STREAM: ">"}, count=1)
             ids = [message_id for message_id, _ in messages]
@@ -144,9 +149,9 @@ class Case:
         if self.point.setting == "lost":
             at = f"after/deliveries.receive:lose,{at}"
         arguments = ("worker", "--pool", "interactive", "--threads", "2")
-        crashing = self.plant.command(*arguments, **{VARIABLE: at})
+        crashing = self.deployment.command(*arguments, **{VARIABLE: at})
         if self.point.setting == "asked":
-            self.plant.wait_for_pages(self.domain, 1)
+            self.deployment.wait_for_pages(self.domain, 1)
             crashing.signal(signal.SIGTERM)
         wait_until(
             lambda: _has_met(crashing, self.action),
@@ -161,11 +166,11 @@ class Case:
         self._others = [self._start_other(pool) for pool in pools]
         wait_until(
             lambda: all(worker.events("worker.started") for worker in self._keep_others()),
-            describe=f"the other workers have started; see {self.plant.folder}",
+            describe=f"the other workers have started; see {self.deployment.folder}",
         )
 
     def _start_other(self, pool: str) -> Process:
-        return self.plant.command("worker", "--pool", pool, "--threads", "2")
+        return self.deployment.command("worker", "--pool", pool, "--threads", "2")
 
     def _keep_others(self) -> list[Process]:
         """Restart workers that have exited, as a supervisor does."""
@@ -185,51 +190,55 @@ class Case:
         slept = SLEEP_LEASES if self.action == "stop" else 0
         try:
             wait_until(
-                lambda: self._keep_others() and not self.plant.query(active),
-                describe=f"all jobs have ended; see {self.plant.folder}",
+                lambda: self._keep_others() and not self.deployment.query(active),
+                describe=f"all jobs have ended; see {self.deployment.folder}",
                 timeout=(MAX_LEASES + slept) * LEASE_SECONDS,
             )
             wait_until(
-                lambda: self.plant.messages() == 0,
-                describe=f"no message is left; see {self.plant.folder}",
+                lambda: self.deployment.messages() == 0,
+                describe=f"no message is left; see {self.deployment.folder}",
                 timeout=MAX_LEASES * LEASE_SECONDS,
             )
         except AssertionError as late:
             raise Late(str(late)) from None
 
     def _check(self, crashing: Process) -> None:
-        plant, exhausted = self.plant, self.point.setting == "exhausted"
-        assert_truth(plant, self.due_without_message)
-        states = plant.query("SELECT subject, kind, state, starts, fence FROM jobs ORDER BY id")
+        deployment, exhausted = self.deployment, self.point.setting == "exhausted"
+        assert_truth(deployment, self.due_without_message)
+        states = deployment.query(
+            "SELECT subject, kind, state, starts, fence FROM jobs ORDER BY id"
+        )
         ends = [row["state"] for row in states if row["kind"] == "walk"]
         assert ends == ["dead" if exhausted else "done", "done"], states
-        with Redis.from_url(plant.redis) as letters:
+        with Redis.from_url(deployment.redis) as letters:
             # A worker killed after updating the row leaves no dead letter.
             assert letters.xlen("{ppcfetch}:dead") <= int(exhausted)
         if not exhausted:
-            assert_truth(plant, self.domain)
-            assert bool(plant.stored(self.domain)) == (self.point.setting != "no ads")
+            assert_truth(deployment, self.domain)
+            assert bool(deployment.stored(self.domain)) == (self.point.setting != "no ads")
             assert max(row["starts"] for row in states) == 0, states
         self._check_pages()
         complete = [self.due_without_message, *([] if exhausted else [self.domain])]
-        assert wrong_events(plant, complete) == []
+        assert wrong_events(deployment, complete) == []
         if self.action == "term" and self.point.setting != "asked":
             assert crashing.wait() == 0
 
     def _asked(self) -> int:
         """Count the pages that were ever requested of this case's domains."""
         domains = (self.domain, self.due_without_message)
-        return sum(int(self.plant.requests(domain=name)["total"]) for name in domains)
+        return sum(int(self.deployment.requests(domain=name)["total"]) for name in domains)
 
     def _check_work(self, *, asked_before: int) -> None:
         """Compare the requested pages with the leases: each but a job's first may repeat one page.
 
         The crash ends one lease of a job; each further one must have a reason.
         """
-        events = [e for process in self.plant.processes for e in process.events()]
+        events = [e for process in self.deployment.processes for e in process.events()]
         assert not [e for e in events if e["event"] == "handler.failed"]
-        leases = {row["id"]: row["fence"] for row in self.plant.query("SELECT id, fence FROM jobs")}
-        stored = int(self.plant.one("SELECT count(*) FROM page_log"))
+        leases = {
+            row["id"]: row["fence"] for row in self.deployment.query("SELECT id, fence FROM jobs")
+        }
+        stored = int(self.deployment.one("SELECT count(*) FROM page_log"))
         stored -= self.point.setting == "no ads"  # its last step is no search
         repeats = self._asked() - asked_before - stored
         most = sum(fence - 1 for fence in leases.values())
@@ -240,19 +249,19 @@ class Case:
                 raise Late(f"job {job} had {fence} leases, and {causes} ended for a known reason")
 
     def _check_pages(self) -> None:
-        pages = self.plant.query("SELECT * FROM page_log ORDER BY job_id, page")
+        pages = self.deployment.query("SELECT * FROM page_log ORDER BY job_id, page")
         for job in {row["job_id"] for row in pages}:
             own = [row for row in pages if row["job_id"] == job]
             assert [row["page"] for row in own] == list(range(1, len(own) + 1))
             assert [row["fence"] for row in own] == sorted(row["fence"] for row in own)
             # Each page was requested with the cursor of the one before.
             assert [row["cursor_in"] for row in own[1:]] == [row["cursor_out"] for row in own[:-1]]
-        counts = self.plant.query("SELECT sum(found) AS found, sum(new) AS new FROM fetches")
-        held = self.plant.one("SELECT count(*) FROM ads")
+        counts = self.deployment.query("SELECT sum(found) AS found, sum(new) AS new FROM fetches")
+        held = self.deployment.one("SELECT count(*) FROM ads")
         assert counts == [{"found": held, "new": held}]
 
     def _change(self, statement: str, *values: object) -> None:
-        self.plant.query(f"{statement} RETURNING 1", *values)
+        self.deployment.query(f"{statement} RETURNING 1", *values)
 
 
 def _request(domain: str) -> Request:

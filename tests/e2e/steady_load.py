@@ -30,8 +30,8 @@ from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.site import Services, open_site
+from tests.e2e.deployment import SHORT_LEASES, Deployment, Process, assert_truth
 from tests.e2e.loopback import ask
-from tests.e2e.plant import SHORT_LEASES, Plant, Process, assert_truth
 from tests.support.servers.embedded import Databases
 from tests.support.waiting import wait_until
 
@@ -52,7 +52,7 @@ SESSIONS = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_databa
 class Run:
     """A running product, its load, and what was measured."""
 
-    plant: Plant
+    deployment: Deployment
     services: Services
     lasting: dict[str, Process]
     """The processes that are never restarted."""
@@ -104,7 +104,7 @@ class Run:
         self.check(self.random.choice(DOMAINS))
         self.visits += 1
         try:
-            page = f"{self.plant.site}/domains/{self.random.choice(DOMAINS)}"
+            page = f"{self.deployment.site}/domains/{self.random.choice(DOMAINS)}"
             ask(page, timeout=30).raise_for_status()
         except httpx.HTTPError:
             self.failed_visits += 1
@@ -120,11 +120,11 @@ class Run:
             family = list(_family(process.popen.pid))
             sample[f"{name}_memory"] = round(sum(map(_memory, family)) / 2**20)
             sample[f"{name}_files"] = sum(map(_files, family))
-        with Redis.from_url(self.plant.redis) as client:
+        with Redis.from_url(self.deployment.redis) as client:
             clients: Any = client.info("clients")
             names = [client.xinfo_consumers(key, "workers") for key in self._streams(client)]
             return sample | {
-                "database_connections": self.plant.one(SESSIONS),
+                "database_connections": self.deployment.one(SESSIONS),
                 "redis_connections": clients["connected_clients"],
                 "names": sum(map(len, names)),
                 "keys": int(client.dbsize()),
@@ -138,8 +138,8 @@ class Run:
     def restart_other(self, end: Callable[[Process], object]) -> None:
         """End the worker that may be restarted, and start its successor."""
         end(self.other)
-        self.plant.processes.remove(self.other)
-        self.other = self.plant.start_worker()
+        self.deployment.processes.remove(self.other)
+        self.other = self.deployment.start_worker()
 
 
 def wait(seconds: float) -> None:
@@ -157,25 +157,25 @@ def _restart_politely(run: Run) -> None:
 
 
 def _empty_redis(run: Run) -> None:
-    with Redis.from_url(run.plant.redis) as client:
+    with Redis.from_url(run.deployment.redis) as client:
         client.flushall()
 
 
 def _cut_redis(run: Run) -> None:
-    with Redis.from_url(run.plant.redis) as client:
+    with Redis.from_url(run.deployment.redis) as client:
         client.execute_command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
 
 
 def _break_archive(run: Run) -> None:
-    run.plant.behave(fault="unavailable_503")
+    run.deployment.behave(fault="unavailable_503")
     wait(5)
-    run.plant.behave()
+    run.deployment.behave()
 
 
 FAULTS: Mapping[str, Callable[[Run], object]] = {
     "worker killed": lambda run: run.restart_other(Process.kill),
     "worker stopped politely": _restart_politely,
-    "database sessions ended": lambda run: run.plant.one(END_SESSIONS),
+    "database sessions ended": lambda run: run.deployment.one(END_SESSIONS),
     "redis connections cut": _cut_redis,
     "redis emptied": _empty_redis,
     "archive unavailable": _break_archive,
@@ -207,25 +207,27 @@ def play(minutes: float, *, seed: int, folder: Path) -> dict[str, Any]:
         for server in (postgres, valkey):
             server.start()
             stack.callback(server.stop)
-        plant = Plant(folder, Databases(postgres).migrated(), valkey.url, dict(SHORT_LEASES))
-        plant.settings |= {"PPCFETCH_PREVIEWS": "1"}
-        stack.callback(plant.stop)
-        plant.start_archive()
+        deployment = Deployment(
+            folder, Databases(postgres).migrated(), valkey.url, dict(SHORT_LEASES)
+        )
+        deployment.settings |= {"PPCFETCH_PREVIEWS": "1"}
+        stack.callback(deployment.stop)
+        deployment.start_archive()
         lasting = {
-            "site": plant.start_site(processes=2),
-            "interactive": plant.start_worker(),
-            "bulk": plant.start_worker("bulk"),
+            "site": deployment.start_site(processes=2),
+            "interactive": deployment.start_worker(),
+            "bulk": deployment.start_worker("bulk"),
         }
-        settings = load_settings(database_url=plant.database, redis_url=plant.redis)
+        settings = load_settings(database_url=deployment.database, redis_url=deployment.redis)
         services = stack.enter_context(open_site(settings, threads=1))
-        run = Run(plant, services, lasting, plant.start_worker(), Random(seed))
+        run = Run(deployment, services, lasting, deployment.start_worker(), Random(seed))
         for domain in DOMAINS:
             run.check(domain)
-            plant.wait_for_end(domain)
+            deployment.wait_for_end(domain)
         run.play(minutes * 60)
         for domain in DOMAINS:
-            plant.wait_for_end(domain)
-            assert_truth(plant, domain)
+            deployment.wait_for_end(domain)
+            assert_truth(deployment, domain)
         return {"minutes": minutes, **run.figures()}
 
 

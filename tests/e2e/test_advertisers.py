@@ -7,8 +7,8 @@ from io import StringIO
 
 import pytest
 
+from tests.e2e.deployment import assert_truth
 from tests.e2e.loopback import ask
-from tests.e2e.plant import assert_truth
 from tests.support.archives.emulated import advertiser_of
 from tests.support.waiting import wait_until
 
@@ -29,11 +29,11 @@ def rows_of(response):
     return list(csv.DictReader(StringIO(response.content.decode("utf-8-sig"))))
 
 
-def test_a_check_finds_all_its_ads_and_changes_nothing_about_domains(plant):
-    plant.start_worker()
-    ann = plant.visitor()
+def test_a_check_finds_all_its_ads_and_changes_nothing_about_domains(deployment):
+    deployment.start_worker()
+    ann = deployment.visitor()
     ann.refresh(BRAND)
-    plant.wait_for_end(BRAND)
+    deployment.wait_for_end(BRAND)
 
     def about_domains():
         return (
@@ -42,8 +42,8 @@ def test_a_check_finds_all_its_ads_and_changes_nothing_about_domains(plant):
             ann.client.get("/sitemap.xml").text,
             ann.client.get(f"/api/v1/search?q={RESELLER[5:11]}").json()["domains"],
             ann.client.get(f"/api/v1{PAGE}").json() | {"all_ads": None},
-            plant.run("show", "--all", "--csv"),
-            plant.run("export", "--all"),
+            deployment.run("show", "--all", "--csv"),
+            deployment.run("export", "--all"),
         )
 
     before, known = about_domains(), rows_of(ann.client.get(f"{PAGE}/ads.csv"))
@@ -51,33 +51,33 @@ def test_a_check_finds_all_its_ads_and_changes_nothing_about_domains(plant):
     assert not ann.get(PAGE).select("form[data-refresh]")
 
     assert ann.press(PAGE, "refresh").url.path == PAGE
-    plant.wait_for_end(RESELLER)
+    deployment.wait_for_end(RESELLER)
 
-    assert_truth(plant, RESELLER)
+    assert_truth(deployment, RESELLER)
     assert about_domains() == before
-    assert RESELLER not in ask(plant.site).text
+    assert RESELLER not in ask(deployment.site).text
     every = rows_of(ann.client.get(f"{PAGE}/ads.csv"))
-    assert sorted(row["ad_id"] for row in every) == sorted(plant.truth(RESELLER))
+    assert sorted(row["ad_id"] for row in every) == sorted(deployment.truth(RESELLER))
     assert len(every) > len(known)
     [hit] = ann.client.get("/api/v1/search?q=summit+sons").json()["advertisers"]
     assert (hit["ads"], hit["domains"]) == (len(every), 1)
     assert ann.client.get(f"/api/v1/ads/{RESELLER}/{known[0]['ad_id']}").json()["domain"] == BRAND
 
 
-def test_page_file_and_api_agree_on_the_domains_that_ads_name(plant):
-    plant.settings["PPCFETCH_PREVIEWS"] = "20"
+def test_page_file_and_api_agree_on_the_domains_that_ads_name(deployment):
+    deployment.settings["PPCFETCH_PREVIEWS"] = "20"
     new = {"domain": SHOP, "advertiser": "Summit & Sons Resale", "headline": "Quokka Tents"}
-    ask(f"{plant.archive}/_emulator/ads", method="POST", json=new).raise_for_status()
-    plant.start_worker()
-    plant.start_worker("bulk")
-    ann = plant.visitor()
+    ask(f"{deployment.archive}/_emulator/ads", method="POST", json=new).raise_for_status()
+    deployment.start_worker()
+    deployment.start_worker("bulk")
+    ann = deployment.visitor()
 
     def check(target):
-        plant.ask(target)
+        deployment.ask(target)
         read = "SELECT count(*) FROM ad_content WHERE domain = %s AND headline = 'Quokka Tents'"
-        wait_until(lambda: plant.one(read, target), describe="the ad is read")
+        wait_until(lambda: deployment.one(read, target), describe="the ad is read")
         left = "SELECT count(*) FROM preview_backlog WHERE ads > 0"
-        wait_until(lambda: not plant.one(left), describe="the others are read")
+        wait_until(lambda: not deployment.one(left), describe="the others are read")
         found = ann.client.get("/api/v1/search?q=quokka").json()["ads"]
         return [(ad["domain"], ad["domain_source"]) for ad in found]
 
@@ -89,7 +89,7 @@ def test_page_file_and_api_agree_on_the_domains_that_ads_name(plant):
     api = ann.client.get(f"/api/v1{PAGE}").json()["all_ads"]["named_domains"]
     assert {words(row.th.a): int(words(row.select("td")[2])) for row in table} == named
     assert {one["domain"]: one["ads"] for one in api} == named
-    assert all(row["ad_id"] in plant.truth(row["domain"]) for row in file if row["domain"])
+    assert all(row["ad_id"] in deployment.truth(row["domain"]) for row in file if row["domain"])
     assert f"{SHOP} (named in the ad)" in words(ann.get("/search?q=quokka"))
     assert ann.client.get(f"/api/v1/search?q=quokka+-domain:{SHOP}").json()["ads"] == []
     assert ann.client.get(f"/domains/{SHOP}").status_code == 404
@@ -97,9 +97,9 @@ def test_page_file_and_api_agree_on_the_domains_that_ads_name(plant):
     assert check(SHOP) == [(SHOP, "archive")]
 
 
-def test_an_unknown_id_is_told_apart_from_an_advertiser_without_ads(plant):
-    plant.start_worker()
-    ann = plant.visitor()
+def test_an_unknown_id_is_told_apart_from_an_advertiser_without_ads(deployment):
+    deployment.start_worker()
+    ann = deployment.visitor()
     key = {"Authorization": f"Bearer {ann.create_key()}"}
     for advertiser, status, sentence in (
         (UNKNOWN, 404, "knows no advertiser with this ID"),
@@ -109,11 +109,11 @@ def test_an_unknown_id_is_told_apart_from_an_advertiser_without_ads(plant):
         link = f"https://adstransparency.google.com/advertiser/{advertiser}?region=US"
         assert ann.get(f"/search?q={link}").select("form[data-refresh]")
         begun = ann.client.post(f"/api/v1/advertisers/{advertiser}/checks", headers=key)
-        plant.wait_for_end(advertiser)
+        deployment.wait_for_end(advertiser)
 
         check = ann.client.get(begun.headers["Location"]).json()
         page = ann.client.get(f"/advertisers/{advertiser}")
-        code, printed = plant.run("fetch", "--wait", link)
+        code, printed = deployment.run("fetch", "--wait", link)
 
         assert (check["state"], check["is_unknown"]) == ("done", advertiser == UNKNOWN)
         assert ann.client.get(f"/api/v1/advertisers/{advertiser}").status_code == status
@@ -124,20 +124,20 @@ def test_an_unknown_id_is_told_apart_from_an_advertiser_without_ads(plant):
         assert ("no ads" in page.text + printed) == (advertiser == PAUSED)
     for mistyped in ("AR123", "https://adstransparency.google.com/advertiser/xx"):
         assert "An ID is AR and 20 digits" in words(ann.get(f"/search?q={mistyped}"))
-    assert plant.one("SELECT count(*) FROM jobs WHERE state <> 'done'") == 0
+    assert deployment.one("SELECT count(*) FROM jobs WHERE state <> 'done'") == 0
 
 
-def test_its_pages_count_for_the_budget_and_it_is_watched_by_name(plant):
-    plant.settings["PPCFETCH_PAGES_PER_DAY"] = "1"
-    plant.start_worker()
-    ann = plant.visitor()
+def test_its_pages_count_for_the_budget_and_it_is_watched_by_name(deployment):
+    deployment.settings["PPCFETCH_PAGES_PER_DAY"] = "1"
+    deployment.start_worker()
+    ann = deployment.visitor()
     ann.press(PAGE, "refresh")
-    plant.wait_for_end(RESELLER)
+    deployment.wait_for_end(RESELLER)
     ann.press(PAGE, "watch")
 
     ann.refresh(BRAND)
 
-    assert plant.one("SELECT count(*) FROM fetches") == 1
+    assert deployment.one("SELECT count(*) FROM fetches") == 1
     watchlist = ann.get("/watch")
     assert words(watchlist.select_one(f".hits a[href$='{RESELLER}']")) == "Summit & Sons Resale"
     [item] = json.loads(ann.client.get(watchlist.find("a", string="JSON")["href"]).text)["items"]

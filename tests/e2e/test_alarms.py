@@ -10,8 +10,8 @@ from ppcfetch.operations.alarms import MAX_DELIVERIES
 from ppcfetch.pool import Pool
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.stream import FIELD, RedisPublisher, encode
+from tests.e2e.deployment import SECRET, SHORT_LEASES, Deployment
 from tests.e2e.loopback import ask
-from tests.e2e.plant import SECRET, SHORT_LEASES, Plant
 from tests.support.servers.mail import mailbox
 from tests.support.servers.raw_server import Connection, serving
 from tests.support.waiting import wait_until
@@ -20,12 +20,12 @@ pytestmark = pytest.mark.proof
 
 
 @pytest.fixture(autouse=True)
-def _early_alarms(plant: Plant) -> None:
+def _early_alarms(deployment: Deployment) -> None:
     """An alarm begins when its cause has lasted for a lease."""
-    plant.settings |= SHORT_LEASES
+    deployment.settings |= SHORT_LEASES
 
 
-def test_a_pool_without_workers_is_reported_once_and_so_is_its_end(plant: Plant) -> None:
+def test_a_pool_without_workers_is_reported_once_and_so_is_its_end(deployment: Deployment) -> None:
     posted = []
 
     def receive(connection: Connection) -> None:
@@ -34,12 +34,12 @@ def test_a_pool_without_workers_is_reported_once_and_so_is_its_end(plant: Plant)
         connection.send(b"HTTP/1.1 204 No Content\r\n\r\n")
 
     with serving(receive) as receiver:
-        plant.settings["PPCFETCH_ALARM_URL"] = receiver.address
-        watchers = [plant.start_worker("bulk"), plant.start_worker("bulk")]
-        plant.run("fetch", "ads-250.example")
+        deployment.settings["PPCFETCH_ALARM_URL"] = receiver.address
+        watchers = [deployment.start_worker("bulk"), deployment.start_worker("bulk")]
+        deployment.run("fetch", "ads-250.example")
         wait_until(lambda: posted, describe="the alarm is posted")
-        code, output = plant.run("status")
-        plant.start_worker("interactive")
+        code, output = deployment.run("status")
+        deployment.start_worker("interactive")
         wait_until(lambda: len(posted) > 1, describe="its end is posted")
 
     logged = [one["event"] for process in watchers for one in process.events("alarm.began")]
@@ -49,7 +49,9 @@ def test_a_pool_without_workers_is_reported_once_and_so_is_its_end(plant: Plant)
     assert "no worker" in output
 
 
-def test_the_usual_mistakes_of_other_programs_on_our_streams_are_named(plant: Plant) -> None:
+def test_the_usual_mistakes_of_other_programs_on_our_streams_are_named(
+    deployment: Deployment,
+) -> None:
     """The incidents, with the usual code in place of our workers: only the site looks."""
     heard: dict[str, str] = {}
 
@@ -62,10 +64,10 @@ def test_the_usual_mistakes_of_other_programs_on_our_streams_are_named(plant: Pl
         streams = {Keys().stream(pool): ">"}
         assert redis.xreadgroup(GROUP, consumer, streams, count=1)
 
-    with serving(receive) as receiver, Redis.from_url(plant.redis) as redis:
-        plant.settings["PPCFETCH_ALARM_URL"] = receiver.address
+    with serving(receive) as receiver, Redis.from_url(deployment.redis) as redis:
+        deployment.settings["PPCFETCH_ALARM_URL"] = receiver.address
         RedisStreamMaintenance(redis, Keys()).ensure_groups()
-        plant.ask("ads-1.example", "ads-2.example", "ads-3.example")
+        deployment.ask("ads-1.example", "ads-2.example", "ads-3.example")
         RedisPublisher(redis, Keys()).publish([(10**6, Pool.BULK)])
         # The fourteen-hour night: a worker "rescues" the job that another one runs.
         take(Pool.INTERACTIVE, "worker-1")
@@ -76,7 +78,7 @@ def test_the_usual_mistakes_of_other_programs_on_our_streams_are_named(plant: Pl
             redis.xadd(Keys().stream(Pool.INTERACTIVE), {FIELD: encode(2)})
         # The deploy: the name of the process that received a message never comes back.
         take(Pool.BULK, "host-4711")
-        plant.start_site()
+        deployment.start_site()
         wait_until(lambda: len(heard) > 3, describe="four alarms are posted")
 
     assert sorted(heard) == [
@@ -90,19 +92,19 @@ def test_the_usual_mistakes_of_other_programs_on_our_streams_are_named(plant: Pl
     assert "no worker has renewed or recovered" in heard["pending_bulk"]
 
 
-def test_when_no_worker_is_left_the_site_mails_the_alarm(plant: Plant) -> None:
+def test_when_no_worker_is_left_the_site_mails_the_alarm(deployment: Deployment) -> None:
     with mailbox() as box:
-        plant.settings |= {
+        deployment.settings |= {
             "PPCFETCH_ALARM_MAIL": "ops@agency.example",
             "PPCFETCH_MAIL_URL": f"smtp://127.0.0.1:{box.port}",
             "PPCFETCH_MAIL_FROM": "ads@agency.example",
             "PPCFETCH_SITE_URL": "https://ads.agency.example",
         }
-        plant.start_site(PPCFETCH_METRICS_TOKEN=SECRET)
-        plant.run("fetch", "ads-250.example")
+        deployment.start_site(PPCFETCH_METRICS_TOKEN=SECRET)
+        deployment.run("fetch", "ads-250.example")
         wait_until(lambda: box.mails, describe="the alarm is mailed")
-        answer = ask(f"{plant.site}/metrics", headers={"Authorization": f"Bearer {SECRET}"})
-        plant.start_worker("interactive")
+        answer = ask(f"{deployment.site}/metrics", headers={"Authorization": f"Bearer {SECRET}"})
+        deployment.start_worker("interactive")
         wait_until(lambda: len(box.mails) > 1, describe="its end is mailed")
 
     began, ended = box.mails

@@ -5,21 +5,23 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
 
 DOCS = Path(__file__).parents[2] / "docs/api.md"
 
 
 @pytest.mark.proof
-def test_the_program_in_the_documentation_checks_a_domain_and_prints_its_ads(plant: Plant) -> None:
-    plant.start_worker()
-    key = plant.visitor().create_key()
+def test_the_program_in_the_documentation_checks_a_domain_and_prints_its_ads(
+    deployment: Deployment,
+) -> None:
+    deployment.start_worker()
+    key = deployment.visitor().create_key()
     found = re.search(r"```python\n(.*?)```", DOCS.read_text("utf-8"), re.DOTALL)
     assert found
     program = found[1].replace("bluebird-outdoor", "ads-230").replace("sleep(2)", "sleep(0.1)")
 
-    process = plant.start("program", "-c", program, SITE=plant.site, KEY=key)
+    process = deployment.start("program", "-c", program, SITE=deployment.site, KEY=key)
 
     assert process.wait() == 0, process.log.read_text("utf-8")
     printed = process.log.read_text("utf-8").splitlines()
-    assert len(set(printed)) == 230 == len(plant.stored("ads-230.example"))
+    assert len(set(printed)) == 230 == len(deployment.stored("ads-230.example"))

@@ -2,8 +2,8 @@
 
 import pytest
 
+from tests.e2e.deployment import SHORT_LEASES, SLOW_PAGE_MS, Deployment
 from tests.e2e.loopback import ask
-from tests.e2e.plant import SHORT_LEASES, SLOW_PAGE_MS, Plant
 from tests.support.archives.sources import PROVIDERS, settings_for
 from tests.support.waiting import wait_until
 
@@ -13,31 +13,35 @@ CONTROL = "google.com"
 
 @pytest.mark.proof
 @pytest.mark.parametrize("source", PROVIDERS)
-def test_a_kill_repeats_at_most_one_page_and_control_query_of_each_check(plant: Plant, source):
-    given = settings_for(source, plant.archive).items()
-    plant.settings |= SHORT_LEASES | {f"PPCFETCH_{name.upper()}": value for name, value in given}
+def test_a_kill_repeats_at_most_one_page_and_control_query_of_each_check(
+    deployment: Deployment, source
+):
+    given = settings_for(source, deployment.archive).items()
+    deployment.settings |= SHORT_LEASES | {
+        f"PPCFETCH_{name.upper()}": value for name, value in given
+    }
     *long, empty = PAGES
 
     def searches(domain):
-        return plant.requests(domain=domain)["total"]
+        return deployment.requests(domain=domain)["total"]
 
-    plant.behave(latency_ms=SLOW_PAGE_MS)
-    worker = plant.start_worker(threads=len(PAGES))
-    plant.ask(*long)
+    deployment.behave(latency_ms=SLOW_PAGE_MS)
+    worker = deployment.start_worker(threads=len(PAGES))
+    deployment.ask(*long)
     for domain in long:
-        plant.wait_for_pages(domain, 2)
-    plant.ask(empty)
+        deployment.wait_for_pages(domain, 2)
+    deployment.ask(empty)
     wait_until(lambda: searches(empty), describe="the empty domain is being searched")
     worker.kill()
-    stored = [plant.pages(domain) for domain in long]
-    ask(f"{plant.archive}/_emulator/cache", method="DELETE").raise_for_status()
-    plant.behave()
-    plant.start_worker(threads=len(PAGES))
-    found = [plant.wait_for_end(domain)["found"] for domain in PAGES]
+    stored = [deployment.pages(domain) for domain in long]
+    ask(f"{deployment.archive}/_emulator/cache", method="DELETE").raise_for_status()
+    deployment.behave()
+    deployment.start_worker(threads=len(PAGES))
+    found = [deployment.wait_for_end(domain)["found"] for domain in PAGES]
 
     assert all(pages < PAGES[domain] for domain, pages in zip(long, stored, strict=True))
     assert found == [850, 1150, 0]
     assert {searches(domain) - pages for domain, pages in PAGES.items()} <= {0, 1}
     assert searches(CONTROL) <= 1
-    billed = ask(f"{plant.archive}/_emulator/plan").json()["billed"]
+    billed = ask(f"{deployment.archive}/_emulator/plan").json()["billed"]
     assert billed <= sum(PAGES.values()) + len(PAGES) + 1

@@ -153,37 +153,37 @@ def test_redis_starts_after_a_power_cut_and_keeps_sound_data(damaged):
 
 @pytest.mark.proof
 def test_both_pools_start_on_a_restored_database_and_another_installation_does_not(
-    plant, databases
+    deployment, databases
 ):
-    settings = load_settings(**by_setting(plant.environment()))
-    with closing(Redis.from_url(plant.redis)) as client:
+    settings = load_settings(**by_setting(deployment.environment()))
+    with closing(Redis.from_url(deployment.redis)) as client:
         client.set(Keys().epoch, "of the database before")
         with open_worker(settings, pool=Pool.INTERACTIVE, threads=1):  # It has not swept yet.
-            plant.start_worker("bulk")
+            deployment.start_worker("bulk")
         wait_until(lambda: client.get(Keys().epoch), describe="a worker has swept")
-    plant.database = databases.migrated()
-    plant.query("UPDATE facts SET value = 'its own' WHERE name = 'epoch' RETURNING value")
+    deployment.database = databases.migrated()
+    deployment.query("UPDATE facts SET value = 'its own' WHERE name = 'epoch' RETURNING value")
 
-    code, said = plant.run("worker", "--pool", "bulk")
+    code, said = deployment.run("worker", "--pool", "bulk")
 
     assert (code != 0, "another installation" in said) == (True, True)
 
 
 @pytest.mark.proof
-def test_a_database_without_ads_becomes_real_once_the_emulators_workers_are_gone(plant):
-    demo = plant.start_worker()
-    plant.start_worker(PPCFETCH_SOURCE="google", PPCFETCH_SOURCE_URL=plant.archive)
+def test_a_database_without_ads_becomes_real_once_the_emulators_workers_are_gone(deployment):
+    demo = deployment.start_worker()
+    deployment.start_worker(PPCFETCH_SOURCE="google", PPCFETCH_SOURCE_URL=deployment.archive)
     demo.signal(signal.SIGTERM)
     demo.wait()
 
-    plant.ask("ads-30.example")
+    deployment.ask("ads-30.example")
 
-    plant.wait_for_end("ads-30.example")
-    assert plant.one("SELECT value FROM facts WHERE name = 'kind of ads'") == "real"
+    deployment.wait_for_end("ads-30.example")
+    assert deployment.one("SELECT value FROM facts WHERE name = 'kind of ads'") == "real"
 
 
-def test_a_transcriber_that_is_off_waits_until_it_is_stopped(plant):
-    process = plant.command(*SERVICES["transcriber"]["command"], PPCFETCH_TRANSCRIBE="false")
+def test_a_transcriber_that_is_off_waits_until_it_is_stopped(deployment):
+    process = deployment.command(*SERVICES["transcriber"]["command"], PPCFETCH_TRANSCRIBE="false")
     wait_until(lambda: "is false" in process.log.read_text(), describe="it says why it waits")
     assert process.popen.poll() is None
 

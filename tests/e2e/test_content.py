@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from ppcfetch.content.model import missing_part
+from tests.e2e.deployment import SHORT_LEASES, Deployment
 from tests.e2e.loopback import ask
-from tests.e2e.plant import SHORT_LEASES, Plant
 from tests.support.servers.embedded import require
 from tests.support.waiting import wait_until
 
@@ -26,35 +26,37 @@ IN_SCRIPTS = {
 """The words that each kind of preview has; the others are pictures."""
 
 
-def read_ads(plant: Plant) -> None:
+def read_ads(deployment: Deployment) -> None:
     """Fetch a domain and wait until its newest ads are read, also by a worker that is killed."""
-    plant.settings |= {"PPCFETCH_PREVIEWS": str(ADS), "PPCFETCH_COUNTRIES": "US,DE"}
-    plant.settings |= SHORT_LEASES
-    plant.start_worker()
-    killed = plant.start_worker("bulk")
-    plant.run("fetch", DOMAIN)
+    deployment.settings |= {"PPCFETCH_PREVIEWS": str(ADS), "PPCFETCH_COUNTRIES": "US,DE"}
+    deployment.settings |= SHORT_LEASES
+    deployment.start_worker()
+    killed = deployment.start_worker("bulk")
+    deployment.run("fetch", DOMAIN)
     read = "SELECT count(*) FROM ad_content WHERE state <> 'waiting'"
-    wait_until(lambda: plant.one(read) > 0, describe="some previews are read")
+    wait_until(lambda: deployment.one(read) > 0, describe="some previews are read")
     killed.kill()
-    plant.start_worker("bulk")
+    deployment.start_worker("bulk")
     known = "SELECT count(countries) FROM ad_content"
-    wait_until(lambda: plant.one(known) == plant.one(read) == ADS, describe="all ads are read")
+    wait_until(
+        lambda: deployment.one(known) == deployment.one(read) == ADS, describe="all ads are read"
+    )
 
 
-def with_truth(plant: Plant) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
+def with_truth(deployment: Deployment) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
     """Return what is stored of each ad, and what the archive says about it."""
-    lines = ask(f"{plant.archive}/_emulator/content/{DOMAIN}").text.splitlines()
+    lines = ask(f"{deployment.archive}/_emulator/content/{DOMAIN}").text.splitlines()
     truth = {ad["creative"]: ad for ad in map(json.loads, lines)}
-    for row in plant.query("SELECT * FROM ad_content LEFT JOIN pictures ON hash = picture"):
+    for row in deployment.query("SELECT * FROM ad_content LEFT JOIN pictures ON hash = picture"):
         yield row, truth[row["creative_id"]]
 
 
 @pytest.mark.proof
-def test_ads_have_their_words_pictures_and_countries(plant: Plant) -> None:
+def test_ads_have_their_words_pictures_and_countries(deployment: Deployment) -> None:
     """The words of scripts are exact, those of screenshots are read from the picture."""
-    read_ads(plant)
+    read_ads(deployment)
 
-    for row, ad in with_truth(plant):
+    for row, ad in with_truth(deployment):
         shown = [code for code in ("US", "DE") if code in ad["countries"]]
         assert row["countries"] in (shown, None)
         if row["state"] == "waiting":
@@ -65,11 +67,13 @@ def test_ads_have_their_words_pictures_and_countries(plant: Plant) -> None:
         assert (row["picture"] is None) == (ad["style"] in {"local", "search"})
 
     require("the model for Latin alphabets", found=missing_part() is None)
-    plant.command("transcribe")
+    deployment.command("transcribe")
     waiting = "SELECT count(*) FROM ad_content WHERE to_transcribe"
-    wait_until(lambda: plant.one(waiting) == 0, describe="all pictures are read")
+    wait_until(lambda: deployment.one(waiting) == 0, describe="all pictures are read")
     ads = [
-        (row, ad) for row, ad in with_truth(plant) if ad["style"] == "screenshot" and row["hash"]
+        (row, ad)
+        for row, ad in with_truth(deployment)
+        if ad["style"] == "screenshot" and row["hash"]
     ]
     same = [
         SequenceMatcher(None, row["headline"], ad["headline"]).ratio()

@@ -27,8 +27,8 @@ from ppcfetch.queue.worker_ports import WorkerPorts
 from tests.e2e.crash_case import Case, Lane, Late, NotReached
 from tests.e2e.crash_points import ACTIONS, STEPS, Point, points
 from tests.e2e.crashing_worker import HANDLER, WATCHED
-from tests.e2e.nursery import Nursery
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
+from tests.e2e.fork_server import ForkServer
 from tests.support.archives.emulated import advertiser_of
 from tests.support.servers.embedded import Databases, flush, heal
 from tests.support.source import ROOT
@@ -73,14 +73,14 @@ def test_each_call_of_a_worker_is_a_crash_point_before_and_after_it() -> None:
 def lanes(
     databases: Databases,
     valkey_server: EmbeddedValkey,
-    born: Nursery,
+    fork_server: ForkServer,
     tmp_path_factory: pytest.TempPathFactory,
 ) -> Iterator["SimpleQueue[Lane]"]:
     """Return one lane for each case that runs at the same time."""
     heal(valkey_server)
     flush(valkey_server.url)
     folder = tmp_path_factory.mktemp("matrix")
-    plant, lock = Plant(folder, "", "", nursery=born), Lock()
+    deployment, lock = Deployment(folder, "", "", fork_server=fork_server), Lock()
 
     def database() -> str:
         with lock:
@@ -88,16 +88,16 @@ def lanes(
 
     free: SimpleQueue[Lane] = SimpleQueue()
     try:
-        plant.start_archive()
-        plant.behave(latency_ms=ARCHIVE_LATENCY_MS)
+        deployment.start_archive()
+        deployment.behave(latency_ms=ARCHIVE_LATENCY_MS)
         for number in range(1, LANES + 1):
             url = valkey_server.url.replace("db=0", f"db={number}")
             own = folder / str(number)
             own.mkdir()
-            free.put(Lane(number, plant.archive, url, born, own, database))
+            free.put(Lane(number, deployment.archive, url, fork_server, own, database))
         yield free
     finally:
-        plant.stop()
+        deployment.stop()
         flush(valkey_server.url)
 
 

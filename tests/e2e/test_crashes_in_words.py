@@ -19,9 +19,9 @@ from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.e2e.crash_case import SETTINGS
 from tests.e2e.crashing_worker import REACHED, VARIABLE, WRITES
+from tests.e2e.deployment import Deployment
+from tests.e2e.fork_server import ForkServer
 from tests.e2e.loopback import ask
-from tests.e2e.nursery import Nursery
-from tests.e2e.plant import Plant
 from tests.support.servers.embedded import Databases, flush, heal
 from tests.support.waiting import wait_until
 
@@ -66,20 +66,20 @@ LEFT JOIN phrases ON (phrases.domain, phrases.id) = (ad_versions.domain, phrase_
 """
 
 
-def add(plant: Plant, headline: str, days_ago: int = 0, **more: object) -> str:
+def add(deployment: Deployment, headline: str, days_ago: int = 0, **more: object) -> str:
     first_day = archive_today() - timedelta(days_ago)
     ad = {"domain": DOMAIN, "advertiser": "Tents Ltd", "headline": headline, **more}
     ad |= {"first_day": str(first_day)} if days_ago else {}
-    answer = ask(f"{plant.archive}/_emulator/ads", method="POST", json=ad).raise_for_status()
+    answer = ask(f"{deployment.archive}/_emulator/ads", method="POST", json=ad).raise_for_status()
     return str(answer.json()["creative"])
 
 
-def check_and_read(plant: Plant, ads: int) -> None:
-    plant.ask(DOMAIN, reason=FetchReason.COMMAND)
-    plant.wait_for_end(DOMAIN)
+def check_and_read(deployment: Deployment, ads: int) -> None:
+    deployment.ask(DOMAIN, reason=FetchReason.COMMAND)
+    deployment.wait_for_end(DOMAIN)
     wait_until(
-        lambda: plant.one(_READ) == ads and not plant.query(_JOBS),
-        describe=f"{ads} ads are read; see {plant.folder}",
+        lambda: deployment.one(_READ) == ads and not deployment.query(_JOBS),
+        describe=f"{ads} ads are read; see {deployment.folder}",
     )
 
 
@@ -87,54 +87,56 @@ def check_and_read(plant: Plant, ads: int) -> None:
 def unjudged(
     databases: Databases,
     valkey_server: EmbeddedValkey,
-    born: Nursery,
+    fork_server: ForkServer,
     tmp_path_factory: pytest.TempPathFactory,
-) -> Iterator[Plant]:
+) -> Iterator[Deployment]:
     """Return a site without workers, whose queue has the new words of the rival's moves."""
     heal(valkey_server)
     flush(valkey_server.url)
     folder, url = tmp_path_factory.mktemp("words"), databases.migrated()
-    plant = Plant(folder, url, valkey_server.url, dict(QUICK), nursery=born)
-    emulator = Plant(tmp_path_factory.mktemp("archive"), "", "", nursery=born)
+    deployment = Deployment(folder, url, valkey_server.url, dict(QUICK), fork_server=fork_server)
+    emulator = Deployment(tmp_path_factory.mktemp("archive"), "", "", fork_server=fork_server)
     try:
         emulator.start_archive()
-        plant.archive = emulator.archive
-        edit = {"creative": add(plant, OLD_PRICE, days_ago=60), "headline": NEW_PRICE}
-        add(plant, UNCHANGED, days_ago=60)
+        deployment.archive = emulator.archive
+        edit = {"creative": add(deployment, OLD_PRICE, days_ago=60), "headline": NEW_PRICE}
+        add(deployment, UNCHANGED, days_ago=60)
         for pool in ("interactive", "bulk"):
-            plant.start_worker(pool)
-        check_and_read(plant, 2)
-        wait_until(lambda: not plant.query(_ANY_WAIT), describe="the first check is judged")
-        plant.query(_HOLD_BACK, DOMAIN)
-        ask(f"{plant.archive}/_emulator/ads", method="PATCH", json=edit).raise_for_status()
-        add(plant, OFFER)
-        add(plant, PHRASE)
-        add(plant, "Nobody Reads This", days_ago=60, as_picture=True)
-        check_and_read(plant, 5)
-        assert len(plant.query(_WORDS_WAIT)) == len(MOVES)
-        plant.stop()
-        yield plant
+            deployment.start_worker(pool)
+        check_and_read(deployment, 2)
+        wait_until(lambda: not deployment.query(_ANY_WAIT), describe="the first check is judged")
+        deployment.query(_HOLD_BACK, DOMAIN)
+        ask(f"{deployment.archive}/_emulator/ads", method="PATCH", json=edit).raise_for_status()
+        add(deployment, OFFER)
+        add(deployment, PHRASE)
+        add(deployment, "Nobody Reads This", days_ago=60, as_picture=True)
+        check_and_read(deployment, 5)
+        assert len(deployment.query(_WORDS_WAIT)) == len(MOVES)
+        deployment.stop()
+        yield deployment
     finally:
-        plant.stop()
+        deployment.stop()
         emulator.stop()
         databases.drop(url)
 
 
 @pytest.fixture
-def copy(unjudged: Plant, databases: Databases, redis_url: str, tmp_path: Path) -> Iterator[Plant]:
+def copy(
+    unjudged: Deployment, databases: Databases, redis_url: str, tmp_path: Path
+) -> Iterator[Deployment]:
     url = databases.copy(unjudged.database)
-    plant = Plant(tmp_path, url, redis_url, dict(QUICK), nursery=unjudged.nursery)
-    plant.archive = unjudged.archive
+    deployment = Deployment(tmp_path, url, redis_url, dict(QUICK), fork_server=unjudged.fork_server)
+    deployment.archive = unjudged.archive
     try:
-        yield plant
+        yield deployment
     finally:
-        plant.stop()
+        deployment.stop()
         databases.drop(url)
 
 
 @pytest.mark.parametrize(("point", "action"), CASES)
 def test_each_move_is_one_event_and_each_preview_one_version(
-    copy: Plant, point: str, action: str
+    copy: Deployment, point: str, action: str
 ) -> None:
     """While an older picture is unread, moves wait for a step of their own: `endings`."""
     last_event = copy.one("SELECT max(id) FROM events")
@@ -164,8 +166,8 @@ def test_each_move_is_one_event_and_each_preview_one_version(
     assert_true_words(copy, copy.query(_NEWS, last_event))
 
 
-def assert_true_words(plant: Plant, news: Any) -> None:
-    lines = ask(f"{plant.archive}/_emulator/content/{DOMAIN}").text.splitlines()
+def assert_true_words(deployment: Deployment, news: Any) -> None:
+    lines = ask(f"{deployment.archive}/_emulator/content/{DOMAIN}").text.splitlines()
     shown = [ad for ad in map(json.loads, lines) if ad["style"] != "screenshot"]
     ads = {ad["headline"]: ad["creative"] for ad in shown}
     told = [(one["kind"], one["text"], one["was"], one["creative_ids"]) for one in news]
@@ -173,5 +175,5 @@ def assert_true_words(plant: Plant, news: Any) -> None:
     assert all(one["position"] for one in news)
     previews = [(creative, headline, True, None) for headline, creative in ads.items()]
     previews.append((ads[NEW_PRICE], OLD_PRICE, False, None))
-    assert Counter(tuple(row.values()) for row in plant.query(_VERSIONS)) == Counter(previews)
-    assert not plant.query(_ANY_WAIT)
+    assert Counter(tuple(row.values()) for row in deployment.query(_VERSIONS)) == Counter(previews)
+    assert not deployment.query(_ANY_WAIT)

@@ -21,11 +21,11 @@ def chunks(body):
 
 
 @pytest.mark.proof
-def test_bodies_are_served_up_to_the_limit_which_a_refusal_names(plant):
-    key = {"Authorization": f"Bearer {plant.visitor().create_key()}"}
+def test_bodies_are_served_up_to_the_limit_which_a_refusal_names(deployment):
+    key = {"Authorization": f"Bearer {deployment.visitor().create_key()}"}
 
     def post(content, path=LOOKUP):
-        return ask(plant.site + path, method="POST", content=content, headers=key, timeout=60)
+        return ask(deployment.site + path, method="POST", content=content, headers=key, timeout=60)
 
     for size in (100, 200_000, 300_000, 900_000, 2**20):
         for content in (padded(size), chunks(padded(size))):
@@ -37,7 +37,7 @@ def test_bodies_are_served_up_to_the_limit_which_a_refusal_names(plant):
             assert (response.status_code, "1 MiB" in response.text) == (413, True), size
 
     def expecting(length):
-        visitor = socket.create_connection(("127.0.0.1", urlsplit(plant.site).port), 60)
+        visitor = socket.create_connection(("127.0.0.1", urlsplit(deployment.site).port), 60)
         more = f"Authorization: {key['Authorization']}\r\nContent-Length: {length}\r\n"
         visitor.sendall(HEAD + more.encode() + b"Expect: 100-continue\r\n\r\n")
         return visitor

@@ -4,7 +4,7 @@ import pytest
 from redis import Redis
 
 from ppcfetch.fetching.refresh.fetch import FetchReason
-from tests.e2e.plant import SHORT_LEASES, Plant, assert_truth
+from tests.e2e.deployment import SHORT_LEASES, Deployment, assert_truth
 from tests.support.waiting import wait_until
 
 LOOK_UPS = ["ads-950.example", "ads-550.example"]
@@ -14,25 +14,25 @@ STORED = "SELECT count(*) FROM page_log"
 
 
 @pytest.mark.proof
-def test_kills_and_an_emptied_redis_lose_and_double_nothing(plant: Plant) -> None:
-    plant.settings |= {**SHORT_LEASES, "PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND": "5"}
-    plant.ask(*LISTED, reason=FetchReason.IMPORT)
-    plant.ask(*LOOK_UPS)
+def test_kills_and_an_emptied_redis_lose_and_double_nothing(deployment: Deployment) -> None:
+    deployment.settings |= {**SHORT_LEASES, "PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND": "5"}
+    deployment.ask(*LISTED, reason=FetchReason.IMPORT)
+    deployment.ask(*LOOK_UPS)
     waits = 0
 
     for pages in (5, 12, 20):
-        workers = [plant.start_worker(pool) for pool in ("interactive", "bulk")]
-        wait_until(lambda least=pages: plant.one(STORED) >= least, describe="the line moves")
+        workers = [deployment.start_worker(pool) for pool in ("interactive", "bulk")]
+        wait_until(lambda least=pages: deployment.one(STORED) >= least, describe="the line moves")
         for worker in workers:
             worker.kill()
             waits += len(worker.events("job.waited"))
     for pool in ("interactive", "bulk"):
-        plant.start_worker(pool)
-    with Redis.from_url(plant.redis) as client:
+        deployment.start_worker(pool)
+    with Redis.from_url(deployment.redis) as client:
         client.flushall()
 
     for domain in LOOK_UPS + LISTED:
-        plant.wait_for_end(domain)
-        assert_truth(plant, domain)
-    assert (waits > 0, plant.one(STORED)) == (True, PAGES)
-    wait_until(lambda: plant.messages() == 0, describe="the streams are empty")
+        deployment.wait_for_end(domain)
+        assert_truth(deployment, domain)
+    assert (waits > 0, deployment.one(STORED)) == (True, PAGES)
+    wait_until(lambda: deployment.messages() == 0, describe="the streams are empty")

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 from bs4 import BeautifulSoup
 
+from tests.e2e.deployment import Deployment
 from tests.e2e.loopback import ask
-from tests.e2e.plant import Plant
 from tests.e2e.visitor import PASSWORD
 from tests.support.servers.mail import mailbox
 from tests.support.tiers import sample
@@ -22,9 +22,9 @@ def rows_of(page: BeautifulSoup) -> dict[str, list[str]]:
     }
 
 
-def read(plant: Plant) -> int:
+def read(deployment: Deployment) -> int:
     """Count the domains that were read to their end."""
-    count: int = plant.one("SELECT count(checked_at) FROM domains")
+    count: int = deployment.one("SELECT count(checked_at) FROM domains")
     return count
 
 
@@ -38,21 +38,23 @@ def made_by_a_program(site: str, key: str, size: int) -> list[tuple[str, int, in
 
 
 @pytest.mark.proof
-def test_pasted_domains_fill_a_table_that_can_be_taken_away(plant: Plant, tmp_path: Path) -> None:
+def test_pasted_domains_fill_a_table_that_can_be_taken_away(
+    deployment: Deployment, tmp_path: Path
+) -> None:
     import duckdb  # late, like pandas: each test process would need a second for them
     import pandas as pd
 
-    ann, size, pages = plant.visitor(), sample(101, soak=200), 2
+    ann, size, pages = deployment.visitor(), sample(101, soak=200), 2
     text = "; ".join(f"https://www.ads-{ads}.example/shop" for ads in range(size))
 
     address = ann.create_list("Shops", text)
     first = ann.get(address)
-    plant.ask("ads-1.example")  # a person's request moves it to the other pool
-    plant.start_worker("interactive")
-    plant.wait_for_end("ads-1.example")
+    deployment.ask("ads-1.example")  # a person's request moves it to the other pool
+    deployment.start_worker("interactive")
+    deployment.wait_for_end("ads-1.example")
     middle = ann.get(address)
-    plant.start_worker("bulk")
-    wait_until(lambda: read(plant) == size, describe="all is read", timeout=240)
+    deployment.start_worker("bulk")
+    wait_until(lambda: read(deployment) == size, describe="all is read", timeout=240)
     table: dict[str, list[str]] = {}
     for number in range(pages):
         table |= rows_of(ann.get(f"{address}?page={number + 1}"))
@@ -69,29 +71,29 @@ def test_pasted_domains_fill_a_table_that_can_be_taken_away(plant: Plant, tmp_pa
     columns = ["domain", "running_ads", "ads"]
     frame = pd.read_csv(file)[columns].itertuples(index=False)
     rows = duckdb.read_csv(str(file)).select(*columns).fetchall()
-    listed = made_by_a_program(plant.site, ann.create_key(), size)
+    listed = made_by_a_program(deployment.site, ann.create_key(), size)
     for opened in (plain, frame, rows, listed):
         assert {domain: [str(running), str(ads)] for domain, running, ads in opened} == table
 
 
 @pytest.mark.proof
-def test_table_file_and_first_message_name_the_new_advertiser_of_the_demo_domain(plant):
+def test_table_file_and_first_message_name_the_new_advertiser_of_the_demo_domain(deployment):
     domain = "bluebird-outdoor.example"
-    ann = plant.visitor()
+    ann = deployment.visitor()
     with mailbox() as box:
-        plant.settings |= {
+        deployment.settings |= {
             "PPCFETCH_MAIL_URL": f"smtp://127.0.0.1:{box.port}",
-            "PPCFETCH_SITE_URL": plant.site,
+            "PPCFETCH_SITE_URL": deployment.site,
             "PPCFETCH_MAIL_FROM": "ads@agency.example",
         }
-        plant.start_site()
-        ann.client.base_url = plant.site
-        ann.log_in(plant.one("SELECT email FROM users"), PASSWORD)  # it has another port now
+        deployment.start_site()
+        ann.client.base_url = deployment.site
+        ann.log_in(deployment.one("SELECT email FROM users"), PASSWORD)  # it has another port now
         address = ann.create_list("Clients", domain)
-        plant.start_worker("bulk")
-        plant.wait_for_end(domain)
+        deployment.start_worker("bulk")
+        deployment.wait_for_end(domain)
         ann.subscribe(list_id=address.rpartition("/")[2])
-        plant.one("UPDATE subscriptions SET next_at = now() RETURNING id")
+        deployment.one("UPDATE subscriptions SET next_at = now() RETURNING id")
         wait_until(lambda: box.mails, describe="the first message has arrived")
 
     newcomer = ann.get(f"/domains/{domain}").select_one(".lead bdi").text

@@ -4,8 +4,8 @@ import httpx
 import psycopg
 import pytest
 
+from tests.e2e.deployment import Deployment, assert_truth
 from tests.e2e.loopback import ask
-from tests.e2e.plant import Plant, assert_truth
 from tests.support.servers.embedded import libpq
 from tests.support.waiting import wait_until
 
@@ -22,26 +22,26 @@ SELECT job_id, 'recheck', 'interactive', domain FROM request
 
 
 @pytest.mark.proof
-def test_a_job_of_an_unknown_kind_rests_and_stops_nobody(plant: Plant) -> None:
-    visitor = plant.visitor()
-    with psycopg.connect(libpq(plant.database)) as connection:
+def test_a_job_of_an_unknown_kind_rests_and_stops_nobody(deployment: Deployment) -> None:
+    visitor = deployment.visitor()
+    with psycopg.connect(libpq(deployment.database)) as connection:
         connection.execute(ADD_JOB.encode())
 
-    worker = plant.start_worker()
+    worker = deployment.start_worker()
     wait_until(
-        lambda: plant.one("SELECT due_at > now() FROM jobs WHERE kind = 'recheck'"),
+        lambda: deployment.one("SELECT due_at > now() FROM jobs WHERE kind = 'recheck'"),
         describe=f"the unknown job rests; see {worker.log}",
     )
     visitor.refresh("ads-250.example")
-    plant.wait_for_end("ads-250.example")
+    deployment.wait_for_end("ads-250.example")
 
-    assert_truth(plant, "ads-250.example")
+    assert_truth(deployment, "ads-250.example")
     assert worker.popen.poll() is None
     job = "SELECT state, starts, error FROM jobs WHERE kind = 'recheck'"
-    [row] = plant.query(job)
+    [row] = deployment.query(job)
     assert (row["state"], row["starts"]) == ("queued", 0)
-    code, explained = plant.run("explain", "tomorrow.example")
+    code, explained = deployment.run("explain", "tomorrow.example")
     assert code == 0, explained
     assert "newer release" in explained
-    assert ask(f"{plant.site}/domains/tomorrow.example").status_code == httpx.codes.OK
-    assert plant.messages() == 0
+    assert ask(f"{deployment.site}/domains/tomorrow.example").status_code == httpx.codes.OK
+    assert deployment.messages() == 0

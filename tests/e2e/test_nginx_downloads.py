@@ -33,11 +33,11 @@ def server_of(file, port, site_port):
 
 
 @pytest.mark.proof
-def test_a_download_that_breaks_off_is_an_error(plant):
-    plant.start_worker()
-    plant.ask(DOMAIN)
-    client = plant.visitor().client
-    plant.wait_for_end(DOMAIN)
+def test_a_download_that_breaks_off_is_an_error(deployment):
+    deployment.start_worker()
+    deployment.ask(DOMAIN)
+    client = deployment.visitor().client
+    deployment.wait_for_end(DOMAIN)
     listener = tcp_listener()
     with daemons() as prepare, closing(Link(listener, dial_tcp(client.base_url.port))) as link:
         for file in ("nginx.conf", "nginx-path.conf"):

@@ -8,8 +8,8 @@ from redis import Redis
 from ppcfetch.infrastructure.database.connection import PROMPT_SECONDS
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from tests.e2e.deployment import SHORT_LEASES, SLOW_PAGE_MS, Deployment, assert_truth
 from tests.e2e.loopback import ask
-from tests.e2e.plant import SHORT_LEASES, SLOW_PAGE_MS, Plant, assert_truth
 from tests.e2e.test_fetches import DOMAIN, LAP, PAGES
 from tests.support.servers.embedded import frozen, heal
 from tests.support.waiting import wait_until
@@ -17,75 +17,75 @@ from workers.heartbeat import EXIT_STUCK
 
 
 @pytest.mark.proof
-def test_flushall_in_the_middle_loses_nothing(plant: Plant) -> None:
+def test_flushall_in_the_middle_loses_nothing(deployment: Deployment) -> None:
     """Running jobs continue, and waiting ones are published again."""
-    visitor = plant.visitor()
-    plant.behave(latency_ms=SLOW_PAGE_MS)
-    plant.start_worker(threads=1)
+    visitor = deployment.visitor()
+    deployment.behave(latency_ms=SLOW_PAGE_MS)
+    deployment.start_worker(threads=1)
     visitor.refresh(DOMAIN)
-    plant.wait_for_pages(DOMAIN, 2)
+    deployment.wait_for_pages(DOMAIN, 2)
     visitor.refresh("ads-250.example")
 
-    with Redis.from_url(plant.redis) as client:
+    with Redis.from_url(deployment.redis) as client:
         client.flushall()
-    plant.behave(latency_ms=0)
-    plant.wait_for_end(DOMAIN)
-    plant.wait_for_end("ads-250.example")
+    deployment.behave(latency_ms=0)
+    deployment.wait_for_end(DOMAIN)
+    deployment.wait_for_end("ads-250.example")
 
-    assert_truth(plant, DOMAIN)
-    assert_truth(plant, "ads-250.example")
-    assert plant.requests()["total"] == PAGES + 3 + 2 * LAP
-    wait_until(lambda: plant.messages() == 0, describe="the stream is empty")
+    assert_truth(deployment, DOMAIN)
+    assert_truth(deployment, "ads-250.example")
+    assert deployment.requests()["total"] == PAGES + 3 + 2 * LAP
+    wait_until(lambda: deployment.messages() == 0, describe="the stream is empty")
 
 
 @pytest.mark.proof
 def test_a_request_while_redis_is_stopped_runs_when_it_is_back(
-    plant: Plant, valkey_server: EmbeddedValkey
+    deployment: Deployment, valkey_server: EmbeddedValkey
 ) -> None:
     """The request is in the database, and a sweeper publishes it later."""
-    visitor = plant.visitor()
-    worker = plant.start_worker()
+    visitor = deployment.visitor()
+    worker = deployment.start_worker()
     valkey_server.stop()
 
     answer = visitor.refresh(DOMAIN)
-    asked = plant.one("SELECT count(*) FROM fetches WHERE state = 'active'")
-    readable = ask(f"{plant.site}/domains/{DOMAIN}")
+    asked = deployment.one("SELECT count(*) FROM fetches WHERE state = 'active'")
+    readable = ask(f"{deployment.site}/domains/{DOMAIN}")
     heal(valkey_server)
-    plant.wait_for_end(DOMAIN)
+    deployment.wait_for_end(DOMAIN)
 
     assert answer.is_success
     assert (asked, readable.status_code) == (1, 200)
     assert worker.popen.poll() is None
-    assert_truth(plant, DOMAIN)
+    assert_truth(deployment, DOMAIN)
 
 
 @pytest.mark.proof
-def test_a_worker_that_slept_past_its_lease_writes_nothing(plant: Plant) -> None:
+def test_a_worker_that_slept_past_its_lease_writes_nothing(deployment: Deployment) -> None:
     """Another worker has taken over in the meantime, so its write is refused."""
-    plant.settings |= SHORT_LEASES
-    visitor = plant.visitor()
-    plant.behave(latency_ms=SLOW_PAGE_MS)
-    sleeper = plant.start_worker()
+    deployment.settings |= SHORT_LEASES
+    visitor = deployment.visitor()
+    deployment.behave(latency_ms=SLOW_PAGE_MS)
+    sleeper = deployment.start_worker()
     visitor.refresh(DOMAIN)
-    plant.wait_for_pages(DOMAIN, 2)
+    deployment.wait_for_pages(DOMAIN, 2)
 
     sleeper.signal(signal.SIGSTOP)
-    rescuer = plant.start_worker()
+    rescuer = deployment.start_worker()
     wait_until(lambda: rescuer.events("lease.taken"), describe="the job is rescued")
     sleeper.signal(signal.SIGCONT)
-    plant.behave(latency_ms=0)
-    fetch = plant.wait_for_end(DOMAIN)
+    deployment.behave(latency_ms=0)
+    fetch = deployment.wait_for_end(DOMAIN)
 
     wait_until(lambda: sleeper.events("lease.lost", "name.lost"), describe="it has noticed")
     assert fetch["pages"] == PAGES + LAP
-    fences = plant.query("SELECT page, fence FROM page_log WHERE job_id = 1 ORDER BY page")
+    fences = deployment.query("SELECT page, fence FROM page_log WHERE job_id = 1 ORDER BY page")
     assert [row["fence"] for row in fences] == sorted(row["fence"] for row in fences)
-    assert_truth(plant, DOMAIN)
+    assert_truth(deployment, DOMAIN)
 
 
 @pytest.mark.proof
 def test_a_worker_that_is_asked_to_stop_ends_though_the_database_hangs(
-    plant: Plant, postgres_server: EmbeddedPostgres
+    deployment: Deployment, postgres_server: EmbeddedPostgres
 ) -> None:
     """It does not wait for statements forever; its jobs are leased again later.
 
@@ -93,21 +93,21 @@ def test_a_worker_that_is_asked_to_stop_ends_though_the_database_hangs(
     any wait for a server, and the many threads bring enough connections that none waits for one.
     """
     seconds = str(PROMPT_SECONDS - 2)
-    visitor = plant.visitor()
-    plant.behave(latency_ms=SLOW_PAGE_MS)
-    worker = plant.start_worker(
+    visitor = deployment.visitor()
+    deployment.behave(latency_ms=SLOW_PAGE_MS)
+    worker = deployment.start_worker(
         threads=16, PPCFETCH_LEASE_SECONDS=seconds, PPCFETCH_STALL_SECONDS=seconds
     )
     visitor.refresh(DOMAIN)
-    plant.wait_for_pages(DOMAIN, 2)
+    deployment.wait_for_pages(DOMAIN, 2)
 
     with frozen(postgres_server):
         worker.signal(signal.SIGTERM)
         code = worker.wait()
-    plant.behave(latency_ms=0)
-    plant.start_worker(**SHORT_LEASES)
-    plant.wait_for_end(DOMAIN)
+    deployment.behave(latency_ms=0)
+    deployment.start_worker(**SHORT_LEASES)
+    deployment.wait_for_end(DOMAIN)
 
     assert code == EXIT_STUCK
     assert worker.events("worker.stuck")
-    assert_truth(plant, DOMAIN)
+    assert_truth(deployment, DOMAIN)

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.e2e.plant import SLOW_PAGE_MS, Plant, assert_truth
+from tests.e2e.deployment import SLOW_PAGE_MS, Deployment, assert_truth
 from tests.support.waiting import wait_until
 
 DOMAIN = "ads-2350.example"
@@ -14,35 +14,35 @@ LAPS = 2
 
 
 @pytest.mark.proof
-def test_a_pause_hands_a_running_job_back_until_the_pool_is_resumed(plant: Plant) -> None:
+def test_a_pause_hands_a_running_job_back_until_the_pool_is_resumed(deployment: Deployment) -> None:
     """Nobody takes a lease during the pause, and nothing is lost or doubled."""
-    plant.behave(latency_ms=2 * SLOW_PAGE_MS)
-    worker = plant.start_worker()
-    plant.run("fetch", DOMAIN)
-    plant.wait_for_pages(DOMAIN, 1)
+    deployment.behave(latency_ms=2 * SLOW_PAGE_MS)
+    worker = deployment.start_worker()
+    deployment.run("fetch", DOMAIN)
+    deployment.wait_for_pages(DOMAIN, 1)
 
-    code, output = plant.run("pause", "interactive", "--reason", "a look", "--json")
+    code, output = deployment.run("pause", "interactive", "--reason", "a look", "--json")
     wait_until(lambda: worker.events("job.handed_back"), describe="the job is handed back")
-    plant.behave(latency_ms=0)
-    pages = plant.pages(DOMAIN)
-    plant.run("fetch", "ads-250.example")
-    plant.start_worker()
-    ends = plant.query("SELECT state, starts FROM jobs ORDER BY id")
-    waiting = plant.messages()
-    code_after, _ = plant.run("resume", "interactive")
-    plant.wait_for_end(DOMAIN)
-    plant.wait_for_end("ads-250.example")
+    deployment.behave(latency_ms=0)
+    pages = deployment.pages(DOMAIN)
+    deployment.run("fetch", "ads-250.example")
+    deployment.start_worker()
+    ends = deployment.query("SELECT state, starts FROM jobs ORDER BY id")
+    waiting = deployment.messages()
+    code_after, _ = deployment.run("resume", "interactive")
+    deployment.wait_for_end(DOMAIN)
+    deployment.wait_for_end("ads-250.example")
 
     assert (code, json.loads(output)["paused"]["reason"], code_after) == (0, "a look", 0)
     assert pages < PAGES
     assert ends == [{"state": "queued", "starts": 0}] * 2
     assert waiting == 2
-    for process in plant.processes:
+    for process in deployment.processes:
         assert taken_while_paused(process.events("lease.taken", "pool.paused", "pool.resumed")) == 0
-    assert plant.requests()["total"] == PAGES + 3 + LAPS
-    assert_truth(plant, DOMAIN)
-    assert_truth(plant, "ads-250.example")
-    wait_until(lambda: plant.messages() == 0, describe="the stream is empty")
+    assert deployment.requests()["total"] == PAGES + 3 + LAPS
+    assert_truth(deployment, DOMAIN)
+    assert_truth(deployment, "ads-250.example")
+    wait_until(lambda: deployment.messages() == 0, describe="the stream is empty")
 
 
 def taken_while_paused(events: list[dict[str, object]]) -> int:

@@ -10,7 +10,7 @@ from redis import Redis
 from redis.exceptions import NoPermissionError
 from sqlalchemy import make_url
 
-from tests.e2e.plant import Plant, assert_truth
+from tests.e2e.deployment import Deployment, assert_truth
 from tests.support.servers.embedded import libpq
 from tests.support.waiting import wait_until
 
@@ -23,54 +23,54 @@ FORBIDDEN = {
 
 
 @pytest.fixture
-def logins(plant: Plant) -> Iterator[dict[str, dict[str, str]]]:
+def logins(deployment: Deployment) -> Iterator[dict[str, dict[str, str]]]:
     """Create the logins, and return the addresses that contain them."""
-    with psycopg.connect(libpq(plant.database), autocommit=True) as server:
+    with psycopg.connect(libpq(deployment.database), autocommit=True) as server:
         for login in LOGINS.values():
             server.execute(f"CREATE ROLE {login} LOGIN PASSWORD 'any'".encode())
-        yield {part: addresses(plant, part) for part in LOGINS}
-        plant.stop()
+        yield {part: addresses(deployment, part) for part in LOGINS}
+        deployment.stop()
         for login in LOGINS.values():
             server.execute(f"DROP OWNED BY {login}; DROP ROLE {login}".encode())
-    with Redis.from_url(plant.redis) as redis:
+    with Redis.from_url(deployment.redis) as redis:
         redis.acl_deluser(*LOGINS.values())
 
 
-def addresses(plant: Plant, part: str) -> dict[str, str]:
+def addresses(deployment: Deployment, part: str) -> dict[str, str]:
     """Run the command, do what it says, and return the settings of this part."""
     login = LOGINS[part]
-    code, said = plant.run("db", "grant", login, "--for", part)
+    code, said = deployment.run("db", "grant", login, "--for", part)
     assert code == 0, said
     [rights] = re.findall(r"^  (ACL SETUSER .*)$", said, re.MULTILINE)
-    with Redis.from_url(plant.redis) as redis:
+    with Redis.from_url(deployment.redis) as redis:
         redis.execute_command(*rights.replace("PASSWORD", "any").split())
-    database = make_url(plant.database).set(username=login, password="any")
+    database = make_url(deployment.database).set(username=login, password="any")
     return {
         "PPCFETCH_DATABASE_URL": database.render_as_string(hide_password=False),
-        "PPCFETCH_REDIS_URL": re.sub("//.*@", f"//{login}:any@", plant.redis),
+        "PPCFETCH_REDIS_URL": re.sub("//.*@", f"//{login}:any@", deployment.redis),
     }
 
 
 @pytest.mark.proof
 def test_everything_works_with_limited_logins(
-    plant: Plant, logins: dict[str, dict[str, str]]
+    deployment: Deployment, logins: dict[str, dict[str, str]]
 ) -> None:
-    plant.settings["PPCFETCH_PREVIEWS"] = "5"
-    plant.start_site(processes=1, **logins["site"])
+    deployment.settings["PPCFETCH_PREVIEWS"] = "5"
+    deployment.start_site(processes=1, **logins["site"])
     for pool in ("interactive", "bulk"):
-        plant.start_worker(pool, threads=2, **logins["workers"])
-    ann = plant.visitor()
+        deployment.start_worker(pool, threads=2, **logins["workers"])
+    ann = deployment.visitor()
 
     ann.refresh(DOMAIN)
-    plant.wait_for_end(DOMAIN)
+    deployment.wait_for_end(DOMAIN)
     wait_until(
-        lambda: plant.one("SELECT bool_and(state IN ('done', 'cancelled')) FROM jobs"),
+        lambda: deployment.one("SELECT bool_and(state IN ('done', 'cancelled')) FROM jobs"),
         describe="previews are read as well",
     )
 
-    assert_truth(plant, DOMAIN)
-    assert plant.query("SELECT * FROM failed_chores") == []
-    for process in plant.processes:
+    assert_truth(deployment, DOMAIN)
+    assert deployment.query("SELECT * FROM failed_chores") == []
+    for process in deployment.processes:
         assert "ermission" not in process.log.read_text("utf-8"), process.log
     for part, statements in FORBIDDEN.items():
         with psycopg.connect(

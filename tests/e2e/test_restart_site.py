@@ -8,8 +8,8 @@ from threading import Event
 
 import pytest
 
+from tests.e2e.deployment import Deployment
 from tests.e2e.loopback import ask
-from tests.e2e.plant import Plant
 from tests.support.tiers import sample
 
 # As systemd starts a service with a socket: it is file 3, and named in these variables.
@@ -17,7 +17,7 @@ AS_SYSTEMD = "exec 3<&0 </dev/null; LISTEN_FDS=1 LISTEN_PID=$$ exec {} -m ppcfet
 
 
 @pytest.mark.proof
-def test_every_request_during_a_restart_is_answered(plant: Plant) -> None:
+def test_every_request_during_a_restart_is_answered(deployment: Deployment) -> None:
     with (
         socket.create_server(("127.0.0.1", 0), backlog=100) as address,
         ThreadPoolExecutor(2) as pool,
@@ -27,7 +27,7 @@ def test_every_request_during_a_restart_is_answered(plant: Plant) -> None:
         def start() -> "subprocess.Popen[bytes]":
             command = AS_SYSTEMD.format(sys.executable)
             return subprocess.Popen(
-                ["/bin/sh", "-c", command], env=plant.environment(), stdin=address.fileno()
+                ["/bin/sh", "-c", command], env=deployment.environment(), stdin=address.fileno()
             )
 
         def visit() -> int:

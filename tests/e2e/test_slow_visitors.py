@@ -5,8 +5,8 @@ from contextlib import suppress
 
 import pytest
 
+from tests.e2e.deployment import Deployment
 from tests.e2e.loopback import ask
-from tests.e2e.plant import Plant
 from tests.support.waiting import wait_until
 from web.http.buffering_worker import SECONDS_TO_SEND
 from web.http.request_buffer import MAX_HEAD_BYTES
@@ -52,21 +52,21 @@ def send_more(visitor: socket.socket) -> bool:
 
 
 @pytest.mark.proof
-def test_hundreds_of_slow_connections_stop_no_page(plant: Plant) -> None:
+def test_hundreds_of_slow_connections_stop_no_page(deployment: Deployment) -> None:
     # As it is installed: with the processes and threads that `ppcfetch web` has by default.
-    plant.start_site(processes=None)
-    slow = [connect(plant.site, sent) for sent, count in SLOW.values() for _ in range(count)]
+    deployment.start_site(processes=None)
+    slow = [connect(deployment.site, sent) for sent, count in SLOW.values() for _ in range(count)]
     senders = slow[300:390]
 
     for _ in range(5):
-        assert ask(f"{plant.site}/livez").is_success
+        assert ask(f"{deployment.site}/livez").is_success
         assert all(send_more(visitor) for visitor in senders), "the page waited for their end"
 
-    honest = connect(plant.site, GET[:20])
+    honest = connect(deployment.site, GET[:20])
     honest.sendall(GET[20:] + b"\r\n")
     assert honest.recv(100).startswith(b"HTTP/1.1 200")
     for what, sent in REFUSED.items():
-        with connect(plant.site, sent) as visitor:
+        with connect(deployment.site, sent) as visitor:
             assert visitor.recv(100).startswith(b"HTTP/1.1 4"), what
     wait_until(
         lambda: not any(send_more(visitor) for visitor in senders),

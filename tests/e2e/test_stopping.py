@@ -4,7 +4,7 @@ import httpx
 import pytest
 from bs4 import BeautifulSoup
 
-from tests.e2e.plant import Plant, assert_truth
+from tests.e2e.deployment import Deployment, assert_truth
 from tests.support.waiting import wait_until
 from web.domain_page.render import WITHDRAWN
 
@@ -18,60 +18,62 @@ def text_of(page: httpx.Response) -> str:
 
 
 @pytest.mark.proof
-def test_a_fetch_continues_until_its_last_request_is_withdrawn(plant: Plant) -> None:
+def test_a_fetch_continues_until_its_last_request_is_withdrawn(deployment: Deployment) -> None:
     """At most one more archive page is requested then, and what was read is kept."""
-    ann, bob = plant.visitor(), plant.visitor("bob@mail.example")
-    plant.behave(latency_ms=100)
+    ann, bob = deployment.visitor(), deployment.visitor("bob@mail.example")
+    deployment.behave(latency_ms=100)
     for person in (ann, bob):
         person.refresh(HUGE)
-    plant.start_worker()
-    plant.wait_for_pages(HUGE, 2)
+    deployment.start_worker()
+    deployment.wait_for_pages(HUGE, 2)
 
     withdrawn = text_of(ann.stop(HUGE))
-    plant.wait_for_pages(HUGE, plant.pages(HUGE) + 2)
+    deployment.wait_for_pages(HUGE, deployment.pages(HUGE) + 2)
     stopped = text_of(bob.stop(HUGE))
-    requested = plant.requests(domain=HUGE)["total"]
-    fetch = plant.wait_for_end(HUGE, "cancelled")
-    plant.behave(latency_ms=0)
+    requested = deployment.requests(domain=HUGE)["total"]
+    fetch = deployment.wait_for_end(HUGE, "cancelled")
+    deployment.behave(latency_ms=0)
     bob.refresh(LISTED[0])
-    plant.wait_for_end(LISTED[0])
+    deployment.wait_for_end(LISTED[0])
 
     assert WITHDRAWN in withdrawn
     assert "Then the check was stopped" in stopped
-    assert plant.requests(domain=HUGE)["total"] <= requested + 1
-    assert fetch["found"] == len(plant.stored(HUGE)) >= 400
+    assert deployment.requests(domain=HUGE)["total"] <= requested + 1
+    assert fetch["found"] == len(deployment.stored(HUGE)) >= 400
 
 
 @pytest.mark.proof
-def test_an_imported_list_is_fetched_and_importing_it_again_finds_it_fresh(plant: Plant) -> None:
+def test_an_imported_list_is_fetched_and_importing_it_again_finds_it_fresh(
+    deployment: Deployment,
+) -> None:
     """Every field of every domain, in both directions."""
-    plant.start_worker("bulk")
-    listed = plant.folder / "list.txt"
+    deployment.start_worker("bulk")
+    listed = deployment.folder / "list.txt"
     listed.write_text("\n".join((*LISTED, "no domain")), encoding="utf-8")
 
-    plant.run("import", listed.name)
+    deployment.run("import", listed.name)
     for domain in LISTED:
-        plant.wait_for_end(domain)
-    _, again = plant.run("import", listed.name, "--json")
+        deployment.wait_for_end(domain)
+    _, again = deployment.run("import", listed.name, "--json")
 
     for domain in LISTED:
-        assert_truth(plant, domain)
+        assert_truth(deployment, domain)
     assert '"fresh": 3' in again
-    assert plant.one("SELECT count(*) FROM fetches WHERE reason = 'import'") == len(LISTED)
+    assert deployment.one("SELECT count(*) FROM fetches WHERE reason = 'import'") == len(LISTED)
 
 
 @pytest.mark.proof
-def test_a_watched_domain_is_read_by_schedule(plant: Plant) -> None:
+def test_a_watched_domain_is_read_by_schedule(deployment: Deployment) -> None:
     """After one click on *Watch*, nobody has to open its page."""
-    ann = plant.visitor()
+    ann = deployment.visitor()
     ann.watch(LISTED[0])
-    plant.start_worker("bulk", PPCFETCH_SCHEDULE_HOURS="0.0005")
+    deployment.start_worker("bulk", PPCFETCH_SCHEDULE_HOURS="0.0005")
 
     wait_until(
-        lambda: plant.one("SELECT count(*) >= 2 FROM fetches WHERE state = 'done'"),
+        lambda: deployment.one("SELECT count(*) >= 2 FROM fetches WHERE state = 'done'"),
         describe="it was read twice",
     )
 
-    assert plant.one("SELECT count(*) FROM fetches WHERE reason <> 'schedule'") == 0
+    assert deployment.one("SELECT count(*) FROM fetches WHERE reason <> 'schedule'") == 0
     assert LISTED[0] in text_of(ann.client.get("/watch"))
-    assert_truth(plant, LISTED[0])
+    assert_truth(deployment, LISTED[0])

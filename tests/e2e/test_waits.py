@@ -21,38 +21,38 @@ PROMISE = re.compile(r"in a moment|in about|(Done|start) within|again in")
         pytest.param("PPCFETCH_PROXIES", "because our proxies fail", marks=pytest.mark.proof),
     ],
 )
-def test_every_waiting_page_names_an_outage_until_the_archive_answers(plant, broken, cause):
-    plant.settings[RATE] = "5"
-    visitor = plant.visitor()
-    plant.ask(*DOMAINS)
+def test_every_waiting_page_names_an_outage_until_the_archive_answers(deployment, broken, cause):
+    deployment.settings[RATE] = "5"
+    visitor = deployment.visitor()
+    deployment.ask(*DOMAINS)
     listed = visitor.create_list("Shops", " ".join(DOMAINS))
     paths = [listed, "/status", *(f"/domains/{domain}" for domain in DOMAINS)]
-    worker = plant.start_worker(**{broken: f"http://127.0.0.1:{free_port()}"})
-    wait_until(lambda: plant.query("SELECT 1 FROM outages"), describe="the outage is noticed")
+    worker = deployment.start_worker(**{broken: f"http://127.0.0.1:{free_port()}"})
+    wait_until(lambda: deployment.query("SELECT 1 FROM outages"), describe="the outage is noticed")
 
     for path in paths:
         page = visitor.get(path).get_text(" ")
         assert cause in page, path
         assert not PROMISE.search(page), path
-    assert "all requests to the archive fail" in plant.run("explain", DOMAINS[-1])[1]
+    assert "all requests to the archive fail" in deployment.run("explain", DOMAINS[-1])[1]
 
     worker.signal(signal.SIGTERM)
     worker.wait()
-    with Redis.from_url(plant.redis) as redis:  # which ends the rest
+    with Redis.from_url(deployment.redis) as redis:  # which ends the rest
         redis.flushall()
-    plant.start_worker()
-    plant.ask("ads-8.example")
-    plant.wait_for_end("ads-8.example")
+    deployment.start_worker()
+    deployment.ask("ads-8.example")
+    deployment.wait_for_end("ads-8.example")
 
     assert "cannot be reached" not in visitor.get("/status").get_text(" ")
 
 
-def test_status_and_explain_name_the_rate_of_the_workers_and_its_setting(plant):
-    plant.start_worker(**{RATE: "0.001"})
-    plant.ask("ads-2000.example")
+def test_status_and_explain_name_the_rate_of_the_workers_and_its_setting(deployment):
+    deployment.start_worker(**{RATE: "0.001"})
+    deployment.ask("ads-2000.example")
     in_line = "SELECT 1 FROM jobs WHERE needs_permit AND state = 'queued'"
-    wait_until(lambda: plant.query(in_line), describe="the job waits for a permit")
+    wait_until(lambda: deployment.query(in_line), describe="the job waits for a permit")
 
     rate = f"searches are limited to 0.001 a second, one every 1000 s ({RATE})"
-    assert rate in plant.run("status")[1]
-    assert rate in plant.run("explain", "ads-2000.example")[1]
+    assert rate in deployment.run("status")[1]
+    assert rate in deployment.run("explain", "ads-2000.example")[1]

@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
 from tests.support.servers.embedded import heal
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
@@ -17,24 +17,24 @@ COMPOSE = yaml.safe_load((ROOT / "docker-compose.yml").read_text("utf-8"))
 
 @pytest.mark.proof
 def test_a_worker_is_healthy_without_redis_and_unhealthy_when_it_hangs(
-    plant: Plant, valkey_server: EmbeddedValkey
+    deployment: Deployment, valkey_server: EmbeddedValkey
 ) -> None:
     service = COMPOSE["services"]["worker-bulk"]
     program, *check = service["healthcheck"]["test"][1:]
-    file = plant.folder / "var" / "worker-bulk.alive"
-    missing = plant.run(*check)
-    worker = plant.command(*service["command"])
+    file = deployment.folder / "var" / "worker-bulk.alive"
+    missing = deployment.run(*check)
+    worker = deployment.command(*service["command"])
 
     wait_until(file.exists, describe="the worker has started")
     valkey_server.stop()
     os.utime(file, (0, 0))
     wait_until(lambda: file.stat().st_mtime > 0, describe="it works without Redis")
-    healthy = plant.run(*check)
+    healthy = deployment.run(*check)
     heal(valkey_server)
     worker.signal(signal.SIGSTOP)
     wait_until(worker.is_suspended, describe="the worker hangs")
     os.utime(file, (0, 0))
-    hangs = plant.run(*check)
+    hangs = deployment.run(*check)
 
     assert program == "ppcfetch"
     assert [code for code, _ in (missing, healthy, hangs)] == [1, 0, 1]

@@ -15,23 +15,23 @@ CHECKS = "SELECT finished_at FROM fetches WHERE domain = %s AND state = 'done' O
 UNFINISHED = "SELECT FROM event_queue WHERE task = 'past' UNION ALL SELECT FROM pending_ads"
 
 
-def wrong_events(plant, domains):
+def wrong_events(deployment, domains):
     """Return what is missing or too much, for domains whose ads have not changed between checks."""
-    engine = create_engine(plant.database)
+    engine = create_engine(deployment.database)
     try:
         # Beside the workers, so that nobody waits for the turn of a dead sweeper to end.
         wait_until(
-            lambda: not fill_past(engine, DAY) and not plant.query(UNFINISHED),
+            lambda: not fill_past(engine, DAY) and not deployment.query(UNFINISHED),
             describe="the past is filled in",
         )
     finally:
         engine.dispose()
-    return [f"{domain}: {fault}" for domain in domains for fault in _compare(plant, domain)]
+    return [f"{domain}: {fault}" for domain in domains for fault in _compare(deployment, domain)]
 
 
-def _compare(plant, domain):
-    events, truth = plant.query(EVENTS, domain), plant.truth(domain)
-    days = [archive_day(row["finished_at"]) for row in plant.query(CHECKS, domain)]
+def _compare(deployment, domain):
+    events, truth = deployment.query(EVENTS, domain), deployment.truth(domain)
+    days = [archive_day(row["finished_at"]) for row in deployment.query(CHECKS, domain)]
     wanted, stored = _expected(domain, truth.values(), days[0], days[-1]), Counter()
     for event in events:
         key = event["kind"], event["advertiser_id"], event["day"], event["position"] is not None

@@ -20,8 +20,8 @@ from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.wiring.local_stack import free_port
 from tests.contract.releases.test_data import assert_every_row_is_stored, tables
 from tests.contract.releases.test_upgrade import ANY_CLOCK, FOLDER
+from tests.e2e.deployment import Deployment
 from tests.e2e.loopback import ask
-from tests.e2e.plant import Plant
 from tests.e2e.test_up import up
 from tests.e2e.visitor import Visitor
 from tests.support.programs import require
@@ -83,23 +83,23 @@ def test_a_backup_opens_whole_and_the_news_that_was_owed_arrives_once(redis_url,
         mailbox() as box,
     ):
         restore(server.url, BytesIO(BACKUP))
-        plant = Plant(tmp_path, server.url, redis_url, program=("-c", ANY_CLOCK))
-        plant.settings |= {
+        deployment = Deployment(tmp_path, server.url, redis_url, program=("-c", ANY_CLOCK))
+        deployment.settings |= {
             "PPCFETCH_MAIL_URL": f"smtp://127.0.0.1:{box.port}",
             "PPCFETCH_MAIL_FROM": "ads@agency.example",
             "PPCFETCH_SITE_URL": "http://127.0.0.1",
         }
         try:
-            plant.start_archive()
-            plant.start_worker()
-            plant.start_worker("bulk")
-            plant.start_site()
+            deployment.start_archive()
+            deployment.start_worker()
+            deployment.start_worker("bulk")
+            deployment.start_site()
             sent = "SELECT bool_and(sent_at >= %s::timestamp AT TIME ZONE 'UTC') FROM subscriptions"
-            wait_until(lambda: plant.one(sent, MONDAY), describe="the weekly e-mails are sent")
+            wait_until(lambda: deployment.one(sent, MONDAY), describe="the weekly e-mails are sent")
 
-            assert_the_team_and_its_clients_see_everything(plant.site)
+            assert_the_team_and_its_clients_see_everything(deployment.site)
         finally:
-            plant.stop()
+            deployment.stop()
 
     assert sorted(mail["To"] for mail in box.mails) == [ANN, BEN]
     for mail in box.mails:

@@ -17,7 +17,7 @@ from ppcfetch.infrastructure.database.backup import back_up, restore, verify
 from ppcfetch.wiring.local_stack import free_port
 from tests.browser.test_brand_alerts import settle
 from tests.contract.releases.test_data import assert_every_row_is_stored, tables
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
 from tests.e2e.visitor import PASSWORD
 from tests.support.programs import require
 from tests.support.servers.clocked import FAKETIME, ClockedPostgres
@@ -78,37 +78,40 @@ def test_every_row_is_restored_and_shown(restored, redis_url):
 
 @pytest.mark.proof
 def test_workers_finish_what_was_waiting_and_send_no_old_news(restored, redis_url, tmp_path):
-    plant, port = Plant(tmp_path, restored, redis_url, program=("-c", ANY_CLOCK)), free_port()
-    plant.archive = f"http://127.0.0.1:{port}"
-    plant.query("DELETE FROM pauses RETURNING 1")
+    deployment, port = (
+        Deployment(tmp_path, restored, redis_url, program=("-c", ANY_CLOCK)),
+        free_port(),
+    )
+    deployment.archive = f"http://127.0.0.1:{port}"
+    deployment.query("DELETE FROM pauses RETURNING 1")
     with mailbox() as box:
-        plant.settings |= {
+        deployment.settings |= {
             "PPCFETCH_MAIL_URL": f"smtp://127.0.0.1:{box.port}",
             "PPCFETCH_MAIL_FROM": "ads@agency.example",
             "PPCFETCH_SITE_URL": "http://127.0.0.1",
             "PPCFETCH_PREVIEWS": "3",
         }
         try:
-            archive = plant.command("archive", "serve", f"--port={port}", "--today=2026-12-25")
+            archive = deployment.command("archive", "serve", f"--port={port}", "--today=2026-12-25")
             wait_until(lambda: archive.events("emulator.ready"), describe="the emulator listens")
-            plant.start_worker()
-            plant.start_worker("bulk")
-            plant.wait_for_end("ads-3.example")
-            settle(plant)
-            plant.query("UPDATE subscriptions SET next_at = now() RETURNING 1")
+            deployment.start_worker()
+            deployment.start_worker("bulk")
+            deployment.wait_for_end("ads-3.example")
+            settle(deployment)
+            deployment.query("UPDATE subscriptions SET next_at = now() RETURNING 1")
             digest = "SELECT next_at > now() FROM subscriptions WHERE rhythm = 'daily'"
-            wait_until(lambda: plant.one(digest), describe="the daily message was due")
-            settle(plant)
+            wait_until(lambda: deployment.one(digest), describe="the daily message was due")
+            settle(deployment)
             assert [mail["Subject"] for mail in box.mails] == []
 
             untold = "next_at = now(), told_until = told_until - interval '1 day'"
-            plant.query(f"UPDATE subscriptions SET {untold} RETURNING 1")  # noqa: S608 - our own
+            deployment.query(f"UPDATE subscriptions SET {untold} RETURNING 1")  # noqa: S608 - our own
             wait_until(lambda: box.mails, describe="news that was not told is sent")
 
-            named = plant.one("SELECT max(advertiser_id) FROM advertisers WHERE name <> ''")
-            assert plant.run("hide", named)[0] == 0
+            named = deployment.one("SELECT max(advertiser_id) FROM advertisers WHERE name <> ''")
+            assert deployment.run("hide", named)[0] == 0
         finally:
-            plant.stop()
+            deployment.stop()
 
     written = BytesIO()
     assert back_up(restored, written).rows == verify(BytesIO(written.getvalue())).rows

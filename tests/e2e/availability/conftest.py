@@ -5,7 +5,7 @@ from contextlib import ExitStack
 import pytest
 
 from ppcfetch.infrastructure.database.migrate import upgrade
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
 from tests.support.servers.daemons import daemons
 
 
@@ -16,7 +16,7 @@ def prepare():
 
 
 @pytest.fixture
-def install(prepare, tmp_path, born):
+def install(prepare, tmp_path, fork_server):
     """Return a function that creates the tables and starts the emulator."""
     with ExitStack() as stack:
 
@@ -24,9 +24,9 @@ def install(prepare, tmp_path, born):
             upgrade(database)
             (tmp_path / "var").mkdir()
             settings["PPCFETCH_DATABASE_URL"] = database
-            plant = Plant(tmp_path, database, redis, settings, nursery=born)
-            stack.callback(plant.stop)
-            plant.start_archive()
-            return plant
+            deployment = Deployment(tmp_path, database, redis, settings, fork_server=fork_server)
+            stack.callback(deployment.stop)
+            deployment.start_archive()
+            return deployment
 
         yield on

@@ -8,8 +8,8 @@ from threading import Event
 
 import httpx
 
+from tests.e2e.deployment import assert_truth
 from tests.e2e.loopback import ask
-from tests.e2e.plant import assert_truth
 from tests.support.waiting import wait_until
 
 LATER = "ads-120.example"
@@ -44,50 +44,52 @@ class Figures:
 class Drill:
     """A fetch that is under way. Site and workers are never started again."""
 
-    def __init__(self, plant, *, ads, page_ms):
-        self.plant, self.domain = plant, f"ads-{ads}.example"
-        self._visitor = plant.visitor()
-        self._running = list(plant.processes)
-        plant.behave(latency_ms=page_ms)
+    def __init__(self, deployment, *, ads, page_ms):
+        self.deployment, self.domain = deployment, f"ads-{ads}.example"
+        self._visitor = deployment.visitor()
+        self._running = list(deployment.processes)
+        deployment.behave(latency_ms=page_ms)
         self._visitor.refresh(self.domain)
-        plant.wait_for_pages(self.domain, 2)
+        deployment.wait_for_pages(self.domain, 2)
 
     def run(self, fault, is_promoted, *, then=lambda: None, new_primary=None):
         """Return the figures, after checking every stored ad against the archive."""
-        plant = self.plant
+        deployment = self.deployment
         with self._viewing() as views, ThreadPoolExecutor(1) as watcher:
             began = time.time()
             promotion = watcher.submit(_time_of, is_promoted)
             fault()
             promoted = promotion.result()
             then()
-            plant.database = new_primary or plant.database  # only for the test's own queries
+            deployment.database = (
+                new_primary or deployment.database
+            )  # only for the test's own queries
             wait_until(lambda: _readable_at(views, promoted), describe="pages can be read")
             self._visitor.refresh(LATER).raise_for_status()
             moving = wait_until(
-                lambda: plant.one(_FIRST_PAGE_AFTER, promoted, "yes"),
+                lambda: deployment.one(_FIRST_PAGE_AFTER, promoted, "yes"),
                 describe="the fetch continues",
                 timeout=PATIENCE,
             )
-            plant.behave()
-            plant.wait_for_end(self.domain)
-            plant.wait_for_end(LATER)
+            deployment.behave()
+            deployment.wait_for_end(self.domain)
+            deployment.wait_for_end(LATER)
         wait_until(
-            lambda: ask(f"{plant.site}/readyz").json()["status"] == "ok",
+            lambda: ask(f"{deployment.site}/readyz").json()["status"] == "ok",
             describe="the site is ready",
         )
         figures = Figures(
             promoted=promoted - began,
             readable=_readable_at(views, promoted) - promoted,
             moving=moving - promoted,
-            new_work=plant.one(_FIRST_PAGE_AFTER, promoted, "no") - promoted,
+            new_work=deployment.one(_FIRST_PAGE_AFTER, promoted, "no") - promoted,
             views=len(views),
             failed_views=sum(status != 200 for _, _, status in views),
-            lost=len(plant.truth(self.domain).keys() - plant.stored(self.domain).keys()),
-            doubled=plant.one(_DOUBLED),
+            lost=len(deployment.truth(self.domain).keys() - deployment.stored(self.domain).keys()),
+            doubled=deployment.one(_DOUBLED),
         )
         assert (figures.lost, figures.doubled) == (0, 0), figures
-        assert_truth(plant, self.domain)
+        assert_truth(deployment, self.domain)
         assert {status for _, _, status in views} <= {200, 503}, views
         assert [one.name for one in self._running if one.popen.poll() is not None] == []
         return figures
@@ -100,7 +102,7 @@ class Drill:
         def view():
             began, status = time.time(), None
             with suppress(httpx.HTTPError):
-                status = ask(f"{self.plant.site}/domains/{self.domain}").status_code
+                status = ask(f"{self.deployment.site}/domains/{self.domain}").status_code
             views.append((began, time.time(), status))
 
         def arrive():

@@ -37,11 +37,11 @@ def _programs():
 @pytest.fixture
 def start(install):
     def on(database, redis):
-        plant = install(database, redis, PPCFETCH_SWEEP_SECONDS="")
-        plant.start_site(processes=None)
+        deployment = install(database, redis, PPCFETCH_SWEEP_SECONDS="")
+        deployment.start_site(processes=None)
         for pool in ("interactive", "bulk"):
-            plant.start_worker(pool, threads=4)
-        return Drill(plant, ads=6000, page_ms=250)
+            deployment.start_worker(pool, threads=4)
+        return Drill(deployment, ads=6000, page_ms=250)
 
     return on
 
@@ -82,10 +82,10 @@ def test_lagging_standby(prepare, start, judge, redis_url):
     primary, standby = prepare("a"), prepare("b")
     setups.start_postgres(primary, standby)
     drill = start(setups.address(primary.port, standby.port), redis_url)
-    plant = drill.plant
+    deployment = drill.deployment
     setups.stop_replication(primary)
-    plant.ask("ads-7.example")
-    plant.wait_for_pages(drill.domain, plant.pages(drill.domain) + PAGES_BEHIND)
+    deployment.ask("ads-7.example")
+    deployment.wait_for_pages(drill.domain, deployment.pages(drill.domain) + PAGES_BEHIND)
 
     def fail_over():
         primary.kill()
@@ -97,7 +97,7 @@ def test_lagging_standby(prepare, start, judge, redis_url):
 
     judge(figures, leases=2)
     # What an asynchronous standby costs: it never heard of this answered request.
-    assert plant.query("SELECT id FROM fetches WHERE domain = 'ads-7.example'") == []
+    assert deployment.query("SELECT id FROM fetches WHERE domain = 'ads-7.example'") == []
 
 
 @pytest.mark.parametrize("fault", ["kill", "restart", "freeze"])

@@ -10,8 +10,8 @@ import pytest
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.infrastructure.redis.connections import ANSWER, connect, translated
 from tests.e2e.availability.drill import Drill
+from tests.e2e.deployment import assert_truth
 from tests.e2e.loopback import ask
-from tests.e2e.plant import assert_truth
 from tests.support.servers import postgres_setups as setups
 from tests.support.servers.daemons import haproxy
 from tests.support.servers.sentinels import SENTINEL_PASSWORD, Sentinels
@@ -40,17 +40,17 @@ def port(prepare):
 def test_everything_works_behind_pgbouncer_and_leaves_nothing(prepare, install, port, redis_url):
     setups.as_superuser(port, "CREATE ROLE ppcfetch_reader ROLE owner")
     _, url = setups.pgbouncer(prepare, setups.address(port))
-    plant = install(url, redis_url)
-    plant.start_worker()
-    visitor = plant.visitor()
+    deployment = install(url, redis_url)
+    deployment.start_worker()
+    visitor = deployment.visitor()
 
     visitor.refresh(DOMAIN)
-    plant.wait_for_end(DOMAIN)
+    deployment.wait_for_end(DOMAIN)
     for command in (["doctor"], ["backup", "copy"], ["export", DOMAIN]):
-        code, output = plant.run(*command)
+        code, output = deployment.run(*command)
         assert code == 0, output
 
-    assert_truth(plant, DOMAIN)
+    assert_truth(deployment, DOMAIN)
     assert output.count("\n") > 250
     assert visitor.client.get(f"/domains/{DOMAIN}").status_code == 200
     with ExitStack() as stack:  # Each open transaction holds another of the pooled sessions.
@@ -63,24 +63,24 @@ def test_the_default_processes_work_on_a_small_hosted_database(prepare, install,
     setups.as_superuser(port, "ALTER ROLE owner CONNECTION LIMIT 20")
     with psycopg.connect(setups.address(port)) as owner:
         owner.execute("CREATE SCHEMA owner")
-    plant = install(setups.address(port), redis_url)
-    assert "CREATE ROLE ppcfetch_reader" in plant.run("doctor", "--json")[1]
+    deployment = install(setups.address(port), redis_url)
+    assert "CREATE ROLE ppcfetch_reader" in deployment.run("doctor", "--json")[1]
     setups.as_superuser(port, "CREATE ROLE ppcfetch_reader ROLE owner")
-    assert plant.run("db", "upgrade")[0] == 0
-    plant.start_site(processes=None)
-    proxy = haproxy(prepare, f"server site {plant.site.removeprefix('http://')}", mode="http")
-    plant.site = f"http://127.0.0.1:{proxy.port}"
+    assert deployment.run("db", "upgrade")[0] == 0
+    deployment.start_site(processes=None)
+    proxy = haproxy(prepare, f"server site {deployment.site.removeprefix('http://')}", mode="http")
+    deployment.site = f"http://127.0.0.1:{proxy.port}"
     for pool in ("interactive", "bulk"):
-        plant.start_worker(pool, threads=4)
-    visitor = plant.visitor()
+        deployment.start_worker(pool, threads=4)
+    visitor = deployment.visitor()
     domains = [f"ads-{count}.example" for count in range(20, 28)]
 
-    plant.ask(*domains)
+    deployment.ask(*domains)
     with ThreadPoolExecutor(16) as crowd:
         pages = crowd.map(visitor.client.get, [f"/domains/{domain}" for domain in domains] * 3)
-        code, findings = plant.run("doctor", "--json")
+        code, findings = deployment.run("doctor", "--json")
     chunked = ask(
-        f"{plant.site}/api/v1/lookup",
+        f"{deployment.site}/api/v1/lookup",
         method="POST",
         content=iter([b'{"domains": ', json.dumps(domains).encode(), b"}"]),
         headers={"Authorization": f"Bearer {visitor.create_key()}"},
@@ -90,23 +90,23 @@ def test_the_default_processes_work_on_a_small_hosted_database(prepare, install,
     assert (code, "ppcfetch_reader" in findings) == (0, False), findings
     assert (chunked.status_code, domains[-1] in chunked.text) == (200, True)
     for domain in domains:
-        plant.wait_for_end(domain)
+        deployment.wait_for_end(domain)
 
 
 def test_work_follows_a_sentinel_failover_with_passwords_and_tls(prepare, install, database_url):
     redis = Sentinels(prepare, tls=True)
-    plant = install(database_url, redis.url, PPCFETCH_LEASE_SECONDS="6")
-    plant.start_worker()
-    drill = Drill(plant, ads=1500, page_ms=400)
+    deployment = install(database_url, redis.url, PPCFETCH_LEASE_SECONDS="6")
+    deployment.start_worker()
+    drill = Drill(deployment, ads=1500, page_ms=400)
     clients = connect(redis.url, block=ANSWER)
     strangers = connect(redis.url.replace(SENTINEL_PASSWORD, "opensesame"), block=ANSWER)
 
     def fault():
-        plant.behave(latency_ms=3000)
+        deployment.behave(latency_ms=3000)
         redis.sentinels[0].kill()
         redis.primary.freeze()
 
-    drill.run(fault, redis.is_promoted, then=plant.behave)
+    drill.run(fault, redis.is_promoted, then=deployment.behave)
 
     assert clients.rest.keys("*LIMITER*"), "the site counts its rate limits there too"
     with pytest.raises(StreamUnavailable, match=r"refuse our sentinel_password$"), translated():
@@ -120,19 +120,19 @@ def test_a_frozen_primary_is_named_and_then_left_for_the_promoted_one(prepare, i
     setups.start_postgres(primary, standby)
     setups.make_synchronous(primary)
     url = setups.address(primary.port, standby.port)
-    plant = install(url, redis_url, PPCFETCH_LEASE_SECONDS="4", PPCFETCH_STALL_SECONDS="180")
-    worker = plant.start_worker()
-    drill = Drill(plant, ads=1500, page_ms=400)
+    deployment = install(url, redis_url, PPCFETCH_LEASE_SECONDS="4", PPCFETCH_STALL_SECONDS="180")
+    worker = deployment.start_worker()
+    drill = Drill(deployment, ads=1500, page_ms=400)
     check = ("worker", "--pool", "interactive", "--check")
 
     def alarms():
-        return [event for one in plant.processes for event in one.events("alarm.began")]
+        return [event for one in deployment.processes for event in one.events("alarm.began")]
 
     def fault():
         primary.freeze()
         (alarm, *_) = wait_until(alarms, describe="an alarm begins")
         wait_until(lambda: worker.events("worker.unhealthy"), describe="the worker notices")
-        code, output = plant.run(*check)
+        code, output = deployment.run(*check)
         setups.as_superuser(standby.port, "SELECT pg_promote()")
         assert alarm["alarm"] == "database_away"
         assert (code, "can renew no lease" in output) == (1, True), output
@@ -143,4 +143,4 @@ def test_a_frozen_primary_is_named_and_then_left_for_the_promoted_one(prepare, i
         new_primary=setups.address(standby.port),
     )
 
-    wait_until(lambda: plant.run(*check)[0] == 0, describe="the worker is healthy again")
+    wait_until(lambda: deployment.run(*check)[0] == 0, describe="the worker is healthy again")

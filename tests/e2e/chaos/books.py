@@ -130,34 +130,36 @@ def wait_for_ends(stage: Stage) -> None:
             return not connection.execute(UNENDED).fetchall()
 
         wait_until(all_ended, describe="every fetch has ended", timeout=MAX_END_SECONDS)
-    wait_until(lambda: stage.plant.messages() == 0, describe="no message is left")
+    wait_until(lambda: stage.deployment.messages() == 0, describe="no message is left")
 
 
 def check(stage: Stage, figures: Figures, domains: list[str]) -> None:
     """Compare everything. Raises: AssertionError with everything that is wrong."""
-    plant, wrong = stage.plant, list[str]()
-    fetches = plant.query("SELECT id, domain, state, error FROM fetches ORDER BY id")
+    deployment, wrong = stage.deployment, list[str]()
+    fetches = deployment.query("SELECT id, domain, state, error FROM fetches ORDER BY id")
     held = {row["domain"] for row in fetches}
     figures.lost += len(set(domains) - held - stage.forgotten)
     for domain in sorted(held):
-        wrong += _compare(plant.truth(domain), plant.stored(domain), figures)
-    wrong += wrong_events(plant, sorted({r["domain"] for r in fetches if r["state"] == "done"}))
+        wrong += _compare(deployment.truth(domain), deployment.stored(domain), figures)
+    wrong += wrong_events(
+        deployment, sorted({r["domain"] for r in fetches if r["state"] == "done"})
+    )
     wrong += _check_audit(stage, figures)
     wrong += [f"a fetch did not end as done: {row}" for row in fetches if row["state"] != "done"]
-    wrong += [f"a job of an unknown kind was touched: {row}" for row in plant.query(TOUCHED)]
-    engine = create_engine(plant.database)
+    wrong += [f"a job of an unknown kind was touched: {row}" for row in deployment.query(TOUCHED)]
+    engine = create_engine(deployment.database)
     try:
         wrong += [f"{name} is not as counted: {pair}" for name, pair in drift(engine).items()]
     finally:
         engine.dispose()
-    events = [event for process in plant.processes for event in process.events()]
+    events = [event for process in deployment.processes for event in process.events()]
     wrong += [e["exception"].splitlines()[-1] for e in events if e["event"] == "handler.failed"]
     wrong += _worn_out(stage, events) if stage.timed else []
     _count_events(events, figures)
     if figures.lost or figures.doubled:
         wrong.insert(0, f"{figures.lost} lost, {figures.doubled} doubled")
     assert not wrong, "\n  ".join(fault[:MAX_SHOWN] for fault in wrong)
-    wait_until(lambda: not plant.query(IDLE), describe="no session is idle in a transaction")
+    wait_until(lambda: not deployment.query(IDLE), describe="no session is idle in a transaction")
 
 
 def _count_events(events: list[dict[str, Any]], figures: Figures) -> None:
@@ -180,7 +182,7 @@ def _worn_out(stage: Stage, events: list[dict[str, Any]]) -> list[str]:
 
 def _connected(stage: Stage) -> psycopg.Connection[dict[str, Any]]:
     """Return one connection for many queries: connecting each time would cost more than them."""
-    url = libpq(stage.plant.database)
+    url = libpq(stage.deployment.database)
     return psycopg.connect(url, autocommit=True, row_factory=psycopg.rows.dict_row)
 
 

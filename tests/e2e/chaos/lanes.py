@@ -1,6 +1,6 @@
 """Lanes: schedules that are played side by side each have a database server of their own.
 
-They share emulator and nursery, which have no faults. Each starts a Redis of its own.
+They share emulator and fork server, which have no faults. Each starts a Redis of its own.
 """
 
 import os
@@ -11,8 +11,8 @@ from pathlib import Path
 from queue import SimpleQueue
 
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
-from tests.e2e.nursery import Nursery, nursery
-from tests.e2e.plant import Plant
+from tests.e2e.deployment import Deployment
+from tests.e2e.fork_server import ForkServer, open_fork_server
 from tests.support.servers.embedded import Databases, short_folder, tune
 
 CORES = os.cpu_count() or 1
@@ -26,7 +26,7 @@ class Lane:
     """What outlives a schedule."""
 
     databases: Databases
-    nursery: Nursery
+    fork_server: ForkServer
     archive: str
     timed: bool
     """Whether the machine is expected to keep up with leases of a second."""
@@ -43,20 +43,20 @@ def lanes(number: int, *, timed: bool) -> Iterator["SimpleQueue[Lane]"]:
     free: SimpleQueue[Lane] = SimpleQueue()
     with ExitStack() as stack:
         folder = stack.enter_context(short_folder())
-        born = stack.enter_context(nursery())
-        archive = _archive(stack, folder, born)
+        fork_server = stack.enter_context(open_fork_server())
+        archive = _archive(stack, folder, fork_server)
         for lane in range(number):
             server = EmbeddedPostgres(folder / f"postgres-{lane}", durable=False)
             databases = Databases(stack.enter_context(server))
             tune(server)
             databases.drop(databases.migrated())  # Alembic migrates one database at a time
-            free.put(Lane(databases, born, archive, timed))
+            free.put(Lane(databases, fork_server, archive, timed))
         yield free
 
 
-def _archive(stack: ExitStack, folder: Path, born: Nursery) -> str:
-    plant = Plant(folder, "", "", nursery=born)
-    stack.callback(plant.stop)
-    plant.start_archive()
-    plant.behave(latency_ms=ARCHIVE_LATENCY_MS)
-    return plant.archive
+def _archive(stack: ExitStack, folder: Path, fork_server: ForkServer) -> str:
+    deployment = Deployment(folder, "", "", fork_server=fork_server)
+    stack.callback(deployment.stop)
+    deployment.start_archive()
+    deployment.behave(latency_ms=ARCHIVE_LATENCY_MS)
+    return deployment.archive

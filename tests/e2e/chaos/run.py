@@ -97,7 +97,9 @@ class Player:
 def play(seed: int, *, folder: Path, lane: Lane) -> Figures:
     """Play the schedule of a seed and return its figures. Raises: Failed."""
     with stage(folder, lane) as made:
-        settings = load_settings(database_url=made.plant.database, redis_url=made.plant.redis)
+        settings = load_settings(
+            database_url=made.deployment.database, redis_url=made.deployment.redis
+        )
         with open_site(settings, threads=1) as site:
             player = Player(made, site, Random(f"asks of {seed}"))
             try:

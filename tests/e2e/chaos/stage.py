@@ -17,7 +17,7 @@ from redis.exceptions import RedisError
 
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from tests.e2e.chaos.lanes import Lane
-from tests.e2e.plant import Plant, Process
+from tests.e2e.deployment import Deployment, Process
 from tests.support.servers.clocked import ClockedValkey
 from tests.support.servers.embedded import heal, libpq
 from tests.support.servers.link import (
@@ -71,7 +71,7 @@ class Post:
 class Stage:
     """Where a schedule is played."""
 
-    plant: Plant
+    deployment: Deployment
     postgres: EmbeddedPostgres
     valkey: ClockedValkey
     timed: bool
@@ -89,7 +89,7 @@ class Stage:
     def start(self, post: Post) -> None:
         """Start a new worker at a post."""
         arguments = ("worker", "--pool", post.pool, "--threads", str(THREADS))
-        post.worker = self.plant.command(*arguments, **post.settings)
+        post.worker = self.deployment.command(*arguments, **post.settings)
 
     def keep_running(self) -> None:
         """Start again what has ended, as a supervisor does."""
@@ -127,13 +127,15 @@ class Stage:
 
     def _running(self) -> Sequence[dict[str, Any]]:
         try:
-            return self.plant.query("SELECT id, fence, holder FROM jobs WHERE state = 'running'")
+            return self.deployment.query(
+                "SELECT id, fence, holder FROM jobs WHERE state = 'running'"
+            )
         except OperationalError:
             return []
 
     def copy_redis(self) -> None:
         """Copy what Redis has on its disk now."""
-        older = self.plant.folder / "older"
+        older = self.deployment.folder / "older"
         shutil.rmtree(older, ignore_errors=True)
         with suppress(shutil.Error):  # a file that was renamed while it was copied
             shutil.copytree(self.valkey.folder / "data", older)
@@ -183,17 +185,17 @@ class Stage:
 
     def execute(self, statement: str) -> bool:
         """Run a statement in the database, around all links; False when it does not answer."""
-        return self._run(self.plant.database, statement)
+        return self._run(self.deployment.database, statement)
 
     def _domains(self) -> frozenset[str]:
         try:
-            return frozenset(row["domain"] for row in self.plant.query(DOMAINS))
+            return frozenset(row["domain"] for row in self.deployment.query(DOMAINS))
         except OperationalError:
             return frozenset()
 
     @property
     def _name(self) -> str:
-        return self.plant.database.partition("@/")[2].partition("?")[0]
+        return self.deployment.database.partition("@/")[2].partition("?")[0]
 
     def _alone(self, *statements: str) -> bool:
         """Run statements while nobody is connected to the database."""
@@ -254,11 +256,13 @@ def stage(folder: Path, lane: Lane) -> Iterator[Stage]:
         stack.callback(valkey.destroy)
         url = lane.databases.migrated()
         stack.callback(lane.databases.drop, url)
-        plant = Plant(folder, url, valkey.url, SETTINGS | ({} if lane.timed else UNHURRIED))
-        plant.archive, plant.nursery = lane.archive, lane.nursery
-        made = Stage(plant, lane.databases.server, valkey, lane.timed)
+        deployment = Deployment(
+            folder, url, valkey.url, SETTINGS | ({} if lane.timed else UNHURRIED)
+        )
+        deployment.archive, deployment.fork_server = lane.archive, lane.fork_server
+        made = Stage(deployment, lane.databases.server, valkey, lane.timed)
         stack.callback(_close_links, made)
-        stack.callback(plant.stop)
+        stack.callback(deployment.stop)
         for number, pool in enumerate(POOLS):
             post = _post(made, number, pool)
             made.posts.append(post)
@@ -267,10 +271,10 @@ def stage(folder: Path, lane: Lane) -> Iterator[Stage]:
 
 
 def _post(made: Stage, number: int, pool: str) -> Post:
-    folder = made.plant.folder / f"{number}"
+    folder = made.deployment.folder / f"{number}"
     folder.mkdir()
-    postgres = made.plant.database.partition("?host=")[2].partition("&")[0]
-    valkey = urlsplit(made.plant.redis).path
+    postgres = made.deployment.database.partition("?host=")[2].partition("&")[0]
+    valkey = urlsplit(made.deployment.redis).path
     listener = tcp_listener()
     archive = f"http://127.0.0.1:{listener.getsockname()[1]}"
     links = {
@@ -278,11 +282,11 @@ def _post(made: Stage, number: int, pool: str) -> Post:
             unix_listener(f"{folder}/{POSTGRES}"), dial_unix(f"{postgres}/{POSTGRES}")
         ),
         "redis": Link(unix_listener(f"{folder}/r"), dial_unix(valkey)),
-        "archive": Link(listener, dial_tcp(urlsplit(made.plant.archive).port or 0)),
+        "archive": Link(listener, dial_tcp(urlsplit(made.deployment.archive).port or 0)),
     }
     settings = {
-        "PPCFETCH_DATABASE_URL": made.plant.database.replace(postgres, str(folder)),
-        "PPCFETCH_REDIS_URL": made.plant.redis.replace(valkey, f"{folder}/r"),
+        "PPCFETCH_DATABASE_URL": made.deployment.database.replace(postgres, str(folder)),
+        "PPCFETCH_REDIS_URL": made.deployment.redis.replace(valkey, f"{folder}/r"),
         "PPCFETCH_ARCHIVE_URL": archive,
     }
     return Post(number, pool, links, settings)

@@ -25,8 +25,8 @@ from ppcfetch.fetching.refresh.request import Request, request_refresh
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.local_stack import free_port
 from ppcfetch.wiring.site import open_site
+from tests.e2e.fork_server import ForkedProcess, ForkServer
 from tests.e2e.loopback import ask
-from tests.e2e.nursery import Born, Nursery
 from tests.e2e.visitor import Visitor
 from tests.support.logins import as_login
 from tests.support.servers.embedded import libpq
@@ -55,7 +55,7 @@ class Process:
     """One of our programs and its log."""
 
     name: str
-    popen: subprocess.Popen[bytes] | Born
+    popen: subprocess.Popen[bytes] | ForkedProcess
     log: Path
 
     def kill(self) -> None:
@@ -88,7 +88,7 @@ class Process:
 
 
 @dataclass
-class Plant:
+class Deployment:
     """The addresses of everything, and the processes that were started."""
 
     folder: Path
@@ -99,7 +99,7 @@ class Plant:
     visitors: list[Visitor] = field(default_factory=list)
     archive: str = ""
     site: str = ""
-    nursery: Nursery | None = None
+    fork_server: ForkServer | None = None
     program: Sequence[str] = ("-m", "ppcfetch")
     """How Python runs our commands."""
     _logins: dict[tuple[str, str], str] = field(default_factory=dict)
@@ -128,11 +128,13 @@ class Plant:
         """Start one of our programs, with settings of its own."""
         log = self.folder / f"{name}-{len(self.processes)}.log"
         environment = {**self.environment(), **settings}
-        if self.nursery and arguments[:2] == ("-m", "ppcfetch"):
+        if self.fork_server and arguments[:2] == ("-m", "ppcfetch"):
             log.touch()
             wanted = arguments[2:]
-            born = self.nursery.start(wanted, environment=environment, folder=self.folder, log=log)
-            process = Process(name, born, log)
+            forked = self.fork_server.start(
+                wanted, environment=environment, folder=self.folder, log=log
+            )
+            process = Process(name, forked, log)
         else:
             process = Process(name, self._popen(arguments, environment, log), log)
         self.processes.append(process)
@@ -321,7 +323,7 @@ class Plant:
         for connection in self._connections.values():
             connection.close()
         for process in reversed(self.processes):
-            if isinstance(process.popen, Born) and process.popen.poll() is None:
+            if isinstance(process.popen, ForkedProcess) and process.popen.poll() is None:
                 with suppress(ProcessLookupError):  # an orderly end takes up to two seconds
                     os.killpg(process.popen.pid, signal.SIGKILL)
             process.signal(signal.SIGCONT)
@@ -342,12 +344,12 @@ class Plant:
         wait_until(answers, describe=f"{process.name} answers; see {process.log}")
 
 
-def assert_truth(plant: Plant, domain: str) -> None:
+def assert_truth(deployment: Deployment, domain: str) -> None:
     """Compare every field of every ad with the archive's truth, in both directions.
 
     A name belongs to its advertiser: the archive leaves it out of some rows.
     """
-    truth, stored = plant.truth(domain), plant.stored(domain)
+    truth, stored = deployment.truth(domain), deployment.stored(domain)
     names = {ad["advertiser"]: ad["name"] for ad in truth.values() if ad["name"]}
     for ad in truth.values():
         ad["name"] = names.get(ad["advertiser"])

@@ -17,7 +17,7 @@ from tests.support.waiting import PATIENCE, wait_until
 
 
 @dataclass(frozen=True)
-class Born:
+class ForkedProcess:
     """A forked process, with the methods of `Popen` that tests use."""
 
     pid: int
@@ -36,7 +36,7 @@ class Born:
         return int(self.exit_file.read_text())
 
 
-class Nursery:
+class ForkServer:
     """The process that others are forked from; any thread can use it."""
 
     def __init__(self, program: "subprocess.Popen[str]") -> None:
@@ -45,7 +45,7 @@ class Nursery:
 
     def start(
         self, arguments: Sequence[str], *, environment: Mapping[str, str], folder: Path, log: Path
-    ) -> Born:
+    ) -> ForkedProcess:
         """Run `ppcfetch` with these arguments; its output goes to the log."""
         exit_file = log.with_suffix(".exit")
         command = {
@@ -60,15 +60,15 @@ class Nursery:
         with self._lock:
             print(json.dumps(command), file=wires[0], flush=True)
             answer = wires[1].readline() if wires[1] else ""
-        assert answer, "the nursery has died"
-        return Born(int(answer), exit_file)
+        assert answer, "the fork server has died"
+        return ForkedProcess(int(answer), exit_file)
 
 
 @contextmanager
-def nursery() -> Iterator[Nursery]:
-    """Start a nursery; at the end, kill the processes that still run."""
+def open_fork_server() -> Iterator[ForkServer]:
+    """Start a fork server; at the end, kill the processes that still run."""
     with subprocess.Popen(
-        [sys.executable, "-m", "tests.e2e.nursery_program"],
+        [sys.executable, "-m", "tests.e2e.fork_server_program"],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         text=True,
@@ -79,7 +79,7 @@ def nursery() -> Iterator[Nursery]:
         try:
             assert program.stdout
             assert program.stdout.readline() == "ready\n"
-            yield Nursery(program)
+            yield ForkServer(program)
         finally:
             assert program.stdin
             program.stdin.close()
