@@ -10,8 +10,8 @@ RUN useradd --system --uid 10001 --no-create-home ppcfetch && \
 ENV PYTHONUNBUFFERED=1
 
 FROM base AS emulator
-COPY requirements-emulator.lock ./
-RUN pip install --no-cache-dir --require-hashes -r requirements-emulator.lock
+COPY requirements/emulator.lock requirements/
+RUN pip install --no-cache-dir --require-hashes -r requirements/emulator.lock
 COPY fixtures /emulator/fixtures
 # The files have the modes of the checkout, which may be for its owner only.
 RUN chmod -R a+rX /emulator

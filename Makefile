@@ -26,7 +26,7 @@ COMPILE := $(BIN)/uv --quiet --no-config --system-certs pip compile --universal 
 	--custom-compile-command "make lock"
 # Optional parts are never compiled, and never fail the install.
 OPTIONAL := $(PIP) install --quiet --require-hashes --only-binary :all:
-TESSERACT := $(OPTIONAL) -r requirements-read.lock 2>.venv/tesseract.log \
+TESSERACT := $(OPTIONAL) -r requirements/read.lock 2>.venv/tesseract.log \
 	|| echo "Going on without the OCR engine Tesseract; .venv/tesseract.log says why."
 
 .DEFAULT_GOAL := help
@@ -38,7 +38,7 @@ help: ## list these commands
 	@sed -n 's/^\([a-z]*\):.*## /  make \1	/p' Makefile
 
 run: .venv/runtime.stamp ## start everything: database, stream, archive emulator, site, workers
-	@exec $(BIN)/ppcfetch up --install-ocr requirements-ocr.lock
+	@exec $(BIN)/ppcfetch up --install-ocr requirements/ocr.lock
 
 setup: .venv/runtime.stamp ## change from the demo to real ads, your own account and mail
 	@exec $(BIN)/ppcfetch setup
@@ -123,17 +123,17 @@ screenshots: .venv/dev.stamp ## follow the walk-throughs and take the pictures o
 lock: .venv/dev.stamp ## pin all requirements again, with hashes (UPGRADE=--upgrade for newer ones)
 	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra read --output-file requirements.lock
 	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra embedded \
-		--constraints requirements.lock --output-file requirements-local.lock
+		--constraints requirements.lock --output-file requirements/local.lock
 	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra embedded --group dev \
-		--constraints requirements-local.lock --output-file requirements-dev.lock
+		--constraints requirements/local.lock --output-file requirements/dev.lock
 	@$(COMPILE) $(UPGRADE) --group read --constraints requirements.lock \
-		--output-file requirements-read.lock
-	@$(COMPILE) $(UPGRADE) --group ocr --constraints requirements-dev.lock \
-		--output-file requirements-ocr.lock
-	@$(COMPILE) $(UPGRADE) --group emulator --constraints requirements-local.lock \
-		--output-file requirements-emulator.lock
-	@$(COMPILE) $(UPGRADE) --group fuzz --no-deps --output-file requirements-fuzz.lock
-	@echo 'patroni[etcd3,psycopg3]' | $(COMPILE) $(UPGRADE) - --output-file requirements-ha.lock
+		--output-file requirements/read.lock
+	@$(COMPILE) $(UPGRADE) --group ocr --constraints requirements/dev.lock \
+		--output-file requirements/ocr.lock
+	@$(COMPILE) $(UPGRADE) --group emulator --constraints requirements/local.lock \
+		--output-file requirements/emulator.lock
+	@$(COMPILE) $(UPGRADE) --group fuzz --no-deps --output-file requirements/fuzz.lock
+	@echo 'patroni[etcd3,psycopg3]' | $(COMPILE) $(UPGRADE) - --output-file requirements/ha.lock
 
 clean: ## remove the environment and all caches, but not ./var
 	@rm -rf .venv .pytest_cache .mypy_cache .ruff_cache .import_linter_cache .hypothesis .coverage
@@ -152,33 +152,33 @@ clean: ## remove the environment and all caches, but not ./var
 	@$(PYTHON) -m venv .venv
 	@touch $@
 
-.venv/runtime.stamp: requirements-local.lock pyproject.toml .venv/created.stamp
-	@if [ ! -e .venv/dev.stamp ] || [ requirements-local.lock -nt .venv/dev.stamp ] \
+.venv/runtime.stamp: requirements/local.lock pyproject.toml .venv/created.stamp
+	@if [ ! -e .venv/dev.stamp ] || [ requirements/local.lock -nt .venv/dev.stamp ] \
 		|| [ pyproject.toml -nt .venv/dev.stamp ]; then \
 		echo "Installing what ppcfetch needs ..."; \
-		$(PIP) install --quiet --require-hashes -r requirements-local.lock || exit; \
+		$(PIP) install --quiet --require-hashes -r requirements/local.lock || exit; \
 		$(TESSERACT); fi
 	@$(PIP) install --quiet --no-deps --no-build-isolation --no-index -e .
 	@touch $@
 
-.venv/dev.stamp: requirements-dev.lock pyproject.toml .venv/created.stamp
+.venv/dev.stamp: requirements/dev.lock pyproject.toml .venv/created.stamp
 	@echo "Installing what the tests need ..."
-	@$(PIP) install --quiet --require-hashes -r requirements-dev.lock
+	@$(PIP) install --quiet --require-hashes -r requirements/dev.lock
 	@$(TESSERACT)
 	@$(PIP) install --quiet --no-deps --no-build-isolation --no-index -e .
 	@touch $@
 
-.venv/fuzz.stamp: requirements-fuzz.lock .venv/created.stamp
+.venv/fuzz.stamp: requirements/fuzz.lock .venv/created.stamp
 	@echo "Installing the fuzzer ..."
-	@$(OPTIONAL) --no-deps --target .venv/fuzz -r requirements-fuzz.lock \
+	@$(OPTIONAL) --no-deps --target .venv/fuzz -r requirements/fuzz.lock \
 		|| echo "Going on without the fuzzer."
 	@touch $@
 
-.venv/patroni.stamp: requirements-ha.lock .venv/created.stamp
+.venv/patroni.stamp: requirements/ha.lock .venv/created.stamp
 	@echo "Installing Patroni ..."
 	@rm -rf .venv/patroni
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --require-hashes --no-deps \
-		--target .venv/patroni -r requirements-ha.lock
+		--target .venv/patroni -r requirements/ha.lock
 	@touch $@
 
 .venv/conda/%.stamp: .venv/created.stamp
@@ -188,7 +188,7 @@ clean: ## remove the environment and all caches, but not ./var
 		--override-channels --channel conda-forge $(subst python-,python=,$(subst server-,server=,$*))
 	@touch $@
 
-.venv/ocr/installed.lock: requirements-ocr.lock | .venv/dev.stamp
+.venv/ocr/installed.lock: requirements/ocr.lock | .venv/dev.stamp
 	@echo "Installing RapidOCR ..."
-	@$(BIN)/python -m ppcfetch.content.ocr.install requirements-ocr.lock && touch $@ \
+	@$(BIN)/python -m ppcfetch.content.ocr.install requirements/ocr.lock && touch $@ \
 		|| echo "Going on without RapidOCR."

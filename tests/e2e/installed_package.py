@@ -44,14 +44,14 @@ def installed(request):
         run(sys.executable, "-m", "hatchling", "build", "-t", "wheel", "-d", folder, cwd=ROOT)
         [wheel] = folder.glob("*.whl")
         locks = "".join(
-            (ROOT / f"requirements-{name}.lock").read_text() for name in ("local", "ocr", "read")
+            (ROOT / f"requirements/{name}.lock").read_text() for name in ("local", "ocr", "read")
         )
         (folder / "pins").write_text("\n".join(re.findall(r"(?m)^[\w.-]+==[^\\\n]+", locks)))
         run(python, "-m", "venv", folder / "env")
         pip = (folder / "env/bin/python", "-m", "pip", "install", "--quiet", "--no-compile")
         if is_own:
             run(*pip, "--upgrade", "pip")
-            run(*pip, "--dry-run", "--require-hashes", "-r", ROOT / "requirements-dev.lock")
+            run(*pip, "--dry-run", "--require-hashes", "-r", ROOT / "requirements/dev.lock")
         run(*pip, "--constraint", folder / "pins", f"{wheel}[local]")
         yield folder
 

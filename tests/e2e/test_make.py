@@ -18,7 +18,7 @@ import pytest
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
 
-FILES = ("Makefile", "pyproject.toml", "requirements-local.lock", "requirements-dev.lock")
+FILES = ("Makefile", "pyproject.toml", "requirements/local.lock", "requirements/dev.lock")
 OLD_PYTHON = f"""#!/bin/sh
 exec {shlex.quote(sys.executable)} -c 'import sys
 sys.version_info = (3, 10, 14, "final", 0)
@@ -35,9 +35,9 @@ while :; do read -r _ < never; done
 def checkout(tmp_path: Path) -> Path:
     """Return a folder with the files that make reads, all of them old."""
     folder = tmp_path / "a folder with spaces"
-    folder.mkdir()
+    (folder / "requirements").mkdir(parents=True)
     for name in FILES:
-        shutil.copy(ROOT / name, folder)
+        shutil.copy(ROOT / name, folder / name)
         os.utime(folder / name, (0, 0))
     return folder
 
@@ -78,7 +78,7 @@ def test_only_an_optional_part_may_be_without_a_wheel(checkout: Path, lock, star
     install_stand_in(checkout, "#!/bin/sh\necho started\n")
     for stamp in ("dev", "runtime"):
         (checkout / ".venv" / f"{stamp}.stamp").unlink()
-    pip = f'#!/bin/sh\ncase "$*" in *requirements-{lock}.lock*) exit 1;; esac\n'
+    pip = f'#!/bin/sh\ncase "$*" in *requirements/{lock}.lock*) exit 1;; esac\n'
     executable(checkout / ".venv" / "bin" / "python", pip)
 
     said = make(checkout, "run").stdout

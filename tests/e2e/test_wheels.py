@@ -42,7 +42,7 @@ def test_the_locks_resolve_to_wheels(version, platform, tmp_path):
     names = {"local", "dev"} | optional_parts(python_version=version, **PLATFORMS[platform])
     command = [Path(sys.executable).with_name("uv"), *DRY_RUN.split(), "--require-hashes"]
     command += ["--python-version", version, "--python-platform", platform, "--target", tmp_path]
-    command += [f"-r{ROOT}/requirements-{name}.lock" for name in sorted(names)]
+    command += [f"-r{ROOT}/requirements/{name}.lock" for name in sorted(names)]
 
     tried = subprocess.run(
         command,

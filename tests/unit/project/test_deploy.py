@@ -129,7 +129,7 @@ def test_the_installer_leaves_out_ocr_when_asked_and_remembers_that(
         install(*given, str(release))
 
     settings = (tmp_path / "etc/ppcfetch/settings").read_text()
-    assert (tmp_path / "installed").read_text().count("requirements-ocr.lock") == installs
+    assert (tmp_path / "installed").read_text().count("requirements/ocr.lock") == installs
     assert settings.count("\nPPCFETCH_TRANSCRIBE=false\n") == (not installs)
 
 
