@@ -1,1 +1,1 @@
-"""Processes that run jobs."""
+"""Processes that run jobs. Start at `pool`, then read `heartbeat`."""

@@ -1,1 +1,1 @@
-"""Who can sign in: users, passwords and sessions."""
+"""Who can sign in: users, passwords and sessions. Start at `users`."""

@@ -1,1 +1,4 @@
-"""What is stored about domains, advertisers and ads, as pages and commands read it."""
+"""What is stored about domains, advertisers and ads, as pages and commands read it.
+
+Start at `reader`.
+"""

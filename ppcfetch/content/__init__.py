@@ -1,1 +1,4 @@
-"""What ads say and look like: when their previews are read, and how that is stored."""
+"""What ads say and look like: when their previews are read, and how that is stored.
+
+Start at `previews`.
+"""

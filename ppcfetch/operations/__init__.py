@@ -1,1 +1,1 @@
-"""What operators see and do, for commands, workers and the site."""
+"""What operators see and do, for commands, workers and the site. Start at `status`."""

@@ -1,1 +1,1 @@
-"""Accounts: signing in, registering, passwords, API keys and leaving."""
+"""Accounts: signing in, registering, passwords, API keys and leaving. Start at `views`."""

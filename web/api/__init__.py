@@ -1,4 +1,4 @@
-"""The API for programs: the same facts and rules as the pages, as JSON.
+"""The API for programs: the same facts and rules as the pages, as JSON. Start at `operations`.
 
 Requests are authorised by API keys only; cookies do not count. So forms of other sites can do
 nothing here, and no token is needed against them.

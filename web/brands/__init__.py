@@ -1,1 +1,1 @@
-"""Guarding a brand: alerts, the case against a suspect, and evidence."""
+"""Guarding a brand: alerts, the case against a suspect, and evidence. Start at `alerts`."""

@@ -1,4 +1,7 @@
-"""The row for deciding, which the inbox, a list's review and the findings of an alert share."""
+"""The row for deciding, which the inbox, a list's review and the findings of an alert share.
+
+Start at `rows`.
+"""
 
 from flask import Blueprint
 

@@ -1,1 +1,4 @@
-"""What applies to every request: permissions, headers, limits, errors and logging."""
+"""What applies to every request: permissions, headers, limits, errors and logging.
+
+Start at `requests`.
+"""

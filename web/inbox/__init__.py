@@ -1,1 +1,1 @@
-"""What is new for a person: the inbox, the watchlist, messages and feeds."""
+"""What is new for a person: the inbox, the watchlist, messages and feeds. Start at `page`."""

@@ -1,5 +1,7 @@
 """`/ops`: the operators' pages, which call the same functions as the commands.
 
+Start at `overview`.
+
 Every route here is for operators only, and is tested for that without a row in the tables of
 permissions and routes. A new one needs an address in tests/bench/used_site/addresses.py.
 """

@@ -1,4 +1,4 @@
-"""The pages that belong to no other subject."""
+"""The pages that belong to no other subject. Start at `home`."""
 
 from flask import Blueprint
 

@@ -1,1 +1,1 @@
-"""How names, times and links appear on pages."""
+"""How names, times and links appear on pages. Start at `template_globals`."""

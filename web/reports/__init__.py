@@ -1,1 +1,1 @@
-"""Client reports of a list, and their secret links."""
+"""Client reports of a list, and their secret links. Start at `views`."""

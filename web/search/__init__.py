@@ -1,1 +1,1 @@
-"""Searching what is stored, and asking the archive by name."""
+"""Searching what is stored, and asking the archive by name. Start at `views`."""

@@ -1,1 +1,4 @@
-"""How often each egress may ask the archive: shared by all workers, or alone without Redis."""
+"""How often each egress may ask the archive: shared by all workers, or alone without Redis.
+
+Start at `shared`.
+"""

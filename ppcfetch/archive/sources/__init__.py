@@ -1,5 +1,7 @@
 """The sources of ads: Google's own site, its emulator, and providers that sell the same archive.
 
+Start at `source`.
+
 A provider is a folder here, with its description in `__init__.py` and a `client.py`.
 
 To add one, copy such a folder and name it in `SOURCES` and `clients.CLIENTS`. Its `features` decide

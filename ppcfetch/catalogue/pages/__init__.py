@@ -1,1 +1,1 @@
-"""Pages about one ad, one advertiser or one check."""
+"""Pages about one ad, one advertiser or one check. Start at `ad`."""

@@ -1,1 +1,1 @@
-"""Finding domains, advertisers and ads by what people type."""
+"""Finding domains, advertisers and ads by what people type. Start at `query`."""

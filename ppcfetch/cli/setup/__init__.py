@@ -1,1 +1,4 @@
-"""`ppcfetch setup`: ask for a source, an account and a mail server, try them, and save them."""
+"""`ppcfetch setup`: ask for a source, an account and a mail server, try them, and save them.
+
+Start at `command`.
+"""

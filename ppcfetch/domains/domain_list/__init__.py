@@ -1,4 +1,4 @@
-"""Lists of domains as people keep them: in a table, or anywhere in a text.
+"""Lists of domains as people keep them: in a table, or anywhere in a text. Start at `reader`.
 
 A table's column with a name like Website is taken, or else every column that consists mostly of
 domains. A cell that shows no domain gives its link. Cells, headers, headings and names of sheets

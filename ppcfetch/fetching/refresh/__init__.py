@@ -1,1 +1,4 @@
-"""Fetches, each one refresh of one domain: requested, joined, scheduled, imported, ended."""
+"""Fetches, each one refresh of one domain: requested, joined, scheduled, imported, ended.
+
+Start at `request`.
+"""

@@ -1,1 +1,4 @@
-"""PostgreSQL: connections, prepared statements, arrays and migrations; no subject's tables."""
+"""PostgreSQL: connections, prepared statements, arrays and migrations; no subject's tables.
+
+Start at `engine`.
+"""

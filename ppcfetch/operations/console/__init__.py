@@ -1,1 +1,4 @@
-"""What only the operators' pages show: the overview, recent activity, workers and egresses."""
+"""What only the operators' pages show: the overview, recent activity, workers and egresses.
+
+Start at `overview`.
+"""

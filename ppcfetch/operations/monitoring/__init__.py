@@ -1,1 +1,4 @@
-"""What people and programs hear who watch an installation: metrics, and news of alarms."""
+"""What people and programs hear who watch an installation: metrics, and news of alarms.
+
+Start at `metrics`.
+"""

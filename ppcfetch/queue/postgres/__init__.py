@@ -1,1 +1,1 @@
-"""Job rows: who may work on what; the truth."""
+"""Job rows: who may work on what; the truth. Start at `jobs`."""

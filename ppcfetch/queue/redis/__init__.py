@@ -1,1 +1,4 @@
-"""The stream: at most one message a job, and the names under which workers receive."""
+"""The stream: at most one message a job, and the names under which workers receive.
+
+Start at `stream`.
+"""

@@ -1,1 +1,1 @@
-"""Messages about what is new, by mail and webhook."""
+"""Messages about what is new, by mail and webhook. Start at `delivery`."""

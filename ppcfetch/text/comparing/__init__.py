@@ -1,4 +1,4 @@
-"""The one way to compare words, for search and brand alerts.
+"""The one way to compare words, for search and brand alerts. Start at `terms`.
 
 These differences are ignored:
 

@@ -1,1 +1,1 @@
-"""Brand alerts: who else uses a name, in ads or as their own."""
+"""Brand alerts: who else uses a name, in ads or as their own. Start at `alerts`."""

@@ -1,1 +1,1 @@
-"""Asking the archive by name: requests, the job, and the kept answers."""
+"""Asking the archive by name: requests, the job, and the kept answers. Start at `request`."""

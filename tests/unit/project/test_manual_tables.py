@@ -16,7 +16,6 @@ from web.inbox import watch_list
 from web.lists import download, offers
 
 COUNTED_PER = {"key": rate_limits.key_or_network, "user": rate_limits.user_or_network}
-NO_SUBJECTS = {"retired"}
 
 
 def rows_of(page, heading):
@@ -104,7 +103,7 @@ def test_the_manual_explains_exactly_what_is_exported(heading):
 def test_every_folder_is_listed_as_a_subject():
     folders = {file.parent.name for file in ROOT.glob("ppcfetch/*/__init__.py")}
 
-    assert folders - NO_SUBJECTS - set(listed_subjects()) == set()
+    assert folders - set(listed_subjects()) == set()
 
 
 def test_subjects_are_listed_in_the_order_of_their_imports():

@@ -1,4 +1,7 @@
-"""SearchApi, a provider of the archive. Its details of ads have no confirmed shape."""
+"""SearchApi, a provider of the archive. Its details of ads have no confirmed shape.
+
+Start at `client`.
+"""
 
 from ppcfetch.archive.sources.source import Feature, Source
 

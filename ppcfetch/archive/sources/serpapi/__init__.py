@@ -1,4 +1,4 @@
-"""SerpApi, a provider of the archive."""
+"""SerpApi, a provider of the archive. Start at `client`."""
 
 from ppcfetch.archive.sources.source import Feature, Source
 

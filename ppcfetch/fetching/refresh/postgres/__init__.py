@@ -1,1 +1,1 @@
-"""Fetch rows, and those of the people who wait for them."""
+"""Fetch rows, and those of the people who wait for them. Start at `fetches`."""

@@ -1,1 +1,1 @@
-"""The fenced write of an archive page."""
+"""The fenced write of an archive page. Start at `page_write`."""
