@@ -223,7 +223,11 @@ def _later_steps(event: Event, later: Sequence[Event], today: date) -> str:
         last = max(event.day, end.away_since or end.day - timedelta(days=1))
         days = _how_long(event.day, last, today)
         if not is_restored:
-            ran = _("; the new offer ran for {}") if event.old_phrase else _(", which ran for {}")
+            ran = (
+                _("; the new offer was advertised for {}")
+                if event.old_phrase
+                else _(", which was advertised for {}")
+            )
             return ran.format(days)
         return _(" for {}").format(days)
     steps = [_step(one, today) for one in later]

@@ -32,7 +32,7 @@ _QUOTED_TOO = re.compile(
 _DATES = re.compile(rf" \((?:since|until) {_DAY}\)")
 _STORY = re.compile(
     rf"(?: on {_DAY})?, then (?P<steps>.*)"
-    r"|(?P<ran>(?:, which|; the new offer) ran)?(?: for| in a sale of) \w+ days?, \d.*"
+    r"|(?P<ran>(?:, which|; the new offer) was advertised)?(?: for| in a sale of) \w+ days?, \d.*"
 )
 _ENDED = re.compile(r"\b[Ee]nded\b|\bstopped using\b")
 _ACTIVITY = re.compile(r"\brunning ads?\b|\bnow runs\b|public archive")
