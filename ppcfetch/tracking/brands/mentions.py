@@ -27,6 +27,7 @@ from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.verdicts.store import Key
 from ppcfetch.words import plain
 
+_SHORT_NAME = 4
 _LONGEST_QUOTE = 140
 _BEFORE_NAME = 60
 """Characters of a longer text that are quoted before the name."""
@@ -137,12 +138,16 @@ def read_own_accounts(connection: Connection, keys: Collection[Key], user_id: in
 def _is_everyday(name: str, rows: Sequence[Row[Any]]) -> bool:
     """Return whether rivals mostly, and repeatedly, write a name in lower case within a sentence.
 
-    "Order today for next day delivery" does not mean a client called Next.
+    "Order today for next day delivery" does not mean a client called Next. For so short a
+    name, one text is enough while no text has the name with a capital.
     """
     anywhere = re.compile(rf"\b{re.escape(name)}\b", re.IGNORECASE)
     as_a_word = re.compile(rf"\s{re.escape(name.lower())}\s")
     texts = {one for row in rows if row.word == name for one in row.texts if anywhere.search(one)}
     lower = sum(bool(as_a_word.search(one)) and not one.islower() for one in texts)
+    spellings = {found for one in texts for found in anywhere.findall(one)}
+    if len(name) <= _SHORT_NAME and spellings == {name.lower()}:
+        return True
     return name != name.lower() and lower > 1 and 2 * lower >= len(texts)
 
 

@@ -34,8 +34,6 @@ from ppcfetch.tracking.events.selection import Span
 from ppcfetch.tracking.lists.scope import alerts_of
 from ppcfetch.words import _, plural
 
-_SHORT_NAME = 4
-
 
 @dataclass(frozen=True, slots=True)
 class BrandNews:
@@ -70,13 +68,6 @@ class BrandNews:
     def quotation(self) -> str:
         """A rival's words. Those of an alert's suspect stand in its row for deciding."""
         return self.quote.text if self.rival and self.quote else ""
-
-    @property
-    def is_ordinary_word(self) -> bool:
-        """Whether a rival's ad has a short name without its capitals: "next day" is not Next."""
-        as_name = self.word, self.word.upper(), self.word[:1].upper() + self.word[1:]
-        is_short = len(self.word) <= _SHORT_NAME and bool(self.quotation)
-        return is_short and not any(one in self.quotation for one in as_name)
 
     @property
     def label(self) -> str:

@@ -35,10 +35,6 @@ class BrandFinding(Protocol):
         """The words of an ad, if the sentence ends with them."""
 
     @property
-    def is_ordinary_word(self) -> bool:
-        """Whether the brand's name is probably meant as a plain word."""
-
-    @property
     def path(self) -> str:
         """The page with the evidence."""
 

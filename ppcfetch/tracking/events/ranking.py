@@ -51,7 +51,7 @@ def weigh(event: Event) -> Weight:
 def is_minor(event: Event) -> bool:
     """Return whether a row has little reach, is doubtful, is a reseller's, or is known."""
     if event.finding:
-        return event.finding.is_ordinary_word
+        return False
     if event.is_known and all(one.is_known for one in (*event.members, *event.under)):
         return True
     if event.move is None:

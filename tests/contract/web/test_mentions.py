@@ -1,6 +1,5 @@
 """A listed rival that names the client is quoted to the list's editors, and to nobody else."""
 
-from dataclasses import replace
 from datetime import timedelta
 
 import pytest
@@ -17,8 +16,6 @@ from ppcfetch.tracking.brands.alerts import Alerts
 from ppcfetch.tracking.brands.chore import update_alerts
 from ppcfetch.tracking.brands.findings import Review
 from ppcfetch.tracking.brands.mentions import read_mentions
-from ppcfetch.tracking.brands.news import read_brand_events
-from ppcfetch.tracking.events.ranking import is_update
 from ppcfetch.tracking.events.selection import Span
 from ppcfetch.tracking.lists.rivalries import MAX_SOUGHT_CLIENTS
 from tests.contract.pages_rig import ad, fetched
@@ -240,12 +237,12 @@ def test_a_report_has_only_the_ticked_words_and_opens_with_them(site, ada):
     assert "named you" not in client.get(link).text
 
 
-@pytest.mark.parametrize(
-    ("said", "is_warning"), [("Ships the next day", False), ("Beats Next", True)]
-)
-def test_a_short_name_without_its_capital_is_only_a_minor_change(site, ada, said, is_warning):
-    say(site, 1)
-    [event] = site.services.catalogue.read(read_brand_events, ADA.id, Span())
-    found = replace(event.finding, word="Next", quote=replace(event.finding.quote, text=said))
+def test_a_short_name_is_quoted_only_once_a_rival_writes_its_capital(site, ada):
+    fetched(site.engine, shown(9, FERN | {"advertiser_name": "Next Ltd"}), domain="next.example")
+    site.run("UPDATE list_domains SET domain = 'next.example' WHERE NOT is_rival")
+    say(site, 0, "Ships the next day")
+    assert quoted(site) == []
 
-    assert is_update(replace(event, finding=found)) == is_warning
+    say(site, 1, "Beats Next")
+
+    assert quoted(site)
