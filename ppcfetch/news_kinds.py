@@ -179,7 +179,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
     Kind.ADS_STOPPED: NewsKind(
         Weight.CHANGED,
         _("No ads"),
-        _("For {who}, Google’s public archive shows {what}"),
+        _("{who} appears to have stopped advertising: Google’s public archive shows {what}"),
         "ads_stopped",
         size=0.5,
     ),

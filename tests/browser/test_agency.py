@@ -167,7 +167,7 @@ def test_a_month_of_changes_is_in_the_inbox_the_mails_and_the_reports(window, ma
     news = [
         ("Tern Boots", " uses “", BRAND_USER),
         ("Dunlin Tea", "£39", "£29"),
-        ("Avocet Bikes", "takedown", TAKEN_DOWN),
+        ("Avocet Bikes", "ads removed", TAKEN_DOWN),
     ]
     for one, email in ((ann, ANN), (ben, BEN)):
         read_week(one, box, email, news=news, asked=None)  # The brand's user is a listed rival.

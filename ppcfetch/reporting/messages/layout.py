@@ -12,6 +12,7 @@ from ppcfetch.catalogue.wordings import Change, changes, landing_page
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.news_kinds import MoveKind
 from ppcfetch.reporting.messages.notice import (
     MAX_DOMAINS,
     MAX_NAMES,
@@ -45,6 +46,8 @@ from ppcfetch.words import _, number, plain, plural, with_one_full_stop
 
 _SUBJECT = 100
 """The characters of a subject between its list and its count, which are never cut off."""
+_OF_STOP = 140
+"""The same for a stop, whose source and date come last."""
 _SUSPECTED = {Verdict.OTHER, None}
 _KEYWORD = re.compile(r"\{keyword:([^{}]*)\}", re.IGNORECASE)
 """Google's placeholder for a search term, with the words that it shows by default."""
@@ -68,7 +71,7 @@ class Item:
     def shared_label(self) -> str:
         """The row that it shares with others of its list; empty if it has a row of its own."""
         if self.is_standing and not is_warning(self.event):
-            return _("Advertisers for you to review")
+            return _("Who pays for ads to these sites, for you to review")
         return _("New ads") if is_routine(self.event) else ""
 
 
@@ -103,7 +106,8 @@ def choose(ranked: Iterable[Item]) -> list[Item]:
     Minor changes get no row, and ordinary new ads get one only if there is no update.
     """
     used, chosen, items = Counter[tuple[str, ...]](), [], list(ranked)
-    biggest = set(map(id, split_biggest(one.event for one in items if not one.is_standing)[0]))
+    first, _further = split_biggest(one.event for one in items if not one.is_standing)
+    biggest = set(map(id, _without_side_notes(first)))
     updates = [one for one in items if one.is_standing or id(one.event) in biggest]
     for item in updates or (one for one in items if is_routine(one.event)):
         limits: dict[tuple[str, ...], int] = {(item.shared_label,): MAX_DOMAINS}
@@ -113,6 +117,22 @@ def choose(ranked: Iterable[Item]) -> list[Item]:
             used.update(limits.keys())
             chosen.append(item)
     return chosen
+
+
+def _without_side_notes(ranked: Iterable[Event]) -> Iterator[Event]:
+    """Yield the rows, without those that add little to a bigger new offer of the same domain.
+
+    A grocer's weekly offer comes with further prices and slogans in single ads, and with older
+    offers in more ads. A notification only counts those, and the inbox has their rows.
+    """
+    with_offer = set[DomainName]()
+    for row in ranked:
+        kind = row.move.kind if row.move else None
+        is_lone = row.ads == 1 and kind in {MoveKind.NEW_AMOUNT, MoveKind.NEW_PHRASE}
+        if not (row.domain in with_offer and (is_lone or kind is MoveKind.OFFER_SPREAD)):
+            yield row
+        if kind is MoveKind.NEW_OFFER:
+            with_offer.add(row.domain)
 
 
 def describe_lesser(left_out: Sequence[Event]) -> str:
@@ -199,8 +219,9 @@ def _subject(item: Item) -> str:
     news = _news(item)
     words = _about(item, replace(news, rest=_rest_of_subject(item)))
     words = f"[{isolate(item.list_name)}] {words}" if item.list_name else words
-    if len(words) > _SUBJECT + len(item.list_name):
-        words = _cut(words, _SUBJECT + len(item.list_name))
+    room = len(item.list_name) + (_OF_STOP if item.event.kind is Kind.ADS_STOPPED else _SUBJECT)
+    if len(words) > room:
+        words = _cut(words, room)
     return words + (_(" (unconfirmed)") if item.line.is_doubted else "")
 
 

@@ -7,9 +7,11 @@ from datetime import date
 from enum import IntEnum, auto
 from itertools import chain, compress, filterfalse
 
+from babel.dates import format_date
 from sqlalchemy import Connection
 
 from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import NEWS
 from ppcfetch.reporting.reports.offers import Offer
@@ -27,7 +29,7 @@ from ppcfetch.tracking.events.sentences import describe_row
 from ppcfetch.tracking.events.takedowns import read_takedowns
 from ppcfetch.tracking.phrases.keys import key_of
 from ppcfetch.verdicts import Verdict
-from ppcfetch.words import _, isolate
+from ppcfetch.words import LOCALE, _, isolate, number
 
 _OF_FURTHER_RIVALS = 2
 _FOLDED = 10
@@ -342,6 +344,23 @@ def _topics(row: Event) -> set[int]:
     return {one.move.topic for part in (row, *row.under) for one in part.members if one.move}
 
 
+def _with_stop_first(line: Line, takedown: Event, period: Period) -> Line:
+    """Return a takedown's words. If the rival had stopped before, the stop is the client's news."""
+    stop = takedown.members[-1]
+    if stop.act is None:
+        return line
+    words = _(
+        "{} appears to have stopped advertising on {}; {} had been running."
+        " Google’s public archive has since dropped"
+    ).format(
+        isolate(takedown.title),
+        format_date(stop.day, "d MMMM" + " y" * (stop.day.year != period.last.year), LOCALE),
+        count_ads(stop.act.before),
+    )
+    dropped = _("{} of its past ads").format(number(takedown.ads))
+    return replace(line, event=words, subject=dropped, rest="", has_days=True)
+
+
 def _of_event(event: Event, period: Period) -> Change:
     # The author's verdicts are not for the client.
     line = (
@@ -349,9 +368,8 @@ def _of_event(event: Event, period: Period) -> Change:
         if event.move
         else describe_row(replace(event, verdict=None))
     )
-    if event.kind is Kind.TAKEN_DOWN:  # To a client, "takedown" suggests a penalty.
-        gone = _("For {}, Google’s public archive no longer lists").format(isolate(event.title))
-        line = replace(line, event=gone, is_warning=False)
+    if event.kind is Kind.TAKEN_DOWN:
+        line = replace(_with_stop_first(line, event, period), is_warning=False)
     last = event.latest
     is_current = event.has_current_ad and not (event.move and event.away_since)
     ad = next((one for one in last.shown if is_current and _can_feature(last, one)), None)

@@ -89,12 +89,13 @@ def _cutback(event: Event, act: Act, today: date) -> tuple[str, str, str]:
 
 def _stop(event: Event, act: Act, today: date) -> tuple[str, str, str]:
     day = _date(event.day, today)
-    what = _("no ad since {}").format(day)
+    sentence, what = event.row.sentence, _("no ad since {}").format(day)
     if event.resumed_on:
         # Both days have their year, or neither has.
         until = _date(event.resumed_on, today if event.day.year == today.year else date.min)
         what = _("no ad between {} and {}").format(day, until)
-    return event.row.sentence, what, _("; {} had been running").format(number(act.before))
+        sentence = _("{who} appears to have paused its ads: Google’s public archive shows {what}")
+    return sentence, what, _("; {} had been running").format(number(act.before))
 
 
 def _return(event: Event, act: Act, today: date) -> tuple[str, str, str]:

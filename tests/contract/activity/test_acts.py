@@ -29,7 +29,10 @@ def test_a_first_check_finds_the_past_and_tells_only_the_last_week(rival, day, i
     until = on(-100, with_year=rival.day(-200).year != rival.day(0).year)
     assert list(map(str, rival.lines())) == [
         f"Shoes cut back from 24 to 4 running ads after {on(-250)}, as far as {archive} shows",
-        f"For Shoes, {archive} shows no ad between {on(-200)} and {until}; 4 had been running",
+        (
+            f"Shoes appears to have paused its ads: {archive} shows no ad"
+            f" between {on(-200)} and {until}; 4 had been running"
+        ),
         f"Shoes came back with 8 ads on {on(-100)}, after 99 days without any in {archive}",
         f"Shoes launched 12 text ads on {on(day)}, and now runs 20 ads instead of 8",
     ]

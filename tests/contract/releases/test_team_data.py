@@ -46,7 +46,7 @@ ANN, BEN = "ann@agency.example", "ben@agency.example"
 MONDAY = "2026-11-16 12:00:00"
 PERIOD = {"from": "2026-11-01", "to": "2026-11-15"}
 SALE, NOTE = "Spring Sale: 40% Off", "Their deepest discount so far"
-OWED = ("£39", "£29", "takedown", "rook-spokes.example", "Puffin Clogs Ltd")
+OWED = ("£39", "£29", "ads removed", "rook-spokes.example", "Puffin Clogs Ltd")
 TOLD = "Kestrel Deals Ltd"
 """A rival's new advertiser, of whom the e-mails of the week before told."""
 

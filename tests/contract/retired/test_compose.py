@@ -100,5 +100,5 @@ def test_a_long_message_says_how_much_it_leaves_out() -> None:
 
     text = write_text(said(*many), PLACES)
 
-    assert text.count("had a takedown") == 50
+    assert text.count("had ads removed") == 50
     assert "There are 10 more updates." in text

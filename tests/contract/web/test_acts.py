@@ -90,7 +90,8 @@ def test_a_stop_reaches_every_reader_but_no_link_of_an_earlier_release(site, ada
 
     read, link = read_everywhere(site, ada), link_of(ada)
 
-    said = f"For Shoes, Google’s public archive shows no ad since {rival.date(-18)}"
+    said = "Shoes appears to have stopped advertising:"
+    said += f" Google’s public archive shows no ad since {rival.date(-18)}"
     assert [reader for reader, words in read.items() if said not in words] == []
     assert "28 ads" in texts(ada, rival.lines()[0].path, "main")[0]
     assert said in texts(site.visitor(), link, "body")[0]

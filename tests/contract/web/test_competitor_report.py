@@ -87,12 +87,12 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
     assert texts(client, link, "h2") == [
         "Running ads, day by day",
         "What your rivals did",
-        f"Offers on {archive_today():%-d %b}",
+        f"Offers advertised on {archive_today():%-d %b}",
         "Who else used your brand",
     ]
     assert [" ".join(texts(client, link, ".lead, .highlights li"))] == [
         (
-            "For elm, Google’s public archive no longer lists 1 ad."
+            "elm had ads removed: Google’s archive no longer lists 1 ad."
             " oak launched an offer: “January Sale: 40% Off”."
             " Your brand was used by 2 advertisers."
         )

@@ -209,10 +209,10 @@ def test_a_brand_finding_ranks_between_somebody_else_and_a_takedown(site, ada):
     )
 
     page = page_of(ada)
-    labels = dict.fromkeys(re.findall("Somebody else|“|takedown", " ".join(rows_of(page))))
+    labels = dict.fromkeys(re.findall("Somebody else|“|ads removed", " ".join(rows_of(page))))
     api = ada.get("/api/v1/news", headers=key_of(site)).json
 
-    assert list(labels) == ["Somebody else", "“", "takedown"]
+    assert list(labels) == ["Somebody else", "“", "ads removed"]
     assert "brand" in {one["kind"] for one in api["events"]}
     for link in page.select(".inbox-events a, .routine a"):
         assert ada.get(link["href"], follow_redirects=True).status_code == 200

@@ -345,6 +345,29 @@ def test_a_stop_is_a_part_of_the_takedown_that_follows_it(site, ada, rival):
     store_event(site.engine, SHOES, Kind.TAKEN_DOWN, ads=6)
 
     assert next_notice(site).subject.endswith(f"6 ads, last shown on {rival.date(-18)}")
+    assert texts(ada, FORM, ".lead")[0] == (
+        f"Shoes appears to have stopped advertising on {rival.date(-18)}; 6 ads had been running."
+        " Google’s public archive has since dropped 6 of its past ads."
+    )
+
+
+def test_a_report_lists_a_single_further_change_instead_of_counting_it(ada, rival):
+    goods = {"Tents": 80, "Mugs": 20, "Stoves": 60, "Maps": 14}
+    play(rival, *(ad for one, was in goods.items() for ad in change(f"{one} From", was, was // 2)))
+
+    assert len(texts(ada, FORM, ".changes > ul > li")) == 4
+    assert "further" not in texts(ada, FORM, ".changes")[0]
+
+
+@pytest.mark.parametrize("ads", [1, 2])
+def test_a_mail_only_counts_one_ads_message_after_a_new_offer(site, ada, rival, ads):
+    play(rival, ("40% Off All Tents", -5, 0, 1), ("Meet Our Mountain Guides", -3, 0, ads), among=5)
+
+    notice = next_notice(site)
+
+    assert notice.subject.endswith("plus 1 more update")
+    assert notice.more == ("See 1 more update" if ads == 1 else "")
+    assert ("Mountain Guides" in write_text(notice, PLACES)) == (ads > 1)
 
 
 def test_a_domain_is_not_called_quiet_until_its_ads_are_read(site, ada, rival):

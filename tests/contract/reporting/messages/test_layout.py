@@ -174,7 +174,7 @@ def test_warnings_beyond_a_channels_limit_are_counted_as_warnings(reader):
 
     for channel, text in channels(notice).items():
         counted = re.findall(r"with (\d+) warning", text)
-        assert text.count("had a takedown") + sum(map(int, counted)) == 52, channel
+        assert text.count("had ads removed") + sum(map(int, counted)) == 52, channel
 
 
 def test_a_takedown_is_a_warning_for_programs_too(reader):

@@ -39,7 +39,7 @@ def watch_a_retailer(site, ads):
             awaited |= {"new advertiser": site.now, "has become dearer": site.now}
         if day in {VANISHES, RETURNS}:
             site.shops[RETAILER] = accounts if day == RETURNS else []
-            awaited["are back" if day == RETURNS else "takedown"] = site.now
+            awaited["are back" if day == RETURNS else "ads removed"] = site.now
         for _ in range(DAY // _STEP):
             site.passes(_STEP, step=_STEP)
             told = " ".join(text for _, text in site.notifications())
@@ -50,7 +50,7 @@ def watch_a_retailer(site, ads):
 
     assert awaited == {}, everything
     for news, delay in month.delays.items():
-        assert delay <= _ROUND * (2 if news == "takedown" else 1), news
+        assert delay <= _ROUND * (2 if news == "ads removed" else 1), news
     assert everything.count("has become dearer") == 1
     assert {state for _, state in site.checks(RETAILER)[:-1]} == {"done"}
     month.searches = site.billed

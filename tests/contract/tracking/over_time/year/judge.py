@@ -33,7 +33,7 @@ _ARRIVAL = (
     r"|(?=.*(?:began to run \d+ ads? for|again, after))"
 )
 _WARNING = re.compile(
-    r".*?[Tt]akedown:|Somebody else(?!.* has shown no).*?"
+    r".*?(?:Takedown|had ads removed):|Somebody else(?!.* has shown no).*?"
     rf"(?P<other>{'|'.join(ADVERTISERS.values())})(?:,| has \d)"
 )
 _FINDING = re.compile(
