@@ -176,9 +176,9 @@ def delete_user(
     Raises: NotAllowedNow with `keep_an_operator`, if no other operator could sign in afterwards.
     """
     with translated(), engine.begin() as connection:
-        lock_alerts(connection, email.text)
-        if keep_an_operator:
+        if keep_an_operator:  # First: two operators who each held their own row would deadlock.
             _require_other_operator(connection, email)
+        lock_alerts(connection, email.text)
         user_id = _find(connection, email)
         hand_over_team_lists(connection, user_id)
         hand_on_lists(connection, user_id)

@@ -171,7 +171,11 @@ def test_of_two_operators_who_leave_together_one_stays(site):
     def leave(user):
         return send(site.signed_in(user), "/account/delete", "/account", current=PASSWORD)
 
-    with ThreadPoolExecutor(2) as pool:
-        statuses = sorted(answer.status_code for answer in pool.map(leave, (BOB, OPERATOR)))
+    waiting = "SELECT FROM pg_locks WHERE NOT granted"
+    with ThreadPoolExecutor(2) as pool, site.engine.begin() as holder:
+        holder.exec_driver_sql("SELECT FROM users FOR NO KEY UPDATE")
+        answers = pool.map(leave, (BOB, OPERATOR))
+        wait_until(lambda: len(site.run(waiting)) == 2, describe="both wait for a lock")
+    statuses = sorted(answer.status_code for answer in answers)
 
     assert (statuses, len(site.run("SELECT FROM users WHERE operator"))) == ([303, 422], 1)
