@@ -70,7 +70,7 @@ def test_table_cards_and_api_agree_and_name_their_basis(site):
     assert "Words known for 16 of 20 ads. 4 have no preview yet." in table
     assert re.findall(r'"×">(\d+)', table) == re.findall(r"· (\d+) ads", cards) == ["8", "8"]
     assert ([one["ads"] for one in api["wordings"]], api["words_known"]) == ([8, 8], 16)
-    assert table.count("Words read from a") == cards.count("Words read from a") == 1
+    assert table.count("read from a picture") == cards.count("read from a picture") == 1
 
 
 def test_earlier_ads_have_wordings_and_say_when_they_ended(site):

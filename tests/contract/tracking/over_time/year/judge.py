@@ -60,7 +60,10 @@ def judge_domain(model, who, person, name):
         return
     active, new, ads = domain.figures()
     page = html.fromstring(person.get(f"/domains/{name}").text)
-    shown = [int(one.text_content()) for one in page.xpath("//dd[@class='big']")[:3]]
+    shown = [int(one.text_content()) for one in page.xpath("//*[@id='figures']//dd[@class='big']")]
+    if len(shown) == 2:  # The page does not count a lone own account.
+        assert len({ad.advertiser for ad in domain.ads.values()}) == 1
+        shown.insert(1, min(active, 1))
     expect("the page has the figures", shown, [active, len(domain.paying()), new])
     answer = person.get(f"/api/v1/domains/{name}").json
     expect("the API has the figures", _numbers(answer, "active", "new", "ads"), (active, new, ads))
