@@ -10,6 +10,7 @@ import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from importlib import import_module
 from pathlib import Path
 from threading import Lock
 
@@ -67,6 +68,7 @@ class ForkServer:
 @contextmanager
 def open_fork_server() -> Iterator[ForkServer]:
     """Start a fork server; at the end, kill the processes that still run."""
+    import_module("fixtures.emulator.companies")  # A mistake in a company's file fails here.
     with subprocess.Popen(
         [sys.executable, "-m", "tests.e2e.fork_server_program"],
         stdin=subprocess.PIPE,
