@@ -121,6 +121,8 @@ class Event:
     """Whether the viewer knows of the move or launch: from an earlier update, or as a client's."""
     opened: Sequence["Event"] = ()
     """The first of the `parts` or of those `under` it. Only `with_details` fills in these."""
+    message_quote: str = ""
+    """A new message with its ad's headline or opening. Only `with_details` fills this in."""
 
     @property
     def first_day(self) -> date:

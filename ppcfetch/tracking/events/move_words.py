@@ -44,7 +44,7 @@ def describe_move(event: Event, today: date) -> Line:
     sentence = event.row.sentence
     if "{now}" in sentence and not amounts:  # Newer rules no longer read an amount there.
         sentence = NEWS[MoveKind.OFFER_CHANGED].sentence
-    what = quote_move(event) if is_summary(event) else _quoted(event.phrase)
+    what = quote_move(event) if is_summary(event) else _quoted(event.message_quote or event.phrase)
     if amounts and (size := size_of(event)):
         amounts = {**amounts, "now": f"{amounts['now']} ({size})"}
     line = fill_in(sentence, what, who=_who(event), old=_quoted(event.old_phrase), **amounts)
@@ -171,7 +171,10 @@ def _up_to(amount: str, *, is_up_to: bool) -> str:
 
 
 def _which(event: Event) -> str:
-    """Return the offer that has come or gone, if its headline makes another offer too."""
+    """Return the message or offer that a row is about, if its quotation leaves that unclear."""
+    first, *further = event.message_quote.split(JOINT)
+    if further and (first != event.phrase or any(map(read_terms, further))):
+        return _(" (namely {})").format(_quoted(event.phrase))
     if not event.phrases or event.old_phrase or is_summary(event):
         return ""
     offer = event.phrases[0]

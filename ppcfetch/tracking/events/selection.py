@@ -30,6 +30,7 @@ from ppcfetch.tracking.events.act_reading import (
 )
 from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import ACTS, OPENED, SHOWN, Kind
+from ppcfetch.tracking.events.message_quotes import read_message_quotes
 from ppcfetch.tracking.events.phrase_store import read_phrases_by_key
 from ppcfetch.tracking.events.stories import with_restored_prices
 from ppcfetch.tracking.phrases.moves import Move
@@ -309,6 +310,7 @@ def _with_own_details(connection: Connection, events: Sequence[Event], ads: int)
     old = {key for key in map(_old_key, events) if key}
     stored = read_ads_by_key(connection, old.union(*wanted))
     labels = _read_labels(connection, events)
+    quotes = read_message_quotes(connection, events)
     brands = read_brand_names(
         connection, {one.domain for one in events if "{who}" in one.row.sentence}
     )
@@ -321,6 +323,7 @@ def _with_own_details(connection: Connection, events: Sequence[Event], ads: int)
             shown=[stored[key] for key in keys if key in stored],
             old=stored.get(old_key) if (old_key := _old_key(event)) else None,
             brand=brands.get(event.domain.name, ""),
+            message_quote=quotes.get(event.id, ""),
         )
         for event, keys in zip(events, wanted, strict=True)
     ]

@@ -179,8 +179,11 @@ class Judge:
         self.offers.doubt(found)
         self.offers.gather(found)
         told = {ad for topic in {one.move.topic for one in found} for ad in _ads_of(shown[topic])}
+        major = (history.phrases[one.move.phrase_id] for one in found if not one.move.is_minor)
+        quoted = {(one.advertiser_id, one.headline) for one in major}
         for own in sorted(phrases, key=_prominence):
-            found.append(self._judge_phrase(day, own, is_told=_ads_of(own) <= told))
+            is_quoted = all((one.advertiser_id, one.text) in quoted for _, one in own)
+            found.append(self._judge_phrase(day, own, is_told=is_quoted or _ads_of(own) <= told))
             if not found[-1].move.is_minor:
                 told |= _ads_of(own)
         self._file(one for own in shown.values() for one in own)

@@ -4,21 +4,25 @@ An offer is its terms, in whichever words. "Only $6/month" is no launch while an
 "Protect your photos for $6/month", and has not ended while that ad runs.
 """
 
+import re
 from collections.abc import Sequence
 from datetime import date
 
 from ppcfetch.days import ACTIVE, LAG, RECENT
+from ppcfetch.text.prices.amounts import find_amounts
 from ppcfetch.text.prices.terms import AmountRole
 from ppcfetch.tracking.phrases.findings import Finding, finding_of
 from ppcfetch.tracking.phrases.history import COUNTED, History, Sighting, best_phrase, is_certain
 from ppcfetch.tracking.phrases.keys import sale_name, telling_words, without_amounts
 from ppcfetch.tracking.phrases.levels import Evidence, state_claim
 from ppcfetch.tracking.phrases.messages import are_job_ads
-from ppcfetch.tracking.phrases.moves import MANY, MoveKind
+from ppcfetch.tracking.phrases.moves import LEAST_SPREAD, MANY, MoveKind
 from ppcfetch.tracking.phrases.offer_keys import ANY_SALE, benefit_numbers, mentioned_numbers
 from ppcfetch.tracking.phrases.phrase import Phrase, has_long_description, terms_of
 from ppcfetch.tracking.phrases.runs import Run, join_runs
 from ppcfetch.tracking.phrases.splitting import Place
+
+_SPLIT_NUMBER = re.compile(r"(?<![\d.,])(\d+,) (\d\d)(?!\d)")
 
 
 def find_launch(
@@ -26,6 +30,8 @@ def find_launch(
 ) -> Finding | None:
     """Return the launch or the spread of an offer that replaces no other; None if it is no news."""
     offer = best_phrase(shown)
+    if _has_stray_space(offer, day, earlier):
+        return None
     known = _known_keys(history, offer, day, earlier)
     is_known = offer.topic in known or known.issuperset(benefit_numbers(offer))
     if is_known or _stands_by_discount(history, offer, day):
@@ -64,6 +70,22 @@ def _known_keys(history: History, offer: Phrase, day: date, earlier: list[Sighti
         if history.active[other.advertiser_id] >= size and version.last_day >= day - ACTIVE
         for key in (other.topic, *mentioned_numbers(other.text, terms_of(other)))
     }
+
+
+def _has_stray_space(offer: Phrase, day: date, earlier: list[Sighting]) -> bool:
+    """Return whether an offer with "2, 99 €" only repeats a recent one with "2,99 €".
+
+    Without that earlier offer, the space may be meant, as in "Pack of 2, 99 €".
+    """
+    closed = _SPLIT_NUMBER.sub(r"\1\2", offer.text)
+    if closed == offer.text:
+        return False
+    amounts = {(one.value, one.currency) for one in find_amounts(closed)}
+    return bool(amounts) and any(
+        amounts <= {(one.value, one.currency) for one in find_amounts(other.text)}
+        for version, other in earlier
+        if version.last_day >= day - ACTIVE
+    )
 
 
 def _new_roles(offer: Phrase, known: set[int]) -> set[AmountRole]:
@@ -109,7 +131,7 @@ def _has_doubled(history: History, offer: Phrase, day: date) -> bool:
     # Previews take turns, so one day may have had few by chance.
     before = max(history.count_showing(offer, then - step * LAG) for step in range(6))
     now = history.count_showing(offer, day)
-    if not 0 < before < COUNTED or now < before + MANY:
+    if not 0 < before < COUNTED or now < max(LEAST_SPREAD, before + MANY):
         return False
     # The archive lists some running ads late, so the count of the last days is too low.
     ads = max(history.count_ads(payer, one) for one in (day, min(day, history.today - LAG)))

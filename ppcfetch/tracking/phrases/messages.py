@@ -6,11 +6,30 @@ from ppcfetch.text.languages.loader import ENGLISH, pattern, plain
 from ppcfetch.tracking.phrases.history import History, Sighting, best_phrase, is_certain
 from ppcfetch.tracking.phrases.keys import has_stop_word, is_message
 from ppcfetch.tracking.phrases.moves import MANY
-from ppcfetch.tracking.phrases.phrase import Phrase
+from ppcfetch.tracking.phrases.phrase import JOINT, Phrase
 from ppcfetch.tracking.phrases.splitting import Place, is_cut
 
 _NAME = 20
 """Characters."""
+_OPENING = 40
+"""Characters of a description after which no further sentence is quoted."""
+
+
+def quote_message(message: Phrase, ad: Sequence[Phrase]) -> str:
+    """Return a message with its ad's whole headline.
+
+    A message that is the whole headline may be a mere hook, such as "Tired of Waiting?", and so
+    gets the description's opening. That ends before the first offer, which has its own row.
+    """
+    parts = [one.text for one in ad if one.place is Place.HEADLINE]
+    if parts != [message.text]:
+        return JOINT.join(parts if message.text in parts else [*parts, message.text])
+    for sentence in (one for one in ad if one.place is Place.DESCRIPTION):
+        if sentence.terms or sum(map(len, parts[1:])) >= _OPENING:
+            break
+        if sentence.text not in parts:
+            parts.append(sentence.text)
+    return JOINT.join(parts)
 
 
 def is_rewording(phrase: Phrase, known_words: Collection[str]) -> bool:

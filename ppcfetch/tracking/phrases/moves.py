@@ -10,6 +10,8 @@ SMALL = 0.05
 """The usual step of a product feed, beside which a big step may be a misreading."""
 MANY = 3
 """So many small moves of one domain, or phrases that differ in one slot, share a row."""
+LEAST_SPREAD = 5
+"""An offer in fewer ads has not spread, even if its share has doubled."""
 LINGERING = timedelta(days=14)
 """An offer that is last seen within this time of its replacement has no end of its own."""
 

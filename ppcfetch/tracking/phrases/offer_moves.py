@@ -171,9 +171,16 @@ class OfferJudge:
         new ad, or new sales, or new amounts of unknown role.
         """
         groups: defaultdict[object, list[Finding]] = defaultdict(list)
+        phrases = self._history.phrases
+        with_other_offer = {
+            one.creative_ids[0]
+            for one in found
+            if one.move.kind is MoveKind.NEW_OFFER and not phrases[one.move.phrase_id].is_sale
+        }
         for one in (one for one in found if one.move.level):
-            move, is_sale = one.move, self._history.phrases[one.move.phrase_id].is_sale
-            ad = None if is_sale or move.kind is MoveKind.NEW_AMOUNT else one.creative_ids[0]
+            move, quoted = one.move, one.creative_ids[0]
+            is_lone_sale = phrases[move.phrase_id].is_sale and quoted not in with_other_offer
+            ad = None if is_lone_sale or move.kind is MoveKind.NEW_AMOUNT else quoted
             act = (move.topic, move.old_topic) if move.old_topic else (move.kind, ad)
             groups[one.advertiser_id, act].append(one)
         for first, *others in groups.values():

@@ -9,6 +9,7 @@ from ppcfetch.tracking.phrases.findings import Finding, Findings, finding_of
 from ppcfetch.tracking.phrases.history import SAMPLE, History, Sighting, last_seen
 from ppcfetch.tracking.phrases.moves import (
     LEAST_REACH,
+    LEAST_SPREAD,
     REPLACING,
     MoveKind,
     size_for_reach,
@@ -51,7 +52,7 @@ def find_outgrown(
     if not is_stored or sum(weigh_move(one.move) for one in begun) >= LEAST_REACH:
         return None
     size, ads = size_for_reach(begun[0].move), history.count_showing(offer, day)
-    has_doubled = ads >= 2 * history.count_showing(offer, day - RECENT)
+    has_doubled = ads >= max(LEAST_SPREAD, 2 * history.count_showing(offer, day - RECENT))
     if has_doubled and size * ads >= LEAST_REACH * _count_running(history, day):
         return finding_of(MoveKind.OFFER_SPREAD, day, shown, size=size)
     return None

@@ -298,8 +298,29 @@ def test_many_clearances_and_the_offers_of_one_ad_are_one_row_each():
     assert rows(("Tents $60 // Free delivery. 10% off boots.", -3, 0)) == 1
 
 
+def test_a_sale_shares_the_row_of_a_new_price_in_its_ad():
+    ad = "Summer Sale // Tents from $60.", -3, 0
+
+    assert (kinds(ad), rows(ad)) == (["new_offer"] * 2, 1)
+
+
+def test_the_headline_that_an_offer_quotes_is_no_further_row():
+    old, bare = ("Oakly", -200, 0), ("Find Your Next Tent", -3, 0)
+    offer = "Find Your Next Tent // Get 20% off.", -3, 0
+
+    assert kinds(old, bare, with_messages=True) == ["new_phrase"]
+    assert kinds(old, bare, offer, with_messages=True) == ["new_offer"]
+
+
+@pytest.mark.parametrize(("amount", "is_news"), [("2, 99", False), ("3, 99", True)])
+def test_a_stray_space_makes_no_new_amount(amount, is_news):
+    ads = f"Maps 50% off, only 2,99 € + Get your guides at 50% off, only {amount} €"
+
+    assert bool(kinds(*pair(ads))) is is_news
+
+
 @pytest.mark.parametrize(
-    ("before", "added", "is_told"), [(2, 3, True), (2, 2, False), (5, 5, False)]
+    ("before", "added", "is_told"), [(2, 3, True), (2, 2, False), (1, 3, False), (5, 5, False)]
 )
 def test_an_offer_is_quoted_when_its_share_of_the_ads_doubles(before, added, is_told):
     old = [("Oakly", -200, 0)] * 18 + [("20% Off Tents", -200, 0)] * before
