@@ -48,6 +48,8 @@ _SUBJECT = 100
 """The characters of a subject between its list and its count, which are never cut off."""
 _OF_STOP = 140
 """The same for a stop, whose source and date come last."""
+_BEFORE_AMOUNT = re.compile(r"(“[^\d“”]*?) - [^\d“”]* - (?=[^“”]*\d)")
+"""The first part of a quotation, and the parts between it and the first part with a number."""
 _SUSPECTED = {Verdict.OTHER, None}
 _KEYWORD = re.compile(r"\{keyword:([^{}]*)\}", re.IGNORECASE)
 """Google's placeholder for a search term, with the words that it shows by default."""
@@ -220,6 +222,8 @@ def _subject(item: Item) -> str:
     words = _about(item, replace(news, rest=_rest_of_subject(item)))
     words = f"[{isolate(item.list_name)}] {words}" if item.list_name else words
     room = len(item.list_name) + (_OF_STOP if item.event.kind is Kind.ADS_STOPPED else _SUBJECT)
+    if len(words) > room:
+        words = _BEFORE_AMOUNT.sub(r"\1 … ", words, count=1)
     if len(words) > room:
         words = _cut(words, room)
     return words + (_(" (unconfirmed)") if item.line.is_doubted else "")

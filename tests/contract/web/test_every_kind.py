@@ -27,6 +27,7 @@ DERIVED = {
     MoveKind.EARLIER_PHRASES: (MoveKind.RARE_PHRASE, MANY),
 }
 IN_A_ROW = {
+    Kind.TAKEN_DOWN: "had ads removed",
     Kind.ADS_BACK: "are back",
     Kind.ADS_MOVED: "in another account",
     Kind.ADVERTISER_QUIET: "has shown no ad",

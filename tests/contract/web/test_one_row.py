@@ -340,6 +340,14 @@ def test_a_long_quotation_is_cut_in_the_subject_and_the_count_is_kept(site, ada,
     assert subject.endswith("for the Hills…”, plus 1 more update")
 
 
+def test_a_long_subject_keeps_an_amount_that_comes_last(site, ada, rival):
+    long = "Family Tents - Light Enough for the Hills and Roomy Enough for a Week at the Sea"
+
+    [subject] = subjects(site, rival, (f"{long} - 40% Off", -5, 0, 2), among=5)
+
+    assert subject.endswith("“Family Tents … 40% Off”")
+
+
 def test_a_stop_is_a_part_of_the_takedown_that_follows_it(site, ada, rival):
     play(rival, ("Good Boots", -300, -18, 6))
     store_event(site.engine, SHOES, Kind.TAKEN_DOWN, ads=6)
