@@ -185,6 +185,8 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
         *with_details(connection, list(others), ads=0),
     ]
     shown = [_renamed(_without_past_level(one), names or {}) for one in shown]
+    edited = {key.partition("/")[0] for key in unticked}
+    shown = [_with_bare_messages(one) if one.domain.name in edited else one for one in shown]
     places = {one.id: place for place, one in enumerate(ranked)}
     rows = {
         domain: [replace(_of_row(one, period, unticked), place=places[one.id]) for one in own]
@@ -281,6 +283,11 @@ def _without_past_level(event: Event) -> Event:
     if act and event.kind in _LAUNCHES and event.running_ads != act.after:
         return replace(event, act=replace(act, after=act.before))
     return event
+
+
+def _with_bare_messages(event: Event) -> Event:
+    """Return a row that quotes messages without their ads' other words, which may be unticked."""
+    return replace(event, message_quote="", opened=[*map(_with_bare_messages, event.opened)])
 
 
 def _renamed(event: Event, names: Mapping[str, str]) -> Event:

@@ -392,3 +392,15 @@ def test_a_domain_is_not_called_quiet_until_its_ads_are_read(site, ada, rival):
     assert unread.subject == "Nothing is new on 1 of your 2 domains"
     assert f"Not all ads are read, so news may be missing: {SHOES}." in unread.notes
     assert next_notice(site).subject == "Nothing is new on your 2 domains"
+
+
+def test_a_message_does_not_quote_an_unticked_offer(rival):
+    ads = ("Tents From £80", -20, 0, 3), ("Are Your Feet Wet? | Tents From £80", -4, 0, 3)
+    play(rival, *ads, among=20, checks=(-25, -7, 0))
+    offer, message = sorted(reported(rival), key=lambda one: one.day)
+    assert "£80" in message.line.sentence
+
+    [message] = [one for one in reported(rival, unticked={offer.key}) if one.key == message.key]
+
+    assert message.line.subject == "“Are Your Feet Wet?”"
+    assert "£80" not in repr(message)
