@@ -53,12 +53,12 @@ def test_a_perfect_telling_has_no_fault(seed):
     assert (result.faults, result.told, result.true, result.meets_goals) == ([], 1, 1, True)
 
 
-def test_a_row_that_is_missing_late_or_folded_away_is_a_miss():
+def test_a_row_that_is_missing_or_late_is_a_miss():
     first, *rest = rows = perfect_rows(play(0))
 
     assert faults_of(rest) == ["MISSED"]
     assert faults_of([(first[0] + 7, *first[1:]), *rest]) == ["MISSED"]
-    assert faults_of(rows, folded=[first]) == ["MISSED"]
+    assert faults_of(rows, folded=[first]) == [], "a report folds all but three rows of a rival"
 
 
 def test_noise_and_a_second_row_about_a_move_are_false_in_e_mail_and_report():

@@ -90,7 +90,7 @@ def test_a_perfect_telling_has_no_fault(seed):
     [
         ("Price rise: Darcy Sofa Bed - £206 (was: Juno Side Table - £71), 2 ads", "INVENTED"),
         ("Price cut: Free Delivery Over £68 (was: Free Delivery Over £71), 2 ads", "INVENTED"),
-        ("Small changes: 3 prices, such as Theo Side Table - £68", "INVENTED"),
+        ("Oak made 3 price changes, for example Theo Side Table - £68", "INVENTED"),
         (f"{CUT}; the same goes for Darcy", "INVENTED"),
         (CUT.replace("cut", "raised"), "WRONG DIRECTION"),
         (CUT.replace("£71", "£77"), "WRONG AMOUNTS"),

@@ -225,7 +225,8 @@ def _warnings(model, who, moment):
 def _is_warning(sentence):
     return bool(
         re.search(
-            "Somebody else(?!.* has shown no)|[Tt]akedown:|Brand used| (?:uses|has) “", sentence
+            "Somebody else(?!.* has shown no)|Takedown:|ads removed:|Brand used| (?:uses|has) “",
+            sentence,
         )
     )
 
@@ -255,7 +256,7 @@ def _told(sentences):
         rf"^(?:Gone quiet|(?=.* has shown no ad)).*?\b({names})",
         r"are back",
         rf" (?:{_NEW_WORDING}) “.*? offer number (\d+)",
-        r"[Tt]akedown:\D*(\d+) ad",
+        r"(?:Takedown|had ads removed):\D*(\d+) ad",
     )
     text = "\n".join(sentences)
     came, gone, back, *numbers = (re.findall(one, text, re.MULTILINE) for one in patterns)
