@@ -19,6 +19,8 @@ CLIENTS = {
 _CHECKED = f"""
 SELECT NOT EXISTS (
     {BUSY}
+    UNION ALL SELECT FROM wording_queue JOIN list_domains USING (domain)
+    UNION ALL SELECT FROM event_queue WHERE retry_at IS NULL OR task IN ('activity', 'summary')
     UNION ALL SELECT FROM list_domains LEFT JOIN domains USING (domain)
         WHERE (attempted_at > now() - interval '1 day') IS NOT true
 )

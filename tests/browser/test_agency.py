@@ -92,7 +92,7 @@ def read_week(reader, box, email, *, news, asked):
         expect(row).to_be_in_viewport(ratio=1)
         for form in ("plain", "html"):
             text = mail.get_body([form]).get_content()
-            assert [word for word in (name, *words) if word not in text] == []
+            assert [word for word in (name, *words) if word not in text] == [], text
     expect(page.locator("#decisions h3")).to_have_text([asked] if asked else [])
     chores = ("Not reviewed", *(f"{rival}/verdicts" for rival in RIVALS))
     assert [word for word in chores if word in mail.get_body(["html"]).get_content()] == []
