@@ -109,7 +109,7 @@ def watch_rivals(reader, rivals):
         reader.press("Watch as a rival")
         reader.see("Unwatch", "button")
     reader.press("Inbox")
-    reader.picture("inbox", reader.see("New since"), 226)
+    reader.picture("inbox", reader.see("New since"), 400)
     reader.see("Mark as read", "button")
 
 
