@@ -20,6 +20,7 @@ from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
 from ppcfetch.reporting.messages import finding
 from ppcfetch.reporting.messages.chat import service_of
+from ppcfetch.reporting.messages.held_events import store_held_events
 from ppcfetch.reporting.messages.notice import Notice
 from ppcfetch.reporting.messages.subscriptions import (
     Channel,
@@ -127,12 +128,13 @@ def send_message(run: Run, *, database: Engine, steps: Steps, outlet: Outlet) ->
         steps.save(run, {}, ended=True)
         return
     if "notice" not in run.lease.job.checkpoint:
-        notice, until, position = finding.prepare(database, subscription, is_test=task["test"])
+        prepared, held = finding.prepare_and_hold(database, subscription, is_test=task["test"])
+        notice, until, position = prepared
         if notice is None:
-            note = partial(_note_told, subscription.id, until, position, sent=False)
+            note = partial(_note_told, subscription.id, until, position, sent=False, held=held)
             steps.save(run, {}, write=note, ended=True)
             return
-        written = {"notice": notice.to_json(), "until": until.isoformat()}
+        written = {"notice": notice.to_json(), "until": until.isoformat(), "held": held}
         steps.save(run, {**written, "id": secrets.token_hex(12)})
         yield
     _send(run, subscription, database=database, steps=steps, outlet=outlet)
@@ -175,6 +177,7 @@ def _send(
         notice.position,
         sent=True,
         watch_position=notice.watch_position,
+        held=stored.get("held", ()),
     )
     steps.save(run, {}, write=told, ended=True)
 
@@ -192,6 +195,7 @@ def _note_told(
     connection: Connection,
     *,
     sent: bool,
+    held: Sequence[int],
     watch_position: int = 0,
 ) -> None:
     """Store how far a subscription has been told. A test, without `until`, tells nothing."""
@@ -202,6 +206,7 @@ def _note_told(
             position = connection.scalar(_POSITION_AT, values)
         connection.execute(_TOLD, values | {"position": position})
         connection.execute(_TOLD_NOTICES, values | {"position": watch_position})
+        store_held_events(connection, subscription_id, held)
 
 
 class MessageJobs:

@@ -72,6 +72,9 @@ LEFT JOIN LATERAL (
             even_if_nothing OR attempted_at IS DISTINCT FROM checked_at
             OR complete_fetch_id IN (SELECT id FROM fetches WHERE shrunk)
         )
+        OR held_events <> '{{}}' AND EXISTS (
+            SELECT FROM events WHERE id = ANY(held_events) AND domain = domains.domain
+        ) AND checked_at > told_until
     ) AS is_untold
     FROM domains WHERE domain = followed.domain OFFSET 0
 ) stored ON true

@@ -25,6 +25,7 @@ from ppcfetch.infrastructure.database.snapshot import snapshot
 from ppcfetch.reporting.messages.chat import Service, service_of
 from ppcfetch.reporting.messages.coverage import Coverage
 from ppcfetch.reporting.messages.due_rule import REMIND_EVERY
+from ppcfetch.reporting.messages.held_events import read_held_events, select_held_events
 from ppcfetch.reporting.messages.layout import (
     Item,
     choose,
@@ -123,9 +124,16 @@ class Prepared(NamedTuple):
 
 def prepare(database: Engine, subscription: Subscription, *, is_test: bool) -> Prepared:
     """Return the next notification of a subscription."""
+    return prepare_and_hold(database, subscription, is_test=is_test)[0]
+
+
+def prepare_and_hold(
+    database: Engine, subscription: Subscription, *, is_test: bool
+) -> tuple[Prepared, Sequence[int]]:
+    """Return a subscription's next notification, and the IDs of the events that are held back."""
     with snapshot(database) as connection:
         draft = _Draft(connection, subscription, is_test=is_test)
-        return Prepared(draft.notice(), draft.now, draft.position)
+        return Prepared(draft.notice(), draft.now, draft.position), draft.held_back()
 
 
 def _looks_own(payer: Payer) -> bool:
@@ -152,7 +160,8 @@ class _Draft:
         self._alerts = connection.execute(_ALERTS, values).all()
         rows = () if is_test else connection.execute(_SKIPPED, values)
         self._skipped: Mapping[str, datetime] = {row.domain: row.skipped_until for row in rows}
-        self._events = self._read_events(REPORTED)
+        self._held = [] if is_test else read_held_events(connection, subscription.id, self._viewer)
+        self._events = [*self._read_events(REPORTED), *self._held]
         self._watches = read_watch_notes(connection, subscription.id, self._viewer)
 
     def _read_events(self, kinds: Collection[Kind]) -> Sequence[Event]:
@@ -164,6 +173,13 @@ class _Draft:
             for one in events
             if one.known_at > self._skipped.get(one.domain.name, RECORDS_BEGIN)
         ]
+
+    def held_back(self) -> Sequence[int]:
+        """Return the IDs of the events that wait for a later notification. No program waits."""
+        rows = (row for item in self._items for row in (item.event, *item.event.under))
+        told = {one.id for row in rows for one in row.members}
+        untold = [] if self._is_for_program else [one for one in self._events if one.id not in told]
+        return select_held_events(self._connection, untold, self._viewer)
 
     def notice(self) -> Notice | None:
         """Return the notification, or None if none is wanted."""
@@ -290,7 +306,8 @@ class _Draft:
     @property
     def _query(self) -> str:
         """What selects the same events in the inbox and the API."""
-        span = {"after": self._span.after, "until": self.position}
+        late = (one.position - 1 for one in self._held if one.position and not one.is_explained)
+        span = {"after": min(late, default=self._span.after), "until": self.position}
         values: dict[str, object] = {"since": self._since.date()} if self._is_test else {**span}
         if list_id := self._subscription.choice.list_id:
             values["list"] = list_id

@@ -1,0 +1,63 @@
+"""A move that waits for a launch or a stop is mailed once, whether or not that act follows."""
+
+from datetime import date, timedelta
+
+import pytest
+
+from fixtures.emulator.listings import DomainListing, ListedAd
+from tests.support.replay.output import mail_text
+from tests.support.replay.player import open_player
+
+pytestmark = pytest.mark.proof
+
+MONDAY = date(2025, 6, 2)
+MESSAGE, OFFER = "Winter Collection Arrives", "Boots From £80"
+
+
+@pytest.fixture
+def player(empty_database_url, redis_url):
+    with open_player(empty_database_url, redis_url) as player:
+        yield player
+
+
+def mail_of(player, day, *groups):
+    """Check some groups of ads, each as headline, first day, last day and number of copies."""
+    ads = [
+        ListedAd(
+            number=100 * place + copy,
+            advertiser="Fernhill Ltd",
+            headline=words,
+            first_day=MONDAY + timedelta(first),
+            last_day=MONDAY + timedelta(min(last, day)),
+        )
+        for place, (words, first, last, count) in enumerate(groups)
+        for copy in range(count * (first <= day))
+    ]
+    listing = DomainListing(domain="fernhill.example", ads=tuple(ads))
+    mails = player.play_day(MONDAY + timedelta(day), [listing])
+    return " ".join(" ".join(map(mail_text, mails)).split())
+
+
+@pytest.mark.parametrize(
+    ("old_ads_end", "sentence"), [(7, "has a new message"), (99, "launched 6 text ads")]
+)
+def test_a_message_is_mailed_once_with_or_without_a_launch(player, old_ads_end, sentence):
+    ads = ("Good Shoes", -200, old_ads_end, 6), (MESSAGE, 6, 99, 6)
+
+    mails = [mail_of(player, day, *ads) for day in (0, 7, 14, 21)]
+
+    assert [MESSAGE in one for one in mails] == [False, False, True, False]
+    assert sentence in mails[2]
+    assert player.site.run("SELECT held_events FROM subscriptions") == [([],)]
+
+
+@pytest.mark.parametrize(
+    ("later", "is_told"),
+    [([(OFFER, -200, -1, 3), ("Shoes", 9, 99, 3)], True), ([(OFFER, -200, 99, 3)], False)],
+)
+def test_an_ending_is_mailed_if_other_ads_begin_but_not_after_a_pause(player, later, is_told):
+    assert not any(OFFER in mail_of(player, day, (OFFER, -200, -1, 3)) for day in (0, 7))
+
+    mails = [mail_of(player, day, *later) for day in (14, 21)]
+
+    assert [f"ended an offer: “{OFFER}”" in one for one in mails] == [is_told, False]
