@@ -9,7 +9,7 @@ from babel.lists import format_list
 
 from ppcfetch.activity.acts import FALLS
 from ppcfetch.activity.levels import Activity, Change
-from ppcfetch.activity.thresholds import HORIZON, SETTLED
+from ppcfetch.activity.thresholds import HORIZON, RUNNING, SETTLED
 from ppcfetch.catalogue.words import FORMATS, count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.facts import Facts
@@ -111,7 +111,8 @@ def _describe_change(change: Change, running: int, span: str) -> str:
     if change.is_provisional:
         words = _("{} (provisional)").format(words)
     if change.after != running:
-        return _("; {} on a typical day, {}").format(number(change.after), words)
+        counted = _(" (counted over {} days)").format(RUNNING) if running > change.after else ""
+        return counted + _("; {} on a typical day, {}").format(number(change.after), words)
     return f", {words}" if running or change.difference else ""
 
 

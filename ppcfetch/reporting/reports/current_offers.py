@@ -14,7 +14,7 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.titles import read_brand_names
-from ppcfetch.days import archive_day
+from ppcfetch.days import LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.edits import domain_in
 from ppcfetch.reporting.reports.offer_selection import OfferSelection
@@ -65,6 +65,8 @@ class CurrentOffer:
     """Among the shop's offers with this benefit and unit. The best for the buyer is 1."""
     pin: str = ""
     """The key under which a report's author has pinned it, perhaps with an earlier amount."""
+    last_seen: date | None = None
+    """Its last day, if its ads no longer run but it is too early to say that it has ended."""
 
     def key_among(self, unticked: Collection[str]) -> str:
         """Return its name for a report's author: that of an unticked row about it, if any."""
@@ -200,14 +202,14 @@ def fill_shops(
             shop = Shop(
                 domain, name, archive_day(row.checked_at), began.get(row.domain), row.is_read
             )
-            shops.append(_with_offers(shop, own[domain.name], quoted))
+            shops.append(_with_offers(shop, own[domain.name], quoted, period.last))
         else:
             shops.append(Shop(domain, name))
     return shops
 
 
 def _with_offers(
-    shop: Shop, rows: Sequence[Row[Any]], quoted: Mapping[tuple[str, int], Offer]
+    shop: Shop, rows: Sequence[Row[Any]], quoted: Mapping[tuple[str, int], Offer], day: date
 ) -> Shop:
     certain, current = [row for row in rows if not row.is_doubted], []
     for row in certain:
@@ -215,7 +217,9 @@ def _with_offers(
             measure, since = measure_terms(offer.terms)[1:], offer.run.since
             is_inferred = (since or date.min) < (shop.tracked_since or date.max)
             benefit = Benefit(row.benefit)
-            current.append(CurrentOffer(offer, benefit, *measure, since, is_inferred, row.rank))
+            one = CurrentOffer(offer, benefit, *measure, since, is_inferred, row.rank)
+            has_paused = offer.last_day < min(day, shop.checked_on or day) - LAG
+            current.append(replace(one, last_seen=offer.last_day) if has_paused else one)
     return replace(
         shop,
         offers=tuple(current),

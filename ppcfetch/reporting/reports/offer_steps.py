@@ -21,7 +21,6 @@ from ppcfetch.tracking.events.phrase_store import read_phrases_by_key
 from ppcfetch.tracking.events.selection import read_events_by_id, read_tracking_began
 from ppcfetch.tracking.events.stories import chain_moves
 from ppcfetch.tracking.phrases.phrase import Phrase
-from ppcfetch.words import plain
 
 _MOST = 8
 """Steps of one offer. Earlier ones are counted."""
@@ -155,7 +154,7 @@ def read_steps(
             last = Step(amount, *days, row.creative, is_doubted=False, has_start=bool(since))
             steps = list(_steps(last, stories.get(offer, ()), phrases, period))
             counted = steps[:_MOST][::-1], len(steps[_MOST:]), tracked.get(offer.domain, date.max)
-            found[offer] = Steps(plain(phrase.quote), offer.advertiser_id, *counted)
+            found[offer] = Steps(phrase.excerpt, offer.advertiser_id, *counted)
     return found
 
 

@@ -150,7 +150,7 @@ def quote_offers(
             offer = _with_move(offer, own, move, phrases)
         if (is_doubted := doubts.get((row.domain, row.topic))) is not None:
             moved = phrases.get((row.domain, move.phrase_id)) if move else None
-            is_dated = moved and plain(moved.quote) == offer.headline
+            is_dated = moved and moved.excerpt == offer.headline
             since = own.day if is_dated else _since(shown[0], row.domain, own, phrases)
             offer = replace(offer, run=Run(since, own.last_day, own.last_day, is_doubted))
         yield offer
@@ -186,7 +186,7 @@ def _wordings(domain: str, details: Row[Any], phrases: _Phrases) -> list[Phrase]
 
 def _offer(row: Row[Any], details: Row[Any], wordings: Sequence[Phrase]) -> Offer:
     phrase = wordings[0]
-    headline, *variants = dict.fromkeys(plain(one.quote) for one in wordings)
+    headline, *variants = dict.fromkeys(one.excerpt for one in wordings)
     return Offer(
         domain=DomainName(row.domain),
         state=OfferState(row.state),
@@ -212,7 +212,7 @@ def _with_move(offer: Offer, event: Row[Any], move: Move, phrases: _Phrases) -> 
     if phrase is None or offer.state is OfferState.ENDED:
         return replace(offer, move=move)
     old_id = move.old_phrase_id if offer.state is OfferState.CHANGED else None
-    old, headline = phrases.get((offer.domain.name, old_id or 0)), plain(phrase.quote)
+    old, headline = phrases.get((offer.domain.name, old_id or 0)), phrase.excerpt
     if offer.state is OfferState.NEW and headline not in {offer.headline, *offer.variants}:
         # The first ad has stopped, and may have been for another product.
         return replace(offer, first_day=event.day, is_doubted=event.is_doubted, move=move)
@@ -222,7 +222,7 @@ def _with_move(offer: Offer, event: Row[Any], move: Move, phrases: _Phrases) -> 
         headline=headline,
         creative_id=event.creative_id if is_in_other_ad else offer.creative_id,
         first_day=event.day,
-        was=plain(old.quote) if old else "",
+        was=old.excerpt if old else "",
         was_since=move.old_first_day if old else None,
         is_doubted=event.is_doubted,
         phrase=plain(phrase.text),

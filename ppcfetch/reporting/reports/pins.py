@@ -14,7 +14,6 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import MoveKind
 from ppcfetch.reporting.reports.offer_selection import OfferSelection
 from ppcfetch.tracking.events.phrase_store import read_phrases_by_key
-from ppcfetch.words import plain
 
 PIN = re.compile(r"([\w.-]{1,253})/running([1-9]\d{0,8}|0)", re.ASCII)
 """The key of a pinned offer, with its domain and its topic."""
@@ -57,7 +56,7 @@ def quote_pins(connection: Connection, pins: Collection[str]) -> Mapping[str, st
     """Return the words of pinned offers as they first were, if those are still stored."""
     keys = _by_topic(pins)
     phrases = read_phrases_by_key(connection, keys)
-    return {keys[one]: plain(phrase.quote) for one, phrase in phrases.items()}
+    return {keys[one]: phrase.excerpt for one, phrase in phrases.items()}
 
 
 def _by_topic(pins: Collection[str]) -> dict[tuple[str, int], str]:

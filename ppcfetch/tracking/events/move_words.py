@@ -44,6 +44,8 @@ def describe_move(event: Event, today: date) -> Line:
     sentence = event.row.sentence
     if "{now}" in sentence and not amounts:  # Newer rules no longer read an amount there.
         sentence = NEWS[MoveKind.OFFER_CHANGED].sentence
+    if (move := event.move) and move.kind is MoveKind.NEW_OFFER and move.is_earliest:
+        sentence = _("{who} was first seen with an offer: {what}")
     what = quote_move(event) if is_summary(event) else _quoted(event.message_quote or event.phrase)
     if amounts and (size := size_of(event)):
         amounts = {**amounts, "now": f"{amounts['now']} ({size})"}

@@ -38,7 +38,6 @@ from ppcfetch.tracking.phrases.phrase import Phrase
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.verdicts.store import MARKED_OTHER, Key, seen_verdicts
-from ppcfetch.words import plain
 
 REPORTED = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
 """The stored kinds that are worth telling."""
@@ -293,9 +292,9 @@ def _with_phrases(event: Event, phrases: Mapping[tuple[str, int], Phrase]) -> Ev
     old = [own.pop()] if event.move.old_phrase_id else []
     return replace(
         event,
-        phrase=plain(own[0].quote),
-        old_phrase=plain(old[0].quote) if old else "",
-        variants=[plain(one.quote) for one in own[1:]],
+        phrase=own[0].excerpt,
+        old_phrase=old[0].excerpt if old else "",
+        variants=[one.excerpt for one in own[1:]],
         former_topics=[topic for one in own for topic in one.former_topics],
         phrases=[own[0], *old],
     )

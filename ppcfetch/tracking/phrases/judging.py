@@ -68,6 +68,9 @@ class Judge:
             for finding in self._judge_day(day, of_day):
                 if is_earliest and finding.move.kind is MoveKind.NEW_PHRASE:
                     finding.move = replace(finding.move, kind=MoveKind.RARE_PHRASE)
+                if is_earliest and finding.move.kind is MoveKind.NEW_OFFER:
+                    ads_before = history.count_ads("", day - timedelta(days=1))
+                    finding.move = replace(finding.move, is_earliest=not ads_before)
                 is_dated = finding.move.topic in dated
                 finding.move = replace(finding.move, is_inferred=is_inferred and not is_dated)
                 found.append(self._found.note(finding))

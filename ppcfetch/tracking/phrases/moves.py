@@ -75,6 +75,8 @@ class Move:
     """When the old phrase was first shown, and last shown if it has stopped."""
     is_lower: bool = False
     """Whether the new price is the lower one. It serves ranking, and claims no cut."""
+    is_earliest: bool = False
+    """Whether no older ad is known, so that nothing shows a time without the offer."""
 
     @property
     def level(self) -> int | None:

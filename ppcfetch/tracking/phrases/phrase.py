@@ -4,6 +4,7 @@ A large domain has too many phrases to load for each new ad. Every phrase is the
 its search keys, and only the latest phrases with the same keys are compared with a new one.
 """
 
+import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cached_property
@@ -22,6 +23,7 @@ from ppcfetch.tracking.phrases.keys import (
 )
 from ppcfetch.tracking.phrases.moves import MANY
 from ppcfetch.tracking.phrases.splitting import Place, is_cut
+from ppcfetch.words import MAX_NAME_LENGTH, plain
 
 HIDDEN = "[…]"
 """Stands for a name that was hidden."""
@@ -65,6 +67,18 @@ class Phrase:
         if self.place is Place.HEADLINE and self.text in self.headline:
             return self.name.quote
         return f"{self.name.quote}{JOINT}{self.text}"
+
+    @property
+    def excerpt(self) -> str:
+        """The quotation as people get it. A long one loses its middle rather than its amount."""
+        whole, half = plain(self.quote, len(self.quote)), MAX_NAME_LENGTH // 2
+        amounts = [plain(one.amount.written) for one in self.terms.amounts] if self.terms else []
+        end = max((whole.rfind(one) + len(one) for one in amounts), default=0)
+        if len(whole) > MAX_NAME_LENGTH and end >= MAX_NAME_LENGTH:
+            start = min(end - half // 2, len(whole) - half + len(" … "))
+            head = re.sub(r"\s\S{0,20}$|[\d.,]+$", "", whole[:half])
+            whole = head + " … " + re.sub(r"^\S{0,20}\s|^[\d.,]+", "", whole[start:])
+        return plain(whole)
 
     @property
     def headline(self) -> str:

@@ -87,7 +87,7 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
     assert texts(client, link, "h2") == [
         "Running ads, day by day",
         "What your rivals did",
-        f"Offers advertised on {archive_today():%-d %b}",
+        f"Offers as of {archive_today():%-d %b}",
         "Who else used your brand",
     ]
     assert [" ".join(texts(client, link, ".lead, .highlights li"))] == [

@@ -107,7 +107,7 @@ def test_list_report_and_link_show_the_best_of_each_kind_and_count_the_rest(site
     }
     for browser, page in ((ada, FORM), (site.visitor(), link_of(ada))):
         assert offered(browser, page) == {
-            "Prices": ["Lamps From £12", "Stoves From £25", "Tents From £99", "+1 more"],
+            "Prices": ["Lamps From £12", "Stoves From £25", "Tents From £99", "and 1 other offer"],
             "Discounts": ["Up to 50% Off Jackets", "10% Off Maps"],
             "Free trials": ["30-Day Free Trial"],
             "Perks": ["Free Shipping Over £5"],
@@ -398,9 +398,9 @@ def test_a_link_of_an_earlier_release_keeps_the_lowest_prices(site, ada):
 
     site.run("UPDATE reports SET with_acts = DEFAULT")
 
-    assert offered(site.visitor(), link) == {"Prices": [*cheap, "+3 more"]}
+    assert offered(site.visitor(), link) == {"Prices": [*cheap, "and 3 other offers"]}
     assert "most advertised" not in site.visitor().get(link).text
-    assert offered(ada, FORM) == {"Prices": [*dear, "+3 more"]}
+    assert offered(ada, FORM) == {"Prices": [*dear, "and 3 other offers"]}
 
 
 @pytest.mark.parametrize("has_new_rules", [False, True])
@@ -436,3 +436,11 @@ def test_words_that_wait_for_an_agreed_first_check_keep_no_list_waiting(site, ad
     site.run("UPDATE domains SET checked_at = NULL, partly_read_at = now() WHERE domain ~ '^elm'")
 
     assert "still being read" not in ada.get(LIST).text
+
+
+def test_an_offer_whose_ads_have_stopped_says_when_it_was_last_seen(site, ada):
+    store_shop(site, ("Tents From £99", 60, 4), ("20% Off Lamps", 60, 3), ("Camping", 60, 0))
+
+    for address in (LIST, FORM):
+        days = row_of(ada, address).select(".since")
+        assert list(map(said, days)) == [f"last seen {on(4)}", f"since {on(60)}*"]

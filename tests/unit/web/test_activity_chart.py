@@ -27,7 +27,7 @@ def shown(recent, running, *, checked=TODAY, axis=AXIS):
     ("recent", "running", "words"),
     [
         ([], 20, "20 running ads, unchanged"),
-        ([40], 40, "40 running ads; 20 on a typical day, unchanged"),
+        ([40], 40, "40 running ads (counted over 3 days); 20 on a typical day, unchanged"),
         ([8] * 3, 8, "8 running ads (provisional); 20 on a typical day, unchanged"),
         ([8] * 10, 8, "8 running ads, down from 20 (provisional)"),
         ([8] * 14, 8, "8 running ads, down from 20"),

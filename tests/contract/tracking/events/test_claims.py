@@ -2,6 +2,7 @@
 
 import pytest
 
+from ppcfetch.tracking.events.selection import Span
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.test_edits import edit, sentences, told
 from tests.contract.tracking.events.test_new_rules import SENT, after_new_rules
@@ -89,6 +90,17 @@ def test_a_row_says_which_of_a_headlines_offers_is_new(shop):
 
     assert sentences(shop) == [
         "Shoes launched an offer: “20% Off Tents - Free Delivery” (namely “Free Delivery”)"
+    ]
+
+
+def test_an_offer_in_the_earliest_known_ads_is_not_called_launched(shop):
+    shop.check(0, shop.ad(1, -20, 0), shop.ad(2, -12, 0))
+    shop.says("20% Off Tents", 1)
+    shop.says("Boots From $60", 2)
+
+    assert sorted(sentences(shop, Span())) == [
+        "Shoes launched an offer: “Boots From $60”",
+        "Shoes was first seen with an offer: “20% Off Tents”",
     ]
 
 
