@@ -346,6 +346,12 @@ def _judge_mentions(model, subscription, mentions):
         subscription.mentions.add(key)
 
 
+def _wordings_in(data, due):
+    """Return the wordings that a webhook lists, and the other due ones if it counts just those."""
+    listed = {int(said["text"].split()[-1]) for said in data["new_wordings"]}
+    return listed | due if len(due - listed) == data["more_wordings"] else listed
+
+
 def judge_message(model, subscription, received):
     """What a subscription got when its time came: all that it had not been told, and no more."""
     followed, wanted = model.followed_by(subscription), {}
@@ -380,7 +386,7 @@ def judge_message(model, subscription, received):
                 _names(one["gone_quiet"]),
                 one["lost_ads"],
                 _names(one["standing"]),
-                {int(said["text"].split()[-1]) for said in one["new_wordings"]},
+                _wordings_in(one, model.domains[one["domain"]].new_wordings(subscription.told)),
             )
             for one in message["domains"]
         }
