@@ -19,6 +19,7 @@ from ppcfetch.words import LOCALE
 
 _DAY = timedelta(days=1)
 _NEAR = timedelta(weeks=4)
+_FEW_WEEKS = timedelta(weeks=8)
 _STACK = (AdFormat.TEXT, AdFormat.IMAGE, AdFormat.VIDEO, AdFormat.UNKNOWN)
 _LANES = 3
 """Rows of marks with labels. One more row takes the marks that have no room for theirs."""
@@ -49,6 +50,15 @@ class TimeAxis:
         starts = [day for n in range(self.days) if (day := self.first + n * _DAY).day == 1]
         named = [(self.x(day), names[day.month] if day.month > 1 else day.year) for day in starts]
         return [(x, str(name) if x + _MONTH_WIDTH <= _WIDTH else "") for x, name in named]
+
+    @cached_property
+    def ticks(self) -> Sequence[tuple[float, str]]:
+        """The labels below a chart: the months, or one day of each week if there are few weeks."""
+        if self.days > _FEW_WEEKS.days:
+            return self.months
+        days = (self.first + n * _DAY for n in range(0, self.days, 7))
+        named = [(self.x(day), format_date(day, "d MMM", LOCALE)) for day in days]
+        return [(x, name if x + _LABEL_WIDTH <= _WIDTH else "") for x, name in named]
 
     @property
     def spans_of_months(self) -> Sequence[tuple[str, date, date]]:

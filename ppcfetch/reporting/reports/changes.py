@@ -356,16 +356,19 @@ def _with_stop_first(line: Line, takedown: Event, period: Period) -> Line:
     stop = takedown.members[-1]
     if stop.act is None:
         return line
-    words = _(
-        "{} appears to have stopped advertising on {}; {} had been running."
-        " Google’s public archive has since dropped"
-    ).format(
+    words = _("{} appears to have stopped advertising on {};").format(
         isolate(takedown.title),
         format_date(stop.day, "d MMMM" + " y" * (stop.day.year != period.last.year), LOCALE),
-        count_ads(stop.act.before),
     )
-    dropped = _("{} of its past ads").format(number(takedown.ads))
-    return replace(line, event=words, subject=dropped, rest="", has_days=True)
+    removal = _("Google later removed {} of its past ads from the archive, and gives no reason.")
+    return replace(
+        line,
+        event=words,
+        subject=count_ads(stop.act.before),
+        rest=_(" had been running"),
+        evidence=removal.format(number(takedown.ads)),
+        has_days=True,
+    )
 
 
 def _of_event(event: Event, period: Period) -> Change:

@@ -77,3 +77,11 @@ def test_a_mark_whose_ads_have_left_the_archive_is_explained(level, is_said):
     chart = ActivityChart(AXIS, AXIS.first, {AdFormat.TEXT: [10] * 365}, TODAY, events=[mark])
 
     assert chart.lacks_ads == is_said
+
+
+def test_an_axis_of_up_to_eight_weeks_names_days_instead_of_months():
+    first = date(2025, 5, 1)
+    short, long = (TimeAxis(first, first + days * DAY) for days in (55, 56))
+
+    assert short.ticks[:2] == [(0, "1 May"), (12.5, "8 May")]
+    assert [name for _x, name in long.ticks] == ["May", "Jun"]
