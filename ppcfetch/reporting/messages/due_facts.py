@@ -60,6 +60,7 @@ SELECT sub.id, count(domain) > 0 AS has_domains,
     ) AND EXISTS (
         SELECT FROM events
         WHERE domain = followed.domain AND position > told_position AND move IS NOT NULL
+        UNION ALL SELECT FROM events WHERE id = ANY(held_events) AND domain = followed.domain
     )) > 0 AS awaits_new_rules
 FROM subscriptions sub
 LEFT JOIN LATERAL ({followed_by("sub.user_id", "sub.list_id")}) followed ON true

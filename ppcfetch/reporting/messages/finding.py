@@ -176,10 +176,15 @@ class _Draft:
 
     def held_back(self) -> Sequence[int]:
         """Return the IDs of the events that wait for a later notification. No program waits."""
-        rows = (row for item in self._items for row in (item.event, *item.event.under))
-        told = {one.id for row in rows for one in row.members}
-        untold = [] if self._is_for_program else [one for one in self._events if one.id not in told]
+        if self._is_for_program:
+            return ()
+        untold = [one for one in self._events if one.id not in self._told_ids]
         return select_held_events(self._connection, untold, self._viewer)
+
+    @cached_property
+    def _told_ids(self) -> Collection[int]:
+        rows = (row for item in self._items for row in (item.event, *item.event.under))
+        return {one.id for row in rows for one in row.members}
 
     def notice(self) -> Notice | None:
         """Return the notification, or None if none is wanted."""
@@ -306,7 +311,7 @@ class _Draft:
     @property
     def _query(self) -> str:
         """What selects the same events in the inbox and the API."""
-        late = (one.position - 1 for one in self._held if one.position and not one.is_explained)
+        late = (one.position - 1 for one in self._held if one.position and one.id in self._told_ids)
         span = {"after": min(late, default=self._span.after), "until": self.position}
         values: dict[str, object] = {"since": self._since.date()} if self._is_test else {**span}
         if list_id := self._subscription.choice.list_id:

@@ -5,26 +5,34 @@ message is still sent if its ads turn out to be no launch, and an offer's end if
 """
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.days import start_of_sql
+from ppcfetch.activity.thresholds import LATE
 from ppcfetch.reporting.messages.scope import DOMAINS
 from ppcfetch.tracking.events.act_rows import window_of
 from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import ACTS, Kind
 from ppcfetch.tracking.events.selection import Span, read_events, read_events_by_id
 
-# An offer whose ads have resumed had only paused.
+# An offer that is shown again had only paused. Until the newer ads are read, that is not known.
 _HELD = text(f"""
-SELECT events.id FROM subscriptions JOIN events ON events.id = ANY(held_events)
+SELECT events.id, away_since IS NOT NULL AND (
+    EXISTS (SELECT FROM offer_queue WHERE domain = events.domain) OR NOT EXISTS (
+        SELECT FROM phrase_rules JOIN domain_activity USING (domain)
+        WHERE domain = events.domain AND all_read_on >= checked_on
+    )
+) AS is_unread
+FROM subscriptions JOIN events ON events.id = ANY(held_events)
 WHERE subscriptions.id = :id AND NOT is_withdrawn
+    AND known_at > told_until - interval '{LATE} days'
     AND events.domain IN (SELECT domain FROM ({DOMAINS}) followed)
-    AND (away_since IS NULL OR NOT EXISTS (
-        SELECT FROM ads
-        WHERE domain = events.domain AND advertiser_id = events.advertiser_id
-            AND creative_id = ANY(creative_ids) AND last_shown >= {start_of_sql("events.day")}
-    ))
+    AND NOT EXISTS (
+        SELECT FROM offer_runs
+        WHERE domain = events.domain AND topic = CAST(events.move ->> 'topic' AS integer)
+            AND last_day > events.away_since
+    )
 """)  # noqa: S608 -- our own text
 
 _STORE = text("UPDATE subscriptions SET held_events = CAST(:events AS bigint[]) WHERE id = :id")
@@ -32,8 +40,11 @@ _STORE = text("UPDATE subscriptions SET held_events = CAST(:events AS bigint[]) 
 
 def read_held_events(connection: Connection, subscription_id: int, viewer: int) -> list[Event]:
     """Return the events that a subscription's last notification held back, if they still apply."""
-    ids = connection.scalars(_HELD, {"id": subscription_id}).all()
-    return read_events_by_id(connection, ids, viewer) if ids else []
+    is_unread = {
+        row.id: row.is_unread for row in connection.execute(_HELD, {"id": subscription_id})
+    }
+    events = read_events_by_id(connection, is_unread, viewer) if is_unread else []
+    return [replace(one, is_explained=True) if is_unread[one.id] else one for one in events]
 
 
 def select_held_events(connection: Connection, events: Sequence[Event], viewer: int) -> list[int]:

@@ -14,7 +14,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, TextClause
 
-from ppcfetch.days import archive_day_sql
+from ppcfetch.days import ACTIVE, archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuples
@@ -156,8 +156,9 @@ FROM shops CROSS JOIN LATERAL ({_OFFERS}) own
 
 # What the owner of one shop offers on the last day, in all its accounts together.
 _RUNNING = f"""
-SELECT topic, benefit, unit, min(advertiser_id) AS advertiser_id, min(cost) AS cost,
-    bool_and(is_doubted) AS is_doubted, sum(
+SELECT topic, benefit, unit,
+    (array_agg(advertiser_id ORDER BY last_day DESC, advertiser_id))[1] AS advertiser_id,
+    min(cost) AS cost, bool_and(is_doubted) AS is_doubted, sum(
         started[width_bucket(least(:last, last_day), days)]
         - stopped[width_bucket(least(:last, last_day), days)]
     ) AS ads
@@ -232,8 +233,10 @@ ORDER BY ads DESC, cost, topic LIMIT :most
 """)
 
 # The runs count an ad again if it dropped the offer and took it up later, which is subtracted here.
+# `since` goes back over the gaps that the news has told as neither an end nor a launch.
 _DETAILS = planned_once(f"""
-SELECT nullif(run.first_day, '-infinity') AS first_day, shown.*, event.*,
+SELECT nullif(run.first_day, '-infinity') AS first_day, nullif(since, '-infinity') AS since,
+    shown.*, event.*,
     coalesce(nullif(run.last_day, 'infinity'), seen_on, (
         SELECT {archive_day_sql("checked_at")} FROM domains WHERE domain = name
     )) AS last_day, (
@@ -259,9 +262,18 @@ CROSS JOIN LATERAL (
     ORDER BY first_day DESC LIMIT 1
 ) run
 CROSS JOIN LATERAL (
+    SELECT max(first_day) AS since FROM (
+        SELECT first_day, lag(CASE WHEN ending IS NULL AND NOT is_replaced THEN last_day END)
+            OVER (ORDER BY first_day) AS paused_on
+        FROM offer_runs
+        WHERE domain = name AND topic = number AND advertiser_id = payer AND first_day <= :last
+    ) runs
+    WHERE (first_day <= paused_on + {ACTIVE.days}) IS NOT true
+) began
+CROSS JOIN LATERAL (
     SELECT array_agg(phrase_id) AS phrase_ids, array_agg(creative_id) AS creative_ids,
         array_agg(last_day >= least(:last, run.last_day)) AS are_shown,
-        array_agg(greatest(first_day, run.first_day, '0001-01-01')) AS first_days,
+        array_agg(greatest(first_day, since, '0001-01-01')) AS first_days,
         max((
             SELECT greatest(latest.first_day, {archive_day_sql("last_shown")}) FROM ads
             WHERE domain = name AND advertiser_id = payer AND creative_id = latest.creative_id

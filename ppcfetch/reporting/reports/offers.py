@@ -163,13 +163,14 @@ def _since(quoted: Phrase, domain: str, details: Row[Any], phrases: _Phrases) ->
         for number, day in zip(details.phrase_ids, details.first_days, strict=True)
         if _may_be_reworded(quoted, phrases.get((domain, number), quoted))
     )
-    return details.first_day if first == min(details.first_days) else first
+    return details.since if first == min(details.first_days) else first
 
 
 def _may_be_reworded(one: Phrase, other: Phrase) -> bool:
     """Return whether two phrases with the same terms share most words, or a price's headline."""
     is_price = bool(one.terms and one.terms.of_role(AmountRole.PRICE))
-    if not one.is_for_a_thing or (is_price and one.headline == other.headline):
+    is_same_sentence = one.place is Place.DESCRIPTION and one.text == other.text
+    if not one.is_for_a_thing or is_same_sentence or (is_price and one.headline == other.headline):
         return True
     fewer, more = sorted((one.subject, other.subject), key=len)
     return not fewer or 2 * len(fewer & more) > len(fewer)

@@ -15,7 +15,7 @@ from ppcfetch.reporting.reports.changes import Change, Changes, keys_of_offers
 from ppcfetch.reporting.reports.current_offers import CurrentOffer, Shop, keys_of_topics
 from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.phrases.keys import key_of
-from ppcfetch.tracking.phrases.phrase import JOINT
+from ppcfetch.tracking.phrases.phrase import GAP, JOINT
 from ppcfetch.words import plain
 
 _OFFERS = text("""
@@ -69,6 +69,8 @@ class Unticked:
 
         def shorten(current: CurrentOffer) -> CurrentOffer:
             offer = current.offer
+            if GAP in offer.headline and any(ad == offer.creative_id for ad, _text in hidden):
+                return replace(current, offer=replace(offer, headline=f"…{JOINT}{offer.phrase}"))
             parts = (
                 "…" if part != offer.phrase and (offer.creative_id, part) in hidden else part
                 for part in offer.headline.split(JOINT)

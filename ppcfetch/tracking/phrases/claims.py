@@ -60,7 +60,9 @@ def correct_claims(
 def _inherit(history: History, finding: Finding, claim: Claim) -> None:
     """Copy from a stored move what only the checks of that time saw, such as a pause of its ads."""
     move, stored = finding.move, claim.finding.move
-    move = replace(move, is_inferred=stored.is_inferred)
+    move = replace(
+        move, is_inferred=stored.is_inferred, is_earliest=move.is_earliest and stored.is_inferred
+    )
     if move.old_phrase_id and history.phrases[move.old_phrase_id].text == claim.old_text:
         has_paused = stored.follows_pause or stored.kind in SETTLED.values()
         move = replace(move, follows_pause=move.follows_pause or has_paused)

@@ -29,6 +29,8 @@ HIDDEN = "[…]"
 """Stands for a name that was hidden."""
 JOINT = " - "
 """Stands between the phrases of a quotation."""
+GAP = " … "
+"""Stands for the middle of a long quotation."""
 LONG = 12
 """Letters of a cut phrase from which on its whole text is no news."""
 BEGINNINGS = (LONG, 7, 3)
@@ -73,11 +75,11 @@ class Phrase:
         """The quotation as people get it. A long one loses its middle rather than its amount."""
         whole, half = plain(self.quote, len(self.quote)), MAX_NAME_LENGTH // 2
         amounts = [plain(one.amount.written) for one in self.terms.amounts] if self.terms else []
-        end = max((whole.rfind(one) + len(one) for one in amounts), default=0)
+        end = min((whole.rfind(one) + len(one) for one in amounts), default=0)
         if len(whole) > MAX_NAME_LENGTH and end >= MAX_NAME_LENGTH:
-            start = min(end - half // 2, len(whole) - half + len(" … "))
+            start = min(end - half // 2, len(whole) - half + len(GAP))
             head = re.sub(r"\s\S{0,20}$|[\d.,]+$", "", whole[:half])
-            whole = head + " … " + re.sub(r"^\S{0,20}\s|^[\d.,]+", "", whole[start:])
+            whole = head + GAP + re.sub(r"^\S{0,20}\s|^[\d.,]+", "", whole[start:])
         return plain(whole)
 
     @property

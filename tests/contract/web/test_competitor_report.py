@@ -287,7 +287,7 @@ def test_what_is_not_listed_is_counted_opens_and_can_be_unticked(site, ada):
     ]
     assert len(texts(ada, FORM, ".moves details li")) == 10
     link = link_of(ada, page, without={row_key(page, "14 further")})
-    assert "further change" not in site.visitor().get(link).text
+    assert not re.search("(further|smaller) change", site.visitor().get(link).text)
 
 
 def test_more_unticked_rows_than_are_remembered_are_refused(ada):

@@ -444,3 +444,21 @@ def test_an_offer_whose_ads_have_stopped_says_when_it_was_last_seen(site, ada):
     for address in (LIST, FORM):
         days = row_of(ada, address).select(".since")
         assert list(map(said, days)) == [f"last seen {on(4)}", f"since {on(60)}*"]
+
+
+@pytest.mark.parametrize(("gap", "since"), [(30, 90), (31, 2)])
+def test_an_offer_dates_from_before_a_gap_that_is_no_new_launch(site, ada, gap, since):
+    store_shop(site, ("20% Off Lamps", 90, 2 + gap), ("20% Off Lamps", 2, 0))
+
+    assert said(row_of(ada, FORM).select_one(".since")) == f"since {on(since)}*"
+
+
+def test_an_unticked_discount_is_not_in_a_shortened_quote(site, ada):
+    store_shop(site, (f"Sofas - 40% Off {'Very Soft ' * 20}Chairs - Beds From £599", 200, 0))
+    form = ada.get(FORM)
+    labels = BeautifulSoup(form.text, "lxml").select("#offer-rows label:-soup-contains(Soft)")
+    discount = next(one for one in labels if "£599" not in one.text)
+
+    link = link_of(ada, form, without={discount.input["value"]})
+
+    assert offered(site.visitor(), link) == {"Prices": ["… - Beds From £599"]}

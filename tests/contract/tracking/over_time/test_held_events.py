@@ -53,7 +53,11 @@ def test_a_message_is_mailed_once_with_or_without_a_launch(player, old_ads_end, 
 
 @pytest.mark.parametrize(
     ("later", "is_told"),
-    [([(OFFER, -200, -1, 3), ("Shoes", 9, 99, 3)], True), ([(OFFER, -200, 99, 3)], False)],
+    [
+        ([(OFFER, -200, -1, 3), ("Shoes", 9, 99, 3)], True),
+        ([(OFFER, -200, 99, 3)], False),
+        ([(OFFER, -200, -1, 3), (OFFER, 9, 99, 3)], False),
+    ],
 )
 def test_an_ending_is_mailed_if_other_ads_begin_but_not_after_a_pause(player, later, is_told):
     assert not any(OFFER in mail_of(player, day, (OFFER, -200, -1, 3)) for day in (0, 7))
