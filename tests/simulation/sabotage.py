@@ -99,7 +99,7 @@ def run(copy: Path, catcher: str, timeout: float | None) -> str:
         done = subprocess.run(
             command,
             cwd=copy,
-            env=os.environ | {"YEARS": YEARS, "MONTHS": "0:2", "PYTHONPATH": str(copy)},
+            env=os.environ | {"YEARS": YEARS, "PYTHONPATH": str(copy)},
             capture_output=True,
             text=True,
             timeout=timeout,
