@@ -54,10 +54,10 @@ def payer_rows(page: DomainPage, selection: Selection, user_id: int | None) -> S
 
 
 def has_lone_owner(page: DomainPage) -> bool:
-    """Return whether a checked domain's only advertiser is its own account, beyond doubt."""
+    """Return whether a checked domain's only advertiser is its own account."""
     if page.domain.advertiser_id or not page.complete or page.advertiser_count != 1:
         return False
-    return any(one.verdict is Verdict.OWN and not one.account.is_for_review for one in page.payers)
+    return any(one.verdict is Verdict.OWN for one in page.payers)
 
 
 def _is_warning(payer: Payer) -> bool:

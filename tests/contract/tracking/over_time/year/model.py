@@ -438,7 +438,8 @@ class Model:
         check, name, began = self.found[ad.number]
         ended = ends.get(check, self.today - ACTIVE)
         earlier = [one.day for one in self.domains[name].checks if one.moment < began]
-        if not earlier or ended <= self.today - ACTIVE or began < self.alerts[who].moment:
+        is_before_alert = began < self.alerts[who].moment and ended <= self.alerts[who].day
+        if not earlier or ended <= self.today - ACTIVE or is_before_alert:
             return False
         is_other = self.review(who, ad.advertiser) == "other"
         return ad.first >= ended - LATE or (is_other and ad.last >= max(earlier) - LAG)
