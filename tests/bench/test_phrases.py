@@ -7,6 +7,7 @@ indexes of a small domain alone have fewer levels, so that each lookup would cos
 """
 
 import tracemalloc
+from collections import Counter
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from pathlib import Path
@@ -150,10 +151,10 @@ def test_ten_times_the_priced_headlines_of_one_shape(product, count, is_news):  
     ratios = []
     for case, cost in many.items():
         ratios.append(sum(cost.buffers.values()) / sum(few[case].buffers.values()))
-        most = max(cost.buffers, key=cost.buffers.get)
+        excess = Counter({one: n - 10 * few[case].buffers[one] for one, n in cost.buffers.items()})
         print(f"\n{10 * count:,} prices against {count:,}, {case}:")
         print(f"  {ratios[-1]:.1f} times the buffers, {cost.cpu / few[case].cpu:.1f} times the CPU")
-        print(f"  {cost} against {few[case]}; {cost.buffers[most]:,} in {most}")
+        print(f"  {cost} against {few[case]}; beyond ten times: {excess.most_common(3)}")
     assert max(ratios) <= LIMIT
 
 

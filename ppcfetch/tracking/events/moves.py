@@ -18,7 +18,13 @@ from ppcfetch.tracking.events.day_queue import QueuedDays
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.events.move_store import revise_findings, store_findings
 from ppcfetch.tracking.events.older_ads import read_all_older, read_newest_unread
-from ppcfetch.tracking.events.pending import INFERRED, Group, read_pending_ids, read_readiness
+from ppcfetch.tracking.events.pending import (
+    INFERRED,
+    Group,
+    has_unrecorded,
+    read_pending_ids,
+    read_readiness,
+)
 from ppcfetch.tracking.events.stored_history import StoredHistory
 from ppcfetch.tracking.phrases.claims import correct_claims
 from ppcfetch.tracking.phrases.findings import Finding
@@ -56,6 +62,8 @@ def write_moves(connection: Connection, queued: QueuedDays, most: int = STEP) ->
     if domain is None:
         return queued.first_day
     reached = _judge_step(connection, queued, domain, most)
+    if reached != queued.first_day and (reached or has_unrecorded(connection, queued.domain)):
+        return reached  # The next steps would queue the same ads for their offers again.
     today = archive_day(domain.checked_at)
     # Each judged version may also queue the ad that it has replaced.
     if not offer_store.store_offers(connection, queued.domain, today, 2 * most):

@@ -114,10 +114,15 @@ def read_readiness(connection: Connection, every: NewAds, domain: Row[Any]) -> R
     pending = connection.execute(_PENDING, values).all()
     ready = list(_ready_among(connection, pending, every, domain, is_all_read=bool(all_read)))
     # Asked last, so that no words that count as read are missing from the versions.
-    if not (ready or all_read) or connection.scalar(_HAS_UNRECORDED, values):
+    if not (ready or all_read) or has_unrecorded(connection, every.domain):
         return Readiness((), is_all=False)
     is_all = bool(all_read) and len(ready) == len(pending)
     return Readiness(list(_in_order(ready, pending)), is_all, all_read.get(every.domain))
+
+
+def has_unrecorded(connection: Connection, domain: str) -> bool:
+    """Return whether words of a domain's checked ads still wait to be stored as versions."""
+    return bool(connection.scalar(_HAS_UNRECORDED, {"domain": domain}))
 
 
 def read_pending_ids(connection: Connection, domain: str, group: Group, most: int) -> list[int]:
