@@ -63,9 +63,12 @@ class Sweeper:
         while not stopping.wait(self._pause_seconds()):
             done = attempt("round", self._round)
             self._note_database(done if isinstance(done, str) else None)
-            attempt("look for loss", self._look_for_loss)
-            if done is True:  # Last, so that its thread needs no second connection.
+            if done is True:  # The sweep's first chore has looked for a loss.
+                self._expects_empty_redis = False
+                # Last, so that its thread needs no second connection.
                 attempt("alarms", self._start_watching)
+            else:
+                attempt("look for loss", self._look_for_loss)
 
     def _pause_seconds(self) -> float:
         return self._every.total_seconds() * (1 - JITTER + 2 * JITTER * self._clock.random())

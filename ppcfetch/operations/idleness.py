@@ -45,7 +45,10 @@ SELECT has_jobs AS stuck_interactive, has_jobs AS stuck_bulk, has_jobs AS ledger
     has_jobs OR EXISTS (SELECT FROM blocks) AS archive_away,
     has_plan AS plan_low, has_plan AS provider_refuses,
     {IS_ANY_FOLLOWED} OR EXISTS (SELECT FROM brand_alerts) AS watches_stopped,
-    EXISTS (SELECT FROM facts WHERE name = 'verification') AS archive_changed
+    EXISTS (SELECT FROM facts WHERE name = 'verification') AS archive_changed,
+    (SELECT value FROM facts WHERE name = 'kind of ads') IS DISTINCT FROM (
+        SELECT CAST(value AS json) ->> 'kind' FROM facts WHERE name = 'source of workers'
+    ) AS wrong_source
 FROM (
     SELECT EXISTS (SELECT FROM jobs WHERE state IN ('queued', 'running')) AS has_jobs,
         EXISTS (SELECT FROM quota) AS has_plan

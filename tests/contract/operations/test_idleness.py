@@ -91,7 +91,16 @@ def test_an_idle_round_takes_few_transactions(ports):
     finally:
         event.remove(Engine, "begin", count)
 
-    assert 0 < len(begun) <= 6
+    assert 0 < len(begun) <= 5
+
+
+def test_a_wrong_source_is_an_alarm_on_an_idle_site(ports, postgres):
+    assert "wrong_source" in quiet_alarms(postgres.engine)
+    postgres.run("UPDATE facts SET value = 'real' WHERE name = 'kind of ads'")
+
+    ports.watch()
+
+    assert postgres.run("SELECT name FROM alarms") == [("wrong_source",)]
 
 
 def test_the_first_round_after_idle_ones_publishes_a_job_and_refills_redis(ports, commands):

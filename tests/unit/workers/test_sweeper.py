@@ -4,6 +4,7 @@ import threading
 from dataclasses import replace
 from datetime import timedelta
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 from structlog.testing import capture_logs
 
@@ -93,3 +94,21 @@ def test_a_process_without_the_turn_refills_an_emptied_redis() -> None:
 
     assert [one["event"] for one in logged] == ["stream.rebuilt"]
     assert stage.messages() == 1
+
+
+def test_the_process_with_the_turn_refills_an_emptied_redis_with_one_look() -> None:
+    stage = Stage()
+    stage.request()
+    ports = stage.worker().ports
+    stops = iter([False, True])
+
+    def pause(_seconds):
+        if not (stop := next(stops)):
+            stage.redis.flushall()
+            due.reset_mock()
+        return stop
+
+    due = Mock(wraps=ports.due)
+    Sweeper(replace(ports, due=due), every=timedelta(seconds=1)).run(SimpleNamespace(wait=pause))
+
+    assert (stage.messages(), due.epoch.call_count) == (1, 1)
