@@ -137,6 +137,19 @@ def test_another_users_warning_is_a_hint_in_review_and_changes_no_figure(site, a
     assert "0 advertisers to review" in words(ada.get("/lists/5/review"))
 
 
+def test_another_users_warning_changes_no_figure_of_a_domain_with_one_account(site):
+    site.store(a_fetch(), ads=[an_ad(20), an_ad(21, first_shown=NOW - 60 * DAY)], count=2)
+    ada = site.signed_in()
+    before = ada.get(ADDRESS)
+    assert "only its own account" in words(before)
+
+    site.services.verdicts.set(DOMAIN, ADVERTISER, Verdict.OTHER, BOB.id)
+
+    after = ada.get(ADDRESS)
+    assert words(after, ".glance") == words(before, ".glance")
+    assert "Another user marked it" in words(after)
+
+
 @pytest.mark.parametrize("path", [ADDRESS, "/lists/5/review"])
 def test_an_owner_with_an_unlike_name_is_one_click(site, path):
     parent = {"advertiser_id": SUMMIT, "advertiser_name": "Tern Holdings"}

@@ -93,8 +93,9 @@ def test_a_row_says_which_of_a_headlines_offers_is_new(shop):
     ]
 
 
-def test_an_offer_in_the_earliest_known_ads_is_not_called_launched(shop):
-    shop.check(0, shop.ad(1, -20, 0), shop.ad(2, -12, 0))
+@pytest.mark.parametrize(("oldest", "later"), [(-20, -12), (-20, -2), (-5, -2)])
+def test_an_offer_in_the_earliest_known_ads_is_not_called_launched(shop, oldest, later):
+    shop.check(0, shop.ad(1, oldest, 0), shop.ad(2, later, 0))
     shop.says("20% Off Tents", 1)
     shop.says("Boots From $60", 2)
 

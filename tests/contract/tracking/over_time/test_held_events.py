@@ -65,3 +65,27 @@ def test_an_ending_is_mailed_if_other_ads_begin_but_not_after_a_pause(player, la
     mails = [mail_of(player, day, *later) for day in (14, 21)]
 
     assert [f"ended an offer: “{OFFER}”" in one for one in mails] == [is_told, False]
+
+
+def test_a_message_without_a_launch_reaches_a_subscription_for_at_once(player):
+    ads = ("Good Shoes", -200, 7, 6), (MESSAGE, 6, 99, 6)
+    mail_of(player, 0, *ads)
+    player.site.run("UPDATE subscriptions SET rhythm = 'at once'")
+
+    mails = [mail_of(player, day, *ads) for day in (8, 15, 17)]
+
+    assert ["has a new message" in one for one in mails] == [False, True, False]
+
+
+@pytest.mark.parametrize(("days", "is_told"), [(29, True), (31, False)])
+def test_an_ending_is_held_for_30_days_and_stays_in_the_history(player, days, is_told):
+    ended = (OFFER, -200, -1, 3)
+    for day in (0, 7):
+        mail_of(player, day, ended)
+    player.site.run("UPDATE events SET known_at = known_at - :age", age=timedelta(days))
+
+    mail = mail_of(player, 14, ended, ("Shoes", 9, 99, 3))
+
+    assert ("ended an offer" in mail) is is_told
+    assert "ended an offer" in player.person.get("/domains/fernhill.example/history").text
+    assert player.site.run("SELECT held_events FROM subscriptions") == [([],)]
