@@ -112,7 +112,9 @@ def _summary(found: Overview) -> str:
     """Return what the rivals did themselves: a reseller's offer, or a takedown, is not that."""
     counts = Counter(found.listed.of_rivals)
     words = {
-        OfferState.NEW: plural(counts[OfferState.NEW], "launched {} offer", "launched {} offers"),
+        OfferState.NEW: plural(
+            counts[OfferState.NEW], "showed {} new offer", "showed {} new offers"
+        ),
         OfferState.CHANGED: plural(
             counts[OfferState.CHANGED], "changed {} offer", "changed {} offers"
         ),

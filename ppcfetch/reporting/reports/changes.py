@@ -360,7 +360,7 @@ def _with_stop_first(line: Line, takedown: Event, period: Period) -> Line:
         isolate(takedown.title),
         format_date(stop.day, "d MMMM" + " y" * (stop.day.year != period.last.year), LOCALE),
     )
-    removal = _("Google later removed {} of its past ads from the archive, and gives no reason.")
+    removal = _("Later, {} of its past ads left Google’s archive, which gives no reason.")
     return replace(
         line,
         event=words,

@@ -337,7 +337,7 @@ def test_a_resellers_offer_is_not_passed_off_as_the_rivals(site, ada):
     send(ada, "/decisions", "/account", only=f"other payer/{RIVAL}/{STRANGER}")
 
     assert "55% Off" not in texts(ada, FORM, "#changes")[0]
-    assert "ivals launched 2 offers" in texts(ada, "/lists/5", "#summary")[0]
+    assert "ivals showed 2 new offers" in texts(ada, "/lists/5", "#summary")[0]
 
 
 def test_a_saved_ad_that_began_after_the_period_is_not_ticked(ada):

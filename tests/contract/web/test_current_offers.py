@@ -4,10 +4,12 @@ import pytest
 from bs4 import BeautifulSoup
 
 from ppcfetch.days import archive_day, archive_today
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.reporting.reports.report import RIVALS
 from ppcfetch.tracking.events.rules_upgrade import queue_outdated
+from ppcfetch.verdicts import Verdict
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import FORM, link_of, press, row_key
 from tests.contract.web.test_offers import (
@@ -462,3 +464,29 @@ def test_an_unticked_discount_is_not_in_a_shortened_quote(site, ada):
     link = link_of(ada, form, without={discount.input["value"]})
 
     assert offered(site.visitor(), link) == {"Prices": ["… - Beds From £599"]}
+
+
+@pytest.mark.parametrize("running", [PAYER, f"AR{8:020}"])
+def test_an_offer_that_one_of_two_own_accounts_still_shows_is_not_last_seen(site, ada, running):
+    for payer in (PAYER, f"AR{8:020}"):
+        store_shop(site, ("Tents From £99", 60, 0 if payer == running else 5), payer=payer)
+        site.services.verdicts.set(DomainName(SHOP), payer, Verdict.OWN, ADA.id)
+
+    assert said(row_of(ada, LIST).select_one(".since")) == f"since {on(60)}*"
+
+
+def test_no_shop_is_said_to_have_no_offer_while_ads_are_read(site, ada):
+    store_shop(site, ("Camping", 60, 0))
+    fetched(site.engine, unread := ad(8001, last_shown=ago(0)), domain=SHOP)
+    site.say(unread, domain=SHOP, headline="Hiking")
+
+    for page in (LIST, FORM):
+        assert said(row_of(ada, page).td) == "We have found no offer so far."
+    assert "may change until all ads have been read" in texts(ada, FORM, "#offers")[0]
+
+    site.run("DELETE FROM preview_backlog")
+    judge_now(site.engine)
+
+    for page in (LIST, FORM):
+        assert said(row_of(ada, page).td) == "We found no offer in its ads."
+    assert "may change" not in texts(ada, FORM, "#offers")[0]

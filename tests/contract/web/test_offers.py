@@ -111,7 +111,7 @@ def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
         *(GONE, "No running ads"),
         *(RIVAL, "6 running ads"),
     ]
-    said = "running. Rivals launched 2 offers, changed 1 offer and ended 1 offer."
+    said = "running. Rivals showed 2 new offers, changed 1 offer and ended 1 offer."
     assert texts(ada, page, "#summary")[0].endswith(said), "a takedown is not the rival's doing"
     assert texts(ada, page, ".move")[0].startswith(f"{GONE} had ads removed")
     assert texts(ada, page, "#further li")[0] == f"{RIVAL} 2 more updates"

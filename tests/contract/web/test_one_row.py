@@ -356,7 +356,7 @@ def test_a_stop_is_a_part_of_the_takedown_that_follows_it(site, ada, rival):
     assert texts(ada, FORM, ".lead")[0] == (
         f"Shoes appears to have stopped advertising on {rival.date(-18)}; 6 ads had been running."
     )
-    assert "removed 6 of its past ads" in texts(ada, FORM, ".changes .evidence")[0]
+    assert "6 of its past ads left" in texts(ada, FORM, ".changes .evidence")[0]
 
 
 def test_a_report_lists_a_single_further_change_instead_of_counting_it(ada, rival):
