@@ -194,11 +194,13 @@ def queue_content(
     """Queue what has to be read of a domain's ads after a walk."""
     if _line_up(connection, domain, previews).due:
         queue_next(connection)
-    if connection.scalar(_IS_PARTLY_READ, {"domain": domain}):
+    advertiser_id = DomainName(domain).advertiser_id
+    needs_searches = with_countries or placements or advertiser_id
+    if needs_searches and connection.scalar(_IS_PARTLY_READ, {"domain": domain}):
         return  # Previews are free, but the rest costs searches that nobody has agreed to.
     if with_countries or placements:
         queue_countries(connection, domain, previews, placements)
-    if advertiser_id := DomainName(domain).advertiser_id:
+    if advertiser_id:
         queue_profile(connection, advertiser_id, _checked_for(connection, domain))
 
 

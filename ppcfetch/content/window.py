@@ -243,9 +243,11 @@ class Plan:
 def plan_reading(connection: Connection, domain: str, window: int) -> Plan:
     """Return the ads whose previews were not read, have changed or are due for another try."""
     values = {**window_of(domain, window), **_RETRIES}
-    others = _other_advertisers(connection, domain)
-    rows = {_key(row): row for row in connection.execute(_CURRENT, values)}
-    is_full = len(rows) == window
+    rows = {_key(row): row for row in connection.execute(_CURRENT, values)} if window else {}
+    is_full = 0 < window == len(rows)
+    # Advertisers only decide the order, and most checks leave nothing to put in order.
+    needs_order = is_full or any(row.is_due for row in rows.values())
+    others = _other_advertisers(connection, domain) if needs_order else ()
     if is_full:
         # New ads say what is new, and need not be among those that were shown last.
         started = {_key(row): row for row in connection.execute(_STARTED, values)}
