@@ -7,6 +7,7 @@ from statistics import median
 import pytest
 
 from ppcfetch.days import archive_today
+from ppcfetch.tracking.events.activity import record_activity
 from ppcfetch.tracking.events.offer_store import store_offers
 from ppcfetch.tracking.lists.summary import store_summaries
 from tests.bench.huge import HUGE, SMALL, load
@@ -84,7 +85,8 @@ ORDER BY domain, ads DESC
 """
 
 _FORGET = """
-TRUNCATE verdicts, events, event_queue, wording_queue, phrases, ad_versions, offer_ads, offer_runs
+TRUNCATE verdicts, events, event_queue, wording_queue, phrases, ad_versions, offer_ads, offer_runs,
+    domain_activity
 """
 
 _OFFERS = "UPDATE ad_content SET headline = replace(headline, :old, :new) WHERE headline LIKE '%0'"
@@ -109,6 +111,7 @@ def agency(url, redis_url, days):
         with site.engine.begin() as connection:
             store_summaries(connection, [HUGE, SMALL])  # as the end of a check does
             for domain in (HUGE, SMALL):
+                record_activity(connection, domain)
                 assert store_offers(connection, domain, archive_today(), FEWER)
         site.run("ANALYZE events, ad_content, phrases, ad_versions, offer_ads, offer_runs")
         try:
@@ -151,6 +154,7 @@ def test_two_million_ads_and_a_year_against_20_000_and_a_week(sites, page, role)
         looks.append(partial(look, site, site.signed_in(), PAGES[page]))
 
     assert role == "client" or all("Jackets from £" in one() for one in looks)
+    assert page == "offers" or all("As a table" in one() for one in looks), "a chart is missing"
     few, many = map(median, times(*looks))
 
     print(
