@@ -103,6 +103,7 @@ class Judge:
 
         With `topics`, a stored finding is revised only if it is about one of those.
         """
+        settled = []
         for finding in self._found.every:
             move = finding.move
             is_concerned = topics is None or move.topic in topics or move.old_topic in topics
@@ -115,7 +116,9 @@ class Judge:
                 self._revise(finding)
             if move.level:
                 self.offers.settle(finding)
-                widen_share_by_old_ads(self._history, finding)
+                settled.append(finding)
+        if settled:
+            widen_share_by_old_ads(self._history, *settled)
         self._joined.clear()
         stored = (one for one in self._found.every if one.event_id)
         return [one for one in stored if one != self._stored.get(one.event_id)]

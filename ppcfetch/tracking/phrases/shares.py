@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date, timedelta
+from functools import cache
 
 from ppcfetch.days import ACTIVE, LAG, RECENT
 from ppcfetch.tracking.phrases.findings import Finding, Findings, finding_of
@@ -22,24 +23,24 @@ _DAY = timedelta(days=1)
 
 def widen_share(history: History, finding: Finding, shown: Sequence[Sighting], by: date) -> None:
     """Raise a move's share to that of some ads on a day, or on their last day before it."""
-    day = min(by, last_seen(shown))
-    # Ads that follow each other with one phrase do not give it more reach.
-    ads = len({one.ad for one, _ in shown if one.first_day <= day <= one.last_day + _DAY})
-    if finding.event_id and ads >= SAMPLE:  # Of the ads that were judged before, few are loaded.
-        ads = max(ads, finding.ads)
-    running = max(ads, _count_running(history, day))
-    finding.move = replace(finding.move, share=max(round(ads / running, 6), finding.move.share))
+    _raise_share(history, finding, *_count_shown(shown, by))
 
 
-def widen_share_by_old_ads(history: History, change: Finding) -> None:
-    """Raise the share of a change to that of the ads which it has replaced."""
-    move = change.move
-    if move.kind not in REPLACING or not move.old_phrase_id:
-        return
-    first, last = change.day - RECENT, max(change.day, move.old_last_day or change.day)
-    shown = history.sightings.get(variant_number(history.phrases[move.old_phrase_id]), ())
-    if replaced := [one for one in shown if first <= one.version.last_day <= last]:
-        widen_share(history, change, replaced, change.day - _DAY)
+def widen_share_by_old_ads(history: History, change: Finding, *others: Finding) -> None:
+    """Raise the share of each change to that of the ads which the change has replaced."""
+
+    @cache  # Thousands of changes may replace one phrase.
+    def count_replaced(phrase_id: int, day: date, last: date) -> tuple[int, date] | None:
+        shown = history.sightings.get(variant_number(history.phrases[phrase_id]), ())
+        replaced = [one for one in shown if day - RECENT <= one.version.last_day <= last]
+        return _count_shown(replaced, day - _DAY) if replaced else None
+
+    for finding in (change, *others):
+        move, day = finding.move, finding.day
+        if move.kind not in REPLACING or not move.old_phrase_id:
+            continue
+        if counted := count_replaced(move.old_phrase_id, day, max(day, move.old_last_day or day)):
+            _raise_share(history, finding, *counted)
 
 
 def find_outgrown(
@@ -56,6 +57,19 @@ def find_outgrown(
     if has_doubled and size * ads >= LEAST_REACH * _count_running(history, day):
         return finding_of(MoveKind.OFFER_SPREAD, day, shown, size=size)
     return None
+
+
+def _count_shown(shown: Sequence[Sighting], by: date) -> tuple[int, date]:
+    day = min(by, last_seen(shown))
+    # Ads that follow each other with one phrase do not give it more reach.
+    return len({one.ad for one, _ in shown if one.first_day <= day <= one.last_day + _DAY}), day
+
+
+def _raise_share(history: History, finding: Finding, ads: int, day: date) -> None:
+    if finding.event_id and ads >= SAMPLE:  # Of the ads that were judged before, few are loaded.
+        ads = max(ads, finding.ads)
+    running = max(ads, _count_running(history, day))
+    finding.move = replace(finding.move, share=max(round(ads / running, 6), finding.move.share))
 
 
 def _count_running(history: History, day: date) -> int:
