@@ -11,7 +11,7 @@ from functools import cache
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.days import ACTIVE, archive_day_sql
+from ppcfetch.days import ACTIVE, LAG, archive_day_sql
 from ppcfetch.tracking.events.checks import PAST
 from ppcfetch.tracking.events.move_store import read_findings
 from ppcfetch.tracking.events.phrase_store import (
@@ -161,6 +161,7 @@ class StoredHistory:
         self._read_topics({one.topic for one in offers}, COUNTED)
         self._read_topics({key for one in versions for key, _ in keys_of(one, self.phrases)})
         self._read_topics(set(map(former_price_number, offers)))
+        self._read_topics(self._topics_beside_bare_amounts(versions))
         keys = {
             key for one in own if not one.terms for key in (*comparison_keys(one), *word_keys(one))
         }
@@ -198,6 +199,23 @@ class StoredHistory:
         """Store the first day of a history to which versions were added."""
         values = {"domain": self._domain, "day": history.first_day}
         self._connection.execute(_NOTE_FIRST_DAY, values)
+
+    def _topics_beside_bare_amounts(self, versions: Iterable[Version]) -> set[int]:
+        """Return the topics that stood beside a "From $80" until just before some versions began.
+
+        Only the other ads with those topics tell a product's name from a slogan.
+        """
+        begun = {one.first_day for one in versions if one.named_ids}
+        days = {day - timedelta(gap) for day in begun for gap in range(1, LAG.days + 1)}
+        return {
+            phrase.topic
+            for old in self._versions.values()
+            if old.last_day in days
+            for offer in map(self.phrases.__getitem__, old.named_ids)
+            if offer.is_bare
+            for phrase in map(self.phrases.__getitem__, old.phrase_ids)
+            if not phrase.terms and phrase.text in offer.own_words
+        }
 
     def _read_phrases(self, ids: Iterable[int]) -> None:
         self.phrases |= read_phrases(self._connection, self._domain, set(ids) - self.phrases.keys())

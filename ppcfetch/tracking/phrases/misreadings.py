@@ -6,8 +6,10 @@ One picture that shows "Tents From $30" beside ads with "Tents From $80" makes o
 
 from collections.abc import Sequence
 
+from ppcfetch.days import LAG
 from ppcfetch.tracking.phrases.changes import may_be_misread
-from ppcfetch.tracking.phrases.history import History, Sighting, first_seen
+from ppcfetch.tracking.phrases.findings import Finding, Findings
+from ppcfetch.tracking.phrases.history import History, Sighting, first_seen, is_certain
 from ppcfetch.tracking.phrases.moves import MANY
 from ppcfetch.tracking.phrases.phrase import terms_of
 
@@ -28,6 +30,28 @@ def is_misread(
         terms_of(other[0].phrase),
         tolerance=tolerance,
         any_digit=is_beside and is_edit and first_seen(other) < first_seen(read),
+    )
+
+
+def repeats_change(
+    history: History, found: Findings, change: Finding, of_day: Sequence[Finding]
+) -> bool:
+    """Return whether a change from $239, seen in one picture, repeats a confirmed one from $289."""
+    move, payer = change.move, change.advertiser_id
+    old = history.sample(move.old_topic or 0, payer)
+    if not old or is_certain(old):
+        return False
+    others = (*of_day, *found.changes_to(move.topic, payer, change.day - LAG))
+    confirmed = (
+        history.phrases[one.move.old_phrase_id]
+        for one in others
+        if one.move.topic == move.topic and one.move.old_phrase_id and not one.is_doubted
+    )
+    read = old[0].phrase
+    return any(
+        one.own_shape == read.own_shape
+        and may_be_misread(terms_of(read), terms_of(one), tolerance=0, any_digit=False)
+        for one in confirmed
     )
 
 

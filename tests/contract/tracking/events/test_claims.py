@@ -115,3 +115,34 @@ def test_small_changes_in_recombined_ads_share_a_row(shop):
         edit(shop, number, f"{thing} ${198 + 50 * number}")
 
     assert sentences(shop) == ["Shoes made 3 price changes, each small or in few of its ads"]
+
+
+def test_a_bare_price_is_compared_although_only_its_old_ad_had_a_slogan(shop):
+    shop.check(-20, shop.ad(1, -90, -20), shop.ad(2, -90, -20))
+    shop.says("Expert Advice | From $80 | Tents", 1)
+    shop.says("Expert Advice | From $30 | Stoves", 2)
+    shop.sweep()
+    shop.check(-15, shop.ad(1, -90, -17), shop.ad(2, -90, -15), shop.ad(3, -16, -15))
+    shop.says("From $60 | Tents", 3)
+
+    [row] = sentences(shop)
+
+    assert row.startswith("Shoes now says “From $60 - Tents”")
+    assert "earlier said “Expert Advice - From $80 - Tents”" in row
+
+
+@pytest.mark.parametrize(("read", "is_told"), [("$239", False), ("$150", True)])
+def test_a_misread_old_price_does_not_repeat_a_confirmed_change(shop, read, is_told):
+    shop.check(-20, shop.ad(1, -90, -20), shop.ad(2, -90, -20))
+    shop.says("Only $289 | Oakly", 1)
+    shop.says(f"Only {read} | Wide Range", 2, in_picture="old")
+    shop.sweep()
+    old = (shop.ad(number, -90, -10) for number in (1, 2))
+    shop.check(0, *old, shop.ad(3, -9, 0), shop.ad(4, -9, 0))
+    shop.says("Only $499 | Oakly", 3)
+    shop.says("Only $499 | Wide Range", 4, in_picture="new")
+
+    said = " ".join(sentences(shop))
+
+    assert "from $289 to $499" in said
+    assert (f"from {read} to $499" in said) is is_told
