@@ -145,4 +145,4 @@ def test_a_misread_old_price_does_not_repeat_a_confirmed_change(shop, read, is_t
     said = " ".join(sentences(shop))
 
     assert "from $289 to $499" in said
-    assert (f"from {read} to $499" in said) is is_told
+    assert ("$499 - Wide Range" in said) is is_told
