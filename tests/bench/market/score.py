@@ -144,7 +144,7 @@ class _Judge:
         return row.is_doubted and any(
             (move.rival, move.direction) == (row.rival, row.direction)
             and _has_words(row.now, replace(move, words=move.words[:-1]))
-            and _has_words(row.was, replace(move, words=[[move.was]]))
+            and _has_words(row.was, replace(move, words=[[move.was, f"{move.was}%"]]))
             for move in self.moves
             if move.was and move.words[:-1]
         )
