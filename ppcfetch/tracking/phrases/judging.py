@@ -26,7 +26,7 @@ from ppcfetch.tracking.phrases.history import (
 )
 from ppcfetch.tracking.phrases.launches import day_of_end, is_unnamed_perk
 from ppcfetch.tracking.phrases.messages import is_rewording, is_worth_reading
-from ppcfetch.tracking.phrases.misreadings import repeats_change
+from ppcfetch.tracking.phrases.misreadings import without_misread_repeats
 from ppcfetch.tracking.phrases.moves import ENDINGS, LINGERING, MoveKind
 from ppcfetch.tracking.phrases.offer_keys import benefit_numbers, variant_number
 from ppcfetch.tracking.phrases.offer_moves import OfferJudge
@@ -181,9 +181,9 @@ class Judge:
             topic = own[0].phrase.topic
             beside = [one for one in history.related(own[:1]) if one.phrase.topic in judged]
             replaced = {old for one in own if (old := before[one.version.ad])}
-            found += self.offers.judge(day, own, earlier[topic] + beside, replaced)
+            moves = self.offers.judge(day, own, earlier[topic] + beside, replaced)
+            found += without_misread_repeats(history, self._found, moves)
             judged.add(topic)
-        found = [one for one in found if not repeats_change(history, self._found, one, found)]
         self.offers.doubt(found)
         self.offers.gather(found)
         told = {ad for topic in {one.move.topic for one in found} for ad in _ads_of(shown[topic])}

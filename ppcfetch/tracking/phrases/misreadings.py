@@ -33,26 +33,27 @@ def is_misread(
     )
 
 
-def repeats_change(
-    history: History, found: Findings, change: Finding, of_day: Sequence[Finding]
-) -> bool:
-    """Return whether a change from $239, seen in one picture, repeats a confirmed one from $289."""
-    move, payer = change.move, change.advertiser_id
-    old = history.sample(move.old_topic or 0, payer)
-    if not old or is_certain(old):
-        return False
-    others = (*of_day, *found.changes_to(move.topic, payer, change.day - LAG))
-    confirmed = (
-        history.phrases[one.move.old_phrase_id]
-        for one in others
-        if one.move.topic == move.topic and one.move.old_phrase_id and not one.is_doubted
-    )
-    read = old[0].phrase
-    return any(
-        one.own_shape == read.own_shape
-        and may_be_misread(terms_of(read), terms_of(one), tolerance=0, any_digit=False)
-        for one in confirmed
-    )
+def without_misread_repeats(
+    history: History, found: Findings, changes: Sequence[Finding]
+) -> list[Finding]:
+    """Drop a change from $239, read in one picture, beside a confirmed change from $289.
+
+    All `changes` lead to one amount. The picture's ad must have shown $289 too, since another ad
+    may be for another product.
+    """
+
+    def is_repeat(change: Finding) -> bool:
+        move, payer = change.move, change.advertiser_id
+        read = history.sample(move.old_topic or 0, payer)
+        if not read or is_certain(read):
+            return False
+        others = (*changes, *found.changes_to(move.topic, payer, change.day - LAG))
+        topics = {one.move.old_topic for one in others if not (one.is_doubted or one.move.is_minor)}
+        shown = (one for topic in topics if topic for one in history.sample(topic, payer))
+        same_ad = (one for one in shown if one.version.ad == read[0].version.ad)
+        return any(is_misread(history, read, [one]) for one in same_ad)
+
+    return [one for one in changes if not is_repeat(one)]
 
 
 def credibility(history: History, read: Sequence[Sighting]) -> tuple[bool, int, bool, int]:

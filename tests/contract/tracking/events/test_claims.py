@@ -131,18 +131,23 @@ def test_a_bare_price_is_compared_although_only_its_old_ad_had_a_slogan(shop):
     assert "earlier said “Expert Advice - From $80 - Tents”" in row
 
 
-@pytest.mark.parametrize(("read", "is_told"), [("$239", False), ("$150", True)])
-def test_a_misread_old_price_does_not_repeat_a_confirmed_change(shop, read, is_told):
-    shop.check(-20, shop.ad(1, -90, -20), shop.ad(2, -90, -20))
-    shop.says("Only $289 | Oakly", 1)
-    shop.says(f"Only {read} | Wide Range", 2, in_picture="old")
-    shop.sweep()
-    old = (shop.ad(number, -90, -10) for number in (1, 2))
-    shop.check(0, *old, shop.ad(3, -9, 0), shop.ad(4, -9, 0))
-    shop.says("Only $499 | Oakly", 3)
-    shop.says("Only $499 | Wide Range", 4, in_picture="new")
+@pytest.mark.parametrize(
+    ("first", "read", "is_told"),
+    [("$289", "$239", False), ("$289", "$150", True), ("$175", "$239", True)],
+)
+def test_a_misread_old_price_does_not_repeat_a_confirmed_change(shop, first, read, is_told):
+    for day, exact, pictured in (
+        (-20, "Only $289 | Oakly", f"Only {first} | Oakly Tents"),
+        (-10, "Only $289 | Oakly", f"Only {read} | Wide Range"),
+        (0, "Only $499 | Oakly", "Only $499 | Wide Range"),
+    ):
+        shop.check(day, shop.ad(1, -90, day), shop.ad(2, -90, day))
+        shop.run("DELETE FROM ad_content")
+        shop.says(exact, 1)
+        shop.says(pictured, 2, in_picture=pictured)
+        shop.sweep()
 
-    said = " ".join(sentences(shop))
+    said = " ".join(told(shop))
 
-    assert "from $289 to $499" in said
-    assert ("$499 - Wide Range" in said) is is_told
+    assert "Price rise: Only $499 - Oakly (was: Only $289 - Oakly)" in said
+    assert (f"(was: Only {read}" in said) is is_told
