@@ -353,10 +353,12 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "web.pictures": "web.pages.pictures",
     "web.rendering.charts": _now_in("ppcfetch.retired.sparkline", "Sparkline", "sparkline"),
     "web.rendering.costs": _now_in("ppcfetch.retired.list_pages", "cost_of_list"),
-    "web.reports": _now_in(
-        "web.reports.views", "blueprint", "compose", "preview", "share", "revoke", "show"
-    ),
+    "web.reports": {
+        **_now_in("web.reports.views", "compose", "preview", "share", "revoke"),
+        "show": "web.reports.secret_links",
+    },
     "web.reports.form": _now_in("ppcfetch.retired.report_choices", "comment_among"),
+    "web.reports.views": _now_in("web.reports.secret_links", "show"),
     "web.watch_list.summary": "web.inbox.summary",
     "web.watch_list.views": "web.inbox.watch_list",
     "web.wsgi": _now_in("ppcfetch.wiring.site_server", "CONFIGURATION", "gunicorn_arguments"),

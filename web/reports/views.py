@@ -1,13 +1,12 @@
-"""Client reports: the page on which one is made, and its secret link."""
+"""Client reports: the page on which one is made."""
 
 from collections.abc import Collection
 from contextlib import suppress
-from dataclasses import replace
 from http import HTTPStatus
 from urllib.parse import urlencode
 from uuid import UUID
 
-from flask import Blueprint, Response, g, redirect, render_template, request, url_for
+from flask import Response, g, redirect, render_template, request, url_for
 from werkzeug.datastructures import MultiDict
 from werkzeug.wrappers import Response as Answer
 
@@ -15,23 +14,20 @@ from ppcfetch.days import archive_today
 from ppcfetch.errors import InvalidDomain, NotAllowedNow, NotFound
 from ppcfetch.reporting.reports.competitor_report import CompetitorReport, read_competitor_report
 from ppcfetch.reporting.reports.edits import MAX_NAME, MAX_PINS, MAX_WORDING
-from ppcfetch.reporting.reports.links import ReportLinks
-from ppcfetch.reporting.reports.logos import LOGO_RULE, MAX_LOGO_BYTES, Logos
+from ppcfetch.reporting.reports.logos import LOGO_RULE, MAX_LOGO_BYTES
 from ppcfetch.reporting.reports.period import DAY
 from ppcfetch.reporting.reports.report import (
     COMPARED,
     MAX_COMMENT,
     MAX_SENDER,
     MAX_TITLE,
-    read_report,
 )
-from ppcfetch.tracking.events.history import describe_wording_limit
 from ppcfetch.tracking.lists.roles import read_roles
-from ppcfetch.verdicts.words import VERDICTS
 from ppcfetch.words import _
 from web.http.notes import Note, leave_note
-from web.http.visitor import keep_private, require_user, services, site
+from web.http.visitor import keep_private, require_user, services
 from web.lists.periods import describe_early_end, named_periods
+from web.reports import blueprint
 from web.reports.edit_fields import edits_in, presets_in, unshown_fields
 from web.reports.form import (
     Ticks,
@@ -44,9 +40,7 @@ from web.reports.form import (
     rivals_in,
 )
 from web.reports.offer_search import parse_search, search_offers
-from web.reports.words import words_of
-
-blueprint = Blueprint("reports", __name__)
+from web.reports.secret_links import create_link, report_links, report_logos, values_of
 
 _SCOPE = {"client", "from", "to", "rival", "rivals", "ticked", "was_ticked", "confirmed"}
 """The fields that say which rows and offers a form has."""
@@ -76,9 +70,7 @@ def share(list_id: int) -> Answer | tuple[str, int]:
     try:
         ticks = read_ticks(brief_of(list_id, request.form), form, unticked, suggests=False)
         require_same_notes(ticks.brief, form)
-        brief = ticks.brief
-        named = {one.name for one in (brief.client, *(brief.rivals or ()))}
-        _links().create(replace(brief, edits=brief.edits.of_domains(named)))
+        create_link(ticks.brief)
     except (InvalidDomain, NotAllowedNow) as refusal:
         return _page(list_id, request.form, str(refusal))
     _remember(ticks, form)
@@ -91,7 +83,7 @@ def share(list_id: int) -> Answer | tuple[str, int]:
 def revoke(list_id: int, link_id: int) -> Answer:
     """End a link for good."""
     _enter(list_id)
-    if _links().revoke(list_id, require_user().id, link_id):
+    if report_links().revoke(list_id, require_user().id, link_id):
         return _back(_("The link is revoked. It no longer opens the report."))
     return _back(_("You have no such link. It may have been revoked already."))
 
@@ -103,9 +95,9 @@ def change_logo(list_id: int) -> tuple[str, int]:
     user, file = require_user(), request.files.get("logo")
     try:
         if "remove" in request.form:
-            _logos().remove(user.id)
+            report_logos().remove(user.id)
         else:
-            g.logo_advice = _logos().replace(user.id, file.read() if file else b"")
+            g.logo_advice = report_logos().replace(user.id, file.read() if file else b"")
     except NotAllowedNow as refusal:
         return _page(list_id, request.form, str(refusal))
     return _page(list_id, request.form)
@@ -115,25 +107,10 @@ def change_logo(list_id: int) -> tuple[str, int]:
 def show_logo(secret: UUID) -> Response:
     """Send a logo to whoever has its address from a report."""
     keep_private()
-    body = _logos().find(secret)
+    body = report_logos().find(secret)
     if body is None:
         raise NotFound("there is no such logo")
     return Response(body, mimetype="image/webp")
-
-
-@blueprint.get("/reports/<path:secret>")
-def show(secret: str) -> tuple[str, int]:
-    """Show a report to whoever has its link, without anything else of the site."""
-    keep_private()
-    brief, read = _links().find(secret), services().catalogue.read
-    if brief is None:
-        return render_template("reports/shared.html", report=None), HTTPStatus.NOT_FOUND
-    if brief.with_changes:
-        about = _about(read(read_competitor_report, brief))
-    else:
-        about = {"report": read(read_report, brief), "verdicts": VERDICTS}
-    logo = _logos().secret_of(brief.user_id)
-    return render_template("reports/shared.html", logo=logo, **about), HTTPStatus.OK
 
 
 def _page(list_id: int, sent: MultiDict[str, str], problem: str | None = None) -> tuple[str, int]:
@@ -144,7 +121,7 @@ def _page(list_id: int, sent: MultiDict[str, str], problem: str | None = None) -
     if request.endpoint == "reports.change_logo" and "client" not in sent:
         is_posted = False  # A logo came without the form, which must not count as an empty one.
     form, unticked = fill_in(list_id, roles, sent, is_posted=is_posted)
-    links = _links().of_list(list_id, user.id)
+    links = report_links().of_list(list_id, user.id)
     if not is_posted:
         restore_draft(list_id, links, form, can_edit=kept.can_edit)
     report, ticks, words, is_withheld = None, None, "", False
@@ -157,14 +134,14 @@ def _page(list_id: int, sent: MultiDict[str, str], problem: str | None = None) -
             scope = MultiDict(one for one in form.items(multi=True) if one[0] in _SCOPE)
             with suppress(InvalidDomain, NotAllowedNow):  # The form keeps its rows, if it can.
                 ticks, report = _read(list_id, scope, unticked)
-    presets, typed, logo = presets_in(form), edits_in(form), _logos().secret_of(user.id)
+    presets, typed, logo = presets_in(form), edits_in(form), report_logos().secret_of(user.id)
     if is_posted and ticks and report and not is_withheld:
         _remember(ticks, form)
         presets = ticks.brief.edits
         if "print" in sent:
             days = {"from": form["from"], "to": form["to"]}
             back = url_for("reports.compose", list_id=list_id) + f"?{urlencode(days)}"
-            page = render_template("reports/shared.html", logo=logo, back=back, **_about(report))
+            page = render_template("reports/shared.html", logo=logo, back=back, **values_of(report))
             return page, HTTPStatus.OK
     page = render_template(
         "reports/compose.html",
@@ -195,7 +172,7 @@ def _page(list_id: int, sent: MultiDict[str, str], problem: str | None = None) -
         max_title=MAX_TITLE,
         max_sender=MAX_SENDER,
         max_comment=MAX_COMMENT,
-        **(_about(report) if report else {"report": None}),
+        **(values_of(report) if report else {"report": None}),
     )
     return page, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK
 
@@ -211,27 +188,6 @@ def _read(
 def _remember(ticks: Ticks, form: MultiDict[str, str]) -> None:
     report_choices().remember(ticks.brief, ticks.unticked)
     report_choices().change_presets(ticks.brief, presets_in(form))
-
-
-def _about(report: CompetitorReport) -> dict[str, object]:
-    """Return what the template of a report needs."""
-    most = max((one.trend.active for one in report.compared.values()), default=0)
-    limit = describe_wording_limit(site().previews, most)
-    return {"report": report, "wording_limit": limit, **words_of(report)}
-
-
-def _links() -> ReportLinks:
-    links = services().reports
-    if links is None:
-        raise NotFound("this site has no reports")
-    return links
-
-
-def _logos() -> Logos:
-    logos = services().logos
-    if logos is None:
-        raise NotFound("this site has no reports")
-    return logos
 
 
 def _enter(list_id: int) -> None:
