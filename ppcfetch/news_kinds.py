@@ -221,8 +221,8 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
     ),
     MoveKind.NEW_OFFER: NewsKind(
         Weight.CHANGED,
-        _("New offer"),
-        _("{who} launched an offer: {what}"),
+        _("Now advertises"),
+        _("{who} now advertises: {what}"),
         _NEW,
         size=0.2,
     ),
@@ -268,7 +268,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
     MoveKind.OFFER_SPREAD: NewsKind(
         Weight.CHANGED,
         _("In more ads"),
-        _("{who} has at least doubled the share of its ads with this offer: {what}"),
+        _("{who} has at least doubled the share of its ads that say {what}"),
         _NEW,
         size=0.1,
     ),
@@ -292,8 +292,8 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
     ),
     MoveKind.OFFER_ENDED: NewsKind(
         Weight.NEW_WORDING,
-        _("Offer ended"),
-        _("{who} ended an offer: {what}"),
+        _("No longer advertises"),
+        _("{who} no longer advertises: {what}"),
         _ENDED,
         size=0.06,
         step=_("ended it"),
@@ -325,7 +325,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         Weight.OTHER, _("Changed"), _("{who} changed {old} to {what}"), _NEW
     ),
     MoveKind.OFFER_UNSEEN: NewsKind(
-        Weight.OTHER, _("No longer seen"), _("{who} may have ended an offer: {what}"), _ENDED
+        Weight.OTHER, _("No longer seen"), _("{who} may have dropped {what}"), _ENDED
     ),
     MoveKind.PHRASE_ENDED: NewsKind(
         Weight.OTHER, _("Wording ended"), _("{who} stopped using {what}"), _ENDED

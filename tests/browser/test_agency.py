@@ -147,7 +147,7 @@ def test_a_month_of_changes_is_in_the_inbox_the_mails_and_the_reports(window, ma
     market.start("ibis-wheels.example", "Wheels for Less", RIVALS_AFFILIATE)
     monday_comes(market, box, week=2)
     news = [
-        ("Tern Boots", "launched an offer", SALE),
+        ("Tern Boots", "now advertises", SALE),
         ("Dunlin Tea", "new advertiser", STRANGER),
         ("Avocet Bikes", "new advertiser", RIVALS_AFFILIATE),
     ]

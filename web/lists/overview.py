@@ -20,7 +20,7 @@ from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.events.move_words import tell_opening
 from ppcfetch.tracking.events.sentences import describe_row
 from ppcfetch.tracking.lists.lists import KeptList
-from ppcfetch.words import LOCALE, _, plural
+from ppcfetch.words import LOCALE, _, number, plural
 from web.http.visitor import require_user, services, site
 from web.lists.offers import describe_left_out, offer_links
 from web.lists.periods import describe_early_end, named_periods, period_of
@@ -111,17 +111,16 @@ def _by_state(offers: Sequence[Offer]) -> Mapping[OfferState, Sequence[Offer]]:
 def _summary(found: Overview) -> str:
     """Return what the rivals did themselves: a reseller's offer, or a takedown, is not that."""
     counts = Counter(found.listed.of_rivals)
-    words = {
-        OfferState.NEW: plural(
-            counts[OfferState.NEW], "showed {} new offer", "showed {} new offers"
-        ),
-        OfferState.CHANGED: plural(
-            counts[OfferState.CHANGED], "changed {} offer", "changed {} offers"
-        ),
-        OfferState.ENDED: plural(counts[OfferState.ENDED], "ended {} offer", "ended {} offers"),
+    verbs = {
+        OfferState.NEW: _("added {}"),
+        OfferState.CHANGED: _("changed {}"),
+        OfferState.ENDED: _("dropped {}"),
     }
-    if did := [said for state, said in words.items() if counts[state]]:
-        return _("Rivals {}.").format(format_list(did, locale=LOCALE))
+    if did := [(verb, counts[state]) for state, verb in verbs.items() if counts[state]]:
+        (verb, count), *others = did
+        first = verb.format(plural(count, "{} selling point", "{} selling points"))
+        rest = (verb.format(number(count)) for verb, count in others)
+        return _("Rivals {}.").format(format_list([first, *rest], locale=LOCALE))
     if not found.further.keys().isdisjoint(found.listed.roles.rivals):
         return ""
     return _("No offer of a rival is known to have changed.")

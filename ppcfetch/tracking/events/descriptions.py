@@ -172,7 +172,7 @@ def _move(event: Event, today: date | None) -> Line:
 
 
 def _new_wording(event: Event, _today: date | None) -> Line:
-    words = _("New offer:") if event.is_offer else _opening(event)
+    words = _("Now advertises:") if event.is_offer else _opening(event)
     if event.old:
         words = _("Reworded:")
     return replace(_wording(event, words, f", {count_ads(event.ads)}"), was=quote(event.old))
@@ -189,7 +189,7 @@ def _changed_wording(event: Event, _today: date | None) -> Line:
 def _ended_wording(event: Event, today: date | None) -> Line:
     last = event.away_since
     rest = _(", last shown {}").format(name_day(last, today)) if last else ""
-    return _wording(event, _("Offer ended:") if event.is_offer else _opening(event), rest)
+    return _wording(event, _("No longer advertises:") if event.is_offer else _opening(event), rest)
 
 
 def _of_ads(event: Event, _today: date | None) -> Line:

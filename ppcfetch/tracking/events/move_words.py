@@ -41,19 +41,18 @@ def describe_move(event: Event, today: date) -> Line:
     A day in another year than that of `today` has its year.
     """
     amounts = _amounts(event)
-    sentence = event.row.sentence
+    sentence = _sentence(event)
     if "{now}" in sentence and not amounts:  # Newer rules no longer read an amount there.
         sentence = NEWS[MoveKind.OFFER_CHANGED].sentence
-    if (move := event.move) and move.kind is MoveKind.NEW_OFFER and move.is_earliest:
-        sentence = _("{who} was first seen with an offer: {what}")
-    what = quote_move(event) if is_summary(event) else _quoted(event.message_quote or event.phrase)
+    quotation, aside = _split_quotation(event)
+    what = quote_move(event) if is_summary(event) else _quoted(quotation)
     if amounts and (size := size_of(event)):
         amounts = {**amounts, "now": f"{amounts['now']} ({size})"}
     line = fill_in(sentence, what, who=_who(event), old=_quoted(event.old_phrase), **amounts)
     return replace(
         with_folded(line, event),
         rest=line.rest
-        + _which(event)
+        + (_(" (the ad also says {})").format(_quoted(aside)) if aside else "")
         + _older_ad(event, today)
         + _when(event, today)
         + _others(event),
@@ -65,20 +64,32 @@ def describe_move(event: Event, today: date) -> Line:
     )
 
 
+def _sentence(event: Event) -> str:
+    """Return the sentence of a move's kind, unless "now advertises" would say too much."""
+    if _has_begun_and_ended(event):
+        return _("{who} advertised {what}")
+    if (move := event.move) and move.kind is MoveKind.NEW_OFFER and move.is_earliest:
+        return _("{who} was first seen advertising: {what}")
+    return event.row.sentence
+
+
+def _has_begun_and_ended(event: Event) -> bool:
+    is_new = event.move is not None and event.move.kind is MoveKind.NEW_OFFER
+    return is_new and bool(event.steps and event.latest.away_since)
+
+
 def with_folded(line: Line, row: Event) -> Line:
     """Return a row's words with the members that it lists when it is opened."""
     if not row.opened:
         return line
     count = row.count if row.move else len(row.under) + row.more_under
-    if row.is_offer and not (row.old_phrase or is_feed(row)):
-        label = plural(count, "{} offer", "{} offers")
-    elif row.move:
+    if row.move:
         label = quote_move(row) if is_feed(row) else plural(count, "{} wording", "{} wordings")
     elif row.opened[0].away_since:
-        label = plural(count, "{} offer ended with it", "{} offers ended with it")
+        label = plural(count, "{} wording ended with it", "{} wordings ended with it")
     else:
-        label = plural(count, "{} new offer or message", "{} new offers and messages")
-    folded = [_member(one, row) for one in row.opened[_count_quoted(row) :]]
+        label = plural(count, "{} new wording", "{} new wordings")
+    folded = list(dict.fromkeys(_member(one, row) for one in _unquoted_members(row)))
     return replace(
         line,
         folded_label=label if folded else "",
@@ -95,6 +106,18 @@ def _count_quoted(row: Event) -> int:
         return int(not (is_minor(row) or row.opened[0].is_doubted))
     is_only_counted = row.old_phrase and row.count > 1 + _QUOTED
     return 1 + _QUOTED if row.is_offer and not is_only_counted else 1
+
+
+def _unquoted_members(row: Event) -> Sequence[Event]:
+    """Return the members that a row's sentence leaves out. One headline may hold several."""
+    count = _count_quoted(row)
+    quoted = () if is_feed(row) else [one.phrase for one in row.opened[:count]]
+    return [one for one in row.opened[count:] if not _is_within(one.phrase, quoted)]
+
+
+def _is_within(quotation: str, others: Iterable[str]) -> bool:
+    """Return whether one of some quotations has all the phrases of another quotation."""
+    return any(set(quotation.split(JOINT)) <= set(one.split(JOINT)) for one in others)
 
 
 def _member(member: Event, row: Event) -> str:
@@ -172,18 +195,32 @@ def _up_to(amount: str, *, is_up_to: bool) -> str:
     return _("up to {}").format(amount) if is_up_to else amount
 
 
-def _which(event: Event) -> str:
-    """Return the message or offer that a row is about, if its quotation leaves that unclear."""
-    first, *further = event.message_quote.split(JOINT)
-    if further and (first != event.phrase or any(map(read_terms, further))):
-        return _(" (namely {})").format(_quoted(event.phrase))
+def _split_quotation(event: Event) -> tuple[str, str]:
+    """Return the words that a row is about, and those of the same ad that could be taken for them.
+
+    If only the delivery is new, "20% Off Tents - Free Delivery" is split between its two phrases.
+    """
+    parts = (event.message_quote or event.phrase).split(JOINT)
+    aside = _beside_message(event, parts) if event.message_quote else _beside_offer(event, parts)
+    own = [one for one in parts if one not in aside]
+    return JOINT.join(own) or event.phrase, JOINT.join(dict.fromkeys(aside))
+
+
+def _beside_message(event: Event, parts: Sequence[str]) -> list[str]:
+    """Return the rest of a message's quotation, unless it only continues the message."""
+    if parts[0] == event.phrase and not any(map(read_terms, parts[1:])):
+        return []
+    return [one for one in parts if not event.phrase.startswith(one.removesuffix("…"))]
+
+
+def _beside_offer(event: Event, parts: Sequence[str]) -> list[str]:
+    """Return the other offers in the quoted headline, except those that the row is about too."""
     if not event.phrases or event.old_phrase or is_summary(event):
-        return ""
-    offer = event.phrases[0]
-    others = (read_terms(one) for one in offer.headline.split(JOINT) if one != offer.text)
-    if offer.name and any(one and one.kind is not OfferKind.SALE for one in others):
-        return _(" (namely {})").format(_quoted(plain(offer.text)))
-    return ""
+        return []
+    own = {plain(one.phrases[0].text) for one in (event, *event.opened)}
+    others = set(plain(event.phrases[0].headline).split(JOINT)) - own
+    terms = ((one, read_terms(one)) for one in parts if one in others)
+    return [one for one, read in terms if read and read.kind is not OfferKind.SALE]
 
 
 def _older_ad(event: Event, today: date) -> str:
@@ -227,9 +264,9 @@ def _later_steps(event: Event, later: Sequence[Event], today: date) -> str:
     if len(later) == 1 and (is_restored or end.away_since):
         last = max(event.day, end.away_since or end.day - timedelta(days=1))
         days = _how_long(event.day, last, today)
-        if not is_restored:
+        if not (is_restored or _has_begun_and_ended(event)):
             ran = (
-                _("; the new offer was advertised for {}")
+                _("; the new words were advertised for {}")
                 if event.old_phrase
                 else _(", which was advertised for {}")
             )
@@ -307,10 +344,11 @@ def _further_quotes(event: Event) -> str:
     shared = opening if opening.endswith(JOINT) else headline
     quotes = [
         _quoted(one.removeprefix(shared if one.startswith(shared) else headline))
-        for one in dict.fromkeys(first)
-        if one != event.phrase and (shared == headline or one + JOINT != shared)
+        for place, one in enumerate(first)
+        if not _is_within(one, [event.phrase, *first[:place]])
     ]
-    if more := event.count - 1 - len(first):
+    repeated = len(event.opened[1 + _QUOTED :]) - len(_unquoted_members(event))
+    if more := event.count - 1 - len(first) - repeated:
         quotes.append(_("{} more").format(number(more)))
     words = _also_in(event) if event.old_phrase else _("; also {}")
     return words.format(format_list(quotes, locale=LOCALE)) if quotes else ""

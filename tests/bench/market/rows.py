@@ -32,9 +32,13 @@ _QUOTED_TOO = re.compile(
 _DATES = re.compile(rf" \((?:since|until) {_DAY}\)")
 _STORY = re.compile(
     rf"(?: on {_DAY})?, then (?P<steps>.*)"
-    r"|(?P<ran>(?:, which|; the new offer) was advertised)?(?: for| in a sale of) \w+ days?, \d.*"
+    r"|(?P<ran>(?:, which was|; the new words were) advertised)?(?: for| in a sale of)"
+    r" \w+ days?, \d.*"
 )
-_ENDED = re.compile(r"\b[Ee]nded\b|\bstopped using\b")
+_BEGUN_AND_ENDED = re.compile("[^“]*(?<!also) advertised “")
+_ENDED = re.compile(
+    r"\b[Ee]nded\b|\bstopped using\b|\b[Nn]o longer advertises\b|\bmay have dropped\b"
+)
 _ACTIVITY = re.compile(r"\brunning ads?\b|\bnow runs\b|public archive")
 """Rows about numbers of ads, which no market's script has an opinion on."""
 _ONLY_A_COUNT = re.compile(r"(?:\[.*\] )?(?:[Aa]nd )?\d+ (?:new ads?|more|further)\b")
@@ -113,7 +117,7 @@ def rows_behind_mail(page, rivals):
 
 
 def _rows_under_launch(rival, item):
-    members = map(_text, item.xpath(".//details[contains(summary, 'new offer')]/div"))
+    members = map(_text, item.xpath(".//details[contains(summary, 'new wording')]/div"))
     return [Row(rival, one, one) for one in members]
 
 
@@ -182,7 +186,8 @@ def _steps(rival, text, is_opening):
     rows = [replace(first, is_opening=is_opening)]
     if story is None:
         return rows
-    steps = ["ended it" if story["ran"] else f"put it back to {first.was}"]
+    has_ended = story["ran"] or _BEGUN_AND_ENDED.match(text)
+    steps = ["ended it" if has_ended else f"put it back to {first.was}"]
     if story["steps"]:
         steps = re.findall(rf"(.+?) on {_DAY}(?:, | and |\.?†?$)", text[story.start("steps") :])
     for step in steps:

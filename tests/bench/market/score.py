@@ -154,7 +154,7 @@ class _Judge:
 
 
 def _is_about(row, move, *, is_mail):
-    row = replace(row, now=row.now.rpartition("(namely ")[2])
+    row = replace(row, now=re.sub(r" \(the ad also says “.*?”\)", "", row.now))
     if row.rival != move.rival:
         return False
     if move.paid_by:

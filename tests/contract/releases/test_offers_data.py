@@ -57,7 +57,7 @@ def test_old_links_and_files_have_the_true_change_and_no_unticked_row(site):
     [change] = [row for row in whole if "£68" in row]
     assert "now says “Theo Side Table - £68”" in change, "£71 had ended over a week before"
     assert "earlier said “Theo Side Table - £71”" in change
-    assert any("launched an offer: “Darcy Sofa Bed - £206”" in row for row in whole)
+    assert any("now advertises: “Darcy Sofa Bed - £206”" in row for row in whole)
     assert any("30% Off Boots" in row for row in whole)
     assert [row for row in unticked if any(map(row.count, ("£68", "£206", "Boots")))] == []
     [secret] = site.run("SELECT secret FROM reports ORDER BY id")[1]
@@ -84,7 +84,7 @@ def test_only_what_is_owed_and_still_holds_is_sent_and_nothing_is_deleted(site):
     [(_, notification)] = site.deliver()
     assert "cut a price from $80 to $60" in notification["text"]
     assert "now says “Free Shipping With $30 Purchase”" in notification["text"]
-    assert "launched an offer: “Hammocks - $29”" in notification["text"]
+    assert "now advertises: “Hammocks - $29”" in notification["text"]
     assert [one for one in ("$59", "£", "Kayaks") if one in notification["text"]] == []
     assert (site.run(_EVENTS, last=last), site.position()) == (stored, position)
     site.wait(1)

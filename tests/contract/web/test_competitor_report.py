@@ -93,16 +93,16 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
     assert [" ".join(texts(client, link, ".lead, .highlights li"))] == [
         (
             "elm had ads removed: Google’s archive no longer lists 1 ad."
-            " oak launched an offer: “January Sale: 40% Off”."
+            " oak now advertises: “January Sale: 40% Off”."
             " Your brand was used by 2 advertisers."
         )
     ]
     assert texts(client, link, ".moves h3") == [f"elm {GONE}", f"oak {RIVAL}"]
     assert [one.partition(" (since")[0] for one in texts(client, link, ".moves li > p")[1:]] == [
-        "oak launched an offer: “January Sale: 40% Off”",
+        "oak now advertises: “January Sale: 40% Off”",
         "oak cut a price from £27 to £21 (−22%): “Wool Socks: 3 for £21”",
         "oak now also advertises “Boots From £89”",
-        f"oak ended an offer: “Cyber Week: 25% Off”, last seen on {last_seen}",
+        f"oak no longer advertises: “Cyber Week: 25% Off”, last seen on {last_seen}",
         "oak has a new message: “Wide Feet Welcome”",
     ]
     assert texts(client, link, ".uses tbody :is(th, td:nth-child(2))") == [
@@ -236,7 +236,7 @@ def test_an_unticked_row_stays_out_of_the_link_the_sentences_and_the_next_report
     link = link_of(ada, page, without={row_key(page, "Wool Socks")})
 
     lead = texts(site.visitor(), link, ".highlights li")[0]
-    assert lead.startswith("oak launched an offer: “January Sale")
+    assert lead.startswith("oak now advertises: “January Sale")
     assert "Wool Socks" not in site.visitor().get(link).text
     assert "Wool Socks" not in texts(ada, FORM, ".report")[0]
 
@@ -337,7 +337,7 @@ def test_a_resellers_offer_is_not_passed_off_as_the_rivals(site, ada):
     send(ada, "/decisions", "/account", only=f"other payer/{RIVAL}/{STRANGER}")
 
     assert "55% Off" not in texts(ada, FORM, "#changes")[0]
-    assert "ivals showed 2 new offers" in texts(ada, "/lists/5", "#summary")[0]
+    assert "ivals added 2 selling points" in texts(ada, "/lists/5", "#summary")[0]
 
 
 def test_a_saved_ad_that_began_after_the_period_is_not_ticked(ada):

@@ -152,6 +152,7 @@ def test_a_report_on_the_first_day_knows_a_price_cut_and_a_sale(site, worker):
         ("Wool Socks, Two Pairs for £27", 18),
         ("Wool Socks, Two Pairs for £21", 12),
         ("January Sale: 40% Off", 10),
+        ("January Sale: 40% Off", 9),
     ):
         advertise(worker, RIVAL, headline, days_ago)
     store_list(site, CLIENT, RIVAL, UNCHOSEN)
@@ -161,10 +162,10 @@ def test_a_report_on_the_first_day_knows_a_price_cut_and_a_sale(site, worker):
 
     [changes] = lines(client, link, "#changes")
     assert "Oak cut a price from £27 to £21 (−22%): “Wool Socks, Two Pairs for £21”" in changes
-    assert "Oak launched an offer: “January Sale: 40% Off”" in changes
+    assert "Oak advertised “January Sale: 40% Off” for two days" in changes
     assert not re.search("yew|Secret", client.get(link).text, re.IGNORECASE)
     assert not lines(client, link, "#changes a")
-    assert lines(client, f"/domains/{RIVAL}", ".lead")[0].startswith("Oak launched an offer")
+    assert lines(client, f"/domains/{RIVAL}", ".lead")[0].startswith("Oak advertised “January")
 
     site.run("UPDATE reports SET with_changes = DEFAULT")
     assert lines(client, link, "h2") == [

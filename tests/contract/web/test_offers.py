@@ -111,11 +111,11 @@ def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
         *(GONE, "No running ads"),
         *(RIVAL, "6 running ads"),
     ]
-    said = "running. Rivals showed 2 new offers, changed 1 offer and ended 1 offer."
+    said = "running. Rivals added 2 selling points, changed 1 and dropped 1."
     assert texts(ada, page, "#summary")[0].endswith(said), "a takedown is not the rival's doing"
     assert texts(ada, page, ".move")[0].startswith(f"{GONE} had ads removed")
     assert texts(ada, page, "#further li")[0] == f"{RIVAL} 2 more updates"
-    assert "oak launched an offer: “January Sale: 40% Off”" in texts(ada, page, ".move")
+    assert "oak now advertises: “January Sale: 40% Off”" in texts(ada, page, ".move")
     assert texts(ada, page, ".offers del") == ["£27"]
     assert FORMULA in texts(ada, page, ".offers a")
 
@@ -254,7 +254,7 @@ def test_a_new_offer_is_called_so_and_ranks_above_a_new_wording(ada):
     send(ada, "/lists/5/watch", "/lists/5")
     inbox = texts(ada, f"/watch?since={archive_day(ago(4))}", ".inbox-events .move")
 
-    offer = "oak launched an offer: “January Sale: 40% Off”"
+    offer = "oak now advertises: “January Sale: 40% Off”"
     assert any(offer in one for one in labels)
     assert inbox.index(offer) < inbox.index("oak has a new message: “Wide Feet Welcome”")
 

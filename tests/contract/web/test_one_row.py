@@ -153,7 +153,7 @@ def test_offers_stand_under_their_launch_unless_they_are_unticked(site, ada, riv
     [without] = reported(rival, unticked={row.under[0].key})
 
     assert row.sentence.endswith("28 ads instead of 10; the new ads include “40% Off Sandals”.")
-    assert row.line.folded_label == "13 new offers and messages"
+    assert row.line.folded_label == "13 new wordings"
     assert texts(ada, "/lists/5", ".members summary") == [row.line.folded_label]
     assert next_notice(site).subject.endswith("launched 18 text ads, with “40% Off Sandals”")
     assert "Sandals" not in f"{without.sentence} {without.line}{without.line.folded}"
@@ -173,7 +173,7 @@ def test_edits_follow_an_offer_under_its_launch(site, ada, rival):
 def test_an_unconfirmed_offer_under_a_launch_can_be_ticked(site, ada, rival):
     play(rival, ("40% Off Sandals", -5, 0, 18), among=10)
     site.run("UPDATE events SET is_doubted = is_offer")
-    key = row_key(ada.get(FORM), "launched an offer")
+    key = row_key(ada.get(FORM), "now advertises")
 
     assert "Sandals" not in texts(site.visitor(), link_of(ada), ".changes")[0]
     assert "Sandals”†" in texts(site.visitor(), link_of(ada, confirmed=key), ".changes")[0]
@@ -226,7 +226,7 @@ def test_an_ending_stands_under_a_takedown(site, rival):
 
     [row] = reported(rival)
 
-    assert (row.label, row.line.folded_label) == ("Takedown", "1 offer ended with it")
+    assert (row.label, row.line.folded_label) == ("Takedown", "1 wording ended with it")
 
 
 def test_an_own_account_that_goes_quiet_beside_another_is_minor(site, ada, rival):
@@ -264,7 +264,7 @@ def test_an_offer_that_began_too_small_for_a_mail_is_mailed_when_it_spreads(site
     )
 
     assert "20% Off Boots" in next_notice(site).subject
-    assert [(one.label, one.line.note) for one in reported(rival)] == [("New offer", "16 ads")]
+    assert [(one.label, one.line.note) for one in reported(rival)] == [("Now advertises", "16 ads")]
 
 
 def test_the_roles_in_somebody_elses_list_silence_nothing(site, ada, rival):
@@ -296,7 +296,7 @@ def test_a_cut_that_reaches_its_towns_over_three_checks_is_mailed_once(site, ada
 def test_a_launch_whose_offer_was_mailed_is_not_mailed_again(site, ada, rival):
     [subject] = subjects(site, rival, ("40% Off Sandals", -8, 0, 18), among=16, checks=(-12, -7, 0))
 
-    assert subject.endswith("launched an offer: “40% Off Sandals”")
+    assert subject.endswith("now advertises: “40% Off Sandals”")
 
 
 def test_a_message_does_not_wait_where_the_usual_pace_rules_out_a_launch(site, ada, rival):

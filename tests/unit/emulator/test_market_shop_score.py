@@ -71,7 +71,9 @@ def faults_of(*texts, market=MARKET, day=20):
 
 def perfect_row(move):
     name = " ".join(group[0] for group in move.words)
-    label = {COMES: "New offer", GOES: "Offer ended", THRESHOLD: "Offer changed"}.get(move.kind)
+    label = {COMES: "Now advertises", GOES: "No longer advertises", THRESHOLD: "Offer changed"}.get(
+        move.kind
+    )
     was = f" (was: {name} - {move.was})" * bool(move.was)
     return f"{label or move.direction.capitalize()}: {name} - {move.now}{was}, 2 ads"
 
@@ -128,10 +130,10 @@ def test_a_claim_is_found_where_few_look(hidden):
 @pytest.mark.parametrize(
     "row",
     [
-        "New offer: Darcy Sofa Bed - £206, 2 ads",
-        "New offer: £206, 2 ads",
-        "Offer ended: Juno Side Table - £71, 1 ad",
-        "Offer ended: Theo Side Table - £71, 2 ads",
+        "Now advertises: Darcy Sofa Bed - £206, 2 ads",
+        "Now advertises: £206, 2 ads",
+        "No longer advertises: Juno Side Table - £71, 1 ad",
+        "No longer advertises: Theo Side Table - £71, 2 ads",
         "Offer changed: Free Delivery Over £68 (was: Free Delivery Over £71), 4 ads",
     ],
 )
@@ -142,10 +144,10 @@ def test_what_really_came_went_or_stayed_is_not_false(row):
 @pytest.mark.parametrize(
     "row",
     [
-        "New offer: Theo Sofa Bed - £99, 2 ads",
-        "New offer: Theo Side Table - £68, 2 ads",
-        "New offer: Free Returns, 2 ads",
-        "Offer ended: Darcy Side Table - £71, 1 ad",
+        "Now advertises: Theo Sofa Bed - £99, 2 ads",
+        "Now advertises: Theo Side Table - £68, 2 ads",
+        "Now advertises: Free Returns, 2 ads",
+        "No longer advertises: Darcy Side Table - £71, 1 ad",
         "Offer changed: Darcy Sofa Bed - £206 (was: Juno Side Table - £71), 2 ads",
     ],
 )

@@ -2,9 +2,10 @@
 
 import pytest
 
+from ppcfetch.tracking.events.descriptions import describe
 from ppcfetch.tracking.events.selection import Span
 from tests.contract.pages_rig import rows
-from tests.contract.tracking.events.test_edits import edit, sentences, told
+from tests.contract.tracking.events.test_edits import NEWS, edit, read, sentences, told
 from tests.contract.tracking.events.test_new_rules import SENT, after_new_rules
 
 
@@ -40,10 +41,12 @@ def test_an_offer_whose_ad_has_paused_before_takes_longer_to_end(shop):
 
     shop.check(-8, shop.ad(1, -90, -20))
 
-    assert told(shop) == ["Offer ended: 20% Off Tents"]
+    assert told(shop) == ["No longer advertises: 20% Off Tents"]
 
 
-@pytest.mark.parametrize(("words", "label"), [("Tents", "Offer ended"), ("", "No longer seen")])
+@pytest.mark.parametrize(
+    ("words", "label"), [("Tents", "No longer advertises"), ("", "No longer seen")]
+)
 def test_no_offer_ends_while_a_newer_ad_has_no_words(shop, words, label):
     shop.check(-20, shop.ad(1, -90, -20))
     shop.says("20% Off Tents", 1)
@@ -89,8 +92,28 @@ def test_a_row_says_which_of_a_headlines_offers_is_new(shop):
     shop.says("20% Off Tents | Free Delivery", 2)
 
     assert sentences(shop) == [
-        "Shoes launched an offer: “20% Off Tents - Free Delivery” (namely “Free Delivery”)"
+        "Shoes now advertises: “Free Delivery” (the ad also says “20% Off Tents”)"
     ]
+
+
+@pytest.mark.parametrize(
+    "headline",
+    [
+        "Free Tasting Box | Try Our Best Teas for Free!",
+        "20% Off Tents | Free Delivery | Boots From $60 | 3 for 2 on Socks | 30-Day Free Trial",
+    ],
+)
+def test_a_row_about_several_offers_of_one_headline_quotes_each_once(shop, headline):
+    shop.check(-5, shop.ad(1, -90, -5))
+    shop.says("Hello", 1)
+    shop.check(0, shop.ad(1, -90, 0), shop.ad(2, -1, 0))
+    shop.says(headline, 2)
+
+    [row] = read(shop, NEWS, folds_moves=True)
+
+    assert row.count == len(headline.split(" | "))
+    assert describe(row).sentence == f"Shoes now advertises: “{headline.replace('|', '-')}”"
+    assert not describe(row).folded
 
 
 @pytest.mark.parametrize(("oldest", "later"), [(-20, -12), (-20, -2), (-5, -2)])
@@ -100,8 +123,8 @@ def test_an_offer_in_the_earliest_known_ads_is_not_called_launched(shop, oldest,
     shop.says("Boots From $60", 2)
 
     assert sorted(sentences(shop, Span())) == [
-        "Shoes launched an offer: “Boots From $60”",
-        "Shoes was first seen with an offer: “20% Off Tents”",
+        "Shoes now advertises: “Boots From $60”",
+        "Shoes was first seen advertising: “20% Off Tents”",
     ]
 
 

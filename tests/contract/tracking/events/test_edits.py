@@ -62,7 +62,7 @@ def test_an_edit_is_news_on_the_day_of_its_check_and_leaves_earlier_events_their
 
     edit(shop, 2, "Tents From $60")
 
-    assert told(shop) == [f"Price cut: {CUT}", "New offer: Tents From $80"]
+    assert told(shop) == [f"Price cut: {CUT}", "Now advertises: Tents From $80"]
     assert shop.news("wording%") == [("wording_changed", -3)]
 
 
@@ -112,12 +112,12 @@ def test_an_offer_that_returns_after_its_end_is_new_again(shop):
     shop.says("40% Off Sitewide", 1)
     shop.sweep()
     shop.check(-15, shop.ad(1, -90, -24))
-    assert told(shop) == ["Offer ended: 40% Off Sitewide"]
+    assert told(shop) == ["No longer advertises: 40% Off Sitewide"]
 
     shop.check(0, shop.ad(1, -90, -24), shop.ad(2, -1, 0))
     shop.says("40% Off Sitewide", 2)
 
-    assert told(shop)[0] == "New offer: 40% Off Sitewide"
+    assert told(shop)[0] == "Now advertises: 40% Off Sitewide"
 
 
 @pytest.mark.parametrize(("last_day", "news"), [(-7, [f"Price cut: {CUT}"]), (-8, [])])

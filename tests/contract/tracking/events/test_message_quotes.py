@@ -36,7 +36,7 @@ def test_a_hook_is_quoted_with_the_opening_of_its_description(shop, description,
 
 def test_a_message_keeps_the_whole_headline_of_its_time(shop):
     launch(shop, "Boots | Are Your Feet Wet?")
-    row = "Shoes has a new message: “Boots - Are Your Feet Wet?” (namely “Are Your Feet Wet?”)"
+    row = "Shoes has a new message: “Are Your Feet Wet?” (the ad also says “Boots”)"
     assert rows(shop) == [row]
 
     for number in (2, 3):

@@ -112,7 +112,7 @@ def test_an_offer_that_came_and_went_is_one_row(shop):
     shop.check(0, shop.ad(1, -900, 0), shop.ad(2, -16, -14))
 
     assert without_dates(sentences(shop)) == [
-        "Shoes launched an offer: “40% Off Sitewide”, which was advertised for three days, …"
+        "Shoes advertised “40% Off Sitewide” for three days, …"
     ]
 
 

@@ -64,7 +64,7 @@ def test_an_ending_is_mailed_if_other_ads_begin_but_not_after_a_pause(player, la
 
     mails = [mail_of(player, day, *later) for day in (14, 21)]
 
-    assert [f"ended an offer: “{OFFER}”" in one for one in mails] == [is_told, False]
+    assert [f"no longer advertises: “{OFFER}”" in one for one in mails] == [is_told, False]
 
 
 def test_a_message_without_a_launch_reaches_a_subscription_for_at_once(player):
@@ -86,6 +86,6 @@ def test_an_ending_is_held_for_30_days_and_stays_in_the_history(player, days, is
 
     mail = mail_of(player, 14, ended, ("Shoes", 9, 99, 3))
 
-    assert ("ended an offer" in mail) is is_told
-    assert "ended an offer" in player.person.get("/domains/fernhill.example/history").text
+    assert ("no longer advertises" in mail) is is_told
+    assert "no longer advertises" in player.person.get("/domains/fernhill.example/history").text
     assert player.site.run("SELECT held_events FROM subscriptions") == [([],)]

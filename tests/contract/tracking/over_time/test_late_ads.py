@@ -69,5 +69,5 @@ def test_an_ad_is_new_for_30_days_and_those_that_have_stopped_make_one_row(playe
 
     assert new_ads(player.person) == [("2025-05-31", 1), ("2025-06-10", 12)]
     assert "13 new ads" in page_text(player.person.get(f"{PAGE}/fetches/2"))
-    assert re.findall("an offer: “(.*?)”", mail) == ["Beds From £300"]
+    assert re.findall("advertises: “(.*?)”", mail) == ["Beds From £300"]
     assert "launched 12 text ads on 10 June" in mail
