@@ -184,7 +184,7 @@ class _Draft:
     @cached_property
     def _told_ids(self) -> Collection[int]:
         rows = (row for item in self._items for row in (item.event, *item.event.under))
-        return {one.id for row in rows for one in row.members}
+        return {one.id for row in rows for one in row.members if not one.is_single_day}
 
     def notice(self) -> Notice | None:
         """Return the notification, or None if none is wanted."""

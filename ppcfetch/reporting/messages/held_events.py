@@ -2,6 +2,7 @@
 
 A subscription remembers those events, and each later notification looks at them again. So a new
 message is still sent if its ads turn out to be no launch, and an offer's end if other ads begin.
+Words that one ad showed on a single day wait in the same way, and are sent if they are shown again.
 """
 
 from collections.abc import Sequence
@@ -44,12 +45,16 @@ def read_held_events(connection: Connection, subscription_id: int, viewer: int) 
         row.id: row.is_unread for row in connection.execute(_HELD, {"id": subscription_id})
     }
     events = read_events_by_id(connection, is_unread, viewer) if is_unread else []
-    return [replace(one, is_explained=True) if is_unread[one.id] else one for one in events]
+    return [
+        replace(one, is_explained=True) if is_unread[one.id] or one.is_single_day else one
+        for one in events
+    ]
 
 
 def select_held_events(connection: Connection, events: Sequence[Event], viewer: int) -> list[int]:
-    """Return the IDs of the moves whose launch or stop is expected, but not established yet."""
-    moves = [one for one in events if one.is_explained and one.move and not one.move.is_minor]
+    """Return the IDs of the moves whose launch, stop or second day may still come."""
+    waiting = (one for one in events if _may_be_told_later(one))
+    moves = [one for one in waiting if one.move and not one.move.is_minor]
     if not moves:
         return []
     domains, kinds = {one.domain for one in moves}, {*ACTS, Kind.TAKEN_DOWN}
@@ -60,6 +65,10 @@ def select_held_events(connection: Connection, events: Sequence[Event], viewer: 
         for move in moves
         if not any(domain == move.domain and window.includes(move) for domain, window in windows)
     ]
+
+
+def _may_be_told_later(event: Event) -> bool:
+    return not event.away_since if event.is_single_day else event.is_explained
 
 
 def store_held_events(connection: Connection, subscription_id: int, ids: Sequence[int]) -> None:

@@ -44,7 +44,9 @@ def describe_act(event: Event, act: Act, today: date, page: str = "") -> Line:
 def biggest_under(event: Event) -> Event | None:
     """Return the offer or message that the sentence of a launch quotes."""
     first = next(iter(event.opened), None) if event.act else None
-    return first if first and not (first.away_since or first.is_doubted) else None
+    if first is None or first.away_since or first.is_doubted or first.is_single_day:
+        return None
+    return first
 
 
 def _what_is_new(event: Event) -> str:

@@ -76,10 +76,10 @@ CROSS JOIN LATERAL (
             nullif(CAST(move -> 'size' AS float), 0) AS size,
             CAST(move -> 'is_perk' AS boolean) AS is_perk,
             CAST(move -> 'is_lower' AS boolean) AS is_lower,
-            greatest(
+            CASE WHEN CAST(move -> 'is_single_day' AS boolean) THEN 0 ELSE greatest(
                 CAST(move -> 'share' AS float),
                 CASE WHEN read_ads > 0 THEN least(1, CAST(ads AS float) / read_ads) ELSE 0 END
-            ) AS share
+            ) END AS share
         FROM events WHERE {_IN_PERIOD} AND advertiser_id = ANY(owners) IS NOT false OFFSET 0
     ), measured AS (
         SELECT id, day, ads, is_doubted, away_since, kind, wording, old_topic, is_lower,

@@ -145,6 +145,11 @@ class Event:
         return self.move is not None and self.move.kind is MoveKind.PRICE_RESTORED
 
     @property
+    def is_single_day(self) -> bool:
+        """Whether it is about words that only one ad showed, and only on one day."""
+        return self.move is not None and self.move.is_single_day
+
+    @property
     def has_current_ad(self) -> bool:
         """Whether the ad of its last step would show what its words are about."""
         return not (self.steps and (self.latest.is_restoration or self.latest.away_since))

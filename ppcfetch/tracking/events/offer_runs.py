@@ -43,6 +43,9 @@ class OfferMove(NamedTuple):
     away_since: date | None = None
     is_doubted: bool = False
     """Whether the new amount rests on one picture, which may be misread."""
+    ads: int = 0
+    read_ads: int | None = None
+    """How many of the domain's active ads were read, unless all were."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +88,7 @@ def rows_of_offer(
     """Yield a row for each run of one advertiser's offer. `stops` counts ads by last day."""
     runs = join_runs(one.run for one in ads)
     starts = [date.min, *(run.first_day for run in runs[1:]), date.max]
-    moves = sorted(moves, key=lambda one: (one.day, weigh_move(one.move), one.id))
+    moves = sorted(moves, key=lambda one: (one.day, _reach(one), one.id))
     for run, start, end in zip(runs, starts, starts[1:], strict=False):
         yield _row(
             topic,
@@ -136,11 +139,15 @@ def _begins_offer(event: OfferMove) -> bool:
     return not (event.away_since or is_more_of_it)
 
 
+def _reach(event: OfferMove) -> float:
+    return weigh_move(event.move, event.ads, event.read_ads)
+
+
 def _ranked(events: Sequence[OfferMove]) -> Iterator[_RankedMove]:
     """Yield each move with the reach of the same move in all wordings of its week."""
     daily = defaultdict[tuple[int | None, date], float](float)
     for one in events:
-        daily[one.move.old_topic, one.day] += weigh_move(one.move)
+        daily[one.move.old_topic, one.day] += _reach(one)
     near = [_DAY * days for days in range(-RECENT.days, RECENT.days + 1)]
     for event_id, day, move, *_ in events:
         reach = sum(daily.get((move.old_topic, day + shift), 0) for shift in near)

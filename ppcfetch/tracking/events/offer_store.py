@@ -123,7 +123,7 @@ CROSS JOIN LATERAL (
 
 # An event is also doubted if only its old amount rests on one picture.
 _MOVES_OF_OFFERS = text(f"""
-SELECT payer, number, id, day, away_since, CAST(move AS text) AS move,
+SELECT payer, number, id, day, away_since, ads, read_ads, CAST(move AS text) AS move,
     move ->> 'kind' = '{MoveKind.PERHAPS_CHANGED}' OR is_doubted AND (
         SELECT count(picture) = count(*) AND count(DISTINCT picture) = 1 FROM (
             SELECT (SELECT picture FROM ad_versions WHERE id = version_id) FROM sightings
@@ -254,6 +254,8 @@ def _read_moves(
 ) -> Mapping[_Offer, Sequence[OfferMove]]:
     found = defaultdict(list)
     for row in connection.execute(_MOVES_OF_OFFERS, values):
-        move = OfferMove(row.id, row.day, _MOVES.decode(row.move), row.away_since, row.is_doubted)
-        found[row.payer, row.number].append(move)
+        move = _MOVES.decode(row.move)
+        found[row.payer, row.number].append(
+            OfferMove(row.id, row.day, move, row.away_since, row.is_doubted, row.ads, row.read_ads)
+        )
     return found

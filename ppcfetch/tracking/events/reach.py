@@ -8,7 +8,7 @@ from ppcfetch.activity.acts import Act
 from ppcfetch.activity.thresholds import MANY_ADS
 from ppcfetch.news_kinds import MoveKind
 from ppcfetch.tracking.events.event import Event
-from ppcfetch.tracking.phrases.moves import LEAST_REACH, size_for_reach
+from ppcfetch.tracking.phrases.moves import LEAST_REACH, weigh_move
 
 _OF_ENDED_STOP = 0.2
 """A stop keeps this part of its reach once the rival is back."""
@@ -24,9 +24,7 @@ def reach_of(row: Event) -> float:
         return row.row.size * abs(sum(map(_net_fall, row.parts)))
     if row.parts or row.steps:
         return sum(map(reach_of, row.parts)) if row.parts else max(map(reach_of, row.steps))
-    # Where only some ads are read, those stand for all.
-    share_of_read = min(1, row.ads / row.read_ads) if row.read_ads else 0
-    return size_for_reach(row.move) * max(row.move.share, share_of_read)
+    return weigh_move(row.move, row.ads, row.read_ads)
 
 
 def has_little_reach(row: Event) -> bool:

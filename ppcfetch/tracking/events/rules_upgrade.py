@@ -35,7 +35,7 @@ from ppcfetch.tracking.phrases.judging import Judge
 from ppcfetch.tracking.phrases.phrase import Phrase
 from ppcfetch.tracking.phrases.splitting import Piece
 
-REVISION = 6
+REVISION = 7
 """Raise this with every change to `prices` or `phrases` that should reach stored phrases."""
 
 _VERSIONS_OF_AN_AD = 400

@@ -32,7 +32,7 @@ from ppcfetch.tracking.phrases.offer_keys import benefit_numbers, variant_number
 from ppcfetch.tracking.phrases.offer_moves import OfferJudge
 from ppcfetch.tracking.phrases.phrase import Phrase, numberless_key, terms_of
 from ppcfetch.tracking.phrases.phrasebook import Phrasebook
-from ppcfetch.tracking.phrases.shares import widen_share, widen_share_by_old_ads
+from ppcfetch.tracking.phrases.shares import mark_single_day, widen_share, widen_share_by_old_ads
 from ppcfetch.tracking.phrases.slots import find_families
 from ppcfetch.tracking.phrases.splitting import Place, is_cut
 
@@ -118,6 +118,7 @@ class Judge:
             if move.level:
                 self.offers.settle(finding)
                 settled.append(finding)
+            mark_single_day(self._history, finding)
         if settled:
             widen_share_by_old_ads(self._history, *settled)
         self._joined.clear()

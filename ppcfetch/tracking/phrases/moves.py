@@ -77,6 +77,8 @@ class Move:
     """Whether the new price is the lower one. It serves ranking, and claims no cut."""
     is_earliest: bool = False
     """Whether no older ad is known, so that nothing shows a time without the offer."""
+    is_single_day: bool = False
+    """Whether only one ad showed the words, and only on one day. Such a move has no reach."""
 
     @property
     def level(self) -> int | None:
@@ -112,6 +114,13 @@ def size_for_reach(move: Move) -> float:
     return min(move.size or fixed, fixed if move.kind in CAPPED else 1)
 
 
-def weigh_move(move: Move) -> float:
-    """Return the reach of one move: its size, times its share of the domain's ads."""
-    return size_for_reach(move) * move.share
+def weigh_move(move: Move, ads: int = 0, read_ads: int | None = None) -> float:
+    """Return the reach of one move: its size, times its share of the domain's ads.
+
+    If only `read_ads` of the domain's ads were read, the move's `ads` are a share of those.
+    `events.biggest_moves` has the same rule in SQL.
+    """
+    if move.is_single_day:
+        return 0
+    share_of_read = min(1, ads / read_ads) if read_ads else 0
+    return size_for_reach(move) * max(move.share, share_of_read)

@@ -17,6 +17,7 @@ from ppcfetch.tracking.phrases.moves import (
     weigh_move,
 )
 from ppcfetch.tracking.phrases.offer_keys import variant_number
+from ppcfetch.tracking.phrases.runs import Run, join_runs
 
 _DAY = timedelta(days=1)
 
@@ -50,13 +51,37 @@ def find_outgrown(
     offer = shown[0].phrase
     begun = found.changes_to(offer.topic, offer.advertiser_id, day - ACTIVE)
     is_stored = begun and all(one.event_id and one.day < day for one in begun)
-    if not is_stored or sum(weigh_move(one.move) for one in begun) >= LEAST_REACH:
+    # After a single day, the offer's own row is told once more ads show the offer.
+    reach = sum(weigh_move(replace(one.move, is_single_day=False)) for one in begun)
+    if not is_stored or reach >= LEAST_REACH:
         return None
     size, ads = size_for_reach(begun[0].move), history.count_showing(offer, day)
     has_doubled = ads >= max(LEAST_SPREAD, 2 * history.count_showing(offer, day - RECENT))
     if has_doubled and size * ads >= LEAST_REACH * _count_running(history, day):
         return finding_of(MoveKind.OFFER_SPREAD, day, shown, size=size)
     return None
+
+
+def mark_single_day(history: History, finding: Finding) -> None:
+    """Note whether one ad showed a move's words, on one day only. A proven change is exempt."""
+    move, day = finding.move, finding.away_since or finding.day
+    may_be = finding.ads == 1 and move.level != 1 and not move.is_minor
+    is_single_day = may_be and _was_single_day(history, move.topic, day)
+    if is_single_day is not None and is_single_day != move.is_single_day:
+        finding.move = replace(move, is_single_day=is_single_day)
+
+
+def _was_single_day(history: History, topic: int, day: date) -> bool | None:
+    """Return whether a topic's run is one ad on that day; None if the history lacks the run."""
+    ads = [one.version for one in history.sample(topic)]
+    runs = join_runs(Run(one.first_day, one.last_day, one.longest_pause) for one in ads)
+    run = next((one for one in runs if one.first_day <= day <= one.last_day), None)
+    if run is None:
+        return None
+    # The archive may list a new ad with its first day only, although the ad still runs.
+    has_stopped = day < history.today - LAG
+    showing = {one.ad for one in ads if one.first_day == day}
+    return has_stopped and run.first_day == run.last_day and len(showing) == 1
 
 
 def _count_shown(shown: Sequence[Sighting], by: date) -> tuple[int, date]:

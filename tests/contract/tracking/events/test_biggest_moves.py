@@ -1,18 +1,32 @@
-"""Reading only the biggest moves gives the same first rows as reading and merging all."""
+"""Reading only the biggest moves gives the same first rows as reading and merging all.
 
+SQL and Python may order rows of exactly equal reach differently, so the seeds give no such rows
+where that matters.
+"""
+
+from dataclasses import replace
+from functools import partial
 from random import Random
 
 import pytest
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.tracking.events.biggest_moves import read_biggest_moves
-from ppcfetch.tracking.events.ranking import is_feed, is_minor, merge
+from ppcfetch.tracking.events.kinds import OPENED
+from ppcfetch.tracking.events.ranking import group, is_feed, is_minor, merge
 from ppcfetch.tracking.events.reach import reach_of
-from ppcfetch.tracking.events.selection import Span, read_events
+from ppcfetch.tracking.events.selection import Span, read_acts, read_events, read_events_by_id
+from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.events_rig import SHOES
 
 THINGS = "Tents Stoves Kayaks Lamps Boots Ropes Knives Flasks Gloves Hammocks Paddles Socks"
 PATHS = ([100, 70], [100, 98], [100, 60, 100], [100, 120, 90], [100], [100, 103], [None, 100, 80])
+# Each move gets another number of read ads, so that no two rows have exactly the same reach.
+_PARTLY_READ = """
+UPDATE events SET read_ads = :ads + id - (SELECT min(id) FROM events),
+    move = move || jsonb_build_object('share', CAST(move -> 'share' AS float) / 10)
+WHERE move IS NOT NULL
+"""
 
 
 def market(draw):
@@ -27,40 +41,83 @@ def market(draw):
     for town in ("Hull", "Leeds", "York"):
         yield f"Repairs in {town} From £90", -200, -10
         yield f"Repairs in {town} From £50", -9, 0
-    yield from (("Free Delivery", -6, 0), ("Wide Feet Welcome", -5, 0))
+    yield from (("Free Delivery", -6, 0), ("Wide Feet Welcome", -5, 0), ("70% Off Maps", -9, -9))
+
+
+def launch():
+    """Yield ads that begin together, each with an offer of its own."""
+    for place in range(45):
+        yield f"{THINGS.split()[place % 12]} Hut {place}: {11 + place}% Off", -11, 0
+
+
+def show(shop, ads, read_ads=None):
+    """Check and judge some ads, as if only about `read_ads` of ten times as many had been read."""
+    days = enumerate((first, last, last - first + 1) for _words, first, last in ads)
+    shop.check(0, *(shop.ad(n, first, last, days_shown=shown) for n, (first, last, shown) in days))
+    for number, one in enumerate(ads):
+        shop.says(one[0], number)
+    shop.sweep()
+    if read_ads:
+        shop.run(_PARTLY_READ, ads=read_ads)
+        shop.run("INSERT INTO event_queue SELECT domain, 'endings', now(), now() FROM domains")
+        shop.sweep()
 
 
 def outline(row):
-    return row.id, row.move.kind, row.count, tuple(one.id for one in row.steps)
+    kind, under = row.move.kind if row.move else row.kind, len(row.under) + row.more_under
+    return row.id, kind, row.count, tuple(one.id for one in row.steps), under
 
 
-@pytest.mark.parametrize("seed", [1, 2])
-def test_every_cut_has_whole_rows_in_order_and_counts_the_rest(shop, seed):
-    shown = dict(enumerate(market(Random(seed))))
-    shop.check(0, *(shop.ad(number, *one[1:]) for number, one in shown.items()))
-    for number, one in shown.items():
-        shop.says(one[0], number)
-    shop.sweep()
+@pytest.mark.parametrize(
+    ("seed", "with_act", "read_ads"),
+    [(1, False, None), (2, False, None), (2, False, 30), (1, True, None), (4, True, 30)],
+)
+def test_every_cut_has_whole_rows_in_order_and_counts_the_rest(shop, seed, with_act, read_ads):
+    show(shop, [*market(Random(seed)), *(launch() if with_act else ())], read_ads)
     first, last = shop.at(-29).date(), shop.at(0).date()
 
     with shop.engine.connect() as connection:
-        every = merge(read_events(connection, [SHOES], Span(first_day=first, with_move=True)))
-        asked = connection, {DomainName(SHOES): first}, last, None
+        acts = read_acts(connection, [SHOES], first, last, viewer=None)
+        moves = read_events(connection, [SHOES], Span(first_day=first, with_move=True))
+        every = merge([*acts, *moves])
+        read = partial(read_biggest_moves, connection, {DomainName(SHOES): first}, last, None)
         major = [one for one in every if not is_minor(one)]
-        cuts = {most: read_biggest_moves(*asked, of_each=most) for most in range(1, len(major) + 1)}
-        assert merge(read_biggest_moves(*asked, of_each=0, in_all=1).events) == every
+        cuts = {most: read(of_each=most, beside=acts) for most in range(1, len(major) + 1)}
+        assert merge(read(of_each=0, in_all=1, beside=acts).events) == every
 
     [feed] = filter(is_feed, every)
     assert feed.count > 3
+    assert any(len(one.under) > OPENED for one in major) is with_act
+    assert any(one.is_single_day for one in moves)
     assert any(one.steps for one in major)
     assert any(one.parts for one in major)
     for most, cut in cuts.items():
-        rows = merge(cut.events)
-        first = [one for one in rows if not is_minor(one)]
-        assert list(map(outline, first)) == list(map(outline, major[:most]))
+        merged = merge(cut.events)
+        first = [one for one in merged if not is_minor(one)]
+        unlimited = [one for one in major if one.act or is_feed(one)]
+        biggest = [one for one in major if one not in unlimited][:most]
+        wanted = [one for one in major if one in (*unlimited, *biggest)]
+        assert list(map(outline, first)) == list(map(outline, wanted))
         assert len(first) + cut.further.total() == len(major)
-        [counted] = filter(is_feed, rows)
+        [counted] = filter(is_feed, merged)
         assert (counted.count, reach_of(counted)) == (feed.count, pytest.approx(reach_of(feed)))
+
+
+@pytest.mark.parametrize("read_ads", [None, 30])
+def test_the_runs_of_offers_give_a_move_the_same_reach_as_the_news(shop, read_ads):
+    show(shop, list(market(Random(1))), read_ads)
+
+    runs = rows(shop.engine, "SELECT jsonb_array_elements(moves) AS move FROM offer_runs")
+    stored = {row["move"]["id"]: row["move"] for row in runs}
+    with shop.engine.connect() as connection:
+        moves = read_events_by_id(connection, stored)
+
+    same_change = group(moves, lambda one: (one.move.topic, one.move.old_topic, one.day)).values()
+    assert {one["is_minor"] for one in stored.values()} == {False, True}
+    for wordings in same_change:
+        row = replace(wordings[0], parts=wordings)
+        in_runs = stored[row.id]["points"], stored[row.id]["is_minor"]
+        assert in_runs == (pytest.approx(reach_of(row)), is_minor(row))
 
 
 def test_endings_that_a_stop_explains_take_no_place_and_are_not_counted(shop):

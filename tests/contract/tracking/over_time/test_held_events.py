@@ -89,3 +89,13 @@ def test_an_ending_is_held_for_30_days_and_stays_in_the_history(player, days, is
     assert ("no longer advertises" in mail) is is_told
     assert "no longer advertises" in player.person.get("/domains/fernhill.example/history").text
     assert player.site.run("SELECT held_events FROM subscriptions") == [([],)]
+
+
+@pytest.mark.parametrize("again", [[], [(OFFER, 8, 99, 1)]])
+def test_one_ad_on_one_day_is_mailed_only_if_its_words_are_shown_again(player, again):
+    ads = ("Good Shoes", -200, 99, 6), (OFFER, 2, 2, 1), *again
+
+    mails = [mail_of(player, day, *ads) for day in (0, 7, 14, 21)]
+
+    assert [OFFER in one for one in mails] == [False, False, bool(again), False]
+    assert (f"now advertises: “{OFFER}”" in mails[2]) is bool(again)
