@@ -1256,7 +1256,7 @@ CREATE TABLE domain_activity (
 
 COMMENT ON TABLE domain_activity IS 'a domain''s running ads, as of its last complete check that is not in doubt';
 
-COMMENT ON COLUMN domain_activity.series IS 'levels and starts of the year before checked_on; see ppcfetch/activity/levels.py';
+COMMENT ON COLUMN domain_activity.series IS 'counts, levels and starts of the year before checked_on; see ppcfetch/activity/levels.py';
 
 CREATE TABLE domain_advertisers (
     domain text NOT NULL COLLATE "C",

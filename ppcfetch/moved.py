@@ -134,6 +134,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "ppcfetch.content.transcript", "MAX_MISREAD", "corrected"
     ),
     "ppcfetch.content.window": _now_in("ppcfetch.retired.content", "lock_content", "forget_others"),
+    "ppcfetch.tracking.events.act_reading": {"without_strangers_acts": "ppcfetch.retired.acts"},
     "ppcfetch.tracking.events.move_words": _now_in(
         "ppcfetch.retired.move_words", "name_move", "name_variants", "notes_on_move"
     ),

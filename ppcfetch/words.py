@@ -89,6 +89,20 @@ def day(when: date | None) -> str:
     return _write_date(when.astimezone(UTC).date() if isinstance(when, datetime) else when)
 
 
+def day_in_words(when: date, today: date) -> str:
+    """Return a day for a sentence, such as 12 November. Another year than today's is named."""
+    return str(format_date(when, "d MMMM" if when.year == today.year else "d MMMM y", LOCALE))
+
+
+def days_in_words(first: date, last: date, today: date) -> str:
+    """Return when something happened: on 4 November, or between 4 and 6 November."""
+    if first == last:
+        return _("on {}").format(day_in_words(first, today))
+    is_one_month = first.replace(day=1) == last.replace(day=1)
+    start = str(first.day) if is_one_month else day_in_words(first, last)
+    return _("between {} and {}").format(start, day_in_words(last, today))
+
+
 def shown_day(when: datetime | None) -> str:
     """Return the archive's day on which an ad was shown, such as 12 Nov 2026."""
     written = day(when and archive_day(when))

@@ -8,7 +8,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.activity.acts import FALLS, DatedAct, Share, days_of_ads
 from ppcfetch.activity.counts import TODAY
-from ppcfetch.activity.credit import is_owners_account
+from ppcfetch.activity.credit import is_owners_account, is_owners_act
 from ppcfetch.activity.thresholds import LATE
 from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.days import start_of
@@ -73,7 +73,8 @@ def read_act_ads(
     values |= {"ids": [one.advertiser_id for one in rows], "ads": [one.ads for one in rows]}
     owners = _read_owners(connection, values, is_recent=TODAY - found.day <= LATE)
     shares = [Share(one.advertiser_id, one.ads, one.advertiser_id in owners) for one in rows]
-    shown = next((one for one in rows if one.advertiser_id in owners), rows[0])
+    is_owners = is_owners_act(shares, {})
+    shown = next((one for one in rows if (one.advertiser_id in owners) == is_owners), rows[0])
     return _ActAds(shares) if is_fall else _ActAds(shares, shown.advertiser_id, shown.creative_ids)
 
 

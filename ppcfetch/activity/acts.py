@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from datetime import date, timedelta
 from typing import NamedTuple
 
-from ppcfetch.activity.thresholds import MANY_ADS, RUNNING, WEEK
+from ppcfetch.activity.thresholds import MANY_ADS, PROMPT, RUNNING, SETTLED
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
 
@@ -27,18 +27,21 @@ class Act:
     """What the event of an act stores beside its kind and day."""
 
     before: int
-    """The usual level before it."""
+    """The count on the day before its first new ads, or on the day of a fall."""
     after: int
+    """The count once the ads that ended with it no longer count, or at the last check."""
     started: Mapping[AdFormat, int] = field(default_factory=dict, hash=False)
     """The ads that it has started."""
     days: int = 1
-    """Over how many days, from the event's day on, those ads started."""
+    """Over how many days, from the event's day on, those ads started, or a cutback's ended."""
     absent_days: int = 0
     """How long there had been no ad before a return, or at least none of a new format."""
     established_after: int = 0
     """The days from the event's day until it was certain."""
     shares: Sequence[Share] = ()
     """Of the advertisers with the most of its ads."""
+    new_formats: Sequence[AdFormat] = ()
+    """The new ones among the formats of `started`, if those are not all."""
 
     @property
     def size(self) -> float:
@@ -69,6 +72,13 @@ class DatedAct(NamedTuple):
 def days_of_ads(kind: Kind, day: date, act: Act) -> tuple[date, date]:
     """Return the first and last day on which an act's ads began, or those of a fall ended."""
     if kind in FALLS:
-        after = RUNNING if kind is Kind.ADS_CUT_BACK else 0
-        return day - timedelta(days=WEEK - 1), day + timedelta(days=after)
+        return day - timedelta(days=RUNNING), day + timedelta(days=act.days - 1)
     return day, day + timedelta(days=act.days - 1)
+
+
+def established_on(kind: Kind, day: date, act: Act) -> date:
+    """Return when an act became certain. For an act that was found late, when it could have."""
+    wait = act.established_after
+    if wait >= act.days + PROMPT:
+        wait = act.days - 1 + (SETTLED if kind in FALLS else RUNNING)
+    return day + timedelta(days=wait)

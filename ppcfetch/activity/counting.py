@@ -6,7 +6,7 @@ to notice. A full check may end early without saying so. The latest one therefor
 the running ads, and for those that are no older than the oldest that it found.
 """
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from datetime import date, datetime, timedelta
 from functools import lru_cache
@@ -19,7 +19,7 @@ from ppcfetch.activity import thresholds
 from ppcfetch.activity.counts import TODAY, Counts, Series
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMATS
-from ppcfetch.days import start_of
+from ppcfetch.days import archive_day_sql, start_of
 
 _PART = 200_000
 """About as many ads as one statement counts, unless more were last shown on a single day."""
@@ -60,18 +60,20 @@ WITH checks AS (
 SELECT id, min(reach) OVER (ORDER BY id DESC) AS reach FROM reaches WHERE id IS NOT NULL ORDER BY id
 """)
 
-# Days are numbered from the horizon, and -1 is any earlier day. The result has what each day adds
-# to each series. A pause is a span that counts negatively.
-_CHANGES = text("""
+# Days are numbered from the horizon. The ads of the three days before the horizon still count on
+# it, and any earlier day has the number before those. The result has what each day adds to each
+# series. A pause is a span that counts negatively.
+# Retention keeps only the time of an old check. Its ads are then missed on the following day.
+_CHANGES = text(f"""
 WITH vanished AS MATERIALIZED (
     SELECT advertiser_id FROM domain_advertisers
     WHERE domain = :domain AND last_shown >= (CAST(:reaches AS timestamptz[]))[
         width_bucket(seen_in, CAST(:checks AS bigint[])) + 1
     ]
 ), alike AS (
-    SELECT format, pauses, count(*) AS ads,
-        coalesce(width_bucket(first_shown, CAST(:days AS timestamptz[])), 0) - 1 AS first,
-        width_bucket(last_shown, CAST(:days AS timestamptz[])) - 1 AS last,
+    SELECT format, pauses, last_fetch_id, count(*) AS ads,
+        coalesce(width_bucket(first_shown, CAST(:days AS timestamptz[])), 0) - 1 - :grace AS first,
+        width_bucket(last_shown, CAST(:days AS timestamptz[])) - 1 - :grace AS last,
         (days_shown < :rare_share * span) IS true AS is_rare,
         (days_shown < :daily_share * span) IS true AS skips_days,
         advertiser_id NOT IN (SELECT advertiser_id FROM vanished) AND (
@@ -91,31 +93,66 @@ WITH vanished AS MATERIALIZED (
     WHERE format = ANY(CAST(:formats AS smallint[])) AND domain = :domain
         AND last_shown >= :since AND last_shown < CAST(:until AS timestamptz)
         AND (first_shown >= :tomorrow) IS NOT true
-    GROUP BY format, pauses, first, last, is_rare, skips_days, is_listed
+    GROUP BY format, pauses, last_fetch_id, first, last, is_rare, skips_days, is_listed
+), losses AS MATERIALIZED (
+    SELECT last_fetch_id, seen, least(coalesce(missed, seen + 1), :today) AS missed
+    FROM (SELECT DISTINCT last_fetch_id FROM alike WHERE NOT is_listed) unlisted
+    LEFT JOIN fetches kept ON kept.id = last_fetch_id
+    LEFT JOIN fetch_times pruned ON pruned.fetch_id = last_fetch_id, LATERAL (
+        SELECT {archive_day_sql("coalesce(kept.finished_at, pruned.finished_at)")} - :first_day, (
+            SELECT {archive_day_sql("finished_at")} - :first_day FROM fetches
+            WHERE domain = :domain AND id > kept.id AND state = 'done' ORDER BY id LIMIT 1
+        )
+    ) AS checks (seen, missed)
+), judged AS (
+    SELECT alike.*, missed, last >= :today - :grace AS is_running, was_running,
+        NOT is_rare OR was_running OR is_listed AND last >= :today - :grace AS is_counted,
+        least(last + :grace + 1, missed) AS counts_until
+    FROM alike LEFT JOIN losses ON NOT is_listed AND losses.last_fetch_id = alike.last_fetch_id,
+        LATERAL (SELECT (last >= seen - :grace) IS true AS was_running) removal
 ), turns AS (
-    SELECT format, is_rare, skips_days, is_listed, last, turn, day, change
-    FROM alike, LATERAL (
-        VALUES ('start', least(first, last), ads), ('end', last + 1, -ads)
+    SELECT judged.*, one.* FROM judged, LATERAL (
+        VALUES ('start', least(first, last), ads), ('end', last + 1, -ads),
+            ('last', last, ads), ('expiry', greatest(counts_until, least(first, last)), -ads)
     ) AS one (turn, day, change)
     UNION ALL
-    SELECT format, is_rare, skips_days, is_listed, last, 'pause', least(day, last), change
-    FROM alike, unnest(pauses) AS pause,
-        LATERAL (VALUES (lower(pause), -ads), (upper(pause), ads)) AS one (day, change)
+    SELECT judged.*, 'removal', missed, ads FROM judged WHERE was_running
+    UNION ALL
+    SELECT judged.*, turn, least(day, last), change FROM judged, unnest(pauses) AS pause, LATERAL (
+        VALUES ('pause', lower(pause), -ads), ('resumption', upper(pause), ads),
+            ('last before pause', lower(pause) - 1, ads),
+            ('expiry in pause', least(lower(pause) + :grace, upper(pause)), -ads)
+    ) AS one (turn, day, change)
     WHERE pauses IS NOT NULL
 )
 SELECT format, greatest(day, 0) AS day,
-    sum(change) FILTER (WHERE is_listed AND turn = 'start' AND is_running) AS running,
     sum(change) FILTER (WHERE is_listed AND turn = 'start' AND day >= 0) AS starts,
-    sum(change) FILTER (WHERE is_listed AND NOT is_rare) AS regular,
-    sum(change) FILTER (WHERE is_listed) AS listed,
-    sum(change) FILTER (WHERE is_listed OR turn <> 'end' OR last < :just_left_from) AS stored,
+    sum(change) FILTER (WHERE of_level AND is_listed AND NOT is_rare) AS regular,
+    sum(change) FILTER (WHERE of_level AND is_listed) AS listed,
     sum(change) FILTER (
-        WHERE is_listed AND CASE WHEN skips_days AND is_running THEN turn <> 'end'
-            ELSE NOT is_rare END
-    ) AS drawn
-FROM turns, LATERAL (SELECT last >= :running_from AS is_running) judged
+        WHERE of_level AND (is_listed OR turn <> 'end' OR last < :just_left_from)
+    ) AS stored,
+    sum(change) FILTER (
+        WHERE of_level AND is_listed
+            AND CASE WHEN skips_days AND is_running THEN turn <> 'end' ELSE NOT is_rare END
+    ) AS drawn,
+    sum(change) FILTER (
+        WHERE is_counted AND turn IN ('start', 'expiry', 'expiry in pause', 'resumption')
+    ) AS running,
+    sum(change) FILTER (WHERE of_level AND NOT is_listed AND NOT is_rare) AS unlisted,
+    -sum(change) FILTER (WHERE was_running AND turn IN ('expiry', 'removal')) AS unseen,
+    sum(change) FILTER (WHERE turn = 'start' AND day >= 0) AS began,
+    sum(change) FILTER (
+        WHERE is_counted AND day >= 0
+            AND (turn = 'last' AND NOT was_running OR turn = 'last before pause')
+    ) AS ended,
+    sum(change) FILTER (WHERE is_counted AND turn = 'resumption' AND day >= 0) AS resumed,
+    sum(change) FILTER (WHERE turn = 'removal' AND day >= 0) AS removed
+FROM turns, LATERAL (SELECT turn IN ('start', 'end', 'pause', 'resumption') AS of_level) kind
 WHERE day <= :today GROUP BY 1, 2
-""")
+""")  # noqa: S608 -- our own text
+_OF_SINGLE_DAYS = frozenset({"starts", "began", "ended", "resumed", "removed"})
+"""The series that do not carry a day's number over to the next."""
 
 
 def count_by_day(
@@ -133,12 +170,13 @@ def count_by_day(
         "today": TODAY,
         "part": part,
         "tomorrow": start_of(checked_on + timedelta(days=1)),
-        "running_from": TODAY - thresholds.RUNNING,
+        "grace": thresholds.RUNNING,
         "just_left_from": TODAY - gap - thresholds.MONTH,
         "rare_share": thresholds.RARE_SHARE,
         "daily_share": thresholds.DAILY_SHARE,
     }
-    first_days = [first_day, *connection.scalars(_FIRST_DAYS_OF_PARTS, values)]
+    earliest = first_day - timedelta(days=thresholds.RUNNING)
+    first_days = [earliest, *connection.scalars(_FIRST_DAYS_OF_PARTS, values)]
     return _accumulate(
         row
         for since, until in pairwise([*map(start_of, first_days), "infinity"])
@@ -148,23 +186,26 @@ def count_by_day(
 
 @lru_cache(maxsize=4)
 def _starts_of_days(first_day: date) -> str:
-    """Return the first instant of each day of a series, as an array for PostgreSQL."""
-    instants = (start_of(first_day + timedelta(days=day)) for day in range(TODAY + 1))
+    """Return the first instant of each day whose ads count, as an array for PostgreSQL."""
+    days = range(-thresholds.RUNNING, TODAY + 1)
+    instants = (start_of(first_day + timedelta(days=day)) for day in days)
     return "{" + ",".join(map(datetime.isoformat, instants)) + "}"
 
 
 def _accumulate(rows: Iterable[Sequence[Any]]) -> Counts:
-    running = Counter[AdFormat]()
     changes = defaultdict[AdFormat, list[list[int]]](
         lambda: [[0] * (TODAY + 1) for _ in Series._fields]
     )
-    for code, day, running_ads, *added in rows:
-        running[FORMATS[code]] += int(running_ads or 0)
+    for code, day, *added in rows:
         for series, change in zip(changes[FORMATS[code]], added, strict=True):
             series[day] += int(change or 0)
     by_format = {
-        ad_format: Series(own[0], *(list(accumulate(one)) for one in own[1:]))
+        ad_format: Series._make(
+            one if name in _OF_SINGLE_DAYS else list(accumulate(one))
+            for name, one in zip(Series._fields, own, strict=True)
+        )
         for ad_format in AdFormat
         if (own := changes.get(ad_format))
     }
-    return Counts(by_format, dict(+running))
+    running = {name: ads for name, one in by_format.items() if (ads := one.running[TODAY])}
+    return Counts(by_format, running)

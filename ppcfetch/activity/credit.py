@@ -29,9 +29,17 @@ def is_owners_account(
 
 def is_owners_act(shares: Sequence[Share], verdicts: Mapping[str, Verdict | None]) -> bool:
     """Return whether half or more of an act's ads are the owner's. Verdicts go before evidence."""
+    return other_payer(shares, verdicts) is None
+
+
+def other_payer(shares: Sequence[Share], verdicts: Mapping[str, Verdict | None]) -> str | None:
+    """Return the largest of the accounts that are not the owner's, if those have most of an act."""
 
     def is_owners(share: Share) -> bool:
         verdict = verdicts.get(share.advertiser_id)
         return verdict is not Verdict.OTHER if verdict else share.is_owners
 
-    return 2 * sum(one.ads for one in shares if is_owners(one)) >= sum(one.ads for one in shares)
+    others = [one for one in shares if not is_owners(one)]
+    if 2 * sum(one.ads for one in others) <= sum(one.ads for one in shares):
+        return None
+    return max(others, key=lambda one: one.ads).advertiser_id

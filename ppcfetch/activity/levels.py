@@ -1,17 +1,33 @@
 """A domain's running ads by day, and their change over a period.
 
-A day's *level* is the number of ads whose first and last showing enclose that day, without those
-that a check has seen pausing. Ads that have left the archive count on no day.
+People see one *count*: an ad counts from its first showing until three days after its last, and a
+rare ad only if it still runs. A change compares *levels*, which lack those three days, because a
+replaced set of ads doubles the count meanwhile. No page shows a level.
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import date, timedelta
 from functools import cached_property
+from itertools import zip_longest
 from statistics import median_high
 
-from ppcfetch.activity.thresholds import LAUNCH_GROWTH, LAUNCH_PACE, MONTH, PACE_DAYS, SETTLED, WEEK
+from ppcfetch.activity.thresholds import (
+    BIG_SHARE,
+    FEW_ADS,
+    LAUNCH_GROWTH,
+    LAUNCH_PACE,
+    MONTH,
+    PACE_DAYS,
+    SETTLED,
+    WEEK,
+)
 from ppcfetch.archive.ad import AdFormat
+
+
+def is_big_difference(one: int, other: int) -> bool:
+    """Return whether two numbers of ads differ by enough to be worth telling."""
+    return abs(one - other) >= max(FEW_ADS, BIG_SHARE * max(one, other))
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,11 +61,19 @@ class Activity:
     """None if no listed ad was shown within the archive's horizon."""
     running_by_format: Mapping[AdFormat, int]
     levels: Mapping[AdFormat, Sequence[int]]
-    """The levels to draw, up to `last_day`. A rare ad is in them only while it is running."""
+    """The counts up to `last_day`. `running_by_format` has those of the following day."""
     starts: Mapping[AdFormat, Sequence[int]]
     """The ads first shown on each day, up to `checked_on`."""
     regular: Sequence[int]
     """The levels of all formats without rare ads, which are the ones to compare."""
+    rare: Sequence[int] = ()
+    """What the running ads that skip days add to those levels."""
+    ended: Sequence[int] = ()
+    """The counted ads last shown on each day, for good or before a seen pause."""
+    resumed: Mapping[int, int] = field(default_factory=dict)
+    """This and the next two are as in `counts.Series`, by the index of each day that has any."""
+    removed: Mapping[int, int] = field(default_factory=dict)
+    unseen: Mapping[int, int] = field(default_factory=dict)
 
     @property
     def running_ads(self) -> int:
@@ -68,14 +92,34 @@ class Activity:
 
     @cached_property
     def totals(self) -> Sequence[int]:
-        """The levels of all formats together."""
-        return list(map(sum, zip(*self.levels.values(), strict=True))) or self.regular
+        """The counts of all formats together."""
+        return list(map(sum, zip(*self.levels.values(), strict=True))) or [0] * len(self.regular)
+
+    @property
+    def counts(self) -> Mapping[AdFormat, Sequence[int]]:
+        """The counts of each format, up to and with the day of the check."""
+        none = [0] * len(self.regular)
+        return {
+            name: [*self.levels.get(name, none), self.running_by_format.get(name, 0)]
+            for name in (*self.levels, *self.running_by_format)
+        }
 
     def running_on(self, day: date) -> int | None:
-        """Return a past day's level, or else the last known count; None beyond the horizon."""
+        """Return a day's count; from the last check on, that of the check.
+
+        Return None beyond the horizon, and where many ads may have run until they were removed.
+        """
         if day >= self.checked_on:
             return self.running_ads
-        return self.totals[self._index(day)] if day >= self.first_day else None
+        if day < self.first_day:
+            return None
+        ads, unseen = self.totals[self._index(day)], self.unseen.get(self._index(day), 0)
+        return None if unseen and (not ads or is_big_difference(ads + unseen, ads)) else ads
+
+    def removals(self, first: date, last: date) -> Mapping[date, int]:
+        """Return how many running ads the checks of some days no longer found, by day."""
+        days = ((self.first_day + timedelta(days=at), ads) for at, ads in self.removed.items())
+        return {day: ads for day, ads in days if first <= day <= last}
 
     def may_be_launching(self, day: date) -> bool:
         """Return whether the level has jumped since a day of the last week, as after a launch."""
@@ -84,8 +128,8 @@ class Activity:
         earlier = self.started(day - timedelta(days=PACE_DAYS), day - timedelta(days=1))
         usual_week = WEEK * sum(earlier.values()) / PACE_DAYS
         is_fast = sum(self.started(day, self.last_day).values()) >= LAUNCH_PACE * usual_week
-        before = max(self.totals[: self._index(day)][-MONTH:])
-        return is_fast and self.totals[-1] >= LAUNCH_GROWTH * before
+        before = max(self._with_rare[: self._index(day)][-MONTH:])
+        return is_fast and self._with_rare[-1] >= LAUNCH_GROWTH * before
 
     def started(self, first: date, last: date) -> Mapping[AdFormat, int]:
         """Return how many ads of each format were first shown in a period, the most first."""
@@ -102,14 +146,21 @@ class Activity:
         if start < WEEK or end <= start:
             return None
         before, after = _week_before(self.regular, start), _week_before(self.regular, end)
-        # Rare ads are the same on both sides, so that the numbers match the chart.
-        rare = _week_before(self.totals, end) - after
+        if after < before:  # Removed ads make no fall.
+            removed = self.removals(first - timedelta(days=WEEK), last)
+            before = max(after, before - sum(removed.values()))
+        # Rare ads are the same on both sides, so that the change fits the count.
+        rare = _week_before(self._with_rare, end) - after
         return Change(
             before + rare,
             after + rare,
             is_provisional=after < before and self._is_young_fall(before, after, end),
             is_inferred=first - timedelta(days=WEEK) < self.tracked_from,
         )
+
+    @cached_property
+    def _with_rare(self) -> Sequence[int]:
+        return list(map(sum, zip_longest(self.regular, self.rare, fillvalue=0)))
 
     def _is_young_fall(self, before: int, after: int, end: int) -> bool:
         """Return whether most of a fall happened within the days that have not settled."""

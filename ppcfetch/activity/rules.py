@@ -1,7 +1,8 @@
 """Find the acts in a year of levels. Days are indexes of `counts.Series`.
 
 A launch or a fall must show among the regular listed ads, and among all stored ads as well. So
-neither rare ads, nor a vanished account, nor a list that ends early can make one.
+neither rare ads, nor a vanished account, nor a list that ends early can make one. The figures of
+an act are levels until `recount` replaces them.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -31,6 +32,10 @@ def find_acts(
 ) -> list[DatedAct]:
     """Return the acts from a day on that are established and not yet known, the earliest first."""
     year = _Year(by_format, add_up(by_format.values()), list(known))
+    # Ads that had left the archive may have kept a stop in doubt for a month.
+    doubted = range(max(since - MONTH, 0), max(since, 0))
+    for day in (one for one in doubted if not any(year.total.listed[one + 1 :])):
+        year.known.extend(filter(None, [_stop(year, day)]))
     for day in range(max(since, 0), TODAY + 1):
         for rule in (_return, _new_format, _launch, _stop, _cutback):
             if found := rule(year, day):
@@ -55,10 +60,12 @@ def is_undone(total: Series, known: DatedAct) -> bool:
     """Return whether ads that were listed late have shown that a known fall never happened."""
     if known.kind not in FALLS or not 0 <= known.day <= TODAY - SETTLED:
         return False
-    weeks = slice(known.day + 1, known.day + 1 + SETTLED)
+    last = known.day + known.act.days - 1
+    weeks = slice(last + 1, last + 1 + SETTLED)
     if known.kind is Kind.ADS_STOPPED:
         return any(total.listed[weeks][:-RUNNING])  # The last days were still being listed.
-    return 2 * median_low(total.regular[weeks]) > known.act.before + known.act.after
+    levels = total.whole
+    return median_low(levels[weeks]) > limits.UNDONE_SHARE * usual_level(levels, known.day)
 
 
 def lasting_stop(acts: Iterable[DatedAct]) -> DatedAct | None:
@@ -148,9 +155,19 @@ def _launch(year: _Year, day: int) -> DatedAct | None:
 def _stop(year: _Year, day: int) -> DatedAct | None:
     """No ad at all is shown for two weeks, after a few had been running."""
     total = year.total
-    if not total.listed[day] or any(total.stored[day + 1 : day + 1 + SETTLED]):
+    if not total.listed[day] or any(total.listed[day + 1 : day + 1 + SETTLED]):
         return None
-    before = _recent_level(total.regular, day + 1)
+    # An ad that has left the archive may have been the last one shown, and may be listed again.
+    shown = range(day, min(day + WEEK, TODAY))
+    last = max((one for one in shown if total.unlisted[one]), default=day)
+    weeks = slice(last + 1, last + 1 + SETTLED)
+    listed, before = (_recent_level(one, day + 1) for one in (total.regular, total.whole))
+    few = max(1, limits.BIG_SHARE * listed)
+    if any(total.listed[weeks]) or any(total.unlisted[weeks]):
+        return None
+    if max(total.stored[weeks], default=0) > few:  # So many may still run, unseen.
+        return None
+    day, before = last, min(before, listed + 1)
     wait = _wait_for_fall(total, day, before)
     if before < limits.FEW_ADS or day + wait > TODAY:
         return None
@@ -169,7 +186,7 @@ def _cutback(year: _Year, day: int) -> DatedAct | None:
         and any(total.listed[weeks][-RUNNING - 1 :])
     ):
         return None
-    before, after = _usual_level(total.regular, day), median_high(total.regular[weeks])
+    before, after = usual_level(total.regular, day), median_high(total.regular[weeks])
     fell = max(one for one in range(day + 1) if total.regular[one] > limits.CUTBACK_SHARE * before)
     wait = _wait_for_fall(total, fell, before - after)
     if (
@@ -184,7 +201,7 @@ def _cutback(year: _Year, day: int) -> DatedAct | None:
 
 
 def _stays_low(levels: Sequence[int], day: int) -> bool:
-    usual, highest = _usual_level(levels, day), max(levels[day + 1 : day + 1 + SETTLED])
+    usual, highest = usual_level(levels, day), max(levels[day + 1 : day + 1 + SETTLED])
     return highest <= min(limits.CUTBACK_SHARE * usual, usual - limits.MANY_ADS)
 
 
@@ -227,7 +244,8 @@ def _recent_level(levels: Sequence[int], day: int) -> int:
     return month[-WEEK] if len(month) >= WEEK else 0
 
 
-def _usual_level(levels: Sequence[int], day: int) -> int:
+def usual_level(levels: Sequence[int], day: int) -> int:
+    """Return the median level of the eight weeks up to a day."""
     return median_low(_before(levels, day + 1, limits.USUAL_DAYS))
 
 

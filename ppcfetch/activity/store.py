@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date, timedelta
+from operator import sub
 
 import msgspec
 from sqlalchemy import Connection, text
@@ -37,6 +38,11 @@ class _StoredSeries(msgspec.Struct):
     levels: Mapping[AdFormat, Sequence[int]]
     starts: Mapping[AdFormat, Sequence[int]]
     regular: Sequence[int]
+    rare: Sequence[int] = ()
+    ended: Sequence[int] = ()
+    resumed: Mapping[int, int] = {}
+    removed: Mapping[int, int] = {}
+    unseen: Mapping[int, int] = {}
 
 
 _SERIES = msgspec.json.Decoder(_StoredSeries)
@@ -66,9 +72,14 @@ def store_activity(
     formats, total = counts.by_format.items(), add_up(counts.by_format.values())
     series = _StoredSeries(
         running=counts.running,
-        levels={name: one.drawn[:TODAY] for name, one in formats if any(one.drawn[:TODAY])},
-        starts={name: one.starts for name, one in formats if any(one.starts)},
-        regular=total.regular[:TODAY],
+        levels={name: one.running[:TODAY] for name, one in formats if any(one.running)},
+        starts={name: one.began for name, one in formats if any(one.began)},
+        regular=total.whole[:TODAY],
+        rare=list(map(sub, total.drawn, total.regular))[:TODAY],
+        ended=total.ended,
+        resumed=_by_index(total.resumed),
+        removed=_by_index(total.removed),
+        unseen=_by_index(total.unseen),
     )
     ages = (age for age, level in enumerate(reversed(total.listed)) if level)
     values = {
@@ -81,3 +92,8 @@ def store_activity(
         "series": msgspec.json.encode(series).decode(),
     }
     connection.execute(_STORE, values)
+
+
+def _by_index(series: Sequence[int]) -> Mapping[int, int]:
+    """Return a series without its days of zero."""
+    return {index: ads for index, ads in enumerate(series) if ads}

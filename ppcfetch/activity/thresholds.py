@@ -9,7 +9,7 @@ WEEK = 7
 HORIZON = 365
 """The archive drops an ad this long after its last showing, so earlier levels would be too low."""
 RUNNING = LAG.days
-"""An ad runs if it was shown within this many days of the check."""
+"""An ad counts as running until this many days after its last showing."""
 RARE_SHARE = 1 / 3
 """An ad is rare if it was shown on less than this share of the days of its span."""
 DAILY_SHARE = 0.9
@@ -21,12 +21,17 @@ SETTLED = 14
 STALL = 24
 """How long the archive has been seen to hold new ads back: three weeks, and its usual delay."""
 
+BIG_SHARE = 1 / 4
+"""A change is big from this share of the larger number, and from `FEW_ADS` ads."""
+
 MONTH = 28
 """The days that give the recent level. After as many without any ad, new ads are a return."""
 LATE = 30
 """How long before the previous check an act may have begun and still be found."""
 STALE = 60
 """An older act is no news, such as one that a check finds after months without any."""
+PROMPT = STALL + WEEK
+"""Weekly checks establish any act within this many days of its last ads."""
 FEW_ADS = 3
 """Fewer ads make no new format and no stop, and no return unless a stop was recorded."""
 MANY_ADS = 5
@@ -53,5 +58,7 @@ FORMAT_KNOWN = 90
 
 CUTBACK_SHARE = 0.5
 """A cutback leaves at most this share of the usual level."""
+UNDONE_SHARE = 0.75
+"""A cutback never happened if ads that are listed late leave more than this share."""
 USUAL_DAYS = 56
 """The days that give the usual level, and the least distance between two cutbacks."""

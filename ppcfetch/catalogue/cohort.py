@@ -24,6 +24,13 @@ WHERE domain = :domain AND advertiser_id = :advertiser AND day BETWEEN :first AN
     AND format = ANY(CAST(:formats AS smallint[]))
 """)
 
+_RESUMED = text("""
+SELECT count(DISTINCT (advertiser_id, creative_id))
+FROM ad_pauses JOIN ads USING (domain, advertiser_id, creative_id)
+WHERE domain = :domain AND first_day - 1 BETWEEN :first AND :last AND last_shown > :end
+    AND format = ANY(CAST(:formats AS smallint[])) AND :advertiser IN ('', advertiser_id)
+""")
+
 
 @dataclass(frozen=True, slots=True)
 class Cohort:
@@ -67,13 +74,25 @@ class Cohort:
 
 def count_cohort(connection: Connection, cohort: Cohort, query: AdQuery) -> int:
     """Return how many ads of a query's domain, format and advertiser are in a cohort."""
-    values = {
+    count: int = connection.execute(_COUNT, _values(cohort, query)).scalar_one()
+    return count
+
+
+def count_resumed(connection: Connection, cohort: Cohort, query: AdQuery) -> int:
+    """Return how many ads have left a cohort of ended ads, because they were shown again."""
+    if cohort.by_start:
+        return 0
+    count: int = connection.execute(_RESUMED, _values(cohort, query)).scalar_one()
+    return count
+
+
+def _values(cohort: Cohort, query: AdQuery) -> dict[str, object]:
+    return {
         "by_start": cohort.by_start,
         "first": cohort.days.first or date.min,
         "last": cohort.days.last or date.max,
+        "end": cohort.days.end,
         "domain": query.domain.name,
         "advertiser": query.advertiser_id or ALL_ADVERTISERS,
         "formats": format_codes(query.format),
     }
-    count: int = connection.execute(_COUNT, values).scalar_one()
-    return count

@@ -7,7 +7,7 @@ from flask import render_template, request, url_for
 
 from ppcfetch.archive.placements import PLATFORM_NAMES
 from ppcfetch.catalogue.backlog import describe
-from ppcfetch.catalogue.cohort import Cohort, count_cohort
+from ppcfetch.catalogue.cohort import Cohort, count_cohort, count_resumed
 from ppcfetch.catalogue.figures import Bounds, Shown, read_as_of
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.titles import read_twins
@@ -72,6 +72,7 @@ def render(domain: DomainName) -> str:
         searched=domain.unicode,
         count=_("At least {}").format(count) if coverage.is_cut and not query.platform else count,
         gaps=coverage.gaps,
+        resumed=read(count_resumed, cohort, query) if cohort else 0,
         ads=[SameAds((stored,)) for stored in found.ads],
         filters=[Option(*one, None) for one in _filters(query, cohort or shown, found, chosen)],
         sorts=[

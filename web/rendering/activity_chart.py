@@ -98,7 +98,7 @@ class ActivityChart:
     provisional_from: date | None = None
     events: Sequence[ChartMark] = ()
     running_ads: int = 0
-    """A count to mark at the end. It covers three days, so the last level may be lower."""
+    """A count that the scale must have room for."""
 
     @cached_property
     def totals(self) -> Sequence[int]:
@@ -127,6 +127,10 @@ class ActivityChart:
             2 * max(self._between(one.day - _NEAR, one.day + _NEAR), default=0) < one.level
             for one in self.marks
         )
+
+    def count_on(self, first: date, last: date) -> int | None:
+        """Return the count of the last of some days that is drawn, or None if none is."""
+        return counts[-1] if (counts := self._between(first, last)) else None
 
     def median(self, first: date, last: date) -> int | None:
         """Return the typical level of some days, or None if none of them is drawn."""

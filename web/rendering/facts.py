@@ -1,6 +1,6 @@
 """A domain's facts as people get them: a line of words, and the chart of its year."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, timedelta
 from statistics import median_low
@@ -8,15 +8,16 @@ from statistics import median_low
 from babel.lists import format_list
 
 from ppcfetch.activity.acts import FALLS
-from ppcfetch.activity.levels import Activity, Change
-from ppcfetch.activity.thresholds import HORIZON, RUNNING, SETTLED
+from ppcfetch.activity.change_words import remark_on_count
+from ppcfetch.activity.levels import Activity, is_big_difference
+from ppcfetch.activity.thresholds import HORIZON, SETTLED
 from ppcfetch.catalogue.words import FORMATS, count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.facts import Facts
 from ppcfetch.tracking.events.descriptions import describe
 from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.words import LOCALE, _, day, number, plural
+from ppcfetch.words import LOCALE, _, day, day_in_words, number, plural
 from web.rendering.activity_chart import ActivityChart, ChartMark, TimeAxis
 
 _DAY = timedelta(days=1)
@@ -31,7 +32,7 @@ _LABELS = {
 
 @dataclass(frozen=True, slots=True)
 class ShownFacts:
-    """Such as: 53 running ads, up from 28. Started 26 ads: 25 video and 1 text."""
+    """Such as: 53 running ads, up about 90%. 26 ads began in the period: 25 video and 1 text."""
 
     facts: Facts
     count: str
@@ -39,32 +40,43 @@ class ShownFacts:
     """What follows the count in its sentence, with the punctuation before it."""
     rest: str
     chart: ActivityChart
+    is_steady: bool = False
+    """Whether the count is known to have had no big change."""
 
 
 def show_facts(
     facts: Facts, today: date, axis: TimeAxis | None = None, *, is_stop_told: bool = False
 ) -> ShownFacts:
-    """Return the words and the chart.
+    """Return the words and the chart, which ends at the count.
 
-    Without a common axis they are for a domain's own page: the chart ends with the last check, and
-    the words name the length of the period.
+    Without a common axis they are for a domain's own page: the chart ends with the last check, the
+    words name the length of the period, and the page has its own figure for new ads.
+    `is_stop_told` says that a row on the same page names the source of a stop.
     """
-    running, activity = facts.running_ads, facts.activity
-    chart = _chart(facts, axis or _year_to(min(facts.day, activity.last_day)))
-    if running is None:
+    running, activity, period = facts.running_ads, facts.activity, facts.period
+    chart = _chart(facts, axis or _year_to(facts.day), today)
+    dated = "" if facts.day >= today - _DAY else _(" on {}").format(day(facts.day))
+    if facts.day < activity.first_day:
         return ShownFacts(facts, _("No figures"), "", _("The archive keeps only a year."), chart)
+    if running is None:
+        why = _("Its ads were removed from the archive, and no check saw until when they ran.")
+        return ShownFacts(facts, _("No count"), dated, why, chart)
     count = plural(running, "{} running ad", "{} running ads") if running else _("No running ads")
-    change = "" if facts.day >= today - _DAY else _(" on {}").format(day(facts.day))
     if facts.is_outdated:
-        return ShownFacts(facts, count, change + _(", when we last looked"), "", chart)
-    span = "" if axis else _(" in {} days").format(facts.period.days)
-    if known := facts.change:
-        if running < known.after and chart.is_provisional and not known.is_provisional:
-            change = _("{} (provisional)").format(change)
-        change += _describe_change(known, running, span)
-    return ShownFacts(
-        facts, count, change, _describe_rest(facts, span, is_stop_told=is_stop_told), chart
-    )
+        return ShownFacts(facts, count, dated + _(", when we last looked"), "", chart)
+    remark = remark_on_count(activity, period.first, period.last, today)
+    words = remark.words
+    if remark.is_change and not axis:
+        words += _(" in {} days").format(period.days)
+    if remark.is_provisional:
+        words = _("{} (provisional)").format(words)
+    change = dated + ((", " if remark.is_change else "; ") + words if words else "")
+    rest = [_describe_started(facts, remark.began)] if axis else []
+    if facts.is_taken_down:
+        rest.append(_("Its ads were removed from the archive."))
+    elif words and not (running or is_stop_told):
+        rest.append(_("Google’s public archive may not show every ad."))
+    return ShownFacts(facts, count, change, " ".join(filter(None, rest)), chart, remark.is_steady)
 
 
 def show_side_by_side(
@@ -77,7 +89,7 @@ def show_side_by_side(
 
     `told_stops` are the domains whose stop has a row on the same page.
     """
-    axis = _year_to(min(last, today - _DAY))
+    axis = _year_to(min(last, today))
     return {
         domain: show_facts(facts, today, axis, is_stop_told=domain in told_stops)
         for domain, facts in every.items()
@@ -92,54 +104,35 @@ def sum_up_rivals(rivals: Sequence[Facts]) -> str:
     days = known[0].period.first, known[0].period.last
     started = sum(sum(one.activity.started(*days).values()) for one in known)
     running = sum(one.running_ads or 0 for one in known)
-    return _("{} started {} and ended the period with {} running.").format(
+    return _("{} had {} and ended the period with {} running.").format(
         plural(len(known), "{} rival", "Together, {} rivals"),
-        count_ads(started) if started else _("no new ads"),
+        plural(started, "{} new ad", "{} new ads") if started else _("no new ads"),
         number(running) if running else _("none"),
     )
 
 
-def _describe_change(change: Change, running: int, span: str) -> str:
-    """A change compares typical days, so the later one is named if today's count differs."""
-    if change.difference > 0:
-        words = _("up from {}")
-    elif change.difference < 0:
-        words = _("down from about {}") if change.is_inferred else _("down from {}")
-    else:
-        words = _("unchanged")
-    words = words.format(number(change.before) if change.before else _("none")) + span
-    if change.is_provisional:
-        words = _("{} (provisional)").format(words)
-    if change.after != running:
-        counted = _(" (counted over {} days)").format(RUNNING) if running > change.after else ""
-        return counted + _("; {} on a typical day, {}").format(number(change.after), words)
-    return f", {words}" if running or change.difference else ""
-
-
-def _describe_rest(facts: Facts, span: str, *, is_stop_told: bool) -> str:
-    if facts.is_taken_down:
-        return _("Its ads were removed from the archive.")
+def _describe_started(facts: Facts, told: int) -> str:
+    """Return the ads that began in the period, unless as many have just been `told`."""
     started = facts.activity.started(facts.period.first, facts.period.last)
-    total, last, sentences = sum(started.values()), facts.activity.last_shown_on, []
-    if len(started) > 1:
-        parts = [f"{number(ads)} {FORMATS[one]}" for one, ads in started.items()]
-        listed = format_list(parts, locale=LOCALE)
-        sentences.append(_("Started {}: {}.").format(count_ads(total) + span, listed))
-    elif started:
-        words = plural(total, "Started {} {{}} ad{{}}.", "Started {} {{}} ads{{}}.")
-        sentences.append(words.format(FORMATS[next(iter(started))], span))
-    elif facts.running_ads:
-        sentences.append(_("Started no new ads{}.").format(span))
-    if not (facts.running_ads or is_stop_told) and last and last < facts.day:
-        sentences.append(_("Google’s public archive shows no ad since {}.").format(day(last)))
-    return " ".join(sentences)
+    total = sum(started.values())
+    if not total:
+        return _("No new ad began in the period.") if facts.running_ads else ""
+    if total == told:
+        return ""
+    if len(started) == 1:
+        words = plural(total, "{} {{}} ad began in the period.", "{} {{}} ads began in the period.")
+        return words.format(FORMATS[next(iter(started))])
+    parts = [f"{number(ads)} {FORMATS[one]}" for one, ads in started.items()]
+    return _("{} began in the period: {}.").format(
+        count_ads(total), format_list(parts, locale=LOCALE)
+    )
 
 
 def _year_to(last: date) -> TimeAxis:
     return TimeAxis(last - (HORIZON - 1) * _DAY, last)
 
 
-def _chart(facts: Facts, axis: TimeAxis) -> ActivityChart:
+def _chart(facts: Facts, axis: TimeAxis, today: date) -> ActivityChart:
     activity = facts.activity
     first = max(axis.first, activity.first_day)
     days = slice(
@@ -148,18 +141,30 @@ def _chart(facts: Facts, axis: TimeAxis) -> ActivityChart:
     return ActivityChart(
         axis,
         first,
-        {ad_format: levels[days] for ad_format, levels in activity.levels.items()},
+        {ad_format: levels[days] for ad_format, levels in activity.counts.items()},
         activity.tracked_from,
         _provisional_from(activity),
-        list(map(_mark, facts.acts)),
+        [*map(_mark, facts.acts), *_marks_of_removals(activity, axis, today)],
     )
 
 
 def _provisional_from(activity: Activity) -> date | None:
-    """Return the first day that has not settled, if the levels have fallen since."""
+    """Return the first day that has not settled, if many ads have ended since."""
     unsettled = activity.regular[-SETTLED:]
-    has_fallen = unsettled[-1] < max(unsettled[0], median_low(unsettled))
+    before = max(unsettled[0], median_low(unsettled))
+    removed = activity.removals(activity.checked_on - SETTLED * _DAY, activity.checked_on)
+    after = unsettled[-1] + sum(removed.values())
+    has_fallen = after < before and is_big_difference(before, after)
     return activity.checked_on - SETTLED * _DAY if has_fallen else None
+
+
+def _marks_of_removals(activity: Activity, axis: TimeAxis, today: date) -> Iterator[ChartMark]:
+    """Yield a mark for each step of the chart that the archive has made by removing many ads."""
+    for when, ads in activity.removals(axis.first, axis.last).items():
+        left = activity.running_on(when) or 0
+        if is_big_difference(left + ads, left):
+            words = _("{} left the archive on {}").format(count_ads(ads), day_in_words(when, today))
+            yield ChartMark(when, Kind.TAKEN_DOWN, _("Removal"), words)
 
 
 def _mark(event: Event) -> ChartMark:

@@ -29,8 +29,6 @@ from web.rendering.facts import ShownFacts, show_facts, sum_up_rivals
 _QUOTED = 50
 _LONG = 190
 """Characters of a first sentence: about two lines."""
-_STEADY = 0.2
-"""A larger change in a rival's running ads makes no quiet period."""
 _NAMED = 3
 """Rivals whose biggest change is among the first sentences."""
 
@@ -65,7 +63,7 @@ def words_of(report: CompetitorReport) -> Mapping[str, object]:
         "rows": [one for rival in report.changes for one in (*rival.listed, *rival.further)],
         "unconfirmed": len(unconfirmed_keys(report.choices).intersection(report.left_out)),
         "offers_of_unticked_rows": keys_of_offers(report.choices, brief.unticked),
-        "summary": _summary(report),
+        "summary": _summary(report, facts),
         "short_day": partial(_short_day, period),
         "around": _around,
         "in_a_row": partial(format_list, locale=LOCALE),
@@ -93,13 +91,9 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
     ):
         if facts := report.facts.get(domain):
             one = show_facts(facts, today, axis)
-            started = facts.activity.started(facts.period.first, facts.period.last)
-            if domain in told and not facts.running_ads:
-                one = replace(one, rest="")
-            elif one.rest and 0 < 2 * (facts.running_ads or 0) < sum(started.values()):
-                one = replace(one, rest=f"{one.rest} {_('Most of those no longer run.')}")
-            chart = replace(one.chart, running_ads=facts.running_ads or 0)
-            shown[domain] = replace(one, chart=chart)
+            shown[domain] = (
+                replace(one, rest="") if domain in told and facts.running_ads == 0 else one
+            )
     return shown
 
 
@@ -110,7 +104,7 @@ def _is_ending(row: Change) -> bool:
 def _axis(report: CompetitorReport, today: date) -> TimeAxis:
     """Return the year up to the period's end, without the months before anybody's first ad."""
     period = report.brief.period
-    last, firsts = min(period.last, today - DAY), [period.first - DAY]
+    last, firsts = min(period.last, today), [period.first - DAY]
     for facts in report.facts.values():
         firsts += [act.day for act in facts.acts]
         for levels in facts.activity.levels.values():
@@ -119,7 +113,7 @@ def _axis(report: CompetitorReport, today: date) -> TimeAxis:
     return TimeAxis(max(min(firsts).replace(day=1), last - (HORIZON - 1) * DAY), last)
 
 
-def _summary(report: CompetitorReport) -> Sequence[str]:
+def _summary(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]) -> Sequence[str]:
     """Return the lead, the biggest change of each of the first rivals, and what is only counted."""
     edits, began = report.brief.edits, report.brief.period.first
     rows = [(rival.domain, one) for rival in report.changes for one in rival.listed]
@@ -134,7 +128,7 @@ def _summary(report: CompetitorReport) -> Sequence[str]:
         edits.wording_of(one) or _tell(one)
         for (domain, _is_mention), one in biggest.items()
         if domain in rivals[:_NAMED]
-    ] or _without_changes(report)
+    ] or _without_changes(report, facts)
     others, used = len(rivals[_NAMED:]), sum(bool(one.ads) for one in report.brand_uses)
     more = plural(others, "{} other rival changed its ads.", "{} other rivals changed their ads.")
     brand = plural(
@@ -150,18 +144,17 @@ def _tell(row: Change) -> str:
     return row.sentence or f"{row.line}."
 
 
-def _without_changes(report: CompetitorReport) -> list[str]:
+def _without_changes(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]) -> list[str]:
     """Return the first sentences of a report without a major change.
 
     It is called quiet only if all rivals were checked and read, and no row was left out.
     """
     rivals = [one for one in report.shops if one.domain != report.brief.client]
-    changes = [facts.change for one in rivals if (facts := report.facts.get(one.domain))]
-    is_known = all(one.is_read for one in rivals) and len(changes) == len(rivals) > 0
-    is_steady = all(one and abs(one.difference) <= _STEADY * one.before for one in changes)
+    is_known = bool(rivals) and all(one.is_read and one.domain in facts for one in rivals)
+    is_steady = is_known and all(facts[one.domain].is_steady for one in rivals)
     figures = [] if _key_of_figures(report) in report.left_out else [_in_figures(report)]
     has_gaps = report.choices or report.more_shops or report.is_unfinished
-    if report.brief.is_concise and is_known and is_steady and not has_gaps:
+    if report.brief.is_concise and is_steady and not has_gaps:
         quiet = _("Your rivals held steady: we saw no major change in their ads, prices or offers.")
         return [quiet, *figures]
     return figures

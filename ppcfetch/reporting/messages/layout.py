@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
+from ppcfetch.activity.acts import FALLS
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import Change, changes, landing_page
@@ -27,6 +28,7 @@ from ppcfetch.reporting.messages.notice import (
 )
 from ppcfetch.tracking.brands.findings import Review
 from ppcfetch.tracking.brands.news import BrandNews
+from ppcfetch.tracking.events.act_rows import is_of_others
 from ppcfetch.tracking.events.act_words import biggest_under
 from ppcfetch.tracking.events.descriptions import Line, path_of, still_shows
 from ppcfetch.tracking.events.event import Event
@@ -241,6 +243,8 @@ def _rest_of_subject(item: Item) -> str:
     event = item.event
     if biggest := biggest_under(event):
         return _(", with “{}”").format(isolate(biggest.phrase))
+    if is_of_others(event) and event.kind not in FALLS:  # The sentence began with the payer.
+        return _(" for {}").format(isolate(event.title))
     is_same = event.parts and all(one.row is event.row for one in event.parts)
     if event.old_phrase and is_same and event.ads > 1 and not event.steps:
         return _(" ({})").format(count_ads(event.ads))

@@ -12,10 +12,12 @@ from sqlalchemy import Connection
 
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import count_ads
+from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import NEWS
 from ppcfetch.reporting.reports.offers import Offer
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.period import DAY, Period
+from ppcfetch.tracking.events.act_reading import without_payers
 from ppcfetch.tracking.events.biggest_moves import read_biggest_moves
 from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import ACTS, Kind
@@ -34,7 +36,6 @@ from ppcfetch.words import LOCALE, _, isolate, number
 _OF_FURTHER_RIVALS = 2
 _FOLDED = 10
 """Further changes of a rival that open on the page, if the rival is shown in detail."""
-_LAUNCHES = (Kind.ADS_LAUNCHED, Kind.FORMAT_NEW)
 _OF_BEGINNINGS = (Kind.WORDING_NEW, Kind.WORDING_CHANGED, "running")
 """In the keys of the rows about one offer. New rules may turn one of these rows into another."""
 
@@ -144,18 +145,21 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
     listed: int = BIGGEST,
     with_feeds: bool = True,
     unticked: Collection[str] = (),
+    with_payers: bool = True,
 ) -> Sequence[Changes]:
     """Return the rivals of which there is something to say, the one with the most important first.
 
     An earlier takedown that still lasts is among the changes, since it explains the figures.
-    No launch quotes an `unticked` offer. `with_feeds` allows a row for many price changes together.
+    No launch quotes an `unticked` offer. `with_feeds` allows a row for many price changes together,
+    and `with_payers` rows for the acts of other accounts than a rival's own.
     """
     kinds = {kind for kind in Kind if NEWS[kind].is_reported} - ACTS
     span = Span(first_day=period.first, last_day=period.last)
     events = read_events(connection, rivals, span, author, kinds=kinds)
     events += [one for one in read_takedowns(connection, rivals) if one.day < period.first]
     if with_acts:
-        events += read_acts(connection, rivals, period.first, period.last, viewer=author)
+        acts = read_acts(connection, rivals, period.first, period.last, viewer=author)
+        events += acts if with_payers else without_payers(acts)
     unread = defaultdict[str, Counter[ChangeKind]](Counter)
     for is_detailed, most in ((True, listed + _FOLDED), (False, _OF_FURTHER_RIVALS)):
         first_days = {one: period.first for one in rivals if (one in in_detail) == is_detailed}
@@ -184,7 +188,7 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
         *with_details(connection, [one for own in detailed for one in own[:listed]]),
         *with_details(connection, list(others), ads=0),
     ]
-    shown = [_renamed(_without_past_level(one), names or {}) for one in shown]
+    shown = [_renamed(_without_later_count(one, period), names or {}) for one in shown]
     edited = {key.partition("/")[0] for key in unticked}
     shown = [_with_bare_messages(one) if one.domain.name in edited else one for one in shown]
     places = {one.id: place for place, one in enumerate(ranked)}
@@ -245,10 +249,18 @@ def _ranked(events: Iterable[Event], *, with_feeds: bool) -> Sequence[Event]:
 
     A new advertiser is a warning to a brand's guardian, but to a client it is less than a move.
     """
-    merged = merge(filter(_is_told, events))
+    merged = merge(_with_arrivals_at_rivals(list(filter(_is_told, events))))
     major = filterfalse(is_minor, merged) if with_feeds else rank(_rows_of_older_link(merged))
     rows = map(without_doubted_parts, major)
     return sorted(rows, key=lambda one: (one.is_doubted, one.kind is Kind.ADVERTISER_ACTIVE))
+
+
+def _with_arrivals_at_rivals(events: Sequence[Event]) -> Iterator[Event]:
+    """Yield the events so that the arrival of an act's payer joins the act, and warns nobody."""
+    payers = {(one.domain, one.advertiser_id) for one in events if one.act}
+    for one in events:
+        has_act = one.kind is Kind.ADVERTISER_ACTIVE and (one.domain, one.advertiser_id) in payers
+        yield replace(one, is_at_rival=True, verdict=None) if has_act else one
 
 
 def _rows_of_older_link(merged: Iterable[Event]) -> Iterator[Event]:
@@ -277,12 +289,10 @@ def _is_told(event: Event) -> bool:
     return event.row.is_reported
 
 
-def _without_past_level(event: Event) -> Event:
-    """Return a launch that names no level which has passed, as the rival's facts have another."""
-    act = event.act
-    if act and event.kind in _LAUNCHES and event.running_ads != act.after:
-        return replace(event, act=replace(act, after=act.before))
-    return event
+def _without_later_count(event: Event, period: Period) -> Event:
+    """Return an act that names no count from after the period, as the rival's facts have theirs."""
+    is_past = event.act is not None and period.last < archive_today() - DAY
+    return replace(event, running_ads=None) if is_past else event
 
 
 def _with_bare_messages(event: Event) -> Event:
@@ -354,7 +364,7 @@ def _topics(row: Event) -> set[int]:
 def _with_stop_first(line: Line, takedown: Event, period: Period) -> Line:
     """Return a takedown's words. If the rival had stopped before, the stop is the client's news."""
     stop = takedown.members[-1]
-    if stop.act is None:
+    if stop.act is None or not stop.act.before:
         return line
     words = _("{} appears to have stopped advertising on {};").format(
         isolate(takedown.title),

@@ -37,6 +37,7 @@ from ppcfetch.reporting.reports.report import (
 )
 from ppcfetch.reporting.reports.trends import Trend, read_trends
 from ppcfetch.reporting.reports.unticked import Unticked
+from ppcfetch.tracking.events.act_reading import without_payers
 from ppcfetch.tracking.events.history import is_unfinished
 from ppcfetch.tracking.events.ranking import BIGGEST
 from ppcfetch.tracking.events.selection import read_ads_by_key
@@ -126,6 +127,7 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
         unticked=brief.unticked,
         listed=BIGGEST if brief.is_concise else 2 * BIGGEST,
         with_feeds=brief.is_concise,
+        with_payers=brief.listed_by is None,
     )
     every = [brief.edits.promote(_with_unconfirmed_apart(one)) for one in every]
     unconfirmed = (
@@ -192,6 +194,8 @@ def _read_facts(
     ranked = sorted(found, key=lambda one: (one != brief.client, -(found[one].running_ads or 0)))
     if not brief.with_acts:  # The author of an earlier release's link has seen no marks or ads.
         return {one: replace(found[one], acts=()) for one in ranked}
+    if brief.listed_by:  # Nor has the author of such a link seen the acts of other accounts.
+        found = {one: replace(own, acts=without_payers(own.acts)) for one, own in found.items()}
     unticked = Unticked(left_out, rows, [act for one in found.values() for act in one.acts])
     facts = {
         one: replace(found[one], acts=list(filterfalse(unticked.hides_act, found[one].acts)))

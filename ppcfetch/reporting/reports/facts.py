@@ -75,7 +75,7 @@ class Facts:
 
     @property
     def running_ads(self) -> int | None:
-        """None if the day is beyond the archive's horizon."""
+        """None beyond the archive's horizon, and where a removal has left the count unknown."""
         return self.activity.running_on(self.day)
 
     @property

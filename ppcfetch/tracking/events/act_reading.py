@@ -1,19 +1,20 @@
 """What reading adds to stored acts: whose they are, what a stop explains, and what came after."""
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import date
 
 from sqlalchemy import Connection
 
-from ppcfetch.activity.credit import is_owners_act
+from ppcfetch.activity.credit import other_payer
 from ppcfetch.activity.store import read_activity
 from ppcfetch.activity.thresholds import FEW_ADS, LAUNCH_GROWTH, MANY_ADS, STALL
 from ppcfetch.days import LAG
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.tracking.events.act_examples import distinct_ads, shared_words
+from ppcfetch.tracking.events.act_rows import is_of_others
 from ppcfetch.tracking.events.event import Event
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import read_given_verdicts
@@ -40,10 +41,8 @@ FROM domain_activity WHERE domain = ANY(CAST(:domains AS text[]))
 """)
 
 
-def without_strangers_acts(
-    connection: Connection, events: list[Event], viewer: int | None
-) -> list[Event]:
-    """Return the events without the launches and cutbacks that are not the owner's to a viewer."""
+def with_payers(connection: Connection, events: list[Event], viewer: int | None) -> list[Event]:
+    """Return the events, where an act that is not the owner's to a viewer has its main payer."""
     acts = [(one.id, one.domain.name, one.act) for one in events if one.act]
     if not acts:
         return events
@@ -51,11 +50,26 @@ def without_strangers_acts(
     verdicts = defaultdict[str, dict[str, Verdict | None]](dict)
     for (domain, advertiser), verdict in read_given_verdicts(connection, keys, viewer).items():
         verdicts[domain][advertiser] = verdict
-    others = {key for key, domain, act in acts if not is_owners_act(act.shares, verdicts[domain])}
+    payers = {key: other_payer(act.shares, verdicts[domain]) for key, domain, act in acts}
+
+    def paid_by(event: Event, payer: str) -> Event:
+        return replace(
+            event,
+            is_owners=False,
+            advertiser_id=payer,
+            verdict=verdicts[event.domain.name].get(payer),
+            creative_ids=event.creative_ids if event.advertiser_id == payer else (),
+        )
+
+    return [paid_by(one, payer) if (payer := payers.get(one.id)) else one for one in events]
+
+
+def without_payers(events: Iterable[Event]) -> list[Event]:
+    """Return the events as earlier links had them: no launch or cutback of others, and no payer."""
     return [
-        replace(one, is_owners=False) if one.id in others else one
+        replace(one, advertiser_id=None, creative_ids=()) if is_of_others(one) else one
         for one in events
-        if one.id not in others or one.kind in _OF_ANYBODY
+        if not is_of_others(one) or one.kind in _OF_ANYBODY
     ]
 
 

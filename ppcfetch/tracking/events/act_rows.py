@@ -40,12 +40,17 @@ class ActWindow:
         )
 
 
+def is_of_others(event: Event) -> bool:
+    """Return whether an event is an act whose ads are mostly not the domain owner's."""
+    return event.act is not None and not event.is_owners
+
+
 def window_of(event: Event) -> ActWindow | None:
-    """Return which moves stand under an event; None if it is neither an act nor a takedown."""
+    """Return which moves stand under a takedown, a stop or an act of the owner; otherwise None."""
     if event.kind in {Kind.TAKEN_DOWN, Kind.ADS_STOPPED}:
         days = LAG if event.act else _CONFIRMED_WITHIN
         return ActWindow(event.id, event.day - days, event.day, of_endings=True)
-    if event.act is None:
+    if event.act is None or not event.is_owners:
         return None
     is_fall, formats = event.kind in FALLS, event.act.started
     only_ads = event.creative_ids if formats and AdFormat.TEXT not in formats else None
@@ -54,13 +59,48 @@ def window_of(event: Event) -> ActWindow | None:
 
 def without_launching_accounts(events: list[Event]) -> list[Event]:
     """Return the events, without the arrival of the account that launched a rival's first ads."""
-    first = {(one.domain, one.advertiser_id) for one in events if one.act and not one.act.before}
+    first = {
+        (one.domain, one.advertiser_id)
+        for one in events
+        if one.act and one.is_owners and not one.act.before
+    }
 
     def has_launched(event: Event) -> bool:
         is_new = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is None
         return is_new and event.is_at_rival and (event.domain, event.advertiser_id) in first
 
     return [one for one in events if not has_launched(one)] if first else events
+
+
+def fold_payers(rows: Sequence[Event]) -> list[Event]:
+    """Return the rows, with one for another account's new ads and for its arrival or warning.
+
+    A warning keeps its row, and so does a newcomer whom the viewer is asked to review.
+    """
+    acts = {
+        (one.domain, one.advertiser_id): one
+        for one in sorted(rows, key=lambda one: one.day, reverse=True)
+        if is_of_others(one) and one.kind not in FALLS
+    }
+    joined, folded = dict[int, Event](), set[int]()
+    for row in rows if acts else ():
+        act = acts.get((row.domain, row.advertiser_id))
+        if act is None or id(act) in folded or id(act) in joined or not _came_with(act, row):
+            continue
+        first, second = (act, row) if row.is_at_rival and not _warns(row) else (row, act)
+        joined[id(first)] = replace(first, parts=[*(first.parts or [first]), *second.members])
+        folded.add(id(second))
+    return [joined.get(id(one), one) for one in rows if id(one) not in folded]
+
+
+def _warns(row: Event) -> bool:
+    return row.verdict is Verdict.OTHER
+
+
+def _came_with(act: Event, row: Event) -> bool:
+    """Return whether the row of an act's payer tells of the same ads."""
+    is_told = row.kind is Kind.ADVERTISER_ACTIVE or (row.kind is Kind.NEW_ADS and _warns(row))
+    return is_told and any(abs(one.day - act.day) <= RECENT for one in row.members)
 
 
 def fold_stops(rows: Sequence[Event]) -> list[Event]:

@@ -9,6 +9,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.activity.act_ads import read_act_ads
 from ppcfetch.activity.acts import Act, DatedAct
 from ppcfetch.activity.counts import TODAY, Counts, add_up
+from ppcfetch.activity.recount import recount
 from ppcfetch.activity.rules import find_acts, is_undone, lasting_stop, with_late_ads
 from ppcfetch.activity.thresholds import LATE, STALE, WEEK
 from ppcfetch.tracking.events.kinds import ACTS, SHOWN, Kind
@@ -29,7 +30,7 @@ VALUES (
 """)
 
 _UPDATE = text("""
-UPDATE events SET ads = :ads, act = CAST(:act AS jsonb), advertiser_id = :advertiser,
+UPDATE events SET day = :day, ads = :ads, act = CAST(:act AS jsonb), advertiser_id = :advertiser,
     creative_ids = CAST(:creatives AS text[])
 WHERE id = :id
 """)
@@ -58,27 +59,33 @@ class CountedCheck:
 
 
 def write_acts(connection: Connection, check: CountedCheck, counts: Counts) -> None:
-    """Add the new acts of a domain, and correct its recent ones by ads that were listed late."""
+    """Add the new acts of a domain, and correct the stored ones without making them news again."""
     rows = connection.execute(_KNOWN, {"domain": check.domain, "kinds": list(map(str, ACTS))})
     known = {
         row.id: DatedAct(Kind(row.kind), check.index_of(row.day), msgspec.convert(row.act, Act))
         for row in rows
     }
     since = check.index_of(check.counted_before) - LATE if check.counted_before else 0
-    for event_id, act in known.items():
-        if act.day < since:
-            continue
-        if is_undone(add_up(counts.by_format.values()), act):
+    by_format, total = counts.by_format, add_up(counts.by_format.values())
+    for event_id, stored in known.items():
+        is_recent = stored.day + stored.act.days > since
+        if is_recent and is_undone(total, stored):
             connection.execute(_WITHDRAW, {"id": event_id})
-        elif (grown := with_late_ads(counts.by_format, act)) != act:
-            known[event_id] = grown
-            connection.execute(_UPDATE, {**_values(connection, check, grown), "id": event_id})
-    new = find_acts(counts.by_format, list(known.values()), since)
-    for found in new:
-        is_news = _is_news(check, found, is_lasting_stop=found is lasting_stop(new))
-        told = found._replace(act=replace(found.act, established_after=TODAY - found.day))
-        values = _values(connection, check, told if is_news else found)
-        connection.execute(_ADD, {**values, "is_news": is_news})
+            continue
+        grown = with_late_ads(by_format, stored) if is_recent else stored
+        known[event_id] = corrected = recount(by_format, total, grown)
+        if corrected != stored or (check.news_from is None and stored.day > 0):
+            connection.execute(_UPDATE, {**_values(connection, check, corrected), "id": event_id})
+    found = (
+        recount(by_format, total, one) for one in find_acts(by_format, [*known.values()], since)
+    )
+    new = [one for one in found if not is_undone(total, one)]
+    for one in new:
+        is_news = _is_news(check, one, is_lasting_stop=one is lasting_stop(new))
+        # A first check finds at once what earlier checks would have established one by one.
+        wait = TODAY - one.day if is_news and check.counted_before else one.act.established_after
+        told = one._replace(act=replace(one.act, established_after=wait))
+        connection.execute(_ADD, {**_values(connection, check, told), "is_news": is_news})
 
 
 def _is_news(check: CountedCheck, found: DatedAct, *, is_lasting_stop: bool) -> bool:

@@ -1,7 +1,8 @@
 """An act as a sentence: "Oak launched 25 video ads on 15 May, and now runs 53 ads instead of 28".
 
 The sentences count ads, and say nothing about spending. A fall says only what the archive shows,
-because the archive hides some ads, such as age-restricted ones.
+because the archive hides some ads, such as age-restricted ones. An act of another account than the
+owner's names that payer, and has the domain in place of the owner's name.
 """
 
 from collections.abc import Callable, Mapping
@@ -10,7 +11,6 @@ from datetime import date
 from typing import Any
 from urllib.parse import urlencode
 
-from babel.dates import format_date
 from babel.lists import format_list
 
 from ppcfetch.activity.acts import FALLS, Act, days_of_ads
@@ -20,7 +20,7 @@ from ppcfetch.catalogue.words import count_ads
 from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.line import Line, fill_in
-from ppcfetch.words import LOCALE, _, isolate, number, plain, plural
+from ppcfetch.words import LOCALE, _, day_in_words, days_in_words, isolate, number, plain, plural
 
 _FORMATS = {AdFormat.TEXT: _("text"), AdFormat.IMAGE: _("image"), AdFormat.VIDEO: _("video")}
 _DAYS_OF_A_MONTH = 30
@@ -29,9 +29,12 @@ _DAYS_OF_A_MONTH = 30
 def describe_act(event: Event, act: Act, today: date, page: str = "") -> Line:
     """Return an act that has its details in words. `page` is the path of its domain."""
     sentence, what, rest = _SENTENCES[event.kind](event, act, today)
+    site = event.title if event.domain.advertiser_id else event.domain.unicode
+    who = event.brand or event.title
+    line = fill_in(sentence, what, who=who, domain=site, payer=event.advertiser)
     return replace(
-        fill_in(sentence, what, who=event.brand or event.title),
-        rest=rest + _what_is_new(event),
+        line,
+        rest=line.rest + rest + _what_is_new(event),
         label=event.row.label,
         path=_path_of_ads(event, act, page),
         is_sentence=True,
@@ -57,7 +60,7 @@ def _what_is_new(event: Event) -> str:
         isolate(biggest.phrase)
     )
     if last := biggest.latest.away_since:
-        words += _(", last seen on {}").format(_date(last, event.day))
+        words += _(", last seen on {}").format(day_in_words(last, event.day))
     return words
 
 
@@ -72,32 +75,74 @@ def act_data(event: Event, act: Act) -> dict[str, Any]:
 
 
 def _launch(event: Event, act: Act, today: date) -> tuple[str, str, str]:
+    if not event.is_owners:
+        sentence = _payer(event) + _(" started ") + _part_paid(event, act) + _for_domain(event)
+        return sentence, count_ads(event.ads), _when(event, act, today)
     sentence = _("{who} came back and launched {what}") if event.parts else event.row.sentence
     return sentence, _count_started(act), _when(event, act, today) + _growth(event, act, today)
 
 
+def _payer(event: Event) -> str:
+    """Return the subject of a sentence about another account's new ads."""
+    arrivals = (one for one in event.parts if one.kind is Kind.ADVERTISER_ACTIVE)
+    is_new = any(one.away_since is None for one in arrivals)
+    return _("A new advertiser, {payer},") if is_new else "{payer}"
+
+
+def _paid(event: Event, act: Act) -> int:
+    return sum(one.ads for one in act.shares if one.advertiser_id == event.advertiser_id)
+
+
+def _part_paid(event: Event, act: Act) -> str:
+    """Return the object of that sentence: all ads of the act, or 40 of its 42."""
+    paid = _paid(event, act)
+    return "{what}" if paid >= event.ads else _("{} of {{what}}").format(number(paid))
+
+
+def _for_domain(event: Event) -> str:
+    return "" if event.domain.advertiser_id else _(" for {domain}")
+
+
 def _new_format(event: Event, act: Act, today: date) -> tuple[str, str, str]:
     sentence, what, rest = _launch(event, act, today)
-    formats = format_list([_FORMATS[one] for one in act.started], locale=LOCALE)
-    first = _("; they are its first {} ads in at least {} months")
+    formats = format_list([_FORMATS[one] for one in act.new_formats or act.started], locale=LOCALE)
+    if not event.is_owners:
+        first = _("; the site had no {} ads for at least {} months")
+    elif act.new_formats:
+        first = _("; they include its first {} ads in at least {} months")
+    else:
+        first = _("; they are its first {} ads in at least {} months")
     return sentence, what, rest + first.format(formats, act.absent_days // _DAYS_OF_A_MONTH)
 
 
 def _cutback(event: Event, act: Act, today: date) -> tuple[str, str, str]:
     what = _("from {} to {}").format(number(act.before), _count_running(act.after))
-    rest = _(" after {}, as far as Google’s public archive shows")
-    return event.row.sentence, what, rest.format(_date(event.day, today))
+    rest = _(" after {}, as far as Google’s public archive shows").format(
+        day_in_words(event.day, today)
+    )
+    if act.after >= act.before:  # Ads that soon ended too have filled the gap on the later day.
+        what = _("from {}").format(_count_running(act.before))
+    if event.is_owners:
+        return event.row.sentence, what, rest
+    paid = _("; {} had paid for {} of the ads that ended")
+    rest += paid.format(isolate(event.advertiser), number(_paid(event, act)))
+    return _("The ads for {domain} fell {what}"), what, rest
 
 
 def _stop(event: Event, act: Act, today: date) -> tuple[str, str, str]:
-    day = _date(event.day, today)
+    day = day_in_words(event.day, today)
     sentence, what = event.row.sentence, _("no ad since {}").format(day)
     if event.resumed_on:
         # Both days have their year, or neither has.
-        until = _date(event.resumed_on, today if event.day.year == today.year else date.min)
+        until = day_in_words(event.resumed_on, today if event.day.year == today.year else date.min)
         what = _("no ad between {} and {}").format(day, until)
         sentence = _("{who} appears to have paused its ads: Google’s public archive shows {what}")
-    return sentence, what, _("; {} had been running").format(number(act.before))
+    # Rare ads no longer count, so a stop that ended with those has no figure.
+    rest = _("; {} had been running").format(number(act.before)) if act.before else ""
+    if event.advertiser and not event.is_owners and _paid(event, act) <= act.before:
+        paid = _(", and {} had paid for {} of those")
+        rest += paid.format(isolate(event.advertiser), number(_paid(event, act)))
+    return sentence, what, rest
 
 
 def _return(event: Event, act: Act, today: date) -> tuple[str, str, str]:
@@ -106,11 +151,12 @@ def _return(event: Event, act: Act, today: date) -> tuple[str, str, str]:
         act.absent_days < SETTLED - RUNNING
     ):  # So the stop before it was only a delay of the archive.
         return _("{who} had not stopped: the archive was late in listing {what}"), ads, ""
-    sentence = (
-        event.row.sentence
-        if event.is_owners
-        else _("For {who}, another account began to run {what}")
-    )
+    if event.is_owners:
+        sentence = event.row.sentence
+    elif event.advertiser:
+        sentence = _payer(event) + _(" began to run ") + _part_paid(event, act) + _for_domain(event)
+    else:
+        sentence = _("For {who}, another account began to run {what}")
     pause = _(", after {} days without any in Google’s public archive")
     return sentence, ads, when + pause.format(number(act.absent_days))
 
@@ -139,34 +185,16 @@ def _count_running(ads: int) -> str:
 
 
 def _growth(event: Event, act: Act, today: date) -> str:
-    if act.after <= act.before:
+    """Return the counts before and since a recent launch, but only while they add up."""
+    now = act.before + sum(act.started.values())
+    if event.running_ads != now or (today - event.day).days > LATE:
         return ""
     before = number(act.before) if act.before else _("none")
-    # 14 new ads beside 10 make 22 if two others have ended.
-    missing = act.before + sum(act.started.values()) - act.after
-    why = (
-        _(" (some ads also ended)")
-        if missing > 0
-        else _(" (with those of nearby days)")
-        if missing
-        else ""
-    )
-    if event.running_ads == act.after and (today - event.day).days <= LATE:
-        return _(", and now runs {} instead of {}").format(count_ads(act.after), before) + why
-    return _(", and went from {} to {}").format(before, _count_running(act.after)) + why
+    return _(", and now runs {} instead of {}").format(count_ads(now), before)
 
 
 def _when(event: Event, act: Act, today: date) -> str:
-    first, last = days_of_ads(event.kind, event.day, act)
-    if first == last:
-        return _(" on {}").format(_date(first, today))
-    start = str(first.day) if first.month == last.month else _date(first, last)
-    return _(" between {} and {}").format(start, _date(last, today))
-
-
-def _date(when: date, today: date) -> str:
-    pattern = "d MMMM" if today.year == when.year else "d MMMM y"
-    return str(format_date(when, pattern, locale=LOCALE))
+    return " " + days_in_words(*days_of_ads(event.kind, event.day, act), today)
 
 
 def _evidence(event: Event) -> str:
@@ -189,7 +217,7 @@ def _path_of_ads(event: Event, act: Act, page: str) -> str:
     first, last = days_of_ads(event.kind, event.day, act)
     if event.kind in FALLS and not event.resumed_on:
         query = {"ended": f"{first}..{last}"}
-    elif act.is_of_new_ads(event.ads):
+    elif sum(act.started.values()) == event.ads:
         query = {"started": f"{first}..{last}"}
         if len(act.started) == 1:
             query["format"] = next(iter(act.started))

@@ -1,7 +1,8 @@
 """An act that several checks find is one update, however many notifications lie between them.
 
 A cut that reaches two more towns each day is an update on the day on which it has enough reach.
-Its later towns are minor changes. So is a launch of ads whose offer was an update already.
+Its later towns are minor changes. So is a launch of ads whose offer was an update already,
+and an act that is found long after it could have been, such as an old stop at a first check.
 """
 
 from collections import defaultdict
@@ -10,7 +11,9 @@ from dataclasses import replace
 
 from sqlalchemy import Connection
 
-from ppcfetch.days import RECENT
+from ppcfetch.activity.acts import established_on
+from ppcfetch.activity.thresholds import SETTLED
+from ppcfetch.days import RECENT, archive_day
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.news_kinds import Kind
 from ppcfetch.tracking.events.act_rows import window_of
@@ -46,6 +49,7 @@ def with_follow_ups(
 
     Earlier wordings of a change are added if the change only now has enough reach.
     """
+    events = [replace(one, is_known=True) if _is_outdated(one) else one for one in events]
     ids = [one.id for one in events if one.kind in {Kind.WORDING_CHANGED, Kind.ADS_LAUNCHED}]
     found = (
         connection.scalars(_EARLIER, {"ids": ids, "after": after}).all() if ids and after else ()
@@ -68,6 +72,13 @@ def with_follow_ups(
         elif sum(map(reach_of, old + further)) >= LEAST_REACH:
             added += old
     return [replace(one, is_known=True) if one.id in known else one for one in (*events, *added)]
+
+
+def _is_outdated(event: Event) -> bool:
+    if event.act is None or event.position is None:
+        return False
+    established = established_on(event.kind, event.day, event.act)
+    return (archive_day(event.known_at) - established).days > SETTLED
 
 
 def _was_told(launch: Event, earlier: Sequence[Event]) -> bool:

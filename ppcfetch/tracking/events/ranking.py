@@ -10,6 +10,7 @@ from ppcfetch.days import ACTIVE
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import Weight as Weight  # noqa: PLC0414 - offered here too
 from ppcfetch.tracking.events.act_rows import (
+    fold_payers,
     fold_returns,
     fold_stops,
     put_under_acts,
@@ -148,7 +149,7 @@ def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
         merged = list(fold_price_feeds(put_under_acts(list(fold_wordings(fold_stops(merged))))))
     merged = [one for one in merged if (one.move and not folds_moves) or not _is_explained(one)]
     merged += map(_together, groups.values())
-    return rank(_fold_findings(merged) if folds_moves else merged)
+    return rank(_fold_findings(fold_payers(merged)) if folds_moves else merged)
 
 
 def set_aside(ranked: Sequence[Event]) -> tuple[list[Event], list[Event]]:

@@ -6,7 +6,7 @@ a page is cut. `with_details` then reads the rest for those that are shown.
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import date, datetime, timedelta
+from datetime import date, datetime
 from functools import cache
 from itertools import islice
 from typing import Any
@@ -14,7 +14,7 @@ from typing import Any
 import msgspec
 from sqlalchemy import Connection, TextClause, text
 
-from ppcfetch.activity.acts import Act
+from ppcfetch.activity.acts import Act, established_on
 from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ads
 from ppcfetch.catalogue.titles import read_advertiser_names, read_brand_names
 from ppcfetch.catalogue.views import StoredAd
@@ -25,8 +25,8 @@ from ppcfetch.tracking.events.act_reading import (
     with_act_details,
     with_explained_endings,
     with_explained_messages,
+    with_payers,
     with_running_ads,
-    without_strangers_acts,
 )
 from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import ACTS, OPENED, SHOWN, Kind
@@ -212,7 +212,7 @@ def _events_in(
     verdicts, owners = read_verdicts_and_owners(connection, payers, viewer, said_only)
     names = {domain: DomainName(domain) for domain, _payer in keys}
     events = [_event(row, names, verdicts, owners) for row in rows]
-    events = with_explained_endings(connection, without_strangers_acts(connection, events, viewer))
+    events = with_explained_endings(connection, with_payers(connection, events, viewer))
     events = with_explained_messages(connection, events)
     return with_restored_prices(connection, with_running_ads(connection, events))
 
@@ -225,10 +225,10 @@ def read_acts(
     *,
     viewer: int | None,
 ) -> list[Event]:
-    """Return the acts that happened in a period, or that were established in it."""
+    """Return the acts that happened in a period, or that could only be established in it."""
 
     def is_within(event: Event) -> bool:
-        established = event.day + timedelta(days=event.act.established_after if event.act else 0)
+        established = established_on(event.kind, event.day, event.act) if event.act else event.day
         return event.day >= first or first <= established <= last
 
     acts = read_events(connection, domains, Span(last_day=last), viewer, kinds=ACTS)

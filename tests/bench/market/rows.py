@@ -39,7 +39,7 @@ _BEGUN_AND_ENDED = re.compile("[^“]*(?<!also) advertised “")
 _ENDED = re.compile(
     r"\b[Ee]nded\b|\bstopped using\b|\b[Nn]o longer advertises\b|\bmay have dropped\b"
 )
-_ACTIVITY = re.compile(r"\brunning ads?\b|\bnow runs\b|public archive")
+_ACTIVITY = re.compile(r"\brunning ads?\b|\b(launched|started) [\d,]+ [\w, ]*ads\b|public archive")
 """Rows about numbers of ads, which no market's script has an opinion on."""
 _ONLY_A_COUNT = re.compile(r"(?:\[.*\] )?(?:[Aa]nd )?\d+ (?:new ads?|more|further)\b")
 

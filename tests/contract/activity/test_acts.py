@@ -5,6 +5,7 @@ import pytest
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.tracking.events.kinds import ACTS, Kind
 from tests.contract.activity.rival import days
+from tests.contract.tracking.events.events_rig import SHOES
 
 VIDEO = AdFormat.VIDEO
 AS_AFTER_AN_UPGRADE = "UPDATE event_queue SET news_from = NULL"
@@ -156,17 +157,27 @@ def test_a_launch_of_another_account(rival, name, older_ads, verdict, *, is_cred
             verdict=verdict,
         )
 
-    assert [line.subject for line in rival.lines()] == ["42 text ads"] * is_credited
+    [line] = rival.lines()
+    if is_credited:
+        assert (line.event, line.subject) == ("Shoes launched", "42 text ads")
+    else:
+        assert line.event.startswith(name)
+        assert str(line).endswith(f" started 40 of 42 ads for {SHOES} on {rival.date(-5)}")
 
 
-def test_a_reseller_that_leaves_is_no_cutback_and_accounts_may_take_turns(rival):
+def test_a_reseller_that_leaves_is_named_and_accounts_may_take_turns(rival):
     rival.runs(10, days(-400, -100))
     rival.runs(10, days(-99), by="AR03")
     rival.runs(30, days(-400, -30), by="AR02", name="Bargain Barn")
 
     rival.checked(0)
 
-    assert rival.lines() == []
+    assert list(map(str, rival.lines())) == [
+        (
+            f"The ads for {SHOES} fell from 40 to 10 running ads after {rival.date(-30)}, as far as"
+            " Google’s public archive shows; Bargain Barn had paid for 30 of the ads that ended"
+        )
+    ]
 
 
 def test_a_stranger_ends_a_stop_but_not_in_the_name_of_the_owner(rival):
@@ -175,7 +186,7 @@ def test_a_stranger_ends_a_stop_but_not_in_the_name_of_the_owner(rival):
 
     rival.checked(0)
 
-    assert str(rival.lines()[1]).startswith("For Shoes, another account began to run 2 ads")
+    assert str(rival.lines()[1]).startswith(f"Bargain Barn began to run 2 ads for {SHOES} on")
 
 
 def test_a_stop_hides_only_the_endings_that_it_explains(rival):

@@ -17,7 +17,7 @@ from tests.contract.tracking.events.events_rig import SHOES
 TEXT, VIDEO = AdFormat.TEXT, AdFormat.VIDEO
 
 
-def test_an_ad_runs_for_three_days_and_levels_end_the_day_before_the_check(rival):
+def test_an_ad_counts_until_three_days_after_its_last_showing_on_every_day(rival):
     rival.runs(2, days(-500))
     rival.runs(1, days(-10, -3), VIDEO)
     rival.runs(4, days(-10, -4), VIDEO)
@@ -28,9 +28,9 @@ def test_an_ad_runs_for_three_days_and_levels_end_the_day_before_the_check(rival
 
     assert activity.running_by_format == {TEXT: 3, VIDEO: 1}
     assert (activity.first_day, activity.last_day) == (rival.day(-365), rival.day(-1))
-    assert activity.levels == {TEXT: [2] * 365, VIDEO: [0] * 355 + [5] * 7 + [1, 0, 0]}
+    assert activity.counts == {TEXT: [11] * 3 + [2] * 362 + [3], VIDEO: [0] * 355 + [5] * 10 + [1]}
     assert activity.started(rival.day(-900), rival.day(5)) == {VIDEO: 5, TEXT: 1}
-    assert [activity.running_on(rival.day(day)) for day in (-366, -4, 0)] == [None, 7, 4]
+    assert [activity.running_on(rival.day(day)) for day in (-366, -1, 0)] == [None, 7, 4]
     assert rival.change(-358) is not None
     assert rival.change(-359) is None
 
@@ -100,11 +100,11 @@ def test_a_pause_that_checks_have_seen_outlasts_the_return_of_the_ads(rival):
 
     activity = rival.checked(-7, 0)
 
-    assert activity.totals[-281:] == [8] * 2 + [2] * 275 + [8] * 4
+    assert activity.totals[-281:] == [8] * 5 + [2] * 272 + [8] * 4
     assert rival.change().difference == 6
 
 
-def test_a_short_check_takes_a_vanished_account_out_of_the_whole_year_until_it_is_back(rival):
+def test_a_vanished_account_keeps_its_past_and_makes_no_fall(rival):
     rival.runs(10, days(-400))
     old = rival.runs(30, days(-400, -45), by="AR02")
     new = rival.runs(30, days(-44), by="AR02")
@@ -118,8 +118,12 @@ def test_a_short_check_takes_a_vanished_account_out_of_the_whole_year_until_it_i
     rival.run("UPDATE domains SET walked_in = (SELECT min(id) FROM fetches)")
     rival.sweep()
 
-    assert set(rival.activity().totals) == {10}
-    assert set(rival.checked(0).totals) == {40}
+    gone = rival.activity()
+    counts = [gone.running_on(rival.day(day)) for day in (-100, -27, -26, -11, -10)]
+    assert counts == [40, 40, None, None, 10]
+    assert gone.removals(gone.first_day, gone.checked_on) == {rival.day(-10): 30}
+    assert rival.change(-35, -10).difference == rival.change(-130, -100).difference == 0
+    assert set(rival.checked(0).totals[-35:]) == {40}
     assert rival.acts() == []
 
 
@@ -128,7 +132,7 @@ def test_a_list_that_ends_early_keeps_the_past(rival):
     rival.runs(20, days(-10))
     rival.checked(-1)
 
-    assert set(rival.checked(0, without=old).totals) == {20}
+    assert rival.checked(0, without=old).totals == [20] * 355 + [40] * 3 + [20] * 7
     assert rival.acts() == []
 
 
@@ -138,7 +142,7 @@ def test_a_doubted_check_changes_nothing_and_a_takedown_is_no_fall(rival):
 
     assert rival.checked(-29, without=every).running_ads == 30
     assert rival.checked(-28, without=every).running_ads == 0
-    assert set(rival.checked(-10, 0, without=every).totals) == {0}
+    assert rival.checked(-10, 0, without=every).totals[-31:] == [30] * 2 + [0] * 29
     assert [act for act in rival.acts() if act[1] > -100] == []
 
 

@@ -124,3 +124,107 @@ def test_only_a_program_is_told_that_a_stopped_rival_has_gone_quiet(site, rival)
     assert "Gone quiet" not in site.visitor().get(f"/domains/{SHOES}/new.json").text
     site.run("UPDATE subscriptions SET channel = 'webhook', address = 'https://program.example'")
     assert [one["id"] for one in next_notice(site).data[0]["gone_quiet"]] == [OAK]
+
+
+AGENCY = {"by": "AR00000000000000000077", "name": "Bright <i>Media</i> Agency"}
+STARTED = f"Bright <i>Media</i> Agency started 25 ads for {SHOES}"
+
+
+def test_a_launch_through_an_agency_reaches_every_reader_with_its_payer(site, ada, rival):
+    rival.runs(8, days(-500), by=OAK)
+    rival.runs(3, days(-500), **AGENCY)
+    rival.runs(25, days(-5), **AGENCY)
+    rival.checked(-7, 0)
+
+    read = read_everywhere(site, ada)
+
+    said = f"Agency started 25 ads for {SHOES}"
+    assert [reader for reader, words in read.items() if said not in words] == []
+    assert [reader for reader, words in read.items() if "Shoes launched" in words] == []
+    assert texts(ada, "/lists/5/report", ".lead")[0].startswith(STARTED)
+    assert texts(ada, f"/domains/{SHOES}", ".act text") == ["Launch"]
+    assert texts(ada, rival.lines()[0].path, "h1") == ["25 ads"]
+
+
+def test_a_new_payer_and_its_launch_share_one_row(site, ada, rival):
+    rival.runs(8, days(-500), by=OAK)
+    rival.runs(25, days(-5), **AGENCY)
+    rival.checked(-7, 0)
+
+    said = f"A new advertiser, {AGENCY['name']}, started 25 ads for {SHOES} on {rival.date(-5)}"
+    assert texts(ada, "/lists/5", ".inbox-events li") == [said]
+    assert texts(ada, "/lists/5/report", ".report .changes li") == [said]
+    assert (next_notice(site).lead, next_notice(site).is_warning) == (f"{said}.", False)
+
+
+@pytest.mark.parametrize("older_ads", [0, 3])
+def test_a_warning_stays_a_warning_and_stands_for_the_launch(site, ada, rival, older_ads):
+    rival.runs(8, days(-500), by=OAK)
+    rival.runs(older_ads, days(-500), **AGENCY)
+    rival.runs(25, days(-5), **AGENCY)
+    rival.checked(-7, 0)
+    site.run("UPDATE list_domains SET is_rival = false")
+    site.run(
+        "INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, by_operator)"
+        " VALUES (:domain, :payer, 'other', :ada, true)",
+        domain=SHOES,
+        payer=AGENCY["by"],
+        ada=ADA.id,
+    )
+
+    notice = next_notice(site)
+
+    assert notice.is_warning
+    assert notice.lead.startswith("Somebody else")
+    assert "started 25" not in write_text(notice, PLACES)
+
+
+def test_a_first_advertiser_and_its_launch_are_one_row_of_a_report(ada, rival):
+    rival.runs(7, days(-10), by=OAK, name="Fresh Ltd")
+    rival.checked(0)
+
+    [row] = texts(ada, "/lists/5/report", ".report .changes li")
+
+    assert "launched 7 text ads" in row
+
+
+def test_a_report_marks_a_launch_on_the_clients_site_and_names_no_unticked_payer(site, ada, rival):
+    rival.runs(8, days(-500), by=OAK)
+    rival.runs(25, days(-5), **AGENCY)
+    rival.checked(-7, 0)
+    site.run("UPDATE list_domains SET is_rival = NOT is_rival")
+
+    assert texts(ada, "/lists/5/report", ".report .act") == ["Launch"]
+    assert "Bright" not in site.visitor().get(link_of(ada, without={AGENCY["by"]})).text
+
+
+@pytest.mark.parametrize(
+    ("last_shown", "is_in_report", "leads_mail"),
+    [(-28, True, True), (-29, True, False), (-43, True, False), (-44, False, False)],
+)
+def test_an_old_stop_that_a_first_check_finds_is_only_a_fact(
+    site, ada, rival, *, last_shown, is_in_report, leads_mail
+):
+    rival.runs(3, days(-500, last_shown), by=OAK)
+    rival.checked(0)
+
+    report, notice = texts(ada, "/lists/5/report", ".report")[0], next_notice(site)
+
+    assert f"No running ads; none since {rival.date(last_shown)}" in report
+    assert ("appears to have stopped" in report) == is_in_report
+    assert (notice is not None and "stopped" in notice.subject) == leads_mail
+
+
+def test_the_list_of_a_cutback_counts_the_ads_that_have_resumed(ada, rival):
+    rival.runs(4, days(-500), by=OAK)
+    rival.runs(9, days(-500, -40), by=OAK)
+    rival.runs(1, days(-500, -40) + days(-2), by=OAK)
+    rival.checked(-20, 0)
+
+    [line] = rival.lines()
+
+    assert line.subject == "from 14 to 4 running ads"
+    assert texts(ada, line.path, "h1, #resumed") == [
+        "9 ads",
+        "1 more ad ended then, but has been shown again since.",
+    ]

@@ -269,7 +269,7 @@ def test_a_rival_without_news_has_its_facts_and_no_rows(site, ada):
     quiet = f"{FORM}?from={archive_today() - timedelta(45)}&to={archive_today() - timedelta(35)}"
 
     assert len(texts(ada, quiet, ".fact-line")) == 2
-    assert texts(ada, quiet, ".lead")[0].startswith("Together, 2 rivals started no new ads")
+    assert texts(ada, quiet, ".lead")[0].startswith("Together, 2 rivals had no new ads")
     assert not texts(ada, quiet, ".changes")
 
 

@@ -138,7 +138,7 @@ def test_a_domain_without_active_ads_says_when_the_last_one_was_shown(site: Site
 
     page = site.visitor().get(ADDRESS).text
 
-    assert re.search(r"archive shows no ad since \d+ \w+ \d{4}\.", page)
+    assert re.search(r"No running ads</b>; none since \d+ \w+", page)
     assert "shown=earlier#ads" in page
 
 

@@ -197,7 +197,7 @@ def test_a_report_does_not_name_the_level_of_a_launch_that_is_over(ada, rival):
     play(rival, ("Good Shoes", -25, -12, 25), among=10, checks=(-30, -20, 0))
 
     assert f"Shoes launched 25 text ads on {rival.date(-25)}." in texts(ada, FORM, ".lead")
-    assert texts(ada, FORM, ".fact-line")[0].endswith("25 text ads. Most of those no longer run.")
+    assert texts(ada, FORM, ".fact-line")[0].startswith("10 running ads, no big change. 25 text")
 
 
 def test_a_launch_of_videos_takes_no_offer_of_a_text_ad(rival):
@@ -217,7 +217,8 @@ def test_an_ending_waits_for_its_stop_and_stands_under_it(site, ada, rival):
 
     [row] = reported(rival)
     assert (row.label, row.line.folded) == ("No ads", ["“Boots From £80”"])
-    assert "No running ads, down from about 6." in texts(ada, "/lists/5", ".timelines p")
+    said = f"No running ads; none since {rival.date(-18)}."
+    assert said in texts(ada, "/lists/5", ".timelines p")
 
 
 def test_an_ending_stands_under_a_takedown(site, rival):

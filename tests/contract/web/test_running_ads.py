@@ -11,7 +11,7 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.words import day
+from ppcfetch.words import day, day_in_words
 from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
 from tests.contract.web.test_competitor_report import FORM, link_of, row_key
 from tests.contract.web.test_offers import ago, rows_in, texts
@@ -55,7 +55,7 @@ def select(browser, address, selector):
 def test_a_page_opens_with_its_year_and_a_mark_leads_to_its_ads(ada):
     address = f"/domains/{LAUNCHER}"
 
-    assert texts(ada, address, "h2")[0] == "53 running ads, up from 28 in 30 days"
+    assert texts(ada, address, "h2")[0] == "53 running ads, up about 90% in 30 days"
     cells = texts(ada, address, ".as-table td")
     assert (cells[:3], cells[-3:]) == (["53", "28", "25"], ["28", "28", "0"])
     for domain, ads in ((LAUNCHER, "25 ads"), (STOPPED, "28 ads")):
@@ -69,14 +69,14 @@ def test_a_page_opens_with_its_year_and_a_mark_leads_to_its_ads(ada):
 def test_every_rival_has_the_same_facts_in_the_list_and_the_report(site, ada):
     check = day(archive_day(ago(60)))
     facts = {
-        "53 running ads, up from 28. Started 25 video ads.",
-        "No running ads, down from about 28.",
+        "53 running ads, up about 90%. 25 video ads began in the period.",
+        f"No running ads; none since {day_in_words(archive_day(ago(18)), archive_today())}.",
         f"9 running ads on {check}, when we last looked.",
     }
     link = link_of(ada)
 
     own, *rivals = texts(ada, "/lists/5", ".timelines p")
-    assert own == "3 running ads, unchanged. Started no new ads."
+    assert own == "3 running ads, no big change. No new ad began in the period."
     assert set(rivals) == set(texts(site.visitor(), link, ".fact-line")) == facts
     assert texts(ada, "/lists/5", ".newest a") == texts(ada, link, ".headline") == [*FILMS[:3]]
     axes = {str(one.select(".month")) for one in select(ada, link, ".levels")}

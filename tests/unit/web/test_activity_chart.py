@@ -12,7 +12,7 @@ from web.rendering.activity_chart import ActivityChart, ChartMark, TimeAxis
 from web.rendering.facts import show_facts
 
 TODAY, DAY = date(2026, 7, 1), timedelta(days=1)
-AXIS = TimeAxis(TODAY - 365 * DAY, TODAY - DAY)
+AXIS = TimeAxis(TODAY - 365 * DAY, TODAY)
 
 
 def shown(recent, running, *, checked=TODAY, axis=AXIS):
@@ -26,18 +26,18 @@ def shown(recent, running, *, checked=TODAY, axis=AXIS):
 @pytest.mark.parametrize(
     ("recent", "running", "words"),
     [
-        ([], 20, "20 running ads, unchanged"),
-        ([40], 40, "40 running ads (counted over 3 days); 20 on a typical day, unchanged"),
-        ([8] * 3, 8, "8 running ads (provisional); 20 on a typical day, unchanged"),
-        ([8] * 10, 8, "8 running ads, down from 20 (provisional)"),
-        ([8] * 14, 8, "8 running ads, down from 20"),
+        ([], 20, "20 running ads, no big change"),
+        ([8] * 10, 8, "8 running ads, down about 60% (provisional)"),
+        ([8] * 14, 8, "8 running ads, down about 60%"),
+        ([16] * 10, 16, "16 running ads, no big change"),
     ],
 )
-def test_a_change_is_of_typical_days_and_a_young_fall_is_provisional(recent, running, words):
+def test_a_young_fall_is_provisional_in_words_and_chart_alike(recent, running, words):
     facts = shown(recent, running)
 
     assert facts.count + facts.change == words
     assert facts.chart.is_provisional == ("provisional" in words)
+    assert facts.chart.totals[-1] == running
 
 
 def test_days_after_the_last_check_and_beyond_the_horizon_are_not_drawn():
@@ -45,8 +45,8 @@ def test_days_after_the_last_check_and_beyond_the_horizon_are_not_drawn():
     early = shown([], 20, axis=TimeAxis(AXIS.first - 100 * DAY, AXIS.last - 100 * DAY)).chart
 
     assert stale.change == " on 16 Jun 2026, when we last looked"
-    assert [stale.chart.median(TODAY - days * DAY, TODAY) for days in (16, 15)] == [8, None]
-    assert early.areas == [(AdFormat.TEXT, "M100 0V-20h265V0Z")]
+    assert [stale.chart.count_on(TODAY - days * DAY, TODAY) for days in (15, 14)] == [8, None]
+    assert early.areas == [(AdFormat.TEXT, "M100 0V-20h266V0Z")]
 
 
 def test_formats_are_stacked_under_a_round_scale():
@@ -65,10 +65,12 @@ def test_crowded_marks_lose_their_labels_and_none_is_dropped():
     assert len({one.lane for one in chart.marks}) == 4
 
 
-def test_a_month_in_the_table_ignores_the_day_of_a_replacement():
-    name, first, last = AXIS.spans_of_months[0]
+def test_a_month_in_the_table_has_the_count_of_its_last_day():
+    (_july, *today), (name, *june) = AXIS.spans_of_months[:2]
+    chart = shown([40], 35).chart
 
-    assert (name, shown([40], 40).chart.median(first, last)) == ("Jun 2026", 20)
+    assert (name, chart.count_on(*june), chart.count_on(*today)) == ("Jun 2026", 40, 35)
+    assert chart.median(*june) == 20
 
 
 @pytest.mark.parametrize(("level", "is_said"), [(12, False), (223, True)])

@@ -1,0 +1,124 @@
+"""The words that follow a count of running ads: its change, or what has happened instead.
+
+A change compares two weekly medians. Those are no counts that a reader could check, so only the
+rounded result is printed. Where the medians would mislead, the words count ads instead.
+"""
+
+from collections.abc import Mapping, Sequence
+from datetime import date, timedelta
+from typing import NamedTuple
+
+from babel.lists import format_list
+
+from ppcfetch.activity.levels import Activity, Change, is_big_difference
+from ppcfetch.activity.thresholds import RUNNING, SETTLED, WEEK
+from ppcfetch.words import LOCALE, _, day_in_words, days_in_words, number
+
+_DAY = timedelta(days=1)
+_STEP, _MOST_DOWN, _MOST_UP = 10, 90, 190
+"""In per cent. A larger rise is told as a multiple."""
+_BEHIND = 2 * _DAY
+"""An ad that still counts has ended only if other ads were shown this much later."""
+
+
+class _Remark(NamedTuple):
+    """What is said about a count."""
+
+    words: str = ""
+    is_change: bool = False
+    """Whether the words compare the period's end with its beginning."""
+    is_steady: bool = False
+    is_provisional: bool = False
+    began: int = 0
+    """The new ads that the words have counted."""
+
+
+def remark_on_count(activity: Activity, first: date, last: date, today: date) -> _Remark:
+    """Return what to say about the count at the end of a period. That count must be known."""
+    day = min(last, activity.checked_on)
+    running = activity.running_on(day) or 0
+    if not running:
+        return _why_none(activity, first, day, today)
+    removals = activity.removals(first - WEEK * _DAY, day)
+    if is_big_difference(running + sum(removals.values()), running):
+        return _removal(removals, today)
+    if (change := activity.change(first, last)) is None:
+        return _Remark()
+    if is_big_difference(running, change.after) or (not change.after and _is_big(change)):
+        return _last_week(activity, day, today)
+    if not _is_big(change):
+        return _Remark(_("no big change"), is_change=True, is_steady=True)
+    return _Remark(_rounded(change), is_change=True, is_provisional=change.is_provisional)
+
+
+def _is_big(change: Change) -> bool:
+    return is_big_difference(change.before, change.after)
+
+
+def _rounded(change: Change) -> str:
+    if not change.before:
+        return _("up from none")
+    percent = _STEP * int(100 * abs(change.difference) / change.before / _STEP + 0.5)
+    if change.difference < 0:
+        return _("down about {}%").format(min(percent, _MOST_DOWN))
+    if percent <= _MOST_UP:
+        return _("up about {}%").format(percent)
+    return _("about {} times as many").format(number(int(change.after / change.before + 0.5)))
+
+
+def _why_none(activity: Activity, first: date, day: date, today: date) -> _Remark:
+    """Return when the last ads ended, or left the archive, before a day without running ads."""
+    endings = _by_day(activity, activity.ended, activity.first_day, day)
+    shown = [one for one in (*endings, activity.last_shown_on) if one and one <= day]
+    last_shown = max(shown, default=date.min)
+    if removals := activity.removals(last_shown, day):
+        latest = max(removals)
+        return _removal({latest: removals[latest]}, today)
+    if not shown:
+        return _Remark(is_steady=True)
+    age = (activity.checked_on - last_shown).days
+    return _Remark(
+        _("none since {}").format(day_in_words(last_shown, today)),
+        is_steady=last_shown < first - WEEK * _DAY,
+        is_provisional=age < SETTLED,
+    )
+
+
+def _removal(removals: Mapping[date, int], today: date) -> _Remark:
+    days = days_in_words(min(removals), max(removals), today)
+    return _Remark(_("{} left the archive {}").format(number(sum(removals.values())), days))
+
+
+def _last_week(activity: Activity, day: date, today: date) -> _Remark:
+    """Return the ads that began, resumed and ended in the week before a day, or on the day."""
+    first = day - WEEK * _DAY
+    newest = activity.last_shown_on or activity.first_day
+    certain = max(newest - _BEHIND, activity.checked_on - (RUNNING + 1) * _DAY)
+    starts = list(map(sum, zip(*activity.starts.values(), strict=True)))
+    began = _by_day(activity, starts, first, day)
+    resumed = _by_day(activity, activity.resumed, first, day)
+    ended = _by_day(activity, activity.ended, first, min(day, certain))
+    counted = {_("{} began"): began, _("{} resumed"): resumed, _("{} ended"): ended}
+    parts = [words.format(number(sum(ads.values()))) for words, ads in counted.items() if ads]
+    if not parts:
+        return _Remark()
+    days = [*began, *resumed, *ended]
+    is_fall = sum(ended.values()) > sum(began.values()) + sum(resumed.values())
+    return _Remark(
+        f"{format_list(parts, locale=LOCALE)} {days_in_words(min(days), max(days), today)}",
+        is_provisional=is_fall and (activity.checked_on - max(ended)).days < SETTLED,
+        began=sum(began.values()),
+    )
+
+
+def _by_day(
+    activity: Activity, series: Sequence[int] | Mapping[int, int], first: date, last: date
+) -> Mapping[date, int]:
+    """Return the days of a series that have any ads, within some days."""
+    start, end = ((one - activity.first_day).days for one in (first, last))
+    indexed = series.items() if isinstance(series, Mapping) else enumerate(series)
+    return {
+        activity.first_day + index * _DAY: ads
+        for index, ads in indexed
+        if ads and start <= index <= end
+    }

@@ -1,0 +1,236 @@
+"""Every number in an act, and beside a count, is one that a reader can recount."""
+
+import pytest
+
+from ppcfetch.activity.change_words import remark_on_count
+from ppcfetch.archive.ad import AdFormat
+from tests.contract.activity.rival import days
+from tests.contract.pages_rig import rows
+
+IMAGE, VIDEO = AdFormat.IMAGE, AdFormat.VIDEO
+EVENTS = "SELECT id, day, ads, act, position FROM events ORDER BY id"
+AS_AFTER_AN_UPGRADE = """
+INSERT INTO event_queue (domain, task, first_day, last_day)
+SELECT domain, 'activity', checked_on, checked_on FROM domain_activity
+"""
+
+
+def remark(rival, first=-29, last=0):
+    return remark_on_count(rival.activity(), rival.day(first), rival.day(last), rival.day(0))
+
+
+def figures(rival):
+    acts = rows(rival.engine, "SELECT act FROM events WHERE act IS NOT NULL")
+    return [(one["act"]["before"], one["act"]["after"]) for one in acts]
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "words"),
+    [
+        (20, 26, "no big change"),
+        (20, 27, "up about 40%"),
+        (20, 16, "no big change"),
+        (20, 15, "down about 30%"),
+        (2, 4, "no big change"),
+        (2, 5, "up about 150%"),
+        (20, 58, "up about 190%"),
+        (20, 59, "about 3 times as many"),
+        (8, 33, "about 4 times as many"),
+        (0, 3, "up from none"),
+        (0, 2, "no big change"),
+        (60, 1, "down about 90%"),
+    ],
+)
+def test_a_change_is_rounded_and_needs_three_ads_and_a_quarter(rival, before, after, words):
+    rival.runs(before, days(-200, -21))
+    rival.runs(after, days(-20))
+
+    rival.checked(0)
+
+    assert remark(rival).words == words
+
+
+@pytest.mark.parametrize(
+    ("batches", "words", "is_provisional"),
+    [
+        ([(8, days(-200)), (25, days(-2))], "25 began on {-2}", False),
+        ([(22, days(-200, -2)), (22, days(-2))], "22 began and 22 ended on {-2}", False),
+        ([(22, days(-200, -1)), (22, days(-1))], "22 began on {-1}", False),
+        ([(8, days(-200)), (12, days(-200, -4))], "12 ended on {-4}", True),
+        ([(8, days(-200)), (12, days(-200, -30) + days(-1))], "12 resumed on {-1}", False),
+        ([(20, days(-200, -4))], "none since {-4}", True),
+        ([(20, days(-200, -14))], "none since {-14}", False),
+        ([(25, days(-200, -3))], "no big change", False),
+        ([(10, days(-200)), (20, days(-20)), (1, [-2])], "about 3 times as many", False),
+    ],
+)
+def test_what_happened_replaces_a_change_that_is_far_from_the_count(
+    rival, batches, words, is_provisional
+):
+    for ads, shown in batches:
+        rival.runs(ads, shown)
+
+    rival.checked(-10, 0)
+
+    dated = words.format_map({str(day): rival.date(day) for day in range(-20, 0)})
+    assert (remark(rival).words, remark(rival).is_provisional) == (dated, is_provisional)
+
+
+def test_a_past_day_keeps_its_count_while_the_ads_rotate(rival):
+    for first in range(-60, 1):
+        rival.runs(5, [first, first + 1])
+
+    counts = {rival.checked(day).running_on(rival.day(-8)) for day in (-8, -7, 0)}
+
+    assert counts == {25}
+
+
+def test_a_removal_is_told_in_place_of_a_fall_and_the_month_before_keeps_its_words(rival):
+    rival.runs(4, days(-200))
+    gone = rival.runs(10, days(-200), by="AR02") + rival.runs(20, days(-50), by="AR02")
+    rival.checked(-9)
+    before = rival.activity().running_on(rival.day(-31)), remark(rival, -60, -31)
+
+    activity = rival.checked(-8, 0, without=gone)
+
+    assert (activity.running_on(rival.day(-31)), remark(rival, -60, -31)) == before
+    assert (before[0], before[1].words) == (34, "up about 140%")
+    assert activity.started(rival.day(-60), rival.day(-31)) == {AdFormat.TEXT: 20}
+    assert remark(rival).words == f"30 left the archive on {rival.date(-8)}"
+
+
+def test_a_removal_keeps_its_day_after_retention_has_deleted_the_old_checks(rival):
+    rival.runs(4, days(-200))
+    gone = rival.runs(10, days(-200), by="AR02")
+    rival.checked(-100)
+    counts = rival.checked(-99, -50, 0, without=gone).totals
+    old = "FROM fetches WHERE id < (SELECT max(id) - 1 FROM fetches)"
+    rival.run(f"INSERT INTO fetch_times SELECT id, finished_at {old}")
+    rival.run(f"DELETE {old}")
+
+    activity = rival.checked(0, without=gone)
+
+    assert activity.totals == counts
+    assert activity.removals(activity.first_day, rival.day(0)) == {rival.day(-99): 10}
+
+
+def test_a_launch_over_several_days_has_counts_only_while_they_add_up(rival):
+    rival.runs(9, days(-400))
+    rival.runs(1, days(-400, -4))
+    for day in (-10, -9, -8):
+        rival.runs(8, days(day))
+
+    rival.checked(*range(-11, -6))
+    assert str(rival.lines()[0]).endswith(", and now runs 34 ads instead of 10")
+    assert figures(rival) == [(10, 34)]
+
+    rival.checked(0)
+    assert rival.lines()[0].subject == "24 text ads"
+    assert str(rival.lines()[0]).endswith(rival.date(-8))
+
+
+def test_several_new_formats_are_told_with_all_the_ads_that_their_link_opens(rival):
+    rival.runs(30, days(-400))
+    for ads, ad_format in ((6, VIDEO), (4, IMAGE), (2, AdFormat.TEXT)):
+        rival.runs(ads, days(-5), ad_format)
+
+    rival.checked(-1, 0)
+
+    [line] = rival.lines()
+    assert line.subject == "6 video, 4 image and 2 text ads"
+    assert "they include its first image and video ads" in line.rest
+    assert "format" not in line.path
+
+
+def ended_between(rival, first, last):
+    return f"/ads?ended={rival.day(first)}..{rival.day(last)}"
+
+
+def test_a_stop_after_a_cutback_has_the_ads_that_were_left(rival):
+    rival.runs(6, days(-400, -45))
+    rival.runs(6, days(-400, -30))
+
+    rival.checked(-31, 0)
+
+    cutback, stop = rival.lines()
+    assert cutback.subject == "from 12 to 6 running ads"
+    assert stop.rest == "; 6 had been running"
+    assert stop.path.endswith(ended_between(rival, -33, -30))
+
+
+@pytest.mark.parametrize(
+    ("endings", "day", "last", "counts"),
+    [
+        ([(6, -37), (1, -30)], -37, -30, (13, 6)),
+        ([(1, -37), (6, -30)], -30, -30, (12, 6)),
+        ([(4, -31), (3, -30), (3, -29)], -31, -29, (13, 3)),
+    ],
+)
+def test_a_cutback_is_dated_by_its_largest_step(rival, endings, *, day, last, counts):
+    rival.runs(13 - sum(ads for ads, _last in endings), days(-400))
+    for ads, last_shown in endings:
+        rival.runs(ads, days(-400, last_shown))
+
+    rival.checked(*range(-21, 1, 7))
+
+    assert rival.acts() == [("ads_cut_back", day, counts[0] - counts[1], True)]
+    assert figures(rival) == [counts]
+    assert rival.lines()[0].path.endswith(ended_between(rival, day - 3, last))
+
+
+def test_stored_acts_are_corrected_without_news(rival):
+    rival.runs(6, days(-400))
+    rival.runs(6, days(-400, -137))
+    rival.runs(1, days(-400, -130))
+    rival.checked(0)
+    right = rows(rival.engine, EVENTS)
+    rival.run(
+        "UPDATE events SET day = day + 7, ads = 9, act = act || :old WHERE act IS NOT NULL",
+        old='{"before": 15, "days": 1, "established_after": 14}',
+    )
+    rival.run(AS_AFTER_AN_UPGRADE)
+
+    rival.sweep()
+
+    assert rows(rival.engine, EVENTS) == right
+    assert figures(rival) == [(13, 6)]
+
+
+@pytest.mark.parametrize("ads", [3, 20])
+@pytest.mark.parametrize("longer", [0, 2])
+@pytest.mark.parametrize("is_back", [False, True])
+def test_one_ad_that_leaves_the_archive_neither_loses_nor_doubles_a_stop(
+    rival, ads, longer, is_back
+):
+    rival.runs(ads - 1, days(-400, -50))
+    dropped = rival.runs(1, days(-400, -50 + longer))
+    rival.checked(-47)
+
+    rival.checked(-40, -33, without=dropped)
+    assert [act[:2] for act in rival.acts()] == [("ads_stopped", -50 + longer)]
+
+    rival.checked(*range(-26, 1, 13), without=() if is_back else dropped)
+    assert (rival.acts(), len(rival.lines())) == ([], 1)
+
+
+def test_a_stop_that_many_removed_ads_kept_in_doubt_is_still_told(rival):
+    rival.runs(20, days(-400, -50))
+    dropped = rival.runs(8, days(-400, -49))
+    rival.checked(-47)
+
+    rival.checked(-40, -33, -26, -19, without=dropped)
+    assert rival.acts() == []
+
+    rival.checked(-12, -5, without=dropped)
+    assert rival.acts() == [("ads_stopped", -49, 28, True)]
+
+
+def test_the_last_ad_leaving_the_archive_is_no_stop(rival):
+    rival.runs(19, days(-400, -40))
+    last = rival.runs(1, days(-400))
+    rival.checked(-21)
+    assert [act[0] for act in rival.acts()] == ["ads_cut_back"]
+
+    rival.checked(-20, -10, 0, without=last)
+
+    assert rival.acts() == []
