@@ -9,6 +9,7 @@ from pydantic import Field, field_validator
 
 from ppcfetch.reporting.inbox.news import Selection
 from ppcfetch.reporting.inbox.watched import NewsPage, read_news_page
+from ppcfetch.tracking.events.act_rows import is_of_others
 from ppcfetch.tracking.events.act_words import act_data
 from ppcfetch.tracking.events.descriptions import describe
 from ppcfetch.tracking.events.event import Event
@@ -90,7 +91,12 @@ class NewsEvent(Answer):
     running_before: int | None = Field(
         default=None, description="the running ads before a launch, a stop or the like"
     )
-    running_after: int | None = None
+    running_after: int | None = Field(
+        default=None, description="4 days after its last ads began or ended, or at the last check"
+    )
+    paid_by: str | None = Field(
+        default=None, description="the largest payer, if most of its ads are not the owner's"
+    )
     started: dict[str, int] | None = Field(default=None, description="its new ads by format")
     shared_words: str | None = Field(default=None, description="what most of those say")
     level: int | None = Field(
@@ -175,5 +181,6 @@ def _event(event: Event) -> NewsEvent:
         sentence=str(line),
         move=event.move.kind if event.move else None,
         **(act_data(event, event.act) if event.act else {}),
+        paid_by=event.advertiser_id if is_of_others(event) else None,
         level=event.move.level if event.move else None,
     )

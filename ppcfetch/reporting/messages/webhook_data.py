@@ -14,6 +14,7 @@ from ppcfetch.news_kinds import NEWS, MoveKind
 from ppcfetch.reporting.messages.layout import standing_event
 from ppcfetch.reporting.messages.notice import MAX_NAMES
 from ppcfetch.tracking.brands.news import BrandNews
+from ppcfetch.tracking.events.act_rows import is_of_others
 from ppcfetch.tracking.events.act_words import act_data
 from ppcfetch.tracking.events.descriptions import describe, quote
 from ppcfetch.tracking.events.event import Event
@@ -129,6 +130,7 @@ def _read_listed(
 def _event_data(event: Event) -> Mapping[str, Any]:
     return {
         **(act_data(event, event.act) if event.act else {}),
+        **({"paid_by": event.advertiser_id} if is_of_others(event) else {}),
         "day": event.day.isoformat(),
         "ads": event.ads,
         "text": event.phrase or quote(next(iter(event.shown), None)) or None,

@@ -141,6 +141,7 @@ def test_a_launch_through_an_agency_reaches_every_reader_with_its_payer(site, ad
     said = f"Agency started 25 ads for {SHOES}"
     assert [reader for reader, words in read.items() if said not in words] == []
     assert [reader for reader, words in read.items() if "Shoes launched" in words] == []
+    assert all(f"'paid_by': '{AGENCY['by']}'" in read[one] for one in ("api", "webhook"))
     assert texts(ada, "/lists/5/report", ".lead")[0].startswith(STARTED)
     assert texts(ada, f"/domains/{SHOES}", ".act text") == ["Launch"]
     assert texts(ada, rival.lines()[0].path, "h1") == ["25 ads"]
