@@ -88,6 +88,11 @@ def _unavailable(check: str, error: PpcFetchError, setting: str) -> Finding:
     advice = f"start it, or correct {setting}"
     if has_no_slot(error):
         advice = "raise its limit of connections, run fewer processes, or use a pooler"
+    elif check == "redis" and "CERTIFICATE_VERIFY_FAILED" in str(error):
+        advice = (
+            f"add ?ssl_ca_certs=/path/to/ca.pem to {setting}; ?ssl_cert_reqs=none also connects,"
+            " but verifies nothing"
+        )
     elif "FATAL:" in str(error):
         advice = f"it runs, but refuses new connections: correct {setting}, or see the server's log"
     return bad(check, str(error), advice, away=isinstance(error, Unavailable))

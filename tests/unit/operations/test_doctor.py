@@ -1,5 +1,6 @@
 """What `doctor` makes of facts: one row for each judgement."""
 
+import re
 from dataclasses import fields, replace
 from datetime import timedelta
 from typing import Any
@@ -190,6 +191,15 @@ def test_an_outage_may_pass_but_a_wrong_setting_does_not(
     findings = examine_servers(database, redis, lambda: "e")
 
     assert [(one.check, one.away) for one in findings] == [("database", may_pass), ("redis", True)]
+
+
+def test_a_certificate_that_is_not_trusted_gets_the_safe_advice_first() -> None:
+    def refuse():
+        raise StreamUnavailable("[SSL: CERTIFICATE_VERIFY_FAILED] self-signed certificate")
+
+    _database, redis = examine_servers(refuse, refuse, lambda: "e")
+
+    assert re.search("ssl_ca_certs.*ssl_cert_reqs=none.*verifies nothing", str(redis))
 
 
 def test_every_chore_of_a_sweep_has_a_name_for_people() -> None:
