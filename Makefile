@@ -8,12 +8,14 @@ PYTHON ?= python3
 BIN := .venv/bin
 PIP := PIP_NO_COMPILE=1 PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_NO_INPUT=1 $(BIN)/python -m pip
 CODE := ppcfetch web workers migrations fixtures tests
-PYTEST := $(BIN)/python -m pytest --durations 10
+PYTEST = $(BIN)/python -m pytest --durations 10 $(if $(JUNIT),--junitxml $(JUNIT)/$@.xml)
 # More test processes than cores, because tests also wait, and long tests wait more.
 EXTRA_JOBS = 1
 proof: EXTRA_JOBS = 2
 JOBS ?= $(shell n=$$(($$(nproc 2>/dev/null || echo 2) + $(EXTRA_JOBS))); echo $$((n < 8 ? n : 8)))
 PARALLEL = -n $(JOBS) --dist loadfile --no-loadscope-reorder
+# A named file runs whole. A folder runs like all tests: in parallel, and without its proofs.
+T_HAS_FILE = $(findstring .py,$(T))
 # The same as in tests/support/servers/matrix.py. Without micromamba their tests are skipped.
 CONDA_FORGE := redis-server-6.2 redis-server-8 valkey-server-9.0
 MICROMAMBA := $(shell command -v micromamba)
@@ -43,8 +45,8 @@ run: .venv/runtime.stamp ## start everything: database, stream, archive emulator
 setup: .venv/runtime.stamp ## change from the demo to real ads, your own account and mail
 	@exec $(BIN)/ppcfetch setup
 
-test: .venv/dev.stamp ## run the tests, or one file or folder of them (T=tests/unit/queue)
-	@$(PYTEST) $(if $(T),$(T) -m "not bench",$(PARALLEL) --ignore tests/bench -m "not proof")
+test: .venv/dev.stamp ## run the tests, or those of a folder (T=tests/unit/queue), or a file with its proofs
+	@$(PYTEST) $(T) $(if $(T_HAS_FILE),-m "not bench",$(PARALLEL) --ignore tests/bench -m "not proof")
 
 proof: $(PROOF_NEEDS) ## run the long tests: crashes, chaos, deployments, sabotage, Debian's Redis
 	@$(PYTEST) $(PARALLEL) -m "proof or hypothesis" --hypothesis-profile thorough

@@ -1,6 +1,6 @@
 """What earlier releases offered and stored still works.
 
-To release, set the version, run `RELEASE=1 REQUIRE_ALL=1 make test T=tests/contract/releases`,
+To release, set the version, run `RELEASE=1 REQUIRE_ALL=1 .venv/bin/pytest tests/contract/releases`,
 which needs `faketime`, and commit the three files that it writes. Python names are covered from
 0.2.0 on.
 """
