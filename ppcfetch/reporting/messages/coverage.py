@@ -31,6 +31,8 @@ class Coverage:
     """The names of those without news so far, whose ads were checked but are not all read."""
     has_lesser: bool = False
     """Whether some domains have only minor changes or new ads, so that "the others" is unclear."""
+    last_checks: Mapping[str, datetime | None] = field(default_factory=dict, hash=False)
+    """By name, the last check of each `unchecked` one; None if it has had none."""
 
     @property
     def newly_failing(self) -> Sequence[str]:
@@ -67,9 +69,7 @@ class Coverage:
 
     def _gaps(self) -> Iterator[str]:
         if self.unchecked:
-            names = _list([isolate(name) for name in self.unchecked])
-            words = _("Not checked since {}: {}.").format(self._day(self.since), names)
-            yield with_one_full_stop(words)
+            yield with_one_full_stop(self._describe_unchecked())
         if self.unread:
             names = _list([isolate(name) for name in self.unread])
             yield with_one_full_stop(
@@ -81,6 +81,19 @@ class Coverage:
                 [_("{} since {}").format(isolate(name), self._day(at)) for name, at in newest_first]
             )
             yield _("Could not be checked completely: {}. We keep trying.").format(names)
+
+    def _describe_unchecked(self) -> str:
+        times = {name: self.last_checks.get(name, self.since) for name in self.unchecked}
+        days = {isolate(name): at and self._day(at) for name, at in times.items()}
+        if len(set(days.values())) > 1:
+            each = [
+                _("{} since {}").format(name, day) if day else name for name, day in days.items()
+            ]
+            return _("Not checked: {}.").format(_list(each))
+        names = _list(list(days))
+        if day := next(iter(days.values())):
+            return _("Not checked since {}: {}.").format(day, names)
+        return _("Not checked yet: {}.").format(names)
 
     def _nothing(self) -> str:
         """Return that nothing is new, as far as that is known."""

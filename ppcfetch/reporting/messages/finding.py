@@ -96,6 +96,8 @@ SELECT count(*) AS total, count(*) FILTER (WHERE NOT {is_domain_sql("domain")}) 
     coalesce(array_agg(domain) FILTER (WHERE is_doubtful), '{{}}') AS doubtful,
     coalesce(array_agg(domain) FILTER (WHERE (checked_at > :since) IS NOT true), '{{}}')
         AS unchecked,
+    coalesce(array_agg(checked_at) FILTER (WHERE (checked_at > :since) IS NOT true), '{{}}')
+        AS last_checks,
     coalesce(array_agg(domain) FILTER (WHERE checked_at > :since AND domain IN ({_UNREAD})), '{{}}')
         AS unread,
     ARRAY(SELECT domain FROM followed domains WHERE {HAS_EVENTS.format(after=":after")}) AS eventful
@@ -364,8 +366,10 @@ class _Draft:
         ):
             return coverage  # It is about the latest checks, not about a period.
         updated = {one.event.domain for one in self._items if is_update(one.event)}
+        last_checks = dict(zip(domains.unchecked, domains.last_checks, strict=True))
         return replace(
             coverage,
+            last_checks={titles[domain]: last_checks[domain.name] for domain in unchecked},
             quiet_domains=domains.total - len(others) - advertisers,
             quiet_advertisers=advertisers,
             unchecked=sorted(titles[domain] for domain in unchecked),

@@ -98,3 +98,14 @@ def test_only_workflows_of_teams_get_a_card():
 
     assert b"AdaptiveCard" in write_json(notice, PLACES, "prod-1.westeurope.logic.azure.com")
     assert b"AdaptiveCard" not in write_json(notice, PLACES, "hooks.slack.com")
+
+
+def test_each_unchecked_domain_has_the_day_of_its_own_last_check():
+    last_checks = {"a.example": NOW.replace(month=1, day=2), "b.example": None}
+
+    def note(*names):
+        return Coverage(THEN, NOW, UTC, 2, unchecked=names, last_checks=last_checks).notes()[0]
+
+    assert note("a.example") == "Not checked since 2 January: a.example."
+    assert note("b.example") == "Not checked yet: b.example."
+    assert note(*last_checks) == "Not checked: a.example since 2 January; b.example."
