@@ -197,6 +197,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
             "read_billed_stretch",
         ),
     },
+    "ppcfetch.tracking.watches.plan_share": {"read_demands": "ppcfetch.tracking.watches.demands"},
     "ppcfetch.tracking.watches.due": {"describe_waiting": "ppcfetch.retired.waiting"},
     "ppcfetch.tracking.phrases.filed_offers": {"FiledOffers": "ppcfetch.retired.subjects"},
     "ppcfetch.tracking.phrases.keys": _now_in(

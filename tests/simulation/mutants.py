@@ -540,8 +540,8 @@ ppcfetch/tracking/watches/debts.py
 + for debt in self._owed.values())
 ppcfetch/tracking/watches/fitting.py
 * a full check that does not fit is postponed (contract/tracking/over_time/test_spending.py)
-- is not short.kind and not (may_be_full and price.estimate <= most)
-+ is not short.kind and False
+- may_postpone and not (may_be_full and price.estimate <= most)
++ may_postpone and False
 ppcfetch/archive/sources/searchapi/responses.py
 * a paid plan's allowance counts as left (contract/tracking/over_time/test_spending.py)
 - count_of(plan.searches_left)
@@ -603,8 +603,11 @@ ppcfetch/fetching/refresh/postgres/ends.py
 + greatest(0, CASE
 ppcfetch/tracking/watches/fitting.py
 * watches: a stopped check is no worse than none (contract/tracking/over_time/test_random_spending.py)
-- if continued := _fit_rest(due, stopped, size, most):
-+ if (continued := _fit_rest(due, stopped, size, most)) or not is_optional:
+- if due.may_continue and (continued := _fit_rest(due, stopped, size, reach, room=room)):
++ if due.may_continue and ((continued := _fit_rest(due, stopped, size, reach, room=room)) or True):
+* watches: waiting costs one search a check (contract/tracking/over_time/test_large_domains.py)
+- is_newest_page=not is_try,
++ is_newest_page=False,
 * watches: growth postpones no full check that fits (contract/tracking/over_time/test_watches.py)
 - most = short.estimate + room.part(_OPTIONAL_PART)
 + most = min(short.estimate + room.part(_OPTIONAL_PART), price.unattended)

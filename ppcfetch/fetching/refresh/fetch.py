@@ -60,17 +60,21 @@ class WalkTask:
     """Whether it is the domain's first check, and nobody has chosen to read all of it."""
     max_pages: int | None = None
     """Without a provider: how far the allowance of the person who chose to read all goes."""
+    is_newest_page: bool = False
+    """Whether the check stops after its first page, as it would at its ceiling."""
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> "WalkTask":
         """Return the task that `to_json` made. Raises: KeyError, TypeError, InvalidDomain."""
         domain, is_unconfirmed = DomainName(stored["domain"]), "unconfirmed" in stored
-        return cls(int(stored["fetch"]), domain, is_unconfirmed, stored.get("max_pages"))
+        max_pages, is_newest_page = stored.get("max_pages"), "newest_page" in stored
+        return cls(int(stored["fetch"]), domain, is_unconfirmed, max_pages, is_newest_page)
 
     def to_json(self) -> dict[str, Any]:
         """Return it as the queue stores it."""
         stored = {"fetch": self.fetch_id, "domain": self.domain.name}
         stored |= {"max_pages": self.max_pages} if self.max_pages else {}
+        stored |= {"newest_page": True} if self.is_newest_page else {}
         return stored | {"unconfirmed": True} if self.is_unconfirmed else stored
 
 

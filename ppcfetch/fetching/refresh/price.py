@@ -1,7 +1,7 @@
 """The price of a check at a provider, and whether the check is short or full."""
 
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 from math import ceil
 
 from ppcfetch.archive.pace import ORDINARY_SEARCHES
@@ -13,6 +13,8 @@ _CONFIRMATION = 2
 """The searches that confirm an empty response: its repeat, and the control query."""
 _OUTGROWN = 1.05
 """A check may find a few more ads than the total, since ads start and expire while it runs."""
+TRIED_AGAIN_AFTER = timedelta(days=30)
+"""For so long, a check that has stopped shows that the next one needs more searches than it had."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,6 +37,8 @@ class Size:
     """Until a check is complete: the ads that are stored."""
     partly_read_mark: datetime | None = None
     """Until a check is complete: the `mark` of the checks that have stopped."""
+    tried_pages: int = 0
+    """The most pages that a check has lately read in vain, if more than one, with none complete."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,6 +113,27 @@ def price_short_check(size: Size, reach: WalkScope) -> Price:
         return price_check(size, reach.without_full_checks)
     until, most = size.partly_read_mark - reach.overlap, size.ordinary
     return Price(FetchKind.REFRESH, until, 1, ceiling=most, ordinary=most, unattended=most)
+
+
+def estimate_rest(size: Size, stopped: Fetch) -> int:
+    """Return the searches that the schedule expects the rest of a stopped check to take.
+
+    Nobody knows how far a short check has to go. A person is shown the price of the whole domain.
+    The schedule expects the usual pages, and those of the ads that the archive has gained. Its
+    total is rounded, and a check that falls short is wasted, so after one the upper end counts.
+    """
+    rest = price_check(size, WalkScope(), stopped).estimate
+    if stopped.is_refresh and size.checked_at:
+        whole = size.short_requests
+        if total := stopped.total:
+            listed = total.upper if size.tried_pages else (total.lower + total.upper) / 2
+            gained = listed - size.agreed_ads
+            whole += ceil(gained / PAGE_SIZE) if total.lower > size.agreed_ads else 0
+            whole = min(whole, _full_check(total.upper))
+        is_outdated = stopped.finished_at and size.now - stopped.finished_at > SAME_TOP
+        rest = max(whole - stopped.pages, 1) + (stopped.pages if is_outdated else 0)
+    tried = max(size.tried_pages, stopped.pages)
+    return max(rest, with_margin(tried) - stopped.pages) if tried > 1 else rest
 
 
 def with_margin(estimate: int) -> int:

@@ -96,13 +96,14 @@ def run_job(  # noqa: PLR0913 - all but one are named
     An archive without an end is read completely once it has brought as many ads as it counts. If it
     rejects the cursor of a later page, the walk starts again from the top, a few times. The
     first read of a domain that has more than `ask_above` pages stops there.
-    With a `meter`, only that stops a walk.
+    With a `meter`, only that stops a walk, unless the task is to read the newest page.
     With a `provider`, the walk saves searches as `billing.History` describes.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
     access = ArchiveAccess(archive, rate_limiter, clock, patience, gate, meter)
     task, before = _task_of(run.lease.job)
     most = None if meter else ask_above if task.is_unconfirmed else task.max_pages
+    most = 1 if task.is_newest_page else most
     _require_consent(run.lease.job, before, most)  # The last run may have been killed.
     base = Query(task.domain, expects_ads=before.until is not None)
     issuer = provider.name if provider else None
@@ -206,7 +207,7 @@ def _why_endless(before: Checkpoint, after: Checkpoint, progress: Progress) -> s
 
 
 def _require_consent(job: Job, at: Checkpoint, most: int | None) -> None:
-    """Stop a free check that has had its pages, but not its end. Raises: NeedsConsent."""
+    """Stop a check that has had its pages, but not its end. Raises: NeedsConsent."""
     has_more = at.cursor is not None and not at.lap
     if has_more and most is not None and job.pages >= most:
         message = "there are many more ads: the rest is read when somebody asks for it"

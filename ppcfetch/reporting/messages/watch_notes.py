@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
+from functools import partial
 
 from sqlalchemy import Connection, text
 
@@ -21,6 +22,10 @@ FROM subscriptions JOIN watch_notices USING (user_id)
 WHERE id = :id AND position > told_notice AND (kind <> 'cost' OR since > created_at)
     AND (ended_at < created_at) IS NOT true AND {covers_brand("domain")}
 ORDER BY since, domain
+""")  # noqa: S608 -- our own text
+
+_COVERS = text(f"""
+SELECT {covers_brand("CAST(:domain AS text)")} FROM subscriptions WHERE id = :id
 """)  # noqa: S608 -- our own text
 
 
@@ -50,7 +55,8 @@ def read_watch_notes(connection: Connection, subscription_id: int, user_id: int)
     late = {one.domain: one for one in every if one.kind is Concern.SLOWED}
     late |= {one.domain: one for one in every if one.kind is Concern.STOPPED}
     resumed = [one for one in every if one.kind is Concern.RESUMED]
-    stoppages = explain_late(connection, user_id, [*late.values(), *resumed])
+    is_covered = partial(_is_covered, connection, subscription_id)
+    stoppages = explain_late(connection, user_id, [*late.values(), *resumed], is_covered)
     sentences = [
         f"{one.opening} {', '.join(map(isolate, one.titles.values()))}{one.more}. {one.reason}"
         for one in stoppages
@@ -76,12 +82,18 @@ def read_watch_notes(connection: Connection, subscription_id: int, user_id: int)
     return WatchNotes(sentences, subject, late, position, partly_read)
 
 
+def _is_covered(connection: Connection, subscription_id: int, domain: DomainName) -> bool:
+    """Return whether a subscription may name a domain. One list's may go to a client."""
+    return bool(connection.scalar(_COVERS, {"id": subscription_id, "domain": domain.name}))
+
+
 def _describe_asked(connection: Connection, asked: Sequence[FirstCheck]) -> str:
     if not asked:
         return ""
     words = _(
-        "Only the newest ads of {} are checked. Reading all costs {}. Your inbox has the button to"
-        " agree."
+        "Only the newest ads of {} are checked. Reading all costs {}. Until you agree in your"
+        " inbox, each check reads 100 ads for one search, and you get no counts, offers or"
+        " takedowns."
     )
     return words.format(_name(connection, [one.domain for one in asked]), describe_searches(asked))
 

@@ -32,16 +32,18 @@ SOON = timedelta(minutes=5)
 MEAN_SPREAD = 1.125
 """How much longer than its rhythm the time between two checks is on average."""
 
+_STRETCHES = "(SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch')"
 
-def stretch_of(person: str, every: str) -> str:
+
+def stretch_of(person: str, every: str, domain: str = "NULL") -> str:
     """Return SQL for the factor by which a share stretches a rhythm, which is null for a watch.
 
-    That of watches can always be stretched, and with a provider any other too.
+    That of watches can always be stretched, and with a provider any other too. There a large
+    domain has a factor of its own.
     """
-    return f"""coalesce(CASE WHEN {every} IS NULL OR EXISTS (SELECT FROM quota) THEN CAST(
-        (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch') ->> CAST({person} AS text)
-        AS float8
-    ) END, 1)"""
+    return f"""coalesce(CASE WHEN {every} IS NULL OR EXISTS (SELECT FROM quota) THEN CAST(coalesce(
+        {_STRETCHES} ->> ({person} || ' ' || {domain}), {_STRETCHES} ->> CAST({person} AS text)
+    ) AS float8) END, 1)"""
 
 
 # `:every` is the rhythm of watches, null for never. The spread depends on the name and the last
@@ -53,7 +55,7 @@ FROM ({WANTED}) wish
 LEFT JOIN domains ON domains.domain = wish.domain
 CROSS JOIN LATERAL (
     SELECT coalesce(wish.every, CAST(:every AS interval)) * stretch AS every, stretch
-    FROM (SELECT {stretch_of("user_id", "wish.every")} AS stretch) stretched
+    FROM (SELECT {stretch_of("user_id", "wish.every", "wish.domain")} AS stretch) stretched
 ) rhythm
 CROSS JOIN LATERAL (
     SELECT CASE WHEN coalesce(domains.checked_at, wish.since) {IN_THE_FUTURE} THEN '-infinity'

@@ -5,19 +5,31 @@ its rest fits. Otherwise the domain gets the short check that it would have had 
 
 A full check that a short one can replace gets the spare searches or a tenth of what the watcher has
 left, within a day's allowance, and is postponed otherwise. A check that nothing can replace gets
-the spare searches or half, so that the watcher's other domains go on. A first check starts with an
-ordinary look-up's ceiling; `consent` says whether it may be continued.
+what the watcher's cheaper domains leave; see `domain_shares`. A first check starts with an ordinary
+look-up's ceiling; `consent` says whether it may be continued.
+
+**At a provider, a domain whose check cannot reach its end gets the newest page.** That page has the
+archive's total and a fresh cursor, so the check goes on from there as soon as its rest fits. In
+case the total is wrong, a whole check is also tried monthly, with an ordinary look-up's searches.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from math import inf
 
-from ppcfetch.fetching.refresh.fetch import SAME_TOP, Fetch, FetchKind, WalkScope
-from ppcfetch.fetching.refresh.price import Size, price_check, price_short_check, with_margin
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchKind, WalkScope
+from ppcfetch.fetching.refresh.price import (
+    TRIED_AGAIN_AFTER,
+    Price,
+    Size,
+    estimate_rest,
+    price_check,
+    price_short_check,
+    with_margin,
+)
 from ppcfetch.tracking.watches.share import Due
 
 _OPTIONAL_PART = 0.1
-_NEEDED_PART = 0.5
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,6 +44,10 @@ class Room:
     """What is left of the watcher's allowance for the day, if they have one."""
     per_day: int | None = None
     """That allowance for a whole day. A larger check would hold up all their watches for days."""
+    available: Callable[[int], float] | None = None
+    """At a provider: the searches that cheaper domains leave to a check of the given cost."""
+    promised: int = 0
+    """What the watcher's large checks that are under way may still use."""
 
     def part(self, of_share: float) -> float:
         """Return the spare requests or a part of the share, whichever is more."""
@@ -45,57 +61,72 @@ def fit_check(due: Due, size: Size, reach: WalkScope, room: Room) -> Due | None:
         return _fit_new(due, size, reach, room)
     if room.allowance == 0:
         return None
+    if due.may_continue and (continued := _fit_rest(due, stopped, size, reach, room=room)):
+        return continued
     new = replace(due, stopped=None, replaces=stopped)
-    new = _fit_new(new, size, reach, room, may_be_full=False)
-    has_short = price_check(size, reach.without_full_checks).kind is FetchKind.REFRESH
-    is_optional = has_short and stopped.kind is FetchKind.FULL and stopped.needs_consent
-    most = min(room.part(_OPTIONAL_PART if is_optional else _NEEDED_PART), _or_all(room.allowance))
-    if due.may_continue:
-        if continued := _fit_rest(due, stopped, size, most):
-            return continued
-        if has_short and _may_be_near_its_end(due, stopped, size):
-            return replace(due, requests=new.requests, ceiling=new.ceiling)
-    return new if due.may_replace else None
-
-
-def _may_be_near_its_end(due: Due, stopped: Fetch, size: Size) -> bool:
-    """Return whether a new check's searches are better spent on a stopped short check.
-
-    Nobody knows how far a short check has to go, so its rest is priced like the whole domain. On a
-    busy day it lacks only a few pages. After an hour it would have to read its beginning again.
-    """
-    if not stopped.is_refresh or stopped.finished_at is None:
-        return stopped.is_refresh
-    return due.is_first_stop and size.now - stopped.finished_at < SAME_TOP
+    return _fit_new(new, size, reach, room, may_be_full=False) if due.may_replace else None
 
 
 def _fit_new(
     due: Due, size: Size, reach: WalkScope, room: Room, *, may_be_full: bool = True
 ) -> Due:
     price, short = price_check(size, reach), price_short_check(size, reach)
-    is_first = size.checked_at is None
+    may_postpone = price.kind is not short.kind
     most = short.estimate + room.part(_OPTIONAL_PART)
     may_be_full = may_be_full and price.estimate <= _or_all(room.per_day)
-    postpones = price.kind is not short.kind and not (may_be_full and price.estimate <= most)
+    postpones = may_postpone and not (may_be_full and price.estimate <= most)
     if postpones:
         price = short
     ceiling = max(price.ceiling, int(min(price.unattended, most)))
-    if is_first or (short.kind is FetchKind.FULL and price.estimate > room.part(_NEEDED_PART)):
+    if size.checked_at is None:
         ceiling = price.ordinary
+    needed = _estimate_needed(size, short, due.replaces)
+    if room.available and (
+        size.partly_read_ads or needed > max(min(ceiling, room.available(needed)), price.ordinary)
+    ):
+        is_try = _is_time_to_try(size)
+        return replace(
+            due,
+            requests=price.ordinary if is_try else 1,
+            postpones_full=may_postpone,
+            ceiling=price.ordinary,
+            is_newest_page=not is_try,
+        )
     requests = min(price.estimate, ceiling)
     return replace(due, requests=requests, postpones_full=postpones, ceiling=ceiling)
 
 
-def _fit_rest(due: Due, stopped: Fetch, size: Size, most: float) -> Due | None:
+def _estimate_needed(size: Size, short: Price, replaced: Fetch | None) -> int:
+    """Return the searches of the shortest complete check, given what stopped checks have shown."""
+    needed = max(short.estimate, with_margin(size.tried_pages) if size.tried_pages else 0)
+    if replaced and (replaced.is_refresh or short.kind is FetchKind.FULL):
+        return max(needed, estimate_rest(size, replaced))
+    return needed
+
+
+def _is_time_to_try(size: Size) -> bool:
+    """Return whether a domain that was once read whole has had only its newest page for a month."""
+    if size.checked_at is None or size.tried_pages:
+        return False
+    return size.now - size.checked_at >= TRIED_AGAIN_AFTER
+
+
+def _fit_rest(due: Due, stopped: Fetch, size: Size, reach: WalkScope, *, room: Room) -> Due | None:
     """Return the continuation if the rest fits.
 
-    After one continuation in vain the estimate has proved wrong, so the pages so far must fit too.
     The ceiling allows for the whole domain, since nobody knows how far a short check has to go.
     """
-    rest = price_check(size, WalkScope(), stopped).estimate
-    if rest + (stopped.pages if due.was_continued else 0) > most:
+    rest = estimate_rest(size, stopped)
+    has_short = price_check(size, reach.without_full_checks).kind is FetchKind.REFRESH
+    if room.available is None or (has_short and not stopped.is_refresh and stopped.needs_consent):
+        most = room.part(_OPTIONAL_PART)
+    else:
+        most = room.available(rest + stopped.pages) - room.promised
+    most = min(most, _or_all(room.allowance))
+    if rest > most:
         return None
-    whole = max(price_check(size, WalkScope(full=True)).estimate, rest + stopped.pages)
+    shown = price_check(size, WalkScope(), stopped).estimate
+    whole = max(price_check(size, WalkScope(full=True)).estimate, shown + stopped.pages)
     return replace(due, requests=rest, ceiling=int(min(with_margin(whole), most)))
 
 

@@ -2,14 +2,15 @@
 
 import json
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any
+from typing import Any, NamedTuple
 
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.pace import read_pace
+from ppcfetch.archive.postgres.quota import Hold, read_quota
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.domains.domain_name import DomainName
@@ -17,15 +18,19 @@ from ppcfetch.errors import WaitReason
 from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.fetching.refresh.postgres.budget import checks_left
 from ppcfetch.fetching.refresh.postgres.hold import read_any_pause
-from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
+from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS, read_allowance
 from ppcfetch.pool import Pool
+from ppcfetch.tracking.lists.scope import WANTED
 from ppcfetch.tracking.watches.lateness import Concern, WatchNotice
+from ppcfetch.tracking.watches.share import watch_key
 from ppcfetch.tracking.watches.standstills import read_standstills
 from ppcfetch.tracking.watches.stoppages import who_can_fix
 from ppcfetch.words import _, day, number, plain
 
 _NAMED = 10
 """Domains that a stoppage names. The others are counted."""
+_LATE_AFTER = 2
+"""Intervals. A watch whose interval is stretched as much is late also without any standstill."""
 
 _NOTE_HELD = text("""
 INSERT INTO facts (name, value) VALUES ('held back', :held)
@@ -65,6 +70,32 @@ LEFT JOIN LATERAL (
 LEFT JOIN jobs ON jobs.id = latest.job_id
 """)
 
+# A domain is a cause if its checks are large, and have read a third of the person's pages.
+_DEAREST = text(f"""
+SELECT domain FROM (
+    SELECT domain, sum(pages) AS pages, count(*) AS checks, sum(sum(pages)) OVER () AS all_pages
+    FROM fetches
+    WHERE asked_by = :user AND reason = 'schedule' AND asked_at > now() - interval '30 days'
+    GROUP BY domain ORDER BY pages DESC, domain LIMIT 1
+) dearest
+WHERE pages >= 2 * checks AND pages * 3 >= all_pages
+    AND EXISTS (SELECT FROM ({WANTED}) wanted WHERE user_id = :user AND domain = dearest.domain)
+""")
+
+
+class _Reason(NamedTuple):
+    words: str
+    needs_fix: bool = True
+    """Whether somebody has to act."""
+    is_limit: bool = False
+    """Whether the payer's other domains may have caused it."""
+
+
+_SMALL_SHARE = _Reason(
+    _("The watcher’s share of automatic checks allows no more, unless they watch less."),
+    is_limit=True,
+)
+
 
 @dataclass(frozen=True, slots=True)
 class Stoppage:
@@ -102,15 +133,29 @@ def note_held_back(connection: Connection, people: Collection[int], per_day: int
 
 
 def explain_late(
-    connection: Connection, user_id: int, late: Sequence[WatchNotice]
+    connection: Connection,
+    user_id: int,
+    late: Sequence[WatchNotice],
+    may_name: Callable[[DomainName], bool] = lambda _domain: True,
 ) -> Sequence[Stoppage]:
-    """Return a person's late watches by reason, in the order of `late`."""
+    """Return a person's late watches by reason, in the order of `late`.
+
+    A domain that slows the others is named to its payer alone, and only if `may_name` allows it.
+    """
     if not late:
         return ()
-    operator = who_can_fix(connection, user_id)
+    operator, reasons = who_can_fix(connection, user_id), _read_reasons(connection, late)
+    limited = {
+        one.domain
+        for one, reason in zip(late, reasons, strict=True)
+        if reason.is_limit and one.payer == user_id
+    }
+    cause = _describe_cause(connection, user_id, limited, may_name)
     groups = defaultdict[tuple[str, Concern], list[WatchNotice]](list)
-    for one, (reason, needs_fix) in zip(late, _read_reasons(connection, late), strict=True):
-        groups[f"{reason} {operator}" if needs_fix else reason, one.kind].append(one)
+    for one, reason in zip(late, reasons, strict=True):
+        is_caused = reason.is_limit and one.payer == user_id
+        parts = (reason.words, cause if is_caused else "", operator if reason.needs_fix else "")
+        groups[" ".join(filter(None, parts)), one.kind].append(one)
     titles = read_titles(
         connection, [one.domain for own in groups.values() for one in own[:_NAMED]]
     )
@@ -134,76 +179,113 @@ def note_reasons(connection: Connection) -> None:
     ]
     if late:
         values = [
-            {"user": row.user_id, "domain": row.domain, "reason": reason}
-            for row, (reason, _needs_fix) in zip(rows, _read_reasons(connection, late), strict=True)
+            {"user": row.user_id, "domain": row.domain, "reason": reason.words}
+            for row, reason in zip(rows, _read_reasons(connection, late), strict=True)
         ]
         connection.execute(_NOTE_REASON, values)
 
 
-def _read_reasons(connection: Connection, late: Sequence[WatchNotice]) -> list[tuple[str, bool]]:
-    """Return why each watch has missed its time, and whether somebody has to act."""
+def _describe_cause(
+    connection: Connection,
+    user_id: int,
+    limited: Collection[DomainName],
+    may_name: Callable[[DomainName], bool],
+) -> str:
+    """Return which domain takes the checks of the `limited` ones; empty if none stands out."""
+    name = connection.scalar(_DEAREST, {"user": user_id}) if limited else None
+    if name is None or set(limited) == {domain := DomainName(name)} or not may_name(domain):
+        return ""
+    return _("The checks of {} use the most.").format(domain.unicode)
+
+
+def _read_reasons(connection: Connection, late: Sequence[WatchNotice]) -> list[_Reason]:
+    """Return why each watch has missed its time. No reason names another domain."""
     payers = {one.payer for one in late}
     site = connection.execute(_SITE, {"payers": list(payers)}).one()
     for_all, standstills = _why_nothing_runs(connection, site), read_standstills(connection)
-    limits = {payer: _why_payer_waits(connection, site, payer) for payer in payers}
+    used_up = {payer: _why_payer_waits(connection, site, payer) for payer in payers}
     domains = {"domains": [one.domain.name for one in late]}
     checks = {row.domain: row for row in connection.execute(_LATEST_CHECKS, domains)}
 
-    def explain(one: WatchNotice) -> tuple[str, bool]:
+    def explain(one: WatchNotice) -> _Reason:
         check = checks[one.domain.name]
         if one.kind is Concern.RESUMED:
-            return one.reason and _("The reason then: {}").format(one.reason), False
+            words = one.reason and _("The reason then: {}").format(one.reason)
+            return _Reason(words, needs_fix=False)
         if one.payer in site.disabled:
-            return _("The account that its list is checked for is disabled."), True
-        if one.kind is Concern.SLOWED and limits[one.payer]:
-            return limits[one.payer], True
+            return _Reason(_("The account that its list is checked for is disabled."))
+        stretch, slowed = _read_stretch(site, one)
+        limit = used_up[one.payer] or slowed
+        past = next((each for each in standstills if each.explains(one.since)), None)
+        if one.kind is Concern.SLOWED and limit and (stretch >= _LATE_AFTER or not past):
+            return limit
         if lasting := for_all or _why_check_stands(check):
-            return lasting, True
-        if past := next((each for each in standstills if each.explains(one.since)), None):
-            return past.reason, False
-        return _why_late(check, limits[one.payer]), True
+            return lasting
+        if past:
+            return _Reason(past.reason, needs_fix=False)
+        return _why_late(check, limit or _why_behind_others(site, one.payer))
 
     return list(map(explain, late))
 
 
-def _why_nothing_runs(connection: Connection, site: Row[Any]) -> str:
+def _why_nothing_runs(connection: Connection, site: Row[Any]) -> _Reason | None:
     pace = read_pace(connection, is_automatic=True)
     if read_any_pause(connection, Pool.BULK):
-        return _("Automatic checks are paused.")
+        return _Reason(_("Automatic checks are paused."))
     if not site.has_worker:
-        return _("No worker is running.")
+        return _Reason(_("No worker is running."))
     if pace.continues_at:
-        return pace.sentence
-    return _("Checks are held up by a fault of this site.") if site.has_fault else ""
+        return _Reason(pace.sentence, is_limit=pace.hold is Hold.SHARE_USED)
+    return _Reason(_("Checks are held up by a fault of this site.")) if site.has_fault else None
 
 
-def _why_payer_waits(connection: Connection, site: Row[Any], payer: int) -> str:
-    held = site.held or {}
-    if checks_left(connection, payer, held.get("per_day")) == 0:
-        return _("The watcher’s allowance for 24 hours is too small for all their watches.")
-    if str(payer) in (site.stretch or {}) or payer in held.get("people", ()):
-        return _("The watcher’s share of automatic checks allows no more, unless they watch less.")
-    return ""
+def _why_payer_waits(connection: Connection, site: Row[Any], payer: int) -> _Reason | None:
+    if checks_left(connection, payer, (site.held or {}).get("per_day")) == 0:
+        words = _("The watcher’s allowance for 24 hours is too small for all their watches.")
+        return _Reason(words, is_limit=True)
+    quota = read_quota(connection)
+    if quota and read_allowance(connection, quota, payer, None).automatic == 0:
+        return _SMALL_SHARE
+    return None
 
 
-def _why_check_stands(check: Row[Any]) -> str:
+def _read_stretch(site: Row[Any], watch: WatchNotice) -> tuple[float, _Reason | None]:
+    """Return the factor by which a share stretches a watch's interval, and that as a reason."""
+    factors = site.stretch or {}
+    if own := factors.get(watch_key(watch.payer, watch.domain.name)):
+        words = _("The watcher’s share of automatic checks allows no more: cheaper ones go first.")
+        return own, _Reason(words)
+    factor = factors.get(str(watch.payer))
+    return (factor, _SMALL_SHARE) if factor else (1, None)
+
+
+def _why_behind_others(site: Row[Any], payer: int) -> _Reason | None:
+    """Return that a backlog is being worked off. The share is enough, or it would stretch."""
+    if payer not in (site.held or {}).get("people", ()):
+        return None
+    words = _("Other checks came first, and ppcfetch is catching up.")
+    return _Reason(words, needs_fix=False, is_limit=True)
+
+
+def _why_check_stands(check: Row[Any]) -> _Reason | None:
     if check.needs_consent:
-        return _(
+        words = _(
             "Its check has stopped at a ceiling. The newest ads are still read, and the rest when"
             " it fits the watcher’s share and allowance, or with “Read all” on its page."
         )
+        return _Reason(words)
     if check.state == FetchState.ACTIVE and check.wait_reason in PAYER_LIMITS:
         limit = PAYER_LIMITS[WaitReason(check.wait_reason)]
-        return f"{_('Its check waits.')} {limit}"
+        return _Reason(f"{_('Its check waits.')} {limit}", is_limit=True)
     if check.state not in {FetchState.DONE, FetchState.CANCELLED} and check.error:
         error = plain(public_error(check.error), 200).rstrip(".")
-        return _("The last attempt failed: {}.").format(error)
-    return ""
+        return _Reason(_("The last attempt failed: {}.").format(error))
+    return None
 
 
-def _why_late(check: Row[Any], for_payer: str) -> str:
+def _why_late(check: Row[Any], for_payer: _Reason | None) -> _Reason:
     if check.state == FetchState.ACTIVE:
-        return _("A check has been requested, and has not ended yet.")
+        return _Reason(_("A check has been requested, and has not ended yet."))
     if check.state == FetchState.CANCELLED:
-        return for_payer or _("Somebody has stopped the last check.")
-    return for_payer or _("The reason is unknown.")
+        return for_payer or _Reason(_("Somebody has stopped the last check."))
+    return for_payer or _Reason(_("The reason is unknown."))

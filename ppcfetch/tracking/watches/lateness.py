@@ -35,7 +35,7 @@ CROSS JOIN LATERAL (
     SELECT greatest(checked_at, partly_read_at, since) AS last_at,
         coalesce(checked_at, partly_read_at) AS read_at,
         coalesce(every, CAST(:every AS interval)) AS chosen,
-        {stretch_of("payer", "every")} AS stretch
+        {stretch_of("payer", "every", "promised.domain")} AS stretch
 ) rhythm
 CROSS JOIN LATERAL (
     SELECT last_at + 2 * chosen < now() AND (

@@ -1,64 +1,36 @@
 """Each person's share of a provider's plan, which holds for watches, lists and alerts alike.
 
 The period's automatic searches are divided equally among people, and what some do not need is
-spare. The meter enforces each person's part, and `fitting` decides which checks fit into it.
+spare. The meter enforces each person's part, `domain_shares` divides it among the person's domains,
+and `fitting` decides which checks fit into it.
 """
 
 import json
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from collections import Counter
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from datetime import timedelta
+from functools import partial
 from math import ceil, inf
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.archive.pace import Pace
-from ppcfetch.archive.postgres.quota import Quota
-from ppcfetch.archive.sources import SOURCES
-from ppcfetch.archive.sources.source import Feature
+from ppcfetch.archive.pace import ORDINARY_SEARCHES, Pace, read_ordinary_searches
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import WalkScope
 from ppcfetch.fetching.refresh.postgres.budget import checks_left
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
-from ppcfetch.tracking.lists.scope import WANTED
 from ppcfetch.tracking.watches.debts import SPENT
-from ppcfetch.tracking.watches.due import DAY, MEAN_SPREAD
+from ppcfetch.tracking.watches.demands import NAME_SEARCHES, read_domain_demands
+from ppcfetch.tracking.watches.domain_shares import Demand, DomainShares
+from ppcfetch.tracking.watches.due import DAY
 from ppcfetch.tracking.watches.fitting import Room, fit_check
 from ppcfetch.tracking.watches.late_reasons import note_held_back
-from ppcfetch.tracking.watches.share import Due, divide, share_of, store_stretches, stretches
+from ppcfetch.tracking.watches.share import Due, divide, share_of, store_stretches, watch_key
 
 _ROUNDING = 1e-6
 
-# A domain costs what its fastest rhythm needs. All who want it share that by how often they do, so
-# each of them has searches for it. A short check that stays stopped is repeated, at the same cost.
-_BILLED_DEMANDS = text(f"""
-WITH wishes AS (
-    SELECT user_id, domain,
-        86400 / extract(epoch FROM min(coalesce(every, CAST(:every AS interval)))) AS checks
-    FROM ({WANTED}) wanted GROUP BY user_id, domain
-), costs AS (
-    SELECT domain, max(checks) / sum(checks) / {MEAN_SPREAD} * coalesce((
-        SELECT greatest(pages, 1) FROM fetches JOIN domains USING (domain)
-        WHERE domain = wishes.domain AND needs_consent AND until IS NOT NULL
-            AND reason = 'schedule' AND id > coalesce(complete_fetch_id, 0)
-            AND (checked_at IS NULL OR finished_at < now() - interval '1 hour')
-        ORDER BY id DESC LIMIT 1
-    ), (
-        SELECT short_requests FROM check_sizes WHERE domain = wishes.domain AND NOT EXISTS (
-            SELECT FROM stopped_checks
-            WHERE domain = wishes.domain AND finished_at < now() - interval '1 hour'
-        )
-    ), 1) AS searches
-    FROM wishes GROUP BY domain
-)
-SELECT user_id, CAST(sum(per_day) AS float8) FROM (
-    SELECT user_id, checks * searches AS per_day FROM wishes JOIN costs USING (domain)
-    WHERE checks IS NOT NULL
-    UNION ALL
-    SELECT user_id, cardinality(searches) FROM brand_alerts JOIN users ON users.id = user_id
-    WHERE :names AND disabled_at IS NULL
-) demands GROUP BY user_id
-""")
+_Demands = Mapping[int, Mapping[str, Demand]]
 
 _NOTE_SHARES = text("""
 INSERT INTO facts (name, value) VALUES ('shares', :shares)
@@ -79,8 +51,17 @@ WHERE fetches.state = 'active' AND reason = 'schedule' AND fetches.kind = 'full'
     AND payer IS NULL
 """)
 
+_PROMISED = text("""
+SELECT asked_by, CAST(sum(max_searches - searches) AS bigint)
+FROM fetches JOIN jobs ON jobs.id = job_id
+WHERE fetches.state = 'active' AND reason = 'schedule' AND payer IS NULL
+    AND max_searches > greatest(searches, :ordinary)
+GROUP BY asked_by
+""")
+
 _STRETCH = text("""
-SELECT CAST(CAST(value AS jsonb) ->> :user AS float8) FROM facts, quota WHERE name = 'stretch'
+SELECT CAST(coalesce(CAST(value AS jsonb) ->> :names, CAST(value AS jsonb) ->> :user) AS float8)
+FROM facts, quota WHERE name = 'stretch'
 """)
 
 
@@ -92,6 +73,12 @@ class Shares:
     """By person, with an equal part of the spare ones."""
     spare: float
     """What nobody's short checks need."""
+    assured: Mapping[int, float] = field(default_factory=dict)
+    """By person, what is left of an equal part, which the person gets on needing it."""
+    demands: _Demands = field(default_factory=dict)
+    slower: Mapping[tuple[int, str], float] = field(default_factory=dict)
+    """The stretch of each domain that is slower than the others of the same person."""
+    ordinary: int = ORDINARY_SEARCHES
 
     @classmethod
     def divide(cls, left: float, needs: Mapping[int, float], used: Mapping[int, int]) -> "Shares":
@@ -101,7 +88,9 @@ class Shares:
         kept = {one: max(part - used.get(one, 0), 0) for one, part in parts.items()}
         scale = min(left / (sum(kept.values()) or inf), 1)
         spare = max(left - sum(kept.values()), 0)
-        return cls({one: part * scale + spare / len(kept) for one, part in kept.items()}, spare)
+        own = {one: part * scale + spare / len(kept) for one, part in kept.items()}
+        equal = divide(dict.fromkeys(totals, inf), left + sum(used.values()))
+        return cls(own, spare, {one: (equal[one] - used.get(one, 0)) * scale for one in totals})
 
     @property
     def used_up(self) -> list[int]:
@@ -124,26 +113,43 @@ class Shares:
         is each person's daily allowance.
         """
         today = self._left_today(connection, days_left)
-        without = [*self.used_up, *(one for one in today if today[one] <= 0)]
+        for_small = self._left_for_small(today)
+        without = [*self.used_up, *(one for one in today if for_small[one] <= 0)]
         note_held_back(connection, without, per_day)
-        due = [*(one for one in stopped if one.user_id not in without), *read_due(without=without)]
+        waiting = [watch_key(person, name) for person, name in self.slower if today[person] <= 0]
+        due = [one for one in stopped if one.user_id not in without]
+        due += read_due(without=without, waiting=waiting) if waiting else read_due(without=without)
         if not due:
             return due
         sizes = read_sizes(connection, {one.domain.name for one in due})
         spare = self.spare - connection.execute(_RUNNING_FULL_CHECKS).scalar_one()
+        ordinary = self.ordinary
+        under_way = connection.execute(_PROMISED, {"ordinary": ordinary})
+        promised = Counter[int]({row[0]: row[1] for row in under_way})
         queued = {one.domain: one for one in due if not one.requests}
         chosen: dict[DomainName, Due] = {}
         for one in due:
-            if not one.requests or one.domain in chosen or today.get(one.user_id, 0) <= 0:
+            person, name = one.user_id, one.domain.name
+            is_slower = (person, name) in self.slower
+            left_today = (today if is_slower else for_small).get(person, 0)
+            if not one.requests or one.domain in chosen or left_today <= 0:
                 continue
-            allowance = checks_left(connection, one.user_id, per_day) if one.stopped else None
-            size = sizes[one.domain.name]
-            room = Room(spare, self.left[one.user_id], allowance, per_day)
-            if fitted := fit_check(one, size, reach, room):
-                spare -= max(fitted.requests - size.short_requests, 0)
-                today[one.user_id] -= fitted.requests
+            allowance = checks_left(connection, person, per_day) if one.stopped else None
+            available = partial(self.of_domains(person, days_left, spare).available_for, name)
+            room = Room(spare, self.left[person], allowance, per_day, available, promised[person])
+            if fitted := fit_check(one, sizes[name], reach, room):
+                spare -= max(fitted.requests - sizes[name].short_requests, 0)
+                promised[person] += fitted.requests if fitted.requests > ordinary else 0
+                today[person] -= fitted.requests
+                for_small[person] -= 0 if is_slower else fitted.requests
                 chosen[one.domain] = fitted
         return list((queued | chosen).values())
+
+    def of_domains(self, person: int, days_left: float, spare: float) -> DomainShares:
+        """Return a person's domains with the most that they can get, while so much is `spare`."""
+        own = self.left[person] - self.spare / len(self.left)
+        most = max(own + max(spare, 0), self.assured.get(person, 0))
+        return DomainShares(self.demands.get(person, {}), most, days_left, self.ordinary)
 
     def _left_today(self, connection: Connection, days_left: float) -> dict[int, float]:
         today = {one: (left + self.spare) / days_left for one, left in self.left.items()}
@@ -152,32 +158,62 @@ class Shares:
                 today[row.asked_by] -= row.requests
         return today
 
-
-def read_demands(
-    connection: Connection, every: timedelta | None, quota: Quota
-) -> Mapping[int, float]:
-    """Return the searches a day that each person's short checks and alerts need."""
-    source = SOURCES.get(quota.source)
-    values = {"every": every, "names": source is not None and source.offers(Feature.NAME_SEARCH)}
-    return {row[0]: row[1] for row in connection.execute(_BILLED_DEMANDS, values)}
+    def _left_for_small(self, today: Mapping[int, float]) -> dict[int, float]:
+        """Return the day's parts without the checks of slower domains, which save up for days."""
+        left = dict(today)
+        for person, name in self.slower:
+            left[person] += self.demands[person][name].used_today
+        return left
 
 
 def note_billed_stretch(connection: Connection, every: timedelta | None, pace: Pace) -> Shares:
-    """Store each person's share of a provider's plan, and whose rhythm it stretches."""
+    """Store each person's share of a provider's plan, and which rhythms it stretches."""
     if (quota := pace.quota) is None:
         return Shares({}, inf)
-    days = quota.days_left
-    needs = {one: daily * days for one, daily in read_demands(connection, every, quota).items()}
+    days, ordinary = quota.days_left, read_ordinary_searches(connection)
     period = {"began": quota.began_at, "now": quota.now}
     used = {row[0]: row[1] for row in connection.execute(_AUTOMATIC_SEARCHES, period)}
-    shares = Shares.divide(share_of(pace) * days, needs, used)
-    found: dict[int, float] = {}
-    for person in needs.keys() - shares.used_up:  # those wait for the next period instead
-        found |= stretches({person: needs[person]}, shares.left[person] + _ROUNDING)
+
+    def divide_for(demands: _Demands) -> Shares:
+        needs = {
+            person: days * sum(one.checks_a_day * one.cost for one in own.values())
+            for person, own in demands.items()
+        }
+        divided = Shares.divide(share_of(pace) * days, needs, used)
+        return replace(divided, demands=demands, ordinary=ordinary)
+
+    shares = divide_for(read_domain_demands(connection, every, quota))
+    if too_large := _too_large_for_all(shares, days):
+        shares = divide_for(_with_newest_page(shares.demands, too_large))
+    found, slower = dict[int, float](), dict[tuple[int, str], float]()
+    for person in shares.demands.keys() - shares.used_up:  # those wait for the next period instead
+        factors = shares.of_domains(person, days, shares.spare).stretch_by_domain()
+        least = min(factors.values())
+        found |= {person: least} if least > 1 else {}
+        slower |= {(person, name): factor for name, factor in factors.items() if factor > least}
     limits = {one: used.get(one, 0) + _whole(left) for one, left in shares.left.items()}
-    store_stretches(connection, found)
+    store_stretches(connection, found, slower)
     connection.execute(_NOTE_SHARES, {"shares": json.dumps(limits, sort_keys=True)})
-    return shares
+    return replace(shares, slower=slower)
+
+
+def _too_large_for_all(shares: Shares, days: float) -> set[str]:
+    """Return the domains above an ordinary look-up whose check fits into no watcher's share."""
+    large, affordable = set[str](), set[str]()
+    for person, own in shares.demands.items():
+        if names := {name for name, one in own.items() if one.cost > shares.ordinary}:
+            large |= names
+            affordable |= names - shares.of_domains(person, days, shares.spare).too_large()
+    return large - affordable
+
+
+def _with_newest_page(demands: _Demands, domains: Collection[str]) -> _Demands:
+    return {
+        person: {
+            name: replace(one, cost=1) if name in domains else one for name, one in own.items()
+        }
+        for person, own in demands.items()
+    }
 
 
 def _whole(searches: float) -> int:
@@ -185,5 +221,6 @@ def _whole(searches: float) -> int:
 
 
 def read_billed_stretch(connection: Connection, user_id: int) -> float:
-    """Return by how much a provider's plan stretches a person's rhythms; 1 without one."""
-    return connection.scalar(_STRETCH, {"user": str(user_id)}) or 1.0
+    """Return by how much a provider's plan slows a person's searches by name; 1 without one."""
+    keys = {"user": str(user_id), "names": watch_key(user_id, NAME_SEARCHES)}
+    return connection.scalar(_STRETCH, keys) or 1.0

@@ -71,6 +71,7 @@ def schedule(  # noqa: PLR0913 - all but one are named
             counts,
             postpones_full=postpones,
             ceilings={one.domain: one.ceiling for one in own if one.ceiling},
+            newest_page_only=frozenset(one.domain for one in own if one.is_newest_page),
         )
         answers = [imports.resume(one.stopped, person, wish) for one in own if one.stopped]
         for replaced in filter(None, (one.replaces for one in own)):

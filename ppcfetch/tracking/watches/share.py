@@ -11,6 +11,7 @@ import json
 from collections.abc import Mapping
 from dataclasses import dataclass
 from math import ceil, inf
+from typing import TypeVar
 
 from sqlalchemy import Connection, text
 
@@ -21,6 +22,8 @@ from ppcfetch.tracking.watches.due import DAY
 
 SHARE = 0.25
 _MAX_STRETCH = 365.0
+
+_Key = TypeVar("_Key")
 
 _NOTE = text("""
 INSERT INTO facts (name, value) SELECT 'stretch', CAST(:stretch AS text)
@@ -43,15 +46,17 @@ class Due:
     stopped: Fetch | None = None
     """The check to continue, in place of a new one."""
     was_continued: bool = False
-    """Whether the schedule has continued that check before."""
+    """Without effect."""
     may_continue: bool = True
     """False if the domain has had its continuation in this interval, or lacks an agreement."""
     may_replace: bool = True
     """False if a new check would repeat what the stopped one has read within this interval."""
     is_first_stop: bool = True
-    """Whether the schedule has continued no check of the domain since its last complete one."""
+    """Without effect."""
     replaces: Fetch | None = None
     """The stopped check that the new one takes the place of."""
+    is_newest_page: bool = False
+    """Whether the check stops after its first page."""
 
 
 def share_of(pace: Pace) -> float:
@@ -61,7 +66,7 @@ def share_of(pace: Pace) -> float:
     return min(pace.quota.automatic_per_day, most) if pace.quota else SHARE * most
 
 
-def stretches(demands: Mapping[int, float], share: float) -> Mapping[int, float]:
+def stretches(demands: Mapping[_Key, float], share: float) -> Mapping[_Key, float]:
     """Return by how much to stretch whose rhythm, so that all demands fit into the share."""
     return {
         person: min(ceil(demands[person] / part * 4) / 4, _MAX_STRETCH) if part else _MAX_STRETCH
@@ -70,7 +75,7 @@ def stretches(demands: Mapping[int, float], share: float) -> Mapping[int, float]
     }
 
 
-def divide(demands: Mapping[int, float], total: float) -> dict[int, float]:
+def divide(demands: Mapping[_Key, float], total: float) -> dict[_Key, float]:
     """Give everybody an equal part of a total. What some do not need goes to the others."""
     parts = {}
     for place, person in enumerate(sorted(demands, key=demands.__getitem__)):
@@ -79,6 +84,20 @@ def divide(demands: Mapping[int, float], total: float) -> dict[int, float]:
     return parts
 
 
-def store_stretches(connection: Connection, found: Mapping[int, float]) -> None:
-    """Store whose rhythm is stretched by how much, for the rule in `due` and for pages."""
-    connection.execute(_NOTE, {"stretch": json.dumps(found, sort_keys=True)})
+def store_stretches(
+    connection: Connection,
+    found: Mapping[int, float],
+    by_domain: Mapping[tuple[int, str], float] | None = None,
+) -> None:
+    """Store whose rhythm is stretched by how much, for the rule in `due` and for pages.
+
+    `by_domain` has the domains that are slower than the others of the same person.
+    """
+    factors = {str(person): factor for person, factor in found.items()}
+    factors |= {watch_key(*watch): factor for watch, factor in (by_domain or {}).items()}
+    connection.execute(_NOTE, {"stretch": json.dumps(factors, sort_keys=True)})
+
+
+def watch_key(user_id: int, domain: str) -> str:
+    """Return the key of one person's domain in a JSON object, such as the stored stretches."""
+    return f"{user_id} {domain}"

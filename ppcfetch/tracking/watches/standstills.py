@@ -37,6 +37,13 @@ ON CONFLICT (cause) DO UPDATE SET ended_at = now(),
     began_at = CASE WHEN noted.ended_at >= :since THEN noted.began_at ELSE :since END
 """)
 
+# A standstill explains a late watch until three times its length has passed.
+_WAS_OFF_LONGER = text("""
+SELECT true FROM standstills
+WHERE cause = 'off' AND ended_at < :since AND ended_at - began_at > now() - :since
+    AND now() - ended_at < 3 * (ended_at - began_at)
+""")
+
 _ALL = text("SELECT cause, began_at, ended_at, now() AS now FROM standstills WHERE cause <> 'none'")
 
 
@@ -68,6 +75,8 @@ def note_standstill(connection: Connection) -> None:
         cause = "no worker"
     else:
         cause = "refused" if why_checks_stopped(connection) else "none"
+    if cause == "off" and connection.scalar(_WAS_OFF_LONGER, {"since": since}):
+        cause = "none"  # The checks are still catching up on the longer stop.
     connection.execute(_NOTE, {"cause": cause, "since": since})
 
 

@@ -28,14 +28,13 @@ WHERE is_at_ceiling OR limited_by IS NOT NULL
 """)
 
 _WANTED_NOW = text(f"""
-SELECT user_id, domain, continued_at, clock_timestamp() - min(every) AS interval_ago,
+SELECT user_id, domain, clock_timestamp() - min(every) AS interval_ago,
     bool_or((continued_at > clock_timestamp() - every) IS NOT true) AS may_continue,
-    bool_or((continued_at > checked_at) IS NOT true) AS is_first_stop,
     bool_or((mark, walked_at) IS NOT NULL OR doubted_from IS NOT NULL) AS has_short_checks
 FROM ({DUE_TIMES}) times JOIN domains USING (domain)
 WHERE domain = ANY(CAST(:domains AS text[]))
     AND (due_at <= clock_timestamp() OR partly_read_at IS NOT NULL)
-GROUP BY user_id, domain, continued_at ORDER BY min(due_at), domain, user_id
+GROUP BY user_id, domain ORDER BY min(due_at), domain, user_id
 """)
 
 
@@ -57,10 +56,8 @@ def read_stopped_due(connection: Connection, every: timedelta | None) -> list[Du
                 fetch.domain,
                 wish.user_id,
                 stopped=fetch,
-                was_continued=wish.continued_at is not None and wish.continued_at >= fetch.asked_at,
                 may_continue=wish.may_continue and (wish.user_id, wish.domain) not in unagreed,
                 may_replace=_may_replace(row, wish),
-                is_first_stop=wish.is_first_stop,
             )
             due += [one] if one.may_continue or one.may_replace else []
     return sorted(due, key=lambda one: not one.may_continue)

@@ -1,6 +1,6 @@
 """What a watch costs at a provider: said before it begins, and once more when it has grown."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from datetime import timedelta
 from math import inf
 
@@ -15,9 +15,10 @@ from ppcfetch.fetching.refresh.fetch import WalkScope
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
 from ppcfetch.fetching.refresh.price import Size, price_check
 from ppcfetch.tracking.lists.scope import WANTED
+from ppcfetch.tracking.watches.demands import read_demands, read_domain_demands
+from ppcfetch.tracking.watches.domain_shares import Demand, DomainShares
 from ppcfetch.tracking.watches.due import DAY, MEAN_SPREAD
-from ppcfetch.tracking.watches.plan_share import read_demands
-from ppcfetch.tracking.watches.share import divide, stretches
+from ppcfetch.tracking.watches.share import divide
 from ppcfetch.words import _, duration, number
 
 _MONTH = timedelta(days=30)
@@ -71,16 +72,21 @@ def describe_watch_cost(
     reach: WalkScope,
 ) -> str:
     """Return what watching some domains would cost a person; empty unless one of them is large."""
-    sizes, quota = read_sizes(connection, list(map(str, domains))).values(), read_quota(connection)
+    by_name, quota = read_sizes(connection, list(map(str, domains))), read_quota(connection)
+    sizes = by_name.values()
     if quota is None or not any(price_check(one, _FULL).needs_agreement for one in sizes):
         return ""
     cost = sum(_searches_a_month(one, every, reach) for one in sizes)
-    share, needed = _read_share(connection, user_id, every, quota)
+    share = _read_share(connection, user_id, every, quota)
     words = _("Watching costs about {} searches a month today, and more with more ads.")
     if any(one.checked_at is None and one.ads for one in sizes):  # All of those ads may be running.
         words = _("Watching costs up to {} searches a month today, and more with more ads.")
     limit = _LIMIT.format(number(int(share)))
-    effect = _describe_effect(cost, needed, share, every)
+    watched = read_domain_demands(connection, every, quota, user_id).get(user_id, {})
+    others = {name: one for name, one in watched.items() if name not in by_name}
+    new = {name: _demand_of(size, every, reach) for name, size in by_name.items()}
+    ordinary = read_ordinary_searches(connection)
+    effect = _describe_effect(new, others, share, every=every, ordinary=ordinary)
     return f"{words.format(number(round(cost)))} {limit} {effect}".strip()
 
 
@@ -88,17 +94,16 @@ def describe_share(connection: Connection, user_id: int, every: timedelta | None
     """Return the limit of a person's watches as a sentence; empty without a provider."""
     if (quota := read_quota(connection)) is None:
         return ""
-    return _LIMIT.format(number(int(_read_share(connection, user_id, every, quota)[0])))
+    return _LIMIT.format(number(int(_read_share(connection, user_id, every, quota))))
 
 
 def _read_share(
     connection: Connection, user_id: int, every: timedelta | None, quota: Quota
-) -> tuple[float, float]:
-    """Return the searches a month that a person's watches may use, and those that they need."""
+) -> float:
+    """Return the searches a month that a person's watches may use."""
     demands = read_demands(connection, every, quota)
     needs = {person: daily * (_MONTH / DAY) for person, daily in demands.items()}
-    share = divide(needs | {user_id: inf}, quota.automatic_per_month)[user_id]
-    return share, needs.get(user_id, 0)
+    return divide(needs | {user_id: inf}, quota.automatic_per_month)[user_id]
 
 
 def _searches_a_month(size: Size, every: timedelta, reach: WalkScope) -> float:
@@ -107,14 +112,34 @@ def _searches_a_month(size: Size, every: timedelta, reach: WalkScope) -> float:
     return short * checks + max(beyond_short, 0) * min(_MONTH / reach.full_every, checks)
 
 
-def _describe_effect(cost: float, others: float, share: float, every: timedelta) -> str:
-    """Return what a new watch does to the rhythm of a person who needs `others` searches now."""
-    if stretch := stretches({0: cost + others}, share).get(0):
+def _demand_of(size: Size, every: timedelta, reach: WalkScope) -> Demand:
+    cost = price_check(size, reach.without_full_checks).estimate
+    return Demand(DAY / every / MEAN_SPREAD, cost, every / DAY)
+
+
+def _describe_effect(
+    new: Mapping[str, Demand],
+    others: Mapping[str, Demand],
+    share: float,
+    *,
+    every: timedelta,
+    ordinary: int,
+) -> str:
+    """Return how often new watches would be checked, and whether they slow the person's others."""
+    days = _MONTH / DAY
+    together = DomainShares({**others, **new}, share, days, ordinary)
+    if any(name in new and new[name].cost > ordinary for name in together.too_large()):
+        return _("A domain whose check does not fit into that gets only its newest 100 ads read.")
+    before = DomainShares(others, share, days, ordinary).stretch_by_domain()
+    after, sentences = together.stretch_by_domain(), []
+    if (stretch := max(after[name] for name in new)) > 1:
         words = _("So checks would come only about every {}.")
-        if others:
-            words = _("So checks would come only about every {}, also for your other watches.")
-        return words.format(duration(every * stretch))
-    return _("Your other watches keep their rhythm.") if others else ""
+        sentences.append(words.format(duration(every * stretch)))
+    if any(after[name] > before[name] for name in others):
+        sentences.append(_("Some of your other watches would be checked less often."))
+    elif others:
+        sentences.append(_("Your other watches keep their rhythm."))
+    return " ".join(sentences)
 
 
 def note_costs(connection: Connection) -> None:
@@ -142,6 +167,6 @@ def describe_growth(connection: Connection, domains: Sequence[DomainName]) -> st
         parts.append(_("and {} more").format(number(more)))
     words = _(
         "Watching has become dearer: {}. A watch keeps up with its domain, within your share of"
-        " the plan. If the share runs short, all your watches are checked less often."
+        " the plan. If the share runs short, your largest domains are checked less often."
     )
     return words.format("; ".join(parts))

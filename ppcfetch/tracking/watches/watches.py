@@ -1,5 +1,6 @@
 """Watched domains: each person's list, and those that the schedule should request."""
 
+import json
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -102,6 +103,7 @@ WITH due AS (
         SELECT EXISTS (SELECT FROM fetches WHERE domain = coming.domain AND state = 'active')
     ) active (is_queued)
     WHERE is_queued OR (user_id = ANY(CAST(:without AS bigint[]))) IS NOT true
+        AND NOT CAST(:waiting AS jsonb) ? (user_id || ' ' || domain)
 ), room AS MATERIALIZED (
     SELECT user_id, CASE WHEN CAST(:pages AS bigint) IS NULL THEN :count ELSE (
         SELECT least(:pages - pages, :count - active) FROM ({pages_used("due.user_id")}) used
@@ -300,7 +302,10 @@ def _read_due(
     *,
     only_watches: bool = False,
     without: Sequence[int] = (),
+    waiting: Sequence[str] = (),
 ) -> list[Due]:
+    """Return the due domains, but none for the people `without` or with a `watch_key` `waiting`."""
     values = {"every": every, "count": count, "pages": pages, "only_watches": only_watches}
-    rows = connection.execute(_DUE, {**values, "without": list(without)})
+    left_out = {"without": list(without), "waiting": json.dumps(dict.fromkeys(waiting))}
+    rows = connection.execute(_DUE, {**values, **left_out})
     return [Due(DomainName(row.domain), row.user_id, row.requests) for row in rows]

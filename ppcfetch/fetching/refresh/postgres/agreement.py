@@ -27,7 +27,7 @@ _LOCK = text("SELECT FROM jobs WHERE id = :job FOR UPDATE")
 _AGREE = text("""
 UPDATE jobs SET payer = :payer, error = NULL, wait_reason = NULL,
     max_searches = coalesce(searches + CAST(:searches AS bigint), max_searches),
-    task = CASE WHEN :is_revocable THEN task || '{"confirmed_by": []}' ELSE task END
+    task = CASE WHEN :is_revocable THEN task || '{"confirmed_by": []}' ELSE task END - 'newest_page'
 WHERE id = :job
 """)
 

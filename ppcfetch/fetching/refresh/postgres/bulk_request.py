@@ -150,6 +150,8 @@ class BulkRequest:
     """Whose allowance pays for those above an ordinary look-up, in place of `asked_by`."""
     ceilings: Mapping[DomainName, int] = field(default_factory=dict, hash=False)
     """The searches that the schedule allows each check out of a watcher's share."""
+    newest_page_only: frozenset[DomainName] = frozenset()
+    """The domains whose checks stop after their first page."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -259,8 +261,16 @@ def _make(connection: Connection, domains: Sequence[str], wish: BulkRequest) -> 
         price, is_first = prices[row.domain], sizes[row.domain].checked_at is None
         accepted = price.ceiling if wish.is_accepted else None
         most = price.allowed(accepted, is_unattended=wish.is_unattended)
-        most, pool = wish.ceilings.get(DomainName(row.domain), most), POOLS[wish.reason]
-        jobs.append(walk_job(row, pool, wish.requester, is_first=is_first, max_searches=most))
+        most = wish.ceilings.get(DomainName(row.domain), most)
+        job = walk_job(
+            row,
+            POOLS[wish.reason],
+            wish.requester,
+            is_first=is_first,
+            max_searches=most,
+            is_newest_page=DomainName(row.domain) in wish.newest_page_only,
+        )
+        jobs.append(job)
         if price.needs_agreement and most > price.ordinary:
             large.append(row.job_id)
     put(connection, jobs)

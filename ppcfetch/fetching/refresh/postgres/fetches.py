@@ -158,11 +158,17 @@ def ask(connection: Connection, request: Request) -> tuple[Row[Any], bool]:
 
 
 def walk_job(
-    row: Any, pool: Pool, requester: str, *, is_first: bool = False, max_searches: int | None = None
+    row: Any,
+    pool: Pool,
+    requester: str,
+    *,
+    is_first: bool = False,
+    max_searches: int | None = None,
+    is_newest_page: bool = False,
 ) -> NewJob:
     """Return the job of a new fetch, from a row with its id, job_id, domain and until."""
     until: datetime | None = row.until
-    task = WalkTask(row.id, DomainName(row.domain), is_unconfirmed=is_first)
+    task = WalkTask(row.id, DomainName(row.domain), is_first, is_newest_page=is_newest_page)
     return NewJob(
         kind=WALK,
         task=task.to_json(),

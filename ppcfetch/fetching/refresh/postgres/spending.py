@@ -10,7 +10,7 @@ from ppcfetch.archive.pace import read_ordinary_searches
 from ppcfetch.archive.postgres.quota import Quota
 from ppcfetch.errors import WaitReason
 from ppcfetch.fetching.refresh.fetch import Fetch, WalkScope
-from ppcfetch.fetching.refresh.price import Price, Size, price_check
+from ppcfetch.fetching.refresh.price import TRIED_AGAIN_AFTER, Price, Size, price_check
 from ppcfetch.words import _
 
 _AGREED_PART = 10
@@ -37,9 +37,10 @@ PAYER_LIMITS: Mapping[WaitReason, str] = {
 LIMIT_CODES = [str(limit) for limit in PAYER_LIMITS]
 """The same as `jobs.wait_reason` has them."""
 
+# A stopped check proves nothing about the next one if the archive has fewer ads now.
 _SIZES = text("""
 SELECT asked.domain, clock_timestamp() AS now, mark, walked_at, checked_at, ads, agreed_ads,
-    short_requests, doubted_from, partly_read_ads, partly_read_mark
+    short_requests, doubted_from, partly_read_ads, partly_read_mark, tried_pages
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 LEFT JOIN LATERAL (SELECT * FROM check_sizes WHERE domain = asked.domain OFFSET 0) sizes ON true
 LEFT JOIN LATERAL (
@@ -48,6 +49,15 @@ LEFT JOIN LATERAL (
     ) AS partly_read_mark
     FROM domains WHERE domain = asked.domain AND partly_read_at IS NOT NULL OFFSET 0
 ) partly ON true
+LEFT JOIN LATERAL (
+    SELECT max(pages) AS tried_pages FROM domains JOIN fetches USING (domain)
+    WHERE domain = asked.domain AND attempted_at IS DISTINCT FROM domains.checked_at
+        AND needs_consent AND id > coalesce(complete_fetch_id, 0) AND pages > 1
+        AND (until IS NOT NULL OR domains.mark IS NULL)
+        AND finished_at > clock_timestamp() - CAST(:tried_again_after AS interval)
+        AND (fetches.total_lower >= domains.total_upper
+            AND fetches.total_upper > domains.total_upper) IS NOT true
+) tried ON true
 """)
 
 _USED = text("""
@@ -111,11 +121,12 @@ def read_sizes(connection: Connection, domains: Collection[str]) -> Mapping[str,
     """Return the size of each of the domains, known or not."""
     ordinary = read_ordinary_searches(connection)
     names = [field.name for field in fields(Size) if field.name != "ordinary"]
+    values = {"domains": list(domains), "tried_again_after": TRIED_AGAIN_AFTER}
     return {
         row["domain"]: Size(
             ordinary=ordinary, **{name: row[name] for name in names if row[name] is not None}
         )
-        for row in connection.execute(_SIZES, {"domains": list(domains)}).mappings()
+        for row in connection.execute(_SIZES, values).mappings()
     }
 
 

@@ -122,7 +122,7 @@ def test_until_then_a_stranger_among_the_newest_ads_is_told_and_nothing_false(si
         for row in site.site.services.catalogue.read(read_waiting, site.ada.id, 9).rows
     }
     assert (most_searches(site), site.late(), site.alarms(["watches_stopped"])) == (3, "", {})
-    assert site.billed <= 3 + 5 * min(running // 100 + 1, 3)
+    assert site.billed <= 3 + 5
     assert site.ada.get(f"/api/v1/domains/{SHOP}").json["checked_at"] is None
     site.agree()
     told += live(site, 2)
@@ -149,7 +149,7 @@ def test_read_all_reads_everything_after_checks_of_the_newest_ads_and_after_rete
 
 
 def test_the_rhythm_stays_stretched_while_the_newest_ads_are_checked(start):
-    site = start("serpapi", ASKS_AT_3, per_month=70, per_hour=3000)
+    site = start("serpapi", ASKS_AT_3, per_month=25, per_hour=3000)
     site.shops[SHOP] = [Account(850, 700)]
     in_the_inbox(site)
     live(site)

@@ -157,3 +157,48 @@ def test_a_stoppage_between_two_weekly_notifications_is_told_once_with_its_reaso
     assert told.count("Checked again, after a gap that began on") == 1
     assert f"{SHOP}. The reason then: Automatic checks are paused." in told
     assert site.postgres.run("SELECT kind FROM watch_notices") == [("cost",)]
+
+
+def test_catching_up_is_not_blamed_on_a_share_that_is_a_little_short(start):
+    site = watched(start, Account(250, 250), plan=75)
+    assert site.next_check().is_stretched
+    site.worker.passes(55 * HOUR)
+
+    site.postgres.watches.note_standstill()
+
+    assert site.late().endswith(f"{SHOP}. ppcfetch was not running, and is catching up.")
+
+
+def test_a_short_stop_while_catching_up_does_not_hide_the_weekend(start):
+    site = watched(start, Account(5, 5))
+
+    for wait in (63 * HOUR, HOUR / 6, 2 * HOUR):
+        site.worker.passes(wait)
+        site.postgres.watches.note_standstill()
+
+    assert site.late().endswith(f"{SHOP}. ppcfetch was not running, and is catching up.")
+
+
+def test_a_backlog_at_the_archive_s_pace_is_not_blamed_on_the_share(start):
+    site = start("google")
+    site.subscribe()
+    site.watch([f"ads-{number}.example" for number in range(1, 41)])
+    site.worker.passes(63 * HOUR)
+
+    site.schedule()
+
+    [(_, told)] = site.notifications()
+    assert "Other checks came first, and ppcfetch is catching up." in told
+    assert "share" not in told + site.late()
+
+
+def test_a_later_notification_gives_the_same_day_as_the_notice_of_a_late_watch(start):
+    site = watched(start, Account(5, 5))
+    site.postgres.run("DELETE FROM subscriptions")
+    site.subscribe(rhythm=Rhythm.DAILY, even_if_nothing=True)
+    site.worker.passes(9 * DAY)
+    assert f"Not checked since 1 Nov 2026: {SHOP}" in site.notifications()[0][1]
+
+    site.worker.passes(DAY)
+
+    assert f"Not checked since 1 November: {SHOP}" in site.notifications()[0][1]

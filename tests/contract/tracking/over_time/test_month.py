@@ -1,41 +1,53 @@
 """A simulated month on a provider's plan. `make bench` runs the one with 200 domains."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import pairwise
 from statistics import mean
 
 import pytest
 
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.tracking.watches.due import read_next_check
 from tests.contract.tracking.over_time.billed_rig import DAY, HOUR, RENEWAL, BilledSite
 from tests.contract.tracking.over_time.shops import Account
 
 LAST_LOOK_UPS = ["solo-33.example", "ads-211.example", "none-999.example", "solo-34.example"]
 CHECKS = """
-SELECT array_agg(finished_at ORDER BY id) FROM fetches
+SELECT domain, array_agg(finished_at ORDER BY id) FROM fetches
 WHERE state = 'done' AND domain = ANY(:domains) GROUP BY domain
 """
 
 
 @dataclass
 class Month:
-    """In days: the rhythm that pages told each day, and the times between a domain's checks."""
+    """The days between a domain's checks, and the rhythms that the inbox told."""
 
-    told: list[float]
     gaps: list[float]
     sentences: set[str]
+    by_domain: dict[str, float] = field(default_factory=dict)
+    """The mean time between the checks of each domain, as a multiple of what its page told."""
+
+
+def next_check_of(site, domain):
+    return site.site.services.catalogue.read(
+        read_next_check, site.ada.id, DAY, [DomainName(domain)]
+    )
 
 
 def live_a_month(site, domains, step):
     """Watch a new list, and look up a domain every other day, until the day before the renewal."""
     assert site.ada.post("/lists", name="Rivals", domains="\n".join(domains)).status_code == 303
     site.watch(domains)
-    month = Month([], [], set())
+    month, told = Month([], set()), {domain: [] for domain in domains[:5]}
     for day in range(29):
         site.passes(DAY, step=step)
         upcoming = site.next_check()
-        month.told.append(upcoming.longest / DAY)
         month.sentences.add(upcoming.sentence.partition(". ")[0])
-        assert upcoming.sentence.partition(". ")[0] in site.page(domains[0])
+        own = {domain: next_check_of(site, domain) for domain in told}
+        for domain, one in own.items():
+            told[domain].append(one.longest / DAY)
+        shown = list(told)[day % len(told)]
+        assert own[shown].sentence.partition(". ")[0] in site.page(shown)
         if day % 2:
             site.look_up(f"solo-{60 + day}.example")
     for domain in LAST_LOOK_UPS:
@@ -47,8 +59,11 @@ def live_a_month(site, domains, step):
     assert account["refused"] == 0
     assert site.quota.searches_left == account["left"] > 0
     assert site.quota.automatic <= 0.8 * account["per_month"]
-    for (times,) in site.postgres.run(CHECKS, domains=domains):
-        month.gaps += [(b - a) / DAY for a, b in pairwise(times)]
+    for domain, times in site.postgres.run(CHECKS, domains=domains):
+        gaps = [(b - a) / DAY for a, b in pairwise(times)]
+        month.gaps += gaps
+        if domain in told and gaps:
+            month.by_domain[domain] = mean(gaps) / mean(told[domain])
     return month
 
 
@@ -61,8 +76,9 @@ def test_five_watched_domains_on_the_free_plan(product):
         month = live_a_month(site, domains, 6 * HOUR)
 
         assert site.quota.automatic > 0.6 * 250
-    assert all(one.startswith("Checked only about every") for one in month.sentences)
-    assert 1 <= mean(month.gaps) / mean(month.told) <= 1.35
+    assert all("hecked only about every" in one for one in month.sentences), month.sentences
+    assert len(month.by_domain) == len(domains)
+    assert all(1 <= ratio <= 1.35 for ratio in month.by_domain.values()), month.by_domain
 
 
 @pytest.mark.proof
@@ -75,5 +91,5 @@ def test_a_large_domain_that_nobody_agrees_to_leaves_most_of_the_free_plan(produ
         site.passes(29 * DAY, step=DAY + HOUR)
 
         later = len(site.checks("large.example")) - 1
-        assert (site.billed, site.late()) == (20 + 2 * later, "")
+        assert (site.billed, site.late()) == (20 + later, "")
         assert later >= 27

@@ -117,8 +117,8 @@ def test_a_colleague_who_opens_the_page_stops_nobody_s_watch(start):
     assert site.postgres.run(spent, user=ben.id) == [(3,)]
 
 
-@pytest.mark.parametrize(("wait", "checks"), [(HOUR / 4, 2), (3 * HOUR, 3)], ids=["goes on", "new"])
-def test_a_busy_day_stops_no_watch_although_the_whole_domain_does_not_fit(start, wait, checks):
+@pytest.mark.parametrize("wait", [HOUR / 4, 3 * HOUR], ids=["at once", "with an old cursor"])
+def test_a_busy_day_stops_no_watch_although_the_whole_domain_does_not_fit(start, wait):
     site = watched(start, Account(1500, 150))
     site.start(**ASKS_AT_3, previews=0, pages_per_day=8)
     ben = Person(site.site, "ben", operator=False)
@@ -130,7 +130,7 @@ def test_a_busy_day_stops_no_watch_although_the_whole_domain_does_not_fit(start,
 
     site.passes(wait, step=wait)
 
-    assert (site.states(), len(site.checks(SHOP))) == ({SHOP: "done"}, checks)
+    assert (site.states(), len(site.checks(SHOP))) == ({SHOP: "done"}, 2)
 
 
 def test_a_full_check_that_waits_for_a_colleague_s_allowance_gives_way_to_a_short_one(start):
@@ -265,7 +265,7 @@ def test_a_takedown_ends_when_the_owner_starts_ads_in_another_account(
     assert bool(site.postgres.run("SELECT FROM takedowns")) is not ends
 
 
-def test_a_rest_that_does_not_fit_is_told_once_and_only_the_newest_ads_are_read_until_it_fits(
+def test_a_rest_that_does_not_fit_is_told_once_and_costs_one_search_a_check_until_it_fits(
     start,
 ):
     site = watched(start, Account(150, 120), plan=30)
@@ -273,7 +273,7 @@ def test_a_rest_that_does_not_fit_is_told_once_and_only_the_newest_ads_are_read_
 
     told = live(site, 8)
 
-    assert site.billed <= 4 * len(site.checks(SHOP))
+    assert site.billed == 4 + len(site.checks(SHOP)[2:]) <= 4 + 7
     assert told.count("Its check has stopped at a ceiling") == 1
     assert re.match(f"Not checked since 1 Nov 2026: {SHOP}. Its check has stopped", site.late())
     assert "ppcfetch_watches_stopped 1.0" in site.site.services.read_metrics().decode()
@@ -288,7 +288,7 @@ def test_a_rest_that_does_not_fit_is_told_once_and_only_the_newest_ads_are_read_
     assert (site.late(), site.alarms(["watches_stopped"])) == ("", {})
 
 
-def test_a_domain_that_stays_stopped_stops_no_other_watch(start):
+def test_a_domain_that_stays_stopped_slows_no_other_watch(start):
     site = watched(start, Account(150, 120), plan=100)
     site.ada.post(f"/domains/{SMALL}/watch")
     grow(site, 9000)
@@ -296,7 +296,8 @@ def test_a_domain_that_stays_stopped_stops_no_other_watch(start):
     live(site, 4)
 
     assert f"2026: {SHOP}. Its check has stopped" in site.late()
-    assert len(site.checks(SMALL)) >= 2
+    assert (len(site.checks(SMALL)), SMALL in site.late()) == (4, False)
+    assert not site.next_check().is_stretched
     assert "ppcfetch_watches_stopped 1.0" in site.site.services.read_metrics().decode()
 
 

@@ -1,0 +1,86 @@
+"""Read how many of a provider's searches each person's watches, lists and alerts need."""
+
+from collections import defaultdict
+from collections.abc import Mapping
+from datetime import timedelta
+from typing import Any
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.archive.postgres.quota import Quota
+from ppcfetch.archive.sources import SOURCES
+from ppcfetch.archive.sources.source import Feature
+from ppcfetch.tracking.lists.scope import WANTED
+from ppcfetch.tracking.watches.domain_shares import Demand
+from ppcfetch.tracking.watches.due import MEAN_SPREAD
+
+NAME_SEARCHES = ""
+"""Stands in place of a domain for the searches by name that a person's brand alerts send."""
+
+# A domain costs what its fastest rhythm needs. All who want it share that by how often they do, so
+# each of them has searches for it. While no check of a domain reaches its end, each reads one page.
+_DEMANDS = f"""
+WITH wishes AS (
+    SELECT user_id, domain,
+        86400 / extract(epoch FROM min(coalesce(every, CAST(:every AS interval)))) AS checks
+    FROM ({WANTED}) wanted GROUP BY user_id, domain
+), costs AS MATERIALIZED (
+    SELECT domain, max(checks) / sum(checks) / {MEAN_SPREAD} AS paid_part, coalesce((
+        SELECT short_requests FROM check_sizes sizes JOIN domains USING (domain)
+        WHERE domain = wishes.domain AND NOT EXISTS (
+            SELECT FROM fetches
+            WHERE domain = wishes.domain AND needs_consent AND id > coalesce(complete_fetch_id, 0)
+                AND (until IS NOT NULL OR sizes.mark IS NULL)
+        )
+    ), 1) AS cost
+    FROM wishes GROUP BY domain
+)
+SELECT user_id, domain, checks * paid_part AS checks, cost, 1 / checks AS interval_days
+FROM wishes JOIN costs USING (domain) WHERE checks IS NOT NULL
+UNION ALL
+SELECT user_id, '{NAME_SEARCHES}', sum(cardinality(searches)), 1, 1
+FROM brand_alerts JOIN users ON users.id = user_id
+WHERE :names AND disabled_at IS NULL GROUP BY user_id
+"""
+
+_BY_PERSON = text(f"""
+SELECT user_id, CAST(sum(checks * cost) AS float8) FROM ({_DEMANDS}) demands GROUP BY user_id
+""")
+
+_BY_DOMAIN = text(f"""
+SELECT user_id, domain, CAST(checks AS float8), cost, CAST(interval_days AS float8),
+    CAST(coalesce(extract(epoch FROM now() - checked_at) / 86400, 0) AS float8),
+    coalesce(used, 0), coalesce(used_today, 0)
+FROM ({_DEMANDS}) demands
+LEFT JOIN domains USING (domain)
+LEFT JOIN (
+    SELECT user_id, domain, sum(searches) AS used,
+        sum(searches) FILTER (WHERE sent_at > now() - interval '1 day') AS used_today
+    FROM spending WHERE purpose = 'automatic' AND sent_at BETWEEN :began AND :now
+    GROUP BY user_id, domain
+) spent USING (user_id, domain)
+WHERE user_id = coalesce(CAST(:user AS bigint), user_id)
+""")
+
+
+def read_demands(
+    connection: Connection, every: timedelta | None, quota: Quota
+) -> Mapping[int, float]:
+    """Return the searches a day that each person's short checks and alerts need."""
+    return {row[0]: row[1] for row in connection.execute(_BY_PERSON, _values(every, quota))}
+
+
+def read_domain_demands(
+    connection: Connection, every: timedelta | None, quota: Quota, user_id: int | None = None
+) -> dict[int, dict[str, Demand]]:
+    """Return the demands by person and domain: everybody's, or only those of `user_id`."""
+    values = _values(every, quota) | {"began": quota.began_at, "now": quota.now, "user": user_id}
+    demands = defaultdict[int, dict[str, Demand]](dict)
+    for person, domain, *figures in connection.execute(_BY_DOMAIN, values):
+        demands[person][domain] = Demand(*figures)
+    return dict(demands)
+
+
+def _values(every: timedelta | None, quota: Quota) -> dict[str, Any]:
+    source = SOURCES.get(quota.source)
+    return {"every": every, "names": source is not None and source.offers(Feature.NAME_SEARCH)}
