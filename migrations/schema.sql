@@ -188,7 +188,7 @@ CREATE FUNCTION hidden_pattern(advertiser text) RETURNS text
     LANGUAGE plpgsql
     AS $_$
 DECLARE
-    gap constant text := '[\s[:punct:]!-/:-@[-`{-~]';
+    gap constant text := '[\s[:punct:]!-/:-@[-`{-~\u00A0\u061C\u2000-\u200F\u202F\u205F\u2060\u3000]';
     -- Of the scripts that put spaces between words.
     letter constant text := '[0-9A-Za-z\u00C0-\u052F]';
 BEGIN
@@ -2016,14 +2016,32 @@ CREATE TABLE report_choices (
     unticked text[] DEFAULT '{}'::text[] NOT NULL COLLATE "C",
     chosen_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
     client_name text DEFAULT ''::text NOT NULL,
-    draft jsonb
+    draft jsonb,
+    replaced jsonb DEFAULT '[]'::jsonb NOT NULL,
+    submissions text[] DEFAULT '{}'::text[] NOT NULL
 );
 
 COMMENT ON TABLE report_choices IS 'what a person last chose for the report to a client';
 
 COMMENT ON COLUMN report_choices.unticked IS 'findings, and the IDs of saved ads';
 
-COMMENT ON COLUMN report_choices.draft IS 'the choices that hold for one period only';
+COMMENT ON COLUMN report_choices.draft IS 'no longer used: see report_drafts';
+
+COMMENT ON COLUMN report_choices.replaced IS 'texts that an older form has overwritten, until the author discards them';
+
+COMMENT ON COLUMN report_choices.submissions IS 'hashes of the latest saved forms, so that reloading saves none again';
+
+CREATE TABLE report_drafts (
+    user_id bigint NOT NULL,
+    list_id bigint NOT NULL,
+    client text NOT NULL COLLATE "C",
+    first_day date NOT NULL,
+    last_day date NOT NULL,
+    draft jsonb NOT NULL,
+    edited_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL
+);
+
+COMMENT ON TABLE report_drafts IS 'what a person wrote and chose for one period of the report to a client';
 
 CREATE TABLE report_presets (
     list_id bigint NOT NULL,
@@ -2658,6 +2676,9 @@ ALTER TABLE ONLY recoveries
 ALTER TABLE ONLY report_choices
     ADD CONSTRAINT report_choices_pkey PRIMARY KEY (user_id, list_id, client);
 
+ALTER TABLE ONLY report_drafts
+    ADD CONSTRAINT report_drafts_pkey PRIMARY KEY (user_id, list_id, client, first_day, last_day);
+
 ALTER TABLE ONLY report_presets
     ADD CONSTRAINT report_presets_pkey PRIMARY KEY (list_id, domain);
 
@@ -3140,6 +3161,9 @@ ALTER TABLE ONLY report_choices
 
 ALTER TABLE ONLY report_choices
     ADD CONSTRAINT report_choices_user_id_fkey FOREIGN KEY (user_id) REFERENCES users(id) ON DELETE CASCADE;
+
+ALTER TABLE ONLY report_drafts
+    ADD CONSTRAINT report_drafts_user_id_list_id_client_fkey FOREIGN KEY (user_id, list_id, client) REFERENCES report_choices(user_id, list_id, client) ON DELETE CASCADE;
 
 ALTER TABLE ONLY report_presets
     ADD CONSTRAINT report_presets_list_id_domain_fkey FOREIGN KEY (list_id, domain) REFERENCES list_domains(list_id, domain) ON DELETE CASCADE;

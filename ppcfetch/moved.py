@@ -359,7 +359,11 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         **_now_in("web.reports.views", "compose", "preview", "share", "revoke"),
         "show": "web.reports.secret_links",
     },
-    "web.reports.form": _now_in("ppcfetch.retired.report_choices", "comment_among"),
+    "web.reports.edit_fields": _now_in("ppcfetch.retired.report_form", "fields_of"),
+    "web.reports.form": {
+        "comment_among": "ppcfetch.retired.report_choices",
+        "restore_draft": "ppcfetch.retired.report_form",
+    },
     "web.reports.views": _now_in("web.reports.secret_links", "show"),
     "web.watch_list.summary": "web.inbox.summary",
     "web.watch_list.views": "web.inbox.watch_list",

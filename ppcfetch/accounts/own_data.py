@@ -35,6 +35,7 @@ TABLES = {
     "offer_links": "SELECT * FROM offer_links WHERE user_id = :user ORDER BY list_id",
     "reports": "SELECT * FROM reports WHERE user_id = :user ORDER BY id",
     "report_choices": "SELECT * FROM report_choices WHERE user_id = :user ORDER BY chosen_at",
+    "report_drafts": "SELECT * FROM report_drafts WHERE user_id = :user ORDER BY edited_at",
     "logo": """
         SELECT uploaded_at, encode(body, 'base64') AS webp_base64 FROM logos WHERE user_id = :user
     """,

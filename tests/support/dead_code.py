@@ -29,6 +29,7 @@ CALLED_BY_LIBRARIES = (
 RELEASED_MEMBERS = (
     *("are_read", "is_gone", "is_stretched", "read_any", "user_of", "without_hearsay"),
     *("lacks_ads", "median"),
+    *("remember", "change_presets"),
     *("CHANGED_HEADLINE", "ENDED_HEADLINE", "RUNNING_OFFER"),
 )
 """These cannot move to `ppcfetch.retired` without their living class."""

@@ -294,8 +294,8 @@ ROUTES: Mapping[str, Route] = {
     "reports.compose": Route(f"/lists/5/report?client={DOMAIN}", is_private=True),
     "reports.preview": private(
         "/lists/5/report",
-        "report_choices",
-        **{"client": BUSY, "from": "2024-01-01", "to": "2024-01-31"},
+        *("report_choices", "report_drafts"),
+        **{"client": BUSY, "from": "2024-01-01", "to": "2024-01-31", "comment": "Hold"},
     ),
     "reports.revoke": private("/lists/5/report/links/3/revoke", "reports"),
     "reports.share": private(

@@ -30,11 +30,12 @@ from ppcfetch.errors import (
 from ppcfetch.fetching.refresh.request import TooManyActive
 from ppcfetch.reporting.reports.logos import LOGO_RULE
 from ppcfetch.words import _
-from web.http.forms import SAFE_METHODS, ForeignForm, FormExpired, NotOverHttps
+from web.http.forms import SAFE_METHODS, ForeignForm, FormExpired, NotOverHttps, OtherAccount
 from web.http.notes import Note, leave_note
 from web.http.problems import InvalidQuestion, problem
 from web.http.responses import request_id
 from web.http.return_path import here
+from web.http.unsent import is_long_form, show_unsent
 from web.http.visitor import current_user, is_api, keep_private
 
 EXPLANATIONS = {
@@ -89,7 +90,12 @@ def install(app: Flask, forms: Mapping[str, Form]) -> None:
         response = None
         if request.method not in SAFE_METHODS and status != HTTPStatus.REQUEST_ENTITY_TOO_LARGE:
             form = forms.get(request.endpoint or "")
-            response = form(status, text) if form else _back(status, text, error)
+            if form:
+                response = form(status, text)
+            elif is_long_form():
+                response = show_unsent(status, _with_reference(status, text))
+            else:
+                response = _back(status, text, error)
         response = response or _page(status, text)
         response.headers.extend(_headers_of(error))
         return response
@@ -120,7 +126,7 @@ def _reason(error: Exception) -> str | None:
     """Return what people read about this error in particular."""
     if isinstance(error, InvalidDomain | InvalidFilter | NotAllowedNow):
         return str(error)
-    if isinstance(error, FormExpired | ForeignForm | TooManyRequests):
+    if isinstance(error, FormExpired | ForeignForm | OtherAccount | TooManyRequests):
         return error.description
     if isinstance(error, RequestEntityTooLarge):
         return _limit_passed()
@@ -178,12 +184,16 @@ def _back(status: int, text: str, error: Exception) -> Answer | None:
     if page is None or isinstance(error, NotOverHttps):  # the note would need a cookie
         return None
     response = redirect(page, HTTPStatus.SEE_OTHER)
-    if status >= HTTPStatus.INTERNAL_SERVER_ERROR:
-        text = " ".join((text, _("Reference: {}").format(request_id())))
     checks = url_for("accounts.show", _anchor="checks")
     more = checks if isinstance(error, TooManyActive) else None
-    leave_note(response, Note(text, more, is_refusal=True))
+    leave_note(response, Note(_with_reference(status, text), more, is_refusal=True))
     return response
+
+
+def _with_reference(status: int, text: str) -> str:
+    if status < HTTPStatus.INTERNAL_SERVER_ERROR:
+        return text
+    return " ".join((text, _("Reference: {}").format(request_id())))
 
 
 def _page(status: int, text: str) -> Response:

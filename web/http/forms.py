@@ -16,10 +16,20 @@ from werkzeug.exceptions import BadRequest, Forbidden
 
 from ppcfetch.reporting.reports.logos import MAX_LOGO_BYTES
 from ppcfetch.words import _
-from web.http.visitor import cookie, is_api, keep_private, session_token, set_cookie, site
+from web.http.visitor import (
+    cookie,
+    current_user,
+    is_api,
+    keep_private,
+    session_token,
+    set_cookie,
+    site,
+)
 
 COOKIE = "form"
 TOKEN_FIELD = "csrf_token"  # noqa: S105 - the name of a field
+AUTHOR_FIELD = "author"
+"""The ID of the account that a long form was shown to."""
 MASK_BYTES = 32
 _REPORT_FIELDS = 3_000
 """A logo comes with all boxes of the report's form."""
@@ -62,6 +72,12 @@ class ForeignForm(Forbidden):
     description = _("Your browser says that another site sent this form. Nothing was changed.")
 
 
+class OtherAccount(Forbidden):
+    """Somebody else has signed in since the form was shown."""
+
+    description = _("This form was filled in under another account, and only that one can send it.")
+
+
 def form_token() -> str:
     """Return the token for the forms of this page, and keep the page out of every cache."""
     if "form_token" not in g:
@@ -84,6 +100,13 @@ def is_foreign(sent: Request) -> bool:
         return from_site not in {"same-origin", "none"}
     origin = sent.headers.get("Origin")
     return origin is not None and _host(origin) != sent.host
+
+
+def is_of_another_account() -> bool:
+    """Return whether the form names an author, and somebody else is signed in."""
+    author = request.form.get(AUTHOR_FIELD)
+    user = None if author is None else current_user()
+    return user is not None and author != str(user.id)
 
 
 def limit_form_size() -> None:
@@ -109,6 +132,8 @@ def install(app: Flask) -> None:
         if is_foreign(request):
             _log_foreign()
             raise ForeignForm
+        if is_of_another_account():
+            raise OtherAccount
         if not _is_right(request.form.get(TOKEN_FIELD, "")):
             if site().https and _is_plain_http(request):
                 structlog.get_logger().warning("form.not_over_https", because="PPCFETCH_HTTPS=true")

@@ -13,6 +13,7 @@ from werkzeug.wrappers import Response
 
 from web.http.return_path import here
 from web.http.targets import is_about_advertiser
+from web.http.unsent import is_long_form
 from web.http.visitor import current_session, current_user, is_api, keep_private, site, unauthorized
 
 PORT = re.compile(r":\d+$")
@@ -219,6 +220,8 @@ def _check_route() -> Response | None:
         if user is None and route is not None and not _is_open(route):
             raise unauthorized("This needs an API key. Create one on your account page.")
     elif _awaits_setup(route):
+        if is_long_form():
+            raise Forbidden("set up a second factor first")
         setup = redirect(url_for("second_factor.show"), HTTPStatus.SEE_OTHER)
         return None if route in _SETUP else setup
     if route is None or _is_open(route):
@@ -230,7 +233,7 @@ def _check_route() -> Response | None:
     if is_known and current_user():
         return None
     page = here()
-    if is_known and page:
+    if is_known and page and not is_long_form():
         return redirect(url_for("accounts.show_sign_in", next=page), HTTPStatus.SEE_OTHER)
     raise Forbidden("sign in first")
 

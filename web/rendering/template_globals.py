@@ -10,6 +10,7 @@ from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.words import FORMATS, KINDS, count_ads, public_error
 from ppcfetch.days import archive_day, archive_today
+from ppcfetch.reporting.reports.typed import direction_of
 from ppcfetch.tracking.events.line import DOUBT_NOTE
 from ppcfetch.wiring.addresses import is_local_link
 from ppcfetch.words import CATALOGUED, _, ago, country, day, duration, number, plural
@@ -64,6 +65,7 @@ def install(app: Flask) -> None:
         count_ads=count_ads,
         day=day,
         day_near=day_near,
+        direction_of=direction_of,
         duration=duration,
         exact_time_tag=exact_time_tag,
         formats=FORMATS,

@@ -1,8 +1,4 @@
-"""The fields of a report's form that hold names, pins, the lead and reworded rows.
-
-The form also sends the names and pins that it began with. Only the difference is stored for the
-list, so that a form that was left open does not undo what a colleague has changed since.
-"""
+"""The fields of a report's form that hold names, pins, the lead and reworded rows."""
 
 import re
 from collections.abc import Mapping
@@ -33,16 +29,6 @@ def presets_in(form: MultiDict[str, str]) -> Edits:
     """Return the names and pins that a form began with."""
     pins = frozenset(filter(PIN.fullmatch, form.getlist("was_pinned")))
     return Edits(_texts(form, "was_name:", _DOMAIN), pins)
-
-
-def fields_of(edits: Edits) -> MultiDict[str, str]:
-    """Return the fields of a form that begins with these edits."""
-    form = MultiDict({f"words:{key}": words for key, words in edits.wordings.items()})
-    form["lead"] = edits.lead
-    for prefix in ("", "was_"):
-        form.update({f"{prefix}name:{domain}": name for domain, name in edits.names.items()})
-        form.update([(f"{prefix}pinned", key) for key in sorted(edits.pins)])
-    return form
 
 
 def unshown_fields(

@@ -13,11 +13,10 @@ from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.reporting.reports.brand_use import BrandUse, read_brand_uses
-from ppcfetch.reporting.reports.choices import Choices, Draft, ReportChoices
+from ppcfetch.reporting.reports.choices import Choices, ReportChoices
 from ppcfetch.reporting.reports.edits import Edits, parse_edits, require_few_pins
-from ppcfetch.reporting.reports.links import Link
 from ppcfetch.reporting.reports.mention_rows import read_mentions_of_client
-from ppcfetch.reporting.reports.period import DAY, Period
+from ppcfetch.reporting.reports.period import Period
 from ppcfetch.reporting.reports.report import (
     COMPARED,
     Brief,
@@ -34,11 +33,10 @@ from ppcfetch.words import _, number, plural
 from web.http.visitor import require_user, services
 from web.lists.saved_ads import saved_ads
 from web.pages.ad import title_of
-from web.reports.edit_fields import ROW_KEY, edits_in, fields_of, presets_in
+from web.reports.edit_fields import ROW_KEY, edits_in, presets_in
 
 _OFFERED, _TICKED = 100, 12
 """Findings that have a box, and those of them that are ticked at first."""
-_DRAFT_DAYS = 4
 _UNTICKED = 5_000
 """What is remembered as unticked for one client."""
 
@@ -104,24 +102,6 @@ def fill_in(
     if "period" in sent:
         form["from"], _slash, form["to"] = sent["period"].partition("/")
     return form, last.unticked if last else ()
-
-
-def restore_draft(
-    list_id: int, links: Sequence[Link], form: MultiDict[str, str], *, can_edit: bool
-) -> None:
-    """Add to a new form the list's presets, and what was last typed for its client and period."""
-    user, choices = require_user(), report_choices()
-    earlier = [(one.client, one.draft) for one in _earlier_choices(list_id) if one.draft]
-    earlier += [(one.brief.client, Draft.of(one.brief)) for one in links]
-    draft = next((one for client, one in earlier if _is_about(form, client, one.period)), None)
-    edits = choices.presets(list_id, user.id)
-    if draft:
-        form.setdefault("comment", draft.comment)
-        form.setlistdefault("confirmed", sorted(draft.ticked))
-        lasting = edits if can_edit else draft.edits
-        edits = Edits(lasting.names, lasting.pins, draft.edits.lead, draft.edits.wordings)
-    for name, values in fields_of(choices.without_hidden_names(list_id, edits)).lists():
-        form.setlistdefault(name, values)
 
 
 def brief_of(list_id: int, form: MultiDict[str, str]) -> Brief:
@@ -233,17 +213,6 @@ def _earlier_choices(list_id: int) -> Sequence[Choices]:
     if list_id not in read:
         read[list_id] = report_choices().of_list(list_id, require_user().id)
     return read[list_id]
-
-
-def _is_about(form: MultiDict[str, str], client: DomainName, period: Period) -> bool:
-    """The last 30 days move on overnight, so a draft of them lasts a few days longer."""
-    is_month = period.first.day == period.after.day == 1
-    shifts = [n * DAY for n in range(1 if is_month else _DRAFT_DAYS + 1)]
-    return (
-        form["client"] in {client.name, client.unicode}
-        and form["from"] in {str(period.first + one) for one in shifts}
-        and form["to"] in {str(period.last + one) for one in shifts}
-    )
 
 
 def _suggested_name(client: str, clients: Sequence[DomainName]) -> str:

@@ -28,18 +28,25 @@ from web.http.notes import Note, leave_note
 from web.http.visitor import keep_private, require_user, services
 from web.lists.periods import describe_early_end, named_periods
 from web.reports import blueprint
-from web.reports.edit_fields import edits_in, presets_in, unshown_fields
+from web.reports.edit_fields import edits_in, unshown_fields
 from web.reports.form import (
     Ticks,
     brief_of,
     fill_in,
     read_ticks,
-    report_choices,
     require_same_notes,
-    restore_draft,
     rivals_in,
 )
 from web.reports.offer_search import parse_search, search_offers
+from web.reports.saving import (
+    about_saving,
+    catch_up,
+    leads_to_saved_form,
+    open_form,
+    read_saved_form,
+    save_changes,
+    save_ticks,
+)
 from web.reports.secret_links import create_link, report_links, report_logos, values_of
 
 _SCOPE = {"client", "from", "to", "rival", "rivals", "ticked", "was_ticked", "confirmed"}
@@ -47,13 +54,13 @@ _SCOPE = {"client", "from", "to", "rival", "rivals", "ticked", "was_ticked", "co
 
 
 @blueprint.get("/lists/<int:list_id>/report")
-def compose(list_id: int) -> tuple[str, int]:
+def compose(list_id: int) -> Answer | tuple[str, int]:
     """Show the form, the person's links, and the report with the client's last choices."""
     return _page(list_id, request.args)
 
 
 @blueprint.post("/lists/<int:list_id>/report")
-def preview(list_id: int) -> tuple[str, int]:
+def preview(list_id: int) -> Answer | tuple[str, int]:
     """Show the same for a form, whose rivals and comment may not fit into an address.
 
     With `print`, show the report alone, which is how a browser without scripts saves a PDF.
@@ -70,10 +77,11 @@ def share(list_id: int) -> Answer | tuple[str, int]:
     try:
         ticks = read_ticks(brief_of(list_id, request.form), form, unticked, suggests=False)
         require_same_notes(ticks.brief, form)
+        links = report_links().of_list(list_id, require_user().id)
+        save_changes(ticks, form, unticked, links, always=True)
         create_link(ticks.brief)
     except (InvalidDomain, NotAllowedNow) as refusal:
         return _page(list_id, request.form, str(refusal))
-    _remember(ticks, form)
     g.back += f"&from={ticks.brief.period.first}&to={ticks.brief.period.last}"
     ready = _("The link is ready: it is the first one below.")
     return _back(f"{ready} {describe_early_end(form['to'], ticks.brief.period)}".strip())
@@ -89,7 +97,7 @@ def revoke(list_id: int, link_id: int) -> Answer:
 
 
 @blueprint.post("/lists/<int:list_id>/report/logo")
-def change_logo(list_id: int) -> tuple[str, int]:
+def change_logo(list_id: int) -> Answer | tuple[str, int]:
     """Replace or remove the person's logo, and show the report again with all choices."""
     _enter(list_id)
     user, file = require_user(), request.files.get("logo")
@@ -113,7 +121,9 @@ def show_logo(secret: UUID) -> Response:
     return Response(body, mimetype="image/webp")
 
 
-def _page(list_id: int, sent: MultiDict[str, str], problem: str | None = None) -> tuple[str, int]:
+def _page(
+    list_id: int, sent: MultiDict[str, str], problem: str | None = None
+) -> Answer | tuple[str, int]:
     user, read = require_user(), services().catalogue.read
     kept = services().lists.get(list_id, user.id)
     roles = read(read_roles, list_id)
@@ -122,27 +132,34 @@ def _page(list_id: int, sent: MultiDict[str, str], problem: str | None = None) -
         is_posted = False  # A logo came without the form, which must not count as an empty one.
     form, unticked = fill_in(list_id, roles, sent, is_posted=is_posted)
     links = report_links().of_list(list_id, user.id)
-    if not is_posted:
-        restore_draft(list_id, links, form, can_edit=kept.can_edit)
+    saved = None if is_posted else open_form(list_id, links, form)
     report, ticks, words, is_withheld = None, None, "", False
+    logo = report_logos().secret_of(user.id)
     if kept.domains:
         try:
             words = parse_search(form)
             ticks, report = _read(list_id, form, unticked)
+            if is_posted:
+                save_changes(ticks, form, unticked, links)
+                if "print" in sent:
+                    return _for_printing(report, logo, _address(list_id, form))
+                if leads_to_saved_form(sent):
+                    return redirect(_address(list_id, form), HTTPStatus.SEE_OTHER)
+                saved, has_changed = catch_up(ticks, form, links)
+                unticked = saved.unticked
+                if has_changed:
+                    ticks, report = _read(list_id, form, unticked)
         except (InvalidDomain, NotAllowedNow) as refusal:
             problem, is_withheld = str(refusal), True
+            if leads_to_saved_form(sent):  # The refused text stays with its period.
+                form["from"], form["to"] = sent.get("from", ""), sent.get("to", "")
             scope = MultiDict(one for one in form.items(multi=True) if one[0] in _SCOPE)
             with suppress(InvalidDomain, NotAllowedNow):  # The form keeps its rows, if it can.
                 ticks, report = _read(list_id, scope, unticked)
-    presets, typed, logo = presets_in(form), edits_in(form), report_logos().secret_of(user.id)
-    if is_posted and ticks and report and not is_withheld:
-        _remember(ticks, form)
-        presets = ticks.brief.edits
-        if "print" in sent:
-            days = {"from": form["from"], "to": form["to"]}
-            back = url_for("reports.compose", list_id=list_id) + f"?{urlencode(days)}"
-            page = render_template("reports/shared.html", logo=logo, back=back, **values_of(report))
-            return page, HTTPStatus.OK
+                if is_posted:
+                    save_ticks(ticks, form, unticked)
+                    saved = read_saved_form(ticks, links)
+    typed = edits_in(form)
     page = render_template(
         "reports/compose.html",
         kept=kept,
@@ -155,7 +172,6 @@ def _page(list_id: int, sent: MultiDict[str, str], problem: str | None = None) -
         latest_day=archive_today() + DAY,
         early_end=describe_early_end(form["to"], report.brief.period) if report else "",
         typed=typed,
-        presets=presets,
         unshown=unshown_fields(form, report),
         search=report and search_offers(report, form.get("find_in", ""), words, typed.pins),
         is_withheld=is_withheld,
@@ -172,6 +188,7 @@ def _page(list_id: int, sent: MultiDict[str, str], problem: str | None = None) -
         max_title=MAX_TITLE,
         max_sender=MAX_SENDER,
         max_comment=MAX_COMMENT,
+        **about_saving(form, saved),
         **(values_of(report) if report else {"report": None}),
     )
     return page, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK
@@ -185,9 +202,15 @@ def _read(
     return ticks, services().catalogue.read(read_competitor_report, ticks.brief)
 
 
-def _remember(ticks: Ticks, form: MultiDict[str, str]) -> None:
-    report_choices().remember(ticks.brief, ticks.unticked)
-    report_choices().change_presets(ticks.brief, presets_in(form))
+def _for_printing(report: CompetitorReport, logo: UUID | None, back: str) -> tuple[str, int]:
+    page = render_template("reports/shared.html", logo=logo, back=back, **values_of(report))
+    return page, HTTPStatus.OK
+
+
+def _address(list_id: int, form: MultiDict[str, str]) -> str:
+    """Return the address of the saved form for the same client and period."""
+    query = urlencode({field: form[field] for field in ("client", "from", "to")})
+    return f"{url_for('reports.compose', list_id=list_id)}?{query}"
 
 
 def _enter(list_id: int) -> None:

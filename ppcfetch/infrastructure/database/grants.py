@@ -124,6 +124,7 @@ RIGHTS = {
     "mentions": Rights(READ, READ, WRITE),
     "offer_links": Rights(NONE, WRITE, NONE),
     "report_choices": Rights(NONE, WRITE, NONE),
+    "report_drafts": Rights(NONE, WRITE, NONE),
     "report_presets": Rights(NONE, WRITE, NONE),
     "reports": Rights(NONE, WRITE, NONE),
     "standstills": Rights(READ, READ, WRITE),

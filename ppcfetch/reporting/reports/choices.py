@@ -11,19 +11,32 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.reporting.reports.edits import Edits, domain_in, without_hidden_names
-from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.drafts import Draft, is_preset, joined
+from ppcfetch.reporting.reports.edits import Edits, without_hidden_names
 from ppcfetch.reporting.reports.report import Brief
-from ppcfetch.tracking.lists.scope import editable_by, listed_for
+from ppcfetch.reporting.reports.saved_form import (
+    FormEdit,
+    FormKey,
+    SavedForm,
+    read_form,
+    read_presets,
+    save_form,
+    write_presets,
+)
+from ppcfetch.tracking.lists.scope import listed_for
 from ppcfetch.verdicts.names import Likeness, brand_name, likeness
 from ppcfetch.words import plain
 
 _OF_LIST = text(f"""
-SELECT client, client_name, title, sender, unticked, draft, ARRAY(
+SELECT client, client_name, title, sender, unticked, ARRAY(
     SELECT domain FROM ({listed_for(":user")}) listed
     WHERE list_id = :list AND domain = ANY(rivals) ORDER BY domain
-) AS rivals
-FROM report_choices WHERE user_id = :user AND list_id = :list ORDER BY chosen_at DESC
+) AS rivals, (
+    SELECT draft FROM report_drafts
+    WHERE user_id = :user AND list_id = :list AND client = chosen.client
+    ORDER BY edited_at DESC LIMIT 1
+) AS draft
+FROM report_choices chosen WHERE user_id = :user AND list_id = :list ORDER BY chosen_at DESC
 """)
 
 _LATEST_SENDER = text("""
@@ -36,50 +49,6 @@ SELECT business FROM (
 ) some_ads
 GROUP BY business ORDER BY count(*) DESC, business
 """)
-
-_REMEMBER = text(f"""
-INSERT INTO report_choices (
-    user_id, list_id, client, rivals, title, sender, unticked, client_name, draft
-)
-SELECT :user, list_id, domain, CAST(:rivals AS text[]), :title, :sender, CAST(:unticked AS text[]),
-    :client_name, CAST(:draft AS jsonb)
-FROM ({listed_for(":user")}) listed WHERE list_id = :list AND domain = :client FOR KEY SHARE
-ON CONFLICT (user_id, list_id, client) DO UPDATE SET rivals = excluded.rivals,
-    title = excluded.title, sender = excluded.sender, unticked = excluded.unticked,
-    client_name = excluded.client_name, chosen_at = excluded.chosen_at, draft = excluded.draft
-""")
-
-_PRESETS = text(f"""
-SELECT domain, name, pins FROM report_presets JOIN ({listed_for(":user")}) listed
-USING (list_id, domain) WHERE list_id = :list
-""")
-
-_CHANGE_PRESET = text(f"""
-INSERT INTO report_presets AS preset (list_id, domain, name, pins)
-SELECT list_id, domain, coalesce(:name, ''), CAST(:added AS text[])
-FROM ({listed_for(":user")}) listed
-WHERE list_id = :list AND domain = :domain
-    AND list_id IN (SELECT id FROM ({editable_by(":user")}) edited)
-FOR KEY SHARE
-ON CONFLICT (list_id, domain) DO UPDATE SET name = coalesce(:name, preset.name), pins = ARRAY(
-    SELECT unnest(preset.pins || excluded.pins) EXCEPT SELECT unnest(CAST(:removed AS text[]))
-)
-""")
-
-
-@dataclass(frozen=True, slots=True)
-class Draft:
-    """The choices that hold only for the period of the report in which they were made."""
-
-    period: Period
-    comment: str
-    ticked: frozenset[str]
-    edits: Edits
-
-    @classmethod
-    def of(cls, brief: Brief) -> "Draft":
-        """Return that part of a brief."""
-        return cls(brief.period, brief.comment, frozenset(brief.ticked or ()), brief.edits)
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,40 +101,36 @@ class ReportChoices:
         name = next((plain(one) for one in names if likeness(one, client) is Likeness.SAME), "")
         return name and (brand_name(name, client) or name)
 
-    def remember(self, brief: Brief, unticked: Collection[str]) -> None:
-        """Store the choices of a report that was shown or shared."""
-        values = {"title": brief.title, "sender": brief.sender, "unticked": sorted(unticked)}
-        values["client_name"] = brief.client_name
-        values["draft"] = msgspec.json.encode(Draft.of(brief), order="sorted").decode()
+    def read_form(self, key: FormKey) -> SavedForm:
+        """Return what is saved for a report's form."""
+        with translated(), self._engine.connect() as connection:
+            return read_form(connection, key)
+
+    def save_form(self, key: FormKey, edit: FormEdit) -> None:
+        """Save what a submission of the form changes. Raises: NotAllowedNow."""
         with translated(), self._engine.begin() as connection:
-            connection.execute(_REMEMBER, brief.values | values)
+            save_form(connection, key, edit)
+
+    def remember(self, brief: Brief, unticked: Collection[str]) -> None:
+        """Store the choices of a report that was shown or shared, in place of the saved ones."""
+        key = FormKey(brief.user_id, brief.list_id, brief.client, brief.period)
+        saved = self.read_form(key)
+        now = {field: one for field, one in Draft.of(brief).fields.items() if not is_preset(field)}
+        now |= {field: one for field, one in saved.fields.items() if is_preset(field)}
+        now |= {"title": brief.title, "sender": brief.sender, "client_name": brief.client_name}
+        now["rival"] = joined(one.name for one in brief.rivals or ())
+        self.save_form(key, FormEdit(saved.fields, now, unticked, saved.unticked))
 
     def presets(self, list_id: int, user_id: int) -> Edits:
         """Return the names and pins of a list that a person sees."""
         with translated(), self._engine.connect() as connection:
-            rows = connection.execute(_PRESETS, {"list": list_id, "user": user_id}).all()
-        names = {row.domain: row.name for row in rows if row.name}
-        return Edits(names, frozenset(key for row in rows for key in row.pins))
+            return read_presets(connection, list_id, user_id)
 
     def change_presets(self, brief: Brief, before: Edits) -> None:
         """Store the names and pins that differ from `before`, if the author may edit the list."""
-        now = brief.edits
-        renamed = {domain for domain, _name in now.names.items() ^ before.names.items()}
-        added, removed = now.pins - before.pins, before.pins - now.pins
-        changes = [
-            {
-                "user": brief.user_id,
-                "list": brief.list_id,
-                "domain": domain,
-                "name": now.names.get(domain, "") if domain in renamed else None,
-                "added": [key for key in added if domain_in(key) == domain],
-                "removed": [key for key in removed if domain_in(key) == domain],
-            }
-            for domain in sorted(renamed.union(map(domain_in, added | removed)))
-        ]
-        if changes:
-            with translated(), self._engine.begin() as connection:
-                connection.execute(_CHANGE_PRESET, changes)
+        key = FormKey(brief.user_id, brief.list_id, brief.client, brief.period)
+        with translated(), self._engine.begin() as connection:
+            write_presets(connection, key, before, brief.edits)
 
     def without_hidden_names(self, list_id: int, edits: Edits) -> Edits:
         """Return edits as a link shows them."""

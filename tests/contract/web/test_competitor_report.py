@@ -201,8 +201,9 @@ def test_it_remembers_the_choices_for_each_client_and_offers_last_month(site, ad
     assert texts(ada, FORM, "#client option") == ["ash.example", CLIENT]
     assert texts(ada, chosen, ".rivals :has([checked])") == [GONE, RIVAL]
 
-    typed = {"title": "<b>Fir</b>", "sender": "Northlight", "comment": "Hold prices"}
+    typed = {"title": "<b>Fir</b>", "sender": "Northlight"}
     shown = press(ada, ada.get(chosen), "Last month", without={GONE}, **typed)
+    shown = press(ada, shown, "Show report", comment="Hold prices")
 
     assert texts(ada, FORM, "h1, .sender, .view, .rivals :has([checked])") == [
         *(RIVAL, "Northlight", "<b>Fir</b>")

@@ -3,11 +3,9 @@
 import pytest
 from bs4 import BeautifulSoup
 
-from ppcfetch.days import archive_today
 from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.reporting.reports.edits import MAX_NAME, MAX_PINS, MAX_WORDING
-from ppcfetch.reporting.reports.period import DAY
 from ppcfetch.tracking.events.rules_upgrade import queue_outdated
 from tests.contract.web.test_competitor_report import FORM, OAK, link_of, press, row_key
 from tests.contract.web.test_current_offers import SHOP, row_of, store_shop
@@ -113,17 +111,6 @@ def test_edits_wait_while_their_rival_is_unticked_and_reach_no_link(site, ada):
 
     assert "Sons" not in site.visitor().get(link_of(ada, page)).text
     assert WORDS in select(press(ada, page, "Show report", rival=RIVAL), ".lead")[0].text
-
-
-def test_a_draft_waits_over_a_weekend_but_not_for_the_next_report(ada):
-    def days(ago):
-        last = archive_today() - ago * DAY
-        return f"{last - 20 * DAY}/{last}"
-
-    press(ada, ada.get(FORM), "Show report", period=days(5), comment="Hold", **edits(ada.get(FORM)))
-
-    assert texts(ada, f"{FORM}?period={days(1)}", ".lead, .remark") == [WORDS, "Hold"]
-    assert not {WORDS, "Hold"} & {*texts(ada, f"{FORM}?period={days(0)}", ".lead, .remark")}
 
 
 def test_two_editors_together_cannot_pin_too_much(site, ada):

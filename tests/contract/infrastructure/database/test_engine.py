@@ -266,7 +266,7 @@ def test_a_reader_reads_every_table_but_no_password_hashes_or_webhooks(
     }
 
     tables -= {"subscriptions", "reports", "report_choices", "offer_links", "hidden_names"}
-    tables -= {"report_presets"}
+    tables -= {"report_drafts", "report_presets"}
     tables -= {"address_changes", "logos"}
     run(reader, *(f"SELECT count(*) FROM {table}" for table in tables))  # noqa: S608 -- names of ours
 
