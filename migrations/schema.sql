@@ -5,10 +5,16 @@ CREATE FUNCTION apply_hidden() RETURNS trigger
     AS $$
 BEGIN
     IF NEW.hidden THEN
+        -- Only a finding may know the name that a link has copied.
+        INSERT INTO hidden_names (advertiser_id, name)
+        SELECT target, name FROM brand_findings
+        WHERE OLD.hidden IS NOT true AND target = NEW.advertiser_id AND name IS NOT NULL
+        ON CONFLICT DO NOTHING;
         UPDATE hidden_names SET is_removed = true
         WHERE advertiser_id = NEW.advertiser_id AND NOT is_removed;
         IF FOUND OR OLD.hidden IS NOT true THEN
             PERFORM remove_stored_names(NEW.advertiser_id);
+            PERFORM hide_in_links(NEW.advertiser_id, NULL);
         END IF;
     ELSE
         DELETE FROM hidden_names WHERE advertiser_id = NEW.advertiser_id;
@@ -298,6 +304,76 @@ BEGIN
         NEW.advertisers := without_hidden(NEW.advertisers);
     END CASE;
     RETURN NEW;
+END
+$$;
+
+CREATE FUNCTION hide_in_links(advertiser text, only_link bigint) RETURNS void
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'public', 'pg_temp'
+    AS $$
+DECLARE
+    targets constant text[] := advertiser || ARRAY(
+        SELECT domain FROM domain_advertisers WHERE advertiser_id = advertiser
+    );
+    links constant bigint[] := ARRAY(
+        SELECT id FROM reports
+        WHERE id BETWEEN coalesce(only_link, 0) AND coalesce(only_link, 9223372036854775807) AND (
+            (rivals || findings) && targets
+            OR list_id IN (SELECT list_id FROM list_domains WHERE domain = ANY(targets))
+        )
+    );
+    pattern text;
+BEGIN
+    IF links = '{}' THEN
+        RETURN;
+    END IF;
+    pattern := hidden_pattern(advertiser);
+    IF pattern IS NULL THEN
+        RETURN;
+    END IF;
+    UPDATE reports SET
+        title = without_name(title, pattern),
+        comment = without_name(comment, pattern),
+        sender = without_name(sender, pattern),
+        client_name = without_name(client_name, pattern),
+        notes = (
+            SELECT coalesce(jsonb_object_agg(key, without_name(value, pattern)), '{}')
+            FROM jsonb_each_text(notes)
+        ),
+        edits = edits || jsonb_build_object(
+            'names', (
+                SELECT coalesce(jsonb_object_agg(key, value), '{}')
+                FROM jsonb_each_text(edits -> 'names') WHERE value !~* pattern
+            ),
+            'wordings', (
+                SELECT coalesce(jsonb_object_agg(key, without_name(value, pattern)), '{}')
+                FROM jsonb_each_text(edits -> 'wordings')
+            )
+        )
+    WHERE id = ANY(links);
+    -- A report calls a company by the part of its advertiser's name that spells its domain.
+    pattern := concat_ws('|', pattern, (
+        SELECT string_agg(
+            DISTINCT format('\m%s(?![\w-]*\.\w)\M', regexp_replace(said, '\W+', '\\W+', 'g')), '|'
+        )
+        FROM report_pages, unnest(texts) said, hidden_names
+        WHERE report_id = ANY(links) AND advertiser_id = advertiser
+            AND strpos(lower(name), lower(said)) > 0 AND said ~ '[[:alpha:]]{3}' AND EXISTS (
+                SELECT FROM unnest(targets) target WHERE strpos(
+                    regexp_replace(target, '\W', '', 'g'),
+                    regexp_replace(lower(normalize(said, NFKD)), '[\W\u0300-\u036F]', '', 'g')
+                ) > 0
+            )
+    ));
+    UPDATE report_pages SET texts = ARRAY(
+        SELECT without_name(said, pattern) FROM unnest(texts) WITH ORDINALITY one (said, place)
+        ORDER BY place
+    )
+    WHERE report_id = ANY(links) AND EXISTS (SELECT FROM unnest(texts) said WHERE said ~* pattern);
+    -- An ad has just lost a picture that showed the name. Of an earlier picture we cannot tell.
+    DELETE FROM report_pictures kept
+    WHERE report_id = ANY(links) AND advertiser_id = advertiser
+        AND NOT EXISTS (SELECT FROM ad_content WHERE picture = kept.picture);
 END
 $$;
 
@@ -2043,6 +2119,29 @@ CREATE TABLE report_drafts (
 
 COMMENT ON TABLE report_drafts IS 'what a person wrote and chose for one period of the report to a client';
 
+CREATE TABLE report_pages (
+    report_id bigint NOT NULL,
+    style bytea NOT NULL,
+    markup text NOT NULL,
+    texts text[] NOT NULL,
+    moves jsonb NOT NULL
+);
+
+COMMENT ON TABLE report_pages IS 'what the author of a link saw; see ppcfetch/reporting/reports/stored_page.py; links of earlier releases have none';
+
+COMMENT ON COLUMN report_pages.moves IS 'the kind of each confirmed move that the page tells, by the ID of its event';
+
+CREATE TABLE report_pictures (
+    report_id bigint NOT NULL,
+    picture bytea NOT NULL,
+    advertiser_id text NOT NULL COLLATE "C",
+    user_id bigint NOT NULL
+);
+
+COMMENT ON TABLE report_pictures IS 'the pictures of a stored report, which retention keeps';
+
+COMMENT ON COLUMN report_pictures.user_id IS 'the author, since workers may not read links';
+
 CREATE TABLE report_presets (
     list_id bigint NOT NULL,
     domain text NOT NULL COLLATE "C",
@@ -2051,6 +2150,13 @@ CREATE TABLE report_presets (
 );
 
 COMMENT ON TABLE report_presets IS 'what the reports of a list call a domain, and its pinned offers';
+
+CREATE TABLE report_styles (
+    hash bytea NOT NULL,
+    css text NOT NULL
+);
+
+COMMENT ON TABLE report_styles IS 'the stylesheets of stored reports, one for each look that the report has had';
 
 CREATE TABLE reports (
     id bigint NOT NULL,
@@ -2679,8 +2785,17 @@ ALTER TABLE ONLY report_choices
 ALTER TABLE ONLY report_drafts
     ADD CONSTRAINT report_drafts_pkey PRIMARY KEY (user_id, list_id, client, first_day, last_day);
 
+ALTER TABLE ONLY report_pages
+    ADD CONSTRAINT report_pages_pkey PRIMARY KEY (report_id);
+
+ALTER TABLE ONLY report_pictures
+    ADD CONSTRAINT report_pictures_pkey PRIMARY KEY (report_id, picture, advertiser_id);
+
 ALTER TABLE ONLY report_presets
     ADD CONSTRAINT report_presets_pkey PRIMARY KEY (list_id, domain);
+
+ALTER TABLE ONLY report_styles
+    ADD CONSTRAINT report_styles_pkey PRIMARY KEY (hash);
 
 ALTER TABLE ONLY reports
     ADD CONSTRAINT reports_pkey PRIMARY KEY (id);
@@ -2947,6 +3062,10 @@ CREATE INDEX recoveries_by_time ON recoveries USING btree (pool, recovered_at);
 
 CREATE INDEX report_choices_by_list ON report_choices USING btree (list_id, client);
 
+CREATE INDEX report_pictures_by_picture ON report_pictures USING btree (picture);
+
+CREATE INDEX report_pictures_by_user ON report_pictures USING btree (user_id);
+
 CREATE INDEX reports_by_list ON reports USING btree (list_id, client);
 
 CREATE UNIQUE INDEX reports_by_secret ON reports USING btree (sha256(decode(secret, 'escape'::text)));
@@ -3164,6 +3283,18 @@ ALTER TABLE ONLY report_choices
 
 ALTER TABLE ONLY report_drafts
     ADD CONSTRAINT report_drafts_user_id_list_id_client_fkey FOREIGN KEY (user_id, list_id, client) REFERENCES report_choices(user_id, list_id, client) ON DELETE CASCADE;
+
+ALTER TABLE ONLY report_pages
+    ADD CONSTRAINT report_pages_report_id_fkey FOREIGN KEY (report_id) REFERENCES reports(id) ON DELETE CASCADE;
+
+ALTER TABLE ONLY report_pages
+    ADD CONSTRAINT report_pages_style_fkey FOREIGN KEY (style) REFERENCES report_styles(hash);
+
+ALTER TABLE ONLY report_pictures
+    ADD CONSTRAINT report_pictures_report_id_fkey FOREIGN KEY (report_id) REFERENCES reports(id) ON DELETE CASCADE;
+
+ALTER TABLE ONLY report_pictures
+    ADD CONSTRAINT report_pictures_user_id_fkey FOREIGN KEY (user_id) REFERENCES users(id) ON DELETE CASCADE;
 
 ALTER TABLE ONLY report_presets
     ADD CONSTRAINT report_presets_list_id_domain_fkey FOREIGN KEY (list_id, domain) REFERENCES list_domains(list_id, domain) ON DELETE CASCADE;

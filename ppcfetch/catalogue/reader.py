@@ -66,6 +66,7 @@ _PICTURE = text("""
 SELECT body FROM pictures WHERE hash = :hash AND (
     EXISTS (SELECT FROM ad_content WHERE picture = pictures.hash OFFSET 0)
     OR EXISTS (SELECT FROM earlier_pictures WHERE picture = pictures.hash OFFSET 0)
+    OR EXISTS (SELECT FROM report_pictures WHERE picture = pictures.hash OFFSET 0)
 )
 """)
 

@@ -211,10 +211,15 @@ def _numbers(headline: str | None) -> tuple[str, ...]:
     return tuple(_NUMBERS.findall(headline or ""))
 
 
+def are_alike(look: int, other: int) -> bool:
+    """Return whether two pictures are the same one, perhaps saved again."""
+    return ((look ^ other) & _ALL_BITS).bit_count() <= ALIKE_BITS
+
+
 def _known_look(known: list[int], look: int) -> int:
     """Return the similar look among the known ones, or add this one."""
     for one in known:
-        if ((one ^ look) & _ALL_BITS).bit_count() <= ALIKE_BITS:
+        if are_alike(one, look):
             return one
     known.append(look)
     return look

@@ -186,6 +186,7 @@ DELETE FROM pictures WHERE EXISTS (SELECT FROM hidden_names) AND hash IN (
     WHERE stored_at < now() - interval '1 hour'
         AND NOT EXISTS (SELECT FROM ad_content WHERE picture = hash)
         AND NOT EXISTS (SELECT FROM earlier_pictures WHERE picture = hash)
+        AND NOT EXISTS (SELECT FROM report_pictures WHERE picture = hash)
     LIMIT :count FOR UPDATE SKIP LOCKED
 )
 """)

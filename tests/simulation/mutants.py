@@ -382,6 +382,10 @@ ppcfetch/reporting/reports/report.py
 * a report names only the chosen rivals (contract/tracking/over_time/test_year.py)
 - AND (domain = :client OR coalesce(
 + AND (true OR coalesce(
+ppcfetch/reporting/reports/links.py
+* a link keeps what its author saw (contract/tracking/over_time/test_year.py)
+- if row is None or stored is None:
++ if True:
 ppcfetch/tracking/events/checks.py
 * a stranger ends no takedown (contract/tracking/over_time/test_year.py)
 - if ads := back + moved:

@@ -300,11 +300,12 @@ ROUTES: Mapping[str, Route] = {
     "reports.revoke": private("/lists/5/report/links/3/revoke", "reports"),
     "reports.share": private(
         "/lists/5/report/links",
-        *("reports", "report_choices"),
+        *("reports", "report_choices", "report_pages", "report_styles"),
         **{"client": BUSY, "from": "2024-01-01", "to": "2024-01-31"},
     ),
     "reports.show": Route("/reports/secret"),
     "reports.show_logo": Route(f"/reports/logos/{FEED}.webp"),
+    "reports.show_style": Route(f"/reports/styles/{'ab' * 32}.css", status=404),
     "second_factor.ask_code": Route("/login/code"),
     "second_factor.send_code": Route("/login/code", frozenset(), {"code": "123456"}),
     "second_factor.show": Route("/account/second-factor", is_private=True),

@@ -42,6 +42,7 @@ ALWAYS_OPEN = frozenset(
         "lists.load_offers",
         "reports.show",
         "reports.show_logo",
+        "reports.show_style",
         "second_factor.ask_code",
         "second_factor.send_code",
     }

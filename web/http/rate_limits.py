@@ -186,6 +186,7 @@ ROUTES = (
     ("reports.share", "30 per minute", user_or_network),
     ("reports.show", "30 per minute", visitor_network),
     ("reports.show_logo", "120 per minute", visitor_network),
+    ("reports.show_style", "120 per minute", visitor_network),
     ("watch_list.show", "180 per minute", user_or_network),
     ("watch_list.download", "30 per minute", user_or_network),
     ("watch_list.add", "60 per minute", user_or_network),

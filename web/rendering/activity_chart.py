@@ -84,6 +84,7 @@ class ChartMark:
     lane: int = 0
     side: str = ""
     """Whether the label stands `left` or `right` of the symbol. Empty if there is no room."""
+    event_id: int = 0
 
 
 @dataclass(frozen=True)

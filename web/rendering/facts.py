@@ -171,4 +171,5 @@ def _mark(event: Event) -> ChartMark:
     line = describe(event)
     edge = event.day + _DAY if event.kind in FALLS else event.day  # A fall follows its day.
     level = max(event.act.before, event.act.after) if event.act else 0
-    return ChartMark(edge, event.kind, _LABELS[event.kind], line.sentence, line.path, level)
+    label = _LABELS[event.kind]
+    return ChartMark(edge, event.kind, label, line.sentence, line.path, level, event_id=event.id)

@@ -1,7 +1,7 @@
 """The words and shapes of a competitor report. They are for a client, who knows none of ours."""
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 from functools import partial
@@ -16,10 +16,20 @@ from ppcfetch.catalogue.words import KINDS
 from ppcfetch.days import LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import NEWS
-from ppcfetch.reporting.reports.changes import Change, ChangeKind, keys_of_offers, unconfirmed_keys
+from ppcfetch.reporting.reports.brand_use import BrandUse
+from ppcfetch.reporting.reports.changes import (
+    Change,
+    ChangeKind,
+    Changes,
+    keys_of_offers,
+    unconfirmed_keys,
+)
 from ppcfetch.reporting.reports.competitor_report import CompetitorReport
+from ppcfetch.reporting.reports.grounds import grounds_of_row
 from ppcfetch.reporting.reports.mention_rows import is_mention
+from ppcfetch.reporting.reports.offers import Offer
 from ppcfetch.reporting.reports.period import DAY, Period
+from ppcfetch.reporting.reports.unticked import key_of_ad
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.words import LOCALE, _, isolate, number, plain, plural
 from web.lists.overview import name_period
@@ -32,6 +42,9 @@ _LONG = 190
 _NAMED = 3
 """Rivals whose biggest change is among the first sentences."""
 
+_Sentence = tuple[str, Sequence[str]]
+"""Words, with the grounds that they rest on in a stored link."""
+
 
 def words_of(report: CompetitorReport) -> Mapping[str, object]:
     """Return the values of `reports/competitors.html`."""
@@ -41,6 +54,8 @@ def words_of(report: CompetitorReport) -> Mapping[str, object]:
     names[client.name] = brief.client_name or names.get(client.name) or client.unicode
     busy = {one.domain: one for one in report.changes}
     facts = _show_facts(report)
+    # The author of an earlier release's link has seen no chapter without rows.
+    chapters = (*busy, *report.facts) if brief.with_acts else busy
     return {
         "report_title": brief.title or usual.format(names[client.name]),
         "names": names,
@@ -50,13 +65,13 @@ def words_of(report: CompetitorReport) -> Mapping[str, object]:
         ),
         "key_of_figures": _key_of_figures(report),
         "has_figures": _key_of_figures(report) not in report.left_out,
-        "key_of_ad": _key_of_ad,
+        "key_of_ad": partial(_key_of_ad, report),
         "ticked_ads": {
-            domain: [one for one in own.ads if _key_of_ad(one) not in report.left_out]
+            domain: [one for one in own.ads if _key_of_ad(report, one) not in report.left_out]
             for domain, own in report.facts.items()
         },
         "idle": {domain for domain, one in report.facts.items() if one.running_ads == 0},
-        "chapters": {one: busy.get(one) for one in (*busy, *report.facts) if one != client},
+        "chapters": {one: busy.get(one) for one in chapters if one != client},
         "uncounted": _uncounted(report),
         "caption": partial(_caption, period),
         "period_name": name_period(period),
@@ -67,15 +82,54 @@ def words_of(report: CompetitorReport) -> Mapping[str, object]:
         "short_day": partial(_short_day, period),
         "around": _around,
         "in_a_row": partial(format_list, locale=LOCALE),
+        "grounds_of_rows": _grounds_of_rows,
+        "grounds_of_offer": partial(_grounds_of_offer, report),
+        "grounds_of_ad": partial(_grounds_of_ad, report),
+        "grounds_of_use": partial(_grounds_of_use, report),
+        "rivals_except": lambda shown: " ".join(_rivals_except(report, shown)),
     }
+
+
+def _grounds_of_rows(rival: Changes, rows: Iterable[Change]) -> str:
+    every = (one for row in rows for one in grounds_of_row(rival.domain, row))
+    return " ".join(dict.fromkeys((rival.domain.name, *every)))
+
+
+def _grounds_of_offer(report: CompetitorReport, offer: Offer) -> str:
+    """An offer in the table goes with the row that tells of it, since its price may be misread."""
+    return " ".join(
+        _grounds_of_rows(own, [row])
+        for own in report.choices
+        if own.domain == offer.domain
+        for top in (*own.listed, *own.further)
+        for row in top.under or (top,)
+        if list(row.topics) == [offer.topic]
+    )
+
+
+def _grounds_of_ad(report: CompetitorReport, stored: StoredAd) -> str:
+    """An ad that illustrates a row goes with that row."""
+    key = stored.domain.name, stored.ad.advertiser_id, stored.ad.creative_id
+    rows = ((own, row) for own in report.changes for row in own.listed if row.ad_key == key)
+    return " ".join(_grounds_of_rows(own, [row]) for own, row in rows)
+
+
+def _grounds_of_use(report: CompetitorReport, use: BrandUse) -> list[str]:
+    rivals = [one for one in _rivals_except(report, ()) if one == use.target]
+    return [f"use:{use.target}", *rivals]
+
+
+def _rivals_except(report: CompetitorReport, shown: Collection[DomainName]) -> list[str]:
+    return [one.name for one in report.brief.rivals or () if one not in shown]
 
 
 def _key_of_figures(report: CompetitorReport) -> str:
     return f"{report.brief.client.name}/figures"
 
 
-def _key_of_ad(stored: StoredAd) -> str:
-    return f"{stored.domain.name}/{stored.ad.creative_id}"
+def _key_of_ad(report: CompetitorReport, stored: StoredAd) -> str:
+    """An ad that repeats an unticked one has that ad's box, so that one tick lets both in again."""
+    return report.repeats.get(key_of_ad(stored), key_of_ad(stored))
 
 
 def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
@@ -91,9 +145,8 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
     ):
         if facts := report.facts.get(domain):
             one = show_facts(facts, today, axis)
-            shown[domain] = (
-                replace(one, rest="") if domain in told and facts.running_ads == 0 else one
-            )
+            is_told = domain in told and facts.running_ads == 0
+            shown[domain] = replace(one, rest="") if is_told or not report.brief.with_acts else one
     return shown
 
 
@@ -113,7 +166,9 @@ def _axis(report: CompetitorReport, today: date) -> TimeAxis:
     return TimeAxis(max(min(firsts).replace(day=1), last - (HORIZON - 1) * DAY), last)
 
 
-def _summary(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]) -> Sequence[str]:
+def _summary(
+    report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
+) -> Sequence[Sequence[_Sentence]]:
     """Return the lead, the biggest change of each of the first rivals, and what is only counted."""
     edits, began = report.brief.edits, report.brief.period.first
     rows = [(rival.domain, one) for rival in report.changes for one in rival.listed]
@@ -125,17 +180,32 @@ def _summary(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]) -
             biggest.setdefault((domain, is_mention(one)), one)
     rivals = list(dict.fromkeys(domain for domain, _is_mention in biggest))
     first = [
-        edits.wording_of(one) or _tell(one)
+        (edits.wording_of(one) or _tell(one), grounds_of_row(domain, one))
         for (domain, _is_mention), one in biggest.items()
         if domain in rivals[:_NAMED]
     ] or _without_changes(report, facts)
-    others, used = len(rivals[_NAMED:]), sum(bool(one.ads) for one in report.brand_uses)
-    more = plural(others, "{} other rival changed its ads.", "{} other rivals changed their ads.")
-    brand = plural(
-        used, "Your brand was used by {} advertiser.", "Your brand was used by {} advertisers."
+    others, used = rivals[_NAMED:], [one for one in report.brand_uses if one.ads]
+    more = (
+        plural(
+            len(others), "{} other rival changed its ads.", "{} other rivals changed their ads."
+        ),
+        [
+            ground
+            for (domain, _is_mention), row in biggest.items()
+            if domain in others
+            for ground in grounds_of_row(domain, row)
+        ],
     )
-    counted = " ".join(words for words, count in ((more, others), (brand, used)) if count)
-    return [*first, counted] if counted else first
+    brand = (
+        plural(
+            len(used),
+            "Your brand was used by {} advertiser.",
+            "Your brand was used by {} advertisers.",
+        ),
+        [ground for one in used for ground in _grounds_of_use(report, one)],
+    )
+    counted = [one for one, members in ((more, others), (brand, used)) if members]
+    return [*([one] for one in first), *filter(None, [counted])]
 
 
 def _tell(row: Change) -> str:
@@ -144,7 +214,9 @@ def _tell(row: Change) -> str:
     return row.sentence or f"{row.line}."
 
 
-def _without_changes(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]) -> list[str]:
+def _without_changes(
+    report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
+) -> list[_Sentence]:
     """Return the first sentences of a report without a major change.
 
     It is called quiet only if all rivals were checked and read, and no row was left out.
@@ -156,20 +228,20 @@ def _without_changes(report: CompetitorReport, facts: Mapping[DomainName, ShownF
     has_gaps = report.choices or report.more_shops or report.is_unfinished
     if report.brief.is_concise and is_steady and not has_gaps:
         quiet = _("Your rivals held steady: we saw no major change in their ads, prices or offers.")
-        return [quiet, *figures]
+        return [(quiet, _rivals_except(report, ())), *figures]
     return figures
 
 
-def _in_figures(report: CompetitorReport) -> str:
+def _in_figures(report: CompetitorReport) -> _Sentence:
     """Return what the rivals ran together, or else what the client did."""
     rivals = dict(report.facts)
     own = rivals.pop(report.brief.client, None)
-    if summed := sum_up_rivals(list(rivals.values())):
-        return summed
+    if report.brief.with_acts and (summed := sum_up_rivals(list(rivals.values()))):
+        return summed, [domain.name for domain, one in rivals.items() if sum_up_rivals([one])]
     if own is None or own.running_ads is None:
-        return _("There are no figures for your site in this period.")
+        return _("There are no figures for your site in this period."), ()
     running = plural(own.running_ads, "{} running ad", "{} running ads")
-    return _("On {}, {} led to your site.").format(_short_day(own.period, own.day), running)
+    return _("On {}, {} led to your site.").format(_short_day(own.period, own.day), running), ()
 
 
 def _uncounted(report: CompetitorReport) -> Sequence[str]:

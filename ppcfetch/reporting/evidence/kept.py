@@ -1,9 +1,10 @@
-"""The pictures that are never pruned: of advertisers marked "somebody else", and of saved ads.
+"""The pictures that are never pruned: of advertisers marked "somebody else", saved ads and links.
 
 A verdict keeps them for as long as it stands, also after its author's account is disabled or
 deleted. Anybody may have an account, so only an operator's verdicts keep any number.
 The mark on a look-alike domain keeps those of its advertisers, for as long as its alert exists.
 A saved ad keeps its pictures while it is in its list, within what its author's verdicts leave over.
+A secret link to a report keeps its pictures until it ends, within what is left after that.
 
 These pictures come on top of the limit, or they could push out each new one before it is read.
 """
@@ -18,7 +19,8 @@ from ppcfetch.tracking.lists.people import LIST_OWNERS
 from ppcfetch.verdicts.store import MARKED_OTHER
 
 MAX_KEPT = 10_000
-"""For one account: the oldest pictures of the advertisers it marked first, then its saved ads."""
+"""For one account: the oldest pictures of the advertisers it marked first, then its saved ads,
+then its links."""
 _MARKED = f"{MARKED_OTHER} UNION ALL {MARKED_PAYERS}"
 
 # The ads that a deleted account has saved count for the owner of their list.
@@ -27,6 +29,8 @@ SELECT coalesce(saved_ads.user_id, owners.user_id) AS set_by, saved_at, domain, 
     creative_id
 FROM saved_ads JOIN ({LIST_OWNERS}) owners USING (list_id)
 """
+
+_LINKED = "SELECT DISTINCT user_id AS set_by, advertiser_id, picture FROM report_pictures"
 
 
 def _pinned(marks: str) -> str:
@@ -58,6 +62,9 @@ def _pinned(marks: str) -> str:
             UNION SELECT picture FROM earlier_pictures
             WHERE advertiser_id = saved.advertiser_id AND creative_id = saved.creative_id
         ) own
+        WHERE {marks}
+        UNION ALL
+        SELECT set_by, false, 'infinity', advertiser_id, '', picture FROM ({_LINKED}) linked
         WHERE {marks}
     )
     SELECT set_by, by_operator, advertiser_id, saved_id, picture, by_operator OR row_number() OVER (

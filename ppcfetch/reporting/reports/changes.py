@@ -112,6 +112,8 @@ class Change:
     under: Sequence["Change"] = ()
     """The first offers and messages of a launch, or endings of a stop, also unticked ones."""
     reach: float = 0
+    event_ids: Sequence[int] = ()
+    """The stored events that its words tell."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -408,4 +410,5 @@ def _of_event(event: Event, period: Period) -> Change:
         line=line,
         topics=_topics(event),
         reach=reach_of(event),
+        event_ids=sorted({one.id for part in (event, *event.opened) for one in part.members}),
     )

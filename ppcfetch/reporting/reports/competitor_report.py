@@ -5,9 +5,8 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date, datetime
 from functools import partial
-from itertools import filterfalse
 
-from sqlalchemy import Connection
+from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.catalogue.views import StoredAd
@@ -36,11 +35,22 @@ from ppcfetch.reporting.reports.report import (
     read_standings,
 )
 from ppcfetch.reporting.reports.trends import Trend, read_trends
-from ppcfetch.reporting.reports.unticked import Unticked
+from ppcfetch.reporting.reports.unticked import Unticked, read_repeats
 from ppcfetch.tracking.events.act_reading import without_payers
+from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.history import is_unfinished
 from ppcfetch.tracking.events.ranking import BIGGEST
 from ppcfetch.tracking.events.selection import read_ads_by_key
+
+# Newer rules tell again, as a move, what an author has read about a whole headline.
+_KNOWN_LATER = text("""
+SELECT id FROM events later
+WHERE id = ANY(CAST(:ids AS bigint[])) AND known_at > :listed_by AND NOT EXISTS (
+    SELECT FROM events told
+    WHERE domain = later.domain AND day BETWEEN :first AND :last AND known_at <= :listed_by
+        AND is_superseded AND creative_ids && later.creative_ids
+)
+""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,6 +105,8 @@ class CompetitorReport:
     """The client first, then the rivals with the most running ads."""
     mentions: Sequence[MentionRows] = ()
     """The ads in which rivals name the client. Only the ticked ones are among the changes."""
+    repeats: Mapping[str, str] = field(default_factory=dict)
+    """For the key of an ad that repeats an unticked ad's words or picture, the key of that ad."""
 
     @property
     def offered_rows(self) -> Sequence[Change]:
@@ -133,7 +145,7 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
     unconfirmed = (
         set() if brief.ticked is None else unconfirmed_keys(every).difference(brief.ticked)
     )
-    left_out = unconfirmed.union(brief.unticked)
+    left_out = unconfirmed.union(brief.unticked, _read_unseen_keys(connection, brief, every))
     ticked = (without_unticked(one, left_out) for one in every)
     told = [one for one in ticked if one.listed or one.more]
     changes = with_mentions(told, mentions, brief.ticked or ())
@@ -161,9 +173,23 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
         mentions=mentions,
         left_out=left_out,
         facts=facts,
+        repeats=read_repeats(
+            connection, [ad for one in facts.values() for ad in one.ads], brief.unticked
+        ),
         shops=Unticked(left_out, choices).shorten_quotes(connection, shops),
         more_shops=basis.listed - len(shops),
     )
+
+
+def _read_unseen_keys(connection: Connection, brief: Brief, every: Sequence[Changes]) -> set[str]:
+    """Return the keys of the rows that were found only after a link had been created."""
+    if brief.listed_by is None:
+        return set()
+    rows = [row for own in every for row in (*own.listed, *own.further)]
+    values = {"ids": [one for row in rows for one in row.event_ids], "listed_by": brief.listed_by}
+    days = {"first": brief.period.first, "last": brief.period.last}
+    later = set(connection.scalars(_KNOWN_LATER, values | days))
+    return {row.key for row in rows if later.issuperset(row.event_ids)}
 
 
 def _with_unconfirmed_apart(changes: Changes) -> Changes:
@@ -197,9 +223,13 @@ def _read_facts(
     if brief.listed_by:  # Nor has the author of such a link seen the acts of other accounts.
         found = {one: replace(own, acts=without_payers(own.acts)) for one, own in found.items()}
     unticked = Unticked(left_out, rows, [act for one in found.values() for act in one.acts])
+
+    def is_marked(act: Event) -> bool:
+        is_unseen = brief.listed_by is not None and act.known_at > brief.listed_by
+        return not (is_unseen or unticked.hides_act(act))
+
     facts = {
-        one: replace(found[one], acts=list(filterfalse(unticked.hides_act, found[one].acts)))
-        for one in ranked
+        one: replace(found[one], acts=list(filter(is_marked, found[one].acts))) for one in ranked
     }
     rivals = [one for one in domains if one != brief.client]
     sift = partial(unticked.sift, connection)

@@ -117,15 +117,19 @@ def require_few_pins(pins: Collection[str], refusal: str) -> None:
 
 def without_hidden_names(connection: Connection, list_id: int, edits: Edits) -> Edits:
     """Return edits without the hidden name of anybody who advertises for a domain of the list."""
-    texts = [*edits.names.values(), *edits.wordings.values()]
-    values = {"texts": texts, "list": list_id}
-    rows = connection.execute(_WITHOUT_HIDDEN_NAMES, values) if texts else ()
-    shown = {row.typed: row.shown for row in rows}
+    shown = read_shown(connection, list_id, [*edits.names.values(), *edits.wordings.values()])
     return replace(
         edits,
-        names={key: name for key, name in edits.names.items() if shown.get(name, name) == name},
-        wordings={key: shown.get(words, words) for key, words in edits.wordings.items()},
+        names={key: name for key, name in edits.names.items() if shown[name] == name},
+        wordings={key: shown[words] for key, words in edits.wordings.items()},
     )
+
+
+def read_shown(connection: Connection, list_id: int, typed: Collection[str]) -> Mapping[str, str]:
+    """Return each typed text without the hidden names of a list's advertisers."""
+    values = {"texts": list(typed), "list": list_id}
+    rows = connection.execute(_WITHOUT_HIDDEN_NAMES, values) if any(typed) else ()
+    return {one: one for one in typed} | {row.typed: row.shown for row in rows}
 
 
 def _parse_texts(typed: Mapping[str, str], longest: int, refusal: str) -> dict[str, str]:

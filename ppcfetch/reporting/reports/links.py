@@ -2,28 +2,33 @@
 
 PostgreSQL draws the secret and finds it by its hash, so it is in no statement that could be logged.
 
-It is also stored unhashed, so that the author can copy it again. A link stores its choices and not
-its content, so a name that is hidden later disappears from it. Only notes are copied, so that a
-later remark for colleagues reaches no client.
+It is also stored unhashed, so that the author can copy it again.
+
+A link stores the page that its author saw, which only ever loses parts: see `stored_page`. Links of
+earlier releases have only their choices, and are compiled at each visit. The database erases a
+hidden name from both kinds, in `hide_in_links`.
 """
 
 import json
-from collections.abc import Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from hashlib import sha256
 from typing import Any
 
 import msgspec
-from sqlalchemy import Engine, Row, text
+from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.accounts.tokens import token_hash
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.infrastructure.database.places import count_alone
-from ppcfetch.reporting.reports.edits import Edits, without_hidden_names
+from ppcfetch.reporting.reports.edits import Edits, read_shown, without_hidden_names
+from ppcfetch.reporting.reports.grounds import read_fallen, read_told_moves
 from ppcfetch.reporting.reports.period import Period
 from ppcfetch.reporting.reports.report import Brief, not_listed, require_rivals
 from ppcfetch.reporting.reports.saved_ads import SavedAd, read_saved
+from ppcfetch.reporting.reports.stored_page import StoredPage
 from ppcfetch.tracking.lists.scope import listed_for, visible_to
 from ppcfetch.words import _
 
@@ -44,7 +49,39 @@ SELECT :user, :list, :client, :first, :last, CAST(:rivals AS text[]), :sender, :
     :title, CAST(:notes AS jsonb), CAST(:findings AS text[]), :client_name,
     CAST(:unticked AS text[]), CAST(:ticked AS text[]), :acts, CAST(:edits AS jsonb)
 WHERE (SELECT count(*) FROM reports WHERE user_id = :user AND list_id = :list) < {MAX_LINKS}
+RETURNING id
 """)
+
+_ADD_STYLE = text("INSERT INTO report_styles VALUES (:style, :css) ON CONFLICT DO NOTHING")
+
+_ADD_PAGE = text("""
+INSERT INTO report_pages (report_id, style, markup, texts, moves)
+VALUES (:id, :style, :markup, CAST(:texts AS text[]), CAST(:moves AS jsonb))
+""")
+
+_ADD_PICTURES = text("""
+INSERT INTO report_pictures (report_id, picture, advertiser_id, user_id)
+SELECT DISTINCT CAST(:id AS bigint), picture, advertiser_id, CAST(:user AS bigint) FROM ad_content
+WHERE picture = ANY(CAST(:pictures AS bytea[]))
+    AND domain = ANY(CAST(:rivals AS text[]) || CAST(:client AS text))
+""")
+
+# A name that is being hidden at this moment is either seen by `_HIDE`, or finds the new link.
+_AWAIT_HIDING = text(
+    "SELECT pg_advisory_xact_lock_shared(hashtextextended('ppcfetch.hidden names', 0))"
+)
+_HIDE = text("""
+SELECT hide_in_links(advertiser_id, :id) FROM (SELECT DISTINCT advertiser_id FROM hidden_names) one
+""")
+
+_PAGE = text("""
+SELECT markup, texts, moves, style, ARRAY(
+    SELECT hash FROM report_pictures JOIN pictures ON hash = picture WHERE report_id = :id
+) AS pictures
+FROM report_pages WHERE report_id = :id
+""")
+
+_STYLE = text("SELECT css FROM report_styles WHERE hash = :hash")
 
 _OWN = text("SELECT * FROM reports WHERE user_id = :user AND list_id = :list ORDER BY id DESC")
 
@@ -66,14 +103,31 @@ class Link:
     secret: str = field(repr=False)
 
 
+@dataclass(frozen=True, slots=True)
+class _OpenedLink:
+    """A link's stored page, with what the page has lost since."""
+
+    author: int
+    page: StoredPage
+    style: bytes
+    """The hash of its stylesheet."""
+    fallen: Collection[str]
+    """Those of its grounds that hold no longer."""
+    pictures: Collection[bytes]
+    """Those that are still kept."""
+
+
 class ReportLinks:
     """The links of all people. Raises: DatabaseUnavailable from every method."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
 
-    def create(self, brief: Brief) -> None:
-        """Store a new link. Raises: NotAllowedNow, which says why not."""
+    def create(self, brief: Brief, page: StoredPage | None = None, css: str = "") -> None:
+        """Store a new link, with its page and that page's stylesheet. Raises: NotAllowedNow.
+
+        Without a page, the link's report is compiled at each visit.
+        """
         edits = msgspec.json.encode(brief.edits, order="sorted").decode()
         values = {
             **brief.values,
@@ -92,13 +146,27 @@ class ReportLinks:
             "last": brief.period.last,
         }
         with translated(), self._engine.begin() as connection:
+            connection.execute(_AWAIT_HIDING)
             count_alone(connection, brief.user_id)
             if not connection.scalar(_LOCK, values):
                 raise not_listed(brief.client)
             require_rivals(connection, brief)
-            if not connection.execute(_CREATE, values).rowcount:
+            link_id = connection.scalar(_CREATE, values)
+            if link_id is None:
                 sentence = _("You already have {} links for this list. Revoke one first.")
                 raise NotAllowedNow(sentence.format(MAX_LINKS))
+            if page:
+                _add_page(connection, brief.values | {"id": link_id}, page, css)
+            connection.execute(_HIDE, {"id": link_id})
+
+    def without_hidden_names(self, brief: Brief) -> Brief:
+        """Return a brief whose title, comment and notes are as a link would store them."""
+        fields = {one: getattr(brief, one) for one in ("title", "comment", "sender", "client_name")}
+        typed = [*fields.values(), *(one.note for one in brief.saved)]
+        with translated(), self._engine.connect() as connection:
+            shown = read_shown(connection, brief.list_id, typed)
+        saved = [replace(one, note=shown[one.note]) for one in brief.saved]
+        return replace(brief, saved=saved, **{name: shown[one] for name, one in fields.items()})
 
     def of_list(self, list_id: int, user_id: int) -> Sequence[Link]:
         """Return a person's own links for a list, newest first, without their saved ads."""
@@ -117,11 +185,44 @@ class ReportLinks:
             brief = _brief(row, [replace(one, note=row.notes[str(one.id)]) for one in ticked])
             return replace(brief, edits=without_hidden_names(connection, row.list_id, brief.edits))
 
+    def open(self, secret: str) -> _OpenedLink | None:
+        """Return a link's stored page. None if the link has none, or `find` would find no link."""
+        with translated(), self._engine.connect() as connection:
+            row = connection.execute(_FIND, {"hash": token_hash(secret)}).one_or_none()
+            stored = connection.execute(_PAGE, {"id": row.id}).one_or_none() if row else None
+            if row is None or stored is None:
+                return None
+            page = StoredPage(stored.markup, stored.texts)
+            fallen = read_fallen(connection, _brief(row), page.grounds, stored.moves)
+            return _OpenedLink(row.user_id, page, stored.style, fallen, stored.pictures)
+
+    def find_style(self, digest: bytes) -> str | None:
+        """Return the stylesheet of stored pages that has this hash."""
+        with translated(), self._engine.connect() as connection:
+            css: str | None = connection.scalar(_STYLE, {"hash": digest})
+            return css
+
     def revoke(self, list_id: int, user_id: int, link_id: int) -> bool:
         """Delete one of a person's links; return whether they had it."""
         with translated(), self._engine.begin() as connection:
             values = {"id": link_id, "list": list_id, "user": user_id}
             return bool(connection.execute(_REVOKE, values).rowcount)
+
+
+def _add_page(
+    connection: Connection, link: Mapping[str, object], page: StoredPage, css: str
+) -> None:
+    values = {
+        **link,
+        "style": sha256(css.encode()).digest(),
+        "css": css,
+        "markup": page.markup,
+        "texts": list(page.texts),
+        "moves": json.dumps(read_told_moves(connection, page.grounds)),
+        "pictures": list(page.pictures),
+    }
+    for statement in (_ADD_STYLE, _ADD_PAGE, _ADD_PICTURES):
+        connection.execute(statement, values)
 
 
 def _brief(row: Row[Any], saved: Sequence[SavedAd] = ()) -> Brief:

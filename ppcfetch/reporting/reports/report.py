@@ -201,9 +201,14 @@ def read_standings(connection: Connection, brief: Brief) -> Report:
 
 def read_shown_saved(connection: Connection, brief: Brief) -> Sequence[SavedAd]:
     """Return the ticked saved ads, except those of a rival that has left the list."""
-    values = brief.values | {"listed_by": brief.listed_by, "start": brief.period.start}
-    named = set(connection.scalars(_NAMED, values)) if brief.saved else set()
+    named = read_named(connection, brief) if brief.saved else set()
     return [one for one in brief.saved if one.domain.name in named]
+
+
+def read_named(connection: Connection, brief: Brief) -> set[str]:
+    """Return the client and those rivals of a report that have not left the list."""
+    values = brief.values | {"listed_by": brief.listed_by, "start": brief.period.start}
+    return set(connection.scalars(_NAMED, values))
 
 
 def require_rivals(connection: Connection, brief: Brief) -> None:

@@ -1,6 +1,6 @@
 """Keep what an author has unticked out of a report's charts, quotations and newest ads too."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any
@@ -8,11 +8,15 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.activity.acts import FALLS, days_of_ads
+from ppcfetch.archive.ad import AdFormat
+from ppcfetch.catalogue.read_ads import format_codes
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.days import archive_day
+from ppcfetch.catalogue.wordings import are_alike, headline_key
+from ppcfetch.days import start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.changes import Change, Changes, keys_of_offers
 from ppcfetch.reporting.reports.current_offers import CurrentOffer, Shop, keys_of_topics
+from ppcfetch.reporting.reports.period import DAY
 from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.phrases.keys import key_of
 from ppcfetch.tracking.phrases.phrase import GAP, JOINT
@@ -29,6 +33,64 @@ CROSS JOIN LATERAL (
     WHERE domain = asked.domain AND id = phrase_id OFFSET 0
 ) offer
 """)
+
+_FACE = "headline, description, picture_text, picture, look"
+
+_UNTICKED_ADS = text(f"""
+SELECT asked.domain, asked.creative_id, said.*
+FROM unnest(CAST(:domains AS text[]), CAST(:creatives AS text[])) AS asked (domain, creative_id)
+CROSS JOIN LATERAL (
+    SELECT {_FACE}, jsonb_path_query_array(earlier, '$[*].headline') AS earlier_headlines
+    FROM ad_content WHERE creative_id = asked.creative_id AND domain = asked.domain OFFSET 0
+) said
+ORDER BY asked.creative_id
+""")
+
+_LAUNCHED_ADS = text(f"""
+SELECT DISTINCT said.* FROM ads CROSS JOIN LATERAL (
+    SELECT {_FACE}, CAST('[]' AS jsonb) AS earlier_headlines FROM ad_content
+    WHERE (domain, advertiser_id, creative_id) = (ads.domain, ads.advertiser_id, ads.creative_id)
+    OFFSET 0
+) said
+WHERE domain = :domain AND format = ANY(CAST(:formats AS smallint[]))
+    AND first_shown >= :start AND first_shown < :end
+""")
+
+
+def key_of_ad(stored: StoredAd) -> str:
+    """Return the name of an ad for an author who unticks it."""
+    return f"{stored.domain.name}/{stored.ad.creative_id}"
+
+
+def read_repeats(
+    connection: Connection, ads: Sequence[StoredAd], unticked: Collection[str]
+) -> Mapping[str, str]:
+    """Return the keys of the ads that repeat an unticked ad, each with the key of that ad."""
+    shown = {one.domain.name for one in ads}
+    asked = [(domain, rest) for domain, _, rest in (key.partition("/") for key in unticked)]
+    asked = [one for one in asked if one[0] in shown]
+    values = {"domains": [one[0] for one in asked], "creatives": [one[1] for one in asked]}
+    rows = connection.execute(_UNTICKED_ADS, values) if asked else ()
+    return {
+        key_of_ad(one): f"{row.domain}/{row.creative_id}"
+        for row in rows
+        for one in ads
+        if one.domain.name == row.domain and key_of_ad(one) not in unticked and _repeats(one, row)
+    }
+
+
+def _repeats(stored: StoredAd, other: Row[Any]) -> bool:
+    """Return whether an ad has the words or the picture of another. All text ads look alike."""
+    content, words = stored.content, stored.content.words
+    said = words.headline or words.description or content.picture_text
+    known = [other.headline or other.description, other.picture_text, *other.earlier_headlines]
+    if said and headline_key(said) in map(headline_key, filter(None, known)):
+        return True
+    if content.picture and content.picture.hash == other.picture:
+        return True
+    if stored.ad.format is AdFormat.TEXT or content.look is None or other.look is None:
+        return False
+    return are_alike(content.look, other.look)
 
 
 @dataclass(frozen=True)
@@ -52,11 +114,8 @@ class Unticked:
             return ads
         keys = [(one.domain.name, one.ad.advertiser_id, one.ad.creative_id) for one in ads]
         hidden = {one.creative_id for one in self._read_offers(connection, keys) if one.is_current}
-        return [
-            one
-            for one in ads
-            if not (one.ad.creative_id in hidden or self._is_quoted(one) or self._is_launched(one))
-        ]
+        hidden.update(one.ad.creative_id for one in self._read_launched(connection, ads))
+        return [one for one in ads if not (one.ad.creative_id in hidden or self._is_quoted(one))]
 
     def shorten_quotes(self, connection: Connection, shops: Sequence[Shop]) -> Sequence[Shop]:
         """Return shops whose offers quote no other offer that is left out.
@@ -113,11 +172,20 @@ class Unticked:
         moves = [row for row in self._rows.get(stored.domain, ()) if row.topics]
         return any(key_of(one) in said for row in moves for one in (row.words, row.was) if one)
 
-    def _is_launched(self, stored: StoredAd) -> bool:
-        began = stored.ad.first_shown and archive_day(stored.ad.first_shown)
-        return any(
-            first <= began <= last and self.hides_act(act)
-            for act in self.acts
-            if began and act.act and act.domain == stored.domain and act.kind not in FALLS
-            for first, last in [days_of_ads(act.kind, act.day, act.act)]
-        )
+    def _read_launched(self, connection: Connection, ads: Sequence[StoredAd]) -> list[StoredAd]:
+        """Return the ads of launches that are left out, and later ads that repeat one of those."""
+        found = []
+        for act in self.acts:
+            if act.act and act.kind not in FALLS and self.hides_act(act):
+                first, last = days_of_ads(act.kind, act.day, act.act)
+                start, end = start_of(first), start_of(last + DAY)
+                values = {"domain": act.domain.name, "start": start, "end": end}
+                rows = connection.execute(_LAUNCHED_ADS, values | {"formats": format_codes(None)})
+                launched = rows.all()
+                found += [
+                    one
+                    for one in ads
+                    if one.domain == act.domain and (began := one.ad.first_shown) and began >= start
+                    if began < end or any(_repeats(one, row) for row in launched)
+                ]
+        return found

@@ -19,6 +19,7 @@ from tests.contract.tracking.events.events_rig import SHOES
 from tests.contract.web.test_competitor_report import link_of
 from tests.contract.web.test_every_kind import CLIENT, OAK, PLACES
 from tests.contract.web.test_offers import store_list, texts
+from tests.support.links import store_as_earlier
 from tests.support.site import ADA, send
 
 
@@ -95,7 +96,7 @@ def test_a_stop_reaches_every_reader_but_no_link_of_an_earlier_release(site, ada
     assert [reader for reader, words in read.items() if said not in words] == []
     assert "28 ads" in texts(ada, rival.lines()[0].path, "main")[0]
     assert said in texts(site.visitor(), link, "body")[0]
-    site.run("UPDATE reports SET with_acts = DEFAULT")
+    store_as_earlier(site, "with_acts = DEFAULT")
     assert "had been running" not in site.visitor().get(link).text
 
 

@@ -13,6 +13,7 @@ from ppcfetch.reporting.reports.period import Period
 from ppcfetch.reporting.reports.report import NAMED
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_offers import CLIENT, GONE, RIVAL, ago, store_agency, texts
+from tests.support.links import store_as_earlier
 from tests.support.site import ADA, BOB, send
 from tests.support.wordings import judge_now
 
@@ -248,7 +249,7 @@ def test_an_unticked_row_stays_out_of_the_link_the_sentences_and_the_next_report
 
 def test_an_unconfirmed_row_is_left_out_until_the_author_ticks_it(site, ada):
     earlier = link_of(ada)
-    site.run("UPDATE reports SET ticked = NULL")  # as earlier releases stored it
+    store_as_earlier(site, "ticked = NULL")
     before_the_doubt = link_of(ada)
     site.run("UPDATE events SET is_doubted = move ->> 'kind' = 'price_cut' WHERE move IS NOT NULL")
     page, client = ada.get(FORM), site.visitor()
@@ -316,13 +317,12 @@ def test_the_client_has_the_name_of_its_ads_until_the_author_confirms_another(si
         assert texts(browser, address, ".report h1") == ["<b>Fir</b> & Co and its rivals on Google"]
 
 
-def test_a_link_says_that_rows_may_change_while_ads_are_read(site, ada):
+def test_a_link_made_while_ads_are_read_says_that_changes_may_be_missing(site, ada):
     link = link_of(ada)
-    assert "rows may change" in site.visitor().get(link).text
-
     judge_now(site.engine)
 
-    assert "rows may change" not in site.visitor().get(link).text
+    assert "changes may be missing" in site.visitor().get(link).text
+    assert "changes may be missing" not in site.visitor().get(link_of(ada)).text
 
 
 def test_a_resellers_offer_is_not_passed_off_as_the_rivals(site, ada):

@@ -22,6 +22,7 @@ from tests.contract.web.test_offers import (
     store_agency,
     texts,
 )
+from tests.support.links import store_as_earlier
 from tests.support.site import ADA
 from tests.support.wordings import judge_now
 from web.rendering.formatting import day_near
@@ -216,8 +217,9 @@ def test_a_day_before_the_first_check_is_marked_and_each_offer_leads_to_its_ad(s
     assert "* Inferred from before tracking." in texts(ada, LIST, ".current + p")[0]
     outside = row_of(site.visitor(), link).a["href"]
     assert outside.startswith(f"https://archive.example/advertiser/{PAYER}/creative/CR")
-    assert row_of(site.variant(archive_site=None).visitor(), link).a["href"] == maps
-    assert row_of(site.variant(archive_site=None, signed_in_only=True).visitor(), link).a is None
+    demo, private = (site.variant(archive_site=None, signed_in_only=one) for one in (False, True))
+    assert row_of(demo.visitor(), link_of(demo.signed_in())).a["href"] == maps
+    assert row_of(private.visitor(), link_of(private.signed_in())).a is None
 
 
 def test_a_shop_that_was_not_checked_or_read_says_so_and_further_shops_are_counted(site, ada):
@@ -398,7 +400,7 @@ def test_a_link_of_an_earlier_release_keeps_the_lowest_prices(site, ada):
     store_shop(site, *((one, 200, 0) for one in (*cheap, *dear, *dear)))
     link = link_of(ada)
 
-    site.run("UPDATE reports SET with_acts = DEFAULT")
+    store_as_earlier(site, "with_acts = DEFAULT")
 
     assert offered(site.visitor(), link) == {"Prices": [*cheap, "and 3 other offers"]}
     assert "most advertised" not in site.visitor().get(link).text
@@ -482,11 +484,11 @@ def test_no_shop_is_said_to_have_no_offer_while_ads_are_read(site, ada):
 
     for page in (LIST, FORM):
         assert said(row_of(ada, page).td) == "We have found no offer so far."
-    assert "may change until all ads have been read" in texts(ada, FORM, "#offers")[0]
+    assert "offers may be missing" in texts(ada, FORM, "#offers")[0]
 
     site.run("DELETE FROM preview_backlog")
     judge_now(site.engine)
 
     for page in (LIST, FORM):
         assert said(row_of(ada, page).td) == "We found no offer in its ads."
-    assert "may change" not in texts(ada, FORM, "#offers")[0]
+    assert "may be missing" not in texts(ada, FORM, "#offers")[0]

@@ -13,6 +13,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.tracking.events.kinds import Kind
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.database_rig import RealRig
+from tests.support.links import store_as_earlier
 from tests.support.routes import store_list
 from tests.support.site import ADA, ADDRESS, ADVERTISER, DOMAIN, OPERATOR, a_fetch, an_ad, send
 from tests.support.stored_events import store_event
@@ -167,7 +168,7 @@ def test_a_report_on_the_first_day_knows_a_price_cut_and_a_sale(site, worker):
     assert not lines(client, link, "#changes a")
     assert lines(client, f"/domains/{RIVAL}", ".lead")[0].startswith("Oak advertised “January")
 
-    site.run("UPDATE reports SET with_changes = DEFAULT")
+    store_as_earlier(site, "with_changes = DEFAULT")
     assert lines(client, link, "h2") == [
         *("Compared with rivals", "Who pays", "What is new"),
         *(f"Rival: {RIVAL}", "What this report is based on"),

@@ -15,6 +15,7 @@ from tests.contract.web.test_acts import next_notice, read_everywhere
 from tests.contract.web.test_competitor_report import FORM, link_of, row_key
 from tests.contract.web.test_every_kind import OAK, PLACES
 from tests.contract.web.test_offers import texts
+from tests.support.links import store_as_earlier
 from tests.support.site import ADA, BOB
 from tests.support.stored_events import store_event
 
@@ -189,7 +190,7 @@ def test_the_box_of_many_price_changes_leaves_the_table_alone(site, ada, rival):
 
     assert "12 price" in row.sentence
     assert texts(site.visitor(), link, ".changes, #offers") == table
-    site.run("UPDATE reports SET edits = NULL")  # as earlier releases stored it
+    store_as_earlier(site, "edits = NULL")
     assert "held steady" not in site.visitor().get(link).text
 
 

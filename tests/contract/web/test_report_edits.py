@@ -173,7 +173,7 @@ def test_any_offer_can_be_found_and_its_pin_follows_a_new_price(site, ada):
     [box] = select(ada.get(FORM), "[name=pinned][checked]")
     press(ada, ada.get(FORM), "Show report", without={box["value"]})
     assert not select(ada.get(FORM), "[name=pinned][checked]")
-    assert first_price(site.visitor(), link) == "Sofas From £125"
+    assert first_price(site.visitor(), link) == "Sofas From £139"
 
 
 def test_edits_and_unticked_rows_outlast_new_rules(site, ada):

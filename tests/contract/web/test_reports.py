@@ -12,6 +12,7 @@ from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.backup import back_up, restore
+from tests.support.links import store_as_earlier
 from tests.support.routes import store_list
 from tests.support.site import (
     ADA,
@@ -67,7 +68,7 @@ def share(site, user=ADA, *, form=None, **period):
 def share_as_earlier(site, **choices):
     """Return a link as releases before the competitor report made it."""
     link = share(site, **choices)
-    site.run("UPDATE reports SET with_changes = DEFAULT")
+    store_as_earlier(site, "with_changes = DEFAULT")
     return link
 
 
@@ -271,7 +272,7 @@ def test_an_earlier_link_keeps_its_thousands_of_domains_in_a_short_report(site):
     )
 
     link = share_as_earlier(site)
-    site.run("UPDATE reports SET rivals = NULL")  # as an earlier release stored it
+    store_as_earlier(site, "rivals = NULL")
     site.services.lists.add(5, ADA.id, [OUTSIDE])
 
     page = read(site, link)

@@ -15,6 +15,7 @@ from ppcfetch.words import day, day_in_words
 from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
 from tests.contract.web.test_competitor_report import FORM, link_of, row_key
 from tests.contract.web.test_offers import ago, rows_in, texts
+from tests.support.links import store_as_earlier
 from tests.support.routes import store_list
 from tests.support.site import ADA
 
@@ -126,9 +127,10 @@ def test_the_eleventh_domain_is_on_the_next_page_and_old_periods_have_no_figures
     assert set(texts(ada, f"/lists/5?{old}", ".timelines b")) == {"No figures"}
 
 
-def test_a_link_of_an_earlier_release_gains_neither_marks_nor_ads(site, ada):
+def test_a_link_of_an_earlier_release_gains_no_mark_ad_or_chapter(site, ada):
     link = link_of(ada)
-    site.run("UPDATE reports SET with_acts = false")
+    store_as_earlier(site, "with_acts = false")
 
-    assert len(texts(ada, link, ".fact-line")) == 3
-    assert texts(ada, link, ".act, .face") == []
+    assert len(texts(ada, link, ".timelines b")) == 4
+    assert texts(ada, link, ".act, .face, .moves") == []
+    assert not re.search("in the period|Together", ada.get(link).text)

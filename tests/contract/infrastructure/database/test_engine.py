@@ -268,6 +268,7 @@ def test_a_reader_reads_every_table_but_no_password_hashes_or_webhooks(
     tables -= {"subscriptions", "reports", "report_choices", "offer_links", "hidden_names"}
     tables -= {"report_drafts", "report_presets"}
     tables -= {"address_changes", "logos"}
+    tables -= {"report_pages", "report_styles"}
     run(reader, *(f"SELECT count(*) FROM {table}" for table in tables))  # noqa: S608 -- names of ours
 
     assert len(tables) > 10

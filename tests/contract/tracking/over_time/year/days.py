@@ -31,6 +31,7 @@ class Days(Stage):
             self.check_is_begun_and_stopped("bob", self.chance.choice(DOMAINS))
         self.schedule_runs()
         self.checks_run(fates)
+        self.links_only_lose()
 
     @invariant()
     def time_goes_on(self):

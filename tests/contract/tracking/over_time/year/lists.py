@@ -30,8 +30,13 @@ from tests.contract.tracking.over_time.year.stage import (
     verdicts,
     with_lists,
 )
+from tests.support.links import gained, statements_in
 
-_AS_EARLIER = "UPDATE reports SET with_changes = false WHERE secret = :secret"
+_AS_EARLIER = """
+WITH link AS (UPDATE reports SET with_changes = false WHERE secret = :secret RETURNING id)
+DELETE FROM report_pages USING link WHERE report_id = id
+"""
+_WITHDRAWN = "SELECT FROM events WHERE is_withdrawn LIMIT 1"
 
 
 class Lists(Stage):
@@ -142,7 +147,7 @@ class Lists(Stage):
             self.model.today,
         )
         rivals = set(rivals) & set(kept.domains)
-        form = {"client": client, "rival": sorted(rivals)}
+        form = {"client": client, "rival": sorted(rivals), "title": f"No. {len(self.all_links)}"}
         form |= {
             "from": f"{BEGINNING + (today - 29) * DAY:%F}",
             "to": f"{BEGINNING + today * DAY:%F}",
@@ -152,6 +157,9 @@ class Lists(Stage):
             path = re.search(r"/reports/\w+", self.people[who].get(page).text)[0]
             if len(self.all_links) % 2 == 0:  # Links of earlier releases list every verdict.
                 self.product.run(_AS_EARLIER, secret=path.rpartition("/")[2])
+            else:
+                page = self.product.site.visitor().get(path).text
+                self.stated[path] = statements_in(page), {client, *rivals}
             self.model.links[path] = Link(who, list_id, client, rivals, self.model.moment())
             self.all_links.append(path)
             self.reports_are_read()
@@ -160,6 +168,22 @@ class Lists(Stage):
     def links_end_for_good(self):
         links = self.model.links
         self.model.links = {path: one for path, one in links.items() if self.model.named_by(one)}
+
+    @invariant()
+    def links_only_lose(self):
+        """A link that stores its page loses only what has left the list or is withdrawn."""
+        for path, (before, named_before) in list(self.stated.items()):
+            link = self.model.links.get(path)
+            if (
+                link
+                and link.who not in self.model.disabled
+                and (named := self.model.named_by(link))
+            ):
+                now = statements_in(self.product.site.visitor().get(path).text)
+                expect("a link gains and changes no statement", gained(before, now), None)
+                if now != before and named == named_before:
+                    expect("a link loses nothing unwithdrawn", len(self.product.run(_WITHDRAWN)), 1)
+                self.stated[path] = now, named
 
     @rule()
     def reports_are_read(self):

@@ -47,9 +47,9 @@ class Year(Checks, Days, Lists, Brands, Operators, Readers, Team):
             self.alert_is_saved("ada", ("Alder",))
             self.advertiser_is_watched_or_not("ada", STRANGERS[0])
         self.checks_run(fates)
-        self.link_is_made(
-            "ada", 0, self.chance.randrange(2), DOMAINS[self.chance.randrange(3) :: 2]
-        )
+        client, rivals = self.chance.randrange(2), DOMAINS[self.chance.randrange(3) :: 2]
+        self.link_is_made("ada", 0, client, rivals)
+        self.link_is_made("ada", 0, client, DOMAINS)  # Every second link stores its page.
         if self.has_team:
             self.team_is_formed(rhythm)
         self.hostile_account_acts(("other",) * len(DOMAINS))
@@ -90,6 +90,7 @@ class Year(Checks, Days, Lists, Brands, Operators, Readers, Team):
             lambda: self.advertiser_returns(DOMAINS[1], 0, "ada"),
             lambda: self.advertiser_is_listed_late(STRANGERS[2], DOMAINS[1], "ada"),
         )[self.finale]()
+        self.links_only_lose()
         if self.has_team:
             self.running_ads_are_taken_down(BRAND, 2, "ada")
             self.ads_age_out(60, "ada")
@@ -102,6 +103,7 @@ class Year(Checks, Days, Lists, Brands, Operators, Readers, Team):
             self.backup_is_restored()
         self.retention_runs()
         self.reports_are_read()
+        self.links_only_lose()
         for who in self.model.alerts.keys() - self.model.disabled:
             judge.judge_alert(self.model, who, self.people[who])
         looks = (

@@ -16,7 +16,7 @@ from tests.contract.tracking.over_time.year.model import (
 
 FATES = ("finishes", "finishes", "finishes", "fails", "stops halfway", "waits")
 DAYS = (1, 2, 7, 20, 45)
-MOST_LINKS = 2
+MOST_LINKS = 3
 
 people = st.sampled_from(PEOPLE)
 users = st.sampled_from(PEOPLE[:2])
@@ -44,6 +44,7 @@ class Stage(RuleBasedStateMachine):
         self.chance = Random(seed)
         self.people, self.leases, self.words = {}, {}, {}
         self.all_links, self.all_addresses, self.walks = [], [], {}
+        self.stated = {}
         self.unread, self.is_reading_late = [], False
 
     def _post(self, who, path, *, may=True, **fields):

@@ -1,0 +1,24 @@
+"""Secret links to reports: as earlier releases stored them, and what one of them states."""
+
+from lxml import html
+
+
+def store_as_earlier(site, assignment="edits = edits"):
+    """Make all links like those of 0.8.0, without a page. An assignment makes them older."""
+    site.run("DELETE FROM report_pages")
+    site.run("DELETE FROM report_pictures")
+    site.run(f"UPDATE reports SET {assignment}")  # noqa: S608
+
+
+def statements_in(page):
+    """Return the words, figures, shapes, pictures and links of a page's report, in their order."""
+    found = html.fromstring(page).xpath(
+        "//article//text() | //article//@*[name() = 'd' or name() = 'src' or name() = 'href']"
+    )
+    return [said for one in found if (said := " ".join(one.split()))]
+
+
+def gained(before, after):
+    """Return the first statement that is new, changed or moved; None if some were only lost."""
+    remaining = iter(before)
+    return next((one for one in after if one not in remaining), None)
