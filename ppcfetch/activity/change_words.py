@@ -71,7 +71,8 @@ def _why_none(activity: Activity, first: date, day: date, today: date) -> _Remar
     endings = _by_day(activity, activity.ended, activity.first_day, day)
     shown = [one for one in (*endings, activity.last_shown_on) if one and one <= day]
     last_shown = max(shown, default=date.min)
-    if removals := activity.removals(last_shown, day):
+    removals = activity.removals(last_shown, day)
+    if removals and (not shown or _is_emptied(activity, last_shown, sum(removals.values()))):
         latest = max(removals)
         return _removal({latest: removals[latest]}, today)
     if not shown:
@@ -82,6 +83,13 @@ def _why_none(activity: Activity, first: date, day: date, today: date) -> _Remar
         is_steady=last_shown < first - WEEK * _DAY,
         is_provisional=age < SETTLED,
     )
+
+
+def _is_emptied(activity: Activity, last_shown: date, removed: int) -> bool:
+    """Return whether removed ads were many, or were shown after all the others had ended."""
+    running = activity.running_on(last_shown) or 0
+    later = activity.totals[(last_shown - activity.first_day).days + RUNNING + 1 :]
+    return is_big_difference(running, running - removed) or any(later[:1])
 
 
 def _removal(removals: Mapping[date, int], today: date) -> _Remark:

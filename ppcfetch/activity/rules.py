@@ -137,6 +137,9 @@ def _launch(year: _Year, day: int) -> DatedAct | None:
         or year.between(day - limits.LAUNCH_GAP + 1, day + limits.LAUNCH_GAP - 1, Kind.ADS_LAUNCHED)
     ):
         return None
+    formats = year.between(day - WEEK, day, Kind.FORMAT_NEW)
+    if any(day < one.day + one.act.days and 2 * one.ads >= sum(week) for one in formats):
+        return None  # A new format stands for the launch of its ads.
     rises = year.between(day - MONTH, day + WEEK, *{one.kind for one in year.known} - FALLS)
     told = max((one.act.after for one in rises), default=0)
     may_replace = 2 * max(_before(starts, day, limits.REPLACED_WITHIN)) >= sum(week)

@@ -619,6 +619,35 @@ ppcfetch/fetching/refresh/price.py
 * watches: a doubt spends no share (contract/tracking/over_time/test_watches.py)
 - if size.doubted_from and reach == reach.without_full_checks:
 + if False:
+ppcfetch/activity/recount.py
+* activity: a launch has the count after its last ads (contract/activity/test_recount.py)
+- act=replace(act, before=before, after=after, started=started or act.started)
++ act=replace(act, before=before, started=started or act.started)
+* activity: a cutback waits until its ads no longer count (contract/activity/test_recount.py)
+- total.running[min(last + RUNNING + 1, TODAY)]
++ total.running[min(last + 1, TODAY)]
+ppcfetch/activity/levels.py
+* activity: a past day has its count, not its level (contract/activity/test_recount.py)
+- ads, unseen = self.totals[
++ ads, unseen = self.regular[
+ppcfetch/activity/rules.py
+* activity: one removed ad blocks no stop (contract/activity/test_recount.py)
+- if max(total.stored[weeks], default=0) > few:
++ if any(total.stored[weeks]):
+ppcfetch/activity/counting.py
+* activity: an ad counts for three more days (contract/activity/test_recount.py)
+- least(last + :grace + 1, missed)
++ least(last + :grace, missed)
+* activity: a removed ad keeps its past (contract/activity/test_recount.py)
+- WHERE is_counted AND turn IN ('start',
++ WHERE is_counted AND is_listed AND turn IN ('start',
+ppcfetch/activity/change_words.py
+* activity: what happened replaces a change far from the count (contract/activity/test_recount.py)
+- if is_big_difference(running, change.after) or (
++ if (
+* activity: one removed ad is not why no ad runs (contract/activity/test_recount.py)
+- is_big_difference(running, running - removed) or
++ removed > 0 or
 """  # noqa: E501 - an entry names its tests on one line
 
 ALL = tuple(read(SAFEGUARDS))

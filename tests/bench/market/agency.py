@@ -212,6 +212,7 @@ def open_agency(empty_database_url, redis_url, emulator=None):
             mail_url=f"smtp://127.0.0.1:{box.port}",
             mail_from="ads@agency.example",
             site_url="https://ppcfetch.agency.example",
+            webhook_networks="127.0.0.1/32",
         )
         worker = open_worker(
             settings,

@@ -142,6 +142,32 @@ def test_several_new_formats_are_told_with_all_the_ads_that_their_link_opens(riv
     assert "format" not in line.path
 
 
+def test_a_new_format_that_is_listed_two_days_behind_is_not_also_a_launch(rival):
+    rival.runs(12, days(-400, -2))
+    for ads, first in ((9, -7), (9, -6), (11, -3)):
+        rival.runs(ads, days(first, -2), VIDEO)
+
+    rival.checked(0)
+
+    assert rival.acts() == [("format_new", -7, 29, False)]
+
+
+@pytest.mark.parametrize(
+    ("removed", "last_shown", "words"),
+    [(1, -20, "none since"), (1, -17, "1 left the archive on"), (8, -20, "8 left the archive on")],
+)
+def test_a_stop_is_blamed_on_the_archive_only_for_many_ads_or_the_last_ones(
+    rival, removed, last_shown, words
+):
+    rival.runs(20, days(-400, -20))
+    gone = rival.runs(removed, days(-400, last_shown))
+    rival.checked(-17)
+
+    rival.checked(-10, 0, without=gone)
+
+    assert remark(rival).words == f"{words} {rival.date(-20 if words == 'none since' else -10)}"
+
+
 def ended_between(rival, first, last):
     return f"/ads?ended={rival.day(first)}..{rival.day(last)}"
 

@@ -1,0 +1,252 @@
+"""Every figure about running ads, for every reader, equals a recount of the archive's listings.
+
+Real workers check seven invented shops for five weeks: weekly for even seeds, daily for odd ones.
+"""
+
+import csv
+import re
+from calendar import monthrange
+from collections import Counter, defaultdict
+from datetime import date, timedelta
+from http.server import HTTPServer
+from io import StringIO
+from random import Random
+from threading import Thread
+
+import pytest
+from lxml import html
+
+from ppcfetch.reporting.messages.rhythm import Rhythm
+from ppcfetch.reporting.messages.subscriptions import Choice
+from tests.contract.activity.recount import DAY, Recount
+from tests.contract.activity.statements import acts_in, check_act, check_fact_line, read_day
+from tests.contract.activity.stories import invent
+from tests.contract.tracking.over_time.year.installation import Receiver
+from tests.support.replay.output import mail_text
+from tests.support.replay.player import open_player
+from tests.support.tiers import first_only, sample
+
+LAST_DAY = 35
+FALLS = ("ads_cut_back", "ads_stopped")
+ACTS = ("ads_launched", "format_new", *FALLS, "ads_resumed")
+READERS = {"page", "list", "report", "mail", "webhook", "api"}
+_WORDS = "//main//text()[not(ancestor::option)]"  # A menu cuts sentences short.
+
+
+def texts(element, path):
+    return [" ".join(one.text_content().split()) for one in element.xpath(path)]
+
+
+def of_class(name):
+    return f"*[contains(concat(' ', @class, ' '), ' {name} ')]"
+
+
+class Reader:
+    """Somebody who reads all that the product says, with a recount of each domain at hand."""
+
+    def __init__(self, player, shops):
+        self.player, self.today = player, None
+        self.seen = {shop.domain: Recount() for shop in shops}
+        self.acts = {}
+        """The sentences of today's acts, each with its day and its counts before and after."""
+        self.told = defaultdict(list)
+        """The sentences that each kind of reader has met so far."""
+
+    def get(self, path):
+        response = self.player.person.get(path)
+        assert response.status_code == 200, path
+        return response
+
+    def open(self, path):
+        return html.fromstring(self.get(path).text)
+
+    def read_acts(self, reader, text):
+        self.told[reader] += acts_in(text, self.acts)
+
+    def read_domains(self, past):
+        """Read each domain's page, the ads behind each mark, and the page of a past day."""
+        self.acts, pages = {}, []
+        for domain, seen in self.seen.items():
+            pages.append(page := self.open(f"/domains/{domain}"))
+            self._read_year(page, seen, self.today)
+            for mark in page.xpath(f"//{of_class('as-table')}/p/a"):
+                sentence, link = " ".join(mark.text.split()), mark.get("href")
+                opened = int(texts(self.open(link), "//h1")[0].split()[0].replace("No", "0"))
+                self.acts[sentence] = check_act(sentence, link, seen, self.today, opened=opened)
+            if past:
+                pages.append(page := self.open(f"/domains/{domain}?on={past}"))
+                self._read_year(page, seen, past)
+        for page in pages:
+            self.read_acts("page", " ".join(page.xpath(_WORDS)))
+
+    def _read_year(self, page, seen, end):
+        [line] = texts(page, "//*[@id='running']")
+        check_fact_line(line, seen, (end - 29 * DAY, end), self.today)
+        last = min(end, seen.checked_on)
+        [table] = page.xpath(f"//{of_class('as-table')}/table")
+        formats = [one.lower() for one in texts(table, ".//thead//th")[2:]]
+        rows = [texts(row, "*") for row in table.xpath(".//tbody/tr")]
+        assert len(rows) >= 45
+        # The table cannot leave a day open. A day without a count has the ads known to have run.
+        for week, (when, *cells) in enumerate(rows):
+            day = last - 7 * week * DAY
+            running = Counter(ad.format for ad in seen.running(day))
+            counts = [running.total(), *(running[one] for one in formats)]
+            assert read_day(when.split(",")[0], self.today) == day
+            assert cells == list(map(str, counts)), when
+        assert self._last_column(page) == len(seen.running(last))
+
+    def _last_column(self, chart):
+        """Return the height at which the highest area of a chart ends."""
+        paths = chart.xpath(".//path[starts-with(@class, 'as-')]/@d")
+        return int(re.search(r"V-?(\d+)h\d+V0Z$", paths[0])[1]) if paths else 0
+
+    def read_list(self, first=None, last=None):
+        """Read the list and its report, for a period or else for the last 30 days."""
+        query = f"?from={first}&to={last}" if first else ""
+        period = (first, last) if first else (self.today - 29 * DAY, self.today)
+        for reader, path in (("list", ""), ("report", "/report")):
+            page = self.open(f"{self.player.list_path}{path}{query}")
+            self._read_timelines(page, *period)
+            self.read_acts(reader, " ".join(page.xpath(_WORDS)))
+            self._read_sum(page, *period)
+            for chapter in page.xpath(f"//div[{of_class('fact-line')}]"):
+                seen = self._seen_of(texts(chapter, "h3/bdi")[0])
+                check_fact_line(texts(chapter, "p")[0], seen, period, self.today)
+            for row in page.xpath(f"//{of_class('sorted')}//tbody/tr[th]"):
+                if seen := self._seen_of(texts(row, "th")[0]):
+                    [cell] = texts(row, "td[contains(@data-after, 'running')]")
+                    assert int(cell.split()[0]) == seen.count(seen.checked_on)
+
+    def _seen_of(self, name):
+        return self.seen.get(re.match(r"\w+", name)[0].lower() + ".example")
+
+    def _read_timelines(self, page, first, last):
+        items = page.xpath(f"//{of_class('timelines')}/li")
+        lines = [(seen, one) for one in items if (seen := self._seen_of(texts(one, ".//h3")[0]))]
+        assert len(lines) == len(self.seen)
+        for seen, item in lines:
+            check_fact_line(texts(item, "div/p")[0], seen, (first, last), self.today)
+            assert self._last_column(item) == len(seen.running(min(last, seen.checked_on)))
+        [table] = page.xpath(f"//{of_class('as-table')}//table")
+        months = [read_day(f"1 {one}", last) for one in texts(table, ".//thead//th")[1:]]
+        ends = [one.replace(day=monthrange(one.year, one.month)[1]) for one in months]
+        for name, *cells in (texts(row, "*") for row in table.xpath(".//tbody/tr")):
+            if seen := self._seen_of(name):
+                days = [min(one, last, seen.checked_on) for one in ends]
+                counts = [
+                    len(seen.running(day)) if day >= max(one, seen.checked_on - 365 * DAY) else None
+                    for day, one in zip(days, months, strict=True)
+                ]
+                assert cells == ["–" if one is None else str(one) for one in counts], name
+
+    def _read_sum(self, page, first, last):
+        text = texts(page, "//main")[0]
+        said = re.search(r"(\d+) rivals had (\w+) new ads? and ended the period with (\w+)", text)
+        known = [
+            one for one in self.seen.values() if one.count(min(last, one.checked_on)) is not None
+        ]
+        if said and all(one.checked_on >= last for one in self.seen.values()):
+            began = sum(len(one.began(first, last)) for one in known)
+            running = sum(one.count(last) for one in known)
+            assert said.groups() == (str(len(known)), str(began or "no"), str(running or "none"))
+
+    def read_files(self):
+        path = self.player.list_path
+        files = [
+            self.get(one).text.lstrip("\ufeff") for one in (f"{path}/domains.csv", "/watch.csv")
+        ]
+        tables = [list(csv.DictReader(StringIO(one))) for one in files]
+        tables.append(self.get(f"/api/v1{path}").json["rows"])
+        tables.append([self.get(f"/api/v1/domains/{one}").json for one in self.seen])
+        for rows in tables:
+            assert self._read_counts(rows) == len(self.seen)
+        self.read_acts("csv", files[1])
+        news = self.get("/api/v1/news?after=0").json["events"]
+        self._read_events("api", [one for one in news if one["kind"] in ACTS])
+
+    def read_webhook(self, body):
+        self._read_counts(body["domains"])
+        acts_in(body["text"], self.acts)
+        events = [event for one in body["domains"] for kind in ACTS for event in one[kind]]
+        self._read_events("webhook", events)
+
+    def _read_counts(self, rows):
+        own = [(row, self.seen[row["domain"]]) for row in rows if row["domain"] in self.seen]
+        for row, seen in own:
+            assert int(row["running_ads"]) == seen.count(seen.checked_on), row
+        return len(own)
+
+    def _read_events(self, reader, events):
+        for event in events:
+            [sentence] = acts_in(event["sentence"], self.acts)
+            figures = (
+                date.fromisoformat(event["day"]),
+                event["running_before"],
+                event["running_after"],
+            )
+            assert figures == self.acts[sentence], event
+            self.told[reader].append(sentence)
+
+
+@pytest.fixture
+def receiver():
+    with HTTPServer(("127.0.0.1", 0), Receiver) as server:
+        server.received = []
+        Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+@pytest.mark.parametrize("seed", first_only(range(sample(2, soak=30))))
+def test_every_figure_equals_a_recount(empty_database_url, redis_url, receiver, seed):
+    random, every = Random(seed), 1 if seed % 2 else 7
+    start = date(2025, 1, 1) + timedelta(random.randrange(365))
+    shops = invent(random, start)
+    days = range(0, LAST_DAY + 1, every)
+    read_on = {LAST_DAY, *random.sample(days[1:-1], 3)}
+    stops_told = defaultdict(list)
+
+    with open_player(empty_database_url, redis_url) as player:
+        reader = Reader(player, shops)
+        for day in days:
+            reader.today = today = start + timedelta(day)
+            listings = [shop.listing(day) for shop in shops]
+            mails = player.play_day(today, listings, is_last=day == LAST_DAY)
+            if not day:
+                hook = f"http://127.0.0.1:{receiver.server_port}/"
+                choice = Choice(rhythm=Rhythm.DAILY, hour=22)
+                player.site.services.subscriptions.add(player.person.id, choice, hook)
+            for listing in listings:
+                assert player.searches.pop(listing.domain), "each domain is checked"
+                reader.seen[listing.domain].see(today, listing.ads)
+            hooks, receiver.received = [body for _path, body in receiver.received], []
+            has_acts = any(one[kind] for body in hooks for one in body["domains"] for kind in ACTS)
+            past = today - random.choice((1, 2, random.randint(3, 30))) * DAY
+            if day in read_on or mails or has_acts:
+                reader.read_domains(past if day in read_on else None)
+                reader.read_files()
+            if day in read_on:
+                reader.read_list()
+                reader.read_list(past - random.randint(6, 40) * DAY, past)
+            for body in hooks:
+                reader.read_webhook(body)
+                stops_told["webhook"] += [
+                    (one["domain"], day) for one in body["domains"] for _ in one["ads_stopped"]
+                ]
+            for mail in mails:
+                reader.read_acts("mail", mail["Subject"])
+                body = " ".join(mail_text(mail).split("\n", 1)[1].split())
+                reader.read_acts("mail", body)
+                stops_told["mail"] += re.findall(r"(\w+) appears to have|has shown no ad", body)
+
+    [stopped] = [shop for shop in shops if shop.stop is not None]
+    [(domain, told_on)] = stops_told["webhook"]
+    assert (domain, stops_told["mail"]) == (stopped.domain, [stopped.name])
+    assert 0 <= told_on - (stopped.stop + 14) <= every
+    assert {one for one, sentences in reader.told.items() if sentences} >= READERS
+    subjects = Counter(
+        one.split()[0] for one, (day, *_) in reader.acts.items() if day > start - 60 * DAY
+    )
+    assert (subjects["Oak"], subjects["Bright"], subjects["Rowan"]) == (1, 1, 0), reader.acts
+    assert [one for one in reader.acts if re.match(r"(Elm|Teak) (?!launched)", one)] == []
