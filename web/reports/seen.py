@@ -26,7 +26,9 @@ def _answers(report: CompetitorReport) -> dict[str, str]:
     scope = brief.client, brief.period, brief.rivals
     choices = [
         *map(sorted, (brief.unticked, brief.ticked or (), brief.findings, edits.pins)),
-        *map(sorted, (edits.names.items(), edits.wordings, (one.id for one in brief.saved))),
+        sorted(edits.names.items()),
+        sorted(edits.wordings),
+        sorted(one.id for one in brief.saved),
         edits.lead,
     ]
     return {_hash(scope): _hash(_evidence(report)), _hash((scope, choices)): _hash(_words(report))}

@@ -161,12 +161,18 @@ class ReportLinks:
 
     def without_hidden_names(self, brief: Brief) -> Brief:
         """Return a brief whose title, comment and notes are as a link would store them."""
-        fields = {one: getattr(brief, one) for one in ("title", "comment", "sender", "client_name")}
-        typed = [*fields.values(), *(one.note for one in brief.saved)]
+        typed = [brief.title, brief.comment, brief.sender, brief.client_name]
+        typed += [one.note for one in brief.saved]
         with translated(), self._engine.connect() as connection:
             shown = read_shown(connection, brief.list_id, typed)
-        saved = [replace(one, note=shown[one.note]) for one in brief.saved]
-        return replace(brief, saved=saved, **{name: shown[one] for name, one in fields.items()})
+        return replace(
+            brief,
+            title=shown[brief.title],
+            comment=shown[brief.comment],
+            sender=shown[brief.sender],
+            client_name=shown[brief.client_name],
+            saved=[replace(one, note=shown[one.note]) for one in brief.saved],
+        )
 
     def of_list(self, list_id: int, user_id: int) -> Sequence[Link]:
         """Return a person's own links for a list, newest first, without their saved ads."""
