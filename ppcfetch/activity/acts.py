@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from datetime import date, timedelta
 from typing import NamedTuple
 
-from ppcfetch.activity.thresholds import MANY_ADS, PROMPT, RUNNING, SETTLED
+from ppcfetch.activity.thresholds import MANY_ADS, RUNNING, SETTLED, STALE
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
 
@@ -77,8 +77,8 @@ def days_of_ads(kind: Kind, day: date, act: Act) -> tuple[date, date]:
 
 
 def established_on(kind: Kind, day: date, act: Act) -> date:
-    """Return when an act became certain. For an act that was found late, when it could have."""
+    """Return when an act became certain. If it was found months late, when it could have."""
     wait = act.established_after
-    if wait >= act.days + PROMPT:
+    if wait > STALE:
         wait = act.days - 1 + (SETTLED if kind in FALLS else RUNNING)
     return day + timedelta(days=wait)

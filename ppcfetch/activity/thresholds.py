@@ -30,8 +30,6 @@ LATE = 30
 """How long before the previous check an act may have begun and still be found."""
 STALE = 60
 """An older act is no news, such as one that a check finds after months without any."""
-PROMPT = STALL + WEEK
-"""Weekly checks establish any act within this many days of its last ads."""
 FEW_ADS = 3
 """Fewer ads make no new format and no stop, and no return unless a stop was recorded."""
 MANY_ADS = 5

@@ -4,7 +4,7 @@ Horizontal positions are percentages and vertical ones pixels, so the chart fits
 a script and without stretching its text.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from functools import cached_property
@@ -100,6 +100,8 @@ class ActivityChart:
     events: Sequence[ChartMark] = ()
     running_ads: int = 0
     """A count that the scale must have room for."""
+    unknown: Collection[date] = ()
+    """The days without a count, because ads were removed between two distant checks."""
 
     @cached_property
     def totals(self) -> Sequence[int]:
@@ -130,8 +132,9 @@ class ActivityChart:
         )
 
     def count_on(self, first: date, last: date) -> int | None:
-        """Return the count of the last of some days that is drawn, or None if none is."""
-        return counts[-1] if (counts := self._between(first, last)) else None
+        """Return the count of the last of some days that is drawn, or None if it has none."""
+        counts = self._between(first, last)
+        return counts[-1] if counts and min(last, self.after - _DAY) not in self.unknown else None
 
     def median(self, first: date, last: date) -> int | None:
         """Return the typical level of some days, or None if none of them is drawn."""
@@ -170,12 +173,13 @@ class ActivityChart:
         )
 
     @property
-    def weeks(self) -> Sequence[tuple[date, Sequence[int]]]:
+    def weeks(self) -> Sequence[tuple[date, Sequence[int | None]]]:
         """The rows of the table, newest first: every seventh day, its total and its `formats`."""
         columns = [self.totals, *(self.levels[one] for one in self.formats)]
         return [
-            (self.first + n * _DAY, [series[n] for series in columns])
+            (day, [None if day in self.unknown else series[n] for series in columns])
             for n in range(len(self.totals) - 1, -1, -7)
+            for day in [self.first + n * _DAY]
         ]
 
 

@@ -138,6 +138,7 @@ def _chart(facts: Facts, axis: TimeAxis, today: date) -> ActivityChart:
     days = slice(
         (first - activity.first_day).days, max((axis.last - activity.first_day).days + 1, 0)
     )
+    in_doubt = (activity.first_day + index * _DAY for index in activity.unseen)
     return ActivityChart(
         axis,
         first,
@@ -145,6 +146,7 @@ def _chart(facts: Facts, axis: TimeAxis, today: date) -> ActivityChart:
         activity.tracked_from,
         _provisional_from(activity),
         [*map(_mark, facts.acts), *_marks_of_removals(activity, axis, today)],
+        unknown={one for one in in_doubt if activity.running_on(one) is None},
     )
 
 

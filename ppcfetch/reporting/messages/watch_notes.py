@@ -103,7 +103,8 @@ def _describe_postponed(connection: Connection, domains: Sequence[DomainName]) -
         return ""
     words = _(
         "The full check of {} is postponed: it does not fit the watcher’s share or allowance."
-        " Short checks go on, but cannot confirm a takedown. You can start it on its page."
+        " Short checks go on, but cannot confirm a takedown. A domain that was never read whole"
+        " has no counts or offers meanwhile. You can start the full check on its page."
     )
     return words.format(_name(connection, domains))
 

@@ -260,3 +260,14 @@ def test_the_last_ad_leaving_the_archive_is_no_stop(rival):
     rival.checked(-20, -10, 0, without=last)
 
     assert rival.acts() == []
+
+
+def test_a_correction_does_not_credit_the_owner_with_a_newcomers_launch(rival):
+    rival.runs(10, days(-400))
+    rival.runs(25, days(-40), by="AR02", name="Shoes Outlet")
+    rival.checked(-35, 0)
+    rival.run(AS_AFTER_AN_UPGRADE)
+
+    rival.sweep()
+
+    assert [line.event for line in rival.lines()] == ["Shoes Outlet started"]

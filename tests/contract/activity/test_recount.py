@@ -87,13 +87,12 @@ class Reader:
         formats = [one.lower() for one in texts(table, ".//thead//th")[2:]]
         rows = [texts(row, "*") for row in table.xpath(".//tbody/tr")]
         assert len(rows) >= 45
-        # The table cannot leave a day open. A day without a count has the ads known to have run.
         for week, (when, *cells) in enumerate(rows):
             day = last - 7 * week * DAY
             running = Counter(ad.format for ad in seen.running(day))
             counts = [running.total(), *(running[one] for one in formats)]
             assert read_day(when.split(",")[0], self.today) == day
-            assert cells == list(map(str, counts)), when
+            assert cells == ["–" if seen.count(day) is None else str(one) for one in counts], when
         assert self._last_column(page) == len(seen.running(last))
 
     def _last_column(self, chart):
@@ -135,7 +134,7 @@ class Reader:
             if seen := self._seen_of(name):
                 days = [min(one, last, seen.checked_on) for one in ends]
                 counts = [
-                    len(seen.running(day)) if day >= max(one, seen.checked_on - 365 * DAY) else None
+                    seen.count(day) if day >= max(one, seen.checked_on - 365 * DAY) else None
                     for day, one in zip(days, months, strict=True)
                 ]
                 assert cells == ["–" if one is None else str(one) for one in counts], name

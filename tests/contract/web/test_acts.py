@@ -20,6 +20,7 @@ from tests.contract.web.test_competitor_report import link_of
 from tests.contract.web.test_every_kind import CLIENT, OAK, PLACES
 from tests.contract.web.test_offers import store_list, texts
 from tests.support.links import store_as_earlier
+from tests.support.links import store_as_earlier
 from tests.support.site import ADA, send
 
 
@@ -230,3 +231,41 @@ def test_the_list_of_a_cutback_counts_the_ads_that_have_resumed(ada, rival):
         "9 ads",
         "1 more ad ended then, but has been shown again since.",
     ]
+
+
+@pytest.mark.parametrize(("last_shown", "is_told"), [(-32, True), (-60, True), (-61, False)])
+def test_a_stop_is_told_after_weeks_without_a_check(site, ada, rival, *, last_shown, is_told):
+    rival.runs(8, days(-500, last_shown), by=OAK)
+    rival.checked(last_shown + 13, 0)
+
+    notice = next_notice(site)
+
+    assert (notice is not None and "stopped" in notice.subject) == is_told
+    assert ("appears to have stopped" in texts(ada, "/lists/5/report", ".report")[0]) == is_told
+
+
+def test_only_a_new_link_has_the_launch_of_an_agency_and_its_mark(site, ada, rival):
+    rival.runs(8, days(-500), by=OAK)
+    rival.runs(25, days(-5), **AGENCY)
+    rival.checked(-7, 0)
+
+    link = link_of(ada)
+
+    assert f"started 25 ads for {SHOES}" in texts(site.visitor(), link, ".lead")[0]
+    assert texts(site.visitor(), link, ".act") == ["Launch"]
+    store_as_earlier(site)
+    assert "started 25" not in site.visitor().get(link).text
+    assert texts(site.visitor(), link, ".act") == []
+
+
+def test_tables_have_no_count_where_a_removal_has_left_it_unknown(ada, rival):
+    rival.runs(2, days(-500), by=OAK)
+    gone = rival.runs(20, days(-500), **AGENCY)
+    rival.checked(-35)
+    rival.checked(-25, 0, without=gone)
+    period = f"/lists/5?from={rival.day(-40)}&to={rival.day(-28)}"
+
+    assert "No count" in texts(ada, period, ".timelines b")
+    assert texts(ada, period, ".as-table tbody tr:last-child td")[0] == "–"
+    weeks = texts(ada, f"/domains/{SHOES}", ".as-table td:first-of-type")
+    assert weeks[3:6] == ["2", "–", "22"]
