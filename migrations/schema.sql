@@ -179,6 +179,19 @@ BEGIN
 END
 $_$;
 
+CREATE FUNCTION drop_picture_of_links() RETURNS trigger
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'public', 'pg_temp'
+    AS $$
+BEGIN
+    IF hidden_pattern(NEW.advertiser_id) IS NOT NULL THEN
+        DELETE FROM report_pictures
+        WHERE picture = OLD.picture AND advertiser_id = NEW.advertiser_id;
+    END IF;
+    RETURN NULL;
+END
+$$;
+
 CREATE FUNCTION guard_second_factor_rule() RETURNS trigger
     LANGUAGE plpgsql
     AS $$
@@ -352,6 +365,7 @@ BEGIN
         )
     WHERE id = ANY(links);
     -- A report calls a company by the part of its advertiser's name that spells its domain.
+    -- That part stays if it also begins the name of another advertiser of the domain.
     pattern := concat_ws('|', pattern, (
         SELECT string_agg(
             DISTINCT format('\m%s(?![\w-]*\.\w)\M', regexp_replace(said, '\W+', '\\W+', 'g')), '|'
@@ -359,10 +373,15 @@ BEGIN
         FROM report_pages, unnest(texts) said, hidden_names
         WHERE report_id = ANY(links) AND advertiser_id = advertiser
             AND strpos(lower(name), lower(said)) > 0 AND said ~ '[[:alpha:]]{3}' AND EXISTS (
-                SELECT FROM unnest(targets) target WHERE strpos(
-                    regexp_replace(target, '\W', '', 'g'),
-                    regexp_replace(lower(normalize(said, NFKD)), '[\W\u0300-\u036F]', '', 'g')
-                ) > 0
+                SELECT FROM unnest(targets) target
+                WHERE regexp_replace(
+                    replace(lower(normalize(said, NFKD)), '&', 'and'), '[\W\u0300-\u036F]', '', 'g'
+                ) IN (
+                    regexp_replace(target, '\W', '', 'g'), regexp_replace(target, '\..*|\W', '', 'g')
+                ) AND NOT EXISTS (
+                    SELECT FROM domain_advertisers JOIN advertisers other USING (advertiser_id)
+                    WHERE domain = target AND strpos(lower(other.name), lower(said)) = 1
+                )
             )
     ));
     UPDATE report_pages SET texts = ARRAY(
@@ -3119,6 +3138,8 @@ CREATE CONSTRAINT TRIGGER assign_position AFTER INSERT ON brand_findings DEFERRA
 CREATE CONSTRAINT TRIGGER assign_position AFTER INSERT ON events DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN ((new.is_news AND (new."position" IS NULL))) EXECUTE FUNCTION assign_position();
 
 CREATE CONSTRAINT TRIGGER assign_position AFTER INSERT ON mentions DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN (new.is_news) EXECUTE FUNCTION assign_mention_position();
+
+CREATE TRIGGER drop_picture_of_links AFTER UPDATE ON ad_content FOR EACH ROW WHEN (((old.picture IS NOT NULL) AND (new.picture IS NULL))) EXECUTE FUNCTION drop_picture_of_links();
 
 CREATE TRIGGER guard_second_factor_rule AFTER DELETE OR UPDATE ON facts FOR EACH ROW WHEN ((old.name = 'second factor required'::text)) EXECUTE FUNCTION guard_second_factor_rule();
 

@@ -70,6 +70,7 @@ BEGIN
         )
     WHERE id = ANY(links);
     -- A report calls a company by the part of its advertiser's name that spells its domain.
+    -- That part stays if it also begins the name of another advertiser of the domain.
     pattern := concat_ws('|', pattern, (
         SELECT string_agg(
             DISTINCT format('\m%s(?![\w-]*\.\w)\M', regexp_replace(said, '\W+', '\\W+', 'g')), '|'
@@ -77,10 +78,15 @@ BEGIN
         FROM report_pages, unnest(texts) said, hidden_names
         WHERE report_id = ANY(links) AND advertiser_id = advertiser
             AND strpos(lower(name), lower(said)) > 0 AND said ~ '[[:alpha:]]{3}' AND EXISTS (
-                SELECT FROM unnest(targets) target WHERE strpos(
-                    regexp_replace(target, '\W', '', 'g'),
-                    regexp_replace(lower(normalize(said, NFKD)), '[\W\u0300-\u036F]', '', 'g')
-                ) > 0
+                SELECT FROM unnest(targets) target
+                WHERE regexp_replace(
+                    replace(lower(normalize(said, NFKD)), '&', 'and'), '[\W\u0300-\u036F]', '', 'g'
+                ) IN (
+                    regexp_replace(target, '\W', '', 'g'), regexp_replace(target, '\..*|\W', '', 'g')
+                ) AND NOT EXISTS (
+                    SELECT FROM domain_advertisers JOIN advertisers other USING (advertiser_id)
+                    WHERE domain = target AND strpos(lower(other.name), lower(said)) = 1
+                )
             )
     ));
     UPDATE report_pages SET texts = ARRAY(
@@ -95,10 +101,28 @@ BEGIN
 END
 $$;
 
+-- A picture may turn out to show a hidden name only when its words are read.
+CREATE FUNCTION drop_picture_of_links() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$
+BEGIN
+    IF hidden_pattern(NEW.advertiser_id) IS NOT NULL THEN
+        DELETE FROM report_pictures
+        WHERE picture = OLD.picture AND advertiser_id = NEW.advertiser_id;
+    END IF;
+    RETURN NULL;
+END
+$$;
+
+CREATE TRIGGER drop_picture_of_links AFTER UPDATE ON ad_content FOR EACH ROW
+WHEN (OLD.picture IS NOT NULL AND NEW.picture IS NULL)
+EXECUTE FUNCTION drop_picture_of_links();
+
 DO $$
 BEGIN
     EXECUTE format(
         'ALTER FUNCTION hide_in_links SET search_path = %I, pg_temp', current_schema()
+    );
+    EXECUTE format(
+        'ALTER FUNCTION drop_picture_of_links SET search_path = %I, pg_temp', current_schema()
     );
 END
 $$;

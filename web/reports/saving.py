@@ -89,9 +89,9 @@ def save_changes(
         now = {key: one for key, one in now.items() if key not in same}
         was = {key: one for key, one in was.items() if _lasts(key)}
     key = _key(brief.list_id, brief.client, period, links)
-    if _DRAFT_OF not in form:  # A program has sent it, and means all that it says about the client.
+    if _DRAFT_OF not in form:  # A program has sent it, and means all that it says.
         saved = report_choices().read_form(key).fields
-        was = {**was, **{field: saved[field] for field in CLIENT_FIELDS if field in saved}}
+        was = {**was, **{field: saved[field] for field in {*CLIENT_FIELDS, *now} & saved.keys()}}
     edit = replace(_changed_ticks(ticks, form, unticked), was=was, now=now)
     edit = replace(edit, discard=form.get("discard", ""), submission=_submission())
     if always or not edit.is_empty:

@@ -61,7 +61,7 @@ FROM report_choices WHERE {_OWN}
 _CHANGE_CHOICES = text(f"""
 UPDATE report_choices SET rivals = string_to_array(:rival, ' '), title = :title, sender = :sender,
     client_name = :client_name, unticked = CAST(:unticked AS text[]),
-    replaced = CAST(:replaced AS jsonb), chosen_at = DEFAULT,
+    replaced = CAST(:replaced AS jsonb), chosen_at = DEFAULT, draft = NULL,
     submissions = (CAST(:submissions AS text[]) || submissions)[1 : {_SUBMISSIONS}]
 WHERE {_OWN}
 """)

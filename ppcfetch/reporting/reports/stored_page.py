@@ -4,8 +4,9 @@ Later releases change the report's classes, sentences, templates and look, and a
 none of those. This format is stored data, so it may only be added to:
 
 - All words are in `texts`, where the database can erase a hidden name without touching a tag. The
-  markup has `{7}` in place of text 7. A quotation with a bold part is one text, so that no name is
-  split, and `{7:4:9:20}` stands for its characters 4 to 9 while it has 20.
+  markup has `{7}` in place of text 7. A quotation with a bold part, or a typed text of several
+  lines, is one text, so that no name is split, and `{7:4:9:20}` stands for its characters 4 to 9
+  while it has 20.
 - An element with `data-rests-on` goes once one of those `grounds` has fallen.
 - An element with `data-group` goes with the last `data-rests-on` inside it.
 - An `img` has `data-picture` with the hash of an ad's picture, or `data-logo`.
@@ -112,7 +113,8 @@ def _take_words(element: HtmlElement, texts: _Texts) -> None:
     for name, value in element.attrib.items():
         if _HAS_WORDS.fullmatch(name):
             element.set(name, texts.slot(value))
-    if element.tag == "bdi" and len(element):
+    has_lines = len(element.findall("span[@class='typed-line']")) > 1
+    if has_lines or (element.tag == "bdi" and len(element)):
         _take_quotation(element, texts)
         return
     element.text = texts.replace(element.text)

@@ -244,6 +244,17 @@ def test_a_program_that_sends_no_shown_values_erases_no_draft(ada):
     assert comment_in(ada.get(FORM)) == "Mine"
 
 
+def test_a_program_replaces_its_own_text_without_a_conflict(site, ada):
+    token = select(ada.get(FORM), "[name=csrf_token]")[0]["value"]
+    fields = {"csrf_token": token, "client": CLIENT, "rival": RIVAL}
+
+    for comment in ("First", "Second"):
+        ada.post(FORM, data={**fields, "comment": comment})
+
+    assert comment_in(ada.get(FORM)) == "Second"
+    assert site.run("SELECT replaced FROM report_choices") == [([],)]
+
+
 def test_the_released_methods_store_a_whole_brief(site, ada):
     link_of(ada, comment="Linked", title="Rivals", **edits(ada.get(FORM)))
     [link], choices = site.services.reports.of_list(5, ADA.id), site.services.report_choices

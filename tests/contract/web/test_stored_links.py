@@ -1,6 +1,7 @@
 """A new link keeps what its author saw. It loses things, but gains and changes none."""
 
 import re
+from dataclasses import replace
 from datetime import timedelta
 from hashlib import sha256
 from io import BytesIO
@@ -247,6 +248,46 @@ def test_a_name_is_erased_around_a_marked_word_and_when_a_worker_learns_it(site,
 
     assert texts(site.visitor(), link, ".uses tbody th")[0] == "[…] Better […] <b> Fir"
     assert "Than FIR" not in stored(site)
+
+
+@pytest.mark.parametrize("name", ["Goa Kiln", "oak Outlet"])
+def test_a_hidden_name_takes_no_other_words_along(site, with_charts, name):
+    stranger = batch(LAUNCHER, [400], 300, 200)[0]
+    stranger = replace(stranger, advertiser_id=STRANGER, advertiser_name=name)
+    for domain in (LAUNCHER, "goakiln.example"):
+        fetched(site.engine, stranger, domain=domain)
+    link = link_of(with_charts, comment="Goa", title="oak")
+    before = read(site, link)
+
+    hide(site, STRANGER)
+
+    assert read(site, link) == before
+
+
+def test_a_hidden_name_is_erased_across_the_lines_of_a_comment(site, ada):
+    link = link_of(ada, comment="Ask Voucher\nFox.")
+
+    hide(site, STRANGER)
+
+    assert texts(site.visitor(), link, ".view p") == ["Ask […]."]
+    assert "Voucher" not in stored(site)
+
+
+def test_a_link_loses_a_picture_in_which_a_hidden_name_is_read_later(site, with_charts):
+    start(site, 300, format=AdFormat.IMAGE, picture=b"a banner")
+    link = link_of(with_charts)
+    hide(site, LAUNCHERS_PAYER)
+    assert texts(site.visitor(), link, "img")
+
+    worker = create_engine(as_login(url_of(site), "workers"))
+    with worker.begin() as connection:
+        read_words = "UPDATE ad_content SET picture_text = 'By oak Ltd', source = 'picture'"
+        connection.execute(text(f"{read_words} WHERE picture IS NOT NULL"))
+    worker.dispose()
+    prune_pictures(site)
+
+    assert not texts(site.visitor(), link, "img")
+    assert site.run("SELECT count(*) FROM pictures") == [(0,)]
 
 
 def test_a_link_keeps_its_pictures_until_it_ends(site, with_charts):
