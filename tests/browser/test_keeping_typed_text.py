@@ -261,6 +261,17 @@ def test_without_scripts_text_survives_signing_in_and_back_undoes_nothing(open_f
     expect(page.locator(".view")).to_contain_text("Third")
 
 
+def test_a_phone_shows_beside_the_comment_that_it_is_not_saved(open_form, site):
+    page = open_form()
+    page.set_viewport_size({"width": 390, "height": 700})
+    site.run("DELETE FROM sessions")
+
+    comment(page).fill("First")
+
+    expect(page.get_by_text("Not saved: you are signed out.")).to_be_in_viewport()
+    expect(page.locator(".behind")).to_be_hidden()
+
+
 def test_each_line_of_a_comment_has_its_own_direction(open_form, window):
     page, client = open_form(), window()
     lines = ["Dear Dana,", "", HEBREW, f"Ashby {HEBREW}", "<b>1\u00a0299\u00a0€</b>"]

@@ -20,7 +20,6 @@ from tests.contract.web.test_competitor_report import link_of
 from tests.contract.web.test_every_kind import CLIENT, OAK, PLACES
 from tests.contract.web.test_offers import store_list, texts
 from tests.support.links import store_as_earlier
-from tests.support.links import store_as_earlier
 from tests.support.site import ADA, send
 
 
