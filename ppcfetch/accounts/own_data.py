@@ -34,6 +34,7 @@ TABLES = {
     **OWN_DATA,
     "offer_links": "SELECT * FROM offer_links WHERE user_id = :user ORDER BY list_id",
     "reports": "SELECT * FROM reports WHERE user_id = :user ORDER BY id",
+    "report_pictures": "SELECT * FROM report_pictures WHERE user_id = :user ORDER BY report_id",
     "report_choices": "SELECT * FROM report_choices WHERE user_id = :user ORDER BY chosen_at",
     "report_drafts": "SELECT * FROM report_drafts WHERE user_id = :user ORDER BY edited_at",
     "logo": """

@@ -1,8 +1,9 @@
 """An act that several checks find is one update, however many notifications lie between them.
 
 A cut that reaches two more towns each day is an update on the day on which it has enough reach.
-Its later towns are minor changes. So is a launch of ads whose offer was an update already,
-and an act that is found long after it could have been, such as an old stop at a first check.
+Its later towns are minor changes. So is a launch of ads whose offer or payer was an update
+already, and an act that is found long after it could have been, such as an old stop at a
+first check.
 """
 
 from collections import defaultdict
@@ -35,6 +36,11 @@ CROSS JOIN LATERAL (
     SELECT id, position, is_withdrawn FROM events
     WHERE new.act IS NOT NULL AND domain = new.domain AND is_offer AND 2 * ads > new.ads
         AND day BETWEEN new.day AND new.day + {RECENT.days}
+    UNION ALL
+    SELECT id, position, is_withdrawn FROM events
+    WHERE new.act IS NOT NULL AND domain = new.domain AND kind = '{Kind.ADVERTISER_ACTIVE}'
+        AND advertiser_id = new.advertiser_id AND 2 * ads > new.ads
+        AND day BETWEEN new.day - {RECENT.days} AND new.day + {RECENT.days}
     OFFSET 0
 ) earlier
 WHERE new.id = ANY(CAST(:ids AS bigint[]))
@@ -50,14 +56,14 @@ def with_follow_ups(
     Earlier wordings of a change are added if the change only now has enough reach.
     """
     events = [replace(one, is_known=True) if _is_outdated(one) else one for one in events]
-    ids = [one.id for one in events if one.kind in {Kind.WORDING_CHANGED, Kind.ADS_LAUNCHED}]
+    ids = [one.id for one in events if one.kind is Kind.WORDING_CHANGED or _is_launch(one)]
     found = (
         connection.scalars(_EARLIER, {"ids": ids, "after": after}).all() if ids and after else ()
     )
     if not found:
         return list(events)
     earlier = read_events_by_id(connection, found, viewer)
-    known = {one.id for one in events if one.kind is Kind.ADS_LAUNCHED and _was_told(one, earlier)}
+    known = {one.id for one in events if _is_launch(one) and _was_told(one, earlier)}
     numbers, added = number_changes([*earlier, *events]), []
     sides = defaultdict[int, tuple[list[Event], list[Event]]](lambda: ([], []))
     for side, some in enumerate((earlier, events)):
@@ -74,6 +80,12 @@ def with_follow_ups(
     return [replace(one, is_known=True) if one.id in known else one for one in (*events, *added)]
 
 
+def _is_launch(event: Event) -> bool:
+    return event.kind is Kind.ADS_LAUNCHED or (
+        event.kind is Kind.FORMAT_NEW and not event.is_owners
+    )
+
+
 def _is_outdated(event: Event) -> bool:
     if event.act is None or event.position is None:
         return False
@@ -82,7 +94,11 @@ def _is_outdated(event: Event) -> bool:
 
 
 def _was_told(launch: Event, earlier: Sequence[Event]) -> bool:
-    """Return whether most ads of a launch have an offer that was an update."""
+    """Return whether most ads of a launch were an update: by their offer, or with their payer."""
+    if not launch.is_owners:
+        arrivals = (one for one in earlier if one.kind is Kind.ADVERTISER_ACTIVE)
+        payer = launch.domain, launch.advertiser_id
+        return any((one.domain, one.advertiser_id) == payer and is_update(one) for one in arrivals)
     window = window_of(launch)
     offers = (one for one in earlier if one.domain == launch.domain and 2 * one.ads > launch.ads)
     return window is not None and any(window.includes(one) and is_update(one) for one in offers)

@@ -159,6 +159,22 @@ def test_a_new_payer_and_its_launch_share_one_row(site, ada, rival):
     assert (next_notice(site).lead, next_notice(site).is_warning) == (f"{said}.", False)
 
 
+@pytest.mark.parametrize(("first_ads", "is_told_again"), [(13, False), (12, True)])
+def test_a_launch_is_not_mailed_after_the_arrival_of_its_payer_with_most_of_its_ads(
+    site, ada, rival, *, first_ads, is_told_again
+):
+    rival.runs(8, days(-500), by=OAK)
+    rival.runs(first_ads, days(-5), **AGENCY)
+    rival.runs(25 - first_ads, days(-4), **AGENCY)
+    rival.checked(-7, -5)
+    site.run("UPDATE subscriptions SET told_position = last_position(), told_until = now()")
+
+    rival.checked(0)
+
+    notice = next_notice(site)
+    assert (notice is not None and "started 25 ads" in notice.lead) == is_told_again
+
+
 @pytest.mark.parametrize("older_ads", [0, 3])
 def test_a_warning_stays_a_warning_and_stands_for_the_launch(site, ada, rival, older_ads):
     rival.runs(8, days(-500), by=OAK)
