@@ -52,8 +52,11 @@ def flipped(seed):
     return bytes(damaged)
 
 
-def assert_every_row_is_stored(connection, content, *, but, empty=()):
-    for name, columns, rows in tables(content):
+def assert_every_row_is_stored(connection, content, *, but, empty=(), hidden=""):
+    """`hidden` is a name that an operator has hidden, and that the upgrade erases from links."""
+    for name, columns, written in tables(content):
+        is_erased = hidden and name == "reports"
+        rows = [one.replace(hidden, "[…]") for one in written] if is_erased else written
         assert rows or name in empty, name
         if name not in but:
             query = f"SELECT {', '.join(columns)} FROM {name}"  # noqa: S608 - our own

@@ -129,4 +129,6 @@ def test_the_backup_of_each_release_is_restored_whole(file, empty_database_url):
     restore(empty_database_url, BytesIO(content))
 
     with psycopg.connect(libpq(empty_database_url)) as connection:
-        assert_every_row_is_stored(connection, content, but={"my_notes", *DERIVED}, empty=empty)
+        assert_every_row_is_stored(
+            connection, content, but={"my_notes", *DERIVED}, empty=empty, hidden="Velvet Badger Ltd"
+        )
