@@ -74,7 +74,7 @@ def read_act_ads(
     owners = _read_owners(connection, values, is_recent=TODAY - found.day <= LATE)
     # A name counts for more as an account grows older, but that changes no stored act.
     stored = {one.advertiser_id: one.is_owners for one in found.act.shares}
-    owners = {one for one in values["ids"] if stored.get(one, one in owners)}
+    owners = {one for one, *_ads in rows if stored.get(one, one in owners)}
     shares = [Share(one.advertiser_id, one.ads, one.advertiser_id in owners) for one in rows]
     is_owners = is_owners_act(shares, {})
     shown = next((one for one in rows if (one.advertiser_id in owners) == is_owners), rows[0])
