@@ -94,7 +94,43 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.following.watch_cost": "ppcfetch.tracking.watches.watch_cost",
     "ppcfetch.following.watch_list": "ppcfetch.tracking.watches.watch_list",
     "ppcfetch.following.watches": "ppcfetch.tracking.watches.watches",
-    "ppcfetch.tracking.events.words": "ppcfetch.tracking.events.descriptions",
+    "ppcfetch.tracking.events.act_examples": "ppcfetch.tracking.news.reading.act_examples",
+    "ppcfetch.tracking.events.act_reading": "ppcfetch.tracking.news.reading.act_reading",
+    "ppcfetch.tracking.events.act_rows": "ppcfetch.tracking.news.rows.act_rows",
+    "ppcfetch.tracking.events.act_words": "ppcfetch.tracking.news.words.act_words",
+    "ppcfetch.tracking.events.biggest_moves": "ppcfetch.tracking.news.reading.biggest_moves",
+    "ppcfetch.tracking.events.descriptions": "ppcfetch.tracking.news.words.descriptions",
+    "ppcfetch.tracking.events.earlier_headlines": (
+        "ppcfetch.tracking.phrases.postgres.earlier_headlines"
+    ),
+    "ppcfetch.tracking.events.event": "ppcfetch.tracking.news.event",
+    "ppcfetch.tracking.events.feed": "ppcfetch.tracking.news.reading.feed",
+    "ppcfetch.tracking.events.follow_ups": "ppcfetch.tracking.news.reading.follow_ups",
+    "ppcfetch.tracking.events.history": "ppcfetch.tracking.news.reading.history",
+    "ppcfetch.tracking.events.latest_moves": "ppcfetch.tracking.news.reading.latest_moves",
+    "ppcfetch.tracking.events.line": "ppcfetch.tracking.news.words.line",
+    "ppcfetch.tracking.events.message_quotes": "ppcfetch.tracking.news.reading.message_quotes",
+    "ppcfetch.tracking.events.move_rows": "ppcfetch.tracking.news.rows.move_rows",
+    "ppcfetch.tracking.events.move_store": "ppcfetch.tracking.phrases.postgres.move_store",
+    "ppcfetch.tracking.events.move_words": "ppcfetch.tracking.news.words.move_words",
+    "ppcfetch.tracking.events.moves": "ppcfetch.tracking.phrases.postgres.moves",
+    "ppcfetch.tracking.events.offer_runs": "ppcfetch.tracking.phrases.postgres.offer_runs",
+    "ppcfetch.tracking.events.offer_store": "ppcfetch.tracking.phrases.postgres.offer_store",
+    "ppcfetch.tracking.events.older_ads": "ppcfetch.tracking.phrases.postgres.older_ads",
+    "ppcfetch.tracking.events.pending": "ppcfetch.tracking.phrases.postgres.pending",
+    "ppcfetch.tracking.events.phrase_store": "ppcfetch.tracking.phrases.postgres.phrase_store",
+    "ppcfetch.tracking.events.ranking": "ppcfetch.tracking.news.rows.ranking",
+    "ppcfetch.tracking.events.reach": "ppcfetch.tracking.news.rows.reach",
+    "ppcfetch.tracking.events.rules_upgrade": "ppcfetch.tracking.phrases.postgres.rules_upgrade",
+    "ppcfetch.tracking.events.selection": "ppcfetch.tracking.news.reading.selection",
+    "ppcfetch.tracking.events.sentences": "ppcfetch.tracking.news.words.sentences",
+    "ppcfetch.tracking.events.sightings": "ppcfetch.tracking.phrases.postgres.sightings",
+    "ppcfetch.tracking.events.stored_history": "ppcfetch.tracking.phrases.postgres.stored_history",
+    "ppcfetch.tracking.events.stories": "ppcfetch.tracking.news.rows.stories",
+    "ppcfetch.tracking.events.takedowns": "ppcfetch.tracking.news.reading.takedowns",
+    "ppcfetch.tracking.events.timeline": "ppcfetch.tracking.news.reading.timeline",
+    "ppcfetch.tracking.events.wording_queue": "ppcfetch.tracking.phrases.postgres.wording_queue",
+    "ppcfetch.tracking.events.words": "ppcfetch.tracking.news.words.descriptions",
     # Single modules and names.
     "ppcfetch.accounts.visits": "ppcfetch.tracking.watches.visits",
     "ppcfetch.tracking.brands.news": _now_in("ppcfetch.retired.brands", "read_brand_news"),
@@ -134,17 +170,24 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "ppcfetch.content.transcript", "MAX_MISREAD", "corrected"
     ),
     "ppcfetch.content.window": _now_in("ppcfetch.retired.content", "lock_content", "forget_others"),
-    "ppcfetch.tracking.events.act_reading": {"without_strangers_acts": "ppcfetch.retired.acts"},
-    "ppcfetch.tracking.events.move_words": _now_in(
+    "ppcfetch.tracking.news.reading.act_reading": {
+        "without_strangers_acts": "ppcfetch.retired.acts"
+    },
+    "ppcfetch.tracking.news.rows.stories": _now_in(
+        "ppcfetch.tracking.news.reading.restored_prices", "with_restored_prices"
+    ),
+    "ppcfetch.tracking.news.words.move_words": _now_in(
         "ppcfetch.retired.move_words", "name_move", "name_variants", "notes_on_move"
     ),
-    "ppcfetch.tracking.events.moves": {"REREADING": "ppcfetch.tracking.events.pending"},
-    "ppcfetch.tracking.events.older_ads": _now_in(
+    "ppcfetch.tracking.phrases.postgres.moves": {
+        "REREADING": "ppcfetch.tracking.phrases.postgres.pending"
+    },
+    "ppcfetch.tracking.phrases.postgres.older_ads": _now_in(
         "ppcfetch.retired.wordings", "is_rereading", "without"
     ),
-    "ppcfetch.tracking.events.wording_queue": {
+    "ppcfetch.tracking.phrases.postgres.wording_queue": {
         "IS_UPGRADING": "ppcfetch.retired.due",
-        "REREADING": "ppcfetch.tracking.events.pending",
+        "REREADING": "ppcfetch.tracking.phrases.postgres.pending",
     },
     "ppcfetch.tracking.events.wordings": "ppcfetch.retired.wordings",
     "ppcfetch.text.folding": _now_in("ppcfetch.retired.catalogue", "searchable"),
@@ -257,7 +300,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "MAX_LINES": 5,
     },
     "ppcfetch.reporting.messages.retired": "ppcfetch.retired.messages",
-    "ppcfetch.following.wording_queue": "ppcfetch.tracking.events.wording_queue",
+    "ppcfetch.following.wording_queue": "ppcfetch.tracking.phrases.postgres.wording_queue",
     "ppcfetch.reporting.messages.webhook_data": _now_in("ppcfetch.retired.messages", "domain_data"),
     "ppcfetch.reporting.messages.writing": {
         "MENTIONS": "ppcfetch.reporting.messages.chat",
@@ -318,8 +361,8 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "ppcfetch.retired.domain_page", "MOST_NAMED", "KINDS", "history_of"
     ),
     "web.domain_page.story": {
-        "NEWS": "ppcfetch.tracking.events.history:HEADLINE_DAYS",
-        "WEEKDAY": "ppcfetch.tracking.events.descriptions",
+        "NEWS": "ppcfetch.tracking.news.reading.history:HEADLINE_DAYS",
+        "WEEKDAY": "ppcfetch.tracking.news.words.descriptions",
     },
     "web.domain_page.views": {"WITHDRAWN": "web.domain_page.render"},
     "web.domain_page.wordings": _now_in("ppcfetch.retired.domain_page", "sorted_by"),

@@ -146,7 +146,7 @@ class NewsKind:
     is_reported: bool = True
     """Whether a client report lists it. No report lists a minor move."""
     size: float = 0.02
-    """Stands in for an amount in `events.reach`: 0.2 ranks like a cut of 20% in as many ads."""
+    """Stands in for an amount in `news.rows.reach`: 0.2 ranks like a cut of 20% in as many ads."""
 
 
 _NEW, _ENDED = "new_wordings", "ended_wordings"

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 from sqlalchemy import Connection
 
-from ppcfetch.tracking.events.act_reading import with_payers, without_payers
-from ppcfetch.tracking.events.event import Event
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.act_reading import with_payers, without_payers
 
 
 def without_strangers_acts(

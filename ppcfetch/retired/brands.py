@@ -6,7 +6,7 @@ from datetime import datetime
 from sqlalchemy import Connection
 
 from ppcfetch.tracking.brands.news import BrandNews, _read
-from ppcfetch.tracking.events.selection import Span
+from ppcfetch.tracking.news.reading.selection import Span
 
 
 def read_brand_news(

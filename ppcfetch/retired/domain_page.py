@@ -6,11 +6,11 @@ from dataclasses import replace
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.views import DomainPage, Outline
 from ppcfetch.catalogue.wordings import SameAds
-from ppcfetch.tracking.events import event
-from ppcfetch.tracking.events.descriptions import describe, quote
-from ppcfetch.tracking.events.ranking import merge
-from ppcfetch.tracking.events.selection import with_details
-from ppcfetch.tracking.events.timeline import read_check_events
+from ppcfetch.tracking.news import event
+from ppcfetch.tracking.news.reading.selection import with_details
+from ppcfetch.tracking.news.reading.timeline import read_check_events
+from ppcfetch.tracking.news.rows.ranking import merge
+from ppcfetch.tracking.news.words.descriptions import describe, quote
 from ppcfetch.words import _
 from web.domain_page.history import Check, Event, _found_by, checks_of
 from web.domain_page.selection import Order

@@ -1,4 +1,4 @@
-"""The entries of `ppcfetch.tracking.events.feed` as `DomainNews`."""
+"""The entries of `ppcfetch.tracking.news.reading.feed` as `DomainNews`."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -8,10 +8,10 @@ from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.retired.news import DomainNews, gather_news, read_statuses
-from ppcfetch.tracking.events.feed import MOST as MOST  # noqa: PLC0414 - released here
-from ppcfetch.tracking.events.feed import into_entries
-from ppcfetch.tracking.events.feed import read_addresses_until as read_addresses_until  # noqa: PLC0414
-from ppcfetch.tracking.events.selection import Span, read_events
+from ppcfetch.tracking.news.reading.feed import MOST as MOST  # noqa: PLC0414 - released here
+from ppcfetch.tracking.news.reading.feed import into_entries
+from ppcfetch.tracking.news.reading.feed import read_addresses_until as read_addresses_until  # noqa: PLC0414
+from ppcfetch.tracking.news.reading.selection import Span, read_events
 from ppcfetch.tracking.watches.news import read_now
 
 

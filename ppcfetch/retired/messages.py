@@ -17,9 +17,9 @@ from ppcfetch.reporting.messages.webhook_data import advertisers_data, finding_d
 from ppcfetch.retired.news import DomainNews
 from ppcfetch.retired.news_words import events_in, is_warning, said
 from ppcfetch.tracking.brands.news import BrandNews
-from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.events.ranking import merge
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.rows.ranking import merge
 from ppcfetch.tracking.watches.news import BATCH
 from ppcfetch.words import _, plural
 

@@ -3,9 +3,9 @@
 from collections.abc import Iterable, Iterator
 
 from ppcfetch.catalogue.wordings import changes
-from ppcfetch.tracking.events.event import Event
-from ppcfetch.tracking.events.move_words import size_of
-from ppcfetch.tracking.events.ranking import is_summary
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.rows.ranking import is_summary
+from ppcfetch.tracking.news.words.move_words import size_of
 from ppcfetch.words import _, number
 
 

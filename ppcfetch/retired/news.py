@@ -14,10 +14,10 @@ from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.days import archive_day, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.retired.replaced import read_replaced
-from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import SHOWN, Kind
-from ppcfetch.tracking.events.ranking import group, is_warning, merge, rank
-from ppcfetch.tracking.events.selection import Span, read_events, with_details
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.selection import Span, read_events, with_details
+from ppcfetch.tracking.news.rows.ranking import group, is_warning, merge, rank
 from ppcfetch.tracking.watches.news import read_domain_statuses
 from ppcfetch.words import plain
 

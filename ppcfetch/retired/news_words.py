@@ -1,4 +1,4 @@
-"""The sentences of `ppcfetch.tracking.events.descriptions` for a `DomainNews`."""
+"""The sentences of `ppcfetch.tracking.news.words.descriptions` for a `DomainNews`."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -10,12 +10,12 @@ from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
 from ppcfetch.retired.news import DomainNews
-from ppcfetch.tracking.events.descriptions import WEEKDAY as WEEKDAY  # noqa: PLC0414 - released here
-from ppcfetch.tracking.events.descriptions import Line as Line  # noqa: PLC0414 - released here
-from ppcfetch.tracking.events.descriptions import describe, quote
-from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.events.ranking import merge
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.rows.ranking import merge
+from ppcfetch.tracking.news.words.descriptions import WEEKDAY as WEEKDAY  # noqa: PLC0414 - released here
+from ppcfetch.tracking.news.words.descriptions import Line as Line  # noqa: PLC0414 - released here
+from ppcfetch.tracking.news.words.descriptions import describe, quote
 from ppcfetch.tracking.watches.news import failing as failing  # noqa: PLC0414 - released here
 from ppcfetch.tracking.watches.news import since as since  # noqa: PLC0414 - released here
 from ppcfetch.verdicts import Verdict

@@ -15,8 +15,8 @@ from ppcfetch.reporting.reports.offers import Offer, read_all_offers
 from ppcfetch.reporting.reports.period import Period
 from ppcfetch.text.prices.benefits import Benefit, measure_terms
 from ppcfetch.tracking.events.checks import UNSHOWN
-from ppcfetch.tracking.events.event import Event
-from ppcfetch.tracking.events.selection import Span
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.selection import Span
 from ppcfetch.tracking.phrases.moves import LINGERING
 
 

@@ -11,9 +11,9 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds, wordings
 from ppcfetch.days import archive_day
 from ppcfetch.tracking.events.day_queue import QueuedDays
-from ppcfetch.tracking.events.moves import write_moves
-from ppcfetch.tracking.events.older_ads import NewAds, awaits_rereading
-from ppcfetch.tracking.events.phrase_store import NewWords, Telling, record_words
+from ppcfetch.tracking.phrases.postgres.moves import write_moves
+from ppcfetch.tracking.phrases.postgres.older_ads import NewAds, awaits_rereading
+from ppcfetch.tracking.phrases.postgres.phrase_store import NewWords, Telling, record_words
 
 
 def write_news(connection: Connection, new: NewAds, columns: Mapping[str, Any]) -> None:

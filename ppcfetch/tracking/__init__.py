@@ -1,5 +1,6 @@
 """What has changed in the saved ads, and who wants to know.
 
-Start at `events`, which stores the changes; `phrases` has the rules for changes of words. People
-follow domains through `lists`, `watches` and `brands`, and find advertisers through `suggestions`.
+`events` stores what a check finds, `phrases` adds the changes in the words of ads, and `news` reads
+both for people. People follow domains through `lists`, `watches` and `brands`, and find advertisers
+through `suggestions`.
 """

@@ -58,9 +58,9 @@ from ppcfetch.tracking.brands.chore import update_alerts
 from ppcfetch.tracking.events.activity import count_queued
 from ppcfetch.tracking.events.day_queue import Failures
 from ppcfetch.tracking.events.past import fill_past
-from ppcfetch.tracking.events.rules_upgrade import queue_outdated
-from ppcfetch.tracking.events.wording_queue import judge_wordings
 from ppcfetch.tracking.lists.summary import store_missing
+from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
+from ppcfetch.tracking.phrases.postgres.wording_queue import judge_wordings
 from ppcfetch.tracking.suggestions.job import fetch_suggestions
 from ppcfetch.tracking.suggestions.request import SUGGESTIONS
 from ppcfetch.tracking.watches.schedule import schedule

@@ -8,7 +8,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.tracking.brands.alerts import Alerts
 from ppcfetch.tracking.brands.chore import update_alerts
 from ppcfetch.tracking.brands.news import read_alert_events
-from ppcfetch.tracking.events.selection import Span
+from ppcfetch.tracking.news.reading.selection import Span
 from tests.contract.database_rig import RealRig
 
 STORED, NEW, ROUNDS = 20_000, 1_000, 9

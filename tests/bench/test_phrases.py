@@ -19,7 +19,7 @@ from sqlalchemy import text
 
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.settings import Settings
-from ppcfetch.tracking.events.wording_queue import judge_wordings
+from ppcfetch.tracking.phrases.postgres.wording_queue import judge_wordings
 from tests.bench.test_news import LETTERS, check, say
 from tests.contract.tracking.over_time.conftest import product  # noqa: F401 - a fixture
 from tests.contract.tracking.over_time.year.installation import DEFAULTS

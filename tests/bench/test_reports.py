@@ -8,8 +8,8 @@ import pytest
 
 from ppcfetch.days import archive_today
 from ppcfetch.tracking.events.activity import record_activity
-from ppcfetch.tracking.events.offer_store import store_offers
 from ppcfetch.tracking.lists.summary import store_summaries
+from ppcfetch.tracking.phrases.postgres.offer_store import store_offers
 from tests.bench.huge import HUGE, SMALL, load
 from tests.bench.test_pages import times
 from tests.support.routes import store_list

@@ -421,14 +421,14 @@ ppcfetch/tracking/watches/due.py
 * a Stop postpones nobody else's check (contract/tracking/over_time/test_year.py)
 - coalesce(domains.checked_at + rhythm.every
 + coalesce(domains.attempted_at + rhythm.every
-ppcfetch/tracking/events/older_ads.py
+ppcfetch/tracking/phrases/postgres/older_ads.py
 * a large domain has new wordings (contract/tracking/over_time/test_year.py)
 - WHERE CASE WHEN asked.active > unasked.most
 + WHERE CASE WHEN false
 * no wording waits for a deleted picture (contract/tracking/events/test_wordings.py)
 - OR picture IS NULL OR old.format
 + OR old.format
-ppcfetch/tracking/events/pending.py
+ppcfetch/tracking/phrases/postgres/pending.py
 * a wording waits for the older ads (contract/tracking/over_time/test_late_wordings.py)
 - if not (is_all_read or read_ready(connection, [older])):
 + if False:
@@ -475,7 +475,7 @@ ppcfetch/reporting/messages/coverage.py
 * what cannot be read is not called nothing new (unit/reporting/messages/test_notice.py)
 - if quiet < count:
 + if False:
-ppcfetch/tracking/events/ranking.py
+ppcfetch/tracking/news/rows/ranking.py
 * new ads of somebody else are a warning (contract/tracking/over_time/test_crowded_year.py)
 - and event.kind in _PAYING
 + and event.kind is Kind.ADVERTISER_ACTIVE

@@ -3,9 +3,9 @@
 from typing import Any, NamedTuple
 
 from ppcfetch.reporting.messages.webhook_data import read_domains_data
-from ppcfetch.tracking.events.descriptions import describe
-from ppcfetch.tracking.events.ranking import merge
-from ppcfetch.tracking.events.selection import Span, read_events, with_details
+from ppcfetch.tracking.news.reading.selection import Span, read_events, with_details
+from ppcfetch.tracking.news.rows.ranking import merge
+from ppcfetch.tracking.news.words.descriptions import describe
 from ppcfetch.tracking.watches.news import read_domain_statuses, read_now
 
 

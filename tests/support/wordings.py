@@ -4,7 +4,7 @@ from datetime import timedelta
 
 from ppcfetch.tracking.events.activity import count_queued
 from ppcfetch.tracking.events.past import fill_past
-from ppcfetch.tracking.events.wording_queue import judge_wordings
+from ppcfetch.tracking.phrases.postgres.wording_queue import judge_wordings
 
 
 def judge_now(engine):

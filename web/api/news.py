@@ -9,12 +9,12 @@ from pydantic import Field, field_validator
 
 from ppcfetch.reporting.inbox.news import Selection
 from ppcfetch.reporting.inbox.watched import NewsPage, read_news_page
-from ppcfetch.tracking.events.act_rows import is_of_others
-from ppcfetch.tracking.events.act_words import act_data
-from ppcfetch.tracking.events.descriptions import describe
-from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.events.selection import Span
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.selection import Span
+from ppcfetch.tracking.news.rows.act_rows import is_of_others
+from ppcfetch.tracking.news.words.act_words import act_data
+from ppcfetch.tracking.news.words.descriptions import describe
 from ppcfetch.tracking.phrases.moves import MoveKind
 from ppcfetch.tracking.watches.watch_list import read_since
 from ppcfetch.verdicts import Verdict

@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.catalogue.words import STATES, count_ads
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
-from ppcfetch.tracking.events import event
-from ppcfetch.tracking.events.descriptions import describe
 from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.tracking.news import event
+from ppcfetch.tracking.news.words.descriptions import describe
 from ppcfetch.words import _, plural
 
 

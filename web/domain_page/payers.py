@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from ppcfetch.catalogue.payers import ELSEWHERE, Evidence, Payer
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.tracking.events.ranking import WARNS
+from ppcfetch.tracking.news.rows.ranking import WARNS
 from ppcfetch.verdicts.rule import Verdict
 from ppcfetch.verdicts.words import VERDICTS as VERDICTS  # noqa: PLC0414 - also imported from here
 from ppcfetch.verdicts.words import facts_of

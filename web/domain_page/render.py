@@ -22,9 +22,9 @@ from ppcfetch.fetching.refresh.postgres.agreement import read_rest
 from ppcfetch.fetching.refresh.postgres.spending import read_price
 from ppcfetch.reporting.reports.facts import Facts, read_marks
 from ppcfetch.reporting.reports.period import Period
-from ppcfetch.tracking.events.history import describe_wording_limit
-from ppcfetch.tracking.events.line import Line
-from ppcfetch.tracking.events.timeline import Recent, read_recent
+from ppcfetch.tracking.news.reading.history import describe_wording_limit
+from ppcfetch.tracking.news.reading.timeline import Recent, read_recent
+from ppcfetch.tracking.news.words.line import Line
 from ppcfetch.words import _
 from web.domain_page.bar import Action, Bar, State
 from web.domain_page.cache import data_version, page_cache

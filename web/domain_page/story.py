@@ -9,10 +9,10 @@ from ppcfetch.catalogue.views import DomainPage, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.catalogue.words import count_active
 from ppcfetch.days import archive_day
-from ppcfetch.tracking.events.descriptions import Line, describe, name_day, still_shows
-from ppcfetch.tracking.events.event import Event
-from ppcfetch.tracking.events.history import first_day_of
 from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.history import first_day_of
+from ppcfetch.tracking.news.words.descriptions import Line, describe, name_day, still_shows
 from ppcfetch.words import _, number, plural, shown_day
 from web.domain_page.figures import is_known
 from web.domain_page.selection import Selection

@@ -10,8 +10,8 @@ from ppcfetch.catalogue.figures import ACTIVE
 from ppcfetch.catalogue.period import Period
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter, NotFound
-from ppcfetch.tracking.events.history import describe_wording_limit, first_of_month_to
-from ppcfetch.tracking.events.timeline import read_check_events, read_timeline
+from ppcfetch.tracking.news.reading.history import describe_wording_limit, first_of_month_to
+from ppcfetch.tracking.news.reading.timeline import read_check_events, read_timeline
 from web.domain_page.history import checks_of
 from web.http.visitor import current_user, services, site
 

@@ -20,7 +20,7 @@ from ppcfetch.catalogue.wordings import (
     longest,
 )
 from ppcfetch.catalogue.words import count_ads
-from ppcfetch.tracking.events.earlier_headlines import read_earlier_headlines
+from ppcfetch.tracking.phrases.postgres.earlier_headlines import read_earlier_headlines
 from ppcfetch.words import _, number, plural
 from web.domain_page.facets import count_of
 from web.domain_page.outlines import with_faces

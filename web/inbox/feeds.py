@@ -15,11 +15,11 @@ from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.errors import NotFound
 from ppcfetch.reporting.inbox.watched import read_feed_events
 from ppcfetch.tracking.brands.news import BrandNews
-from ppcfetch.tracking.events.descriptions import describe
-from ppcfetch.tracking.events.event import Event
-from ppcfetch.tracking.events.feed import FeedEntry, read_addresses_until, read_feed_page
 from ppcfetch.tracking.events.kinds import SHOWN, Kind
-from ppcfetch.tracking.events.selection import Span, read_events
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.feed import FeedEntry, read_addresses_until, read_feed_page
+from ppcfetch.tracking.news.reading.selection import Span, read_events
+from ppcfetch.tracking.news.words.descriptions import describe
 from ppcfetch.tracking.watches.news import read_now
 from ppcfetch.words import _
 from web.http.targets import target_of

@@ -17,12 +17,12 @@ from ppcfetch.reporting.inbox.followed import Scope, read_scope
 from ppcfetch.reporting.inbox.news import InboxNews, Selection, bound_unread, read_inbox_news
 from ppcfetch.reporting.messages.subscriptions import describe_rhythm
 from ppcfetch.tracking.brands.alerts import read_full_alerts
-from ppcfetch.tracking.events.descriptions import name_day, since_tracking_began
-from ppcfetch.tracking.events.move_words import tell_opening
-from ppcfetch.tracking.events.ranking import group, is_routine, is_update, set_aside
-from ppcfetch.tracking.events.sentences import count_rows, describe_row
 from ppcfetch.tracking.lists.grouping import read_checked_lists
 from ppcfetch.tracking.lists.roles import read_rivals
+from ppcfetch.tracking.news.rows.ranking import group, is_routine, is_update, set_aside
+from ppcfetch.tracking.news.words.descriptions import name_day, since_tracking_began
+from ppcfetch.tracking.news.words.move_words import tell_opening
+from ppcfetch.tracking.news.words.sentences import count_rows, describe_row
 from ppcfetch.tracking.watches.due import DAY
 from ppcfetch.tracking.watches.late_reasons import explain_late
 from ppcfetch.tracking.watches.lateness import read_late_watches

@@ -8,7 +8,7 @@ from flask import request
 
 from ppcfetch.catalogue.figures import RECENT
 from ppcfetch.reporting.inbox.news import Selection
-from ppcfetch.tracking.events.selection import Span
+from ppcfetch.tracking.news.reading.selection import Span
 from ppcfetch.tracking.watches.news import read_now
 from ppcfetch.tracking.watches.visits import Visit
 from web.http.visitor import services

@@ -9,9 +9,9 @@ from ppcfetch.catalogue.words import count_targets
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.inbox.watched import Watched
-from ppcfetch.tracking.events.descriptions import describe, name_day
-from ppcfetch.tracking.events.event import Event
-from ppcfetch.tracking.events.ranking import is_warning
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.rows.ranking import is_warning
+from ppcfetch.tracking.news.words.descriptions import describe, name_day
 from ppcfetch.tracking.watches.news import failing
 from ppcfetch.tracking.watches.news import since as since_day
 from ppcfetch.words import _, number, plural

@@ -15,11 +15,11 @@ from ppcfetch.reporting.reports.facts import read_facts_page
 from ppcfetch.reporting.reports.offers import Offer, OfferState
 from ppcfetch.reporting.reports.overview import Overview, read_overview
 from ppcfetch.reporting.reports.period import Period
-from ppcfetch.tracking.events.history import describe_wording_limit
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.events.move_words import tell_opening
-from ppcfetch.tracking.events.sentences import describe_row
 from ppcfetch.tracking.lists.lists import KeptList
+from ppcfetch.tracking.news.reading.history import describe_wording_limit
+from ppcfetch.tracking.news.words.move_words import tell_opening
+from ppcfetch.tracking.news.words.sentences import describe_row
 from ppcfetch.words import LOCALE, _, number, plural
 from web.http.visitor import require_user, services, site
 from web.lists.offers import describe_left_out, offer_links

@@ -10,8 +10,8 @@ from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.reporting.evidence.kept import MAX_KEPT, is_over_limit
 from ppcfetch.reporting.reports.saved_ads import MAX_NOTE, SavedAds
-from ppcfetch.tracking.events.selection import read_ads_by_key
 from ppcfetch.tracking.lists.lists import KeptList
+from ppcfetch.tracking.news.reading.selection import read_ads_by_key
 from ppcfetch.words import _, number
 from web.http.notes import Note, leave_note
 from web.http.visitor import require_user, services

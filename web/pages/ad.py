@@ -23,7 +23,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.reporting.reports.offer_steps import Steps, read_steps_of_ad
 from ppcfetch.reporting.reports.period import Period
 from ppcfetch.reporting.reports.report import ARCHIVED
-from ppcfetch.tracking.events.selection import read_ads_by_key
+from ppcfetch.tracking.news.reading.selection import read_ads_by_key
 from ppcfetch.words import UNKNOWN, _, country, day, moment, number, shown_day, with_one_full_stop
 from web.http.requests import require_feature
 from web.http.visitor import may_browse, require_user, services

@@ -8,8 +8,8 @@ from flask import current_app, render_template
 from ppcfetch.catalogue.several import read_checks
 from ppcfetch.catalogue.wordings import changes
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.descriptions import describe
-from ppcfetch.tracking.events.latest_moves import read_latest_moves
+from ppcfetch.tracking.news.reading.latest_moves import read_latest_moves
+from ppcfetch.tracking.news.words.descriptions import describe
 from ppcfetch.wiring.addresses import DEMO_RIVALS
 from ppcfetch.words import LOCALE
 from web.http.visitor import current_user, may_browse, services, site

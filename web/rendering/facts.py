@@ -14,9 +14,9 @@ from ppcfetch.activity.thresholds import HORIZON, SETTLED
 from ppcfetch.catalogue.words import FORMATS, count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.facts import Facts
-from ppcfetch.tracking.events.descriptions import describe
-from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.words.descriptions import describe
 from ppcfetch.words import LOCALE, _, day, day_in_words, number, plural
 from web.rendering.activity_chart import ActivityChart, ChartMark, TimeAxis
 

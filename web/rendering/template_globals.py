@@ -11,7 +11,7 @@ from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.words import FORMATS, KINDS, count_ads, public_error
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.reporting.reports.typed import direction_of
-from ppcfetch.tracking.events.line import DOUBT_NOTE
+from ppcfetch.tracking.news.words.line import DOUBT_NOTE
 from ppcfetch.wiring.addresses import is_local_link
 from ppcfetch.words import CATALOGUED, _, ago, country, day, duration, number, plural
 from web.http.forms import form_token

@@ -26,8 +26,8 @@ from ppcfetch.reporting.reports.report import (
     parse_title,
 )
 from ppcfetch.reporting.reports.saved_ads import SavedAd
-from ppcfetch.tracking.events.selection import read_ads_by_key
 from ppcfetch.tracking.lists.roles import Roles
+from ppcfetch.tracking.news.reading.selection import read_ads_by_key
 from ppcfetch.verdicts.names import Likeness, likeness
 from ppcfetch.words import _, number, plural
 from web.http.visitor import require_user, services

@@ -14,7 +14,7 @@ from ppcfetch.reporting.reports.links import ReportLinks
 from ppcfetch.reporting.reports.logos import Logos
 from ppcfetch.reporting.reports.report import Brief, read_report
 from ppcfetch.reporting.reports.stored_page import show_page, store_page
-from ppcfetch.tracking.events.history import describe_wording_limit
+from ppcfetch.tracking.news.reading.history import describe_wording_limit
 from ppcfetch.verdicts.words import VERDICTS
 from ppcfetch.words import _
 from web.http.assets import FOLDER, FOREVER

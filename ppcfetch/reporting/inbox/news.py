@@ -9,10 +9,20 @@ from sqlalchemy import Connection
 from ppcfetch.days import RECENT, archive_day
 from ppcfetch.reporting.inbox.followed import read_domains
 from ppcfetch.tracking.brands.news import read_brand_events
-from ppcfetch.tracking.events.event import Event
-from ppcfetch.tracking.events.follow_ups import with_follow_ups
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.events.ranking import (
+from ppcfetch.tracking.lists.grouping import read_lists_of
+from ppcfetch.tracking.lists.roles import with_roles
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.follow_ups import with_follow_ups
+from ppcfetch.tracking.news.reading.selection import (
+    REPORTED,
+    Span,
+    leaves_out_more,
+    read_events,
+    read_last_position,
+    with_details,
+)
+from ppcfetch.tracking.news.rows.ranking import (
     biggest_move,
     group,
     is_minor,
@@ -22,16 +32,6 @@ from ppcfetch.tracking.events.ranking import (
     merge,
     split_biggest,
 )
-from ppcfetch.tracking.events.selection import (
-    REPORTED,
-    Span,
-    leaves_out_more,
-    read_events,
-    read_last_position,
-    with_details,
-)
-from ppcfetch.tracking.lists.grouping import read_lists_of
-from ppcfetch.tracking.lists.roles import with_roles
 
 _UNLISTED = 0
 """Stands in place of a list's ID for the domains and brands that are in no list."""

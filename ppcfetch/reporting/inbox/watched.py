@@ -11,17 +11,17 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.inbox.followed import read_domains
 from ppcfetch.reporting.inbox.news import Selection
 from ppcfetch.tracking.brands.news import read_brand_events, read_brand_feed, read_mention_events
-from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.events.ranking import group, merge, rank
-from ppcfetch.tracking.events.selection import (
+from ppcfetch.tracking.lists.roles import with_roles
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.selection import (
     Span,
     read_events,
     read_last_position,
     read_tracking_began,
     with_details,
 )
-from ppcfetch.tracking.lists.roles import with_roles
+from ppcfetch.tracking.news.rows.ranking import group, merge, rank
 from ppcfetch.tracking.watches.news import DomainStatus, read_domain_statuses, read_now
 
 _LINES = 50

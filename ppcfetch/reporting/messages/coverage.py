@@ -6,7 +6,7 @@ from datetime import UTC, datetime, tzinfo
 
 from ppcfetch.catalogue.words import count_followed
 from ppcfetch.reporting.messages.notice import MAX_NAMES, Notice, isolate
-from ppcfetch.tracking.events.descriptions import name_day
+from ppcfetch.tracking.news.words.descriptions import name_day
 from ppcfetch.words import _, number, plural, with_one_full_stop
 
 

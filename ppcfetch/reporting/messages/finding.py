@@ -43,20 +43,20 @@ from ppcfetch.reporting.messages.watch_notes import read_watch_notes
 from ppcfetch.reporting.messages.webhook_data import finding_data, read_domains_data
 from ppcfetch.tracking.brands.alerts import IS_FULL
 from ppcfetch.tracking.brands.news import BrandNews, read_alert_events, read_mention_events
-from ppcfetch.tracking.events.event import Event
-from ppcfetch.tracking.events.follow_ups import with_follow_ups
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.events.ranking import is_routine, is_update, is_warning, merge, rank
-from ppcfetch.tracking.events.selection import (
+from ppcfetch.tracking.lists.grouping import read_lists_of
+from ppcfetch.tracking.lists.roles import read_rivals, with_roles
+from ppcfetch.tracking.lists.strangers import read_strangers
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.follow_ups import with_follow_ups
+from ppcfetch.tracking.news.reading.selection import (
     REPORTED,
     Span,
     read_events,
     read_last_position,
     with_details,
 )
-from ppcfetch.tracking.lists.grouping import read_lists_of
-from ppcfetch.tracking.lists.roles import read_rivals, with_roles
-from ppcfetch.tracking.lists.strangers import read_strangers
+from ppcfetch.tracking.news.rows.ranking import is_routine, is_update, is_warning, merge, rank
 from ppcfetch.tracking.watches.news import MAY_BE_FAILING, read_domain_statuses, read_now
 from ppcfetch.tracking.watches.stoppages import read_stoppages
 from ppcfetch.verdicts.names import Likeness

@@ -12,10 +12,10 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.activity.thresholds import LATE
 from ppcfetch.reporting.messages.scope import DOMAINS
-from ppcfetch.tracking.events.act_rows import window_of
-from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import ACTS, Kind
-from ppcfetch.tracking.events.selection import Span, read_events, read_events_by_id
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.selection import Span, read_events, read_events_by_id
+from ppcfetch.tracking.news.rows.act_rows import window_of
 
 # An offer that is shown again had only paused. Until the newer ads are read, that is not known.
 _HELD = text(f"""

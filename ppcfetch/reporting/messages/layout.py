@@ -28,13 +28,10 @@ from ppcfetch.reporting.messages.notice import (
 )
 from ppcfetch.tracking.brands.findings import Review
 from ppcfetch.tracking.brands.news import BrandNews
-from ppcfetch.tracking.events.act_rows import is_of_others
-from ppcfetch.tracking.events.act_words import biggest_under
-from ppcfetch.tracking.events.descriptions import Line, path_of, still_shows
-from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.events.line import DOUBT_MARK, DOUBT_NOTE
-from ppcfetch.tracking.events.ranking import (
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.rows.act_rows import is_of_others
+from ppcfetch.tracking.news.rows.ranking import (
     is_feed,
     is_minor,
     is_routine,
@@ -42,7 +39,10 @@ from ppcfetch.tracking.events.ranking import (
     is_warning,
     split_biggest,
 )
-from ppcfetch.tracking.events.sentences import count_rows, describe_row
+from ppcfetch.tracking.news.words.act_words import biggest_under
+from ppcfetch.tracking.news.words.descriptions import Line, path_of, still_shows
+from ppcfetch.tracking.news.words.line import DOUBT_MARK, DOUBT_NOTE
+from ppcfetch.tracking.news.words.sentences import count_rows, describe_row
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _, number, plain, plural, with_one_full_stop
 

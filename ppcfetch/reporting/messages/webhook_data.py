@@ -14,14 +14,14 @@ from ppcfetch.news_kinds import NEWS, MoveKind
 from ppcfetch.reporting.messages.layout import standing_event
 from ppcfetch.reporting.messages.notice import MAX_NAMES
 from ppcfetch.tracking.brands.news import BrandNews
-from ppcfetch.tracking.events.act_rows import is_of_others
-from ppcfetch.tracking.events.act_words import act_data
-from ppcfetch.tracking.events.descriptions import describe, quote
-from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import SHOWN, Kind
-from ppcfetch.tracking.events.ranking import group, is_warning, rank
-from ppcfetch.tracking.events.selection import with_details
 from ppcfetch.tracking.lists.strangers import read_chosen_payers
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.selection import with_details
+from ppcfetch.tracking.news.rows.act_rows import is_of_others
+from ppcfetch.tracking.news.rows.ranking import group, is_warning, rank
+from ppcfetch.tracking.news.words.act_words import act_data
+from ppcfetch.tracking.news.words.descriptions import describe, quote
 from ppcfetch.tracking.watches.news import DomainStatus
 from ppcfetch.words import plain
 

@@ -17,18 +17,18 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import NEWS
 from ppcfetch.reporting.reports.offers import Offer
 from ppcfetch.reporting.reports.period import DAY, Period
-from ppcfetch.tracking.events.act_reading import without_payers
-from ppcfetch.tracking.events.biggest_moves import read_biggest_moves
-from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import ACTS, Kind
-from ppcfetch.tracking.events.line import Line
-from ppcfetch.tracking.events.move_rows import fold_wordings, without_doubted_parts
-from ppcfetch.tracking.events.move_words import describe_move, quote_move, size_of, tell_move
-from ppcfetch.tracking.events.ranking import BIGGEST, group, is_feed, is_minor, merge, rank
-from ppcfetch.tracking.events.reach import reach_of
-from ppcfetch.tracking.events.selection import Span, read_acts, read_events, with_details
-from ppcfetch.tracking.events.sentences import describe_row
-from ppcfetch.tracking.events.takedowns import read_takedowns
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.act_reading import without_payers
+from ppcfetch.tracking.news.reading.biggest_moves import read_biggest_moves
+from ppcfetch.tracking.news.reading.selection import Span, read_acts, read_events, with_details
+from ppcfetch.tracking.news.reading.takedowns import read_takedowns
+from ppcfetch.tracking.news.rows.move_rows import fold_wordings, without_doubted_parts
+from ppcfetch.tracking.news.rows.ranking import BIGGEST, group, is_feed, is_minor, merge, rank
+from ppcfetch.tracking.news.rows.reach import reach_of
+from ppcfetch.tracking.news.words.line import Line
+from ppcfetch.tracking.news.words.move_words import describe_move, quote_move, size_of, tell_move
+from ppcfetch.tracking.news.words.sentences import describe_row
 from ppcfetch.tracking.phrases.keys import key_of
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import LOCALE, _, isolate, number

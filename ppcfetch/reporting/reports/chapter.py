@@ -17,7 +17,7 @@ from ppcfetch.days import end_of, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.period import Period
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.events.selection import Span, read_events
+from ppcfetch.tracking.news.reading.selection import Span, read_events
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts
 

@@ -36,11 +36,11 @@ from ppcfetch.reporting.reports.report import (
 )
 from ppcfetch.reporting.reports.trends import Trend, read_trends
 from ppcfetch.reporting.reports.unticked import Unticked, read_repeats
-from ppcfetch.tracking.events.act_reading import without_payers
-from ppcfetch.tracking.events.event import Event
-from ppcfetch.tracking.events.history import is_unfinished
-from ppcfetch.tracking.events.ranking import BIGGEST
-from ppcfetch.tracking.events.selection import read_ads_by_key
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.act_reading import without_payers
+from ppcfetch.tracking.news.reading.history import is_unfinished
+from ppcfetch.tracking.news.reading.selection import read_ads_by_key
+from ppcfetch.tracking.news.rows.ranking import BIGGEST
 
 # Newer rules tell again, as a move, what an author has read about a whole headline.
 _KNOWN_LATER = text("""

@@ -24,7 +24,7 @@ from ppcfetch.reporting.reports.pins import select_pinned
 from ppcfetch.reporting.reports.report import RIVALS, Brief, Report
 from ppcfetch.text.prices.benefits import Benefit as Benefit  # noqa: PLC0414 - offered here too
 from ppcfetch.text.prices.benefits import measure_terms
-from ppcfetch.tracking.events.selection import read_tracking_began
+from ppcfetch.tracking.news.reading.selection import read_tracking_began
 
 _CHECKED = text("""
 SELECT domain, checked_at,

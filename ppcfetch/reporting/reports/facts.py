@@ -16,12 +16,17 @@ from ppcfetch.catalogue.wordings import fold_ads, headline_key
 from ppcfetch.days import LAG, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.period import Period
-from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import ACTS
-from ppcfetch.tracking.events.ranking import group, is_minor
-from ppcfetch.tracking.events.selection import Span, read_ads_by_key, read_events, with_details
-from ppcfetch.tracking.events.takedowns import read_takedowns
 from ppcfetch.tracking.lists.roles import Roles
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.selection import (
+    Span,
+    read_ads_by_key,
+    read_events,
+    with_details,
+)
+from ppcfetch.tracking.news.reading.takedowns import read_takedowns
+from ppcfetch.tracking.news.rows.ranking import group, is_minor
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 
 _PAGE = 10

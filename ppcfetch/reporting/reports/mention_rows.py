@@ -16,8 +16,8 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.changes import Change, ChangeKind, Changes
 from ppcfetch.reporting.reports.report import Brief
 from ppcfetch.tracking.brands.mentions import Mention, read_mentions
-from ppcfetch.tracking.events.line import fill_in
-from ppcfetch.tracking.events.selection import Span
+from ppcfetch.tracking.news.reading.selection import Span
+from ppcfetch.tracking.news.words.line import fill_in
 from ppcfetch.words import _, isolate
 
 _PLACE = -1

@@ -102,7 +102,7 @@ WHERE move IS NOT NULL OR NOT is_replaced
 """
 
 # A replaced offer is a step in the story of the offer that followed it. A move is minor as in
-# `events.ranking`: by its kind, as a reseller's, or by its reach.
+# `news.rows.ranking`: by its kind, as a reseller's, or by its reach.
 _STORIES = planned_once(f"""
 WITH shops AS MATERIALIZED ({_SHOPS}), offers AS MATERIALIZED (
     SELECT name AS domain, topic, advertiser_id, first_day, is_owners, has_ended, ads,

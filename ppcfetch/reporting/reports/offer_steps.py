@@ -16,11 +16,11 @@ from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.reporting.reports.period import DAY, Period
 from ppcfetch.text.prices.amounts import Amount
 from ppcfetch.text.prices.terms import AmountRole
-from ppcfetch.tracking.events.event import Event
-from ppcfetch.tracking.events.phrase_store import read_phrases_by_key
-from ppcfetch.tracking.events.selection import read_events_by_id, read_tracking_began
-from ppcfetch.tracking.events.stories import chain_moves
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.selection import read_events_by_id, read_tracking_began
+from ppcfetch.tracking.news.rows.stories import chain_moves
 from ppcfetch.tracking.phrases.phrase import Phrase
+from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
 
 _MOST = 8
 """Steps of one offer. Earlier ones are counted."""

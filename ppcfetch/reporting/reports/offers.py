@@ -16,9 +16,9 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.offer_selection import OfferSelection
 from ppcfetch.text.prices.amounts import Amount
 from ppcfetch.text.prices.terms import AmountRole, Term, Terms, changed_terms, read_terms
-from ppcfetch.tracking.events.phrase_store import read_phrases_by_key
 from ppcfetch.tracking.phrases.moves import Move
 from ppcfetch.tracking.phrases.phrase import Phrase
+from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
 from ppcfetch.tracking.phrases.splitting import Place, is_cut
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import read_given_verdicts

@@ -15,11 +15,19 @@ from ppcfetch.reporting.reports.period import Period
 from ppcfetch.reporting.reports.report import COMPARED
 from ppcfetch.reporting.reports.trends import Trend, read_trends
 from ppcfetch.tracking.brands.news import read_brand_events
-from ppcfetch.tracking.events.biggest_moves import read_biggest_moves
-from ppcfetch.tracking.events.event import Event
-from ppcfetch.tracking.events.history import is_unfinished
 from ppcfetch.tracking.events.kinds import ACTS
-from ppcfetch.tracking.events.ranking import (
+from ppcfetch.tracking.lists.roles import Roles, read_roles
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.biggest_moves import read_biggest_moves
+from ppcfetch.tracking.news.reading.history import is_unfinished
+from ppcfetch.tracking.news.reading.selection import (
+    REPORTED,
+    Span,
+    read_acts,
+    read_events,
+    with_details,
+)
+from ppcfetch.tracking.news.rows.ranking import (
     BIGGEST,
     biggest_move,
     is_minor,
@@ -28,8 +36,6 @@ from ppcfetch.tracking.events.ranking import (
     split_biggest,
     with_clients,
 )
-from ppcfetch.tracking.events.selection import REPORTED, Span, read_acts, read_events, with_details
-from ppcfetch.tracking.lists.roles import Roles, read_roles
 
 _SIDE_BY_SIDE = 15
 """Domains that have a chart."""

@@ -13,7 +13,7 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import MoveKind
 from ppcfetch.reporting.reports.offer_selection import OfferSelection
-from ppcfetch.tracking.events.phrase_store import read_phrases_by_key
+from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
 
 PIN = re.compile(r"([\w.-]{1,253})/running([1-9]\d{0,8}|0)", re.ASCII)
 """The key of a pinned offer, with its domain and its topic."""

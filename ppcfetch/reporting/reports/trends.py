@@ -11,7 +11,7 @@ from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.days import ACTIVE, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.period import Period
-from ppcfetch.tracking.events.takedowns import read_removal_days, read_takedowns
+from ppcfetch.tracking.news.reading.takedowns import read_removal_days, read_takedowns
 
 _WEEK = timedelta(days=7)
 

@@ -17,7 +17,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.changes import Change, Changes, keys_of_offers
 from ppcfetch.reporting.reports.current_offers import CurrentOffer, Shop, keys_of_topics
 from ppcfetch.reporting.reports.period import DAY
-from ppcfetch.tracking.events.event import Event
+from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.phrases.keys import key_of
 from ppcfetch.tracking.phrases.phrase import GAP, JOINT
 from ppcfetch.words import plain

@@ -19,9 +19,9 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.brands.findings import Quote
 from ppcfetch.tracking.brands.mention_search import phrases_with
-from ppcfetch.tracking.events.selection import Span
 from ppcfetch.tracking.lists.rivalries import VISIBLE_MENTIONS
 from ppcfetch.tracking.lists.scope import alerts_of
+from ppcfetch.tracking.news.reading.selection import Span
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.verdicts.store import Key

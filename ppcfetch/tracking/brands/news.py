@@ -27,11 +27,11 @@ from ppcfetch.tracking.brands.findings import (
     name_in,
 )
 from ppcfetch.tracking.brands.mentions import read_mentions
-from ppcfetch.tracking.events.event import Event
-from ppcfetch.tracking.events.feed import MOST
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.events.selection import Span
 from ppcfetch.tracking.lists.scope import alerts_of
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.feed import MOST
+from ppcfetch.tracking.news.reading.selection import Span
 from ppcfetch.words import _, plural
 
 

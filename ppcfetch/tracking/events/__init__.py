@@ -1,4 +1,4 @@
-"""What happened to the ads of a domain: stored once, then selected, ranked and worded.
+"""Record what a complete check finds: new and removed ads, advertisers, launches and stops.
 
-Start at `checks`, then read `selection`.
+Start at `checks`, then read `activity`.
 """

@@ -9,20 +9,20 @@ from sqlalchemy import Connection, text
 from ppcfetch.catalogue.figures import RECENT
 from ppcfetch.days import ACTIVE, archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.biggest_moves import read_biggest_moves
-from ppcfetch.tracking.events.descriptions import with_period
-from ppcfetch.tracking.events.history import (
+from ppcfetch.tracking.events.kinds import ACTS, Kind
+from ppcfetch.tracking.lists.rows import ListedDomain
+from ppcfetch.tracking.news.reading.biggest_moves import read_biggest_moves
+from ppcfetch.tracking.news.reading.history import (
     HEADLINE_DAYS,
     Entry,
     first_day_of,
     headline_among,
     read_entries,
 )
-from ppcfetch.tracking.events.kinds import ACTS, Kind
-from ppcfetch.tracking.events.ranking import group
-from ppcfetch.tracking.events.selection import REPORTED, Span, read_events
-from ppcfetch.tracking.events.takedowns import read_takedowns
-from ppcfetch.tracking.lists.rows import ListedDomain
+from ppcfetch.tracking.news.reading.selection import REPORTED, Span, read_events
+from ppcfetch.tracking.news.reading.takedowns import read_takedowns
+from ppcfetch.tracking.news.rows.ranking import group
+from ppcfetch.tracking.news.words.descriptions import with_period
 
 _MOVES = 5
 """Of a domain, among which its headline is chosen."""

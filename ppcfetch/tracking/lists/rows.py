@@ -16,10 +16,10 @@ from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.database.rows import as_named_tuples
-from ppcfetch.tracking.events.ranking import WARNS
-from ppcfetch.tracking.events.takedowns import read_takedowns
 from ppcfetch.tracking.lists.roles import Role
 from ppcfetch.tracking.lists.summary import ACTIVE_ADS, IS_MISSING, WITH_SUMMARY, Summary, summarise
+from ppcfetch.tracking.news.reading.takedowns import read_takedowns
+from ppcfetch.tracking.news.rows.ranking import WARNS
 from ppcfetch.verdicts.rule import Verdict, whose
 from ppcfetch.verdicts.store import seen_verdicts
 from ppcfetch.words import plain

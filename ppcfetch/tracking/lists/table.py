@@ -10,7 +10,6 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.tracking.events.ranking import WARNS
 from ppcfetch.tracking.lists.choice import RowChoice, Sort, Tab, choose, is_in
 from ppcfetch.tracking.lists.rows import (
     LISTED,
@@ -23,6 +22,7 @@ from ppcfetch.tracking.lists.rows import (
     with_countries,
     with_twins,
 )
+from ppcfetch.tracking.news.rows.ranking import WARNS
 from ppcfetch.verdicts.store import seen_verdicts
 
 PAGE = 100

@@ -1,4 +1,4 @@
-"""The phrases of ads, the offers in them, and the moves that their history shows. No SQL.
+"""The phrases of ads, the offers in them, and the moves that their history shows.
 
-Start at `levels`.
+The rules use no SQL: start at `levels`. `postgres` loads what they judge and stores the result.
 """

@@ -118,7 +118,7 @@ def weigh_move(move: Move, ads: int = 0, read_ads: int | None = None) -> float:
     """Return the reach of one move: its size, times its share of the domain's ads.
 
     If only `read_ads` of the domain's ads were read, the move's `ads` are a share of those.
-    `events.biggest_moves` has the same rule in SQL.
+    `news.reading.biggest_moves` has the same rule in SQL.
     """
     if move.is_single_day:
         return 0

@@ -10,7 +10,7 @@ from ppcfetch.catalogue.figures import ACTIVE, RECENT
 from ppcfetch.catalogue.titles import read_names, read_twins
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.descriptions import name_day
+from ppcfetch.tracking.news.words.descriptions import name_day
 from ppcfetch.words import _, plain
 
 BATCH = 500

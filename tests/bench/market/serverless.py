@@ -13,7 +13,7 @@ from typing import NamedTuple
 from fixtures.emulator.market.play import play
 from fixtures.emulator.market.script import LAST_DAY
 from ppcfetch.tracking.events.checks import PAST, UNSHOWN
-from ppcfetch.tracking.events.ranking import group
+from ppcfetch.tracking.news.rows.ranking import group
 from ppcfetch.tracking.phrases.findings import Findings
 from ppcfetch.tracking.phrases.history import History, Version
 from ppcfetch.tracking.phrases.judging import Judge, quote_offers

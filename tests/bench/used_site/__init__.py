@@ -17,8 +17,8 @@ from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.infrastructure.database.migrate import upgrade
 from ppcfetch.tracking.events.activity import count_queued
 from ppcfetch.tracking.events.past import fill_past
-from ppcfetch.tracking.events.wording_queue import judge_wordings
 from ppcfetch.tracking.lists.summary import store_missing
+from ppcfetch.tracking.phrases.postgres.wording_queue import judge_wordings
 from tests.bench.huge import COUNTERS
 from tests.bench.used_site.market import DOMAINS, MARKET, invent_markets, reseller_of
 from tests.bench.used_site.wordings import BRANDS

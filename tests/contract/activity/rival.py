@@ -7,10 +7,10 @@ from itertools import count
 from ppcfetch.activity.store import read_activity
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.tracking.events.descriptions import describe
 from ppcfetch.tracking.events.kinds import ACTS
-from ppcfetch.tracking.events.ranking import merge
-from ppcfetch.tracking.events.selection import Span, read_events, with_details
+from ppcfetch.tracking.news.reading.selection import Span, read_events, with_details
+from ppcfetch.tracking.news.rows.ranking import merge
+from ppcfetch.tracking.news.words.descriptions import describe
 from tests.contract.tracking.events.events_rig import SHOES, Shop
 
 

@@ -15,8 +15,8 @@ from ppcfetch.days import PACIFIC
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.queue.job import JobState
 from ppcfetch.text.folding import wording_key
-from ppcfetch.tracking.events.ranking import group, merge
-from ppcfetch.tracking.events.selection import Span, read_events
+from ppcfetch.tracking.news.reading.selection import Span, read_events
+from ppcfetch.tracking.news.rows.ranking import group, merge
 from ppcfetch.tracking.watches.news import DomainStatus
 from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
 from tests.support.told import Told, read_told

@@ -43,7 +43,7 @@ from ppcfetch.events import words
 from ppcfetch.refresh.domain_list.reader import __name__ as reader
 from ppcfetch.settings import *
 assert (old, logs) == (new, ppcfetch.infrastructure.logs)
-assert words is ppcfetch.tracking.events.descriptions
+assert words is ppcfetch.tracking.news.words.descriptions
 assert reader == "ppcfetch.domains.domain_list.reader"
 assert Settings is ppcfetch.settings.definitions.Settings
 assert pickle.loads(b"cppcfetch.walk.postgres.page_write\\nPostgresPages\\n.") is new.PostgresPages

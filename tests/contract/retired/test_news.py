@@ -9,7 +9,7 @@ from ppcfetch.retired.messages import domain_data
 from ppcfetch.retired.news import Window, read_news
 from ppcfetch.retired.news_words import headline, is_warning
 from ppcfetch.tracking.events.kinds import ACTS, Kind
-from ppcfetch.tracking.events.selection import Span, read_ads_by_key, read_events
+from ppcfetch.tracking.news.reading.selection import Span, read_ads_by_key, read_events
 from ppcfetch.tracking.watches.news import read_now
 from tests.contract.catalogue.test_news import (
     SHOES,

@@ -8,7 +8,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.reporting.reports.report import RIVALS
-from ppcfetch.tracking.events.rules_upgrade import queue_outdated
+from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
 from ppcfetch.verdicts import Verdict
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import FORM, link_of, press, row_key

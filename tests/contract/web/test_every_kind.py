@@ -9,7 +9,7 @@ from ppcfetch.news_kinds import NEWS, Kind, MoveKind, Weight
 from ppcfetch.reporting.messages.finding import prepare
 from ppcfetch.reporting.messages.subscriptions import Choice, Subscriptions
 from ppcfetch.reporting.messages.writing import Places, write_html, write_json, write_text
-from ppcfetch.tracking.events.selection import REPORTED
+from ppcfetch.tracking.news.reading.selection import REPORTED
 from ppcfetch.tracking.phrases.moves import ENDINGS, MANY
 from tests.contract.content.content_rig import Bell
 from tests.contract.pages_rig import ad, fetched

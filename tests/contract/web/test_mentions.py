@@ -16,8 +16,8 @@ from ppcfetch.tracking.brands.alerts import Alerts
 from ppcfetch.tracking.brands.chore import update_alerts
 from ppcfetch.tracking.brands.findings import Review
 from ppcfetch.tracking.brands.mentions import read_mentions
-from ppcfetch.tracking.events.selection import Span
 from ppcfetch.tracking.lists.rivalries import MAX_SOUGHT_CLIENTS
+from ppcfetch.tracking.news.reading.selection import Span
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import FORM, link_of
 from tests.contract.web.test_inbox import key_of

@@ -5,10 +5,15 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.days import archive_today
-from ppcfetch.tracking.events.descriptions import describe
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.events.ranking import merge
-from ppcfetch.tracking.events.selection import Span, read_events, read_last_position, with_details
+from ppcfetch.tracking.news.reading.selection import (
+    Span,
+    read_events,
+    read_last_position,
+    with_details,
+)
+from ppcfetch.tracking.news.rows.ranking import merge
+from ppcfetch.tracking.news.words.descriptions import describe
 from tests.support.site import ADA, BOB, DOMAIN, NAME, a_fetch, an_ad
 from tests.support.stored_events import store_event
 

@@ -5,9 +5,9 @@ from collections import Counter
 from lxml import html
 
 from ppcfetch.days import archive_day
-from ppcfetch.tracking.events.descriptions import describe
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.events.selection import REPORTED, Span, read_events, with_details
+from ppcfetch.tracking.news.reading.selection import REPORTED, Span, read_events, with_details
+from ppcfetch.tracking.news.words.descriptions import describe
 from ppcfetch.tracking.watches.news import read_now
 
 _BLOCKS = ("h1", "h2", "h3", "h4", "p", "li", "tr", "div", "dt", "summary", "figcaption", "br")

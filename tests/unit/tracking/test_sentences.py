@@ -7,9 +7,9 @@ import pytest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import Kind
 from ppcfetch.text.prices.terms import read_terms
-from ppcfetch.tracking.events.descriptions import describe
-from ppcfetch.tracking.events.event import Event
-from ppcfetch.tracking.events.move_words import describe_move
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.words.descriptions import describe
+from ppcfetch.tracking.news.words.move_words import describe_move
 from ppcfetch.tracking.phrases.changes import name_change
 from ppcfetch.tracking.phrases.moves import SETTLED, Move
 from ppcfetch.tracking.phrases.phrase import Phrase

@@ -11,11 +11,11 @@ from random import Random
 import pytest
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.biggest_moves import read_biggest_moves
 from ppcfetch.tracking.events.kinds import OPENED
-from ppcfetch.tracking.events.ranking import group, is_feed, is_minor, merge
-from ppcfetch.tracking.events.reach import reach_of
-from ppcfetch.tracking.events.selection import Span, read_acts, read_events, read_events_by_id
+from ppcfetch.tracking.news.reading.biggest_moves import read_biggest_moves
+from ppcfetch.tracking.news.reading.selection import Span, read_acts, read_events, read_events_by_id
+from ppcfetch.tracking.news.rows.ranking import group, is_feed, is_minor, merge
+from ppcfetch.tracking.news.rows.reach import reach_of
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.events_rig import SHOES
 

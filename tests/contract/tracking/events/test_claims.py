@@ -2,8 +2,8 @@
 
 import pytest
 
-from ppcfetch.tracking.events.descriptions import describe
-from ppcfetch.tracking.events.selection import Span
+from ppcfetch.tracking.news.reading.selection import Span
+from ppcfetch.tracking.news.words.descriptions import describe
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.test_edits import NEWS, edit, read, sentences, told
 from tests.contract.tracking.events.test_new_rules import SENT, after_new_rules

@@ -4,11 +4,11 @@ import pytest
 from sqlalchemy import text
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.events.move_store import read_findings
-from ppcfetch.tracking.events.stories import with_restored_prices
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.restored_prices import with_restored_prices
 from ppcfetch.tracking.phrases.moves import Move, MoveKind
+from ppcfetch.tracking.phrases.postgres.move_store import read_findings
 
 PRICES = 2_000
 SHOP, NEIGHBOUR = "tents.example", "boots.example"

@@ -10,11 +10,11 @@ from sqlalchemy import create_engine
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.text.folding import wording_key
 from ppcfetch.tracking.events.day_queue import work_through
-from ppcfetch.tracking.events.descriptions import describe
-from ppcfetch.tracking.events.moves import write_moves
-from ppcfetch.tracking.events.ranking import merge
-from ppcfetch.tracking.events.rules_upgrade import queue_outdated
-from ppcfetch.tracking.events.selection import Span, read_events, with_details
+from ppcfetch.tracking.news.reading.selection import Span, read_events, with_details
+from ppcfetch.tracking.news.rows.ranking import merge
+from ppcfetch.tracking.news.words.descriptions import describe
+from ppcfetch.tracking.phrases.postgres.moves import write_moves
+from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.events_rig import SHOES, Shop
 

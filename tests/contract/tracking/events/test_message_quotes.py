@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.tracking.events.selection import Span
+from ppcfetch.tracking.news.reading.selection import Span
 from tests.contract.tracking.events.test_edits import edit, sentences
 
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from ppcfetch.tracking.events.rules_upgrade import queue_outdated
 from ppcfetch.tracking.phrases.moves import MoveKind
+from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.test_readings import major_moves
 

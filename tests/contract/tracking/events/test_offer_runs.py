@@ -10,7 +10,7 @@ from ppcfetch.reporting.reports.offer_selection import OfferSelection
 from ppcfetch.reporting.reports.offers import read_all_offers
 from ppcfetch.reporting.reports.period import Period
 from ppcfetch.tracking.events.day_queue import take_step
-from ppcfetch.tracking.events.moves import write_moves
+from ppcfetch.tracking.phrases.postgres.moves import write_moves
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.events_rig import SHOES
 

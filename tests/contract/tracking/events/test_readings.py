@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.tracking.events.selection import Span, read_events, with_details
+from ppcfetch.tracking.news.reading.selection import Span, read_events, with_details
 from ppcfetch.tracking.phrases.moves import MoveKind
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.events_rig import SHOES

@@ -5,9 +5,9 @@ import pytest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.offer_selection import OfferSelection
 from ppcfetch.reporting.reports.period import Period
-from ppcfetch.tracking.events.ranking import biggest_move, is_update
-from ppcfetch.tracking.events.rules_upgrade import queue_outdated
-from ppcfetch.tracking.events.selection import Span
+from ppcfetch.tracking.news.reading.selection import Span
+from ppcfetch.tracking.news.rows.ranking import biggest_move, is_update
+from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.events_rig import SHOES
 from tests.contract.tracking.events.test_edits import read

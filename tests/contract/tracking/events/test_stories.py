@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from ppcfetch.tracking.events.selection import Span
+from ppcfetch.tracking.news.reading.selection import Span
 from tests.contract.tracking.events.test_edits import edit, sentences, told
 
 DATE = r"\d+(?: [A-Z]\w+(?: \d{4})?)?"

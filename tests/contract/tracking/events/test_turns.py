@@ -7,9 +7,9 @@ import pytest
 from sqlalchemy.exc import DBAPIError
 
 from ppcfetch.tracking.events.day_queue import work_through
-from ppcfetch.tracking.events.moves import write_moves
-from ppcfetch.tracking.events.rules_upgrade import queue_outdated
-from ppcfetch.tracking.events.wording_queue import BATCH, judge_wordings
+from ppcfetch.tracking.phrases.postgres.moves import write_moves
+from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
+from ppcfetch.tracking.phrases.postgres.wording_queue import BATCH, judge_wordings
 from tests.contract.pages_rig import fetched, rows
 from tests.contract.tracking.events.events_rig import SHOES
 

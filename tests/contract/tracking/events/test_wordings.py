@@ -5,8 +5,8 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
-from ppcfetch.tracking.events.ranking import merge
-from ppcfetch.tracking.events.selection import Span, read_events
+from ppcfetch.tracking.news.reading.selection import Span, read_events
+from ppcfetch.tracking.news.rows.ranking import merge
 from ppcfetch.tracking.phrases.moves import MoveKind
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.events_rig import SHOES

@@ -14,7 +14,7 @@ from ppcfetch.content.transcribe import Rereading, transcribe_next
 from ppcfetch.content.window import DueAd
 from ppcfetch.reporting.messages.rhythm import Rhythm
 from ppcfetch.reporting.messages.subscriptions import Choice
-from ppcfetch.tracking.events.wording_queue import judge_domain, take_next
+from ppcfetch.tracking.phrases.postgres.wording_queue import judge_domain, take_next
 from tests.contract import pages_rig
 from tests.contract.tracking.over_time.year.doors import mark_as_read
 from tests.contract.tracking.over_time.year.installation import DEFAULTS, Person

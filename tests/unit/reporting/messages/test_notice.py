@@ -12,8 +12,8 @@ from ppcfetch.reporting.messages.notice import Notice
 from ppcfetch.reporting.messages.writing import Places, write_json, write_text
 from ppcfetch.tracking.brands.findings import Review
 from ppcfetch.tracking.brands.news import BrandNews
-from ppcfetch.tracking.events.event import Event
 from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.tracking.news.event import Event
 from ppcfetch.verdicts import Verdict
 
 NOW = datetime(2026, 12, 14, 7, tzinfo=UTC)

@@ -42,8 +42,8 @@ from ppcfetch.reporting.messages.subscriptions import Choice
 from ppcfetch.settings import Settings
 from ppcfetch.tracking.brands.chore import update_alerts
 from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.tracking.events.wording_queue import judge_wordings
 from ppcfetch.tracking.lists.summary import store_missing
+from ppcfetch.tracking.phrases.postgres.wording_queue import judge_wordings
 from ppcfetch.tracking.watches.schedule import schedule
 from ppcfetch.wiring.kinds import KINDS
 from ppcfetch.wiring.pacing import plan_of

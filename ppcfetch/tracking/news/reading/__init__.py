@@ -1,0 +1,4 @@
+"""Select stored events for a viewer, and load the details of those that are shown.
+
+Start at `selection`.
+"""

@@ -1,0 +1,236 @@
+"""Read only the moves that a page can show, and count the others.
+
+A retailer makes thousands of moves in a month. SQL groups those that may share a row, and returns
+each domain's groups of most reach. `ranking.merge` then makes the rows and puts them in order.
+"""
+
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import date
+
+import msgspec
+from sqlalchemy import Connection, text
+
+from ppcfetch.days import ACTIVE, LAG, RECENT
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.news_kinds import NEWS, MoveKind, Weight
+from ppcfetch.tracking.events.kinds import OPENED
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.act_reading import read_stop_days
+from ppcfetch.tracking.news.reading.selection import read_events_by_id
+from ppcfetch.tracking.news.rows.act_rows import ActWindow, window_of
+from ppcfetch.tracking.news.rows.move_rows import biggest_first
+from ppcfetch.tracking.phrases.moves import (
+    CAPPED,
+    LEAST_REACH,
+    MANY,
+    PERK_SIZE,
+    PRICE_MOVES,
+    SMALL,
+    UNDIRECTED,
+)
+from ppcfetch.verdicts.accounts import read_owners
+
+# An end is stored under the day on which it became known, and belongs to the day last shown.
+_IN_PERIOD = f"""
+domain = name AND move IS NOT NULL AND day BETWEEN first_day AND CAST(:last AS date) + {ACTIVE.days}
+    AND coalesce(away_since, day) BETWEEN first_day AND :last
+    AND NOT is_superseded AND NOT is_withdrawn
+"""
+
+_PAYERS = text(f"""
+SELECT name, advertiser_id
+FROM unnest(CAST(:domains AS text[]), CAST(:first_days AS date[])) AS asked (name, first_day)
+CROSS JOIN LATERAL (SELECT DISTINCT advertiser_id FROM events WHERE {_IN_PERIOD}) paying
+WHERE advertiser_id IS NOT NULL
+""")
+
+_EVERY = text(f"""
+SELECT id
+FROM unnest(CAST(:domains AS text[]), CAST(:first_days AS date[])) AS asked (name, first_day)
+JOIN events ON {_IN_PERIOD}
+""")
+
+# For each domain:
+# `moves` unpacks the owner's moves of the period.
+# `measured` adds each move's reach, and the launch or stop in whose days it falls.
+# `grouped` sums the reach of the same move in all wordings, such as one cut in 42 towns.
+# `steps` and `stories` join the moves of the same wordings, such as that cut and its end.
+# `placed` gives each story a section (a row of its own, under an act, among the many price
+# changes of a product feed, or minor), and marks the first of each section. The rest is counted.
+_BIGGEST = text(f"""
+SELECT name AS domain, chosen.*
+FROM unnest(
+    CAST(:domains AS text[]), CAST(:first_days AS date[]), CAST(:owners AS text[]),
+    CAST(:windows AS jsonb[])
+) AS asked (name, first_day, accounts, windows)
+CROSS JOIN string_to_array(accounts, ' ') AS owners
+CROSS JOIN LATERAL (
+    WITH moves AS (
+        SELECT id, day, ads, is_doubted, away_since, creative_ids, move ->> 'kind' AS kind,
+            CAST(move -> 'topic' AS bigint) AS topic,
+            CAST(move ->> 'old_topic' AS bigint) AS old_topic,
+            CAST(move ->> 'family' AS bigint) AS family,
+            coalesce(nullif(CAST(move -> 'wording' AS bigint), 0), id) AS wording,
+            nullif(CAST(move -> 'size' AS float), 0) AS size,
+            CAST(move -> 'is_perk' AS boolean) AS is_perk,
+            CAST(move -> 'is_lower' AS boolean) AS is_lower,
+            CASE WHEN CAST(move -> 'is_single_day' AS boolean) THEN 0 ELSE greatest(
+                CAST(move -> 'share' AS float),
+                CASE WHEN read_ads > 0 THEN least(1, CAST(ads AS float) / read_ads) ELSE 0 END
+            ) END AS share
+        FROM events WHERE {_IN_PERIOD} AND advertiser_id = ANY(owners) IS NOT false OFFSET 0
+    ), measured AS (
+        SELECT id, day, ads, is_doubted, away_since, kind, wording, old_topic, is_lower,
+            kind = ANY(CAST(:major AS text[])) AS is_major,
+            kind = ANY(CAST(:of_prices AS text[])) AND size IS NOT NULL AS changes_price,
+            size <= {SMALL} AS is_small,
+            CASE WHEN away_since IS NOT NULL THEN date 'epoch' - away_since
+                WHEN old_topic IS NULL THEN coalesce(family, topic) ELSE topic END AS same_move,
+            share * CASE WHEN is_perk THEN least(fixed_size, {PERK_SIZE})
+                WHEN kind = ANY(CAST(:capped AS text[])) THEN least(fixed_size, size)
+                ELSE least(1, coalesce(size, fixed_size)) END AS reach,
+            CASE WHEN old_topic IS NULL OR kind = '{MoveKind.ALSO_ADVERTISED}' THEN (
+                SELECT max(act_id) FROM jsonb_to_recordset(windows) AS days (
+                    act_id bigint, of_endings boolean, first date, last date, only_ads text[]
+                )
+                WHERE of_endings = (away_since IS NOT NULL)
+                    AND coalesce(away_since, day) BETWEEN first AND last
+                    AND creative_ids && only_ads IS NOT false
+            ) END AS act_id
+        FROM moves, LATERAL (SELECT CAST(CAST(:sizes AS jsonb) -> kind AS float) AS fixed_size) own
+        WHERE kind = ANY(CAST(:major AS text[])) OR family IS NOT NULL AND old_topic IS NULL
+        OFFSET 0
+    ), grouped AS (
+        SELECT *, min(wording) OVER same AS first_wording,
+            CASE WHEN old_topic IS NULL THEN sum(reach) OVER same ELSE sum(reach) OVER (
+                same ORDER BY day
+                RANGE BETWEEN '{RECENT.days} days' PRECEDING AND '{RECENT.days} days' FOLLOWING
+            ) END AS whole_reach
+        FROM measured, LATERAL (
+            SELECT CASE WHEN away_since IS NOT NULL
+                THEN wording IN (SELECT wording FROM measured WHERE away_since IS NULL)
+                WHEN old_topic IS NULL
+                THEN wording IN (SELECT wording FROM measured WHERE old_topic IS NOT NULL)
+            END AS is_step
+        ) role
+        WINDOW same AS (PARTITION BY same_move, old_topic, CASE WHEN is_step THEN id END)
+    ), steps AS (
+        SELECT *, coalesce(
+            CASE WHEN old_topic IS NOT NULL THEN first_wording END,
+            min(first_wording) FILTER (WHERE old_topic IS NOT NULL) OVER words,
+            min(first_wording) FILTER (WHERE away_since IS NULL) OVER words,
+            first_wording
+        ) AS story
+        FROM grouped WINDOW words AS (PARTITION BY wording)
+    ), stories AS (
+        SELECT array_agg(id) AS ids, min(id) AS id, min(kind COLLATE "C") AS kind,
+            max(whole_reach) AS reach, sum(ads) AS ads, max(day) AS day,
+            bool_and(is_doubted) AS is_doubted, count(*) FILTER (WHERE changes_price) AS changes,
+            bool_and(changes_price AND is_small) AS is_small,
+            sum(CASE WHEN NOT changes_price THEN 0 WHEN is_lower THEN reach ELSE -reach END)
+                AS fall,
+            CASE WHEN bool_and(away_since IS NOT NULL) THEN max(act_id)
+                WHEN bool_and(act_id IS NOT NULL) FILTER (WHERE away_since IS NULL AND is_major)
+                THEN max(act_id) FILTER (WHERE away_since IS NULL) END AS act_id
+        FROM steps GROUP BY story HAVING bool_or(is_major)
+    ), placed AS (
+        SELECT *, row_number() OVER (
+            PARTITION BY act_id, section ORDER BY is_doubted, reach DESC, ads DESC, day DESC, id
+        ) <= CASE section WHEN 'own' THEN :of_each WHEN 'feed' THEN :of_feed
+            WHEN 'under' THEN {OPENED} ELSE 0 END AS is_read
+        FROM stories, LATERAL (
+            SELECT CASE WHEN act_id IS NOT NULL THEN 'under'
+                WHEN reach >= {LEAST_REACH} OR :of_any_reach AND NOT is_small THEN 'own'
+                WHEN changes > 0 THEN 'feed' ELSE 'minor' END COLLATE "C" AS section
+        ) sorted
+        WHERE act_id IS DISTINCT FROM 0
+    )
+    SELECT section, act_id, kind, CASE WHEN is_read THEN ids END AS ids, count(*) AS stories,
+        CAST(sum(changes) AS bigint) AS changes, sum(fall) AS fall
+    FROM placed WHERE section <> 'minor' GROUP BY 1, 2, 3, 4
+) chosen
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class _BiggestMoves:
+    events: list[Event]
+    """The moves, and the events that they were read `beside`. In no order, and not merged yet."""
+    further: Counter[tuple[str, str]] = field(default_factory=Counter)
+    """How many groups were not read, by domain and kind. Each would be a row, and no minor one."""
+    changed: frozenset[str] = frozenset()
+    """The domains that have made any move, if only a minor one."""
+
+
+def read_biggest_moves(  # noqa: PLR0913 - its released arguments stay
+    connection: Connection,
+    first_days: Mapping[DomainName, date],
+    last_day: date,
+    viewer: int | None,
+    *,
+    of_each: int,
+    in_all: int = 0,
+    with_explained: bool = False,
+    beside: Sequence[Event] = (),
+    of_any_reach: bool = False,
+) -> _BiggestMoves:
+    """Return the owner's moves for the first rows of each domain, unconfirmed ones last.
+
+    Moves that stand under a launch or a stop among the events `beside` take no place.
+    Endings that a stop of all ads explains count only `with_explained`.
+    `of_any_reach` leaves out only prices that moved little. With `in_all`, no move is left out.
+    """
+    names = list(map(str, first_days))
+    values = {"domains": names, "first_days": list(first_days.values()), "last": last_day}
+    payers = connection.execute(_PAYERS, values).all() if first_days else ()
+    if in_all or not payers:
+        ids = connection.scalars(_EVERY, values).all() if payers else ()
+        return _BiggestMoves([*beside, *read_events_by_id(connection, ids, viewer)])
+    owners = dict.fromkeys(names, "")
+    for domain, payer in read_owners(connection, list(map(tuple, payers)), viewer):
+        owners[domain] += f" {payer}"
+    values |= {"owners": list(owners.values()), "of_each": of_each, "of_feed": MANY, **_kinds()}
+    values["of_any_reach"] = of_any_reach
+    values["windows"] = _read_windows(connection, names, beside, with_explained=with_explained)
+    found = connection.execute(_BIGGEST, values).all()
+    moves = read_events_by_id(connection, [one for row in found for one in row.ids or ()], viewer)
+    events = {one.id: one for one in moves}
+    in_feeds = (events[one] for row in found if row.section == "feed" for one in row.ids or ())
+    changes = biggest_first(one for one in in_feeds if one.move and one.move.changes_price)
+    examples = {one.domain.name: one.id for one in reversed(changes)}
+    further, under = Counter[tuple[str, str]](), Counter[int]()
+    for row in (row for row in found if not row.ids):
+        if row.section == "feed":
+            one = events[examples[row.domain]]
+            unread, fall = one.unread + row.changes, one.net_reach_of_rest + row.fall
+            events[one.id] = replace(one, unread=unread, net_reach_of_rest=fall)
+        elif row.section == "under":
+            under[row.act_id] += row.stories
+        else:
+            further[row.domain, row.kind] += row.stories
+    others = (replace(one, more_under=under[one.id]) if under[one.id] else one for one in beside)
+    return _BiggestMoves([*others, *events.values()], further, frozenset(row[0] for row in payers))
+
+
+def _read_windows(
+    connection: Connection, domains: Sequence[str], acts: Iterable[Event], *, with_explained: bool
+) -> list[str]:
+    """Return the windows of each domain as JSON. One without an act only hides endings."""
+    windows: dict[str, list[ActWindow]] = {name: [] for name in domains}
+    for act in acts:
+        if act.domain.name in windows and (days := window_of(act)):
+            windows[act.domain.name].append(days)
+    for name, day, _is_news in () if with_explained else read_stop_days(connection, domains):
+        windows[name].append(ActWindow(0, day - LAG, day, of_endings=True))
+    return [msgspec.json.encode(own).decode() for own in windows.values()]
+
+
+def _kinds() -> Mapping[str, object]:
+    return {
+        "sizes": msgspec.json.encode({kind: NEWS[kind].size for kind in MoveKind}).decode(),
+        "major": [kind.value for kind in MoveKind if NEWS[kind].weight < Weight.OTHER],
+        "capped": list(map(str, CAPPED)),
+        "of_prices": list(map(str, PRICE_MOVES | UNDIRECTED)),
+    }

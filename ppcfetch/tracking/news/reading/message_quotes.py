@@ -1,0 +1,41 @@
+"""Quote a new message with the words that stood around it, even if its ad was edited since."""
+
+from collections.abc import Iterable, Mapping
+
+from sqlalchemy import Connection
+
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.phrases.messages import quote_message
+from ppcfetch.tracking.phrases.moves import MoveKind
+from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
+from ppcfetch.words import plain
+
+_FIRST_VERSIONS = planned_once("""
+SELECT events.id, events.domain, message.phrase_id, version.phrase_ids
+FROM events
+CROSS JOIN LATERAL (SELECT CAST(move ->> 'phrase_id' AS integer) AS phrase_id) message
+CROSS JOIN LATERAL (
+    SELECT phrase_ids FROM (
+        SELECT id, phrase_ids FROM ad_versions
+        WHERE domain = events.domain AND advertiser_id = events.advertiser_id
+            AND creative_id = events.creative_ids[1]
+        OFFSET 0
+    ) own
+    WHERE message.phrase_id = ANY(phrase_ids) ORDER BY id LIMIT 1
+) version
+WHERE events.id = ANY(CAST(:ids AS bigint[]))
+""")
+
+
+def read_message_quotes(connection: Connection, events: Iterable[Event]) -> Mapping[int, str]:
+    """Return the quotation of each new message whose ad is still stored, by event ID."""
+    ids = [one.id for one in events if one.move and one.move.kind is MoveKind.NEW_PHRASE]
+    rows = connection.execute(_FIRST_VERSIONS, {"ids": ids}).all() if ids else ()
+    keys = {(row.domain, one) for row in rows for one in row.phrase_ids}
+    phrases = read_phrases_by_key(connection, keys) if keys else {}
+    quotes = {}
+    for row in rows:
+        ad = [phrases[row.domain, one] for one in row.phrase_ids]
+        quotes[row.id] = plain(quote_message(phrases[row.domain, row.phrase_id], ad))
+    return quotes

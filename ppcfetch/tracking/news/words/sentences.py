@@ -1,0 +1,97 @@
+"""Rows for the readers of many domains. Each is a sentence that names its domain.
+
+A domain's own page can say "Somebody else: Summit has 14 new ads". An inbox says "Somebody else,
+Summit, has 14 new ads for oak.example".
+"""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from datetime import date, datetime
+
+from babel.lists import format_list
+
+from ppcfetch.catalogue.words import count_ads
+from ppcfetch.days import archive_day
+from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.rows.ranking import is_minor, is_routine, is_update
+from ppcfetch.tracking.news.words.descriptions import date_if_late, describe, name_day
+from ppcfetch.tracking.news.words.line import Line, fill_in
+from ppcfetch.verdicts import Verdict
+from ppcfetch.words import LOCALE, _, isolate, plural
+
+_ACCOUNTS = {
+    Verdict.OTHER: _("Somebody else, {what},"),
+    Verdict.OWN: _("An own account, {what},"),
+    Verdict.PARTNER: _("A partner, {what},"),
+}
+
+
+def describe_row(event: Event, now: datetime | None = None) -> Line:
+    """Return a row that has its details as a sentence. `now` is as for `words.describe`."""
+    line = describe(event, now)
+    if line.is_sentence or event.kind not in _SENTENCES or is_routine(event):
+        return line
+    sentence = _SENTENCES[event.kind](event, archive_day(now) if now else None)
+    whole = fill_in(sentence, line.subject, domain=event.title, ads=count_ads(event.ads))
+    rest = whole.rest + (line.rest if event.finding else "")
+    for found in filter(None, (one.finding for one in event.parts)):
+        rest += _(", and {}").format(isolate(found.claim))
+    has_days = event.kind is Kind.ADVERTISER_QUIET
+    return replace(line, event=whole.event, rest=rest, is_sentence=True, has_days=has_days)
+
+
+def count_rows(rows: Sequence[Event]) -> str:
+    """Return what some rows are, such as "2 updates and 5 minor changes"; nothing for none."""
+    updates, minor = sum(map(is_update, rows)), sum(map(is_minor, rows))
+    ads = sum(one.new_ads for one in rows if is_routine(one))
+    counts = (
+        plural(updates, "{} update", "{} updates") if updates else "",
+        plural(minor, "{} minor change", "{} minor changes") if minor else "",
+        plural(ads, "{} new ad", "{} new ads") if ads else "",
+    )
+    return str(format_list(list(filter(None, counts)), locale=LOCALE))
+
+
+def _arrival(event: Event, today: date | None) -> str:
+    unknown = _("The advertiser {what}") if event.away_since else _("A new advertiser, {what},")
+    who = _ACCOUNTS[event.verdict] if event.verdict else unknown
+    where = "" if event.domain.advertiser_id else _(" for {domain}")
+    if event.away_since:
+        pause = _(" again, after a pause since {}").format(name_day(event.away_since, today))
+        return who + _(" runs {ads}") + where + pause
+    if today is None or event.day == today:
+        return who + (_(" now runs {ads}") if today else _(" began to run {ads}")) + where
+    return who + _(" has run {ads}") + where + _(" since {}").format(name_day(event.day, today))
+
+
+def _new_ads(event: Event, today: date | None) -> str:
+    ads = plural(event.ads, "{} new ad", "{} new ads")
+    has = _(" has {} for {{domain}}").format(ads)
+    return _ACCOUNTS[Verdict.OTHER] + has + date_if_late(event, today)
+
+
+def _quiet(event: Event, today: date | None) -> str:
+    who = _ACCOUNTS[event.verdict] if event.verdict else _("The account {what}")
+    where = "" if event.domain.advertiser_id else _(" for {domain}")
+    since = _(" since {}").format(name_day(event.away_since or event.day, today))
+    others = _("; other accounts still run ads") if event.running_ads else ""
+    return who + _(" has shown no ad") + where + since + others
+
+
+def _takedown(event: Event, today: date | None) -> str:
+    stops = (_(", last shown on {}").format(name_day(one.day, today)) for one in event.parts[1:])
+    return _("{domain} had ads removed: Google’s archive no longer lists {what}") + "".join(stops)
+
+
+_SENTENCES: Mapping[Kind, Callable[[Event, date | None], str]] = {
+    Kind.ADVERTISER_ACTIVE: _arrival,
+    Kind.NEW_ADS: _new_ads,
+    Kind.ADVERTISER_QUIET: _quiet,
+    Kind.BRAND: lambda *_any: "{what}",
+    Kind.TAKEN_DOWN: _takedown,
+    Kind.ADS_BACK: lambda *_any: _("The ads of {domain} are back: the archive lists {what} again"),
+    Kind.ADS_MOVED: lambda *_any: _(
+        "Since the takedown, {domain} has started {what} in another account"
+    ),
+}

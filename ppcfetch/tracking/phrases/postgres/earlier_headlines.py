@@ -1,0 +1,71 @@
+"""What a headline said before a stored cut, rise or change of its discount."""
+
+from collections.abc import Mapping, Sequence
+from datetime import date
+
+import msgspec
+from sqlalchemy import Connection
+
+from ppcfetch.catalogue.wordings import SameAds
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.text.prices.terms import changed_terms
+from ppcfetch.tracking.phrases.moves import Move
+from ppcfetch.tracking.phrases.phrase import Phrase
+from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases
+
+_MOVES = msgspec.json.Decoder(Move)
+
+_CHANGES = planned_once("""
+SELECT place - 1 AS place, creative_ids, CAST(move AS text) AS move
+FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
+    WITH ORDINALITY AS asked (payer, creative, place)
+CROSS JOIN LATERAL (
+    SELECT unnest(offer_topics) AS topic FROM ad_versions
+    WHERE domain = :domain AND advertiser_id = payer AND creative_id = creative
+        AND replaced_on IS NULL
+) offer
+CROSS JOIN LATERAL (
+    SELECT * FROM events WHERE domain || '' = :domain AND CAST(move ->> 'topic' AS integer) = topic
+    OFFSET 0
+) change
+WHERE advertiser_id = payer AND day <= :day AND old_creative_id IS NOT NULL
+    AND NOT (is_withdrawn OR is_doubted)
+ORDER BY day, id
+""")
+
+
+def read_earlier_headlines(
+    connection: Connection, domain: DomainName, wordings: Sequence[SameAds], day: date
+) -> Mapping[int, str]:
+    """Return the headline with its old amount, by the place of each wording that has changed."""
+    ads = [one.face.ad for one in wordings]
+    values = {
+        "domain": domain.name,
+        "day": day,
+        "advertisers": [one.advertiser_id for one in ads],
+        "creatives": [one.creative_id for one in ads],
+    }
+    changes = [
+        (row.place, move.old_phrase_id, move.phrase_id)
+        for row in connection.execute(_CHANGES, values)
+        if (move := _MOVES.decode(row.move)).level == 1 and move.old_phrase_id
+        if set(row.creative_ids).intersection(wordings[row.place].ids)
+    ]
+    phrases = read_phrases(connection, domain.name, {one for _, *ids in changes for one in ids})
+    headlines = [one.content.words.headline or "" for one in wordings]
+    return {
+        place: headlines[place].replace(phrases[new].text, _before(phrases[old], phrases[new]))
+        for place, old, new in changes
+        if phrases[new].text in headlines[place]
+    }
+
+
+def _before(old: Phrase, new: Phrase) -> str:
+    """Return the new words with the old amount, since case and OCR's noise are no change."""
+    words = new.text
+    for was, now in changed_terms(old.terms, new.terms) if old.terms and new.terms else ():
+        start, end = now.amount.start, now.amount.end
+        if words[start:end] == now.amount.written:  # Hiding a name moves the amounts.
+            return words[:start] + was.amount.written + words[end:]
+    return words
