@@ -31,6 +31,8 @@ class _Remark(NamedTuple):
     is_provisional: bool = False
     began: int = 0
     """The new ads that the words have counted."""
+    direction: int = 0
+    """1 if the words tell of a rise, -1 if of a fall, and otherwise 0."""
 
 
 def remark_on_count(activity: Activity, first: date, last: date, today: date) -> _Remark:
@@ -48,7 +50,16 @@ def remark_on_count(activity: Activity, first: date, last: date, today: date) ->
         return _last_week(activity, day, today)
     if not _is_big(change):
         return _Remark(_("no big change"), is_change=True, is_steady=True)
-    return _Remark(_rounded(change), is_change=True, is_provisional=change.is_provisional)
+    return _Remark(
+        _rounded(change),
+        is_change=True,
+        is_provisional=change.is_provisional,
+        direction=_direction(change.before, change.after),
+    )
+
+
+def _direction(before: int, after: int) -> int:
+    return (1 if after > before else -1) if is_big_difference(before, after) else 0
 
 
 def _is_big(change: Change) -> bool:
@@ -82,6 +93,7 @@ def _why_none(activity: Activity, first: date, day: date, today: date) -> _Remar
         _("none since {}").format(day_in_words(last_shown, today)),
         is_steady=last_shown < first - WEEK * _DAY,
         is_provisional=age < SETTLED,
+        direction=0 if last_shown < first - WEEK * _DAY else -1,
     )
 
 
@@ -111,11 +123,12 @@ def _last_week(activity: Activity, day: date, today: date) -> _Remark:
     if not parts:
         return _Remark()
     days = [*began, *resumed, *ended]
-    is_fall = sum(ended.values()) > sum(began.values()) + sum(resumed.values())
+    lost, gained = sum(ended.values()), sum(began.values()) + sum(resumed.values())
     return _Remark(
         f"{format_list(parts, locale=LOCALE)} {days_in_words(min(days), max(days), today)}",
-        is_provisional=is_fall and (activity.checked_on - max(ended)).days < SETTLED,
+        is_provisional=lost > gained and (activity.checked_on - max(ended)).days < SETTLED,
         began=sum(began.values()),
+        direction=_direction(lost, gained),
     )
 
 

@@ -1,13 +1,32 @@
 """The year's chart works without scripts, on a phone and on paper."""
 
 import re
+from datetime import date, timedelta
+from random import Random
 
+from flask import get_template_attribute
 from playwright.sync_api import expect
 
+from ppcfetch.archive.ad import AdFormat
 from tests.browser.accessibility import load_axe, violations
 from tests.browser.test_site_in_a_browser import OVERFLOW, sign_in
 from tests.contract.web.test_competitor_report import FORM
 from tests.contract.web.test_running_ads import LAUNCHER, store_rivals
+from web.http.assets import FOLDER
+from web.rendering.activity_chart import ActivityChart, ChartMark, TimeAxis
+
+CLASHES = """() => [...document.querySelectorAll(".chart")].flatMap(chart => {
+  const frame = chart.parentElement.getBoundingClientRect()
+  const boxes = [...chart.querySelectorAll("text, .pin circle")]
+    .map(one => [one.textContent, one.getBoundingClientRect(), one.parentElement])
+    .filter(([, box]) => box.width)
+  const meet = (a, b) => a.left < b.right && b.left < a.right
+    && a.top + 1 < b.bottom && b.top + 1 < a.bottom
+  return boxes.filter(([words, a]) => words && (
+    a.left < frame.left || a.right > frame.right + 4 || a.top < frame.top - 1
+    || boxes.some(([, b]) => a !== b && meet(a, b))
+  )).map(([words]) => words)
+})"""
 
 
 def test_a_mark_and_the_table_work_without_scripts(window, site, address):
@@ -37,3 +56,32 @@ def test_charts_fit_a_phone_and_a_report_prints_without_controls(window, site, a
     expect(page.locator(".levels:visible")).to_have_count(4)
     expect(page.locator(":is(button, input, summary):visible")).to_have_count(0)
     assert len(re.findall(rb"/Type /Page\b", page.pdf(format="A4"))) == 2
+
+
+def crowded_chart(random):
+    last, days = date(2026, 1, 1) + timedelta(random.randrange(365)), random.choice((30, 110, 365))
+    axis, labels = TimeAxis(last - timedelta(days - 1), last), ("Stop", "New format", "Removal")
+    marks = [
+        ChartMark(last - timedelta(age), "", random.choice(labels), ads=random.randrange(99))
+        for age in (0, days - 1, *random.choices(range(days), k=random.randrange(12)))
+    ]
+    levels = {AdFormat.TEXT: [random.choice((7, 7_000, 140_000))] * days}
+    return ActivityChart(axis, axis.first, levels, last, events=marks)
+
+
+def test_no_label_overlaps_or_is_cut_off_at_any_width(window, site):
+    random, page = Random(1), window()
+    with site.app.test_request_context():
+        draw = get_template_attribute("parts/activity.html", "drawing")
+        charts = [f"<div>{draw(crowded_chart(random), 'Oak', 64)}</div>" for _ in range(40)]
+    page.set_content("".join(charts))
+    for name in ("site.css", "chart.css"):
+        page.add_style_tag(path=FOLDER / name)
+
+    labels = []
+    for plotted in (180, 260, 340, 460, 640):  # The narrowest at which each set of labels shows.
+        page.set_viewport_size({"width": plotted + 48, "height": 900})
+        assert page.evaluate(CLASHES) == [], plotted
+        labels.append(page.locator(".act text:visible").count())
+
+    assert len(charts) <= labels[0] < labels[-1]

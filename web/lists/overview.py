@@ -92,10 +92,13 @@ def _facts(found: Overview) -> Mapping[str, object]:
     stopped = {
         one.domain for one in found.events if one.kind is Kind.ADS_STOPPED and not one.resumed_on
     }
+    shown = show_side_by_side(some.facts, period.last, archive_today(), told_stops=stopped)
     return {
         "in_figures": sum_up_rivals(rivals) if some.pages == 1 else "",
         "facts_of": some,
-        "facts": show_side_by_side(some.facts, period.last, archive_today(), told_stops=stopped),
+        "facts": {one: shown.get(one) for one in some.domains},
+        "names": {one.name: one.title or one.unicode for one in some.domains},
+        "notes": {one.name: _("Your client") for one in roles.clients},
     }
 
 

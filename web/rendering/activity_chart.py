@@ -1,30 +1,35 @@
 """The shapes of the chart of running ads, which `parts/activity.html` draws.
 
 Horizontal positions are percentages and vertical ones pixels, so the chart fits any width without
-a script and without stretching its text.
+a script and without stretching its text. Each label knows the least width at which it has room,
+and `chart.css` hides it in a narrower chart.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from functools import cached_property
-from itertools import count, groupby
+from itertools import count, groupby, pairwise
 from operator import add
 from statistics import median_high
 
 from babel.dates import format_date, get_month_names
+from babel.numbers import format_compact_decimal
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.words import LOCALE
+from ppcfetch.words import LOCALE, number
 
 _DAY = timedelta(days=1)
 _NEAR = timedelta(weeks=4)
 _FEW_WEEKS = timedelta(weeks=8)
 _STACK = (AdFormat.TEXT, AdFormat.IMAGE, AdFormat.VIDEO, AdFormat.UNKNOWN)
-_LANES = 3
-"""Rows of marks with labels. One more row takes the marks that have no room for theirs."""
-_WIDTH, _LABEL_WIDTH, _GAP, _MONTH_WIDTH = 100, 12, 8, 4
+_WIDTH, _LABEL_WIDTH, _MONTH_WIDTH = 100, 12, 4
 """In per cent of the chart."""
+_ROOMS = (180, 260, 340, 460, 640)
+"""Widths of the plotted area in pixels, from which more labels appear. `chart.css` repeats them."""
+_LETTER, _DOT, _MARGIN = 8, 12, 8
+"""In pixels: a letter of a wide font, the room on each side of a mark, and that beside the plot."""
+_LONG_NUMBER = 10_000
 
 
 @dataclass(frozen=True)
@@ -60,6 +65,20 @@ class TimeAxis:
         named = [(self.x(day), format_date(day, "d MMM", LOCALE)) for day in days]
         return [(x, name if x + _LABEL_WIDTH <= _WIDTH else "") for x, name in named]
 
+    @cached_property
+    def labels(self) -> Sequence[tuple[float, str, int]]:
+        """The named `ticks`, each with the least width that shows it. Narrow charts skip evenly."""
+        named = [(x, name) for x, name in self.ticks if name]
+        gap = min((right[0] - left[0] for left, right in pairwise(named)), default=_WIDTH)
+        longest = _LETTER * max((len(name) for _x, name in named), default=0)
+        rooms: dict[tuple[float, str], int] = {}
+        for room in _ROOMS:
+            step = next(2**n for n in count() if 2**n * gap * room / _WIDTH >= longest)
+            for x, name in named[::step]:
+                if x * room / _WIDTH + _LETTER * len(name) <= room + _MARGIN:
+                    rooms.setdefault((x, name), room)
+        return sorted((x, name, room) for (x, name), room in rooms.items())
+
     @property
     def spans_of_months(self) -> Sequence[tuple[str, date, date]]:
         """Each month's name, with its first and last day on the axis. The newest comes first."""
@@ -82,9 +101,14 @@ class ChartMark:
     """The running ads before or after the event, whichever were more."""
     x: float = 0
     lane: int = 0
+    """0 for the row of labels, and 1 for the row beneath it, of the marks that have none."""
     side: str = ""
-    """Whether the label stands `left` or `right` of the symbol. Empty if there is no room."""
+    """Whether the label stands `left` or `right` of the dot. Empty if it has no label."""
     event_id: int = 0
+    ads: int = 0
+    """How many ads came or went. Where marks crowd, the biggest get the labels."""
+    room: int = 0
+    """The least width of the plotted area that shows the label, in pixels."""
 
 
 @dataclass(frozen=True)
@@ -155,6 +179,14 @@ class ActivityChart:
         tops = (step * 10**power for power in count() for step in (2, 3, 4, 6, 8, 10, 12, 16))
         return int(next(top for top in tops if top > most and top % 2 == 0))
 
+    def scale(self, parts: int) -> Sequence[tuple[float, str]]:
+        """Return the grid's lines from zero up: each one's share of the height, and its label."""
+        return [(n / parts, _shorten(self.top * n // parts)) for n in range(parts + 1)]
+
+    def share_near(self, day: date) -> float:
+        """Return the share of the height that the ads fill where a day begins."""
+        return max(self._between(day - _DAY, day), default=0) / self.top
+
     @property
     def areas(self) -> Sequence[tuple[AdFormat, str]]:
         """SVG paths in days and ads. Each reaches down to zero, so the highest is drawn first."""
@@ -168,9 +200,15 @@ class ActivityChart:
     @cached_property
     def marks(self) -> Sequence[ChartMark]:
         """The events on the days that are drawn, oldest first, each with its place."""
-        return _place(
-            (one for one in self.events if self.first <= one.day <= self.after), self.axis
-        )
+        return self.marks_for(self.axis.first, self.after)
+
+    def marks_for(self, first: date, last: date) -> Sequence[ChartMark]:
+        """Return `marks` with labels only for those of some days."""
+        drawn = [one for one in self.events if self.first <= one.day <= self.after]
+        marks = [replace(one, x=self.axis.x(one.day), lane=1) for one in drawn]
+        labelled = _label([one for one in marks if first <= one.day <= last])
+        others = [one for one in marks if not first <= one.day <= last]
+        return sorted([*others, *labelled], key=lambda one: one.day)
 
     @property
     def weeks(self) -> Sequence[tuple[date, Sequence[int | None]]]:
@@ -183,20 +221,31 @@ class ActivityChart:
         ]
 
 
-def _place(marks: Iterable[ChartMark], axis: TimeAxis) -> Sequence[ChartMark]:
-    """Give each mark the lowest lane with room for its label. The newest chooses first."""
-    free_until, placed = [float("inf")] * _LANES, []
-    for mark in sorted(marks, key=lambda one: one.day, reverse=True):
-        x = axis.x(mark.day)
-        sides = {"right": (x, x + _LABEL_WIDTH), "left": (x - _LABEL_WIDTH, x)}
-        fitting = (
-            (lane, side, start)
-            for lane, limit in enumerate(free_until)
-            for side, (start, end) in sides.items()
-            if start >= 0 and end <= min(_WIDTH, limit - _GAP)
-        )
-        lane, side, start = next(fitting, (_LANES, "", x))
-        if side:
-            free_until[lane] = start
-        placed.append(replace(mark, x=x, lane=lane, side=side))
-    return placed[::-1]
+def _shorten(ads: int) -> str:
+    if ads < _LONG_NUMBER:
+        return number(ads)
+    return str(format_compact_decimal(ads, locale=LOCALE, fraction_digits=1))
+
+
+def _label(marks: Iterable[ChartMark]) -> Sequence[ChartMark]:
+    """Give each mark the least width at which its label is free. The biggest chooses first.
+
+    Marks move apart as a chart grows, so labels that are free at one width stay free.
+    """
+    placed = sorted(marks, key=lambda one: (one.ads, one.day), reverse=True)
+    for room in _ROOMS:
+        for index, mark in enumerate(placed):
+            taken = [_extent(one, one.side, room) for one in placed if one.side]
+            for side in () if mark.side else ("right", "left"):
+                start, end = _extent(mark, side, room)
+                is_inside = start >= -_DOT and end <= room + _DOT
+                if is_inside and all(end <= left or right <= start for left, right in taken):
+                    placed[index] = replace(mark, lane=0, side=side, room=room)
+                    break
+    return placed
+
+
+def _extent(mark: ChartMark, side: str, room: int) -> tuple[float, float]:
+    """Return the pixels from which and to which a mark reaches with its label."""
+    x, label = mark.x * room / _WIDTH, _LETTER * len(mark.label)
+    return (x - _DOT, x + _DOT + label) if side == "right" else (x - _DOT - label, x + _DOT)

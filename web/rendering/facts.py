@@ -14,6 +14,7 @@ from ppcfetch.activity.thresholds import HORIZON, SETTLED
 from ppcfetch.catalogue.words import FORMATS, count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.facts import Facts
+from ppcfetch.reporting.reports.period import Period
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.words.descriptions import describe
@@ -21,6 +22,7 @@ from ppcfetch.words import LOCALE, _, day, day_in_words, number, plural
 from web.rendering.activity_chart import ActivityChart, ChartMark, TimeAxis
 
 _DAY = timedelta(days=1)
+_MONTHS_BEFORE = timedelta(days=59)
 _LABELS = {
     Kind.ADS_LAUNCHED: _("Launch"),
     Kind.FORMAT_NEW: _("New format"),
@@ -42,6 +44,16 @@ class ShownFacts:
     chart: ActivityChart
     is_steady: bool = False
     """Whether the count is known to have had no big change."""
+    dated: str = ""
+    """The first part of `change`: the day of a count that is not today's or yesterday's."""
+    remark: str = ""
+    """The change alone, such as "up about 90%", or what has happened instead."""
+    caveat: str = ""
+    """What follows the remark: its period, and whether it is provisional."""
+    direction: int = 0
+    """1 for a rise, -1 for a fall."""
+    past_day: date | None = None
+    """The day of the count, if a later check has made another one."""
 
 
 def show_facts(
@@ -60,23 +72,41 @@ def show_facts(
         return ShownFacts(facts, _("No figures"), "", _("The archive keeps only a year."), chart)
     if running is None:
         why = _("Its ads were removed from the archive, and no check saw until when they ran.")
-        return ShownFacts(facts, _("No count"), dated, why, chart)
+        return ShownFacts(facts, _("No count"), dated, why, chart, dated=dated)
     count = plural(running, "{} running ad", "{} running ads") if running else _("No running ads")
     if facts.is_outdated:
-        return ShownFacts(facts, count, dated + _(", when we last looked"), "", chart)
+        dated += _(", when we last looked")
+        return ShownFacts(facts, count, dated, "", chart, dated=dated)
     remark = remark_on_count(activity, period.first, period.last, today)
-    words = remark.words
-    if remark.is_change and not axis:
-        words += _(" in {} days").format(period.days)
+    caveat = _(" in {} days").format(period.days) if remark.is_change and not axis else ""
     if remark.is_provisional:
-        words = _("{} (provisional)").format(words)
-    change = dated + ((", " if remark.is_change else "; ") + words if words else "")
+        caveat = _("{} (provisional)").format(caveat)
+    words = remark.words and (", " if remark.is_change else "; ") + remark.words + caveat
     rest = [_describe_started(facts, remark.began)] if axis else []
     if facts.is_taken_down:
         rest.append(_("Its ads were removed from the archive."))
     elif words and not (running or is_stop_told):
         rest.append(_("Google’s public archive may not show every ad."))
-    return ShownFacts(facts, count, change, " ".join(filter(None, rest)), chart, remark.is_steady)
+    return ShownFacts(
+        facts,
+        count,
+        dated + words,
+        " ".join(filter(None, rest)),
+        chart,
+        remark.is_steady,
+        dated=dated,
+        remark=remark.words,
+        caveat=caveat,
+        direction=remark.direction,
+        past_day=facts.day if facts.day < activity.checked_on else None,
+    )
+
+
+def axis_of_report(period: Period, today: date) -> TimeAxis:
+    """Return the days of a report's charts: its period, after two or three whole months."""
+    last = min(period.last, today)
+    first = max((period.first - _MONTHS_BEFORE).replace(day=1), _year_to(last).first)
+    return TimeAxis(min(first, period.first), last)
 
 
 def show_side_by_side(
@@ -166,12 +196,15 @@ def _marks_of_removals(activity: Activity, axis: TimeAxis, today: date) -> Itera
         left = activity.running_on(when) or 0
         if is_big_difference(left + ads, left):
             words = _("{} left the archive on {}").format(count_ads(ads), day_in_words(when, today))
-            yield ChartMark(when, Kind.TAKEN_DOWN, _("Removal"), words)
+            yield ChartMark(when, Kind.TAKEN_DOWN, _("Removal"), words, ads=ads)
 
 
 def _mark(event: Event) -> ChartMark:
     line = describe(event)
     edge = event.day + _DAY if event.kind in FALLS else event.day  # A fall follows its day.
     level = max(event.act.before, event.act.after) if event.act else 0
+    ads = abs(event.act.after - event.act.before) if event.act else 0
     label = _LABELS[event.kind]
-    return ChartMark(edge, event.kind, label, line.sentence, line.path, level, event_id=event.id)
+    return ChartMark(
+        edge, event.kind, label, line.sentence, line.path, level, event_id=event.id, ads=ads
+    )

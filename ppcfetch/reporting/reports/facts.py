@@ -60,6 +60,14 @@ CROSS JOIN LATERAL (
 ORDER BY first_shown DESC, creative_id
 """)
 
+_COUNTS = text("""
+SELECT domain, CASE WHEN checked_on <= :day THEN running_ads ELSE (
+    SELECT coalesce(sum(CAST(counts ->> (CAST(:day AS date) - checked_on) AS integer)), 0)
+    FROM json_each(series -> 'levels') AS of_format (format, counts)
+) END
+FROM domain_activity WHERE domain = ANY(CAST(:domains AS text[]))
+""")
+
 
 @dataclass(frozen=True, slots=True)
 class Facts:
@@ -98,24 +106,36 @@ class Facts:
 
 @dataclass(frozen=True, slots=True)
 class _FactsPage:
-    """Some domains of a list, clients first."""
+    """Some domains of a list: clients first, then the rivals with the most running ads."""
 
     domains: Sequence[DomainName]
     facts: Mapping[DomainName, Facts]
     page: int
     pages: int
+    most: int
+    """The highest count on any page, which gives the bars of all pages one scale."""
 
 
 def read_facts_page(
     connection: Connection, roles: Roles, period: Period, viewer: int, *, page: int
 ) -> _FactsPage:
     """Return a page of a list's facts, or the nearest page that there is."""
-    every = [*roles.clients, *roles.rivals]
+    running = _read_counts(connection, [*roles.clients, *roles.rivals], period.last)
+    every = [*roles.clients, *sorted(roles.rivals, key=lambda one: -running.get(one.name, 0))]
     pages = max(1, -(-len(every) // _PAGE))
     page = min(max(1, page), pages)
     domains = every[(page - 1) * _PAGE : page * _PAGE]
     facts = read_facts(connection, domains, period, viewer)
-    return _FactsPage(domains, with_newest_ads(connection, facts, domains, viewer), page, pages)
+    facts = with_newest_ads(connection, facts, domains, viewer)
+    return _FactsPage(domains, facts, page, pages, max(running.values(), default=0))
+
+
+def _read_counts(
+    connection: Connection, domains: Sequence[DomainName], day: date
+) -> Mapping[str, int]:
+    """Return the running ads of a day by domain, without reading the series of a whole year."""
+    values = {"domains": [one.name for one in domains], "day": day}
+    return dict(connection.execute(_COUNTS, values).all())
 
 
 def read_facts(

@@ -125,7 +125,7 @@ class Reader:
         lines = [(seen, one) for one in items if (seen := self._seen_of(texts(one, ".//h3")[0]))]
         assert len(lines) == len(self.seen)
         for seen, item in lines:
-            check_fact_line(texts(item, "div/p")[0], seen, (first, last), self.today)
+            check_fact_line(". ".join(texts(item, "div/p")), seen, (first, last), self.today)
             assert self._last_column(item) == len(seen.running(min(last, seen.checked_on)))
         [table] = page.xpath(f"//{of_class('as-table')}//table")
         months = [read_day(f"1 {one}", last) for one in texts(table, ".//thead//th")[1:]]

@@ -280,7 +280,7 @@ def test_tables_have_no_count_where_a_removal_has_left_it_unknown(ada, rival):
     rival.checked(-25, 0, without=gone)
     period = f"/lists/5?from={rival.day(-40)}&to={rival.day(-28)}"
 
-    assert "No count" in texts(ada, period, ".timelines b")
+    assert "No count" in texts(ada, period, ".tally strong")
     assert texts(ada, period, ".as-table tbody tr:last-child td")[0] == "–"
     weeks = texts(ada, f"/domains/{SHOES}", ".as-table td:first-of-type")
     assert weeks[3:6] == ["2", "–", "22"]

@@ -218,8 +218,8 @@ def test_an_ending_waits_for_its_stop_and_stands_under_it(site, ada, rival):
 
     [row] = reported(rival)
     assert (row.label, row.line.folded) == ("No ads", ["“Boots From £80”"])
-    said = f"No running ads; none since {rival.date(-18)}."
-    assert said in texts(ada, "/lists/5", ".timelines p")
+    said = f"0 running ads; none since {rival.date(-18)}"
+    assert said in texts(ada, "/lists/5", ".tally")
 
 
 def test_an_ending_stands_under_a_takedown(site, rival):

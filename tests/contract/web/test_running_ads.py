@@ -76,10 +76,20 @@ def test_every_rival_has_the_same_facts_in_the_list_and_the_report(site, ada):
     }
     link = link_of(ada)
 
-    own, *rivals = texts(ada, "/lists/5", ".timelines p")
-    assert own == "3 running ads, no big change. No new ad began in the period."
-    assert set(rivals) == set(texts(site.visitor(), link, ".fact-line")) == facts
-    assert texts(ada, "/lists/5", ".newest a") == texts(ada, link, ".headline") == [*FILMS[:3]]
+    assert set(texts(site.visitor(), link, ".fact-line")) == facts
+    assert texts(ada, "/lists/5", ".timelines p") == [
+        *("3 running ads, no big change", "No new ad began in the period."),
+        *("53 running ads, up about 90%", "25 video ads began in the period."),
+        f"9 running ads on {check}, when we last looked",
+        f"0 running ads; none since {day_in_words(archive_day(ago(18)), archive_today())}",
+    ]
+    assert (texts(ada, "/lists/5", ".up"), len(texts(ada, "/lists/5", ".down"))) == (
+        ["up about 90%"],
+        1,
+    )
+    bars = [one["width"] for one in select(ada, "/lists/5", ".share rect")]
+    assert bars == ["6%", "100%", "17%", "0%"]
+    assert texts(ada, "/lists/5", ".newest a") == texts(ada, link, ".headline")[:2] == [*FILMS[:2]]
     axes = {str(one.select(".month")) for one in select(ada, link, ".levels")}
     assert len(axes) == 1
 
@@ -123,8 +133,20 @@ def test_the_eleventh_domain_is_on_the_next_page_and_old_periods_have_no_figures
 
     [further] = select(ada, "/lists/5", "#trends [rel=next]")
 
-    assert texts(ada, further["href"], ".timelines h3") == [STALE]
-    assert set(texts(ada, f"/lists/5?{old}", ".timelines b")) == {"No figures"}
+    assert texts(ada, further["href"], ".timelines h3") == [STOPPED]
+    assert set(texts(ada, f"/lists/5?{old}", ".tally")) == {"No figures"}
+
+
+def test_a_past_period_orders_and_scales_by_its_own_counts(ada):
+    last = archive_day(ago(30))
+    address = f"/lists/5?from={last - timedelta(20)}&to={last}"
+
+    assert texts(ada, address, ".tally b") == ["3", "28", "28", "9"]
+    assert [one["width"] for one in select(ada, address, ".share rect")][1:3] == ["100%"] * 2
+    assert (
+        select(ada, address, ".tally a")[1]["href"]
+        == f"/domains/{STOPPED}?shown=running&on={last}#ads"
+    )
 
 
 def test_a_link_of_an_earlier_release_gains_no_mark_ad_or_chapter(site, ada):

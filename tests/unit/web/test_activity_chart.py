@@ -9,7 +9,7 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.reporting.reports.facts import Facts
 from ppcfetch.reporting.reports.period import Period
 from web.rendering.activity_chart import ActivityChart, ChartMark, TimeAxis
-from web.rendering.facts import show_facts
+from web.rendering.facts import axis_of_report, show_facts
 
 TODAY, DAY = date(2026, 7, 1), timedelta(days=1)
 AXIS = TimeAxis(TODAY - 365 * DAY, TODAY)
@@ -57,12 +57,35 @@ def test_formats_are_stacked_under_a_round_scale():
     assert chart.areas == [("video", "M0 0V-28h1V-53h2V0Z"), ("text", "M0 0V-28h3V0Z")]
 
 
-def test_crowded_marks_lose_their_labels_and_none_is_dropped():
-    marks = [ChartMark(TODAY - 7 * week * DAY, "ads_launched", "Launch") for week in range(1, 5)]
-    chart = ActivityChart(AXIS, AXIS.first, {AdFormat.TEXT: [1] * 365}, TODAY, events=marks)
+def crowded(*days_and_ads):
+    marks = [
+        ChartMark(TODAY - days * DAY, "ads_launched", "Launch", ads=ads)
+        for days, ads in days_and_ads
+    ]
+    return ActivityChart(AXIS, AXIS.first, {AdFormat.TEXT: [1] * 366}, TODAY, events=marks)
 
-    assert [one.side for one in chart.marks] == ["", "left", "left", "left"]
-    assert len({one.lane for one in chart.marks}) == 4
+
+def test_the_biggest_of_crowded_marks_gets_the_label_and_none_is_dropped():
+    chart = crowded((200, 5), (21, 5), (14, 90), (7, 5))
+
+    assert [one.side for one in chart.marks] == ["left", "", "left", ""]
+
+
+def test_a_report_shows_the_months_before_its_period_and_labels_only_its_marks():
+    june = Period.month_before(TODAY)
+    year = Period(TODAY - 300 * DAY, TODAY)
+
+    marks = crowded((200, 90), (14, 5)).marks_for(june.first, june.after)
+
+    assert [bool(one.side) for one in marks] == [False, True]
+    assert axis_of_report(june, TODAY) == TimeAxis(date(2026, 4, 1), june.last)
+    assert axis_of_report(year, TODAY).days == 365
+
+
+def test_a_long_number_on_the_scale_is_shortened():
+    chart = ActivityChart(AXIS, AXIS.first, {AdFormat.TEXT: [1_500_000]}, TODAY)
+
+    assert [label for _share, label in chart.scale(2)] == ["0", "800k", "1.6m"]
 
 
 def test_a_month_in_the_table_has_the_count_of_its_last_day():
