@@ -1,6 +1,6 @@
 """The news in a person's inbox, by list. All of it is ranked before a page is cut."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 
@@ -9,27 +9,21 @@ from sqlalchemy import Connection
 from ppcfetch.days import RECENT, archive_day
 from ppcfetch.reporting.inbox.followed import read_domains
 from ppcfetch.tracking.brands.news import read_brand_events
-from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.lists.grouping import read_lists_of
 from ppcfetch.tracking.lists.roles import with_roles
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.follow_ups import with_follow_ups
+from ppcfetch.tracking.news.reading.ranked_news import AllEvents, read_ranked_news
 from ppcfetch.tracking.news.reading.selection import (
-    REPORTED,
     Span,
     leaves_out_more,
-    read_events,
     read_last_position,
-    with_details,
 )
 from ppcfetch.tracking.news.rows.ranking import (
-    biggest_move,
     group,
     is_minor,
     is_routine,
     is_update,
     is_warning,
-    merge,
     split_biggest,
 )
 
@@ -114,36 +108,35 @@ def read_inbox_news(
     """Return a page of the news of some followed domains and of the person's brand alerts."""
     span, list_id = selection.span, selection.list_id
     domains = read_domains(connection, user_id, list_id) if list_id else followed
-    kinds = {*REPORTED, Kind.TRACKING_BEGAN}
-    found = read_events(connection, domains, span, user_id, kinds=kinds, summed=True)
-    found = with_follow_ups(connection, found, span.after, user_id)
-    found += read_brand_events(connection, user_id, span)
-    if list_id:
-        places = dict.fromkeys(domains, (list_id, ""))
-    else:
-        places = dict(read_lists_of(connection, user_id, {one.domain.name for one in found}))
 
-    def place_of(event: Event) -> tuple[int, str]:
-        return places.get(event.domain.name, (_UNLISTED, ""))
+    def read_places(events: Sequence[Event]) -> Callable[[Event], tuple[int, str]]:
+        if list_id:
+            places = dict.fromkeys(domains, (list_id, ""))
+        else:
+            places = dict(read_lists_of(connection, user_id, {one.domain.name for one in events}))
+        return lambda event: places.get(event.domain.name, (_UNLISTED, ""))
 
-    found = [one for one in found if list_id in {None, place_of(one)[0]}]
-    found = with_roles(connection, user_id, found)
-    events = merge(one for one in found if one.kind is not Kind.TRACKING_BEGAN)
-    lists = [_of_list(place, own) for place, own in group(events, place_of).items()]
+    def adapt(events: Sequence[Event]) -> Sequence[Event]:
+        if list_id is not None:
+            place_of = read_places(events)
+            events = [one for one in events if place_of(one)[0] == list_id]
+        return with_roles(connection, user_id, events)
+
+    wanted = AllEvents(domains, span, summed=True)
+    findings = read_brand_events(connection, user_id, span)
+    news = read_ranked_news(connection, wanted, user_id, beside=findings, adapt=adapt)
+    lists = [_of_list(*one) for one in group(news.rows, read_places(news.rows)).items()]
     shown, later, pages = _page(lists, selection.page)
-    detailed = iter(with_details(connection, [event for one in shown for event in one.events]))
-    last, biggest = read_last_position(connection), biggest_move(events)
+    sections = news.detailed(*(one.events for one in shown))
+    last = read_last_position(connection)
     return InboxNews(
         position=last if span.until is None else min(last, span.until),
-        events=events,
-        lists=[replace(one, events=[next(detailed) for _ in one.events]) for one in shown],
+        events=news.rows,
+        lists=[replace(one, events=own) for one, own in zip(shown, sections, strict=True)],
         pages=pages,
         later=later,
-        opening=biggest and with_details(connection, [biggest])[0],
-        began=sorted(
-            (one for one in found if one.kind is Kind.TRACKING_BEGAN),
-            key=lambda one: (-one.day.toordinal(), one.domain.name),
-        ),
+        opening=news.opening(news.rows),
+        began=sorted(news.began, key=lambda one: (-one.day.toordinal(), one.domain.name)),
     )
 
 

@@ -18,7 +18,6 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.words import count_followed
-from ppcfetch.days import RECORDS_BEGIN
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.infrastructure.database.snapshot import snapshot
@@ -48,15 +47,13 @@ from ppcfetch.tracking.lists.grouping import read_lists_of
 from ppcfetch.tracking.lists.roles import read_rivals, with_roles
 from ppcfetch.tracking.lists.strangers import read_strangers
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.follow_ups import with_follow_ups
+from ppcfetch.tracking.news.reading.ranked_news import AllEvents, RankedNews, read_ranked_news
 from ppcfetch.tracking.news.reading.selection import (
     REPORTED,
     Span,
-    read_events,
     read_last_position,
-    with_details,
 )
-from ppcfetch.tracking.news.rows.ranking import is_routine, is_update, is_warning, merge, rank
+from ppcfetch.tracking.news.rows.ranking import is_routine, is_update, is_warning, rank
 from ppcfetch.tracking.watches.news import MAY_BE_FAILING, read_domain_statuses, read_now
 from ppcfetch.tracking.watches.stoppages import read_stoppages
 from ppcfetch.verdicts.names import Likeness
@@ -163,18 +160,32 @@ class _Draft:
         rows = () if is_test else connection.execute(_SKIPPED, values)
         self._skipped: Mapping[str, datetime] = {row.domain: row.skipped_until for row in rows}
         self._held = [] if is_test else read_held_events(connection, subscription.id, self._viewer)
-        self._events = [*self._read_events(REPORTED), *self._held]
+        self._news = self._read_news()
+        self._events = [*self._news.stored, *self._held]
         self._watches = read_watch_notes(connection, subscription.id, self._viewer)
 
-    def _read_events(self, kinds: Collection[Kind]) -> Sequence[Event]:
-        """Return the events to tell, without the backlog of domains that an upgrade has added."""
-        domains = self._domains.eventful
-        events = read_events(self._connection, domains, self._span, self._viewer, kinds=kinds)
-        return [
-            one
-            for one in events
-            if one.known_at > self._skipped.get(one.domain.name, RECORDS_BEGIN)
+    def _read_news(self) -> RankedNews:
+        """Return the news to tell, without the backlog of domains that an upgrade has added."""
+        connection, viewer, span = self._connection, self._viewer, self._span
+        spans = {
+            one.id: Span(after=None if self._is_test else one.told_position) for one in self._alerts
+        }
+        beside = [
+            *self._held,
+            *read_alert_events(connection, spans),
+            *read_mention_events(connection, viewer, span, self._subscription.choice.list_id),
         ]
+        wanted = AllEvents(self._domains.eventful, span, skipped_until=self._skipped)
+        return read_ranked_news(connection, wanted, viewer, beside=beside, adapt=self._adapt)
+
+    def _adapt(self, events: Sequence[Event]) -> Sequence[Event]:
+        """Return the events with roles. A program also gets those that an earlier stop explains."""
+        if self._is_for_program:
+            told = {one.domain for one in events if one.kind in REPORTED and not one.is_explained}
+            events = [
+                one if one.domain in told else replace(one, is_explained=False) for one in events
+            ]
+        return with_roles(self._connection, self._viewer, events)
 
     def held_back(self) -> Sequence[int]:
         """Return the IDs of the events that wait for a later notification. No program waits."""
@@ -235,16 +246,7 @@ class _Draft:
     @cached_property
     def _items(self) -> Sequence[Item]:
         """All that there is to tell, ranked. Advertisers that are only introduced are no news."""
-        spans = {
-            one.id: Span(after=None if self._is_test else one.told_position) for one in self._alerts
-        }
-        found = with_follow_ups(
-            self._connection, self._rows_wanted(), self._span.after, self._viewer
-        )
-        found += read_alert_events(self._connection, spans)
-        list_id = self._subscription.choice.list_id
-        found += read_mention_events(self._connection, self._viewer, self._span, list_id)
-        news = merge(with_roles(self._connection, self._viewer, found))
+        news = self._news.rows
         named = {(one.domain, one.advertiser_id) for one in news if is_update(one) and not one.act}
         standing = rank(
             standing_event(domain, payer, self.now)
@@ -277,19 +279,10 @@ class _Draft:
             for one in self._items
         )
 
-    def _rows_wanted(self) -> Sequence[Event]:
-        """Return the events. A program is also sent those that an earlier stop has explained."""
-        if not self._is_for_program:
-            return self._events
-        told = {one.domain for one in self._events if not one.is_explained}
-        return [
-            one if one.domain in told else replace(one, is_explained=False) for one in self._events
-        ]
-
     @cached_property
     def _standing(self) -> Mapping[DomainName, Sequence[Payer]]:
         """The strangers of each domain that the subscription hears of for the first time."""
-        connection, began = self._connection, self._read_events([Kind.TRACKING_BEGAN])
+        connection, began = self._connection, self._news.began
         added = (name for name in self._domains.added if name not in self._skipped)
         untold = {
             *map(DomainName, added),
@@ -328,7 +321,7 @@ class _Draft:
 
     def _laid_out(self) -> Notice:
         chosen = choose(self._items)
-        events = with_details(self._connection, [item.event for item in chosen])
+        [events] = self._news.detailed([item.event for item in chosen])
         rivals = read_rivals(self._connection, self._viewer, [event.domain for event in events])
         shown = [
             worded(replace(item, event=event, is_rival=event.domain in rivals), self.now)

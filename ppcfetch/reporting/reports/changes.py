@@ -17,14 +17,12 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import NEWS
 from ppcfetch.reporting.reports.offers import Offer
 from ppcfetch.reporting.reports.period import DAY, Period
-from ppcfetch.tracking.events.kinds import ACTS, Kind
+from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.act_reading import without_payers
-from ppcfetch.tracking.news.reading.biggest_moves import read_biggest_moves
-from ppcfetch.tracking.news.reading.selection import Span, read_acts, read_events, with_details
+from ppcfetch.tracking.news.reading.ranked_news import BiggestEvents, read_ranked_news
 from ppcfetch.tracking.news.reading.takedowns import read_takedowns
 from ppcfetch.tracking.news.rows.move_rows import fold_wordings, without_doubted_parts
-from ppcfetch.tracking.news.rows.ranking import BIGGEST, group, is_feed, is_minor, merge, rank
+from ppcfetch.tracking.news.rows.ranking import BIGGEST, group, is_feed, is_minor, rank
 from ppcfetch.tracking.news.rows.reach import reach_of
 from ppcfetch.tracking.news.words.line import Line
 from ppcfetch.tracking.news.words.move_words import describe_move, quote_move, size_of, tell_move
@@ -155,42 +153,31 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
     No launch quotes an `unticked` offer. `with_feeds` allows a row for many price changes together,
     and `with_payers` rows for the acts of other accounts than a rival's own.
     """
-    kinds = {kind for kind in Kind if NEWS[kind].is_reported} - ACTS
-    span = Span(first_day=period.first, last_day=period.last)
-    events = read_events(connection, rivals, span, author, kinds=kinds)
-    events += [one for one in read_takedowns(connection, rivals) if one.day < period.first]
-    if with_acts:
-        acts = read_acts(connection, rivals, period.first, period.last, viewer=author)
-        events += acts if with_payers else without_payers(acts)
+    wanted = BiggestEvents(
+        {one: listed + _FOLDED if one in in_detail else _OF_FURTHER_RIVALS for one in rivals},
+        period.first,
+        period.last,
+        kinds={kind for kind in Kind if NEWS[kind].is_reported},
+        with_acts=with_acts,
+        with_payers=with_payers,
+        of_any_reach=not with_feeds,
+    )
+    takedowns = [one for one in read_takedowns(connection, rivals) if one.day < period.first]
+    news = read_ranked_news(connection, wanted, author, beside=takedowns, adapt=_for_client)
     unread = defaultdict[str, Counter[ChangeKind]](Counter)
-    for is_detailed, most in ((True, listed + _FOLDED), (False, _OF_FURTHER_RIVALS)):
-        first_days = {one: period.first for one in rivals if (one in in_detail) == is_detailed}
-        moves = read_biggest_moves(
-            connection,
-            first_days,
-            period.last,
-            author,
-            of_each=most,
-            with_explained=not with_acts,
-            beside=events,
-            of_any_reach=not with_feeds,
-        )
-        events = moves.events
-        for (name, kind), count in moves.further.items():
-            unread[name][_CHANGE_KINDS.get(kind, ChangeKind.OTHER)] += count
-    if not with_acts:  # Without the row of a stop, the endings that it explains keep theirs.
-        events = [replace(one, is_explained=False) if one.is_explained else one for one in events]
-    ranked = _ranked(events, with_feeds=with_feeds and with_acts)
+    for (name, kind), count in news.further.items():
+        unread[name][_CHANGE_KINDS.get(kind, ChangeKind.OTHER)] += count
+    ranked = _ranked(news.rows, with_feeds=with_feeds and with_acts)
     found = group(ranked, lambda one: one.domain)
     # Only the rows that are listed in detail get an ad beside them.
     detailed = [own for domain, own in found.items() if domain in in_detail]
     brief = (own[:_OF_FURTHER_RIVALS] for domain, own in found.items() if domain not in in_detail)
     others = chain(*(own[listed : listed + _FOLDED] for own in detailed), *brief)
+    [with_ad] = news.detailed([one for own in detailed for one in own[:listed]])
+    [without_ad] = news.detailed(list(others), ads=0)
     shown = [
-        *with_details(connection, [one for own in detailed for one in own[:listed]]),
-        *with_details(connection, list(others), ads=0),
+        _renamed(_without_later_count(one, period), names or {}) for one in with_ad + without_ad
     ]
-    shown = [_renamed(_without_later_count(one, period), names or {}) for one in shown]
     edited = {key.partition("/")[0] for key in unticked}
     shown = [_with_bare_messages(one) if one.domain.name in edited else one for one in shown]
     places = {one.id: place for place, one in enumerate(ranked)}
@@ -246,15 +233,18 @@ def unconfirmed_keys(every: Iterable[Changes]) -> set[str]:
     return {one.key for own in every for one in (*own.listed, *own.further) if one.is_doubted}
 
 
-def _ranked(events: Iterable[Event], *, with_feeds: bool) -> Sequence[Event]:
+def _ranked(merged: Iterable[Event], *, with_feeds: bool) -> Sequence[Event]:
     """Return a row for each major change, the unconfirmed ones last.
 
     A new advertiser is a warning to a brand's guardian, but to a client it is less than a move.
     """
-    merged = merge(_with_arrivals_at_rivals(list(filter(_is_told, events))))
     major = filterfalse(is_minor, merged) if with_feeds else rank(_rows_of_older_link(merged))
     rows = map(without_doubted_parts, major)
     return sorted(rows, key=lambda one: (one.is_doubted, one.kind is Kind.ADVERTISER_ACTIVE))
+
+
+def _for_client(events: Sequence[Event]) -> list[Event]:
+    return list(_with_arrivals_at_rivals(list(filter(_is_told, events))))
 
 
 def _with_arrivals_at_rivals(events: Sequence[Event]) -> Iterator[Event]:

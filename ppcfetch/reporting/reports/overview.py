@@ -3,6 +3,7 @@
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 from sqlalchemy import Connection, text
 
@@ -15,24 +16,17 @@ from ppcfetch.reporting.reports.period import Period
 from ppcfetch.reporting.reports.report import COMPARED
 from ppcfetch.reporting.reports.trends import Trend, read_trends
 from ppcfetch.tracking.brands.news import read_brand_events
-from ppcfetch.tracking.events.kinds import ACTS
 from ppcfetch.tracking.lists.roles import Roles, read_roles
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.biggest_moves import read_biggest_moves
 from ppcfetch.tracking.news.reading.history import is_unfinished
+from ppcfetch.tracking.news.reading.ranked_news import BiggestEvents, read_ranked_news
 from ppcfetch.tracking.news.reading.selection import (
-    REPORTED,
     Span,
-    read_acts,
-    read_events,
-    with_details,
 )
 from ppcfetch.tracking.news.rows.ranking import (
     BIGGEST,
-    biggest_move,
     is_minor,
     is_warning,
-    merge,
     split_biggest,
     with_clients,
 )
@@ -129,35 +123,33 @@ def read_overview(
         listed = _read_first_offers(connection, list_id, period, viewer, most=offers)
     roles, page = listed.roles, min(max(1, page), _LAST_PAGE)
     every, compared, rivals = {*roles.clients, *roles.rivals}, _compared(roles), set(roles.rivals)
-    span = Span(first_day=period.first, last_day=period.last, with_move=False)
-    kinds = REPORTED - ACTS
-    events = read_events(connection, every, span, viewer, kinds=kinds, summed=True, routine=False)
-    events += read_acts(connection, every, period.first, period.last, viewer=viewer)
-    events += [one for one in read_brand_events(connection, viewer, span) if one.domain in every]
-    first_days = dict.fromkeys(every, period.first)
-    moves = read_biggest_moves(
-        connection, first_days, period.last, viewer, of_each=BIGGEST, beside=events
+    span = Span(first_day=period.first, last_day=period.last)
+    news = read_ranked_news(
+        connection,
+        BiggestEvents(dict.fromkeys(every, BIGGEST), period.first, period.last),
+        viewer,
+        beside=[one for one in read_brand_events(connection, viewer, span) if one.domain in every],
+        adapt=partial(with_clients, rivals=rivals),
     )
-    merged = merge(with_clients(moves.events, rivals))
-    ranked, further = split_biggest(merged)
+    ranked, further = split_biggest(news.rows)
     more = Counter(one.domain.name for one in further)
-    more.update(name for name, _kind in moves.further.elements())
-    biggest = biggest_move(one for one in ranked if one.domain in rivals)
+    more.update(name for name, _kind in news.further.elements())
     pages = max(1, -(-len(ranked) // _EVENTS))
     page = min(page, pages)
-    minor = (one.domain.name for one in merged if is_minor(one))
-    changed = sorted({*more, *minor, *moves.changed}, key=lambda name: (-more[name], name))
+    [events] = news.detailed(ranked[(page - 1) * _EVENTS : page * _EVENTS])
+    minor = (one.domain.name for one in news.rows if is_minor(one))
+    changed = sorted({*more, *minor, *news.changed}, key=lambda name: (-more[name], name))
     trends = read_trends(connection, compared[:_SIDE_BY_SIDE], period)
     return Overview(
         period=period,
         listed=listed,
         trends={domain: trends.get(domain) for domain in compared[:_SIDE_BY_SIDE]},
-        events=with_details(connection, ranked[(page - 1) * _EVENTS : page * _EVENTS]),
+        events=events,
         warnings=sum(map(is_warning, ranked)),
         page=page,
         pages=pages,
         is_unfinished=is_unfinished(connection, compared),
-        opening=biggest and with_details(connection, [biggest])[0],
+        opening=news.opening(one for one in ranked if one.domain in rivals),
         further={DomainName(name): more[name] for name in changed},
     )
 

@@ -131,7 +131,7 @@ def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
     If it `folds_moves`, one act becomes one row; see `move_rows` and `act_rows`.
     The minor moves of phrases that no check saw, as before tracking began, are always one event.
     What a stop explains is left out, and so is what a return does; see `act_rows`.
-    Merge before `selection.with_details`, and only once.
+    Merge before `selection.with_details`, and only once, as `read_ranked_news` does.
     """
     events = fold_returns(list(events))
     events = without_launching_accounts(events) if folds_moves else events
