@@ -28,7 +28,7 @@ _ACCOUNTS = {
 
 
 def describe_row(event: Event, now: datetime | None = None) -> Line:
-    """Return a row that has its details as a sentence. `now` is as for `words.describe`."""
+    """Return a row that has its details as a sentence. `now` is as for `describe`."""
     line = describe(event, now)
     if line.is_sentence or event.kind not in _SENTENCES or is_routine(event):
         return line
