@@ -97,13 +97,19 @@ def test_jobs_that_are_not_admitted_wait_without_a_message(postgres: RealRig) ->
 
 
 HELD = 40_000
+FILLED_AT_ONCE = 2_000
+"""Few enough for the statement timeout of a busy machine."""
 BATCH = 500
 FOUND_BY_KEY = {"domains", "fetches"}
 
 FILL = """
-INSERT INTO domains (domain) SELECT 'held-' || n || '.example' FROM generate_series(1, :count) n
+WITH stored AS (
+    INSERT INTO domains (domain)
+    SELECT 'held-' || n || '.example' FROM generate_series(CAST(:first AS int), :last) n
+    RETURNING domain
+)
+INSERT INTO fetches (domain, reason) SELECT domain, 'import' FROM stored
 """
-FETCH = "INSERT INTO fetches (domain, reason) SELECT domain, 'import' FROM domains"
 
 
 def scans(postgres: RealRig, names: list[DomainName], request: BulkRequest) -> set[str]:
@@ -136,8 +142,8 @@ def scanned(plan: dict[str, Any]) -> Iterator[str]:
 
 @pytest.mark.proof
 def test_a_batch_finds_its_domains_by_key_however_many_are_stored(postgres: RealRig) -> None:
-    postgres.run(FILL, count=HELD)
-    postgres.run(FETCH)
+    for first in range(1, HELD, FILLED_AT_ONCE):
+        postgres.run(FILL, first=first, last=first + FILLED_AT_ONCE - 1)
     names = [DomainName(f"{kind}-{n}.example") for n in range(BATCH) for kind in ("held", "new")]
 
     unknown = scans(postgres, names, an_import())
