@@ -234,9 +234,15 @@ def _check_route() -> Response | None:
     if is_known and current_user():
         return None
     page = here()
-    if is_known and page and not is_long_form():
+    if (is_known or _is_visitor_of_console()) and page and not is_long_form():
         return redirect(url_for("accounts.show_sign_in", next=page), HTTPStatus.SEE_OTHER)
     raise Forbidden("sign in first")
+
+
+def _is_visitor_of_console() -> bool:
+    """Return whether a signed-out person opens the console. Its live updates are just refused."""
+    is_update = "HX-Request" in request.headers
+    return request.blueprint == FOR_OPERATORS and not is_update and not current_user()
 
 
 def _awaits_setup(route: str | None) -> bool:

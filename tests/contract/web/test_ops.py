@@ -86,12 +86,16 @@ def routes(site, method):
 
 def test_only_operators_get_in_and_only_with_the_token_of_a_form(site, operator):
     pages, forms = routes(site, "GET"), routes(site, "POST")
+    update = {"HX-Request": "true", "Referer": "http://localhost/ops"}
 
-    for other in (site.visitor(), site.signed_in()):
+    for address in (*pages, "/ops/jobs/999999", "/ops/people/999999"):
+        assert site.visitor().get(address).location == f"/login?next={address}"
+    for other, status in ((site.visitor(), 303), (site.signed_in(), 403)):
         page = other.get("/login").text
         data = {"csrf_token": token_in(page)}
         assert 'href="/ops"' not in page
-        assert {other.get(one).status_code for one in pages} == {403}
+        assert {other.get(one).status_code for one in pages} == {status}
+        assert {other.get(one, headers=update).status_code for one in pages} == {403}
         assert {other.post(one, data=data).status_code for one in forms} == {403}
     assert {operator.post(one).status_code for one in forms} == {400}
     for response in map(operator.get, pages):
@@ -253,7 +257,7 @@ def test_changes_to_an_account_take_effect_at_once(site, operator):
         assert "Only another operator" in submit(ada, path, change=change)
     submit(operator, path, change="disable user")
 
-    assert ada.get("/ops").status_code == 403
+    assert ada.get("/ops").location == "/login?next=/ops"
     assert audited(site) == ["set password", "make operator", "disable user"]
 
 

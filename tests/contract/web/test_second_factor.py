@@ -128,7 +128,7 @@ def test_a_password_alone_opens_nothing(site):
         if route.is_private and not route.address.startswith("/api"):
             answer = browser.open(route.address, method=route.method, data=form)
             assert answer.status_code == 403 or answer.location.startswith("/login?"), route
-    assert browser.get("/ops").status_code == 403
+    assert browser.get("/ops").location == "/login?next=/ops"
     [(length,)] = site.run("SELECT expires_at - created_at FROM sessions")
     assert length < timedelta(hours=1)
 
