@@ -13,6 +13,7 @@ from babel.lists import format_list
 from ppcfetch.activity.levels import Activity, Change, is_big_difference
 from ppcfetch.activity.thresholds import RUNNING, SETTLED, WEEK
 from ppcfetch.words import LOCALE, _, day_in_words, days_in_words, number
+from ppcfetch.words import day as format_day
 
 _DAY = timedelta(days=1)
 _STEP, _MOST_DOWN, _MOST_UP = 10, 90, 190
@@ -33,6 +34,23 @@ class _Remark(NamedTuple):
     """The new ads that the words have counted."""
     direction: int = 0
     """1 if the words tell of a rise, -1 if of a fall, and otherwise 0."""
+
+    @property
+    def separator(self) -> str:
+        """What stands between the count and the words."""
+        return ", " if self.is_change else "; "
+
+
+def is_count_outdated(activity: Activity, first: date, last: date) -> bool:
+    """Return whether the last check is too old to say anything about a period."""
+    return activity.checked_on < first or (last - activity.checked_on).days > SETTLED
+
+
+def date_count(activity: Activity, first: date, last: date, today: date) -> str:
+    """Return the words that date the count at a period's end, unless it is of the last two days."""
+    counted_on = min(last, activity.checked_on)
+    dated = "" if counted_on >= today - _DAY else _(" on {}").format(format_day(counted_on))
+    return dated + (_(", when we last looked") if is_count_outdated(activity, first, last) else "")
 
 
 def remark_on_count(activity: Activity, first: date, last: date, today: date) -> _Remark:

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Sequence
+from dataclasses import replace
 from datetime import datetime
 from http import HTTPStatus
 from zoneinfo import ZoneInfo
@@ -66,11 +67,18 @@ def show() -> Answer:
 
 @blueprint.post("")
 def add() -> Answer:
-    """Add a subscription. The secret of a webhook is only shown in this answer."""
+    """Add a subscription. The secret of a webhook is only shown in this answer.
+
+    A weekly e-mail shows the running ads, so it comes every week unless the form says otherwise.
+    """
     webhook = request.form.get("webhook", "").strip()
     by_mail = request.form.get("channel") != "webhook"
+    choice, quiet = _choice(), request.form.get("quiet")
+    is_weekly_mail = by_mail and choice.rhythm is Rhythm.WEEKLY
+    if quiet == "send" or (is_weekly_mail and quiet != "skip"):
+        choice = replace(choice, even_if_nothing=True)
     try:
-        secret = _subscriptions().add(require_user().id, _choice(), None if by_mail else webhook)
+        secret = _subscriptions().add(require_user().id, choice, None if by_mail else webhook)
     except NotAllowedNow as refused:
         return _page(problem=str(refused))
     # A chat checks no signatures. A workflow of Teams may be a program that does.

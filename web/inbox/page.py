@@ -13,7 +13,7 @@ from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.postgres.budget import pages_read
 from ppcfetch.reporting.inbox import decisions
-from ppcfetch.reporting.inbox.followed import Scope, read_scope
+from ppcfetch.reporting.inbox.followed import Scope, read_domains, read_scope
 from ppcfetch.reporting.inbox.news import InboxNews, Selection, bound_unread, read_inbox_news
 from ppcfetch.reporting.messages.subscriptions import describe_rhythm
 from ppcfetch.tracking.brands.alerts import read_full_alerts
@@ -37,6 +37,7 @@ from web.deciding import rows
 from web.http.visitor import require_user, services, site
 from web.inbox.menu import count_waiting
 from web.inbox.messages import problem_of
+from web.inbox.rivals import read_busiest_rows
 from web.inbox.selection import chosen_day, selection_of
 from web.inbox.summary import choices, count_new_ads, count_warnings, title_of
 from web.rendering.agreements import open_questions
@@ -65,6 +66,8 @@ def show() -> str:
     if _is_unread(selection) and "count" not in request.args:
         selection = read(bound_unread, user, found.domains, selection, since=since)
     news = read(read_inbox_news, user, found.domains, selection)
+    compared = read(read_domains, user, chosen_list.id) if chosen_list else found.domains
+    has_rows = selection.page == 1 and whole != "decisions"
     listed = MORE_WATCHED if whole == "watched" else WATCHED
     watched = services().watches.of(user, listed + 1)
     watched_lists = read(read_checked_lists, user, listed + 1)
@@ -86,6 +89,7 @@ def show() -> str:
         late=read(explain_late, user, late) if late else (),
         growth=read(read_growth, user) if site().source.is_billed else "",
         news=news,
+        busiest=read(read_busiest_rows, compared, user, archive_day(now)) if has_rows else None,
         now=now,
         chosen_list=chosen_list,
         titles=read(read_titles, [*named, *found.unchecked_names]),

@@ -8,6 +8,7 @@ from babel.dates import format_date, format_interval
 from babel.lists import format_list
 from flask import request, url_for
 
+from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.catalogue.wordings import changes
 from ppcfetch.days import archive_today
 from ppcfetch.errors import InvalidFilter
@@ -97,7 +98,7 @@ def _facts(found: Overview) -> Mapping[str, object]:
         "in_figures": sum_up_rivals(rivals) if some.pages == 1 else "",
         "facts_of": some,
         "facts": {one: shown.get(one) for one in some.domains},
-        "names": {one.name: one.title or one.unicode for one in some.domains},
+        "names": services().catalogue.read(read_brand_names, some.domains),
         "notes": {one.name: _("Your client") for one in roles.clients},
     }
 

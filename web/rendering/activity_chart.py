@@ -236,13 +236,19 @@ def _label(marks: Iterable[ChartMark]) -> Sequence[ChartMark]:
     for room in _ROOMS:
         for index, mark in enumerate(placed):
             taken = [_extent(one, one.side, room) for one in placed if one.side]
-            for side in () if mark.side else ("right", "left"):
+            for side in () if mark.side else _sides(mark, placed):
                 start, end = _extent(mark, side, room)
                 is_inside = start >= -_DOT and end <= room + _DOT
                 if is_inside and all(end <= left or right <= start for left, right in taken):
                     placed[index] = replace(mark, lane=0, side=side, room=room)
                     break
     return placed
+
+
+def _sides(mark: ChartMark, marks: Sequence[ChartMark]) -> tuple[str, str]:
+    """Return the sides for a label, with the one that faces away from the nearest mark first."""
+    gaps = (one.x - mark.x for one in marks if one.x != mark.x)
+    return ("left", "right") if min(gaps, key=abs, default=0) > 0 else ("right", "left")
 
 
 def _extent(mark: ChartMark, side: str, room: int) -> tuple[float, float]:

@@ -8,7 +8,7 @@ from statistics import median_low
 from babel.lists import format_list
 
 from ppcfetch.activity.acts import FALLS
-from ppcfetch.activity.change_words import remark_on_count
+from ppcfetch.activity.change_words import date_count, remark_on_count
 from ppcfetch.activity.levels import Activity, is_big_difference
 from ppcfetch.activity.thresholds import HORIZON, SETTLED
 from ppcfetch.catalogue.words import FORMATS, count_ads
@@ -18,7 +18,7 @@ from ppcfetch.reporting.reports.period import Period
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.words.descriptions import describe
-from ppcfetch.words import LOCALE, _, day, day_in_words, number, plural
+from ppcfetch.words import LOCALE, _, day_in_words, number, plural
 from web.rendering.activity_chart import ActivityChart, ChartMark, TimeAxis
 
 _DAY = timedelta(days=1)
@@ -67,7 +67,7 @@ def show_facts(
     """
     running, activity, period = facts.running_ads, facts.activity, facts.period
     chart = _chart(facts, axis or _year_to(facts.day), today)
-    dated = "" if facts.day >= today - _DAY else _(" on {}").format(day(facts.day))
+    dated = date_count(activity, period.first, period.last, today)
     if facts.day < activity.first_day:
         return ShownFacts(facts, _("No figures"), "", _("The archive keeps only a year."), chart)
     if running is None:
@@ -75,13 +75,12 @@ def show_facts(
         return ShownFacts(facts, _("No count"), dated, why, chart, dated=dated)
     count = plural(running, "{} running ad", "{} running ads") if running else _("No running ads")
     if facts.is_outdated:
-        dated += _(", when we last looked")
         return ShownFacts(facts, count, dated, "", chart, dated=dated)
     remark = remark_on_count(activity, period.first, period.last, today)
     caveat = _(" in {} days").format(period.days) if remark.is_change and not axis else ""
     if remark.is_provisional:
         caveat = _("{} (provisional)").format(caveat)
-    words = remark.words and (", " if remark.is_change else "; ") + remark.words + caveat
+    words = remark.words and remark.separator + remark.words + caveat
     rest = [_describe_started(facts, remark.began)] if axis else []
     if facts.is_taken_down:
         rest.append(_("Its ads were removed from the archive."))

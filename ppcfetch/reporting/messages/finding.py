@@ -18,6 +18,7 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.words import count_followed
+from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.infrastructure.database.snapshot import snapshot
@@ -36,6 +37,7 @@ from ppcfetch.reporting.messages.layout import (
 )
 from ppcfetch.reporting.messages.notice import MAX_DOMAINS, MAX_FINDINGS, Notice, isolate
 from ppcfetch.reporting.messages.rhythm import Rhythm, is_time_zone
+from ppcfetch.reporting.messages.running_ads import with_running_ads
 from ppcfetch.reporting.messages.scope import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD
 from ppcfetch.reporting.messages.subscriptions import Channel, Subscription, describe_rhythm
 from ppcfetch.reporting.messages.watch_notes import read_watch_notes
@@ -231,6 +233,9 @@ class _Draft:
             position=self.position,
             watch_position=self._watches.position,
         )
+        if self._subscription.channel is Channel.MAIL and chosen.rhythm is Rhythm.WEEKLY:
+            today = archive_day(self.now)
+            notice = with_running_ads(self._connection, notice, self._subscription.id, today)
         return notice if notice.list_name else self._with_list_name(notice)
 
     def _stoppages(self) -> Sequence[str]:

@@ -98,6 +98,16 @@ class Row:
 
 
 @dataclass(frozen=True, slots=True)
+class RunningAds:
+    """A domain in the weekly e-mail's table."""
+
+    domain: Link
+    ads: int
+    change: str
+    """The change over 30 days or what has happened instead, after the day of an older count."""
+
+
+@dataclass(frozen=True, slots=True)
 class Notice:
     """A message before it is written for mail or a webhook."""
 
@@ -137,6 +147,10 @@ class Notice:
     """Of the last notice about a watch that it covers."""
     evidence: str = ""
     """The ads' own words behind the first sentence, and their domain."""
+    running: tuple[RunningAds, ...] = ()
+    """The domains with the most running ads. Only the weekly e-mail has any."""
+    more_running: str = ""
+    """How many domains are left out of those, in words."""
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> Self:

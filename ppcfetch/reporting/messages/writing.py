@@ -12,7 +12,7 @@ from typing import Any
 from ppcfetch.infrastructure.mail import render
 from ppcfetch.reporting.messages import chat
 from ppcfetch.reporting.messages.notice import Link, Notice, Row, Section, SharedRow
-from ppcfetch.words import _
+from ppcfetch.words import _, number
 
 WIDTH = 72
 _WHOLE_WORDS: dict[str, Any] = {"break_long_words": False, "break_on_hyphens": False}
@@ -45,6 +45,7 @@ def write_text(notice: Notice, places: Places) -> str:
     for title, own in groupby(_lines(notice), lambda line: line.heading):
         lines = map(_line_as_text, own)
         parts += [f"\n{title}\n{'=' * min(len(title), WIDTH)}" if title else "", "\n".join(lines)]
+    parts.append(_running_as_text(notice))
     parts.append(_links_as_text(_closing_links(notice), places))
     parts += map(_fill, notice.notes)
     change, stop = _("Change this"), _("Stop these notifications")
@@ -61,6 +62,7 @@ def write_html(notice: Notice, places: Places) -> str:
         sections=[one for one in map(_after_lead, _sections(notice)) if one.news or one.shared],
         closing_links=_closing_links(notice),
         places=places,
+        number=number,
         _=_,
     )
 
@@ -101,6 +103,26 @@ def _fill(words: str, width: int = WIDTH) -> str:
 
 def _line_as_text(line: chat.RankedLine) -> str:
     return fill(line.text, WIDTH, subsequent_indent="    ", **_WHOLE_WORDS) + _below(line.evidence)
+
+
+def _running_as_text(notice: Notice) -> str:
+    """Return the table of running ads. The counts come first, so they line up in any font."""
+    if not notice.running:
+        return ""
+    title = _("Running ads, and their change in 30 days")
+    digits = max(len(number(one.ads)) for one in notice.running)
+    rows = (
+        fill(
+            f"{one.domain.words}: {one.change}" if one.change else one.domain.words,
+            WIDTH,
+            initial_indent=f"{number(one.ads):>{digits}}  ",
+            subsequent_indent=" " * (digits + 4),
+            **_WHOLE_WORDS,
+        )
+        for one in notice.running
+    )
+    parts = (f"\n{title}\n{'=' * len(title)}", "\n".join(rows), notice.more_running)
+    return "\n\n".join(filter(None, parts))
 
 
 def _below(evidence: str) -> str:

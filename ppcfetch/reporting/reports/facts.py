@@ -7,9 +7,10 @@ from datetime import date, timedelta
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.activity.change_words import is_count_outdated
 from ppcfetch.activity.levels import Activity, Change
 from ppcfetch.activity.store import read_activity
-from ppcfetch.activity.thresholds import HORIZON, SETTLED
+from ppcfetch.activity.thresholds import HORIZON
 from ppcfetch.catalogue.read_ads import format_codes
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import fold_ads, headline_key
@@ -94,7 +95,7 @@ class Facts:
     @property
     def is_outdated(self) -> bool:
         """Whether the last check is too old to say anything about the period."""
-        return self.day < self.period.first or (self.period.last - self.day).days > SETTLED
+        return is_count_outdated(self.activity, self.period.first, self.period.last)
 
     @property
     def change(self) -> Change | None:

@@ -10,6 +10,7 @@ from collections import Counter, defaultdict
 from datetime import date, timedelta
 from http.server import HTTPServer
 from io import StringIO
+from math import ceil
 from random import Random
 from threading import Thread
 
@@ -117,16 +118,40 @@ class Reader:
                     [cell] = texts(row, "td[contains(@data-after, 'running')]")
                     assert int(cell.split()[0]) == seen.count(seen.checked_on)
 
+    def read_inbox(self):
+        """Read the rows of the six domains with the most running ads."""
+        page, period = self.open("/"), (self.today - 29 * DAY, self.today)
+        self._read_timelines(page, *period, rows=6)
+        self.read_acts("inbox", " ".join(page.xpath(_WORDS)))
+        counts = sorted((one.count(self.today) for one in self.seen.values()), reverse=True)
+        assert list(map(int, texts(page, f"//{of_class('tally')}//b"))) == counts[:6]
+
+    def read_table_of_mail(self, mail):
+        """Read the running ads in the HTML and in the plain text of a weekly e-mail."""
+        page = html.fromstring(mail.get_body(["html"]).get_content())
+        rows = [texts(row, "*") for row in page.xpath("//table[@id='running']//tr")]
+        own = [row for row in rows if row[0] in self.seen]
+        assert len(own) == len(self.seen)
+        for domain, ads, change in own:
+            assert f" {ads} {domain}: {change} " in " ".join(mail_text(mail).split())
+            line = f"{ads} running ads{' ' if change.startswith('on ') else ', '}{change}"
+            check_fact_line(
+                line, self.seen[domain], (self.today - 29 * DAY, self.today), self.today
+            )
+
     def _seen_of(self, name):
         return self.seen.get(re.match(r"\w+", name)[0].lower() + ".example")
 
-    def _read_timelines(self, page, first, last):
+    def _read_timelines(self, page, first, last, rows=None):
         items = page.xpath(f"//{of_class('timelines')}/li")
         lines = [(seen, one) for one in items if (seen := self._seen_of(texts(one, ".//h3")[0]))]
-        assert len(lines) == len(self.seen)
+        assert len(lines) == (rows or len(self.seen))
         for seen, item in lines:
             check_fact_line(". ".join(texts(item, "div/p")), seen, (first, last), self.today)
             assert self._last_column(item) == len(seen.running(min(last, seen.checked_on)))
+        counts = [int(one) for one in texts(page, f"//{of_class('tally')}//b")]
+        bars = page.xpath(f"//{of_class('share')}/rect/@width")
+        assert bars in ([], [f"{ceil(100 * one / max(counts))}%" for one in counts])
         [table] = page.xpath(f"//{of_class('as-table')}//table")
         months = [read_day(f"1 {one}", last) for one in texts(table, ".//thead//th")[1:]]
         ends = [one.replace(day=monthrange(one.year, one.month)[1]) for one in months]
@@ -226,6 +251,7 @@ def test_every_figure_equals_a_recount(empty_database_url, redis_url, receiver, 
                 reader.read_domains(past if day in read_on else None)
                 reader.read_files()
             if day in read_on:
+                reader.read_inbox()
                 reader.read_list()
                 reader.read_list(past - random.randint(6, 40) * DAY, past)
             for body in hooks:
@@ -234,6 +260,7 @@ def test_every_figure_equals_a_recount(empty_database_url, redis_url, receiver, 
                     (one["domain"], day) for one in body["domains"] for _ in one["ads_stopped"]
                 ]
             for mail in mails:
+                reader.read_table_of_mail(mail)
                 reader.read_acts("mail", mail["Subject"])
                 body = " ".join(mail_text(mail).split("\n", 1)[1].split())
                 reader.read_acts("mail", body)

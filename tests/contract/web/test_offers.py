@@ -107,8 +107,8 @@ def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
     page = "/lists/5"
 
     assert texts(ada, page, ".timelines :is(h3, b)") == [
-        *(f"{CLIENT} Your client", "3"),
-        *(RIVAL, "6"),
+        *("fir Your client", "3"),
+        *(f"oak {RIVAL}", "6"),
         *(GONE, "0"),
     ]
     said = "running. Rivals added 2 selling points, changed 1 and dropped 1."

@@ -133,7 +133,7 @@ def test_the_eleventh_domain_is_on_the_next_page_and_old_periods_have_no_figures
 
     [further] = select(ada, "/lists/5", "#trends [rel=next]")
 
-    assert texts(ada, further["href"], ".timelines h3") == [STOPPED]
+    assert texts(ada, further["href"], ".timelines h3") == [f"elm {STOPPED}"]
     assert set(texts(ada, f"/lists/5?{old}", ".tally")) == {"No figures"}
 
 

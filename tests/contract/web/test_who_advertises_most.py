@@ -1,0 +1,105 @@
+"""A quiet week's inbox and e-mail show the running ads, in the same words as a list."""
+
+from datetime import timedelta
+
+import pytest
+from bs4 import BeautifulSoup
+
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.messages.notice import Notice
+from ppcfetch.reporting.messages.writing import write_html, write_text
+from ppcfetch.tracking.events.activity import count_queued
+from tests.contract.pages_rig import fetched
+from tests.contract.web.test_acts import next_notice
+from tests.contract.web.test_every_kind import PLACES
+from tests.contract.web.test_offers import texts
+from tests.contract.web.test_running_ads import (
+    CLIENT,
+    LAUNCHER,
+    STALE,
+    STOPPED,
+    batch,
+    select,
+    store_rivals,
+)
+from tests.support.site import ADA, BOB, send
+
+HOOK = {"channel": "webhook", "webhook": "https://hooks.slack.com/services/a"}
+
+
+@pytest.fixture
+def ada(site):
+    store_rivals(site)
+    browser = site.signed_in()
+    send(browser, "/lists/5/watch", "/lists/5")
+    return browser
+
+
+def pass_a_quiet_week(site):
+    [(position,)] = site.run("SELECT max(position) FROM events")
+    site.services.visits.mark_read(ADA.id, position)
+    site.run("UPDATE subscriptions SET told_position = :at, told_until = now()", at=position)
+
+
+def test_a_quiet_inbox_has_the_rows_of_the_list_and_the_way_to_its_report(site, ada):
+    pass_a_quiet_week(site)
+
+    assert texts(ada, "/", ".lead") == ["Nothing new."]
+    assert texts(ada, "/", ".timelines h3 span") == [LAUNCHER, CLIENT, STOPPED, STALE]
+    assert sorted(texts(ada, "/", ".tally")) == sorted(texts(ada, "/lists/5", ".tally"))
+    assert len(select(ada, "/", "a[href='/lists/5/report']")) == 1
+    assert texts(ada, "/", "#not-compared") == []
+    assert texts(site.signed_in(BOB), "/", ".timelines") == []
+
+
+def test_a_quiet_weeks_mail_has_the_figures_of_the_inbox(site, ada):
+    send(ada, "/messages")
+    pass_a_quiet_week(site)
+
+    notice = Notice.from_json(next_notice(site).to_json())
+
+    page = BeautifulSoup(write_html(notice, PLACES), "lxml")
+    rows = [[cell.text.strip() for cell in row.select("td")] for row in page.select("#running tr")]
+    inbox = [one.split(" running ads") for one in texts(ada, "/", ".tally")]
+    assert rows == [[ads, change.lstrip(",; ")] for ads, change in inbox]
+    assert (len(rows), page.select("img, svg")) == (4, [])
+    lines = f"\n53  {LAUNCHER}: up about 90%\n 3  {CLIENT}: no big change\n"
+    assert lines in write_text(notice, PLACES)
+
+
+def test_the_domains_without_a_row_are_counted(site, ada):
+    for number in range(7):
+        domain = f"a{number}.example"
+        fetched(site.engine, *batch(domain, range(4 + number), 400), domain=domain)
+        site.services.watches.add(ADA.id, DomainName(domain))
+    count_queued(site.engine, timedelta(minutes=1))
+    send(ada, "/messages")
+
+    notice = next_notice(site)
+
+    assert texts(ada, "/", ".tally b") == ["53", "10", "9", "8", "7", "6"]
+    assert texts(ada, "/", "#not-compared")[0].startswith("5 more have fewer running ads")
+    assert texts(ada, "/?list=5", ".tally b") == ["53", "3", "0", "9"]
+    assert [one.ads for one in notice.running] == [53, 10, 9, 8, 7, 6, 5, 4, 3, 0]
+    assert "1 more has fewer running ads" in write_text(notice, PLACES)
+    assert "1 more has fewer running ads" in write_html(notice, PLACES)
+
+
+@pytest.mark.parametrize("fields", [{"time": "daily"}, HOOK])
+def test_other_notifications_have_no_table(site, ada, fields):
+    send(ada, "/messages", quiet="send", **fields)
+
+    assert next_notice(site).running == ()
+
+
+def test_only_a_new_weekly_mail_comes_without_news_unless_the_form_says_otherwise(site):
+    ada = site.signed_in()
+    forms = ({}, {"quiet": "skip"}, {"time": "daily"}, {"time": "daily", "quiet": "send"}, HOOK)
+    for fields in forms:
+        send(ada, "/messages", **fields)
+    skipping = site.services.subscriptions.of(ADA.id)[1]
+    send(ada, f"/messages/{skipping.id}/change", "/messages", time="3")
+
+    chosen = [one.choice.even_if_nothing for one in site.services.subscriptions.of(ADA.id)]
+
+    assert chosen == [True, False, False, True, False]
