@@ -143,10 +143,7 @@ def test_a_past_period_orders_and_scales_by_its_own_counts(ada):
 
     assert texts(ada, address, ".tally b") == ["3", "28", "28", "9"]
     assert [one["width"] for one in select(ada, address, ".share rect")][1:3] == ["100%"] * 2
-    assert (
-        select(ada, address, ".tally a")[1]["href"]
-        == f"/domains/{STOPPED}?shown=running&on={last}#ads"
-    )
+    assert select(ada, address, ".tally a")[1]["href"] == f"/domains/{STOPPED}?on={last}"
 
 
 def test_a_link_of_an_earlier_release_gains_no_mark_ad_or_chapter(site, ada):
