@@ -17,12 +17,22 @@ CASES = {
 }
 WARM_UP, ROUNDS = 6, 31
 LIMIT, UNREAD_LIMIT = 1.2, 3
+COUNTED = """
+INSERT INTO domain_activity (domain, fetch_id, running_ads, checked_on, tracked_from, series)
+SELECT domain, complete_fetch_id, 3, CAST(checked_at AS date), CAST(checked_at AS date) - 7,
+    json_build_object(
+        'running', json_build_object('text', 3), 'levels', json_build_object('text', year),
+        'starts', json_build_object(), 'regular', year
+    )
+FROM domains, array_fill(3, ARRAY[365]) AS year ON CONFLICT DO NOTHING
+"""
 
 
 def pages_of(site, size, seen=0, **more):
     """Store a person's domains; return their browser, and the address of each page."""
     site.clear()
     store_followed(site, size, ADA, **more)
+    site.run(COUNTED)
     site.services.visits.mark_read(ADA.id, seen)
     away = more["days"] if seen < 0 else 7
     site.run("UPDATE visits SET before = now() - :away * interval '1 day'", away=away)
@@ -30,6 +40,7 @@ def pages_of(site, size, seen=0, **more):
         connection.exec_driver_sql("VACUUM ANALYZE")
     for limiter in site.app.extensions["limiter"]:
         limiter.enabled = False
+    assert "Who advertises most" in site.signed_in().get("/").text
     return site.signed_in(), {
         "inbox": ("/", "new advertiser"),
         "own feed": (f"/watch/{site.services.visits.read(ADA.id).feed}.json", "New advertiser"),

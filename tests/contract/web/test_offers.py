@@ -109,7 +109,7 @@ def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
     assert texts(ada, page, ".timelines :is(h3, b)") == [
         *("fir Your client", "3"),
         *(f"oak {RIVAL}", "6"),
-        *(GONE, "0"),
+        *(f"elm {GONE}", "0"),
     ]
     said = "running. Rivals added 2 selling points, changed 1 and dropped 1."
     assert texts(ada, page, "#summary")[0].endswith(said), "a takedown is not the rival's doing"

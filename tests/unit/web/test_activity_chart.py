@@ -1,6 +1,8 @@
 """The chart of running ads and the words beside it say what the levels say, and no more."""
 
+import re
 from datetime import date, timedelta
+from itertools import pairwise
 
 import pytest
 
@@ -8,6 +10,7 @@ from ppcfetch.activity.levels import Activity
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.reporting.reports.facts import Facts
 from ppcfetch.reporting.reports.period import Period
+from web.http.assets import FOLDER
 from web.rendering.activity_chart import ActivityChart, ChartMark, TimeAxis
 from web.rendering.facts import axis_of_report, show_facts
 
@@ -110,3 +113,16 @@ def test_an_axis_of_up_to_eight_weeks_names_days_instead_of_months():
 
     assert short.ticks[:2] == [(0, "1 May"), (12.5, "8 May")]
     assert [name for _x, name in long.ticks] == ["May", "Jun"]
+
+
+def luminance(colour):
+    channels = (((one / 255 + 0.055) / 1.055) ** 2.4 for one in bytes.fromhex(colour))
+    return sum(share * one for share, one in zip((0.2126, 0.7152, 0.0722), channels, strict=True))
+
+
+def test_the_formats_differ_on_a_grey_printer():
+    colours = re.findall(r"\.as-\w+ { --paint: [^#]*#(\w{6})", (FOLDER / "chart.css").read_text())
+    greys = sorted(luminance(one) + 0.05 for one in (*colours, "ffffff"))
+
+    assert len(colours) == len(AdFormat)
+    assert min(lighter / darker for darker, lighter in pairwise(greys)) > 1.5
