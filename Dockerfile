@@ -18,7 +18,7 @@ RUN chmod -R a+rX /emulator
 USER ppcfetch
 WORKDIR /emulator
 EXPOSE 8100
-ENTRYPOINT ["tini", "-s", "--", "python", "-m", "fixtures.emulator", "--host", "0.0.0.0", "--port", "8100"]
+ENTRYPOINT ["tini", "-s", "--", "python", "-m", "fixtures.emulator", "--host", "0.0.0.0", "--port", "8100", "--demo"]
 
 FROM base AS build
 WORKDIR /build

@@ -29,13 +29,16 @@ def archive() -> None:
 @click.option("--port", type=click.IntRange(0, 65_535), default=8100, show_default=True)
 @click.option("--seed", type=int, default=1, show_default=True, help="Another seed, other ads.")
 @click.option("--today", help="The day that all ads lead up to, YYYY-MM-DD.")
-def serve(host: str, port: int, seed: int, today: str | None) -> None:
+@click.option("--demo", is_flag=True, help="Add the demo's ads, and go on to each new day.")
+def serve(host: str, port: int, seed: int, today: str | None, *, demo: bool = False) -> None:
     """Run the archive emulator until SIGTERM."""
     from ppcfetch.infrastructure.embedded.wheels import emulator_module
 
     arguments = ["--host", host, "--port", str(port), "--seed", str(seed)]
     if today is not None:
         arguments += ["--today", today]
+    if demo:
+        arguments.append("--demo")
     os.execv(sys.executable, [sys.executable, "-m", emulator_module(), *arguments])  # noqa: S606 - our own interpreter, no shell
 
 

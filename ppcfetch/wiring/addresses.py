@@ -19,10 +19,12 @@ from ppcfetch.settings import Settings
 PUBLIC_ARCHIVE = GOOGLE.address
 DEMO_RIVALS = ("cobblecrow.example", "fernhide.example", "stout-welt.example")
 """The emulator's market, in which a price has moved lately on any date."""
+DEMO_CLIENT = "tarnside.example"
+"""Their rival, which is the client in the demo's list."""
+DEMO_EMAIL, DEMO_LIST = "demo@ppcfetch.example", "Tarnside Boots"
 EXAMPLES = (
     DEMO_RIVALS[0],
     "bluebird-outdoor.example",
-    "meridian-travel.example",
     "xn--bcherstube-9db.example",
     "ads-2350.example",
     "quiet-orchard.example",

@@ -101,8 +101,8 @@ class LocalStack:
             return addresses
         if addresses.emulated:
             port = addresses.archive.rpartition(":")[2]
-            emulator = self._program("archive", "ppcfetch", "archive", "serve", "--port", port)
-            self._supervisor.start(emulator)
+            serve = ("archive", "serve", "--port", port, "--demo")
+            self._supervisor.start(self._program("archive", "ppcfetch", *serve))
         _import_shared_code()
         host, site_port = self._settings.host, self._settings.port
         site = gunicorn_arguments(host, site_port, workers=PROCESSES, threads=THREADS)
