@@ -6,51 +6,115 @@ prints a line of JSON, with a `warning` about the source if there is one.
 
 import json
 import secrets
+from pathlib import Path
 
 import click
+from sqlalchemy import text
 
 from ppcfetch.accounts.first_operator import first_operator
 from ppcfetch.accounts.passwords import Passwords
-from ppcfetch.accounts.users import AddressTaken, add_user
-from ppcfetch.cli.up import DEMO_EMAIL, DEMO_LOGIN
+from ppcfetch.accounts.users import EmailAddress, add_user
+from ppcfetch.archive.postgres.origin import AdKind
+from ppcfetch.cli.up import DEMO_LOGIN
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.request import Request, request_refresh
 from ppcfetch.infrastructure import logs
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.infrastructure.embedded import folder as files
 from ppcfetch.settings import Settings, load_settings
-from ppcfetch.wiring.addresses import DEMO_RIVALS, EXAMPLES, find_addresses, find_source
+from ppcfetch.wiring.addresses import (
+    DEMO_CLIENT,
+    DEMO_EMAIL,
+    DEMO_LIST,
+    DEMO_RIVALS,
+    EXAMPLES,
+    find_addresses,
+    find_source,
+)
 from ppcfetch.wiring.commands import CommandServices, open_commands
 from ppcfetch.wiring.origin import start_with
+
+_SHOPS = (*DEMO_RIVALS, DEMO_CLIENT)
+_UNFINISHED_LOGIN = f"{DEMO_LOGIN}.unfinished"
+"""Holds the login until the demo is set up. The next start finishes what this one has left."""
+
+_HAS_OTHER_USERS = text("SELECT EXISTS (SELECT FROM users WHERE id <> :user)")
+_LISTS_OF_CLIENT = text("""
+SELECT id, user_id, bool_or(domain <> ALL(:shops)) AS has_others
+FROM lists JOIN list_domains ON list_id = id
+WHERE id IN (SELECT list_id FROM list_domains WHERE domain = :client) GROUP BY id
+""")
 
 
 def _prepare(settings: Settings) -> None:
     with open_commands(settings) as services:
-        warning = start_with(services.writing, find_source(settings)).warning
-        is_new = _add_demo_account(settings, services)
-        if find_addresses(settings).emulated and not warning:
-            _request_examples(services, DEMO_RIVALS + (EXAMPLES if is_new else ()))
-    click.echo(json.dumps({"warning": warning}))
+        origin = start_with(services.writing, find_source(settings))
+        if origin.kind is AdKind.REAL:
+            _remove_demo_list(services)
+        is_demo = find_addresses(settings).emulated and not origin.warning
+        if is_demo:
+            _request_examples(services, DEMO_RIVALS)
+        if settings.database_url is None:
+            _set_up_demo(settings.data_dir, services, with_examples=is_demo)
+    click.echo(json.dumps({"warning": origin.warning}))
 
 
-def _add_demo_account(settings: Settings, services: CommandServices) -> bool:
-    """Create the demo account in a folder without an operator; return whether it was created."""
-    kept = settings.data_dir / DEMO_LOGIN
-    if settings.database_url is not None or kept.exists() or first_operator(services.writing):
-        return False
-    password = secrets.token_urlsafe(12)
-    try:
-        add_user(DEMO_EMAIL, password, operator=True, users=services.users, passwords=Passwords())
-    except AddressTaken:  # The database was restored from a backup.
-        return False
-    files.write(kept, f"{DEMO_EMAIL}\n{password}\n")
-    return True
+def _set_up_demo(folder: Path, services: CommandServices, *, with_examples: bool) -> None:
+    """Create the demo's account in a folder without an operator, and a list if nobody has used it.
+
+    Each step can be repeated. The last one gives out the login, so nobody has deleted the list yet.
+    """
+    kept, unfinished = folder / DEMO_LOGIN, folder / _UNFINISHED_LOGIN
+    account = services.users.by_email(EmailAddress(DEMO_EMAIL))
+    if kept.exists() or first_operator(services.writing, other_than=DEMO_EMAIL):
+        unfinished.unlink(missing_ok=True)
+        return
+    if account is None:
+        password = secrets.token_urlsafe(12)
+        files.write(unfinished, f"{DEMO_EMAIL}\n{password}\n")
+        user = add_user(
+            DEMO_EMAIL, password, operator=True, users=services.users, passwords=Passwords()
+        )
+    elif unfinished.exists():
+        user = account.user
+    else:  # The database was restored from a backup.
+        return
+    if with_examples and not _has_other_users(services, user.id):
+        _add_demo_list(services, user.id)
+        _request_examples(services, (DEMO_CLIENT, *EXAMPLES))
+    unfinished.replace(kept)
+
+
+def _has_other_users(services: CommandServices, user_id: int) -> bool:
+    with translated(), services.writing.connect() as connection:
+        return bool(connection.scalar(_HAS_OTHER_USERS, {"user": user_id}))
+
+
+def _add_demo_list(services: CommandServices, user_id: int) -> None:
+    lists, rivals = services.lists, list(map(DomainName, DEMO_RIVALS))
+    list_id = lists.named(user_id, DEMO_LIST)
+    if list_id is None:
+        list_id = lists.create(user_id, DEMO_LIST, [DomainName(DEMO_CLIENT)], rivals)
+    lists.watch(list_id, user_id)
+
+
+def _remove_demo_list(services: CommandServices) -> None:
+    """Take the invented shops out of a list that has outlived the demo, and delete it if empty."""
+    values = {"client": DEMO_CLIENT, "shops": list(_SHOPS)}
+    with translated(), services.writing.connect() as connection:
+        found = connection.execute(_LISTS_OF_CLIENT, values).all()
+    for list_id, user_id, has_others in found:
+        if has_others:
+            services.lists.remove(list_id, user_id, list(map(DomainName, _SHOPS)))
+        else:
+            services.lists.delete(list_id, user_id)
 
 
 def _request_examples(services: CommandServices, domains: tuple[str, ...]) -> None:
     """Have the domains of the start page read in this order, so that a visitor finds them full."""
-    for example in dict.fromkeys(domains):
+    for example in domains:
         request_refresh(
             Request(DomainName(example), FetchReason.COMMAND),
             fetches=services.fetches,

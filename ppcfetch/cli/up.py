@@ -14,11 +14,10 @@ from ppcfetch.cli.files import refuse_dash
 from ppcfetch.cli.processes import install_ocr_option
 from ppcfetch.infrastructure.embedded.supervisor import Supervisor
 from ppcfetch.settings import Settings, load_settings
-from ppcfetch.wiring.addresses import DEMO_RIVALS
+from ppcfetch.wiring.addresses import DEMO_EMAIL, DEMO_RIVALS
 from ppcfetch.wiring.local_stack import LocalStack
 from workers.signals import on_signals
 
-DEMO_EMAIL = "demo@ppcfetch.example"
 DEMO_LOGIN = "demo-login"
 DEMO_DOMAIN = DEMO_RIVALS[0]
 GRACE_SECONDS = 45.0
@@ -103,12 +102,14 @@ def _welcome(settings: Settings, login: str | None, *, emulated: bool, began: fl
     kept = settings.data_dir / DEMO_LOGIN
     click.echo(f"\nppcfetch is running at {site} (ready in {time.monotonic() - began:.1f} s)\n")
     if login is not None:
+        if emulated:
+            click.echo(f"  Open       {site}/#demo={login}")
         click.echo(f"  Sign in    {DEMO_EMAIL} with password {login}")
         click.echo(f"             (shown once; kept in {kept})")
     elif kept.exists():
         click.echo(f"  Sign in    {DEMO_EMAIL}; the password is in {kept}")
     if emulated:
-        click.echo(f"  Try first  {site}/domains/{DEMO_DOMAIN}")
+        click.echo(f"  Look up    {site}/domains/{DEMO_DOMAIN}")
         click.echo(f"             {site}/domains/ads-2350.example has exactly 2,350 ads")
         click.echo("  Real ads   make setup, or ppcfetch setup")
     click.echo(f"  Logs       {settings.data_dir / 'logs'}")

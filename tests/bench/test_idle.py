@@ -35,7 +35,7 @@ PAGES = (
     "/",
     "/domains/bluebird-outdoor.example",
     "/search?q=tents",
-    "/domains/meridian-travel.example",
+    "/domains/cobblecrow.example",
     "/domains/ads-2350.example",
     "/search?q=zebrafish",
 )

@@ -17,7 +17,7 @@ from ppcfetch.cli.files import refuse_dash
 from ppcfetch.cli.setup.questions import REAL_SOURCES, Questions
 from ppcfetch.cli.setup.settings_file import SettingsFile
 from ppcfetch.cli.terminal import by_this_user
-from ppcfetch.cli.up import DEMO_EMAIL, DEMO_LOGIN
+from ppcfetch.cli.up import DEMO_LOGIN
 from ppcfetch.errors import ConfigurationError, NotAllowedNow
 from ppcfetch.infrastructure.audit import Action
 from ppcfetch.infrastructure.database import migrate
@@ -25,7 +25,7 @@ from ppcfetch.infrastructure.database.engine import Engine, translated
 from ppcfetch.infrastructure.embedded import running
 from ppcfetch.settings import PREFIX, Settings, settings_in_environment
 from ppcfetch.settings.parsing import data_folder
-from ppcfetch.wiring.addresses import find_source
+from ppcfetch.wiring.addresses import DEMO_EMAIL, find_source
 from ppcfetch.wiring.connections import open_engine
 from ppcfetch.wiring.local_stack import running_database
 

@@ -1,10 +1,11 @@
 """The start page of a visitor."""
 
+from ppcfetch.accounts.users import add_user
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchState
-from ppcfetch.wiring.addresses import DEMO_RIVALS
+from ppcfetch.wiring.addresses import DEMO_EMAIL, DEMO_LIST, DEMO_RIVALS
 from tests.contract.web.test_lists import words
-from tests.support.site import NAME, a_fetch, an_ad
+from tests.support.site import NAME, PASSWORD, a_fetch, an_ad
 
 
 def test_advertisers_with_equal_names_are_told_apart(site):
@@ -40,3 +41,15 @@ def test_the_demo_waits_for_its_rivals_only_while_one_is_being_checked(site):
     site.store(a_fetch(FetchState.ACTIVE, domain=DomainName(DEMO_RIVALS[0])))
 
     assert "still being read" in words(demo.visitor().get("/"), "#demo [hx-get]")
+
+
+def test_the_demo_is_offered_while_its_account_has_the_list_and_needs_the_password(site):
+    demo, services = site.variant(invented=True), site.services
+    user = add_user(DEMO_EMAIL, PASSWORD, users=services.users, passwords=services.passwords)
+    assert "Open the demo" not in demo.visitor().get("/").text
+
+    services.lists.create(user.id, DEMO_LIST)
+
+    page = demo.visitor().get("/")
+    assert "Open the demo" in words(page, '#demo-sign-in[action="/login"]:has([type=password])')
+    assert "Open the demo" not in site.variant(invented=False).visitor().get("/").text

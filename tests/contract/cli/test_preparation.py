@@ -1,0 +1,128 @@
+"""What a start of `ppcfetch up` leaves in a new, an interrupted, a used and a real data folder."""
+
+import os
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+from sqlalchemy.exc import DBAPIError
+
+from ppcfetch.accounts.first_operator import set_up_operator
+from ppcfetch.accounts.passwords import Passwords
+from ppcfetch.accounts.users import EmailAddress
+from ppcfetch.cli.preparation import _prepare
+from ppcfetch.cli.terminal import by_this_user
+from ppcfetch.cli.up import DEMO_LOGIN
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.errors import PpcFetchError
+from ppcfetch.infrastructure.audit import Action
+from ppcfetch.infrastructure.embedded import folder as files
+from ppcfetch.infrastructure.embedded import running
+from ppcfetch.settings import Settings
+from ppcfetch.wiring.addresses import DEMO_CLIENT, DEMO_EMAIL, DEMO_LIST, DEMO_RIVALS
+from tests.contract.cli.commands_rig import Commands
+
+NOWHERE = "http://127.0.0.1:1"
+WATCHED = """
+SELECT email, name, domain, is_rival FROM lists JOIN list_domains ON list_id = lists.id
+JOIN list_watches USING (list_id, user_id) JOIN users ON users.id = user_id
+ORDER BY is_rival, domain
+"""
+DEMO = [(DEMO_EMAIL, DEMO_LIST, one, one != DEMO_CLIENT) for one in (DEMO_CLIENT, *DEMO_RIVALS)]
+
+
+@dataclass
+class Folder:
+    path: Path
+    commands: Commands
+
+    def start(self, *, is_real=False):
+        servers = (self.commands.database_url, self.commands.redis_url, NOWHERE)
+        addresses = running.Addresses(*servers, not is_real, "google" if is_real else None)
+        running.announce(self.path, addresses)
+        _prepare(Settings(data_dir=self.path))
+
+    def run(self, statement):
+        return [tuple(row) for row in self.commands.database.run(statement)]
+
+    def assert_ready(self):
+        email, password = (self.path / DEMO_LOGIN).read_text().split()
+        [(stored, password_hash)] = self.run("SELECT email, password_hash FROM users")
+        assert (email, Passwords().verify(password_hash, password)) == (stored, True)
+        assert self.run(WATCHED) == DEMO
+        assert {(row[2],) for row in DEMO} < set(self.run("SELECT domain FROM fetches"))
+        assert [one.name for one in self.path.glob(f"{DEMO_LOGIN}*")] == [DEMO_LOGIN]
+
+
+@pytest.fixture
+def folder(commands, tmp_path):
+    lock = files.lock(tmp_path)
+    yield Folder(tmp_path, commands)
+    os.close(lock)
+
+
+def test_a_new_folder_gets_a_watched_list_once_and_no_news_but_from_checks(folder):
+    folder.start()
+    folder.assert_ready()
+    assert folder.run("SELECT FROM events") == []
+
+    folder.run("DELETE FROM lists RETURNING id")
+    folder.start()
+
+    assert folder.run("SELECT FROM lists") == []
+
+
+@pytest.mark.parametrize("table", ["users", "list_domains", "list_watches"])
+def test_the_next_start_finishes_one_that_was_interrupted(folder, table):
+    database = folder.commands.database
+    database.run(f"ALTER TABLE {table} ADD CONSTRAINT interrupted CHECK (false)")
+    try:
+        with pytest.raises((DBAPIError, PpcFetchError)):
+            folder.start()
+    finally:
+        database.run(f"ALTER TABLE {table} DROP CONSTRAINT interrupted")
+    assert not (folder.path / DEMO_LOGIN).exists()
+
+    folder.start()
+
+    folder.assert_ready()
+
+
+@pytest.mark.parametrize(
+    "account",
+    [(DEMO_EMAIL, "--operator"), ("ann@mail.example", "--operator"), ("ann@mail.example",)],
+)
+def test_a_folder_that_somebody_has_used_gets_no_list(folder, account):
+    folder.commands.run("user", "add", *account, "--link")
+
+    folder.start()
+
+    assert folder.run("SELECT FROM lists") == []
+    assert (DEMO_CLIENT,) not in folder.run("SELECT domain FROM fetches")
+
+
+def test_a_folder_for_real_ads_gets_nothing_even_if_it_is_started_with_the_emulator(folder):
+    folder.start(is_real=True)
+    folder.run("DELETE FROM users RETURNING id")
+    (folder.path / DEMO_LOGIN).unlink()
+
+    folder.start()
+
+    assert folder.run("SELECT FROM lists UNION ALL SELECT FROM fetches") == []
+
+
+@pytest.mark.parametrize("added", [[], ["shop.com"]])
+def test_a_demo_that_becomes_real_before_its_first_ads_keeps_only_added_domains(folder, added):
+    folder.start()
+    database, owner = folder.commands.database, EmailAddress("ann@agency.example")
+    [(list_id, user_id)] = folder.run("SELECT id, user_id FROM lists")
+    database.lists.add(list_id, user_id, list(map(DomainName, added)))
+    action = by_this_user(Action.ADD_USER, "ppcfetch setup")
+    set_up_operator(database.engine, owner, "a plain sentence of words", action, demo=DEMO_EMAIL)
+    (folder.path / DEMO_LOGIN).unlink()
+
+    folder.start(is_real=True)
+
+    assert folder.run(WATCHED) == [(owner.text, DEMO_LIST, one, False) for one in added]
+    assert len(folder.run("SELECT FROM lists")) == len(added)
+    assert not (folder.path / DEMO_LOGIN).exists()
