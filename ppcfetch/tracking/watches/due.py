@@ -163,6 +163,8 @@ class NextCheck:
             return self.held
         wait = self.at - self.now
         when = _("Next check in about {}.").format(duration(wait))
+        if self.longest == DAY <= wait < 1.5 * DAY:  # Checks are spread over some hours.
+            when = _("Next check in about {}.").format(_("a day"))
         if self.is_under_way:
             when = _("A check is under way.")
         elif wait < SOON:
