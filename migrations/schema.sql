@@ -1346,12 +1346,15 @@ CREATE TABLE domain_activity (
     checked_on date NOT NULL,
     tracked_from date NOT NULL,
     last_shown_on date,
-    series json NOT NULL
+    series json NOT NULL,
+    running json
 );
 
 COMMENT ON TABLE domain_activity IS 'a domain''s running ads, as of its last complete check that is not in doubt';
 
 COMMENT ON COLUMN domain_activity.series IS 'counts, levels and starts of the year before checked_on; see ppcfetch/activity/levels.py';
+
+COMMENT ON COLUMN domain_activity.running IS 'the running ads by advertiser and format, and what selects them; see ppcfetch/activity/running.py';
 
 CREATE TABLE domain_advertisers (
     domain text NOT NULL COLLATE "C",

@@ -360,7 +360,12 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "web.domain_page.history": _now_in(
         "ppcfetch.retired.domain_page", "MOST_NAMED", "KINDS", "history_of"
     ),
-    "web.domain_page.story": {
+    "web.domain_page.payers": _now_in("ppcfetch.retired.domain_page", "has_lone_owner"),
+    "web.domain_page.story": "ppcfetch.retired.story",
+    "ppcfetch.tracking.news.reading.timeline": _now_in(
+        "ppcfetch.retired.story", "Recent", "read_recent"
+    ),
+    "ppcfetch.retired.story": {
         "NEWS": "ppcfetch.tracking.news.reading.history:HEADLINE_DAYS",
         "WEEKDAY": "ppcfetch.tracking.news.words.descriptions",
     },

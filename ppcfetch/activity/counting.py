@@ -7,7 +7,7 @@ the running ads, and for those that are no older than the oldest that it found.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import date, datetime, timedelta
 from functools import lru_cache
 from itertools import accumulate, pairwise
@@ -17,6 +17,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.activity import thresholds
 from ppcfetch.activity.counts import TODAY, Counts, Series
+from ppcfetch.activity.running import IS_LISTED, Listing, RunningAds
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMATS
 from ppcfetch.days import archive_day_sql, start_of
@@ -154,6 +155,20 @@ WHERE day <= :today GROUP BY 1, 2
 _OF_SINGLE_DAYS = frozenset({"starts", "began", "ended", "resumed", "removed"})
 """The series that do not carry a day's number over to the next."""
 
+_VANISHED = text("""
+SELECT advertiser_id FROM domain_advertisers
+WHERE domain = :domain AND last_shown >= :since AND last_shown >= (CAST(:reaches AS timestamptz[]))[
+    width_bucket(seen_in, CAST(:checks AS bigint[])) + 1
+]
+""")
+
+_RUNNING = text(f"""
+SELECT advertiser_id, format, count(*) FROM ads
+WHERE format = ANY(CAST(:formats AS smallint[])) AND domain = :domain AND last_shown >= :since
+    AND {IS_LISTED}
+GROUP BY advertiser_id, format
+""")  # noqa: S608 -- our own text
+
 
 def count_by_day(
     connection: Connection, domain: str, checked_on: date, gap: int, *, part: int = _PART
@@ -177,11 +192,39 @@ def count_by_day(
     }
     earliest = first_day - timedelta(days=thresholds.RUNNING)
     first_days = [earliest, *connection.scalars(_FIRST_DAYS_OF_PARTS, values)]
-    return _accumulate(
+    by_format = _accumulate(
         row
         for since, until in pairwise([*map(start_of, first_days), "infinity"])
         for row in connection.execute(_CHANGES, {**values, "since": since, "until": until})
     )
+    running = _count_running(connection, values, checked_on)
+    return Counts(by_format, running.by_format, running)
+
+
+def running_from(rows: Iterable[Sequence[Any]]) -> Mapping[str, Mapping[AdFormat, int]]:
+    """Return rows of an advertiser's ID, a format's code and a number as `RunningAds.ads`."""
+    ads = defaultdict[str, dict[AdFormat, int]](dict)
+    for advertiser_id, code, count in rows:
+        ads[advertiser_id][FORMATS[code]] = count
+    return dict(ads)
+
+
+def _count_running(
+    connection: Connection, values: Mapping[str, Any], checked_on: date
+) -> RunningAds:
+    """Count the check's own day with the condition by which pages list the running ads."""
+    since = start_of(checked_on - timedelta(days=thresholds.RUNNING))
+    values = {**values, "since": since}
+    # Of the checks that have read back to the same day, or past all running ads, the last decides.
+    last_checks = {
+        max(reach, since): check
+        for check, reach in zip(values["checks"], values["reaches"], strict=True)
+        if reach
+    }
+    vanished = tuple(connection.scalars(_VANISHED, values))
+    listing = Listing(tuple(last_checks.values()), tuple(last_checks), vanished, values["tomorrow"])
+    rows = connection.execute(_RUNNING, values | listing.values)
+    return RunningAds(since, running_from(rows), listing)
 
 
 @lru_cache(maxsize=4)
@@ -192,14 +235,14 @@ def _starts_of_days(first_day: date) -> str:
     return "{" + ",".join(map(datetime.isoformat, instants)) + "}"
 
 
-def _accumulate(rows: Iterable[Sequence[Any]]) -> Counts:
+def _accumulate(rows: Iterable[Sequence[Any]]) -> Mapping[AdFormat, Series]:
     changes = defaultdict[AdFormat, list[list[int]]](
         lambda: [[0] * (TODAY + 1) for _ in Series._fields]
     )
     for code, day, *added in rows:
         for series, change in zip(changes[FORMATS[code]], added, strict=True):
             series[day] += int(change or 0)
-    by_format = {
+    return {
         ad_format: Series._make(
             one if name in _OF_SINGLE_DAYS else list(accumulate(one))
             for name, one in zip(Series._fields, own, strict=True)
@@ -207,5 +250,3 @@ def _accumulate(rows: Iterable[Sequence[Any]]) -> Counts:
         for ad_format in AdFormat
         if (own := changes.get(ad_format))
     }
-    running = {name: ads for name, one in by_format.items() if (ads := one.running[TODAY])}
-    return Counts(by_format, running)

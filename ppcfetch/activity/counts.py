@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from operator import add
 from typing import NamedTuple
 
+from ppcfetch.activity.running import RunningAds
 from ppcfetch.activity.thresholds import HORIZON
 from ppcfetch.archive.ad import AdFormat
 
@@ -57,6 +58,8 @@ class Counts:
 
     by_format: Mapping[AdFormat, Series]
     running: Mapping[AdFormat, int]
+    running_ads: RunningAds | None = None
+    """The ads behind `running`."""
 
 
 def add_up(formats: Iterable[Series]) -> Series:

@@ -1,6 +1,7 @@
 """The table `domain_activity`: one row for each domain, rewritten after each complete check."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from datetime import date, timedelta
 from operator import sub
 
@@ -9,6 +10,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.activity.counts import TODAY, Counts, add_up
 from ppcfetch.activity.levels import Activity
+from ppcfetch.activity.running import RunningAds
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
@@ -18,18 +20,26 @@ SELECT domain, checked_on, tracked_from, last_shown_on, CAST(series AS text) FRO
 WHERE domain = ANY(CAST(:domains AS text[]))
 """)
 
+_READ_RUNNING = planned_once("""
+SELECT fetch_id, CAST(running AS text) FROM domain_activity
+WHERE domain = :domain AND running IS NOT NULL
+""")
+
 _STORE = text("""
 INSERT INTO domain_activity
-    (domain, fetch_id, running_ads, checked_on, tracked_from, last_shown_on, series)
-VALUES
-    (:domain, :fetch, :running, :checked_on, :tracked_from, :last_shown_on, CAST(:series AS json))
+    (domain, fetch_id, running_ads, checked_on, tracked_from, last_shown_on, series, running)
+VALUES (
+    :domain, :fetch, :running, :checked_on, :tracked_from, :last_shown_on, CAST(:series AS json),
+    CAST(:running_ads AS json)
+)
 ON CONFLICT (domain) DO UPDATE SET
     fetch_id = excluded.fetch_id,
     running_ads = excluded.running_ads,
     checked_on = excluded.checked_on,
     tracked_from = excluded.tracked_from,
     last_shown_on = excluded.last_shown_on,
-    series = excluded.series
+    series = excluded.series,
+    running = excluded.running
 """)
 
 
@@ -46,6 +56,7 @@ class _StoredSeries(msgspec.Struct):
 
 
 _SERIES = msgspec.json.Decoder(_StoredSeries)
+_RUNNING = msgspec.json.Decoder(RunningAds)
 
 
 def read_activity(
@@ -57,6 +68,16 @@ def read_activity(
         domain: Activity(*days, *msgspec.structs.astuple(_SERIES.decode(series)))
         for domain, *days, series in rows
     }
+
+
+def read_running(connection: Connection, domain: str) -> RunningAds | None:
+    """Return the ads behind a domain's count; None if its last count has not stored them."""
+    row = connection.execute(_READ_RUNNING, {"domain": domain}).one_or_none()
+    if row is None:
+        return None
+    running = _RUNNING.decode(row.running)
+    # A worker of an earlier release replaces the count, and leaves these figures as they were.
+    return running if running.fetch_id == row.fetch_id else None
 
 
 def store_activity(
@@ -82,6 +103,7 @@ def store_activity(
         unseen=_by_index(total.unseen),
     )
     ages = (age for age, level in enumerate(reversed(total.listed)) if level)
+    running = counts.running_ads and replace(counts.running_ads, fetch_id=fetch_id)
     values = {
         "domain": domain,
         "fetch": fetch_id,
@@ -90,6 +112,7 @@ def store_activity(
         "tracked_from": tracked_from,
         "last_shown_on": next((checked_on - timedelta(days=age) for age in ages), None),
         "series": msgspec.json.encode(series).decode(),
+        "running_ads": running and msgspec.json.encode(running).decode(),
     }
     connection.execute(_STORE, values)
 

@@ -21,6 +21,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
+from ppcfetch.activity.running import IS_LISTED
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS, PREVIEWS
 from ppcfetch.archive.content import Source, Words
@@ -365,10 +366,12 @@ def _read(
         "creative": token.creative_id if token else "",
     }
     collected = _ON_PLATFORM if query.platform else _COLLECTED if collect else ""
-    advertiser = "true" if query.advertiser_id is None else "advertiser_id = :advertiser"
+    chosen = "true" if query.advertiser_id is None else "advertiser_id = :advertiser"
+    if listing := query.bounds.listing:
+        chosen, values = f"{chosen} AND {IS_LISTED}", values | listing.values
     read = statement.format(
         source="mine" if collected else "ads",
-        chosen=f"{advertiser} AND {OVERLAPS}" if period else advertiser,
+        chosen=f"{chosen} AND {OVERLAPS}" if period else chosen,
         shown=query.sort.value,
         content=CONTENT,
         with_content=WITH_CONTENT,

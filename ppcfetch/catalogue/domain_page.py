@@ -6,6 +6,7 @@ Ads that are only stored add nothing to its cost.
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date, timedelta
+from itertools import islice
 
 from sqlalchemy import Connection, text
 
@@ -20,15 +21,30 @@ from ppcfetch.catalogue.figures import (
     read_months,
 )
 from ppcfetch.catalogue.named_domains import read_named_domains
-from ppcfetch.catalogue.payers import count_active_payers, read_payers
+from ppcfetch.catalogue.payers import Payer, count_active_payers, read_payers
+from ppcfetch.catalogue.running import with_running
 from ppcfetch.catalogue.same_wording import read_repeats
 from ppcfetch.catalogue.views import AdQuery, AdSort, DomainPage, DomainQuery
 from ppcfetch.catalogue.window import FEW_PAYERS, PAYERS, outline_choice, read_choice
 from ppcfetch.days import archive_day, start_of
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.verdicts.rule import Verdict
+from ppcfetch.verdicts.store import MARKED_OTHER
 
 NEWEST = 60
 """The advertisers of the ads that were first shown last are listed, however few ads they have."""
+
+_MOST_RUNNING = 10
+"""So are as many of those with the most running ads."""
+
+_MARKED_AS_OTHERS = text(f"""
+SELECT advertiser_id FROM domain_advertisers
+WHERE domain = :domain AND last_shown > :quiet AND advertiser_id <> ALL(:listed)
+    AND advertiser_id = ANY(ARRAY(
+        SELECT advertiser_id FROM ({MARKED_OTHER}) marked WHERE domain = :domain
+    ))
+ORDER BY last_shown DESC, advertiser_id LIMIT :count
+""")  # noqa: S608 -- our own text
 
 _ADVERTISERS = text("""
 SELECT held.advertiser_id, advertisers.name, held.ads
@@ -50,9 +66,12 @@ def read_details(
     domain, as_of = page.domain, as_of_page(page, query.on)
     if query.on is None:
         as_of = replace(read_as_of(connection, domain), day=as_of.day, until=as_of.until)
+        as_of = with_running(connection, domain, as_of)
     started = AdQuery(domain, sort=AdSort.FIRST_SHOWN)
     newest = newest_ads(connection, started, NEWEST, before=end_of(as_of.until))
     names = {stored.ad.advertiser_id for stored in newest}
+    if as_of.running:
+        names.update(islice(as_of.running.by_advertiser, _MOST_RUNNING))
     most = PAYERS if query.on is None else FEW_PAYERS
     payers = read_payers(connection, domain, as_of, count=most, also=names)
     figures = read_figures(connection, domain, as_of)
@@ -76,6 +95,22 @@ def read_details(
         page = replace(page, named=read_named_domains(connection, domain.advertiser_id, as_of))
     read = outline_choice if outlined else read_choice
     return replace(page, choice=read(connection, page, query, count))
+
+
+def read_unlisted_others(
+    connection: Connection, page: DomainPage, viewer: int | None
+) -> Sequence[Payer]:
+    """Return who else paid in a page's 30 days, if the viewer knows them as somebody else."""
+    as_of = page.as_of or as_of_page(page)
+    values = {
+        "domain": page.domain.name,
+        "quiet": end_of(as_of.quiet),
+        "listed": [one.advertiser_id for one in page.payers],
+        "count": PAYERS,
+    }
+    keys = connection.scalars(_MARKED_AS_OTHERS, values).all()
+    found = keys and read_payers(connection, page.domain, as_of, count=0, also=keys, viewer=viewer)
+    return [one for one in found if one.verdict is Verdict.OTHER and one.figures.held]
 
 
 def as_of_page(page: DomainPage, on: date | None = None) -> AsOf:

@@ -14,6 +14,7 @@ from typing import Any
 
 from sqlalchemy import Engine
 
+from ppcfetch.activity.running import Listing
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.catalogue.figures import Bounds
@@ -195,6 +196,12 @@ WHERE (%(domain)s::text IS NULL AND {_IS_LISTED} OR ads.domain = %(domain)s)
     AND (%(first_after)s::timestamptz IS NULL OR ads.first_shown > %(first_after)s)
     AND (%(last_after)s::timestamptz IS NULL OR ads.last_shown > %(last_after)s)
     AND (%(last_until)s::timestamptz IS NULL OR (ads.last_shown > %(last_until)s) IS NOT TRUE)
+    AND (%(checks)s::bigint[] IS NULL OR ads.advertiser_id <> ALL(%(vanished)s::text[]) AND (
+        ads.last_shown >= (%(reaches)s::timestamptz[])[
+            width_bucket(ads.last_fetch_id, %(checks)s::bigint[]) + 1
+        ]
+    ) IS NOT TRUE)
+    AND (ads.first_shown >= %(began_before)s::timestamptz) IS NOT TRUE
     AND (%(ads)s::text[] IS NULL OR ads.creative_id = ANY(%(ads)s))
     AND (ads.last_shown < %(period_start)s::timestamptz) IS NOT TRUE
     AND (ads.first_shown > %(period_end)s::timestamptz) IS NOT TRUE
@@ -273,6 +280,7 @@ def _copied(engine: Engine, selection: Selection, file_format: FileFormat) -> Ge
 @contextmanager
 def _reading(engine: Engine, selection: Selection) -> Iterator[tuple[Any, dict[str, object]]]:
     """Yield a cursor that may take long, and the values that `_MATCHING` needs."""
+    listing = selection.bounds.listing
     values: dict[str, object] = {
         "domain": selection.domain and selection.domain.name,
         "advertiser": selection.advertiser_id,
@@ -284,6 +292,7 @@ def _reading(engine: Engine, selection: Selection) -> Iterator[tuple[Any, dict[s
         "platform": selection.platform,
         "site": selection.site,
         **selection.period.values,
+        **(listing.values if listing else dict.fromkeys(Listing().values)),
     }
     with (
         snapshot(engine) as connection,

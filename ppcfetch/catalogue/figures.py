@@ -12,13 +12,14 @@ so nothing has to be undone when ads return.
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from datetime import date, datetime, timedelta
 from enum import StrEnum
 from functools import cached_property
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.activity.running import Listing, RunningAds
 from ppcfetch.archive.ad import Ad, AdFormat
 from ppcfetch.archive.ad_codes import FORMATS
 from ppcfetch.days import ACTIVE as ACTIVE  # noqa: PLC0414 - also imported from here
@@ -76,6 +77,8 @@ WHERE domain = :domain AND advertiser_id = '' AND ended > 0 AND day > '-infinity
 class Shown(StrEnum):
     """Ads by when they were shown."""
 
+    RUNNING = "running"
+    """Those behind the domain's count: see `ppcfetch.activity.running`."""
     ACTIVE = "active"
     NEW = "new"
     QUIET = "quiet"
@@ -95,6 +98,8 @@ class Figures:
     quiet: int = 0
     new_before_takedown: int = 0
     """First shown within the last week, but not after a takedown. Only `read_figures` has it."""
+    running: int = 0
+    """Known only on a day that has `AsOf.running`."""
 
     @property
     def before(self) -> int:
@@ -104,6 +109,7 @@ class Figures:
     def of(self, shown: Shown) -> int:
         """Return how many ads there were of a kind."""
         counts = {
+            Shown.RUNNING: self.running,
             Shown.ACTIVE: self.active,
             Shown.NEW: self.new,
             Shown.QUIET: self.quiet,
@@ -119,6 +125,7 @@ class Figures:
             self.new + other.new,
             self.quiet + other.quiet,
             self.new_before_takedown + other.new_before_takedown,
+            self.running + other.running,
         )
 
 
@@ -130,6 +137,8 @@ class Bounds:
     last_after: datetime | None = None
     last_until: datetime | None = None
     """Ads without a date count as earlier."""
+    listing: Listing | None = None
+    """Leaves out the ads that have left the archive, or began after the count."""
 
 
 def new_from(checked_at: datetime) -> datetime:
@@ -148,6 +157,8 @@ class AsOf:
     """The day of a takedown that still lasts."""
     removed_on: date | None = None
     """The day of a takedown whose ads are still gone, even if new ads have ended it."""
+    running: RunningAds | None = field(default=None, compare=False)
+    """None in the past, and unless `ppcfetch.catalogue.running` has read them."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "removed_on", self.removed_on or self.taken_down_on)
@@ -192,9 +203,21 @@ class AsOf:
             return _QUIET
         return _NEW if first is not None and first > self.recent else _ACTIVE
 
+    def is_running(self, ad: Ad, last_fetch_id: int) -> bool:
+        """Return whether an ad is among the running ones, given the last check that found it."""
+        running, last = self.running, ad.last_shown
+        if running is None or last is None or last < running.since:
+            return False
+        return running.listing.has(ad, last_fetch_id)
+
     def bounds(self, shown: Shown) -> Bounds:
         """Return when the ads were shown that are counted as something, as `kinds` says."""
         match shown:
+            case Shown.RUNNING:
+                running = self.running or RunningAds(start_of(self.day - LAG))
+                return Bounds(
+                    last_after=running.since - timedelta.resolution, listing=running.listing
+                )
             case Shown.NEW:
                 return Bounds(first_after=end_of(self.recent))
             case Shown.ACTIVE:
@@ -242,7 +265,11 @@ def read_figures(
         ad_format = FORMATS.get(row.format, AdFormat.UNKNOWN)
         figures = Figures(row.held, row.active, row.new, row.quiet, row.new_before_takedown)
         found[ad_format] = found.get(ad_format, Figures()) + figures
-    return found
+    if as_of.running is None:
+        return found
+    all_ads = as_of.running
+    running = all_ads.ads.get(advertiser_id, {}) if advertiser_id else all_ads.by_format
+    return {name: replace(one, running=running.get(name, 0)) for name, one in found.items()}
 
 
 def read_months(connection: Connection, domain: DomainName, as_of: AsOf) -> Mapping[date, int]:

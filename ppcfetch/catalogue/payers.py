@@ -158,7 +158,10 @@ def read_payers(  # noqa: PLR0913 - keywords with defaults
     }
     held = _ALL_BUT_LATER if ad_format is None else "0" if only_recent else HELD
     statement = _PAYERS.format(held=held)
-    payers = [_payer(row) for row in connection.execute(text(statement), values)]
+    payers = [
+        _payer(row, as_of.running.of(row.advertiser_id, ad_format) if as_of.running else 0)
+        for row in connection.execute(text(statement), values)
+    ]
     return [
         payer for _domain, payer in identify(connection, [(domain, one) for one in payers], viewer)
     ]
@@ -213,12 +216,12 @@ def has_name_of(name: str | None, domain: DomainName) -> bool:
     return likeness(name, domain) is Likeness.SAME
 
 
-def _payer(row: Row[Any]) -> Payer:
+def _payer(row: Row[Any], running: int) -> Payer:
     return Payer(
         advertiser_id=row.advertiser_id,
         name=row.name,
         ads=row.ads,
-        figures=Figures(row.held, row.active, row.new, row.quiet),
+        figures=Figures(row.held, row.active, row.new, row.quiet, running=running),
         first_shown=row.first_shown,
         last_shown=row.last_shown,
         may_be_earlier=row.undated,

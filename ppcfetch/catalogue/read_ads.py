@@ -5,11 +5,12 @@ read as outlines, which cost a fifth as much as whole ads.
 """
 
 from collections.abc import Sequence
-from dataclasses import asdict, replace
+from dataclasses import replace
 from typing import Any
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.activity.running import IS_LISTED
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS
 from ppcfetch.archive.content import Words
@@ -22,6 +23,8 @@ from ppcfetch.infrastructure.database.reading import planned_once
 
 MOST_DIFFERENT = 10_000
 """Different ads that a page counts; the most recently shown come first."""
+_LATEST_CHECK = 2**63 - 1
+"""The last check of a stand-in: ads that have left the archive were already sorted out."""
 _NO_PREVIEW = Preview(PreviewKind.NONE)
 
 _FROM_ADS = """
@@ -36,7 +39,7 @@ WHERE true
 FROM_CONTENT = """
 ad_content content
 CROSS JOIN LATERAL (
-    SELECT format, first_shown, last_shown, days_shown FROM ads
+    SELECT format, first_shown, last_shown, days_shown, last_fetch_id FROM ads
     WHERE domain = :domain AND advertiser_id = content.advertiser_id
         AND creative_id = content.creative_id
     OFFSET 0
@@ -86,6 +89,7 @@ _CONDITIONS = {
     "last_after": "last_shown > :last_after",
     "last_until": "(last_shown <= :last_until OR last_shown IS NULL)",
     "period": OVERLAPS,
+    "is_listed": IS_LISTED,
 }
 
 
@@ -132,20 +136,25 @@ def stand_in(domain: DomainName, outline: Outline) -> StoredAd:
         platforms=None if outline.platforms is None else tuple(outline.platforms),
         looked_up=tuple(outline.looked_up),
     )
-    return StoredAd(domain, ad, 0, 0, None, content, tuple(copies))
+    return StoredAd(domain, ad, 0, _LATEST_CHECK, None, content, tuple(copies))
 
 
 def conditions_of(query: DomainQuery, as_of: AsOf) -> tuple[str, dict[str, Any]]:
     """Return SQL for the time, format and advertiser of a query, and the values that it needs."""
+    bounds = as_of.bounds(query.shown)
     values = {
-        **asdict(as_of.bounds(query.shown)),
+        "first_after": bounds.first_after,
+        "last_after": bounds.last_after,
+        "last_until": bounds.last_until,
+        "is_listed": True if bounds.listing else None,
         "first_until": end_of(as_of.until),
         "formats": format_codes(query.format),
         "advertiser": query.advertiser_id,
         "period": True if query.period else None,
     }
     chosen = " AND ".join(_CONDITIONS[name] for name, value in values.items() if value is not None)
-    return chosen, {**values, **query.period.values, "domain": query.domain.name}
+    listing = bounds.listing.values if bounds.listing else {}
+    return chosen, {**values, **listing, **query.period.values, "domain": query.domain.name}
 
 
 def format_codes(ad_format: AdFormat | None) -> list[int]:

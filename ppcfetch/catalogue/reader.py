@@ -11,10 +11,10 @@ from ppcfetch.catalogue.ads import list_ads
 from ppcfetch.catalogue.coverage import Coverage, read_coverage
 from ppcfetch.catalogue.domain_page import largest_advertisers, read_details
 from ppcfetch.catalogue.export import FileFormat, Selection, export_ads, export_gaps
-from ppcfetch.catalogue.figures import read_as_of
 from ppcfetch.catalogue.pages.ad import AdPage, read_ad
 from ppcfetch.catalogue.pages.advertiser import AdvertiserPage, read_advertiser
 from ppcfetch.catalogue.progress import FETCH, read_progress, read_state
+from ppcfetch.catalogue.running import read_as_of_for
 from ppcfetch.catalogue.views import (
     AdList,
     AdQuery,
@@ -118,7 +118,8 @@ class Catalogue:
         """Return how many ads a list has, and for how many its period and platform are known."""
         query = replace(query, advertiser_id=_storable(query.advertiser_id))
         with snapshot(self._engine) as connection:
-            return read_coverage(connection, query, read_as_of(connection, query.domain))
+            as_of = read_as_of_for(connection, query.domain, query.shown)
+            return read_coverage(connection, query, as_of)
 
     def export(self, selection: Selection, file_format: FileFormat) -> Iterator[bytes]:
         """Yield a file with ads in parts, however many there are."""

@@ -11,7 +11,7 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.placements import PLATFORM_NAMES
 from ppcfetch.catalogue.ads import list_ads, newest_ads, unread_or_young_ads
 from ppcfetch.catalogue.coverage import count_by_format, count_undated
-from ppcfetch.catalogue.figures import AsOf, Shown, end_of, new_from, read_figures
+from ppcfetch.catalogue.figures import AsOf, Bounds, Shown, end_of, new_from, read_figures
 from ppcfetch.catalogue.payers import read_payers
 from ppcfetch.catalogue.read_ads import (
     MOST_DIFFERENT,
@@ -37,6 +37,7 @@ from ppcfetch.domains.domain_name import DomainName
 PAYERS = 50
 FEW_PAYERS = 15
 """As many as are looked at if rows of many days have to be read for each."""
+_CURRENT = frozenset({Shown.RUNNING, Shown.ACTIVE})
 
 
 def read_choice(connection: Connection, page: DomainPage, query: DomainQuery, count: int) -> Choice:
@@ -76,8 +77,8 @@ def _choice(
     else:
         counters, is_undercounted = _counted(connection, page, query, as_of), False
     window = _Window(connection, query, as_of, count)
-    is_active = query.shown is Shown.ACTIVE and query.on is None and not query.period
-    if is_outlined and is_active and counters[Facet.SHOWN][Shown.ACTIVE] >= count:
+    is_current = query.shown in _CURRENT and query.on is None and not query.period
+    if is_outlined and is_current and counters[Facet.SHOWN][query.shown] >= count:
         ads = recent = window.notable(page)
         is_whole = False
     elif query.period:
@@ -186,7 +187,7 @@ def choose(ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf) -> Chosen:
     for stored in ads:
         place = landing_page(stored)
         values: Mapping[Facet, Collection[str]] = {
-            Facet.SHOWN: as_of.kinds(stored.ad) if query.period.has(stored.ad) else (),
+            Facet.SHOWN: _kinds(stored, as_of) if query.period.has(stored.ad) else (),
             Facet.FORMAT: (stored.ad.format,),
             Facet.COUNTRY: stored.content.countries or (),
             Facet.ADVERTISER: (stored.ad.advertiser_id,),
@@ -208,6 +209,11 @@ def choose(ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf) -> Chosen:
     return chosen
 
 
+def _kinds(stored: StoredAd, as_of: AsOf) -> Sequence[Shown]:
+    kinds = as_of.kinds(stored.ad)
+    return (Shown.RUNNING, *kinds) if as_of.is_running(stored.ad, stored.last_fetch_id) else kinds
+
+
 class _Window:
     """Reads the newest ads of a large domain, at most `count` at once."""
 
@@ -226,7 +232,7 @@ class _Window:
     def notable(self, page: DomainPage) -> tuple[StoredAd, ...]:
         """Return of `recent` what outlines cannot stand for: unread ads, and news of its checks."""
         checked = min(filter(None, (fetch.finished_at for fetch in page.fetches)), default=page.now)
-        query = AdQuery(self._query.domain, self._query.format, self._query.advertiser_id)
+        query = self._list_query(AdSort.LAST_SHOWN)
         return tuple(unread_or_young_ads(self._connection, query, self._count, new_from(checked)))
 
     def matching(self, recent: tuple[StoredAd, ...]) -> tuple[tuple[StoredAd, ...], bool]:
@@ -238,7 +244,7 @@ class _Window:
             ads = self._newest(AdSort.LAST_SHOWN, until=self._as_of.quiet)
         if len(ads) < self._count:
             return ads, True
-        return ads, self._query.on is None and shown not in self._as_of.kinds(ads[-1].ad)
+        return ads, self._query.on is None and shown not in _kinds(ads[-1], self._as_of)
 
     def in_period(self) -> tuple[tuple[StoredAd, ...], bool]:
         """Return ads of the period from among a limited number, and whether there are no others."""
@@ -251,8 +257,13 @@ class _Window:
         return found.ads, found.older is None
 
     def _newest(self, sort: AdSort, *, until: date = date.max) -> tuple[StoredAd, ...]:
-        query = AdQuery(self._query.domain, self._query.format, self._query.advertiser_id, sort)
+        query = self._list_query(sort)
         return tuple(newest_ads(self._connection, query, self._count, before=end_of(until)))
+
+    def _list_query(self, sort: AdSort) -> AdQuery:
+        asked = self._query
+        bounds = self._as_of.bounds(asked.shown) if asked.shown is Shown.RUNNING else Bounds()
+        return AdQuery(asked.domain, asked.format, asked.advertiser_id, sort, bounds)
 
 
 def _counted_in_period(
@@ -272,7 +283,7 @@ def _counted(
     if query.advertiser_id is not None:
         figures = read_figures(connection, page.domain, as_of, query.advertiser_id)
     if query.format is not None:
-        is_recent = query.shown in {Shown.ACTIVE, Shown.NEW, Shown.QUIET}
+        is_recent = query.shown in {*_CURRENT, Shown.NEW, Shown.QUIET}
         payers = tuple(
             read_payers(
                 connection,

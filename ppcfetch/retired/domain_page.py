@@ -11,6 +11,7 @@ from ppcfetch.tracking.news.reading.selection import with_details
 from ppcfetch.tracking.news.reading.timeline import read_check_events
 from ppcfetch.tracking.news.rows.ranking import merge
 from ppcfetch.tracking.news.words.descriptions import describe, quote
+from ppcfetch.verdicts.rule import Verdict
 from ppcfetch.words import _
 from web.domain_page.history import Check, Event, _found_by, checks_of
 from web.domain_page.selection import Order
@@ -48,3 +49,10 @@ def sorted_by(order: Order, ads: Sequence[SameAds]) -> Sequence[SameAds]:
     """Return ads in an order. Those that nobody can see yet come last."""
     rank = _ranking(order)
     return sorted(ads, key=lambda same: rank(list(map(Outline.of, same.ads))), reverse=True)
+
+
+def has_lone_owner(page: DomainPage) -> bool:
+    """Return whether a checked domain's only advertiser is its own account."""
+    if page.domain.advertiser_id or not page.complete or page.advertiser_count != 1:
+        return False
+    return any(one.verdict is Verdict.OWN for one in page.payers)

@@ -7,7 +7,7 @@ from ppcfetch.archive.ad import AdFormat
 from tests.browser.test_site_in_a_browser import LONG_AGO, PICTURE, RUNNING, Watched, sign_in
 from tests.support.site import ADDRESS, PASSWORD, an_ad
 
-CARDS = ".browse .ads > li"
+CARDS = ".gallery .ads > li"
 
 
 @pytest.mark.proof
@@ -20,7 +20,7 @@ def test_a_card_stays_in_place_while_all_around_it_fills(window, site, address, 
     page = window(width)
     sign_in(page, address)
     watched = Watched(page)
-    page.goto(f"{address}{ADDRESS}")
+    page.goto(f"{address}{ADDRESS}?all=payers")
     page.get_by_text("See why, or change it").click()
     page.locator("select[name=verdict]").select_option("partner")
     page.locator("#ads").evaluate("heading => heading.scrollIntoView()")
@@ -31,8 +31,8 @@ def test_a_card_stays_in_place_while_all_around_it_fills(window, site, address, 
     for number, ad in enumerate(ads[4:]):
         site.say(ad, headline=f"Boots in size {number}")
     site.store(RUNNING, LONG_AGO, ads=ads, count=20)
-    expect(page.locator("#basis")).to_contain_text("Words known for 17 of 20 ads.")
-    expect(page.locator(CARDS)).to_have_count(6)
+    expect(page.locator("#ads")).to_contain_text("20 ads")
+    expect(page.locator(CARDS)).to_have_count(8)
     assert card.bounding_box() == place
 
     site.run(
@@ -70,11 +70,12 @@ def test_pages_fill_at_a_slow_pace_until_they_are_complete(window, deployment):
 
     assert page.evaluate("window.isSamePage")
     expect(page.locator(f"{CARDS} img").first).not_to_have_js_property("naturalWidth", 0)
-    expect(page.locator("#basis")).not_to_contain_text("no preview yet")
-    parts = page.locator(".title, #figures, #basis, .facets")
+    parts = page.locator(".title, .overview, .filters")
     filled = parts.all_inner_texts()
     page.reload()
     assert parts.all_inner_texts() == filled
+    page.get_by_role("link", name="Wordings", exact=True).click()
+    expect(page.locator("#basis")).not_to_contain_text("no preview yet")
 
     opened = page.goto("/domains/ads-130.example/ads?shown=earlier")
     assert "Not read yet" in opened.text()

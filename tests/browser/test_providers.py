@@ -36,9 +36,9 @@ def test_an_empty_folder_and_a_key_lead_to_a_page_with_ads_and_words(window, pro
             expect(page.get_by_role("button", name="Sign out")).to_be_visible()
 
             page.goto(f"/domains/{DOMAIN}")
-            expect(page.locator("main")).to_contain_text("130 ads stored")
-            expect(page.locator("#basis")).to_contain_text("Words known for")
-            expect(page.locator(".browse img").first).not_to_have_js_property("naturalWidth", 0)
+            expect(page.locator("#running")).to_contain_text("running ads")
+            expect(page.locator("#shown")).to_contain_text("All ads (130)")
+            expect(page.locator(".gallery img").first).not_to_have_js_property("naturalWidth", 0)
             headlines = {ad.wording.headline for ad in emulator.calls.archive.all_ads(DOMAIN)}
             wait_until(
                 lambda: any(one in page.locator("main").inner_text() for one in headlines if one),
@@ -52,7 +52,7 @@ def test_an_empty_folder_and_a_key_lead_to_a_page_with_ads_and_words(window, pro
             assert len(emulator.calls.requests(LARGE)["searches"]) == 3
             page.get_by_role("button", name="Watch as a rival").click()
             # SearchApi's 20 searches an hour leave none for a watch right after two look-ups.
-            goes_on = "450 ads stored" if provider == "serpapi" else "A check is under way"
+            goes_on = "All ads (450)" if provider == "serpapi" else "A check is under way"
             wait_until(
                 lambda: goes_on in page.request.get(f"/domains/{LARGE}").text(),
                 describe="the watch reads the rest",

@@ -36,6 +36,8 @@ NAME = "Bluebird Outdoor with a Name That Goes On and On GmbH"
 ADS = [an_ad(n, format=list(AdFormat)[n % 4], advertiser_name=NAME) for n in range(8)]
 STATES = (
     f"{ADDRESS}?format=image&advertiser={ADVERTISER}",
+    f"{ADDRESS}?all=payers",
+    f"{ADDRESS}?all=wordings",
     f"{ADDRESS}/fetches/42",
     f"{ADDRESS}?withdrawn=42",
 )
@@ -139,7 +141,7 @@ def test_every_page_is_accessible_and_loads_nothing_from_other_sites(
         page.goto(f"{address}{path}")
         expect(page.get_by_role("heading", level=1)).to_be_visible()
         if path == ADDRESS:
-            expect(page.locator(".browse .ads > li")).to_have_count(6)
+            expect(page.locator(".gallery .ads > li").nth(5)).to_be_visible()
         rules = dict.fromkeys(LOOKS) if path == ADDRESS else RULES[who]
         for scheme, width in LOOKS:
             page.set_viewport_size({"width": width, "height": 900})
@@ -175,12 +177,13 @@ def test_a_stale_page_requests_a_refresh_and_fills_during_the_fetch(
     expect(bar).to_contain_text("First check of about 1,000–2,000 ads.")
     deployment.behave(latency_ms=0)
     expect(page.get_by_role("heading", name="Who pays")).to_be_visible()
-    expect(bar).to_contain_text("1,200 ads stored")
+    expect(bar).to_contain_text("Checked just now.")
+    expect(page.locator("#shown")).to_contain_text("All ads (1,200)")
 
-    expect(page.locator(".browse .ads > li")).to_have_count(6)
+    expect(page.locator(".gallery .ads > li")).to_have_count(8)
     assert deployment.one("SELECT count(*) FROM fetches") == 1
     assert violations(page) == []
-    page.get_by_role("link", name="whole history").click()
+    page.get_by_role("link", name="Whole history").click()
     expect(page.get_by_role("main")).to_contain_text("First check: 1,200 ads")
 
 
@@ -194,21 +197,21 @@ def test_nothing_moves_when_the_bar_changes_and_each_state_is_announced_once(
         site.say(ad, state="none")  # so that nothing is left to read
     page = window(width)
     sign_in(page, address)
-    page.goto(f"{address}{ADDRESS}")
-    four = "document.querySelector('.four').getBoundingClientRect().top"
-    before = page.evaluate(four)
+    page.goto(f"{address}{ADDRESS}?all=payers")
+    top = "document.querySelector('.overview').getBoundingClientRect().top"
+    before = page.evaluate(top)
 
     store(site, count=251)
     expect(page.locator("[data-keep=payers]")).to_contain_text("251")
-    during = page.evaluate(four)
+    during = page.evaluate(top)
     announced = page.locator("#voice").text_content()
     ended = a_fetch(id=42, asked_at=NOW - timedelta(seconds=9), finished_at=NOW)
     store(site, ended, LONG_AGO, count=251)
     expect(page.get_by_role("region", name="Freshness")).to_contain_text("Checked just now.")
 
-    assert (during, page.evaluate(four)) == (before, before)
+    assert (during, page.evaluate(top)) == (before, before)
     assert announced == ""
-    expect(page.locator("#voice")).to_contain_text("Checked just now. 251 ads stored")
+    expect(page.locator("#voice")).to_contain_text("Checked just now.")
     assert page.locator("[hx-get]").count() == 0
 
 
@@ -218,8 +221,8 @@ def test_on_a_phone_visitors_see_no_space_for_buttons_they_do_not_have(
 ) -> None:
     store(site)
     page = window(400)
-    page.goto(f"{address}{ADDRESS}")
-    tops = "['.four', '#payers'].map(one => document.querySelector(one).offsetTop)"
+    page.goto(f"{address}{ADDRESS}?all=payers")
+    tops = "['.overview', '#payers'].map(one => document.querySelector(one).offsetTop)"
     before = page.evaluate(tops)
     heights = "['.fresh', '.fresh > p', '.fresh > progress']"
     box, words, bar = page.evaluate(
@@ -235,7 +238,12 @@ def test_on_a_phone_visitors_see_no_space_for_buttons_they_do_not_have(
 
 @pytest.mark.parametrize(
     "path",
-    [ADDRESS, f"/advertisers/{ADVERTISER}", f"/ads/{ADVERTISER}/{ADS[1].creative_id}"],
+    [
+        f"{ADDRESS}?all=payers",
+        f"{ADDRESS}?all=wordings",
+        f"/advertisers/{ADVERTISER}",
+        f"/ads/{ADVERTISER}/{ADS[1].creative_id}",
+    ],
 )
 @pytest.mark.proof
 def test_tables_fit_on_a_phone(window: Window, site: Site, address: str, path: str) -> None:
@@ -260,11 +268,11 @@ def test_a_page_without_ads_fills_and_then_keeps_its_content(
     store(site, RUNNING, ads=(), count=0)
     page = window()
     watched = Watched(page)
-    page.goto(f"{address}{ADDRESS}")
+    page.goto(f"{address}{ADDRESS}?all=payers")
     page.get_by_role("combobox").fill("half a wo")
 
     store(site, RUNNING)
-    for name in ("Who pays", "What the ads say"):
+    for name in ("Who pays", "Latest"):
         expect(page.get_by_role("heading", name=name, exact=True)).to_have_count(1)
     store(site, RUNNING, count=251)
     expect(page.locator("[data-keep=payers]")).to_contain_text("251")
@@ -305,8 +313,9 @@ def test_everything_works_without_scripts(window: Window, site: Site, address: s
 
     page.goto(f"{address}{ADDRESS}")
     assert requests(site) == 0
-    page.get_by_text("Country, period and more").click()
-    page.get_by_role("link", name="All ads").click()
+    page.get_by_label("Period", exact=True).select_option("active")
+    page.get_by_role("button", name="Show", exact=True).click()
+    expect(page.locator("#ads")).to_contain_text("30 ads shown in the 30 days")
     page.get_by_role("link", name="List every single one").click()
     page.get_by_role("link", name="Older ads").click()
     expect(page.locator(".ads > li")).to_have_count(6)
@@ -316,6 +325,24 @@ def test_everything_works_without_scripts(window: Window, site: Site, address: s
 
     expect(page.get_by_role("link", name="Sign in")).to_be_visible()
     assert requests(site) == 1
+
+
+def test_a_filter_applies_at_once_but_waits_for_who_uses_keys(
+    window: Window, site: Site, address: str
+) -> None:
+    store(site, LONG_AGO)
+    page = window()
+    page.goto(f"{address}{ADDRESS}")
+    button = page.get_by_role("button", name="Show", exact=True)
+    expect(button).to_be_hidden()
+
+    page.get_by_label("Format").select_option("video")
+    page.wait_for_url("**format=video**")
+    page.get_by_label("Period", exact=True).press("ArrowUp")
+    button.click()
+
+    expect(page.locator(".filters [selected]")).to_contain_text(["Earlier", "Video"])
+    assert requests(site) == 0
 
 
 @pytest.mark.proof
@@ -351,7 +378,7 @@ def test_a_domain_is_found_with_the_keyboard_then_printed_and_an_ad_copied(
     page.keyboard.press("Enter")
     expect(page.get_by_role("heading", level=1)).to_have_text(str(DOMAIN))
     page.emulate_media(media="print")
-    expect(page.locator(".facets")).to_be_hidden()
+    expect(page.locator(".filters")).to_be_hidden()
     expect(page.locator(".ads > li").first).to_be_visible()
 
     page.emulate_media(media="screen")

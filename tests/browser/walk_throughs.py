@@ -103,7 +103,7 @@ def watch_rivals(reader, rivals):
         reader.look_up(rival)
         reader.page.reload()
         reader.see("running ads")
-        reader.see("What the ads say")
+        reader.see("Wordings", "link")
         if rival == rivals[0]:
             reader.picture("domain-page", reader.see(rival), 780)
         reader.press("Watch as a rival")

@@ -79,7 +79,7 @@ def look_up_and_watch(person, provider):
     assert billed(provider) - before == 20
     person.submit("/", action="/watch/agree")
     wait_until(
-        lambda: "2,250 ads stored" in person.get(path).get_text(), describe="the rest is read"
+        lambda: "All ads (2,250)" in person.get(path).get_text(), describe="the rest is read"
     )
 
 

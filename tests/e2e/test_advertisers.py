@@ -38,7 +38,7 @@ def test_a_check_finds_all_its_ads_and_changes_nothing_about_domains(deployment)
     def about_domains():
         return (
             ann.client.get(f"/api/v1/domains/{BRAND}").json(),
-            words(ann.get(f"/domains/{BRAND}").select_one("[aria-labelledby=payers]")),
+            words(ann.get(f"/domains/{BRAND}?all=payers").select_one("table.rows").parent),
             ann.client.get("/sitemap.xml").text,
             ann.client.get(f"/api/v1/search?q={RESELLER[5:11]}").json()["domains"],
             ann.client.get(f"/api/v1{PAGE}").json() | {"all_ads": None},

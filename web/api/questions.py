@@ -36,7 +36,10 @@ class AdFilter(Question):
     )
     shown: Shown = Field(
         default=Shown.ALL,
-        description="`active`, `new`, `quiet`, `earlier` or `all`; all but the last fix the order",
+        description=(
+            "`running`, `active`, `new`, `quiet`, `earlier` or `all`;"
+            " all but the last fix the order"
+        ),
     )
     first_day: Day = Field(
         default=None, alias="from", description="ads still shown on or after this Pacific day"

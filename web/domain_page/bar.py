@@ -70,6 +70,12 @@ class Bar:
     """The ceiling that it shows, which pressing the button accepts."""
 
     @property
+    def has_main_button(self) -> bool:
+        """Whether its button is what the page needs most."""
+        wants_check = {State.UNKNOWN, State.STALE, State.ASKING, State.FAILED, State.PARTIAL}
+        return self.action is not Action.NOTHING and self.state in wants_check
+
+    @property
     def spoken(self) -> str:
         """The sentence for screen readers, without markup."""
         parts = (escape(self.headline).striptags(), self.detail.striptags())

@@ -127,7 +127,7 @@ def _by_age(page: DomainPage, complete: Fetch, window: timedelta) -> Bar:
         return Bar(State.NONE, none, joined(headline, hidden))
     if complete.shrunk or complete.lost:
         return Bar(State.SHRUNK, headline, joined(_missing(complete)), needs_care=True)
-    held = _("{} stored.").format(count_ads(page.ads))
+    held = ""
     if page.total and page.ads < page.total.lower * NEARLY:
         lists = _("Only {} stored; the archive lists {}.")
         held = lists.format(count_ads(page.ads), describe_total(page.total, complete))

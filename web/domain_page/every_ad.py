@@ -8,8 +8,9 @@ from flask import render_template, request, url_for
 from ppcfetch.archive.placements import PLATFORM_NAMES
 from ppcfetch.catalogue.backlog import describe
 from ppcfetch.catalogue.cohort import Cohort, count_cohort, count_resumed
-from ppcfetch.catalogue.figures import Bounds, Shown, read_as_of
+from ppcfetch.catalogue.figures import Bounds, Shown
 from ppcfetch.catalogue.period import Period
+from ppcfetch.catalogue.running import read_as_of_for
 from ppcfetch.catalogue.titles import read_twins
 from ppcfetch.catalogue.views import AdList, AdQuery, AdSort, DomainQuery
 from ppcfetch.catalogue.wordings import SameAds
@@ -110,7 +111,7 @@ def bounds_of(domain: DomainName, shown: Shown) -> Bounds:
     """Return when the ads were shown that a domain's page counts as something."""
     if shown is Shown.ALL:
         return Bounds()
-    return services().catalogue.read(read_as_of, domain).bounds(shown)
+    return services().catalogue.read(read_as_of_for, domain, shown).bounds(shown)
 
 
 def _token(name: str) -> str | None:

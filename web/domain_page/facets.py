@@ -1,7 +1,8 @@
-"""The filters beside the ads, each with the number of ads that it would give."""
+"""The filters above the ads, each with the number of ads that it would give."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from datetime import date, timedelta
 from typing import Any
 
 from ppcfetch.archive.placements import COUNTRY_NAMES, PLATFORM_NAMES
@@ -10,13 +11,16 @@ from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.titles import id_first
 from ppcfetch.catalogue.views import DomainPage, Facet
 from ppcfetch.catalogue.words import FORMATS, count_active, describe_gaps
-from ppcfetch.words import _, number, plural
+from ppcfetch.days import LAG, archive_day
+from ppcfetch.words import _, day, number, plural
 from web.domain_page.figures import day_if_past, is_known
 from web.domain_page.selection import Selection
 
 MOST = 10
 """Values of a facet that are listed."""
+_MOST_IN_SELECT = 50
 SHOWN = {
+    Shown.RUNNING: _("Running now"),
     Shown.ACTIVE: _("In the last 30 days"),
     Shown.NEW: _("New"),
     Shown.QUIET: _("Gone quiet"),
@@ -34,6 +38,8 @@ class Option:
     count: int | None
     """None if nobody has counted."""
     is_on: bool = False
+    value: str = ""
+    """What a form sends for it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,31 +50,39 @@ class Group:
     options: Sequence[Option]
     note: str = ""
     is_main: bool = False
-    """Whether a domain's page shows it first."""
+    """Whether a domain's page has it in sight."""
+    facet: Facet | None = None
 
 
 def facets_of(page: DomainPage, selection: Selection) -> Sequence[Group]:
-    """Return the facets in which there is something to choose."""
-    platforms = _options(page, selection, Facet.PLATFORM, PLATFORM_NAMES)
+    """Return the facets that are in sight, and the others in which there is something to choose."""
     names = {
         one.advertiser_id: id_first(one.name, one.advertiser_id) if one.twin_name else one.label
         for one in page.payers
     }
-    countries = _options(page, selection, Facet.COUNTRY, COUNTRY_NAMES)
+    times = dict(SHOWN)
+    if then := _day_of_count(page):
+        times[Shown.RUNNING] = _("Running on {}").format(day(then))
+
+    def group(name: str, facet: Facet, words: Mapping[Any, str] | None, *, is_main: bool) -> Group:
+        options = _options(page, selection, facet, words)
+        return Group(name, options, _known(page, facet), is_main, facet)
+
     groups = (
-        Group(_("Shown"), _options(page, selection, Facet.SHOWN, SHOWN), is_main=True),
-        Group(_("Format"), _options(page, selection, Facet.FORMAT, FORMATS), is_main=True),
-        Group(_("Platform"), platforms, _known(page, Facet.PLATFORM)),
-        Group(_("Country"), countries, _known(page, Facet.COUNTRY)),
-        Group(_("Advertiser"), _options(page, selection, Facet.ADVERTISER, names)),
-        Group(_("Landing page"), _options(page, selection, Facet.PLACE), _known(page, Facet.PLACE)),
+        group(_("Period"), Facet.SHOWN, times, is_main=True),
+        group(_("Format"), Facet.FORMAT, FORMATS, is_main=True),
+        group(_("Advertiser"), Facet.ADVERTISER, names, is_main=True),
+        group(_("Country"), Facet.COUNTRY, COUNTRY_NAMES, is_main=True),
+        group(_("Platform"), Facet.PLATFORM, PLATFORM_NAMES, is_main=False),
+        group(_("Landing page"), Facet.PLACE, None, is_main=False),
     )
     return [
-        group
-        for group in groups
-        if len(group.options) > 1
-        or (group.options and (group.note or group.options is countries))
-        or any(option.is_on for option in group.options)
+        one
+        for one in groups
+        if one.is_main
+        or len(one.options) > 1
+        or (one.options and one.note)
+        or any(option.is_on for option in one.options)
     ]
 
 
@@ -138,6 +152,9 @@ def _placements(selection: Selection) -> Mapping[Facet, str]:
 def _count(page: DomainPage, selection: Selection, count: int | None = None) -> str:
     count = count_of(page, selection) if count is None else count
     match selection.query.shown:
+        case Shown.RUNNING:
+            ads, then = plural(count, "{} running ad", "{} running ads"), _day_of_count(page)
+            return _("{} on {}").format(ads, day(then)) if then else ads
         case Shown.ACTIVE:
             return count_active(count, day_if_past(page))
         case Shown.NEW:
@@ -150,12 +167,21 @@ def _count(page: DomainPage, selection: Selection, count: int | None = None) -> 
             return plural(count, "{} ad", "{} ads")
 
 
+def _day_of_count(page: DomainPage) -> date | None:
+    """Return the day of the running ads, unless that is today or yesterday."""
+    if page.activity is None:
+        return day_if_past(page)
+    then = page.activity.checked_on
+    return then if (archive_day(page.now) - then).days > 1 else None
+
+
 def _is_known(page: DomainPage, shown: Shown) -> bool:
     """Return whether all such ads are stored, or there are none."""
     as_of = page.as_of
     if as_of is None or page.complete is not None:
         return True
     since = {Shown.NEW: as_of.recent, Shown.ACTIVE: as_of.quiet, Shown.QUIET: as_of.quieter}
+    since[Shown.RUNNING] = as_of.day - LAG - timedelta(days=1)
     return shown in since and is_known(page, since[shown])
 
 
@@ -167,14 +193,17 @@ def _options(
     counts = page.choice.counts.get(facet)
     unknown = [shown for shown in Shown if facet is Facet.SHOWN and not _is_known(page, shown)]
     if facet is Facet.SHOWN:
-        values: Sequence[str] = list(Shown)
+        values: Sequence[str] = [
+            one for one in Shown if one is not Shown.RUNNING or selection.query.on is None
+        ]
     elif facet is Facet.PLATFORM:
         values = list(PLATFORM_NAMES)
     elif counts is None:
         values = [] if facet is Facet.COUNTRY else list(names or ())[:MOST]
     else:
         found = [value for value, count in counts.items() if count or value == chosen]
-        values = sorted(found, key=lambda value: (-counts[value], value))[:MOST]
+        values = sorted(found, key=lambda value: (-counts[value], value))
+        values = values[: _MOST_IN_SELECT if facet is Facet.ADVERTISER else MOST]
     missing = None if facet in {Facet.SHOWN, Facet.PLATFORM, Facet.COUNTRY} else 0
     if chosen and chosen not in values:
         values = [chosen, *values]
@@ -184,6 +213,7 @@ def _options(
             address=selection.link(**{facet.value: _other(facet, value, chosen)}),
             count=None if counts is None or value in unknown else counts.get(value, missing),
             is_on=value == chosen,
+            value=value,
         )
         for value in values
     ]

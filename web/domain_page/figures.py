@@ -1,4 +1,4 @@
-"""The four numbers below the sentence. Each leads to what it counts."""
+"""The four numbers by which domains are compared. Each leads to what it counts."""
 
 from dataclasses import dataclass
 from datetime import date, timedelta

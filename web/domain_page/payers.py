@@ -1,19 +1,21 @@
 """The table of those who pay, with the reason for each verdict."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from ppcfetch.catalogue.payers import ELSEWHERE, Evidence, Payer
+from ppcfetch.catalogue.domain_page import read_unlisted_others
+from ppcfetch.catalogue.payers import ELSEWHERE, Evidence, Payer, read_payers
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.tracking.news.rows.ranking import WARNS
-from ppcfetch.verdicts.rule import Verdict
 from ppcfetch.verdicts.words import VERDICTS as VERDICTS  # noqa: PLC0414 - also imported from here
 from ppcfetch.verdicts.words import facts_of
 from ppcfetch.words import _, day, number
+from web.domain_page.reading import as_visible
 from web.domain_page.selection import Section, Selection
-from web.http.visitor import may_browse
+from web.http.visitor import may_browse, services
 
 SHORT = 8
+_ON_PAGE = 50
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,6 +29,44 @@ class PayerRow:
     is_warning: bool
     """Somebody else pays at the moment."""
     countries: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class PayerPage:
+    """One page of the table."""
+
+    payers: Sequence[Payer] = ()
+    number: int = 1
+    last: int = 1
+    listed: int = 0
+    """The advertisers on all pages."""
+
+
+def with_every_warning(page: DomainPage, viewer: int | None) -> DomainPage:
+    """Return a page that also lists those who are somebody else, however few ads they have."""
+    if page.advertiser_count <= len(page.payers):
+        return page
+    others = services().catalogue.read(read_unlisted_others, page, viewer)
+    return replace(page, payers=(*page.payers, *as_visible(others)))
+
+
+def page_of_payers(page: DomainPage, wanted: int, viewer: int | None) -> PayerPage:
+    """Return a page of a domain's advertisers, or the nearest page that there is.
+
+    Every advertiser with running ads is on some page, so that the table adds up to the count.
+    """
+    known = {one.advertiser_id: one for one in page.payers}
+    running = page.as_of.running.by_advertiser if page.as_of and page.as_of.running else {}
+    warnings = [key for key, one in known.items() if _is_warning(one)]
+    listed = list(dict.fromkeys([*warnings, *running, *known]))
+    last = max(-(-len(listed) // _ON_PAGE), 1)
+    at = min(max(wanted, 1), last)
+    keys = listed[(at - 1) * _ON_PAGE : at * _ON_PAGE]
+    if page.as_of and (missing := [key for key in keys if key not in known]):
+        read = services().catalogue.read
+        found = read(read_payers, page.domain, page.as_of, count=0, also=missing, viewer=viewer)
+        known |= {one.advertiser_id: one for one in as_visible(found)}
+    return PayerPage(tuple(known[key] for key in keys if key in known), at, last, len(listed))
 
 
 def payer_rows(page: DomainPage, selection: Selection, user_id: int | None) -> Sequence[PayerRow]:
@@ -51,13 +91,6 @@ def payer_rows(page: DomainPage, selection: Selection, user_id: int | None) -> S
         )
         for payer in shown
     ]
-
-
-def has_lone_owner(page: DomainPage) -> bool:
-    """Return whether a checked domain's only advertiser is its own account."""
-    if page.domain.advertiser_id or not page.complete or page.advertiser_count != 1:
-        return False
-    return any(one.verdict is Verdict.OWN for one in page.payers)
 
 
 def _is_warning(payer: Payer) -> bool:

@@ -61,7 +61,7 @@ class Offer:
 def offer_of(page: DomainPage, selection: Selection) -> Offer:
     """Return the offer for a view. Active ads are the most recently shown, so they cost least."""
     query = selection.query
-    only_active = query.shown in {Shown.ACTIVE, Shown.NEW} and query.on is None
+    only_active = query.shown in {Shown.RUNNING, Shown.ACTIVE, Shown.NEW} and query.on is None
     active = sum(page.figures.values(), Figures()).active
     ads = min(active if only_active and active else page.ads, MOST_ADS)
     return Offer(ads, is_all=ads == page.ads)

@@ -1,5 +1,6 @@
 """What a visitor may read about a domain: strangers do not learn which others were looked up."""
 
+from collections.abc import Iterable
 from dataclasses import replace
 
 from ppcfetch.catalogue.payers import Evidence, Payer, with_own_verdicts
@@ -14,7 +15,12 @@ def read_domain(query: DomainQuery, state: DomainPage | None = None) -> DomainPa
     if (user := current_user()) and page.payers:
         payers = services().catalogue.read(with_own_verdicts, page.domain, page.payers, user.id)
         page = replace(page, payers=tuple(payers))
-    return page if may_browse() else replace(page, payers=tuple(map(_alone, page.payers)))
+    return page if may_browse() else replace(page, payers=as_visible(page.payers))
+
+
+def as_visible(payers: Iterable[Payer]) -> tuple[Payer, ...]:
+    """Return advertisers with only what this visitor may know of them."""
+    return tuple(payers if may_browse() else map(_alone, payers))
 
 
 def _alone(payer: Payer) -> Payer:

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
-from datetime import datetime
+from datetime import date, datetime
 from functools import partial
 
 from flask import (
@@ -14,6 +14,7 @@ from flask import (
 )
 
 from ppcfetch.archive.postgres.quota import read_quota
+from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.payers import twins_among
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
@@ -22,9 +23,8 @@ from ppcfetch.fetching.refresh.postgres.agreement import read_rest
 from ppcfetch.fetching.refresh.postgres.spending import read_price
 from ppcfetch.reporting.reports.facts import Facts, read_marks
 from ppcfetch.reporting.reports.period import Period
+from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.history import describe_wording_limit
-from ppcfetch.tracking.news.reading.timeline import Recent, read_recent
-from ppcfetch.tracking.news.words.line import Line
 from ppcfetch.words import _
 from web.domain_page.bar import Action, Bar, State
 from web.domain_page.cache import data_version, page_cache
@@ -38,15 +38,21 @@ from web.domain_page.facets import (
     is_unknown,
     period_filter,
 )
-from web.domain_page.figures import figures_of
 from web.domain_page.freshness import bar_for, with_price
+from web.domain_page.latest import latest_of
 from web.domain_page.paid_domains import paid_domains
-from web.domain_page.payers import VERDICTS, has_lone_owner, payer_rows
+from web.domain_page.payers import (
+    VERDICTS,
+    PayerPage,
+    page_of_payers,
+    payer_rows,
+    with_every_warning,
+)
 from web.domain_page.placements import country_options, offer_of
 from web.domain_page.places import in_place
 from web.domain_page.reading import read_domain
-from web.domain_page.selection import ORDERS, Selection
-from web.domain_page.story import BESIDE, story_of
+from web.domain_page.selection import ORDERS, Order, Section, Selection
+from web.domain_page.shares import shares_of
 from web.domain_page.unread import is_missing, reading_form
 from web.domain_page.watching import (
     content_of,
@@ -157,26 +163,31 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
     def kept(name: str) -> Sequence[str]:
         return request.args.get(f"keep_{name}", "").split(" ")[:MOST] if is_update else ()
 
-    payers = tuple(in_place(page.payers, kept("payers"), lambda one: [one.advertiser_id]))
-    newest = tuple(in_place(page.newest, kept("newest"), lambda one: one.ids))
+    if selection.is_bare and page.as_of and page.as_of.running and not page.as_of.running.total:
+        last_shown = replace(selection.query, shown=Shown.ALL)
+        selection = replace(selection, query=last_shown, order=Order.LAST)
+        page = read_domain(selection.query, page)
+    user = current_user()
+    user_id = user.id if user else None
+    page = with_every_warning(page, user_id)
+    has_table = selection.whole is Section.PAYERS
+    listed = page_of_payers(page, selection.payer_page, user_id) if has_table else PayerPage()
+    payers = tuple(in_place(listed.payers, kept("payers"), lambda one: [one.advertiser_id]))
     paid = page.advertiser and paid_domains(page.advertiser.advertiser_id, page.named.rows)
     by_size = tuple(paid.rows if paid else ())
     domains = tuple(in_place(by_size, kept("named"), lambda one: [one.domain.name]))
     if is_update:
-        wordings = wordings_of(page, selection, kept("wordings"))
-        cards = cards_of(page, selection, kept("ads"))
+        wordings, cards = _tab(page, selection, kept("wordings"), kept("ads"))
     else:
-        wordings, cards = _tables(page, selection)
+        wordings, cards = _remembered_tab(page, selection)
+    marks = _marks(page, user_id)
+    latest, more_news = latest_of(page, selection.query.on, user_id, marks)
     faces = [same.face for same in cards.cards]
-    form = reading_form(page, [*newest[:BESIDE], *faces], page.choice.ads)
+    form = reading_form(page, faces, page.choice.ads)
     bar = _bar(page)
-    user = current_user()
-    user_id = user.id if user else None
     watched = user is not None and services().watches.has(user.id, page.domain)
     watched_list = user and services().watches.list_of(user.id, page.domain)
     facets = facets_of(page, selection)
-    recent = _recent(page, selection, user_id)
-    story = story_of(replace(page, newest=newest), selection, recent.headline)
     active = sum(figures.active for figures in page.figures.values())
     return render_template(
         "domain_page/advertiser.html" if page.domain.advertiser_id else "domain_page/domain.html",
@@ -190,17 +201,16 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         watch_cost="" if watched or watched_list else cost_of_watch([page.domain]),
         selection=selection,
         orders=ORDERS,
-        story=story,
-        figures=figures_of(page, selection),
-        payers=payer_rows(replace(page, payers=payers), selection, user_id),
-        has_lone_owner=has_lone_owner(page),
+        shares=shares_of(page, is_signed_in=user is not None),
+        payers=has_table and payer_rows(replace(page, payers=payers), selection, user_id),
+        listed=listed,
         verdicts=VERDICTS,
         twins=twins_among(page.payers),
         wordings=wordings,
         cards=cards,
         is_sorted=wordings.is_sorted
         and cards.is_sorted
-        and (payers, domains) == (page.payers, by_size),
+        and (payers, domains) == (listed.payers, by_size),
         reading_form=form,
         has_unread=any(map(is_missing, faces)),
         heading=heading_of(page, selection),
@@ -212,10 +222,11 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         offer=offer_of(page, selection),
         is_unknown=partial(is_unknown, page, selection),
         country_options=country_options(),
-        recent=recent,
+        latest=latest,
+        more_news=more_news,
         wording_limit=describe_wording_limit(site().previews, active),
         is_quiet=partial(_is_quiet, page),
-        year=page.ads and _year(page, selection, user_id, story.line),
+        year=page.ads and _year(page, selection.query.on, marks),
         **_live(page, bar, selection, has_asked=form is not None),
         is_update=is_update,
     )
@@ -227,41 +238,55 @@ def _is_quiet(page: DomainPage, last_shown: datetime | None) -> bool:
     return bool(has_ended) or is_quiet(last_shown)
 
 
-def _recent(page: DomainPage, selection: Selection, viewer: int | None) -> Recent:
-    if not page.ads:
-        return Recent()
-    return services().catalogue.read(read_recent, page, selection.query.on, viewer)
+def _marks(page: DomainPage, viewer: int | None) -> Sequence[Event]:
+    """Return the events that the chart marks. They depend on the viewer's verdicts."""
+    if not (page.activity and page.as_of):
+        return ()
+    return services().catalogue.read(read_marks, [page.domain], page.as_of.day, viewer)
 
 
-def _year(page: DomainPage, selection: Selection, viewer: int | None, told: Line | None) -> str:
-    """Return the section with the chart. Its marks depend on the viewer's verdicts."""
+def _year(page: DomainPage, on: date | None, marks: Sequence[Event]) -> str:
+    """Return the box with the count and its chart."""
     today, facts = archive_day(page.now), None
     if page.activity and page.as_of:
-        acts = services().catalogue.read(read_marks, [page.domain], page.as_of.day, viewer)
-        period = Period.until(selection.query.on or today)
-        facts = Facts(page.activity, period, acts, bool(page.as_of.taken_down_on))
+        period = Period.until(on or today)
+        facts = Facts(page.activity, period, marks, bool(page.as_of.taken_down_on))
     cache, key = page_cache().charts, (request.script_root, page.domain)
-    version = (
-        data_version(page),
-        page.title,
-        facts and (facts.period, facts.acts),
-        told and told.path,
-    )
+    version = data_version(page), page.title, on, marks
     html = cache.get(key, version)
     if html is None:
         year = facts and show_facts(facts, today)
         section = get_template_attribute("domain_page/chart.html", "section")
-        html = section(page, year, told, request.script_root)
+        html = section(page, year, on, _awaits_count(page), request.script_root)
         cache.put(key, version, html, len(html))
     return html
 
 
-def _tables(page: DomainPage, selection: Selection) -> tuple[Wordings, Cards]:
-    """Return wordings and cards, which are the same for everybody."""
+def _awaits_count(page: DomainPage) -> bool:
+    """Return whether a check may have changed the ads since they were counted."""
+    running = page.as_of and page.as_of.running
+    counted = running.fetch_id if running else None
+    return bool(counted) and any(one.id > (counted or 0) and one.found for one in page.fetches)
+
+
+def _tab(
+    page: DomainPage,
+    selection: Selection,
+    kept_wordings: Sequence[str] = (),
+    kept_ads: Sequence[str] = (),
+) -> tuple[Wordings, Cards]:
+    """Return wordings and cards, of which only those of the open tab are worked out."""
+    if selection.whole is Section.WORDINGS:
+        return wordings_of(page, selection, kept_wordings), Cards((), 0)
+    return Wordings((), 0), cards_of(page, selection, kept_ads)
+
+
+def _remembered_tab(page: DomainPage, selection: Selection) -> tuple[Wordings, Cards]:
+    """Return the open tab, which is the same for everybody."""
     cache, version = page_cache().tables, (data_version(page), version_of(page))
     found = cache.get(selection, version)
     if found is None:
-        found = wordings, cards = wordings_of(page, selection), cards_of(page, selection)
+        found = wordings, cards = _tab(page, selection)
         shown = (*cards.cards, *(row.same for row in wordings.rows))
         cache.put(selection, version, found, 1 + sum(same.count for same in shown))
     return found

@@ -21,6 +21,7 @@ from ppcfetch.words import _
 MAX_ID_LENGTH = 64
 MAX_PLACE_LENGTH = 100
 COUNTRY_LENGTH = 2
+_MAX_PAGE_LENGTH = 6
 EARLIEST = date(2018, 1, 1)
 """The archive began later."""
 
@@ -36,7 +37,7 @@ class Order(StrEnum):
 
 
 class Section(StrEnum):
-    """Parts of the page that are short until somebody wants to see all of them."""
+    """Parts of the page that are short or left out until somebody wants to see all of them."""
 
     PAYERS = "payers"
     WORDINGS = "wordings"
@@ -44,8 +45,8 @@ class Section(StrEnum):
 
 
 ORDERS = {
+    Order.NEWEST: _("Newest first"),
     Order.LONGEST: _("Longest running"),
-    Order.NEWEST: _("Newest"),
     Order.LAST: _("Last shown"),
 }
 
@@ -60,11 +61,15 @@ class Selection:
     """The part of which everything is shown."""
     problem: str = ""
     """Why the period or the platform in the address was not applied."""
+    is_bare: bool = False
+    """Whether the address chooses nothing, so that the page decides with which ads to start."""
+    payer_page: int = 1
+    """The page of the table of advertisers."""
 
     @property
     def is_plain(self) -> bool:
         """Whether this is the page that search engines should list."""
-        return self == Selection(DomainQuery(self.query.domain))
+        return self.is_bare or self == Selection(DomainQuery(self.query.domain))
 
     @property
     def can_list(self) -> bool:
@@ -91,41 +96,47 @@ class Selection:
 
     @property
     def query_string(self) -> str:
-        """What `selection_from` makes this selection of again."""
-        return urlsplit(self.link(None, whole=self.whole)).query
+        """What `selection_of_page` makes this selection of again."""
+        link = self.link(None, whole=self.whole, payer_page=self.payer_page)
+        return "" if self.is_bare else urlsplit(link).query
 
     @property
     def beside_period(self) -> Sequence[tuple[str, str]]:
         """The arguments that stay when a period is entered; it replaces any other time."""
-        return self.without("from", "to", "shown", "on", "all")
+        return self.without("from", "to", "shown", "on")
 
     def without(self, *names: str) -> Sequence[tuple[str, str]]:
         """Return the other arguments of its address, for a form that sets these."""
-        return [(name, value) for name, value in parse_qsl(self.query_string) if name not in names]
+        arguments = parse_qsl(urlsplit(self.link(None)).query)
+        return [(name, value) for name, value in arguments if name not in names]
 
     def link(self, anchor: str | None = "ads", **changes: object) -> str:
-        """Return the address of this selection with changes. All parts are short again."""
+        """Return the address of this selection with changes. Of the parts, only the tab stays."""
         of_query = {name: value for name, value in changes.items() if name in _QUERY}
         query = replace(self.query, **of_query)  # type: ignore[arg-type]  # names of fields
-        order, whole = changes.get("order", self.order), changes.get("whole")
-        return url_for(
-            "domains.show",
-            domain=query.domain.name,
-            shown=None if query.shown is _usual(query.period) else query.shown,
-            format=query.format,
-            advertiser=query.advertiser_id,
-            country=query.country,
-            place=query.place,
-            on=query.on and query.on.isoformat(),
+        tab = self.whole if self.whole is Section.WORDINGS else None
+        order, page = changes.get("order", self.order), changes.get("payer_page", 1)
+        others = {
+            "format": query.format,
+            "advertiser": query.advertiser_id,
+            "country": query.country,
+            "place": query.place,
+            "on": query.on and query.on.isoformat(),
             **period_and_platform(query),
-            sort=None if order is Order.LONGEST else order,
-            all=whole,
-            _anchor=anchor,
+            "sort": None if order is _usual_order(query.shown) else order,
+            "all": changes.get("whole", tab),
+            "page": None if page == 1 else page,
+        }
+        is_implied = query.shown is _usual(query.period) and any(others.values())
+        shown = None if is_implied else query.shown
+        return url_for(
+            "domains.show", domain=query.domain.name, shown=shown, **others, _anchor=anchor
         )
 
 
 _QUERY = frozenset(field.name for field in fields(DomainQuery))
 _REFUSABLE = frozenset({"from", "to", "platform"})
+_ARGUMENTS = _REFUSABLE | {"shown", "format", "advertiser", "country", "place", "on", "sort", "all"}
 
 
 def selection_from(domain: DomainName, arguments: Mapping[str, str], today: date) -> Selection:
@@ -146,8 +157,22 @@ def selection_from(domain: DomainName, arguments: Mapping[str, str], today: date
         period=period,
         platform=parse_platform(platform) if platform else None,
     )
-    order = one_of(Order, arguments.get("sort")) or Order.LONGEST
-    return Selection(query, order, one_of(Section, arguments.get("all")))
+    if query.on and query.shown is Shown.RUNNING:  # Which ads ran is known only of the last check.
+        query = replace(query, shown=Shown.ACTIVE)
+    order = one_of(Order, arguments.get("sort")) or _usual_order(query.shown)
+    page = arguments.get("page", "")[:_MAX_PAGE_LENGTH]
+    whole = one_of(Section, arguments.get("all"))
+    return Selection(query, order, whole, payer_page=int(page) if page.isdecimal() else 1)
+
+
+def selection_of_page(domain: DomainName, arguments: Mapping[str, str], today: date) -> Selection:
+    """Read the query string of a page, which without any choice has the running ads.
+
+    Raises: InvalidFilter.
+    """
+    if any(name in arguments for name in _ARGUMENTS):
+        return selection_from(domain, arguments, today)
+    return Selection(DomainQuery(domain, Shown.RUNNING), Order.NEWEST, is_bare=True)
 
 
 def selection_or_problem(
@@ -155,7 +180,7 @@ def selection_or_problem(
 ) -> Selection:
     """Read the query string for a page that can say why it leaves out period and platform."""
     try:
-        return selection_from(domain, arguments, today)
+        return selection_of_page(domain, arguments, today)
     except InvalidFilter as invalid:
         rest = {name: one for name, one in arguments.items() if name not in _REFUSABLE}
         return replace(selection_from(domain, rest, today), problem=str(invalid))
@@ -176,6 +201,10 @@ def _country(typed: str) -> str | None:
 def _usual(period: Period) -> Shown:
     """Return which ads are meant if the address does not say: all of a period, else active ones."""
     return Shown.ALL if period else Shown.ACTIVE
+
+
+def _usual_order(shown: Shown) -> Order:
+    return Order.NEWEST if shown is Shown.RUNNING else Order.LONGEST
 
 
 def one_of(kinds: type[_Kind], text: str | None) -> _Kind | None:

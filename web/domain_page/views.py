@@ -30,7 +30,7 @@ from web.domain_page.download import download_ads
 from web.domain_page.payers import VERDICTS, evidence_of
 from web.domain_page.placements import request_placements
 from web.domain_page.refreshing import request_check
-from web.domain_page.selection import MAX_ID_LENGTH, selection_from, selection_or_problem
+from web.domain_page.selection import MAX_ID_LENGTH, selection_of_page, selection_or_problem
 from web.domain_page.unread import request_reading
 from web.domain_page.watching import (
     SharedProgress,
@@ -74,7 +74,8 @@ def progress(domain: str) -> Answer:
     page = shared(name)
     if not page.known:
         raise NotFound(f"nobody has looked up {name} yet")
-    selection = selection_from(name, dict(parse_qsl(sent.get("view", ""))), archive_day(page.now))
+    view = dict(parse_qsl(sent.get("view", "")))
+    selection = selection_of_page(name, view, archive_day(page.now))
     if "content" in sent:
         is_outdated = sent["content"] != content_of(page)
     else:
@@ -185,6 +186,9 @@ def judge(domain: str) -> Answer:
     """Store whose account an advertiser is, or forget what the person said about it."""
     name, user = target_of(domain), require_user()
     g.back = url_for("domains.show", domain=name.name, _anchor="payers")
+    if "view" in request.form:  # from the table, where the next advertiser may be waiting
+        table = selection_of_page(name, dict(parse_qsl(request.form["view"])), archive_today())
+        g.back = table.link("advertisers", whole=table.whole, payer_page=table.payer_page)
     advertiser = request.form.get("advertiser", "")[:MAX_ID_LENGTH].replace("\0", "")
     verdict = next((one for one in Verdict if one == request.form.get("verdict")), None)
     if verdict is None:

@@ -1,5 +1,5 @@
 "use strict";
-// Requests a refresh once, keeps a filling page still, copies text and keeps the theme.
+// Requests a refresh once, keeps a filling page still, applies filters, copies text and keeps the theme.
 // Everything works without it.
 (() => {
   const doc = document.documentElement;
@@ -53,7 +53,7 @@
     const distance = (one) => (one.matches(":hover, :focus-within") ? -1 : Math.abs(top(one) - innerHeight / 4));
     const selector = (one) => (one.id ? `#${one.id}`
       : `[data-keep=${one.parentElement.dataset.keep}] > [data-key="${CSS.escape(one.dataset.key)}"]`);
-    return [...document.querySelectorAll("[data-keep] > [data-key], main h2[id], #figures")]
+    return [...document.querySelectorAll("[data-keep] > [data-key], main h2[id]")]
       .filter(isOnScreen)
       .sort((one, other) => distance(one) - distance(other))
       .map((one) => [selector(one), top(one)]);
@@ -76,6 +76,24 @@
   });
   document.addEventListener("click", (event) => {
     if (event.target.id === "sort-again") location.reload();
+  });
+
+  // A filter applies as soon as it is chosen. Keys pass through the options, so they get the button.
+  let usesKeys = false;
+  doc.classList.add("scripted");
+  document.addEventListener("keydown", () => { usesKeys = true; });
+  document.addEventListener("pointerdown", () => { usesKeys = false; });
+  document.addEventListener("change", ({ target: { form } }) => {
+    if (!form?.matches("[data-applies]")) return;
+    if (usesKeys) doc.classList.remove("scripted");
+    else form.requestSubmit();
+  });
+  // Going back shows the earlier ads, so it must show the earlier choices too.
+  addEventListener("pageshow", (event) => {
+    if (event.persisted) document.querySelector("form[data-applies]")?.reset();
+  });
+  document.addEventListener("click", ({ target }) => {
+    for (const menu of document.querySelectorAll(".menu[open]")) menu.open = menu.contains(target);
   });
 
   const theme = (chosen) => {

@@ -70,6 +70,7 @@ class Reader:
         for domain, seen in self.seen.items():
             pages.append(page := self.open(f"/domains/{domain}"))
             self._read_year(page, seen, self.today)
+            self._read_running(page, domain, seen)
             for mark in page.xpath(f"//{of_class('as-table')}/p/a"):
                 sentence, link = " ".join(mark.text.split()), mark.get("href")
                 opened = int(texts(self.open(link), "//h1")[0].split()[0].replace("No", "0"))
@@ -79,6 +80,16 @@ class Reader:
                 self._read_year(page, seen, past)
         for page in pages:
             self.read_acts("page", " ".join(page.xpath(_WORDS)))
+
+    def _read_running(self, page, domain, seen):
+        """Formats and advertisers add up to the count, and its file has exactly those ads."""
+        running = seen.running(seen.checked_on)
+        formats = texts(page, f"//{of_class('keys')}//b")
+        for numbers in (formats, texts(page, f"//{of_class('figure')}")):
+            assert sum(map(int, numbers)) == len(running), domain
+        rows = csv.DictReader(StringIO(self.get(f"/domains/{domain}/ads.csv?shown=running").text))
+        listed = Counter((row["format"], row["first_shown"], row["last_shown"]) for row in rows)
+        assert listed == Counter((ad.format, str(ad.first_day), str(ad.last_day)) for ad in running)
 
     def _read_year(self, page, seen, end):
         [line] = texts(page, "//*[@id='running']")

@@ -121,14 +121,19 @@ def test_counters_agree_with_the_ads_on_every_day(
     as_of = found.as_of
     assert as_of == (AsOf(archive_day(today)) if day is None else AsOf.past(day))
     total = sum(found.figures.values(), Figures())
-    by_rows = Counter(kind for one in ads for kind in as_of.kinds(one))
+
+    def kinds(one):
+        is_running = day is None and one.last_shown and not as_of.has_ended(one.last_shown)
+        return [*as_of.kinds(one), *([Shown.RUNNING] if is_running else [])]
+
+    by_rows = Counter(kind for one in ads for kind in kinds(one))
     assert {kind: total.of(kind) for kind in Shown if total.of(kind)} == by_rows
     assert total.before + total.new - total.quiet == total.active
     active = {one.advertiser_id for one in ads if Shown.ACTIVE in as_of.kinds(one)}
     assert found.active_payers == len(active)
     for payer in found.payers:
         own = [one for one in ads if one.advertiser_id == payer.advertiser_id]
-        counted = Counter(kind for one in own for kind in as_of.kinds(one))
+        counted = Counter(kind for one in own for kind in kinds(one))
         figures = payer.figures
         assert {kind: figures.of(kind) for kind in Shown if figures.of(kind)} == counted
 

@@ -28,6 +28,7 @@ def two_domains(site: Site) -> None:
 def test_strangers_do_not_learn_which_domains_were_looked_up(site: Site) -> None:
     limited = site.variant(public=False)
     stranger, ada = limited.visitor(), limited.signed_in()
+    table = f"{ADDRESS}?all=payers"
     listing = (
         "/",
         "/search?q=quiet",
@@ -39,6 +40,7 @@ def test_strangers_do_not_learn_which_domains_were_looked_up(site: Site) -> None
         f"/advertisers/{ADVERTISER}",
         f"/compare?domains={DOMAIN}",
         ADDRESS,
+        table,
         AD,
         f"/api/v1{ADDRESS}",
         "/api/v1/search?q=quiet",
@@ -48,12 +50,12 @@ def test_strangers_do_not_learn_which_domains_were_looked_up(site: Site) -> None
     seen = {path: stranger.get(path).text for path in listing}
 
     assert [path for path, text in seen.items() if OTHER.name in text] == []
-    assert "pays for no other" not in seen[ADDRESS]
+    assert "pays for no other" not in seen[table]
     assert "Tents for two" in seen[ADDRESS]
     assert OTHER.name in stranger.get(f"/domains/{OTHER}").text  # to those who know its name
     assert stranger.get(f"/search?q={OTHER}").location == f"/domains/{OTHER}"
     assert OTHER.name in ada.get("/suggest?q=quiet").text
-    assert OTHER.name in ada.get(ADDRESS).text
+    assert OTHER.name in ada.get(table).text
     assert OTHER.name in site.visitor().get("/").text
 
 

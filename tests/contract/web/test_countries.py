@@ -32,4 +32,4 @@ def test_a_country_offers_its_look_up_and_then_gives_the_answer(site, there, hea
     assert sent.location == f"{address}#ads"
     assert f"{heading}</h2>" in after
     assert "Look up Germany" not in after
-    assert ("<bdi>Germany</bdi></span> <span>3</span>" in ada.get(ADDRESS).text) is bool(there)
+    assert ("Germany (3)" in ada.get(f"{ADDRESS}?shown=active").text) is bool(there)

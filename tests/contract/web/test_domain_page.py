@@ -3,22 +3,21 @@
 import re
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
-from html import unescape
 from typing import Any
 
 import pytest
 
-from ppcfetch.archive.ad import Ad, AdFormat
+from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.words import HIDDEN
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchKind, FetchState
 from ppcfetch.words import day
+from tests.support.domain_page import latest_news, option_counts
 from tests.support.site import (
     ADDRESS,
     ADVERTISER,
     DOMAIN,
-    NAME,
     NOW,
     Site,
     a_fetch,
@@ -29,6 +28,7 @@ from tests.support.waiting import wait_until
 
 ENDED = an_ad(40)
 """An old ad, with which the owner has paid long enough for its name to count."""
+TABLE = "?all=payers"
 
 
 def a_running_fetch() -> Fetch:
@@ -49,9 +49,10 @@ def test_the_page_shows_who_pays_what_ads_say_and_how_they_look(site: Site) -> N
     site.say(shoes, picture=b"a picture")
     site.say(film, picture=b"a poster", video_id="dQw4w9WgXcQ")
 
-    page = site.visitor().get(ADDRESS)
+    pages = [site.visitor().get(ADDRESS + part) for part in ("", "?all=wordings", TABLE)]
+    text = "".join(page.text for page in pages)
 
-    assert page.status_code == 200
+    assert {page.status_code for page in pages} == {200}
     for part in (
         "<h1>bluebird-outdoor.example</h1>",
         "Name matches the domain",
@@ -64,10 +65,10 @@ def test_the_page_shows_who_pays_what_ads_say_and_how_they_look(site: Site) -> N
         'alt="Image ad by Bluebird Outdoor GmbH"',
         'href="https://www.youtube.com/watch?v=dQw4w9WgXcQ" rel="noopener noreferrer nofollow"',
         f"{ADDRESS}/history",
-        "<dt>Shown in the last 30 days</dt>",
+        "<b>3</b> running ads",
     ):
-        assert part in page.text
-    assert "gclid" not in page.text
+        assert part in text
+    assert "gclid" not in text
 
 
 @pytest.mark.parametrize(
@@ -95,42 +96,13 @@ def test_a_card_shows_an_ad_or_says_why_not(
     assert words in card
 
 
-@pytest.mark.parametrize(
-    ("others", "sentence"),
-    [
-        (
-            [ENDED],
-            "One advertiser paid for the 1 ad shown in the last 30 days: Bluebird Outdoor GmbH",
-        ),
-        (
-            [an_ad(2, advertiser_id="AR9", first_shown=NOW - timedelta(days=90))],
-            "New advertiser: Bluebird Outdoor GmbH",
-        ),
-        (
-            [
-                an_ad(n, first_shown=NOW - timedelta(days=90), advertiser_id=key)
-                for n, key in ((2, "AR9"), (3, ADVERTISER))
-            ],
-            f"One advertiser paid for 2 of the 3 ads shown in the last 30 days: {NAME}",
-        ),
-        (
-            [an_ad(2, advertiser_id="AR9", first_shown=NOW - timedelta(days=20)), an_ad(40)],
-            f"2 advertisers paid for the 2 ads shown in the last 30 days, led by {NAME}",
-        ),
-        (
-            [ENDED, an_ad(2, advertiser_id="AR9")],
-            "New advertiser: Summit & Sons, 1 ad",
-        ),
-    ],
-)
-def test_the_first_sentence_says_who_pays(site: Site, others: list[Ad], sentence: str) -> None:
-    site.store(a_fetch(), ads=[an_ad(1), *others], count=1 + len(others), advertisers=2)
-    site.run("UPDATE advertisers SET name = 'Summit & Sons' WHERE advertiser_id = 'AR9'")
+def test_a_new_advertiser_is_the_latest_news_and_shows_its_ad(site: Site) -> None:
+    theirs = an_ad(2, advertiser_id="AR9", advertiser_name="Summit & Sons")
+    site.store(a_fetch(), ads=[an_ad(1), ENDED, theirs], count=3, advertisers=2)
+    site.say(theirs, picture=b"a picture")
 
-    page = site.visitor().get(ADDRESS).text
-
-    lead = page.partition('<p class="lead">')[2].partition("</p>")[0]
-    assert sentence in " ".join(unescape(re.sub("<[^>]*>", "", lead)).split())
+    assert "New advertiser: Summit & Sons, 1 ad" in latest_news(site.visitor(), ADDRESS)
+    assert f'class="thumb" href="/ads/AR9/{theirs.creative_id}"' in site.visitor().get(ADDRESS).text
 
 
 def test_a_domain_without_active_ads_says_when_the_last_one_was_shown(site: Site) -> None:
@@ -138,8 +110,8 @@ def test_a_domain_without_active_ads_says_when_the_last_one_was_shown(site: Site
 
     page = site.visitor().get(ADDRESS).text
 
-    assert re.search(r"No running ads</b>; none since \d+ \w+", page)
-    assert "shown=earlier#ads" in page
+    assert re.search(r"(?s)<b>0</b> running ads.{,99}none since \d+ \w+", page)
+    assert an_ad(60).creative_id in page.partition("The last ads shown")[2]
 
 
 def test_checking_only_recent_ads_again_changes_nothing_about_the_others(site: Site) -> None:
@@ -147,13 +119,9 @@ def test_checking_only_recent_ads_again_changes_nothing_about_the_others(site: S
     first = a_fetch(id=43, found=2, new=2, finished_at=NOW - timedelta(days=2))
     site.store(again, first, ads=[an_ad(1), an_ad(33)], count=2)
 
-    page = site.visitor().get(ADDRESS).text
+    counts = option_counts(site.visitor(), ADDRESS)
 
-    assert [(name, value) for name, value, _ in figures(page)] == [
-        ("Shown in the last 30 days", "1"),
-        ("New in the last 7 days", "1"),
-        ("Gone quiet in the last 7 days", "1"),
-    ]
+    assert (counts["active"], counts["new"], counts["quiet"]) == (1, 1, 1)
     history = site.visitor().get(f"{ADDRESS}/history").text
     assert "First check: 2 ads" in history
     assert "nothing new" in history
@@ -167,16 +135,12 @@ def test_half_a_domain_is_never_shown_as_a_whole_one(site: Site) -> None:
 
     page = site.visitor().get(ADDRESS).text
 
-    assert figures(page) == [
-        ("Shown in the last 30 days", "2", "complete"),
-        ("Their advertisers", "1", "of 1 so far"),
-        ("New in the last 7 days", "1", "shown for the first time"),
-        ("Gone quiet in the last 7 days", "–", "known once older ads are read"),
-    ]
+    # Nothing is said of the ads that have gone quiet, or of all.
+    assert option_counts(site.visitor(), ADDRESS) == {"active": 2, "new": 1}
+    assert "1 found so far" in page
     assert "From the ads found so far" in page
-    assert "2 ads shown in the last 30 days</h2>" in page
+    assert "2 ads shown in the last 30 days</h2>" in site.visitor().get(ADDRESS + TABLE).text
     assert "3 ads so far</h2>" in site.visitor().get(f"{ADDRESS}?shown=all").text
-    assert "Gone quiet</bdi></span></a>" in page  # without a number
     assert "It appears after the first complete check." in page
     assert '<ol class="months' not in page
 
@@ -187,16 +151,10 @@ def test_what_was_found_long_ago_has_not_gone_quiet_since(site: Site) -> None:
 
     page = site.visitor().get(ADDRESS).text
 
-    assert figures(page)[0][1] == "1"
-    assert "Shown in the 30 days to" in page
-    assert re.search(r"1 advertiser paid for 1 ad shown in the 30 days to \d+ \w+ \d{4}", page)
+    assert option_counts(site.visitor(), ADDRESS)["active"] == 1
+    assert re.search(r"(?s)<b>1</b> running ad.{,99}when we last looked", page)
+    assert re.search(r"selected>Running on \d+ \w+ \d{4}<", page)
     assert 'id="changed"' not in site.visitor().get("/").text
-
-
-def figures(page: str) -> list[tuple[str, str, str]]:
-    """Return name, value and note of each figure."""
-    found = re.findall(r"<dt>(.*?)</dt><dd class=\"big\">(.*?)</dd><dd>(.*?)</dd>", page)
-    return [(name, re.sub("<[^>]*>", "", value), note) for name, value, note in found]
 
 
 def test_a_past_day_shows_what_was_active_then(site: Site) -> None:
@@ -210,11 +168,11 @@ def test_a_past_day_shows_what_was_active_then(site: Site) -> None:
     site.store(a_fetch(), ads=ads, count=4)
     on = archive_today() - 60 * day
 
-    page = site.visitor().get(f"{ADDRESS}?on={on}").text
+    page = site.visitor().get(f"{ADDRESS}?on={on}&all=payers").text
 
-    assert figures(page)[0][1] == "2"
+    assert f'on={on}#ads">2</a>' in page
     assert "Pauses in between are not known" in page
-    assert "1 advertiser paid for 2 ads shown in the 30 days to" in page
+    assert "2 ads shown in the 30 days to" in page
     assert "Last shown</th>" not in page
 
 
@@ -269,10 +227,9 @@ def test_filters_are_in_the_address_and_ignored_if_invalid(site: Site) -> None:
         site.say(ad, headline=f"Tent {ad.creative_id}")
     browser = site.visitor()
 
-    page = browser.get(ADDRESS).text
     filtered = browser.get(f"{ADDRESS}?format=video&advertiser={ADVERTISER}").text
 
-    assert '?format=video#ads"><span><bdi>video</bdi></span> <span>4</span>' in page
+    assert option_counts(browser, f"{ADDRESS}?shown=active", "format") == {"text": 16, "video": 4}
     assert '<meta name="robots" content="noindex">' in filtered
     assert f'<link rel="canonical" href="http://localhost{ADDRESS}">' in filtered
     assert "4 ads shown in the last 30 days" in filtered
@@ -302,7 +259,7 @@ def test_lists_and_files_have_the_ads_that_were_chosen(site: Site) -> None:
     browser = site.visitor()
     page = browser.get(f"{ADDRESS}?shown=quiet").text
     [address] = re.findall(r'href="([^"]+)">List every', page)
-    [file] = re.findall(r'href="([^"]+)" download>Download 30 as CSV', page)
+    [file] = re.findall(r'href="([^"]+)" download>CSV', page.partition("Download 30 ads:")[2])
 
     listed = browser.get(address.replace("&amp;", "&")).text
     rows = browser.get(file.replace("&amp;", "&")).text.splitlines()
@@ -321,7 +278,7 @@ def test_a_company_that_pays_for_two_brands_may_own_both(site: Site) -> None:
     for fetch in (a_fetch(), a_fetch(id=42, domain=brand)):
         site.store(fetch, ads=[an_ad(1)], count=1)
 
-    page = site.visitor().get(f"/domains/{brand}").text
+    page = site.visitor().get(f"/domains/{brand}{TABLE}").text
 
     assert "<td>Not reviewed</td>" in re.sub(r' class="dim[^"]*"', "", page)
     assert f"Name matches {DOMAIN}" in page
@@ -333,14 +290,14 @@ def test_signed_in_people_correct_whose_account_it_is(site: Site) -> None:
     form = {"advertiser": ADVERTISER, "verdict": "other"}
 
     answer = send(ada, f"{ADDRESS}/verdicts", ADDRESS, **form)
-    hers, theirs = ada.get(ADDRESS).text, site.visitor().get(ADDRESS).text
+    hers, theirs = (browser.get(ADDRESS + TABLE).text for browser in (ada, site.visitor()))
     send(ada, f"{ADDRESS}/verdicts", ADDRESS, **(form | {"verdict": ""}))
 
     assert answer.status_code == 303
     assert '<td class="warn">Somebody else</td>' in hers
     assert "Set by you on" in hers
     assert "Somebody else" not in theirs
-    assert "Name matches the domain" in ada.get(ADDRESS).text
+    assert "Name matches the domain" in ada.get(ADDRESS + TABLE).text
     unknown = send(ada, f"{ADDRESS}/verdicts", ADDRESS, **(form | {"advertiser": "AR9"}))
     assert unknown.status_code == 404
 

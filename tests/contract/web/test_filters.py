@@ -170,7 +170,8 @@ def test_links_and_forms_keep_the_filters(site):
     page = site.visitor().get(f"{ADDRESS}?from={ago(15)}&platform=search").text
 
     assert f"ads.csv?shown=all&amp;from={ago(15)}&amp;platform=search" in page
-    assert f'href="{ADDRESS}?format=text&amp;from={ago(15)}&amp;platform=search#ads"' in page
+    assert f'href="{ADDRESS}?from={ago(15)}&amp;platform=search&amp;all=wordings#ads"' in page
+    assert f'<input type="hidden" name="from" value="{ago(15)}">' in page
     assert '<input type="hidden" name="platform" value="search">' in page
     assert 'content="noindex"' in page
 

@@ -7,9 +7,20 @@ from bs4 import BeautifulSoup
 
 from ppcfetch.days import archive_today
 from tests.support.routes import store_list
-from tests.support.site import ADDRESS, DOMAIN, NOW, OPERATOR, a_fetch, an_ad, send
+from tests.support.site import (
+    ADDRESS,
+    ADVERTISER,
+    DOMAIN,
+    NAME,
+    NOW,
+    OPERATOR,
+    a_fetch,
+    an_ad,
+    send,
+)
 
 DAY = timedelta(days=1)
+WORDINGS = f"{ADDRESS}?all=wordings"
 
 
 @pytest.fixture
@@ -39,7 +50,7 @@ def in_sight(browser, path):
 @pytest.mark.parametrize(
     ("path", "words"),
     [
-        (ADDRESS, ["Compare", "Gone quiet", "About the data"]),
+        (ADDRESS, ["Platform", "JSON Lines", "About the data"]),
         ("/", ["Checked only since", "Unwatch", "+1"]),
     ],
 )
@@ -52,7 +63,7 @@ def test_what_few_people_need_is_folded(ada, path, words):
 
 def test_an_ads_ids_source_and_citation_are_folded(ada):
     ad = an_ad(1)
-    path = page_of(ada, ADDRESS).select_one("[data-keep=wordings] a")["href"]
+    path = page_of(ada, WORDINGS).select_one("[data-keep=wordings] a")["href"]
     whole, seen = page_of(ada, path).text, in_sight(ada, path)
 
     for words in (ad.creative_id, ad.advertiser_id, "Found by", "Cite this ad"):
@@ -60,16 +71,18 @@ def test_an_ads_ids_source_and_citation_are_folded(ada):
         assert words not in seen
 
 
-@pytest.mark.parametrize("verdict", ["own", "partner", "other"])
-def test_who_pays_is_folded_only_for_a_lone_own_account(site, ada, verdict):
-    action = page_of(ada, ADDRESS).select_one("#reasons form")["action"]
-    send(ada, action, ADDRESS, advertiser=an_ad(1).advertiser_id, verdict=verdict)
-    alone = in_sight(ada, ADDRESS)
-    site.store(a_fetch(), ads=[an_ad(2, advertiser_id="AR004711")], count=3, advertisers=2)
+@pytest.mark.parametrize(("verdict", "words"), [("own", "Own account"), ("other", "Somebody else")])
+def test_who_pays_is_in_sight_and_its_other_figures_are_one_click_away(ada, verdict, words):
+    table = page_of(ada, ADDRESS).select_one(".further")["href"]
+    form = page_of(ada, table).select_one("#reasons > form")
+    fields = {one["name"]: one["value"] for one in form.select("[type=hidden]")}
 
-    for words in ("Whose account", "Their advertisers"):
-        assert (words in alone) == (verdict != "own")
-        assert words in in_sight(ada, ADDRESS)
+    sent = ada.post(form["action"], data=fields | {"advertiser": ADVERTISER, "verdict": verdict})
+
+    assert sent.location == table
+    assert f"{NAME} 1 {words}" in in_sight(ada, ADDRESS)
+    shown = ["Shown in the last 30 days" in in_sight(ada, one) for one in (ADDRESS, table)]
+    assert shown == [False, True]
 
 
 @pytest.mark.parametrize(("days", "caption"), [(3, "since"), (4, "last shown")])
@@ -78,11 +91,11 @@ def test_only_a_running_ad_is_captioned_with_since(site, days, caption):
     site.store(a_fetch(finished_at=NOW), ads=[ad], count=1)
     site.say(ad, headline="Tents From $80", source="picture")
 
-    page = page_of(site.visitor(), ADDRESS)
+    page, table = (page_of(site.visitor(), one) for one in (ADDRESS, WORDINGS))
 
     assert caption in page.select_one("[data-keep=ads] > li").text
-    assert bool(page.select("[data-before^=ended] time")) == (caption != "since")
-    assert "†" not in page.text  # which is kept for an unconfirmed change
+    assert bool(table.select("[data-before^=ended] time")) == (caption != "since")
+    assert "†" not in page.text + table.text  # which is kept for an unconfirmed change
 
 
 def test_a_fold_is_open_while_it_is_in_use(site, ada):
@@ -119,9 +132,10 @@ def test_earlier_news_does_not_offer_the_day_of_the_title(site, ada):
 
 
 def test_a_wording_that_has_ended_is_not_the_longest_running(ada):
-    page, of_all = page_of(ada, ADDRESS), page_of(ada, f"{ADDRESS}?shown=all")
+    page, of_all = page_of(ada, WORDINGS), page_of(ada, f"{WORDINGS}&shown=all")
 
-    rows, cards = page.select("[data-keep=wordings] tr"), page.select("[data-keep=ads] > li")
+    rows = page.select("[data-keep=wordings] tr")
+    cards = page_of(ada, f"{ADDRESS}?shown=active").select("[data-keep=ads] > li")
     assert [row.a.text for row in rows] == ["Tents for summer", "Parkas that last"]
     assert [bool(row.select("[data-before^=ended] time")) for row in rows] == [False, True]
     assert ["last shown" in card.text for card in cards] == [False, True]

@@ -35,6 +35,8 @@ from tests.support.waiting import wait_until
 NAME, LEGAL_NAME, SECRET = "Annemarie Quist", "Annemarie Öberg-Quist", "annemarie"
 OTHER_FORMS = (
     f"{ADDRESS}/ads.jsonl",
+    f"{ADDRESS}?all=payers",
+    f"{ADDRESS}?all=wordings",
     f"/advertisers/{ADVERTISER}/ads.csv",
     f"/watch/{FEED}.atom",
     "/search?q=quist",

@@ -13,6 +13,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.tracking.events.kinds import Kind
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.database_rig import RealRig
+from tests.support.domain_page import latest_news, option_counts
 from tests.support.links import store_as_earlier
 from tests.support.routes import store_list
 from tests.support.site import ADA, ADDRESS, ADVERTISER, DOMAIN, OPERATOR, a_fetch, an_ad, send
@@ -65,7 +66,7 @@ def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
     store_list(site, CLIENT, GONE)
     check(site, worker, CLIENT, GONE)
     ada, page = site.signed_in(), f"/domains/{GONE}"
-    assert lines(ada, page, "#figures .big")[0] == "21"
+    assert option_counts(ada, page)["active"] == 21
 
     worker.emulator.calls.archive.remove(GONE)
     for _ in range(4):
@@ -73,9 +74,10 @@ def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
 
     takedown = "Takedown: 21 ads no longer in the archive"
     for browser in (ada, site.visitor()):
-        assert lines(browser, page, ".lead")[0].startswith(takedown)
-        assert lines(browser, page, ":is(#figures, #quiet) .big") == ["0", "0", "0", "21"]
-        assert lines(browser, page, "#ads") == ["0 ads shown in the last 30 days"]
+        assert latest_news(browser, page)[0].startswith(takedown)
+        counts = {"running": 0, "active": 0, "new": 0, "quiet": 21, "earlier": 21}
+        assert option_counts(browser, page) == counts
+        assert lines(browser, page, "#running b, #ads") == ["0", "The last ads shown"]
         assert takedown in lines(browser, f"{page}/history", ".events li")[0]
     assert "nothing new" not in lines(ada, f"{page}/history")[0]
     assert lines(ada, "/lists/5", ".lead") == [
@@ -88,16 +90,15 @@ def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
     assert "no longer lists 21 ads" in lines(ada, report_link(site, GONE), "#changes")[0]
 
     site.run("UPDATE events SET day = day - 100")
-    assert lines(ada, page, ".lead")[0].startswith(takedown)
-    assert takedown in lines(ada, page, ".events li")[0]
+    assert latest_news(ada, page)[0].startswith(takedown)
     assert "no longer lists 21 ads" in lines(ada, report_link(site, GONE), "#changes")[0]
 
     advertise(worker, GONE, "Tents again", 0)
     check(site, worker, GONE)
-    assert "Takedown" not in lines(ada, page, ".lead")[0] + lines(ada, "/lists/5")[0]
+    assert "Takedown" not in "".join(latest_news(ada, page)) + lines(ada, "/lists/5")[0]
     assert "Ads are back" in lines(ada, f"{page}/history")[0]
-    for address, part in ((page, ".lead"), ("/lists/5", ".news")):
-        assert lines(ada, address, part)[0].startswith("Ads are back: 1 ad")
+    for news in (latest_news(ada, page), lines(ada, "/lists/5", ".news")):
+        assert news[0].startswith("Ads are back: 1 ad")
 
 
 def test_a_takedown_leaves_the_figure_of_last_week_alone(site, worker):
@@ -124,7 +125,7 @@ def test_ads_that_are_back_replace_an_earlier_headline(site):
     store_event(site.engine, DOMAIN, Kind.ADVERTISER_ACTIVE, advertiser_id="AR07", days_ago=5)
     store_event(site.engine, DOMAIN, Kind.ADS_BACK, fetch_id=4)
 
-    assert lines(site.visitor(), f"/domains/{DOMAIN}", ".lead")[0].startswith("Ads are back")
+    assert latest_news(site.visitor(), ADDRESS)[0].startswith("Ads are back")
 
 
 def test_a_headline_in_a_list_says_the_period_of_its_number(site):
@@ -166,7 +167,7 @@ def test_a_report_on_the_first_day_knows_a_price_cut_and_a_sale(site, worker):
     assert "Oak advertised “January Sale: 40% Off” for two days" in changes
     assert not re.search("yew|Secret", client.get(link).text, re.IGNORECASE)
     assert not lines(client, link, "#changes a")
-    assert lines(client, f"/domains/{RIVAL}", ".lead")[0].startswith("Oak advertised “January")
+    assert any("Oak advertised “January" in one for one in latest_news(client, f"/domains/{RIVAL}"))
 
     store_as_earlier(site, "with_changes = DEFAULT")
     assert lines(client, link, "h2") == [
@@ -187,9 +188,9 @@ def test_history_names_every_event_once_or_links_the_rest_and_a_warning_comes_fi
             site.engine, DOMAIN, Kind.ADVERTISER_QUIET, days_ago=days_ago, advertiser_id=key
         )
 
-    short = lines(ada, ADDRESS, "[aria-labelledby=history] :is(li, p)")
+    link, *short = lines(ada, ADDRESS, "#latest :is(li, .head a)")
     assert "Somebody else" in short[0]
-    assert short[3:] == ["99 more, and the whole history"]
+    assert (len(short), link) == (3, "Whole history (99 more)")
 
     rows, address = [], f"{ADDRESS}/history"
     while address:
@@ -211,7 +212,7 @@ def test_new_ads_since_a_day_are_as_many_in_history_as_in_the_figures_and_a_repo
     ada, page = site.signed_in(), f"/domains/{CLIENT}"
     week = archive_today() - timedelta(days=6)
 
-    assert lines(ada, page, "#figures .big")[-1] == "2"
+    assert option_counts(ada, page)["new"] == 2
     assert "2 new ads" in lines(ada, f"{page}/history?from={week}")[0]
     assert "5 new ads" in lines(ada, f"{page}/history")[0]
     assert "5 text ads began" in lines(ada, report_link(site), ".timelines p")[0]
@@ -237,7 +238,7 @@ def test_the_page_that_strangers_share_notices_a_new_event(site):
 
     store_event(site.engine, DOMAIN, Kind.ADVERTISER_ACTIVE, days_ago=1, advertiser_id="AR9")
 
-    assert lines(site.visitor(), ADDRESS, ".lead")[0].startswith("New advertiser: AR9")
+    assert latest_news(site.visitor(), ADDRESS)[0].startswith("New advertiser: AR9")
 
 
 @pytest.mark.parametrize(

@@ -91,7 +91,7 @@ def test_so_is_an_update_that_keeps_late_rows_in_their_places(browsers):
 
 
 def test_these_ads_have_unread_ones(browsers):
-    page = main_of(browsers[0], ADDRESS)
+    page = main_of(browsers[0], f"{ADDRESS}?all=wordings")
 
     assert "have no preview yet" in page
 

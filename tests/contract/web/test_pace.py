@@ -49,7 +49,7 @@ def test_an_ad_from_before_the_records_is_not_given_a_first_day(site):
     site.store(a_fetch(FetchState.DONE), ads=[an_ad(1)], count=1)
     site.run("UPDATE domain_advertisers SET first_shown = :floor", floor=RECORDS_BEGIN)
 
-    assert "25 Oct 2021 or earlier" in site.visitor().get(ADDRESS).text
+    assert "25 Oct 2021 or earlier" in site.visitor().get(f"{ADDRESS}?all=payers").text
 
 
 @pytest.fixture

@@ -37,9 +37,9 @@ def test_every_change_shows_at_the_next_view(site):
     }
 
     for shown, change in changes.items():
-        assert shown not in browser.get(f"{ADDRESS}?shown=all").text
+        assert shown not in browser.get(f"{ADDRESS}?shown=all&all=payers").text
         change()
-        assert shown in browser.get(f"{ADDRESS}?shown=all").text
+        assert shown in browser.get(f"{ADDRESS}?shown=all&all=payers").text
 
 
 def test_a_page_is_rendered_again_only_when_it_would_differ(site):
@@ -70,13 +70,13 @@ def test_nobody_gets_the_view_of_another(site):
     views = [
         (site.signed_in(ADA), "", marks[:3]),
         (dark, "", ("data-theme",)),
-        (site.visitor(), "?mine", ("mine",)),
+        (site.visitor(), "&mine", ("mine",)),
         (site.visitor(), "", ()),
         (site.signed_in(BOB), "", marks[1:3]),
     ]
 
     for browser, query, own in views * 2:
-        html = browser.get(ADDRESS + query).text
+        html = browser.get(f"{ADDRESS}?all=payers{query}").text
         assert tuple(mark for mark in marks if mark in html) == own
 
 

@@ -66,7 +66,7 @@ def test_an_advertiser_has_a_page_with_its_domains(site: Site) -> None:
     for domain, name in ((DOMAIN, DOMAIN.name), ("xn--bcher-kva.example", "bücher.example")):
         assert f'<a href="/domains/{domain}">{name}</a>' in page
         assert f'<a href="/domains/{domain}?advertiser={ADVERTISER}#ads">' in page
-    for path in (f"/advertisers/{ADVERTISER}", ADDRESS):
+    for path in (f"/advertisers/{ADVERTISER}", f"{ADDRESS}?all=payers"):
         assert "</time> or earlier" in site.visitor().get(path).text  # one ad has no date
     assert f"https://archive.example/advertiser/{ADVERTISER}?region=anywhere" in page
 

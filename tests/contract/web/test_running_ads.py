@@ -63,8 +63,8 @@ def test_a_page_opens_with_its_year_and_a_mark_leads_to_its_ads(ada):
         [mark] = select(ada, f"/domains/{domain}", ".act a")
         assert texts(ada, mark["href"], "h1") == [ads]
     before = f"{address}?on={archive_day(ago(20))}"
-    assert texts(ada, before, "#running b, .act") == ["28 running ads"]
-    assert texts(ada, f"{address}?on=2020-01-01", "#running b, .levels") == ["No figures"]
+    assert texts(ada, before, "#running b, #running a, .act") == ["28"]
+    assert texts(ada, f"{address}?on=2020-01-01", "#running, .levels") == ["No figures"]
 
 
 def test_every_rival_has_the_same_facts_in_the_list_and_the_report(site, ada):
@@ -122,7 +122,10 @@ def test_nothing_is_drawn_from_an_incomplete_first_check(site):
     walk(site.engine, lease_of(site.engine, CLIENT), [page(*batch(CLIENT, range(9), 50))])
 
     assert texts(site.visitor(), f"/domains/{CLIENT}", ".year") == [
-        "Running ads This needs all ads. It appears after the first complete check."
+        (
+            "Running ads 9 found so far The chart needs all ads."
+            " It appears after the first complete check."
+        )
     ]
     assert site.visitor().get(f"/api/v1/domains/{CLIENT}").json["running_ads"] is None
 

@@ -102,7 +102,7 @@ def test_the_latest_verdict_counts_for_the_team_on_its_domains_only(team):
     people = (ADA, BOB, OPERATOR, None)
     assert [verdict_for(team, one) for one in people] == [*[Verdict.OTHER] * 3, None]
     assert [verdict_for(team, one, ELSEWHERE) for one in people[:3]] == ["partner", "other", None]
-    assert "Set by a colleague" in team.signed_in(ADA).get(ADDRESS).text
+    assert "Set by a colleague" in team.signed_in(ADA).get(f"{ADDRESS}?all=payers").text
     assert "Nine Rivers" not in team.signed_in(OPERATOR).get("/lists/5/review").text
 
     say(team, ADA, "partner")

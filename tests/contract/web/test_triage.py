@@ -16,6 +16,7 @@ from ppcfetch.tracking.lists.summary import store_missing
 from ppcfetch.tracking.lists.table import read_table, totals_of
 from ppcfetch.verdicts import Verdict
 from tests.contract.web.test_lists import words
+from tests.support.domain_page import latest_news
 from tests.support.long_lists import store_long_list
 from tests.support.routes import store_list
 from tests.support.site import (
@@ -34,6 +35,7 @@ from tests.support.site import (
 
 DAY = timedelta(days=1)
 SUMMIT = "AR2"
+TABLE = f"{ADDRESS}?all=payers"
 
 
 @pytest.fixture
@@ -60,8 +62,8 @@ def test_an_advertiser_who_vouches_for_itself_is_still_announced(site, ada):
     assert "Summit <Deals>" in words(ada.get("/lists/5"), "tbody")
     assert "1 advertiser to review" in words(ada.get("/lists/5/review"))
     for browser in (ada, site.visitor()):
-        assert "New advertiser: Summit <Deals> , 1 ad" in words(browser.get(ADDRESS))
-        assert "Partner" not in words(browser.get(ADDRESS), "tbody")
+        assert "New advertiser: Summit <Deals>, 1 ad" in latest_news(browser, ADDRESS)
+        assert "Partner" not in words(browser.get(TABLE), ".beside, tbody")
     assert "Summit <Deals> (partner)" in words(site.signed_in(BOB).get(ADDRESS))
 
 
@@ -123,13 +125,13 @@ def test_an_operator_reviews_for_everybody_also_in_a_brand_alert(site, ada):
 def test_another_users_warning_is_a_hint_in_review_and_changes_no_figure(site, ada):
     says(site, ADA, "partner")
     store_missing(site.engine)
-    before = lines(ada), words(ada.get(ADDRESS), ".glance")
+    before = lines(ada), words(ada.get(ADDRESS), "#running, .figure, .news")
 
     site.services.verdicts.set(DOMAIN, ADVERTISER, Verdict.OTHER, BOB.id)
 
-    assert (lines(ada), words(ada.get(ADDRESS), ".glance")) == before
+    assert (lines(ada), words(ada.get(ADDRESS), "#running, .figure, .news")) == before
     assert "Review hints from other users" in words(ada.get("/lists/5"))
-    for path in ("/lists/5/review", ADDRESS, f"{ADDRESS}/verdicts/{ADVERTISER}"):
+    for path in ("/lists/5/review", ADDRESS, TABLE, f"{ADDRESS}/verdicts/{ADVERTISER}"):
         assert "Another user marked it “Somebody else”" in words(ada.get(path))
     assert "Somebody else" not in site.visitor().get(ADDRESS).text
     site.services.verdicts.set(DOMAIN, ADVERTISER, Verdict.OWN, ADA.id)
@@ -141,16 +143,16 @@ def test_another_users_warning_changes_no_figure_of_a_domain_with_one_account(si
     site.store(a_fetch(), ads=[an_ad(20), an_ad(21, first_shown=NOW - 60 * DAY)], count=2)
     ada = site.signed_in()
     before = ada.get(ADDRESS)
-    assert "only its own account" in words(before)
+    assert "Own account" in words(before, ".beside")
 
     site.services.verdicts.set(DOMAIN, ADVERTISER, Verdict.OTHER, BOB.id)
 
     after = ada.get(ADDRESS)
-    assert words(after, ".glance") == words(before, ".glance")
+    assert words(after, "#running, .figure, .news") == words(before, "#running, .figure, .news")
     assert "Another user marked it" in words(after)
 
 
-@pytest.mark.parametrize("path", [ADDRESS, "/lists/5/review"])
+@pytest.mark.parametrize("path", [TABLE, "/lists/5/review"])
 def test_an_owner_with_an_unlike_name_is_one_click(site, path):
     parent = {"advertiser_id": SUMMIT, "advertiser_name": "Tern Holdings"}
     site.store(a_fetch(), ads=[an_ad(1, first_shown=NOW - 800 * DAY, **parent)], count=1)
@@ -188,7 +190,7 @@ def test_an_impostor_is_neither_own_nor_ticked_and_equal_names_are_told_apart(si
         *("/lists/5", "/lists/5/review", f"/lists/5/report?client={DOMAIN}", "/search?q=outdoor"),
     ):
         assert "(ID …004711)" in ada.get(path).text, path
-    assert f"{NAME} (ID …456001) Own account" in words(ada.get(ADDRESS))
+    assert f"{NAME} (ID …456001) Own account" in words(ada.get(TABLE))
 
 
 def test_sharing_says_who_will_see_the_list_before_it_acts(site, ada):

@@ -40,6 +40,11 @@ def site(shared_site):
     return shared_site.variant(replace(shared_site.services, catalogue=catalogue))
 
 
+def tabs(site, shown):
+    pages = (site.visitor().get(f"{ADDRESS}?shown={shown}{tab}") for tab in ("&all=wordings", ""))
+    return [page.text.partition('id="ads"')[2] for page in pages]
+
+
 def said(choice):
     groups = [*wordings(choice.counted), *fold_ads(choice.counted)]
     return {
@@ -64,7 +69,7 @@ def test_the_window_changes_no_count_and_no_date(site, shown):
 
 
 def test_table_cards_and_api_agree_and_name_their_basis(site):
-    table, cards = site.visitor().get(ADDRESS).text.split('id="wordings"')[1].split('id="ads"')
+    table, cards = tabs(site, "active")
     api = site.visitor().get(f"/api/v1{ADDRESS}").json
 
     assert "Words known for 16 of 20 ads. 4 have no preview yet." in table
@@ -74,7 +79,7 @@ def test_table_cards_and_api_agree_and_name_their_basis(site):
 
 
 def test_earlier_ads_have_wordings_and_say_when_they_ended(site):
-    table, cards = site.visitor().get(f"{ADDRESS}?shown=earlier").text.split('id="ads"')
+    table, cards = tabs(site, "earlier")
 
     assert "Words known for 8 of 10 ads." in table
     assert "last shown <time" in cards

@@ -51,14 +51,14 @@ def bar(
         (
             [done(2 * HOUR)],
             {"total": TotalRange(200, 300)},
-            ("Checked 2 hours ago. 231 ads stored. You can request a check in 22 hours."),
+            "Checked 2 hours ago. You can request a check in 22 hours.",
         ),
         (
             [done(12 * DAY)],
             {"total": TOTAL},
             "Checked 12 days ago. Only 231 ads stored; the archive lists 2,000–3,000.",
         ),
-        ([done(12 * DAY)], {}, "Checked 12 days ago. 231 ads stored."),
+        ([done(12 * DAY)], {}, "Checked 12 days ago."),
         (
             [done(HOUR)],
             {"ads": 0},
@@ -124,29 +124,19 @@ def test_a_page_says_how_old_and_how_complete_it_is(
             FetchState.FAILED,
             0,
             2_345,
-            (
-                "Checked 12 days ago. The check of 30 Nov 2026, 10:59 UTC failed. Reference 42."
-                " 2,345 ads stored."
-            ),
+            ("Checked 12 days ago. The check of 30 Nov 2026, 10:59 UTC failed. Reference 42."),
         ),
         (
             FetchState.PARTIAL,
             100,
             2_345,
-            (
-                "Checked 12 days ago. The check of 30 Nov 2026, 10:59 UTC ended early."
-                " Reference 42."
-                " 2,345 ads stored."
-            ),
+            ("Checked 12 days ago. The check of 30 Nov 2026, 10:59 UTC ended early. Reference 42."),
         ),
         (
             FetchState.CANCELLED,
             100,
             2_345,
-            (
-                "Checked 12 days ago. 2,345 ads stored."
-                " The check of 30 Nov 2026, 10:59 UTC was stopped."
-            ),
+            ("Checked 12 days ago. The check of 30 Nov 2026, 10:59 UTC was stopped."),
         ),
     ],
 )

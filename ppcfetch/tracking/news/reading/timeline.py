@@ -1,4 +1,4 @@
-"""One domain's events: its headline, the most important recent ones, and all of a period."""
+"""One domain's events: the most important recent ones, and all of a period."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -11,13 +11,12 @@ from ppcfetch.catalogue.figures import read_as_of, read_figures
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.events.kinds import SHOWN
+from ppcfetch.tracking.events.kinds import SHOWN, Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.history import (
     Entry,
     by_day,
     first_of_month_to,
-    headline_among,
     is_unfinished,
     read_entries,
     read_neighbours,
@@ -32,18 +31,8 @@ from ppcfetch.tracking.news.reading.takedowns import read_takedowns
 from ppcfetch.tracking.news.rows.ranking import merge
 
 _SHORT = 3
-"""Rows of *History* on the domain's page."""
+"""Events under *Latest* on the domain's page."""
 _PAGE = 100
-
-
-@dataclass(frozen=True, slots=True)
-class Recent:
-    """What happened in the 30 days that a domain's page is about."""
-
-    headline: Event | None = None
-    entries: Sequence[Entry] = ()
-    """The most important ones."""
-    more: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,23 +52,33 @@ class Timeline:
     is_unfinished: bool
 
 
-def read_recent(
-    connection: Connection, page: DomainPage, on: date | None, viewer: int | None
-) -> Recent:
-    """Return the events up to the page's last check, or up to a day in the past."""
-    last = as_of_page(page, on).day
-    first = first_of_month_to(last)
+def read_latest(
+    connection: Connection,
+    page: DomainPage,
+    on: date | None,
+    viewer: int | None,
+    *,
+    marks: Sequence[Event] = (),
+) -> tuple[Sequence[Event], int]:
+    """Return the most important events of 30 days, and how many others those days have.
+
+    The days end with the last check, or `on` a past day. A takedown stays until its ads are back.
+    If there is room, the last of the chart's `marks` follows, however old it is.
+    """
+    first = first_of_month_to(as_of_page(page, on).day)
     span = Span(first_day=first, last_day=on) if on else Span(warned_from=first)
     events = read_events(connection, [page.domain], span, viewer)
     is_down = page.as_of is not None and page.as_of.taken_down_on is not None
     takedowns = read_takedowns(connection, [page.domain]) if is_down else []
-    headline = None if on else headline_among(events, takedowns, last)
-    ranked = merge({one.id: one for one in (*events, *takedowns)}.values())
-    return Recent(
-        headline=headline and with_details(connection, [headline], ads=SHOWN)[0],
-        entries=read_entries(connection, by_day(ranked[:_SHORT])),
-        more=len(ranked[_SHORT:]),
-    )
+    back_in = max((one.fetch_id for one in events if one.ends_takedown), default=0)
+    events = [one for one in events if one.kind is not Kind.TAKEN_DOWN or one.fetch_id >= back_in]
+    by_id = {one.id: one for one in (*events, *takedowns)}
+    rows = merge(by_id.values())
+    more = len(rows[_SHORT:])
+    last = max(marks, key=lambda one: one.day, default=None)
+    if last and last.id not in by_id and last.day <= (on or date.max):
+        rows = [*rows, last]
+    return with_details(connection, by_day(rows[:_SHORT]), ads=SHOWN) if rows else (), more
 
 
 def read_timeline(

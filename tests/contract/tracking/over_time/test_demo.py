@@ -87,11 +87,12 @@ def assert_true_moves(agency, day):
     assert shown <= true_moves(day), f"on day {day}"
     # Who has signed in finds the examples in the empty inbox.
     example = agency.person.get(f"/domains/{EXAMPLES[0]}")
-    headline = price_moves(example, "#glance .lead")
-    assert headline, f"on day {day}"
-    assert headline <= true_moves(day), f"on day {day}"
-    before, after = BeautifulSoup(example.text, "lxml").select("#glance .ad")
-    assert (before.b.text, after.b.text) == ("Earlier ad", "Newer ad")
+    latest = price_moves(example, ".news p")
+    assert latest, f"on day {day}"
+    assert latest <= true_moves(day), f"on day {day}"
+    link = BeautifulSoup(example.text, "lxml").select_one(".news a[href*='before=']")["href"]
+    both = BeautifulSoup(agency.person.get(link).text, "lxml")
+    before, after = both.select_one("#before + .ads"), both.select_one(".lone")
     assert PRICE.findall(before.text) != PRICE.findall(after.text)
 
 

@@ -59,12 +59,11 @@ def judge_domain(model, who, person, name):
     if not (domain.checks and domain.ads):
         return
     active, new, ads = domain.figures()
-    page = html.fromstring(person.get(f"/domains/{name}").text)
-    shown = [int(one.text_content()) for one in page.xpath("//*[@id='figures']//dd[@class='big']")]
-    if len(shown) == 2:  # The page does not count a lone own account.
-        assert len({ad.advertiser for ad in domain.ads.values()}) == 1
-        shown.insert(1, min(active, 1))
-    expect("the page has the figures", shown, [active, len(domain.paying()), new])
+    page = html.fromstring(person.get(f"/domains/{name}?shown=all&all=payers").text)
+    options = {one.get("value"): one.text for one in page.xpath("//*[@id='shown']/option")}
+    shown = [int(re.search(r"\((\d+)\)", options[one])[1]) for one in ("active", "new")]
+    paying = len(page.xpath("//*[@data-keep='payers']//a[contains(@href, 'shown=active')]"))
+    expect("the page has the figures", [*shown, paying], [active, new, len(domain.paying())])
     answer = person.get(f"/api/v1/domains/{name}").json
     expect("the API has the figures", _numbers(answer, "active", "new", "ads"), (active, new, ads))
     warned = {one["advertiser"] for one in answer["advertisers"] if one["account"] == "other"}
@@ -298,11 +297,11 @@ def statements(model, people, visitor):
         return [one.text_content() for one in html.fromstring(browser.get(path).text).xpath(parts)]
 
     report = "//article/*[not(@id='basis')]"
-    headline = "//*[@class='lead' or @class='big' or @class='warn'] | //*[@data-keep='payers']"
+    headline = "//*[@id='running' or @class='warn' or @data-keep='payers'] | //*[@id='latest']//p"
     ada = visitor if "ada" in model.disabled else people["ada"]
     return [
         *(read(visitor, path, report) for path in model.links),
-        *(read(browser, f"/domains/{BRAND}", headline) for browser in (ada, visitor)),
+        *(read(browser, f"/domains/{BRAND}?all=payers", headline) for browser in (ada, visitor)),
         *(ada.get(f"/lists/{key}/domains.csv").text for key in _seen_by(model, "ada")[:1]),
     ]
 

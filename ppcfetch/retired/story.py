@@ -1,17 +1,31 @@
-"""The sentence at the top: what one would say first about a domain, true without the rest."""
+"""The retired `web.domain_page.story`: one sentence about a domain, with the events behind it."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import date
 
+from sqlalchemy import Connection
+
+from ppcfetch.catalogue.domain_page import as_of_page
 from ppcfetch.catalogue.figures import RECENT, Figures, Shown
 from ppcfetch.catalogue.views import DomainPage, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.catalogue.words import count_active
 from ppcfetch.days import archive_day
-from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.tracking.events.kinds import SHOWN, Kind
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.history import first_day_of
+from ppcfetch.tracking.news.reading.history import (
+    Entry,
+    by_day,
+    first_day_of,
+    first_of_month_to,
+    headline_among,
+    read_entries,
+)
+from ppcfetch.tracking.news.reading.selection import Span, read_events, with_details
+from ppcfetch.tracking.news.reading.takedowns import read_takedowns
+from ppcfetch.tracking.news.reading.timeline import _SHORT
+from ppcfetch.tracking.news.rows.ranking import merge
 from ppcfetch.tracking.news.words.descriptions import Line, describe, name_day, still_shows
 from ppcfetch.words import _, number, plural, shown_day
 from web.domain_page.figures import is_known
@@ -36,6 +50,35 @@ class Story:
     since: str = ""
     before: SameAds | None = None
     """Of a change, the ad with the earlier words. The first of `ads` has the later ones."""
+
+
+@dataclass(frozen=True, slots=True)
+class Recent:
+    """What happened in the 30 days that a domain's page is about."""
+
+    headline: Event | None = None
+    entries: Sequence[Entry] = ()
+    """The most important ones."""
+    more: int = 0
+
+
+def read_recent(
+    connection: Connection, page: DomainPage, on: date | None, viewer: int | None
+) -> Recent:
+    """Return the events up to the page's last check, or up to a day in the past."""
+    last = as_of_page(page, on).day
+    first = first_of_month_to(last)
+    span = Span(first_day=first, last_day=on) if on else Span(warned_from=first)
+    events = read_events(connection, [page.domain], span, viewer)
+    is_down = page.as_of is not None and page.as_of.taken_down_on is not None
+    takedowns = read_takedowns(connection, [page.domain]) if is_down else []
+    headline = None if on else headline_among(events, takedowns, last)
+    ranked = merge({one.id: one for one in (*events, *takedowns)}.values())
+    return Recent(
+        headline=headline and with_details(connection, [headline], ads=SHOWN)[0],
+        entries=read_entries(connection, by_day(ranked[:_SHORT])),
+        more=len(ranked[_SHORT:]),
+    )
 
 
 def story_of(page: DomainPage, selection: Selection, headline: Event | None = None) -> Story:

@@ -1,0 +1,162 @@
+"""A domain's page has one count. Formats and advertisers add up to it, and each opens its ads."""
+
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+
+from ppcfetch.archive.ad import AdFormat
+from ppcfetch.catalogue.reader import Catalogue
+from ppcfetch.tracking.events.activity import count_queued
+from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
+from tests.contract.web.test_offers import ago, rows_in, texts
+from tests.contract.web.test_running_ads import select
+from tests.support.site import send
+
+SHOP = "oak.example"
+PAGE = f"/domains/{SHOP}"
+OWNER, AGENCY, RESELLER = (f"AR{number:020}" for number in (1, 2, 3))
+NAMES = {OWNER: "Oak Ltd", AGENCY: "Bright Media", RESELLER: "Summit Resale"}
+NUMBERS = "#running a, .keys a, .payers .figure"
+
+
+def ads_of(payer, numbers, first=200, last=0, *, ad_format=AdFormat.TEXT):
+    days = {"first_shown": ago(first), "last_shown": ago(last), "days_shown": first - last + 1}
+    who = {"advertiser_id": payer, "advertiser_name": NAMES.get(payer, f"Dealer {payer[-3:]}")}
+    return [ad(number, format=ad_format, **who, **days) for number in numbers]
+
+
+def check(site, *ads, at=None):
+    fetched(site.engine, *ads, domain=SHOP, at=at)
+    count_queued(site.engine, timedelta(minutes=1))
+
+
+def read(site, *ads):
+    """Give each ad its own words, and so its own card."""
+    for one in ads:
+        letters = "".join(chr(ord("a") + int(digit)) for digit in one.creative_id[-2:])
+        site.say(one, domain=SHOP, headline=f"Sofa {letters}")
+
+
+RUNNING = [
+    *ads_of(OWNER, range(6)),
+    *ads_of(OWNER, range(10, 13), first=9, last=2, ad_format=AdFormat.VIDEO),
+    *ads_of(AGENCY, range(20, 24), ad_format=AdFormat.IMAGE),
+]
+ENDED = [*ads_of(OWNER, range(30, 35), last=6), *ads_of(RESELLER, (40, 41), first=20, last=9)]
+REMOVED = ads_of(AGENCY, (50, 51), last=1, ad_format=AdFormat.IMAGE)
+
+
+@pytest.fixture
+def ada(site):
+    check(site, *RUNNING, *ENDED, *REMOVED, at=ago(1))
+    check(site, *RUNNING, *ENDED)
+    read(site, *RUNNING, *ENDED, *REMOVED)
+    return site.signed_in()
+
+
+def ids_of(ads):
+    return sorted(one.creative_id for one in ads)
+
+
+def shown_at(browser, address):
+    return sorted(one["href"].split("/")[-1] for one in select(browser, address, "ul.ads .face a"))
+
+
+@pytest.mark.parametrize("window", [300, 13])
+def test_each_number_opens_exactly_its_ads(site, ada, window):
+    """In the smaller window, the page treats the domain as a large one."""
+    catalogue = Catalogue(site.engine, window=window)
+    browser = site.variant(replace(site.services, catalogue=catalogue)).visitor()
+    text, video, image = RUNNING[:6], RUNNING[6:9], RUNNING[9:]
+    wanted = (RUNNING, text, image, video, text + video, image)
+
+    links = select(browser, PAGE, NUMBERS)
+
+    assert texts(browser, PAGE, NUMBERS) == [
+        *("13 running ads", "Text 6", "Image 4", "Video 3", "9", "4")
+    ]
+    for link, ads in zip(links, wanted, strict=True):
+        query = link["href"].removesuffix("#ads").removeprefix(PAGE)
+        assert texts(browser, PAGE + query, "#ads") == [f"{len(ads)} running ads"]
+        assert shown_at(browser, f"{PAGE}{query}&all=ads") == ids_of(ads)
+        assert shown_at(browser, f"{PAGE}/ads{query}") == ids_of(ads)
+        assert texts(browser, f"{PAGE}/ads{query}", "h1") == [f"{len(ads)} ads"]
+        rows = rows_in(browser.get(f"{PAGE}/ads.csv{query}"))
+        assert sorted(row["ad_id"] for row in rows) == ids_of(ads)
+        assert len(browser.get(f"/api/v1{PAGE}/ads{query}").json["ads"]) == len(ads)
+
+
+def test_only_the_bare_page_starts_with_the_running_ads(ada):
+    chosen = ".filters [selected]"
+
+    assert texts(ada, PAGE, chosen) == ["Running now", "Newest first"]
+    assert set(ids_of(RUNNING[6:9])) <= set(shown_at(ada, PAGE)) <= set(ids_of(RUNNING))
+    for query in ("all=ads", "sort=longest", "format=hologram"):
+        assert texts(ada, f"{PAGE}?{query}", chosen) == ["In the last 30 days", "Longest running"]
+        assert texts(ada, f"{PAGE}?{query}", "#ads") == ["22 ads shown in the last 30 days"]
+    assert len(rows_in(ada.get(f"{PAGE}/ads.csv"))) == 22
+
+
+def test_without_running_ads_the_last_ones_are_shown(site):
+    last = ads_of(OWNER, range(8), first=300, last=50)
+    ads = [*last, *ads_of(OWNER, range(10, 20), last=90)]
+    check(site, *ads)
+    read(site, *ads)
+    visitor = site.visitor()
+
+    assert texts(visitor, PAGE, "#ads") == ["The last ads shown"]
+    assert shown_at(visitor, PAGE) == ids_of(last)
+    assert texts(visitor, PAGE, f"{NUMBERS}, .idle bdi") == ["Oak Ltd"]
+    assert not select(visitor, PAGE, "meta[name=robots]")
+
+
+def test_an_advertiser_without_running_ads_stays_in_sight_unless_it_is_accepted(ada):
+    def idle_as(verdict):
+        send(ada, f"{PAGE}/verdicts", PAGE, advertiser=RESELLER, verdict=verdict)
+        return texts(ada, PAGE, ".idle :is(bdi, .warn, .dim)")
+
+    assert idle_as("") == ["Summit Resale", "Not reviewed"]
+    assert idle_as("other") == ["Summit Resale", "Somebody else"]
+    assert idle_as("partner") == []
+
+
+def test_two_hundred_advertisers_add_up_and_the_smallest_warning_is_in_sight(site):
+    dealers = [f"AR{number:020}" for number in range(100, 300)]
+    ads = [one for at, key in enumerate(dealers) for one in ads_of(key, [100 + at], 400 - at)]
+    check(site, *ads_of(OWNER, range(9)), *ads)
+    ada, table = site.signed_in(), f"{PAGE}?all=payers"
+    send(ada, f"{PAGE}/verdicts", PAGE, advertiser=dealers[99], verdict="other")
+    pages = [texts(ada, f"{table}&page={number}", "td.key") for number in range(1, 7)]
+
+    assert texts(ada, PAGE, "#running b, .payers .figure") == ["209", "9", "1", "1", "1", "197"]
+    assert texts(ada, PAGE, ".payers li:has(.warn) bdi")[0] == "Dealer 199"
+    assert sum(int(ads) for one in pages[:5] for ads in one) == 209
+    assert pages[5] == pages[4] == ["1"]
+
+
+def test_until_a_check_is_counted_the_count_shows_its_date(site, ada):
+    assert not select(ada, PAGE, "#counted")
+
+    walk(site.engine, lease_of(site.engine, SHOP), [page(*ads_of(OWNER, [60], first=0))])
+
+    assert texts(ada, PAGE, "#running b, .payers .figure") == ["13", "9", "4"]
+    assert texts(ada, PAGE, "#counted")[0].startswith("Counted on")
+
+
+def test_an_old_count_opens_none_of_the_ads_that_began_later(site):
+    check(site, *ads_of(OWNER, range(2), last=9), at=ago(9))
+    walk(site.engine, lease_of(site.engine, SHOP), [page(*ads_of(OWNER, [60], first=2))])
+    visitor = site.visitor()
+
+    [heading] = texts(visitor, f"{PAGE}?shown=running", "#ads")
+
+    assert heading.startswith("2 running ads on ")
+    assert shown_at(visitor, f"{PAGE}/ads?shown=running") == ["CR0000", "CR0001"]
+    assert len(rows_in(visitor.get(f"{PAGE}/ads.csv?shown=running"))) == 2
+
+
+def test_figures_that_an_earlier_release_has_left_behind_are_not_used(site, ada):
+    site.run("UPDATE domain_activity SET fetch_id = fetch_id - 1")
+
+    assert texts(ada, PAGE, ".beside .head p") == ["From the ads found so far"]
