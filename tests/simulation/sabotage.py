@@ -1,10 +1,13 @@
 """Take out one safeguard at a time on a copy of the project, and print what noticed.
 
-The untouched copy has to pass the same seeds and tests first.
+`noticed.json` names the test or seed that noticed each sabotage last time. That one is tried first,
+and all of the sabotage's tests or seeds only if it misses. A failure counts only if the untouched
+copy has passed the same tests or seeds. Every run brings the file up to date.
 """
 
 import argparse
 import compileall
+import json
 import os
 import re
 import shutil
@@ -13,11 +16,13 @@ import sys
 import tempfile
 import time
 from collections import defaultdict
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from py_compile import PycInvalidationMode
 from queue import SimpleQueue
+from threading import Lock
 
 from tests.simulation.mutants import ALL, SEEDS, Mutant
 from tests.support.source import ROOT
@@ -32,19 +37,54 @@ COPIED = (
     "ppcfetch", "web", "workers", "migrations", "fixtures", "tests", "docs", "deploy",
     "pyproject.toml",
 )  # fmt: skip
-NOTICED = re.compile(r"^(?:(seed \d+); replay|(?:FAILED|ERROR) (\S+))", re.MULTILINE)
+RECORD = Path(__file__).with_name("noticed.json")
+NOTICED = re.compile(
+    r"^(?:(seed \d+); replay|(?:FAILED|ERROR) ([^\s\[]+(?:\[.*?\])?)(?: - |$))", re.MULTILINE
+)
+ENDLESS = "a run without end"
+
+
+class Record:
+    """The test or seed that last noticed each sabotage, kept in a JSON file."""
+
+    def __init__(self, file: Path, mutants: Sequence[Mutant]) -> None:
+        self._file, self._lock = file, Lock()
+        kept = json.loads(file.read_text("utf-8")) if file.exists() else {}
+        self._catchers = {
+            one.clause: kept[one.clause]
+            for one in mutants
+            if _may_notice(kept.get(one.clause, ""), one)
+        }
+
+    def catcher_of(self, mutant: Mutant) -> str:
+        """Return the test or seed, or an empty text if none is known."""
+        return self._catchers.get(mutant.clause, "")
+
+    def note(self, mutant: Mutant, catcher: str) -> None:
+        """Write the file at once, so that an interrupted run keeps what it has learnt."""
+        with self._lock:
+            self._catchers.pop(mutant.clause, None)
+            if _may_notice(catcher, mutant):
+                self._catchers[mutant.clause] = catcher
+            text = json.dumps(self._catchers, indent=2, sort_keys=True, ensure_ascii=False)
+            self._file.write_text(f"{text}\n", "utf-8")
 
 
 def main() -> int:
     """Return 1 if nothing noticed a sabotage, or the untouched code did not pass."""
     arguments = argparse.ArgumentParser(description=__doc__)
     arguments.add_argument("--only", default="", help="part of a clause, file or test")
+    arguments.add_argument("--changed", metavar="COMMIT", help="only if file or tests differ")
     arguments.add_argument("--jobs", type=int, default=os.cpu_count(), help="copies side by side")
     given = arguments.parse_args()
     chosen = [one for one in ALL if given.only in f"{one.clause} {one.file} {one.caught_by}"]
+    if given.changed:
+        changed = _files_changed_since(given.changed)
+        chosen = [one for one in chosen if changed & {one.file, *_test_files(one)}]
     by_catcher = defaultdict(list)
     for mutant in chosen:
         by_catcher[mutant.caught_by].append(mutant)
+    record = Record(RECORD, ALL)
     with tempfile.TemporaryDirectory() as folder, ThreadPoolExecutor(given.jobs) as threads:
         copies = SimpleQueue()
         for number in range(min(given.jobs, len(by_catcher))):
@@ -53,8 +93,8 @@ def main() -> int:
             mode = PycInvalidationMode.CHECKED_HASH
             compileall.compile_dir(copy, quiet=1, invalidation_mode=mode)
             copies.put(copy)
-        groups = sorted(by_catcher.values(), key=len, reverse=True)
-        noticed = sum(threads.map(partial(_count_noticed, copies), groups))
+        groups = sorted(by_catcher.values(), key=_slow_first)
+        noticed = sum(threads.map(partial(_on_a_free_copy, copies, record), groups))
     _print_line(f"\n{noticed} of {len(chosen)} were noticed")
     return int(noticed < len(chosen))
 
@@ -88,57 +128,104 @@ def sabotage(copy: Path, mutant: Mutant) -> str:
     return whole
 
 
-def run(copy: Path, catcher: str, timeout: float | None) -> str:
+def run(copy: Path, catchers: Sequence[str], timeout: float | None) -> str:
     """Run seeds or tests over a copy; return what failed first, nothing if all passed."""
-    module = ["pytest", "-x", "-q", "-p", "no:randomly", "-p", "no:cacheprovider"]
-    words = [*module, *catcher.split()]
-    if catcher == SEEDS:
-        words = ["tests.simulation", "--seeds", str(COUNT), "--most-broken", "1"]
-    command = [sys.executable, "-m", *words]
-    try:
-        done = subprocess.run(
-            command,
-            cwd=copy,
-            env=os.environ | {"YEARS": YEARS, "PYTHONPATH": str(copy)},
-            capture_output=True,
-            text=True,
-            timeout=timeout,
-            check=False,
-        )
-    except subprocess.TimeoutExpired:
-        return "a run without end"
-    if not done.returncode:
-        return ""
-    found = NOTICED.search(done.stdout + done.stderr)
-    return (found[1] or found[2]) if found else "a crash"
+    for words in _commands(catchers):
+        try:
+            done = subprocess.run(
+                [sys.executable, "-m", *words],
+                cwd=copy,
+                env=os.environ | {"YEARS": YEARS, "PYTHONPATH": str(copy)},
+                capture_output=True,
+                text=True,
+                timeout=timeout,
+                check=False,
+            )
+        except subprocess.TimeoutExpired:
+            return ENDLESS
+        if done.returncode:
+            found = NOTICED.search(done.stdout + done.stderr)
+            return (found[1] or found[2]) if found else "a crash"
+    return ""
 
 
-def _count_noticed(copies: SimpleQueue[Path], mutants: list[Mutant]) -> int:
-    """Try mutants with one catcher on a free copy. None counts if the catcher fails anyway."""
-    copy, catcher = copies.get(), mutants[0].caught_by
-    began = time.monotonic()
+def count_noticed(copy: Path, record: Record, mutants: Sequence[Mutant]) -> int:
+    """Try mutants that name the same tests or seeds, and note what noticed each."""
+
+    @cache
+    def time_allowed(*catchers: str) -> float | None:
+        """Run tests or seeds on the untouched copy; return None if they fail or are missing."""
+        began = time.monotonic()
+        if failure := run(copy, catchers, None):
+            _print_line(f"without any sabotage {' '.join(catchers)} fails: {failure}")
+            return None
+        return max(MAX_RUN_SECONDS, 3 * (time.monotonic() - began))
+
+    recorded = sorted({record.catcher_of(one) for one in mutants} - {""})
+    count = 0
+    for mutant in mutants:
+        began, noticed = time.monotonic(), ""
+        last, every = record.catcher_of(mutant), mutant.caught_by.split()
+        if last and (timeout := time_allowed(*recorded) or time_allowed(last)):
+            failure = _try(copy, mutant, [last], timeout)
+            noticed = last if failure in {last, ENDLESS} else ""
+        if not noticed and (timeout := time_allowed(*every)):
+            noticed = _try(copy, mutant, every, timeout)
+        record.note(mutant, noticed)
+        count += bool(noticed)
+        result = noticed or f"NOT NOTICED by {mutant.caught_by}"
+        _print_line(f"{mutant.clause:66s}  {result}  ({time.monotonic() - began:.0f} s)")
+    return count
+
+
+def _on_a_free_copy(copies: SimpleQueue[Path], record: Record, mutants: list[Mutant]) -> int:
+    copy = copies.get()
     try:
-        if failure := run(copy, catcher, None):
-            _print_line(f"without any sabotage {catcher} fails: {failure}")
-            return 0
-        timeout = max(MAX_RUN_SECONDS, 3 * (time.monotonic() - began))
-        return sum(_try(copy, one, timeout) for one in mutants)
+        return count_noticed(copy, record, mutants)
     finally:
         copies.put(copy)
 
 
-def _try(copy: Path, mutant: Mutant, timeout: float) -> bool:
-    began = time.monotonic()
+def _try(copy: Path, mutant: Mutant, catchers: Sequence[str], timeout: float) -> str:
     whole = sabotage(copy, mutant)
     try:
-        noticed = run(copy, mutant.caught_by, timeout)
+        return run(copy, catchers, timeout)
     finally:
         (copy / mutant.file).write_text(whole, encoding="utf-8")
-    seconds = time.monotonic() - began
-    _print_line(
-        f"{mutant.clause:66s}  {noticed or f'NOT NOTICED by {mutant.caught_by}'}  ({seconds:.0f} s)"
+
+
+def _commands(catchers: Sequence[str]) -> list[list[str]]:
+    """Return the modules, with their arguments, that run all seeds, single seeds, or tests."""
+    simulation = ["tests.simulation", "--most-broken", "1", "--seeds"]
+    if catchers[0] == SEEDS:
+        return [[*simulation, str(COUNT)]]
+    if catchers[0].startswith("seed "):
+        return [[*simulation, "1", "--first", one.removeprefix("seed ")] for one in catchers]
+    return [["pytest", "-x", "-q", "-p", "no:randomly", "-p", "no:cacheprovider", *catchers]]
+
+
+def _may_notice(catcher: str, mutant: Mutant) -> bool:
+    """Return whether a test or seed is among those that the mutant names."""
+    if mutant.caught_by == SEEDS:
+        return catcher in {f"seed {number}" for number in range(COUNT)}
+    return any(
+        catcher == one or catcher.startswith((f"{one}::", f"{one}["))
+        for one in mutant.caught_by.split()
     )
-    return bool(noticed)
+
+
+def _slow_first(mutants: list[Mutant]) -> tuple[bool, bool, int]:
+    tests = mutants[0].caught_by
+    return "/unit/" in tests, not re.search("/(over_time|activity|browser)/", tests), -len(mutants)
+
+
+def _test_files(mutant: Mutant) -> list[str]:
+    return [one.partition("::")[0] for one in mutant.caught_by.split()]
+
+
+def _files_changed_since(commit: str) -> set[str]:
+    command = ["git", "diff", "--name-only", commit, "--"]
+    return set(subprocess.check_output(command, cwd=ROOT, text=True).splitlines())
 
 
 def _print_line(line: str) -> None:
