@@ -7,7 +7,7 @@ from datetime import timedelta
 from itertools import count
 from typing import Any
 
-from sqlalchemy import Row, text
+from sqlalchemy import Engine, Row, text
 
 from ppcfetch.archive.ad import Ad, ArchivePage
 from ppcfetch.domains.domain_name import DomainName
@@ -201,9 +201,9 @@ def stop_at_ceiling(engine, domain):
 class RealRig(_Ports):
     """PostgreSQL, where time passes by moving all stored times into the past."""
 
-    def __init__(self, url: str) -> None:
+    def __init__(self, url: str, engine: Engine | None = None) -> None:
         self.url = url
-        self.engine = make_engine(url, application="contract", pool_size=8, lease=LEASE)
+        self.engine = engine or make_engine(url, application="contract", pool_size=8, lease=LEASE)
         super().__init__(
             jobs=PostgresJobs(self.engine, LIMITS, KINDS, runs={WALK}),
             fetches=PostgresFetches(self.engine),

@@ -79,7 +79,7 @@ class BilledSite:
 
     def __init__(self, product, source="serpapi", settings=(), **plan):
         product.begin()
-        self.postgres = ClockedRig(product.postgres.url)
+        self.postgres = ClockedRig(product.postgres.url, product.postgres.engine)
         self.postgres.passes(START - datetime.now(UTC))
         self.emulator = ChangingProvider(START.date())
         self.product, self.shops = product, self.emulator.shops
@@ -88,7 +88,6 @@ class BilledSite:
         set_plan(self.emulator, **plan)
         # The product's connections have already planned the workers' statements.
         self.worker = PacedWorker(self.postgres, product.redis_url, self.emulator, product.engine)
-        self.worker.stack.callback(self.postgres.close)
         self._source = source
         self.start(**{"previews": 0, **dict(settings)})
         chosen = self.worker.settings

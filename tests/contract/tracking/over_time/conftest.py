@@ -1,19 +1,24 @@
 """The product on a database whose clock the tests set."""
 
-from contextlib import ExitStack
+from contextlib import ExitStack, nullcontext
 
 import pytest
 
 from tests.contract.tracking.over_time.billed_rig import BilledSite
 from tests.contract.tracking.over_time.year.installation import installed, prepare_for_installing
 from tests.support.servers.embedded import heal
+from tests.support.servers.plans import keeping_plans
 
 
 @pytest.fixture(scope="module")
-def product(databases, valkey_server):
+def product(request, databases, valkey_server):
     heal(valkey_server)
     url = databases.prepared(prepare_for_installing)
-    with installed(url, valkey_server.url) as made:
+    is_timed = request.path.parent.name == "bench"
+    with (
+        nullcontext() if is_timed else keeping_plans(url),
+        installed(url, valkey_server.url) as made,
+    ):
         yield made
     databases.drop(url)
 

@@ -41,6 +41,9 @@ class ShopArchive(Archive):
         self._shops, self._accounts = shops, {}
         super().__init__(seed, today)
 
+    def _show_first_markets(self):
+        """Leave out the demo, which would take longer to build than a simulated step to play."""
+
     def _sources(self, domain, wanted=EVERYTHING):
         if domain not in self._shops:
             return super()._sources(domain, wanted)
