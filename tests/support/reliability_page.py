@@ -1,12 +1,13 @@
 """Write the tables of `docs/reliability.md` from the figures in `docs/reliability.json`.
 
 `python -m tests.support.reliability_page --chaos FILE --simulation FILE --matrix FILE` first copies
-the figures of these runs.
+the figures of these runs, and notes the version of this checkout as their release.
 """
 
 import argparse
 import json
 import re
+import tomllib
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -72,7 +73,7 @@ ROWS: dict[str, tuple[tuple[str, str], ...]] = {
 
 def table(run: str, figures: Mapping[str, Any]) -> str:
     """Return the table of one run."""
-    lines = ["| Figure | Value |", "| --- | ---: |"]
+    lines = [f"| Figure | Release {figures['release']} |", "| --- | ---: |"]
     lines += [
         f"| {words} | {_shown(figures[name])} |" for words, name in ROWS[run] if name in figures
     ]
@@ -105,12 +106,13 @@ def main() -> None:
 
 
 def _read(asked: Mapping[str, Path | None]) -> Iterator[tuple[str, Any]]:
+    project = tomllib.loads((DOCS.parent / "pyproject.toml").read_text("utf-8"))
     for run, file in asked.items():
         if file is not None:
             figures = json.loads(file.read_text("utf-8"))
             if "failed_seeds" in figures:
                 figures["failed"] = len(figures["failed_seeds"])
-            yield run, figures
+            yield run, figures | {"release": project["project"]["version"]}
 
 
 def _shown(value: float | Sequence[float]) -> str:
