@@ -11,7 +11,7 @@ CODE := ppcfetch web workers migrations fixtures tests
 PYTEST = $(BIN)/python -m pytest --durations 10 $(if $(JUNIT),--junitxml $(JUNIT)/$@.xml)
 # More test processes than cores, because tests also wait, and long tests wait more.
 EXTRA_JOBS = 1
-proof: EXTRA_JOBS = 2
+proof suite: EXTRA_JOBS = 2
 JOBS ?= $(shell n=$$(($$(nproc 2>/dev/null || echo 2) + $(EXTRA_JOBS))); echo $$((n < 8 ? n : 8)))
 PARALLEL = -n $(JOBS) --dist loadfile --no-loadscope-reorder
 # A named file runs whole. A folder runs like all tests: in parallel, and without its proofs.
@@ -23,6 +23,12 @@ SERVERS := $(if $(MICROMAMBA),$(CONDA_FORGE:%=.venv/conda/%.stamp))
 # The same as in tests/support/pythons.py.
 NEWEST_PYTHON := $(if $(MICROMAMBA),.venv/conda/python-3.15.stamp)
 PROOF_NEEDS := .venv/dev.stamp .venv/ocr/installed.lock .venv/fuzz.stamp
+PACKAGE_TESTS := tests/e2e/installed_package.py tests/e2e/fresh_clone.py
+BENCH := $(BIN)/python -m pytest -m bench -p no:randomly -s --timeout 1800 --durations 10
+# The benchmarks that guard what users feel.
+GUARDS := queue pages routes browsing offers inbox
+COMMA := ,
+BENCH_FILES = $(patsubst %,tests/bench/test_%.py,$(subst $(COMMA), ,$(or $(ONLY),$(GUARDS))))
 COMPILE := $(BIN)/uv --quiet --no-config --system-certs pip compile --universal \
 	--python-version 3.11 --fork-strategy fewest --no-strip-extras --no-annotate --generate-hashes \
 	--custom-compile-command "make lock"
@@ -34,7 +40,7 @@ TESSERACT := $(OPTIONAL) -r requirements/read.lock 2>.venv/tesseract.log \
 .DEFAULT_GOAL := help
 CATALOGUE := ppcfetch/locale/en/LC_MESSAGES/messages.po
 
-.PHONY: help run setup test check package proof trial servers ha bench simulate replay soak soak-simulation soak-steady mutants schema words screenshots lock clean
+.PHONY: help run setup test check package proof suite trial servers ha bench markets simulate replay soak soak-simulation soak-steady mutants schema words screenshots lock clean
 
 help: ## list these commands
 	@sed -n 's/^\([a-z]*\):.*## /  make \1	/p' Makefile
@@ -56,7 +62,11 @@ servers: .venv/dev.stamp $(SERVERS) ## test the stream and the rate limit on oth
 		--hypothesis-profile thorough
 
 package: .venv/dev.stamp $(NEWEST_PYTHON) ## try the main job from the built wheel on the newest Python, and from a fresh clone
-	@$(PYTEST) tests/e2e/installed_package.py tests/e2e/fresh_clone.py
+	@$(PYTEST) $(PACKAGE_TESTS)
+
+suite: $(PROOF_NEEDS) $(NEWEST_PYTHON) ## run the tests of test, package and proof together, which is quicker than in turn
+	@$(PYTEST) $(PARALLEL) --ignore tests/bench --hypothesis-profile thorough \
+		--override-ini "python_files=test_*.py $(notdir $(PACKAGE_TESTS))"
 
 trial: .venv/dev.stamp ## try deploy/install --site on a fresh Debian in a container (as root; SUITE=trixie)
 	@tests/e2e/server_trial.sh
@@ -74,8 +84,11 @@ check: .venv/dev.stamp ## check spelling, lint, formatting, types, import rules,
 	@$(MAKE) words WORDS=--check || { \
 		echo "Sentences have changed: run 'make words' and commit the result." >&2; exit 1; }
 
-bench: .venv/dev.stamp ## compare speeds with a minimal program measured in the same run (ONLY=ingest)
-	@$(BIN)/python -m pytest tests/bench$(if $(ONLY),/test_$(ONLY).py) -m bench -p no:randomly -s --timeout 1800
+bench: .venv/dev.stamp ## measure the speeds that users feel, or all (ALL=1), or some (ONLY="ingest fetch")
+	@$(BENCH) $(if $(and $(ALL),$(if $(ONLY),,all)),tests/bench,$(BENCH_FILES))
+
+markets: .venv/dev.stamp ## score the news of invented markets, with seeds in parallel (SEEDS=0:20)
+	@$(BENCH) tests/bench/test_market.py
 
 simulate: .venv/dev.stamp ## replay one simulated run and print what happened (SEED=7)
 	@$(BIN)/python -m tests.simulation --seed $(or $(SEED),0)
@@ -103,8 +116,8 @@ soak-simulation:
 soak-steady:
 	@$(BIN)/python -m tests.e2e.steady_load --minutes $(or $(MINUTES),60) --json var/steady.json
 
-mutants: .venv/dev.stamp ## sabotage one line at a time and print which test notices
-	@$(BIN)/python -m tests.simulation.sabotage
+mutants: .venv/dev.stamp ## sabotage one line at a time and print which test notices (ONLY=lease CHANGED=main)
+	@$(BIN)/python -m tests.simulation.sabotage --only "$(ONLY)" $(if $(CHANGED),--changed $(CHANGED))
 
 schema: .venv/dev.stamp ## write migrations/schema.sql again, after a new migration
 	@$(BIN)/python -m tests.support.schema

@@ -4,10 +4,10 @@ One server of each kind runs per test process, started by the first test that as
 A test may kill, suspend, stop and start it again: address and data stay, and the next test
 that asks for a database or a Redis gets a running server.
 
-`make test` and `make proof` take these variables:
+`make test`, `make proof` and `make suite` take these variables:
 
 - `JOBS=2` sets the number of test processes. The default is one more than the cores (two for
-  `make proof`), at most 8.
+  `make proof` and `make suite`), at most 8.
 - `SOAK=1` runs the larger samples of `make soak`.
 - `BARE=1` runs as if no optional program were installed.
 - `REQUIRE_ALL=1` fails tests whose Debian package is missing.
@@ -50,6 +50,11 @@ _LONGEST = (
     "test_site_in_a_browser.py",
     "test_routes.py",
     "test_fuzzing.py",
+    "installed_package.py",
+    "fresh_clone.py",
+    "test_quiet_market.py",
+    "test_writing_systems.py",
+    "test_chat.py",
 )
 _SLOW_LAYERS = ("simulation", "e2e", "browser", "contract", "unit", "bench")
 _PROCESSORS = structlog.get_config()["processors"]

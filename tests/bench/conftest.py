@@ -1,14 +1,18 @@
 """What several benchmarks share, because loading it takes minutes."""
 
 import logging
+from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 
 import pytest
 import structlog
 
 from ppcfetch.infrastructure.database.engine import make_engine
+from tests.bench.baseline import GUARDED_RELEASE, run_release, unpack_baseline
 from tests.bench.huge import load
 from tests.bench.used_site import load_old_site, upgrade_site
+
+UPGRADE = "import sys; from tests.bench.used_site import upgrade_site; upgrade_site(sys.argv[1])"
 
 
 @pytest.fixture(autouse=True)
@@ -18,12 +22,31 @@ def _only_warnings():
 
 
 @pytest.fixture(scope="session")
-def address(databases):
+def large_databases(request, databases, tmp_path_factory):
+    """Load on two cores what the chosen benchmarks need; return it by the name of its fixture."""
+    wanted = {name for item in request.session.items for name in item.fixturenames}
+    loaded, loads = {}, []
+    with ThreadPoolExecutor(1) as beside:
+        if "address" in wanted:
+            loaded["address"] = databases.migrated()
+            loads.append(beside.submit(lambda: print(f"\n{load(loaded['address'])}")))
+        if "used_site" in wanted:
+            loaded["used_site"] = url = databases.empty()
+            load_old_site(url)
+            if "guarded_site" in wanted:
+                source = unpack_baseline(tmp_path_factory.mktemp("guarded"), GUARDED_RELEASE)
+                loaded["guarded_site"] = source, (copy := databases.copy(url))
+                loads.append(beside.submit(run_release, source, "-c", UPGRADE, copy))
+            upgrade_site(url)
+    for each in loads:
+        each.result()
+    return loaded
+
+
+@pytest.fixture(scope="session")
+def address(large_databases):
     """Return a database with a domain of two million ads and one of three hundred."""
-    url = databases.migrated()
-    print(f"\n{load(url)}")
-    yield url
-    databases.drop(url)
+    return large_databases["address"]
 
 
 @pytest.fixture
@@ -37,12 +60,12 @@ def huge(databases, address):
 
 
 @pytest.fixture(scope="session")
-def used_sites(databases):
-    """Return the site after a year of use twice: as release 0.4.0 has it, and upgraded."""
-    old = databases.empty()
-    load_old_site(old)
-    new = databases.copy(old)
-    upgrade_site(new)
-    yield old, new
-    databases.drop(old)
-    databases.drop(new)
+def used_site(large_databases):
+    """Return the database of a site after a year of use."""
+    return large_databases["used_site"]
+
+
+@pytest.fixture(scope="session")
+def guarded_site(large_databases, used_site):
+    """Return the files of `GUARDED_RELEASE`, and the used site as that release upgrades it."""
+    return large_databases["guarded_site"]

@@ -14,25 +14,21 @@ import httpx
 import psutil
 import pytest
 
-from tests.bench.baseline import GUARDED_RELEASE, MIN_SPEED, run_release, unpack_baseline
+from tests.bench.baseline import GUARDED_RELEASE, MIN_SPEED
 from tests.bench.used_site.visits import PEOPLE, choose_pages, read_ads
 from tests.e2e.deployment import Deployment
 from tests.support.servers.embedded import flush
 from tests.support.source import ROOT
 
 ROUNDS, PAGES_EACH = 3, 15
-UPGRADE = "import sys; from tests.bench.used_site import upgrade_site; upgrade_site(sys.argv[1])"
 
 
 @pytest.fixture
-def deployments(used_sites, databases, redis_url, tmp_path):
+def deployments(guarded_site, used_site, databases, redis_url, tmp_path):  # noqa: PLR0917 - fixtures
     """Return the earlier release's site and this checkout's."""
     made = []
-    sources = unpack_baseline(tmp_path / "before", GUARDED_RELEASE), ROOT
-    for number, (source, site) in enumerate(zip(sources, used_sites, strict=True), 1):
+    for number, (source, site) in enumerate((guarded_site, (ROOT, used_site)), 1):
         url = databases.copy(site)
-        if source != ROOT:
-            run_release(source, "-c", UPGRADE, url)
         (folder := tmp_path / str(number)).mkdir()
         settings = {
             "PYTHONPATH": str(source),

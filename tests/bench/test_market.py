@@ -1,21 +1,29 @@
 """Whether the site tells the true moves of invented markets, and invents none: 20 seeds of each.
 
-`SEEDS=3:5 make bench ONLY=market` plays only seeds 3 and 4, and `PYTEST_ADDOPTS="-k quiet"` only
+`make markets SEEDS=3:5` plays only seeds 3 and 4, and `PYTEST_ADDOPTS="-k quiet"` only
 one kind of market: `quiet`, `moving` or `noisy`. With `KEEP=var/market`, what the site has told is
 written to that folder. With `SERVERLESS=1`, the ads go straight through the rules for phrases,
 which takes seconds for a seed instead of minutes.
 """
 
+import logging
 import os
+from concurrent.futures import ProcessPoolExecutor
+from functools import partial
+from multiprocessing import get_context
 from pathlib import Path
 from time import perf_counter
 
+import structlog
+
 from fixtures.emulator.market.shop_script import Shops
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
+from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
 from tests.bench.market.agency import open_agency
 from tests.bench.market.score import Score
 from tests.bench.market.serverless import score_without_servers
 from tests.bench.market.shop_score import score_told
-from tests.support.servers.embedded import flush
+from tests.support.servers.embedded import Databases, short_folder
 
 SEEDS = range(*map(int, os.environ.get("SEEDS", "0:20").split(":")))
 
@@ -30,46 +38,51 @@ def keep(name, told, folder):
         (folder / f"{name}-{ending}").write_text(text, "utf-8")
 
 
-def score_site(seed, shops, databases, redis_url):
-    url = databases.empty()
-    flush(redis_url)
-    with open_agency(url, redis_url) as agency:
+def score_site(seed, shops):
+    with (
+        short_folder() as folder,
+        EmbeddedPostgres(folder / "postgres", durable=False) as postgres,
+        EmbeddedValkey(folder / "valkey") as valkey,
+        open_agency(Databases(postgres).empty(), valkey.url) as agency,
+    ):
         told = agency.follow(seed, shops)
-    databases.drop(url)
     if folder := os.environ.get("KEEP"):
         keep(f"{shops or 'noisy'}-{seed}", told, Path(folder))
     return score_told(seed, shops, told)
 
 
-def total_of(shops, databases, redis_url):
-    total, kind = Score(), shops or "noisy"
-    for seed in SEEDS:
-        began = perf_counter()
-        if os.environ.get("SERVERLESS"):
-            result = score_without_servers(seed, shops)
-        else:
-            result = score_site(seed, shops, databases, redis_url)
-        print(
-            "", *result.faults, f"seed {seed}, {perf_counter() - began:.0f} s: {result}", sep="\n"
-        )
-        total += result
-    print(f"\n{len(SEEDS)} seeds, {kind}: {total}")
+def play(shops, seed):
+    """Return the score of a seed and its seconds. It runs in a process of its own."""
+    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.WARNING))
+    began = perf_counter()
+    score = score_without_servers if os.environ.get("SERVERLESS") else score_site
+    return score(seed, shops), perf_counter() - began
+
+
+def total_of(shops):
+    total = Score()
+    with ProcessPoolExecutor(mp_context=get_context("spawn")) as processes:
+        played = processes.map(partial(play, shops), SEEDS)
+        for seed, (result, seconds) in zip(SEEDS, played, strict=True):
+            print("", *result.faults, f"seed {seed}, {seconds:.0f} s: {result}", sep="\n")
+            total += result
+    print(f"\n{len(SEEDS)} seeds, {shops or 'noisy'}: {total}")
     return total
 
 
-def test_no_direction_is_claimed_about_quiet_shops(databases, redis_url):
-    total = total_of(Shops.QUIET, databases, redis_url)
+def test_no_direction_is_claimed_about_quiet_shops():
+    total = total_of(Shops.QUIET)
 
     assert total.is_honest, str(total)
 
 
-def test_the_changes_of_moving_shops_are_told_and_none_is_invented(databases, redis_url):
-    total = total_of(Shops.MOVING, databases, redis_url)
+def test_the_changes_of_moving_shops_are_told_and_none_is_invented():
+    total = total_of(Shops.MOVING)
 
     assert total.meets_goals, str(total)
 
 
-def test_only_the_true_moves_of_noisy_rivals_are_told(databases, redis_url):
-    total = total_of(None, databases, redis_url)
+def test_only_the_true_moves_of_noisy_rivals_are_told():
+    total = total_of(None)
 
     assert total.meets_goals, str(total)

@@ -35,9 +35,9 @@ _LOGO = "INSERT INTO logos VALUES (1, '00000000-0000-0000-0000-000000000001', 'R
 
 
 @pytest.fixture(scope="module")
-def sites(databases, used_sites, valkey_server):
+def sites(databases, used_site, valkey_server):
     """Return a tenth of the site, and a copy of all of it."""
-    tenth, whole, redis_url = databases.empty(), databases.copy(used_sites[1]), valkey_server.url
+    tenth, whole, redis_url = databases.empty(), databases.copy(used_site), valkey_server.url
     load_site(tenth, markets=1)
     structlog.configure(logger_factory=structlog.ReturnLoggerFactory())
     with open_test_site(tenth, redis_url) as few, open_test_site(whole, redis_url) as many:
