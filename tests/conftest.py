@@ -24,11 +24,13 @@ import os
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from typing import Any
 
 import pytest
 import structlog
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
+from xdist.scheduler import LoadFileScheduling
 
 from ppcfetch.days import archive_day
 from ppcfetch.infrastructure.embedded.installed import postgres_servers
@@ -42,11 +44,14 @@ from tests.support.waiting import wait_until
 
 _TESTS = Path(__file__).parent
 _LAYERS_WITHOUT_SOCKETS = {"unit", "simulation"}
-_LONGEST = (
+_SHORT_LEASES = (
     "test_chaos.py",
     "test_incident_command.py",
     "test_crash_matrix.py",
     "test_proofs_can_fail.py",
+)
+_LONGEST = (
+    *_SHORT_LEASES,
     "test_site_in_a_browser.py",
     "test_routes.py",
     "test_fuzzing.py",
@@ -56,7 +61,7 @@ _LONGEST = (
     "test_writing_systems.py",
     "test_chat.py",
 )
-_SLOW_LAYERS = ("simulation", "e2e", "browser", "contract", "unit", "bench")
+_SLOW_LAYERS = ("simulation", "contract", "e2e", "browser", "unit", "bench")
 _PROCESSORS = structlog.get_config()["processors"]
 _LOOPBACK = ["127.0.0.1", "::1", "localhost"]
 
@@ -68,6 +73,23 @@ settings.register_profile("quick", settings.get_profile("thorough"), max_example
 settings.load_profile("quick")  # make proof chooses the other
 # Hypothesis also draws constants from whichever modules earlier tests have imported.
 providers._get_local_constants = providers.Constants  # noqa: SLF001 - it has no setting for this
+
+
+class _ShortLeasesInTurn(LoadFileScheduling):
+    """Gives each file to one test process, and all of `_SHORT_LEASES` to the same one.
+
+    Side by side, their many workers miss heartbeats of one-second leases, and work is repeated.
+    """
+
+    def _split_scope(self, nodeid: str) -> str:
+        file = super()._split_scope(nodeid)
+        return "short leases" if file.endswith(_SHORT_LEASES) else file
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> LoadFileScheduling | None:
+    """Choose how `--dist loadfile` shares the tests out."""
+    return _ShortLeasesInTurn(config, log) if config.getoption("dist") == "loadfile" else None
 
 
 @pytest.hookimpl(tryfirst=True)
