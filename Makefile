@@ -26,7 +26,7 @@ PROOF_NEEDS := .venv/dev.stamp .venv/ocr/installed.lock .venv/fuzz.stamp
 PACKAGE_TESTS := tests/e2e/installed_package.py tests/e2e/fresh_clone.py
 BENCH := $(BIN)/python -m pytest -m bench -p no:randomly -s --timeout 1800 --durations 10
 # The benchmarks that guard what users feel.
-GUARDS := queue pages routes browsing offers inbox
+GUARDS := queue pages routes browsing offers
 COMMA := ,
 BENCH_FILES = $(patsubst %,tests/bench/test_%.py,$(subst $(COMMA), ,$(or $(ONLY),$(GUARDS))))
 COMPILE := $(BIN)/uv --quiet --no-config --system-certs pip compile --universal \

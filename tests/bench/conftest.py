@@ -23,10 +23,10 @@ def _only_warnings():
 
 @pytest.fixture(scope="session")
 def large_databases(request, databases, tmp_path_factory):
-    """Load on two cores what the chosen benchmarks need; return it by the name of its fixture."""
+    """Load side by side what the chosen benchmarks need; return it by the name of its fixture."""
     wanted = {name for item in request.session.items for name in item.fixturenames}
     loaded, loads = {}, []
-    with ThreadPoolExecutor(1) as beside:
+    with ThreadPoolExecutor(2) as beside:
         if "address" in wanted:
             loaded["address"] = databases.migrated()
             loads.append(beside.submit(lambda: print(f"\n{load(loaded['address'])}")))
