@@ -134,8 +134,12 @@ class Reader:
         page, period = self.open("/"), (self.today - 29 * DAY, self.today)
         self._read_timelines(page, *period, rows=6)
         self.read_acts("inbox", " ".join(page.xpath(_WORDS)))
-        counts = sorted((one.count(self.today) for one in self.seen.values()), reverse=True)
-        assert list(map(int, texts(page, f"//{of_class('tally')}//b"))) == counts[:6]
+        ranked = sorted(
+            (self.today - one.checked_on > 14 * DAY, -one.count(one.checked_on))
+            for one in self.seen.values()
+        )
+        counts = [str(-ads) for _is_outdated, ads in ranked[:6]]
+        assert texts(page, f"//{of_class('tally')}//b") == counts
 
     def read_table_of_mail(self, mail):
         """Read the running ads in the HTML and in the plain text of a weekly e-mail."""
