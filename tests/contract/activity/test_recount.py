@@ -24,7 +24,7 @@ from tests.contract.activity.statements import acts_in, check_act, check_fact_li
 from tests.contract.activity.stories import invent
 from tests.contract.tracking.over_time.year.installation import Receiver
 from tests.support.replay.output import mail_text
-from tests.support.replay.player import open_player
+from tests.support.replay.player import IDLE_CLIENT, open_player
 from tests.support.tiers import first_only, sample
 
 LAST_DAY = 35
@@ -134,11 +134,12 @@ class Reader:
         page, period = self.open("/"), (self.today - 29 * DAY, self.today)
         self._read_timelines(page, *period, rows=6)
         self.read_acts("inbox", " ".join(page.xpath(_WORDS)))
-        ranked = sorted(
+        ranked = (
             (self.today - one.checked_on > 14 * DAY, -one.count(one.checked_on))
             for one in self.seen.values()
         )
-        counts = [str(-ads) for _is_outdated, ads in ranked[:6]]
+        with_idle_client = sorted([*ranked, (False, 0)])
+        counts = [str(-ads) for _is_outdated, ads in with_idle_client[:6]]
         assert texts(page, f"//{of_class('tally')}//b") == counts
 
     def read_table_of_mail(self, mail):
@@ -160,7 +161,8 @@ class Reader:
     def _read_timelines(self, page, first, last, rows=None):
         items = page.xpath(f"//{of_class('timelines')}/li")
         lines = [(seen, one) for one in items if (seen := self._seen_of(texts(one, ".//h3")[0]))]
-        assert len(lines) == (rows or len(self.seen))
+        is_client_shown = IDLE_CLIENT in texts(page, f"//{of_class('timelines')}//h3")
+        assert len(lines) == (rows - is_client_shown if rows else len(self.seen))
         for seen, item in lines:
             check_fact_line(". ".join(texts(item, "div/p")), seen, (first, last), self.today)
             assert self._last_column(item) == len(seen.running(min(last, seen.checked_on)))
