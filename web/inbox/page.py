@@ -89,7 +89,7 @@ def show() -> str:
         late=read(explain_late, user, late) if late else (),
         growth=read(read_growth, user) if site().source.is_billed else "",
         news=news,
-        busiest=read(read_busiest_rows, compared, user, archive_day(now)) if has_rows else None,
+        busiest=read_busiest_rows(compared, user, archive_day(now)) if has_rows else None,
         now=now,
         chosen_list=chosen_list,
         titles=read(read_titles, [*named, *found.unchecked_names]),

@@ -7,6 +7,7 @@ from datetime import date, timedelta
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.activity.busiest import read_busiest
 from ppcfetch.activity.change_words import is_count_outdated
 from ppcfetch.activity.levels import Activity, Change
 from ppcfetch.activity.store import read_activity
@@ -129,6 +130,15 @@ def read_facts_page(
     facts = read_facts(connection, domains, period, viewer)
     facts = with_newest_ads(connection, facts, domains, viewer)
     return _FactsPage(domains, facts, page, pages, max(running.values(), default=0))
+
+
+def read_facts_of_busiest(
+    connection: Connection, domains: Sequence[str], period: Period, viewer: int, *, most: int
+) -> Mapping[DomainName, Facts]:
+    """Return the facts and newest ads of the domains with the most running ads, in that order."""
+    busiest = read_busiest(connection, domains, period.last, most)
+    facts = read_facts(connection, busiest, period, viewer) if busiest else {}
+    return with_newest_ads(connection, facts, busiest, viewer)
 
 
 def _read_counts(
