@@ -85,7 +85,7 @@ def test_page_file_and_api_agree_on_the_domains_that_ads_name(deployment):
 
     file = rows_of(ann.client.get(f"{PAGE}/ads.csv"))
     named = Counter(row["domain"] for row in file if row["domain_source"] == "ad")
-    table = ann.get(PAGE).select("[data-keep=named] tr")
+    table = ann.get(f"{PAGE}?all=payers").select("[data-keep=named] tr")
     api = ann.client.get(f"/api/v1{PAGE}").json()["all_ads"]["named_domains"]
     assert {words(row.th.a): int(words(row.select("td")[2])) for row in table} == named
     assert {one["domain"]: one["ads"] for one in api} == named
