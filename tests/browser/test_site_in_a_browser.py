@@ -278,7 +278,7 @@ def test_a_page_without_ads_fills_and_then_keeps_its_content(
     expect(page.locator("[data-keep=payers]")).to_contain_text("251")
 
     expect(page.get_by_role("heading", name="Who pays")).to_have_count(1)
-    expect(page.get_by_role("combobox")).to_have_value("half a wo")
+    expect(page.locator("#q")).to_have_value("half a wo")
     expect(page.locator("main")).to_have_count(1)
     assert watched.complaints == []
 

@@ -96,7 +96,7 @@ def test_table_file_and_first_message_name_the_new_advertiser_of_the_demo_domain
         deployment.one("UPDATE subscriptions SET next_at = now() RETURNING id")
         wait_until(lambda: box.mails, describe="the first message has arrived")
 
-    newcomer = ann.get(f"/domains/{domain}").select_one(".news bdi").text
+    newcomer = ann.get(f"/domains/{domain}").select_one(".news [href*='advertiser='] bdi").text
     assert "Summit" in newcomer
     assert newcomer in ann.get(address).select_one("tbody").text
     assert newcomer in ann.client.get(f"{address}/domains.csv").text
