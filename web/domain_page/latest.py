@@ -6,6 +6,7 @@ from datetime import date
 
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.views import DomainPage, StoredAd
+from ppcfetch.catalogue.words import count_ads
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.history import first_day_of
@@ -43,8 +44,11 @@ def _card(page: DomainPage, event: Event) -> _NewsCard:
     address = site().prefix + line.path
     if event.kind is Kind.TAKEN_DOWN:
         address += f"?shown={Shown.EARLIER}#ads"
-    if event.kind is Kind.NEW_ADS and page.activity and event.ads > page.activity.running_ads:
-        line = replace(line, rest=line.rest + _(", including those that have ended"))
+    if event.kind is Kind.NEW_ADS and not line.is_warning:
+        # Beside the count of running ads, "146 new ads" would read as a second count.
+        has_ended = page.activity and event.ads > page.activity.running_ads
+        rest = _(" began, including those that have ended since") if has_ended else _(" began")
+        line = replace(line, subject=count_ads(event.ads), rest=rest)
     days = first_day_of(event), event.latest.day
     return _NewsCard(line, label, *days, address, _ad_of(page, event))
 

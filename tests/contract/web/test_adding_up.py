@@ -11,6 +11,7 @@ from ppcfetch.tracking.events.activity import count_queued
 from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
 from tests.contract.web.test_offers import ago, rows_in, texts
 from tests.contract.web.test_running_ads import select
+from tests.support.domain_page import latest_news
 from tests.support.site import send
 
 SHOP = "oak.example"
@@ -160,3 +161,26 @@ def test_figures_that_an_earlier_release_has_left_behind_are_not_used(site, ada)
     site.run("UPDATE domain_activity SET fetch_id = fetch_id - 1")
 
     assert texts(ada, PAGE, ".beside .head p") == ["From the ads found so far"]
+
+
+def test_routine_new_ads_are_news_only_if_nothing_else_is_and_read_as_no_count(site):
+    ads = [*ads_of(OWNER, [0], 400), *ads_of(OWNER, (1, 2), first=12, last=10)]
+    check(site, *ads)
+    alone = latest_news(site.visitor(), PAGE)
+
+    check(site, *ads, *ads_of(AGENCY, [3], first=0))
+
+    assert alone == ["New ads: 2 ads began, including those that have ended since"]
+    assert latest_news(site.visitor(), PAGE) == ["New advertiser: Bright Media, 1 ad"]
+
+
+def test_an_advertiser_has_the_same_page_even_if_its_ads_name_no_domain(site):
+    fetched(site.engine, *RUNNING[:9], domain=OWNER)
+    count_queued(site.engine, timedelta(minutes=1))
+    visitor, address = site.visitor(), f"/advertisers/{OWNER}"
+
+    [count, *_formats] = select(visitor, address, NUMBERS)
+
+    assert texts(visitor, address, NUMBERS) == ["9 running ads", "Text 6", "Video 3"]
+    assert texts(visitor, count["href"], "#ads") == ["9 running ads"]
+    assert "names a domain" in texts(visitor, address, ".beside")[0]

@@ -28,7 +28,7 @@ from ppcfetch.tracking.news.reading.selection import (
     with_details,
 )
 from ppcfetch.tracking.news.reading.takedowns import read_takedowns
-from ppcfetch.tracking.news.rows.ranking import merge
+from ppcfetch.tracking.news.rows.ranking import is_warning, merge
 
 _SHORT = 3
 """Events under *Latest* on the domain's page."""
@@ -63,6 +63,7 @@ def read_latest(
     """Return the most important events of 30 days, and how many others those days have.
 
     The days end with the last check, or `on` a past day. A takedown stays until its ads are back.
+    Routine new ads are among them only if nothing else happened.
     If there is room, the last of the chart's `marks` follows, however old it is.
     """
     first = first_of_month_to(as_of_page(page, on).day)
@@ -74,7 +75,9 @@ def read_latest(
     events = [one for one in events if one.kind is not Kind.TAKEN_DOWN or one.fetch_id >= back_in]
     by_id = {one.id: one for one in (*events, *takedowns)}
     rows = merge(by_id.values())
-    more = len(rows[_SHORT:])
+    count = len(rows)
+    rows = [one for one in rows if one.kind is not Kind.NEW_ADS or is_warning(one)] or rows
+    more = count - len(rows[:_SHORT])
     last = max(marks, key=lambda one: one.day, default=None)
     if last and last.id not in by_id and last.day <= (on or date.max):
         rows = [*rows, last]
