@@ -165,6 +165,7 @@ def test_figures_that_an_earlier_release_has_left_behind_are_not_used(site, ada)
 
 def test_routine_new_ads_are_news_only_if_nothing_else_is_and_read_as_no_count(site):
     ads = [*ads_of(OWNER, [0], 400), *ads_of(OWNER, (1, 2), first=12, last=10)]
+    check(site, *ads_of(OWNER, [0], 400, 20), at=ago(20))
     check(site, *ads)
     alone = latest_news(site.visitor(), PAGE)
 
