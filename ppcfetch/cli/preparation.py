@@ -83,7 +83,7 @@ def _set_up_demo(folder: Path, services: CommandServices, *, with_examples: bool
         return
     if with_examples and not _has_other_users(services, user.id):
         _add_demo_list(services, user.id)
-        _request_examples(services, (DEMO_CLIENT, *EXAMPLES))
+        _request_examples(services, EXAMPLES)
     unfinished.replace(kept)
 
 

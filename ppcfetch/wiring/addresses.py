@@ -24,12 +24,15 @@ DEMO_CLIENT = "tarnside.example"
 DEMO_EMAIL, DEMO_LIST = "demo@ppcfetch.example", "Tarnside Boots"
 EXAMPLES = (
     DEMO_RIVALS[0],
-    "bluebird-outdoor.example",
+    DEMO_CLIENT,
+    DEMO_RIVALS[2],
     "xn--bcherstube-9db.example",
-    "ads-2350.example",
     "quiet-orchard.example",
 )
-"""Domains that the emulator has ads for, and one without."""
+"""Domains that the emulator has ads for, and one without.
+
+A first start checks them. They are small, because reading a large one would delay the demo's news.
+"""
 SECRET_FILE = "secret-key"  # noqa: S105 - the name of the file
 
 

@@ -35,10 +35,12 @@ PAGES = (
     "/",
     "/domains/bluebird-outdoor.example",
     "/search?q=tents",
-    "/domains/cobblecrow.example",
+    "/domains/meridian-travel.example",
     "/domains/ads-2350.example",
     "/search?q=zebrafish",
 )
+LARGE = [path.removeprefix("/domains/") for path in PAGES if path.startswith("/domains/")]
+"""The baseline reads these at its first start."""
 SETTLING, MEASURED = 45, 60
 """Seconds. A server reports its transactions up to ten seconds late."""
 PARTS = {
@@ -149,6 +151,7 @@ def measure(name, checkout):
         up = Up(folder, port, run("up", "--port", str(port)), folder / "output")
         try:
             up.wait_until_ready()
+            assert [run("fetch", domain).wait() for domain in LARGE] == [0] * len(LARGE)
             address = libpq(running.find(folder / "var").database)
             with psycopg.connect(address, autocommit=True) as database:
                 idle, transactions = when_idle(up, database)

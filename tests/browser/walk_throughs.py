@@ -8,7 +8,7 @@ from playwright.sync_api import Page, expect
 
 from tests.support.source import ROOT
 
-RIVALS = ("cobblecrow.example", "fernhide.example", "stout-welt.example")
+RIVALS = ("copper-kettle.example", "woolly-thistle.example")
 BRAND = "bluebird-outdoor.example"
 RESELLER, NAMESAKE = "Summit & Sons Resale", "Bluebird Bakery Ltd"
 LOOK_ALIKE, ITS_PAYER = "bluebird-outlet.example", "Harbour Peak Trading Pte. Ltd."
@@ -98,16 +98,28 @@ class Reader:
         self.actions.append(name)
 
 
-def watch_rivals(reader, rivals):
-    for rival in rivals:
+def open_the_demo(reader, address):
+    """Go from the address that the first start prints to the report, and back to the inbox."""
+    reader.page.goto(address)
+    reader.press("Open the demo")
+    reader.see("New since")
+    reader.press("Client report")
+    reader.see("and its rivals")
+    reader.press("Inbox")
+
+
+def watch_rivals(reader, rivals, *, studied=None):
+    """Watch some rivals, after looking at one that is watched already."""
+    for rival in [studied, *rivals] if studied else rivals:
         reader.look_up(rival)
         reader.page.reload()
         reader.see("running ads")
         reader.see("Wordings", "link")
-        if rival == rivals[0]:
+        if rival == (studied or rivals[0]):
             reader.picture("domain-page", reader.see(rival), 780)
-        reader.press("Watch as a rival")
-        reader.see("Unwatch", "button")
+        if rival != studied:
+            reader.press("Watch as a rival")
+            reader.see("Unwatch", "button")
     reader.press("Inbox")
     reader.picture("inbox", reader.see("New since"), 400)
     reader.see("Mark as read", "button")

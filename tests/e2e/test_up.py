@@ -15,7 +15,7 @@ import psutil
 import pytest
 
 from ppcfetch.infrastructure.embedded import running
-from ppcfetch.wiring.addresses import DEMO_RIVALS
+from ppcfetch.wiring.addresses import DEMO_CLIENT, DEMO_LIST, DEMO_RIVALS
 from ppcfetch.wiring.local_stack import free_port
 from tests.contract.infrastructure.embedded.servers_rig import processes_in
 from tests.e2e.loopback import ask
@@ -120,7 +120,7 @@ def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
         first.wait_until_ready()
         visitor = Visitor(f"http://127.0.0.1:{port}")
         email, password = (folder / "var" / "demo-login").read_text().split()
-        assert password in first.text()
+        assert f"http://127.0.0.1:{port}/#demo={password}" in first.text()
         assert (folder / "var" / "demo-login").stat().st_mode & 0o777 == 0o600
         wait_until(
             lambda: {one.text for one in visitor.get("/").select("details a")} > set(DEMO_RIVALS),
@@ -128,6 +128,12 @@ def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
             timeout=PATIENCE,
         )
         visitor.log_in(email, password)
+        wait_until(
+            lambda: "Tarnside Ltd" in visitor.get(f"/domains/{DEMO_CLIENT}").get_text(),
+            describe="the demo's emulator has served the client",
+            timeout=PATIENCE,
+        )
+        assert DEMO_LIST in visitor.get("/").get_text()
         stream = Path(running.program_of(folder / "var", "valkey")).name
         for words in ("worker --pool interactive", stream):
             victim = first.child(words)

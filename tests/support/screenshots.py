@@ -16,7 +16,7 @@ import psycopg
 from PIL import Image
 from playwright.sync_api import Locator, Page, sync_playwright
 
-from ppcfetch.cli.up import DEMO_LOGIN
+from ppcfetch.cli.up import DEMO_DOMAIN, DEMO_LOGIN
 from ppcfetch.infrastructure.embedded import running
 from ppcfetch.wiring.local_stack import free_port
 from tests.browser import walk_throughs as steps
@@ -78,21 +78,17 @@ def save(page: Page, name: str, top: Locator, height: int) -> None:
 
 
 def take_pictures(site: str, data: Path) -> None:
-    """Sign in with the printed login, and follow the three walk-throughs."""
+    """Open the demo, and follow the three walk-throughs."""
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=list(FLAGS))
         page = browser.new_page(viewport={"width": WIDTH, "height": 900}, color_scheme="light")
         page.set_default_timeout(PATIENCE * 1000)
         reader = steps.Reader(page, partial(settle, data), save)
         reader.settle()
-        page.goto(site)
-        address, password = (data / DEMO_LOGIN).read_text("utf-8").split()
-        reader.press("Sign in", within=page.get_by_role("banner"))
-        reader.fill("E-mail address", address)
-        reader.fill("Password", password)
-        reader.press("Sign in")
-        reader.see("Sign out", "button")
-        steps.watch_rivals(reader, steps.RIVALS)
+        _, password = (data / DEMO_LOGIN).read_text("utf-8").split()
+        steps.open_the_demo(reader, f"{site}/#demo={password}")
+        assert reader.has_missed("Open the demo") == set()
+        steps.watch_rivals(reader, steps.RIVALS, studied=DEMO_DOMAIN)
         steps.create_alert(reader)
         steps.review_findings(reader)
         steps.download_evidence(reader)

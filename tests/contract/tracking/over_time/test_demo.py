@@ -23,6 +23,7 @@ PRICE = re.compile(r"£\d+")
 ACTS = {
     ("cobblecrow.example", "ads_launched"),
     ("fernhide.example", "ads_launched"),
+    ("stout-welt.example", "ads_cut_back"),
     ("stout-welt.example", "ads_stopped"),
     ("stout-welt.example", "ads_resumed"),
 }
@@ -35,10 +36,10 @@ def agency(empty_database_url, redis_url):
         yield opened
 
 
-def start(agency, day):
-    """Do what `ppcfetch up` does on a day."""
+def start(agency, day, *, is_demo=False):
+    """Do what `ppcfetch up` does on a day. Without `is_demo`, there are fewer ads to read."""
     emulator = agency.emulator
-    emulator.calls = Calls(Archive(SEED, date_of(day)), emulator.calls.director)
+    emulator.calls = Calls(Archive(SEED, date_of(day), is_demo=is_demo), emulator.calls.director)
     check(agency, day)
 
 
@@ -98,7 +99,7 @@ def assert_true_moves(agency, day):
 
 @pytest.mark.parametrize("day", first_only(range(0, ROUND, sample(29, soak=1))))
 def test_a_first_start_shows_true_price_moves_on_any_date(agency, day):
-    start(agency, day)
+    start(agency, day, is_demo=True)
 
     assert_true_moves(agency, day)
     assert set(agency.site.run("SELECT domain, kind FROM events")) >= ACTS
