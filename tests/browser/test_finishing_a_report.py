@@ -3,6 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
+from ppcfetch.reporting.reports.edits import MAX_WORDING
 from ppcfetch.reporting.reports.logos import MAX_LOGO_BYTES
 from tests.browser.accessibility import load_axe, violations
 from tests.browser.test_site_in_a_browser import sign_in
@@ -11,11 +12,16 @@ from tests.contract.web.test_current_offers import SHOP, store_shop
 from tests.contract.web.test_offers import GONE, RIVAL, store_agency
 from tests.contract.web.test_report_edits import RANGE
 
-_NOTE_PRINTING = """() => {
-  window.print = () => {
-    document.body.dataset.printed = document.querySelector(".sheet").textContent
-  }
+_WORDS = """sheet => {
+  const copy = sheet.cloneNode(true)
+  copy.querySelectorAll(".editing").forEach(one => one.remove())
+  return copy.textContent
 }"""
+_NOTE_PRINTING = f"""() => {{
+  window.print = () => {{
+    document.body.dataset.printed = ({_WORDS})(document.querySelector(".sheet"))
+  }}
+}}"""
 
 
 @pytest.fixture
@@ -48,14 +54,14 @@ def edit(page):
     page.keyboard.press("Enter")
     page.get_by_label("Pin Sofas From £139").check()
     page.get_by_role("checkbox", name=GONE, exact=True).uncheck()
-    page.get_by_text("Rename rivals").click()
     page.get_by_label(f"Name for {RIVAL}").fill("Oak & Sons")
-    page.get_by_text("Choose and reword rows").click()
-    rows = page.locator("#rows")
+    rows = page.locator(".changes")
     rows.get_by_label("January Sale").uncheck()
-    key = rows.get_by_label("Wide Feet").get_attribute("value")
-    page.locator(f"[id='reword:{key}'] summary").click()
-    page.locator(f"[name='words:{key}']").fill("They now court <wide> feet.")
+    rows.locator("summary", has_text="further change").click()
+    row = rows.locator("li", has_text="Wide Feet")
+    key = row.get_by_role("checkbox").get_attribute("value")
+    row.get_by_text("Reword").click()
+    row.get_by_label("Your words").fill("They now court <wide> feet.")
     page.get_by_label("Open with").select_option(key)
     page.get_by_label("Comment").fill("Hold prices")
 
@@ -81,13 +87,47 @@ def test_the_form_the_paper_and_the_link_say_the_same(open_form, window, has_scr
     client.goto(page.locator(".hist a").get_attribute("href"))
 
     for one in (page, client):
-        assert one.locator(".sheet").text_content().split() == printed.split()
+        assert one.locator(".sheet").evaluate(_WORDS).split() == printed.split()
         assert on_paper(one) == paper
     expect(client.locator(".lead")).to_have_text("They now court <wide> feet.")
     expect(client.locator("#offers")).to_contain_text("Sofas From £139")
     assert [one for one in ("Oak & Sons", "Hold prices", GONE, "January Sale") if one in paper] == [
         *("Oak & Sons", "Hold prices")
     ]
+
+
+def test_a_row_is_reworded_in_its_place_although_it_moves_or_gets_too_long(open_form):
+    page = open_form()
+    page.locator(".changes summary", has_text="further change").click()
+    row = page.locator(".changes li", has_text="Wide Feet")
+    row.get_by_text("Reword").click()
+    page.keyboard.press("Control+a")
+
+    page.keyboard.insert_text("They court")
+    expect(page.locator(".changes > ul > li > p", has_text="They court")).to_be_visible()
+    page.keyboard.insert_text("x" * MAX_WORDING)
+    expect(page.get_by_role("alert")).to_be_in_viewport()
+    page.keyboard.insert_text("y")
+
+    expect(row.get_by_label("Your words")).to_have_value(f"They court{'x' * MAX_WORDING}y")
+    expect(page.get_by_role("alert")).to_contain_text(f"{MAX_WORDING + 11} characters")
+    assert on_paper(page) == ""
+
+
+def test_a_link_that_is_asked_for_while_typing_has_no_row_that_was_not_read(open_form, site):
+    page = open_form()
+    site.run("UPDATE events SET is_withdrawn = true WHERE move ->> 'kind' = 'price_cut'")
+    page.evaluate("""() => {
+      const comment = document.getElementById("comment")
+      comment.value = "Hold prices"
+      comment.dispatchEvent(new Event("input", {bubbles: true}))
+      document.getElementById("share").click()
+    }""")
+
+    expect(page.get_by_role("alert")).to_contain_text("The report has changed meanwhile")
+    page.get_by_role("button", name="Create secret link").click()
+    page.locator(".hist a").click()
+    expect(page.locator(".view")).to_contain_text("Hold prices")
 
 
 def test_a_slow_or_failed_update_and_a_large_logo_lose_nothing(open_form):

@@ -56,7 +56,9 @@ class Reader:
         self._did(label)
 
     def tick(self, group, name, *, checked=True):
-        self.page.get_by_role("group", name=group).get_by_label(name).set_checked(checked)
+        self.page.get_by_role("group", name=group).get_by_role("checkbox", name=name).set_checked(
+            checked
+        )
         self._did(group)
 
     def see(self, name, role="heading"):

@@ -10,9 +10,17 @@ def store_as_earlier(site, assignment="edits = edits"):
     site.run(f"UPDATE reports SET {assignment}")  # noqa: S608
 
 
+def as_the_client_reads(page):
+    """Return a page's tree without the fields and unticked rows that a report has in its form."""
+    tree = html.fromstring(page)
+    for one in tree.xpath("//article//*[contains(@class, 'editing')]"):
+        one.drop_tree()
+    return tree
+
+
 def statements_in(page):
     """Return the words, figures, shapes, pictures and links of a page's report, in their order."""
-    found = html.fromstring(page).xpath(
+    found = as_the_client_reads(page).xpath(
         "//article//text() | //article//@*[name() = 'd' or name() = 'src' or name() = 'href']"
     )
     return [said for one in found if (said := " ".join(one.split()))]

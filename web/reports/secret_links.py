@@ -88,8 +88,8 @@ def _read_styles(document: str) -> str:
     return "".join(one.read_text(encoding="utf-8") for one in files)
 
 
-def values_of(report: CompetitorReport) -> dict[str, object]:
-    """Return what the template of a report needs."""
+def values_of(report: CompetitorReport, *, in_form: bool = False) -> dict[str, object]:
+    """Return what the template of a report needs. `in_form` adds the author's fields."""
     most = max((one.trend.active for one in report.compared.values()), default=0)
     limit = describe_wording_limit(site().previews, most)
     seen, brief = fingerprint(report), report_links().without_hidden_names(report.brief)
@@ -98,7 +98,8 @@ def values_of(report: CompetitorReport) -> dict[str, object]:
     }
     examples = [replace(one, note=notes[one.note]) for one in report.examples]
     report = replace(report, brief=brief, examples=examples)
-    return {"report": report, "wording_limit": limit, "seen": seen, **words_of(report)}
+    words = words_of(report, in_form=in_form)
+    return {"report": report, "wording_limit": limit, "seen": seen, **words}
 
 
 def report_links() -> ReportLinks:

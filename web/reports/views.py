@@ -189,7 +189,7 @@ def _page(
         max_sender=MAX_SENDER,
         max_comment=MAX_COMMENT,
         **about_saving(form, saved),
-        **(values_of(report) if report else {"report": None}),
+        **(values_of(report, in_form=True) if report else {"report": None}),
     )
     return page, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK
 

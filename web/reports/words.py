@@ -9,7 +9,6 @@ from functools import partial
 from babel.dates import format_date
 from babel.lists import format_list
 
-from ppcfetch.activity.thresholds import HORIZON
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import KINDS
@@ -20,7 +19,6 @@ from ppcfetch.reporting.reports.brand_use import BrandUse
 from ppcfetch.reporting.reports.changes import (
     Change,
     ChangeKind,
-    Changes,
     keys_of_offers,
     unconfirmed_keys,
 )
@@ -28,13 +26,13 @@ from ppcfetch.reporting.reports.competitor_report import CompetitorReport
 from ppcfetch.reporting.reports.grounds import grounds_of_row
 from ppcfetch.reporting.reports.mention_rows import is_mention
 from ppcfetch.reporting.reports.offers import Offer
-from ppcfetch.reporting.reports.period import DAY, Period
+from ppcfetch.reporting.reports.period import Period
 from ppcfetch.reporting.reports.unticked import key_of_ad
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.words import LOCALE, _, isolate, number, plain, plural
 from web.lists.overview import name_period
-from web.rendering.activity_chart import TimeAxis
-from web.rendering.facts import ShownFacts, show_facts, sum_up_rivals
+from web.rendering.facts import ShownFacts, axis_of_report, show_facts, sum_up_rivals
+from web.reports.chapters import chapters_of
 
 _QUOTED = 50
 _LONG = 190
@@ -46,17 +44,19 @@ _Sentence = tuple[str, Sequence[str]]
 """Words, with the grounds that they rest on in a stored link."""
 
 
-def words_of(report: CompetitorReport) -> Mapping[str, object]:
-    """Return the values of `reports/competitors.html`."""
+def words_of(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str, object]:
+    """Return the values of `reports/competitors.html`. `in_form` adds the author's fields."""
     brief, period = report.brief, report.brief.period
     usual = _("{} and its rivals on Google") if brief.rivals else _("Google ads to {}")
     names, client = dict(report.names), brief.client
     names[client.name] = brief.client_name or names.get(client.name) or client.unicode
-    busy = {one.domain: one for one in report.changes}
     facts = _show_facts(report)
-    # The author of an earlier release's link has seen no chapter without rows.
-    chapters = (*busy, *report.facts) if brief.with_acts else busy
+    ticked_ads = {
+        domain: [one for one in own.ads if _key_of_ad(report, one) not in report.left_out]
+        for domain, own in report.facts.items()
+    }
     return {
+        "in_form": in_form,
         "report_title": brief.title or usual.format(names[client.name]),
         "names": names,
         "facts": facts,
@@ -66,12 +66,9 @@ def words_of(report: CompetitorReport) -> Mapping[str, object]:
         "key_of_figures": _key_of_figures(report),
         "has_figures": _key_of_figures(report) not in report.left_out,
         "key_of_ad": partial(_key_of_ad, report),
-        "ticked_ads": {
-            domain: [one for one in own.ads if _key_of_ad(report, one) not in report.left_out]
-            for domain, own in report.facts.items()
-        },
+        "ticked_ads": ticked_ads,
         "idle": {domain for domain, one in report.facts.items() if one.running_ads == 0},
-        "chapters": {one: busy.get(one) for one in chapters if one != client},
+        "chapters": chapters_of(report, ticked_ads, in_form=in_form),
         "uncounted": _uncounted(report),
         "caption": partial(_caption, period),
         "period_name": name_period(period),
@@ -90,15 +87,15 @@ def words_of(report: CompetitorReport) -> Mapping[str, object]:
     }
 
 
-def _grounds_of_rows(rival: Changes, rows: Iterable[Change]) -> str:
-    every = (one for row in rows for one in grounds_of_row(rival.domain, row))
-    return " ".join(dict.fromkeys((rival.domain.name, *every)))
+def _grounds_of_rows(domain: DomainName, rows: Iterable[Change]) -> str:
+    every = (one for row in rows for one in grounds_of_row(domain, row))
+    return " ".join(dict.fromkeys((domain.name, *every)))
 
 
 def _grounds_of_offer(report: CompetitorReport, offer: Offer) -> str:
     """An offer in the table goes with the row that tells of it, since its price may be misread."""
     return " ".join(
-        _grounds_of_rows(own, [row])
+        _grounds_of_rows(own.domain, [row])
         for own in report.choices
         if own.domain == offer.domain
         for top in (*own.listed, *own.further)
@@ -111,7 +108,7 @@ def _grounds_of_ad(report: CompetitorReport, stored: StoredAd) -> str:
     """An ad that illustrates a row goes with that row."""
     key = stored.domain.name, stored.ad.advertiser_id, stored.ad.creative_id
     rows = ((own, row) for own in report.changes for row in own.listed if row.ad_key == key)
-    return " ".join(_grounds_of_rows(own, [row]) for own, row in rows)
+    return " ".join(_grounds_of_rows(own.domain, [row]) for own, row in rows)
 
 
 def _grounds_of_use(report: CompetitorReport, use: BrandUse) -> list[str]:
@@ -133,37 +130,25 @@ def _key_of_ad(report: CompetitorReport, stored: StoredAd) -> str:
 
 
 def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
-    """Return the facts in the order of the chapters.
+    """Return the client's facts, and then those of the rivals with the most running ads.
 
+    Charts mark only the period's events, since a client cannot open a mark without a label.
     Why a rival runs no ads is left to its row, which the author may have unticked.
     """
     today = archive_day(report.made_at)
-    axis, shown = _axis(report, today), {}
+    axis, shown = axis_of_report(report.brief.period, today), {}
     told = {own.domain for own in report.choices if any(map(_is_ending, own.listed))}
-    for domain in dict.fromkeys(
-        (report.brief.client, *(one.domain for one in report.changes), *report.facts)
-    ):
-        if facts := report.facts.get(domain):
-            one = show_facts(facts, today, axis)
-            is_told = domain in told and facts.running_ads == 0
-            shown[domain] = replace(one, rest="") if is_told or not report.brief.with_acts else one
+    for domain, facts in report.facts.items():
+        one = show_facts(facts, today, axis)
+        marks = [mark for mark in one.chart.events if mark.day >= facts.period.first]
+        one = replace(one, chart=replace(one.chart, events=marks))
+        is_told = domain in told and facts.running_ads == 0
+        shown[domain] = replace(one, rest="") if is_told or not report.brief.with_acts else one
     return shown
 
 
 def _is_ending(row: Change) -> bool:
     return row.kind is ChangeKind.TAKEDOWN or row.label == NEWS[Kind.ADS_STOPPED].label
-
-
-def _axis(report: CompetitorReport, today: date) -> TimeAxis:
-    """Return the year up to the period's end, without the months before anybody's first ad."""
-    period = report.brief.period
-    last, firsts = min(period.last, today), [period.first - DAY]
-    for facts in report.facts.values():
-        firsts += [act.day for act in facts.acts]
-        for levels in facts.activity.levels.values():
-            empty = next((place for place, ads in enumerate(levels) if ads), len(levels))
-            firsts.append(facts.activity.first_day + empty * DAY)
-    return TimeAxis(max(min(firsts).replace(day=1), last - (HORIZON - 1) * DAY), last)
 
 
 def _summary(

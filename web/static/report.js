@@ -25,9 +25,13 @@
   // A row is reworded from its own sentence, which counts only once it is changed.
   const suggested = new WeakMap();
   const isSuggestion = (field) => field.value === suggested.get(field);
-  form.addEventListener("click", ({ target }) => {
-    const field = target.matches(".reword:not([open]) summary") && target.nextElementSibling;
-    if (field && !field.value) suggested.set(field, (field.value = field.placeholder));
+  form.addEventListener("click", (event) => {
+    const field = event.target.matches(".reword:not([open]) summary") && event.target.nextElementSibling;
+    if (!field) return;
+    event.preventDefault();
+    field.parentElement.open = true;
+    if (!field.value) suggested.set(field, (field.value = field.placeholder));
+    field.focus();
   });
   form.addEventListener("formdata", ({ formData }) => {
     for (const field of form.querySelectorAll(".reword textarea")) {
@@ -62,7 +66,7 @@
   const show = async (page, sent, isSaved) => {
     keepChanges(page, sent, isSaved);
     document.title = page.title;
-    byId("preview").replaceWith(page.getElementById("preview"));
+    const focused = document.activeElement;
     await htmx.swap({ sourceElement: form, target: form, swap: "innerMorph",
       text: page.getElementById(form.id).innerHTML });
     for (const box of form.querySelectorAll("[type=checkbox]")) box.checked = box.defaultChecked;
@@ -71,6 +75,9 @@
       const isKept = changed.has(field) || (isSuggestion(field) && !field.defaultValue);
       if (!isKept && field.value.trim() !== field.defaultValue.trim()) field.value = field.defaultValue;
     }
+    // An edit can move its row, even among the folded ones, and the author's cursor goes along.
+    focused.closest(".changes > details li")?.closest("details").toggleAttribute("open", true);
+    if (document.activeElement === document.body) focused.focus({ preventScroll: true });
   };
 
   // Reloading must show the period that the form has now.
@@ -141,7 +148,7 @@
     await update();
     await Promise.allSettled([...document.images].map((image) => image.decode()));
     if (state.report === "stale") return print();
-    if (state.report === "current" && document.querySelector(".sheet")) window.print();
+    if (state.report === "current" && document.querySelector(".report")) window.print();
   };
 
   // A proxy may refuse a large file with a page of its own, so such a file is not sent.
@@ -173,13 +180,15 @@
     if (isSubmitted) return;
     event.preventDefault();
     if (button?.name === "print") return print();
-    const [name, value] = [button?.name, button?.value];
+    const [name, value, seen] = [button?.name, button?.value, form.elements.seen.value];
     await update();
     if (stays || state.report === "failed") return;
     clearTimeout(timer); // of the first click, if there were two
     timer = setTimeout(() => {
       // The update may have given the pressed button's place to another one.
       const same = [...form.elements].find((one) => one.name === name && one.value === value);
+      // Nobody has read that update, so a link must also agree with the report before it.
+      form.elements.seen.value += ` ${seen}`;
       isLeaving = true;
       form.requestSubmit(name ? same : button);
       isLeaving = false;

@@ -109,7 +109,9 @@ class Agency:
 
     def report(self, address):
         """Return a report whose author has ticked the unconfirmed rows too."""
-        boxes = html.fromstring(self._get(address)).xpath("//*[@id='rows']//*[@name='confirmed']")
+        boxes = html.fromstring(self._get(address)).xpath(
+            "//*[@id='changes']//*[@name='confirmed']"
+        )
         return self._get(
             f"{address}&{urlencode([('confirmed', one.get('value')) for one in boxes])}"
         )

@@ -8,6 +8,7 @@ from io import StringIO
 from lxml import html
 
 from fixtures.emulator.market.script import Direction
+from tests.support.links import as_the_client_reads
 
 _DAY = r"\d+ [A-Z]\w+(?: \d{4})?"
 _QUOTE = re.compile("“.*?”")
@@ -95,7 +96,7 @@ def rows_of_report(page, rivals, *, are_folded=False):
     rows, rival = [], None
     folded = f"{'boolean' if are_folded else 'not'}(ancestor::details[not(@open)])"
     wanted = f"*[self::h3 or self::li[{folded}]][not(ancestor::li or @class='ad')]"
-    for element in html.fromstring(page).xpath(f"//*[@id='changes']//{wanted}"):
+    for element in as_the_client_reads(page).xpath(f"//*[@id='changes']//{wanted}"):
         if element.tag == "h3":
             rival = next((one for one in rivals if one in _text(element)), rival)
         elif rival:

@@ -121,9 +121,6 @@ class Reader:
             self._read_timelines(page, *period)
             self.read_acts(reader, " ".join(page.xpath(_WORDS)))
             self._read_sum(page, *period)
-            for chapter in page.xpath(f"//div[{of_class('fact-line')}]"):
-                seen = self._seen_of(texts(chapter, "h3/bdi")[0])
-                check_fact_line(texts(chapter, "p")[0], seen, period, self.today)
             for row in page.xpath(f"//{of_class('sorted')}//tbody/tr[th]"):
                 if seen := self._seen_of(texts(row, "th")[0]):
                     [cell] = texts(row, "td[contains(@data-after, 'running')]")

@@ -86,7 +86,7 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
     last_seen = f"{ended.day} {ended:%B}" + f" {ended.year}" * (ended.year != archive_today().year)
 
     assert texts(client, link, "h2") == [
-        "Running ads, day by day",
+        "Who advertises how much",
         "What your rivals did",
         f"Offers as of {archive_today():%-d %b}",
         "Who else used your brand",
@@ -110,7 +110,7 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
         *("oak Ltd Better Than FIR <b>", "Another site"),
         *("Voucher Fox Discount Codes", "Your site"),
     ]
-    assert texts(client, link, ".fact-line b") == ["No running ads", "6 running ads"]
+    assert texts(client, link, ".tally b") == ["3", "6", "0"]
     assert "January Sale: 40% Off" in texts(client, link, ".moves .headline")
     assert not re.search(f"{WORKING_WORDS}|Shops|{ADA.email}", texts(client, link, "html")[0])
     assert not texts(client, link, "a:not(.current a), form, script")
@@ -137,7 +137,10 @@ def test_a_link_has_only_what_was_ticked_when_it_was_made(site, ada):
 def test_a_new_account_with_the_clients_name_is_offered_but_not_ticked(site, ada):
     site.run("UPDATE advertisers SET name = 'Fir Outdoor' WHERE advertiser_id = :id", id=STRANGER)
 
-    assert "Fir Outdoor 1 ad" in texts(ada, FORM, "#choices label")
+    labels = BeautifulSoup(ada.get(FORM).text, "lxml").select(".sheet label:not(:has([checked]))")
+    assert [" ".join(one.text.split()) for one in labels if "Fir" in one.text] == [
+        "Fir Outdoor 1 ad"
+    ]
     assert texts(ada, FORM, ".uses b") == ["oak Ltd"]
 
 
@@ -200,18 +203,18 @@ def test_it_remembers_the_choices_for_each_client_and_offers_last_month(site, ad
     site.services.lists.add(5, ADA.id, [DomainName("ash.example")])
     month, chosen = Period.month_before(archive_today()), f"{FORM}?client={CLIENT}"
     assert texts(ada, FORM, "#client option") == ["ash.example", CLIENT]
-    assert texts(ada, chosen, ".rivals :has([checked])") == [GONE, RIVAL]
+    assert texts(ada, chosen, ".rivals label:has([checked])") == [GONE, RIVAL]
 
     typed = {"title": "<b>Fir</b>", "sender": "Northlight"}
     shown = press(ada, ada.get(chosen), "Last month", without={GONE}, **typed)
     shown = press(ada, shown, "Show report", comment="Hold prices")
 
-    assert texts(ada, FORM, "h1, .sender, .view, .rivals :has([checked])") == [
+    assert texts(ada, FORM, "h1, .sender, .view, .rivals label:has([checked])") == [
         *(RIVAL, "Northlight", "<b>Fir</b>")
     ]
-    assert texts(ada, f"{FORM}?client=ash.example", "h1, .sender, .rivals :has([checked])") == [
-        *(GONE, RIVAL, "Northlight", "ash.example and its rivals on Google")
-    ]
+    assert texts(
+        ada, f"{FORM}?client=ash.example", "h1, .sender, .rivals label:has([checked])"
+    ) == [*(GONE, RIVAL, "Northlight", "ash.example and its rivals on Google")]
     assert texts(site.visitor(), link_of(ada, shown), "header span, .view p") == [
         f"Competitor report · {month.first:%B %Y}",
         "Hold prices",
@@ -228,8 +231,8 @@ def test_an_ad_saved_before_the_period_is_ticked_only_for_its_own(site, ada):
 
 
 def row_key(page, words):
-    labels = BeautifulSoup(page.text, "lxml").select("#rows label")
-    return next(one.input["value"] for one in labels if words in one.text)
+    boxes = BeautifulSoup(page.text, "lxml").select(".changes [type=checkbox]")
+    return next(one["value"] for one in boxes if words in one.get("aria-label", one.parent.text))
 
 
 def test_an_unticked_row_stays_out_of_the_link_the_sentences_and_the_next_report(site, ada):
@@ -241,6 +244,8 @@ def test_an_unticked_row_stays_out_of_the_link_the_sentences_and_the_next_report
     assert lead.startswith("oak now advertises: “January Sale")
     assert "Wool Socks" not in site.visitor().get(link).text
     assert "Wool Socks" not in texts(ada, FORM, ".report")[0]
+    [kept] = BeautifulSoup(ada.get(FORM).text, "lxml").select(".changes .left-out")
+    assert ("Wool Socks" in kept.p.text, kept.select("[checked]")) == (True, [])
 
     press(ada, ada.get(FORM), "Show report", ticked=row_key(page, "Wool Socks"))
     assert "Wool Socks" in texts(ada, FORM, ".report")[0]
@@ -254,7 +259,7 @@ def test_an_unconfirmed_row_is_left_out_until_the_author_ticks_it(site, ada):
     site.run("UPDATE events SET is_doubted = move ->> 'kind' = 'price_cut' WHERE move IS NOT NULL")
     page, client = ada.get(FORM), site.visitor()
 
-    assert "1 unconfirmed row is left out" in texts(ada, FORM, "#rows summary")[0]
+    assert "1 unconfirmed row is left out" in page.text
     without = link_of(ada)
     shown = press(ada, page, "Show report", confirmed=row_key(page, "Wool Socks"))
     ticked = link_of(ada, shown)
@@ -270,7 +275,7 @@ def test_an_unconfirmed_row_is_left_out_until_the_author_ticks_it(site, ada):
 def test_a_rival_without_news_has_its_facts_and_no_rows(site, ada):
     quiet = f"{FORM}?from={archive_today() - timedelta(45)}&to={archive_today() - timedelta(35)}"
 
-    assert len(texts(ada, quiet, ".fact-line")) == 2
+    assert len(texts(ada, quiet, ".tally")) == 3
     assert texts(ada, quiet, ".lead")[0].startswith("Together, 2 rivals had no new ads")
     assert not texts(ada, quiet, ".changes")
 

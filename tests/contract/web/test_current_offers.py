@@ -238,9 +238,10 @@ def test_what_the_author_unticks_is_not_in_the_table(site, ada):
     form = ada.get(FORM)
     labels = BeautifulSoup(form.text, "lxml")
     offer = next(one for one in labels.select("#offer-rows label") if "£119" in one.text)
-    change = next(one for one in labels.select("#rows label") if "40% Off" in one.text)
 
-    shown = press(ada, form, "Show report", without=[one.input["value"] for one in (offer, change)])
+    shown = press(
+        ada, form, "Show report", without=[offer.input["value"], row_key(form, "40% Off")]
+    )
 
     assert offered(site.visitor(), link_of(ada, shown), RIVAL) == {
         "Prices": ["Wool Socks: 3 for £21", "Boots From £89"]

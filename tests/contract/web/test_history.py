@@ -215,7 +215,7 @@ def test_new_ads_since_a_day_are_as_many_in_history_as_in_the_figures_and_a_repo
     assert option_counts(ada, page)["new"] == 2
     assert "2 new ads" in lines(ada, f"{page}/history?from={week}")[0]
     assert "5 new ads" in lines(ada, f"{page}/history")[0]
-    assert "5 text ads began" in lines(ada, report_link(site), ".timelines p")[0]
+    assert "5 text ads began" in lines(ada, report_link(site), ".timelines .fact")[0]
 
 
 @pytest.mark.parametrize(

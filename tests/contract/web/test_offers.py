@@ -72,7 +72,14 @@ def ada(site):
 
 
 def texts(browser, address, selector):
-    page = BeautifulSoup(browser.get(address).text, "lxml")
+    return texts_in(browser.get(address), selector)
+
+
+def texts_in(response, selector):
+    """Return what some elements say. A report's form reads as the report that it makes."""
+    page = BeautifulSoup(response.text, "lxml")
+    for one in page.select(".sheet .editing"):
+        one.extract()
     return [" ".join(one.text.split()) for one in page.select(selector)]
 
 

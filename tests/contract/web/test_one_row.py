@@ -198,7 +198,7 @@ def test_a_report_does_not_name_the_level_of_a_launch_that_is_over(ada, rival):
     play(rival, ("Good Shoes", -25, -12, 25), among=10, checks=(-30, -20, 0))
 
     assert f"Shoes launched 25 text ads on {rival.date(-25)}." in texts(ada, FORM, ".lead")
-    assert texts(ada, FORM, ".fact-line")[0].startswith("10 running ads, no big change. 25 text")
+    assert "10 running ads, no big change 25 text" in texts(ada, FORM, ".timelines")[0]
 
 
 def test_a_launch_of_videos_takes_no_offer_of_a_text_ad(rival):

@@ -13,7 +13,7 @@ from ppcfetch.reporting.reports.drafts import MAX_DRAFTS, MAX_REPLACED, Draft
 from ppcfetch.reporting.reports.period import DAY, Period
 from ppcfetch.reporting.reports.saved_form import FormEdit, FormKey
 from tests.contract.web.test_competitor_report import FORM, OAK, link_of, press, row_key
-from tests.contract.web.test_offers import CLIENT, GONE, RIVAL, store_agency, texts
+from tests.contract.web.test_offers import CLIENT, GONE, RIVAL, store_agency, texts, texts_in
 from tests.contract.web.test_report_edits import NAME, WORDS, edits, select
 from tests.support.site import ADA, BOB
 
@@ -95,7 +95,7 @@ def test_a_box_that_was_unticked_in_a_refused_form_stays_so(ada):
     page = ada.get(FORM)
     refused = write(ada, page, without={row_key(page, "January Sale")}, title="x" * 101)
 
-    assert "January Sale" not in select(write(ada, refused, title=""), ".changes")[-1].text
+    assert "January Sale" not in texts_in(write(ada, refused, title=""), ".changes")[-1]
 
 
 @pytest.mark.parametrize(("days", "is_kept"), [(4, True), (5, False)])
@@ -127,7 +127,7 @@ def test_an_older_form_undoes_nothing(ada):
 
     assert (comment_in(caught_up), replaced_in(caught_up)) == ("Second", [])
     assert texts(ada, FORM, "h1, .lead, .remark, .moves") == before
-    assert select(caught_up, ".report")[0].text.split() == texts(ada, FORM, ".report")[0].split()
+    assert texts_in(caught_up, ".report") == texts(ada, FORM, ".report")
     assert texts(ada, FORM, ".sender") == ["Alder"]
 
 

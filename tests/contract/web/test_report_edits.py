@@ -9,7 +9,7 @@ from ppcfetch.reporting.reports.edits import MAX_NAME, MAX_PINS, MAX_WORDING
 from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
 from tests.contract.web.test_competitor_report import FORM, OAK, link_of, press, row_key
 from tests.contract.web.test_current_offers import SHOP, row_of, store_shop
-from tests.contract.web.test_offers import GONE, RIVAL, store_agency, texts
+from tests.contract.web.test_offers import GONE, RIVAL, store_agency, texts, texts_in
 from tests.contract.web.test_report_logo import picture, upload
 from tests.support.site import BOB
 from tests.support.wordings import judge_now
@@ -86,10 +86,10 @@ def test_only_editors_change_what_lasts_and_an_open_form_undoes_nothing(site, ad
     site.run("UPDATE lists SET for_team = true")
     press(bob, bob.get(FORM), "Show report", **{NAME: "By a colleague"})
     press(ada, press(ada, left_open, "Show report"), "Last month")
-    assert "By a colleague" in texts(ada, FORM, ".timelines h3")
+    assert "By a colleague" in texts(ada, FORM, ".timelines h3 bdi")
 
     press(ada, ada.get(FORM), "Show report", **{NAME: ""})
-    assert "oak" in texts(bob, FORM, ".timelines h3")
+    assert "oak" in texts(bob, FORM, ".timelines h3 bdi")
 
 
 @pytest.mark.parametrize(
@@ -123,11 +123,13 @@ def test_two_editors_together_cannot_pin_too_much(site, ada):
 
 def test_an_ad_and_the_charts_can_be_left_out(site, ada):
     page, (_first, *others) = ada.get(FORM), texts(ada, FORM, ".moves .headline")
-    figures, first_ad, *_rest = (one["value"] for one in select(page, "#pictures [checked]"))
+    figures, first_ad, *_rest = (
+        one["value"] for one in select(page, ":is(.choose, .ad) [checked]")
+    )
 
     link = link_of(ada, without={figures, first_ad})
 
-    assert texts(site.visitor(), link, ".moves .headline, .levels, .fact-line") == others != []
+    assert texts(site.visitor(), link, ".moves .headline, .levels, .tally") == others != []
 
 
 def test_typed_words_have_limits(ada):
@@ -194,10 +196,9 @@ def test_unticked_rows_stay_out_when_they_move_up_or_change_their_kind(site, ada
     page, client, further = ada.get(FORM), site.visitor(), f"{RIVAL}/further"
     assert "Wide Feet" in select(page, ".changes > details")[0].text
     link = link_of(ada, page, without={further, row_key(page, "Wool Socks")})
-    assert (
-        "Wide Feet"
-        in select(press(ada, ada.get(FORM), "Show report", ticked=further), ".changes")[-1].text
-    )
+    assert "Wide Feet" not in texts(ada, FORM, ".report")[0]
+    again = press(ada, ada.get(FORM), "Show report", ticked=further)
+    assert "Wide Feet" in texts_in(again, ".changes")[-1]
 
     site.run("UPDATE events SET kind = 'wording_new' WHERE move ->> 'kind' = 'price_cut'")
     assert "Wool Socks" not in client.get(link).text

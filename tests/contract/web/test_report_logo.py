@@ -35,7 +35,7 @@ def upload(browser, file, page=None, **more):
     page = BeautifulSoup((page or browser.get(FORM)).text, "lxml")
     fields = MultiDict(
         (one["name"], one.get("value", one.text))
-        for one in page.select("#choices :is(input, textarea)")
+        for one in page.select("#choices :is(input:not([type=file]), textarea)")
         if one.get("type") != "checkbox" or "checked" in one.attrs
     )
     fields.update({one.parent["name"]: one["value"] for one in page.select("#choices [selected]")})
@@ -92,7 +92,7 @@ def test_choices_that_were_not_yet_shown_survive_an_upload(ada):
 def test_no_rival_is_ticked_again_by_an_upload(ada):
     page = BeautifulSoup(upload(ada, picture(), rival=[]).text, "lxml")
 
-    assert (len(page.select(".rivals input")), page.select(".rivals [checked]")) == (2, [])
+    assert (len(page.select("[name=rival]")), page.select(".rivals [checked]")) == (2, [])
 
 
 def test_only_what_can_be_seen_is_kept_and_it_stands_on_white(ada):

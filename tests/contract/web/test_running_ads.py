@@ -69,14 +69,9 @@ def test_a_page_opens_with_its_year_and_a_mark_leads_to_its_ads(ada):
 
 def test_every_rival_has_the_same_facts_in_the_list_and_the_report(site, ada):
     check = day(archive_day(ago(60)))
-    facts = {
-        "53 running ads, up about 90%. 25 video ads began in the period.",
-        f"No running ads; none since {day_in_words(archive_day(ago(18)), archive_today())}.",
-        f"9 running ads on {check}, when we last looked.",
-    }
     link = link_of(ada)
 
-    assert set(texts(site.visitor(), link, ".fact-line")) == facts
+    assert texts(site.visitor(), link, ".timelines p") == texts(ada, "/lists/5", ".timelines p")
     assert texts(ada, "/lists/5", ".timelines p") == [
         *("3 running ads, no big change", "No new ad began in the period."),
         *("53 running ads, up about 90%", "25 video ads began in the period."),
@@ -154,5 +149,5 @@ def test_a_link_of_an_earlier_release_gains_no_mark_ad_or_chapter(site, ada):
     store_as_earlier(site, "with_acts = false")
 
     assert len(texts(ada, link, ".timelines b")) == 4
-    assert texts(ada, link, ".act, .face, .moves") == []
+    assert texts(ada, link, ".act, .face, .newest, .moves") == []
     assert not re.search("in the period|Together", ada.get(link).text)

@@ -119,7 +119,7 @@ def test_a_link_has_the_stylesheet_of_its_day_which_is_stored_once(site, ada):
 
     [(css,)] = site.run("SELECT css FROM report_styles")
     assert (private.get(address).text, private.get(address).mimetype) == (css, "text/css")
-    assert ".sheet" in css
+    assert all(rule in css for rule in (".sheet", ".as-video", ".timelines"))
     assert "url(" not in css, "a stored stylesheet must not need another file"
     assert private.get("/reports/styles/x.css").status_code == 404
 
@@ -127,8 +127,7 @@ def test_a_link_has_the_stylesheet_of_its_day_which_is_stored_once(site, ada):
 @pytest.mark.parametrize("typed", [{}, {"comment": "Typed without a new preview"}])
 def test_a_report_that_has_changed_since_its_preview_is_shown_first(site, with_charts, typed):
     def create(page):
-        seen = BeautifulSoup(page.text, "lxml").select_one("[form=choices][name=seen]")["value"]
-        return press(with_charts, page, "Create secret link", seen=seen, **typed)
+        return press(with_charts, page, "Create secret link", **typed)
 
     page = with_charts.get(FORM)
     start(site, 300, headline=JOB)
@@ -151,7 +150,7 @@ def test_a_rival_that_leaves_takes_its_sentences_and_totals_along_for_good(site,
     site.run("INSERT INTO list_domains (list_id, domain) VALUES (5, :name)", name=LAUNCHER)
 
     assert not re.search("oak|Together|Sofas", site.visitor().get(link).text)
-    assert texts(site.visitor(), link, ".moves h3 bdi") == ["yew", "elm"]
+    assert texts(site.visitor(), link, ".timelines h3 bdi") == ["fir", "yew", "elm"]
     assert gained(before, read(site, link)) is None
 
 
@@ -174,7 +173,7 @@ def test_a_withdrawn_launch_goes_with_its_sentence_and_its_mark(site, with_chart
 
     assert "launched" not in site.visitor().get(link).text
     assert len(texts(site.visitor(), link, ".act")) == marks - 1
-    assert "53 running ads" in read(site, link)
+    assert "53" in texts(site.visitor(), link, ".tally b")
     assert gained(before, read(site, link)) is None
 
 
@@ -298,7 +297,7 @@ def test_a_link_keeps_its_pictures_until_it_ends(site, with_charts):
 
     prune_pictures(site)
 
-    [address] = re.findall(r'src="([^"]+)"', site.visitor().get(link).text)
+    [address] = set(re.findall(r'src="([^"]+)"', site.visitor().get(link).text))
     assert site.visitor().get(address).data == b"a banner"
     site.services.delete_user(EmailAddress.parse(ADA.email))
     prune_pictures(site)
@@ -356,7 +355,7 @@ def test_an_unticked_ad_stays_out_when_it_is_repeated(site, with_charts, content
         assert not texts(with_charts, address, f"{usual} img")
         assert "warehouse" not in " ".join(texts(with_charts, address, usual)).lower()
     page = with_charts.get(FORM)
-    assert BeautifulSoup(page.text, "lxml").select(f"#pictures [value='{key}']:not([checked])")
+    assert BeautifulSoup(page.text, "lxml").select(f".ad [value='{key}']:not([checked])")
     press(with_charts, page, "Show report", ticked=key)
     assert len(texts(with_charts, FORM, usual)) == 1, "only the repeat's box was sent as ticked"
 
@@ -379,4 +378,4 @@ def test_an_earlier_link_gains_no_row_or_mark_that_was_found_later(site, with_ch
 
     assert "launched" not in site.visitor().get(link).text
     assert len(texts(site.visitor(), link, ".act")) == marks - 1
-    assert "53 running ads" in read(site, link)
+    assert "53" in texts(site.visitor(), link, ".tally b")

@@ -11,7 +11,9 @@ from ppcfetch.tracking.news.words.descriptions import describe
 from ppcfetch.tracking.watches.news import read_now
 
 _BLOCKS = ("h1", "h2", "h3", "h4", "p", "li", "tr", "div", "dt", "summary", "figcaption", "br")
-_UNREAD = "//script | //style | //svg | //select | //button | //nav"
+_UNREAD = (
+    "//script | //style | //svg | //select | //button | //nav | //*[contains(@class, 'editing')]"
+)
 _STORED = "SELECT count(*) FROM ads WHERE domain = :domain"
 _CHECKS = """
 SELECT concat_ws(' ', replace(kind, 'refresh', 'short'), state,
