@@ -39,6 +39,8 @@ SET_PASSWORD = text("""
 UPDATE users SET password_hash = :password_hash WHERE id = :id RETURNING id
 """)
 
+_HAS_OTHERS = text("SELECT EXISTS (SELECT FROM users WHERE id <> :id)")
+
 SIGN_OUT = text("""
 WITH links AS (DELETE FROM password_links WHERE user_id = :id),
     changes AS (DELETE FROM address_changes WHERE user_id = :id AND NOT is_done)
@@ -141,6 +143,11 @@ class Users:
             row.invited_by,
             row.has_second_factor,
         )
+
+    def has_others(self, user_id: int) -> bool:
+        """Return whether there is any account but this one."""
+        with translated(), self._engine.connect() as connection:
+            return bool(connection.scalar(_HAS_OTHERS, {"id": user_id}))
 
     def set_inviter(self, user_id: int, sender_id: int) -> None:
         """Store which operator the invitation to an account names as its sender."""

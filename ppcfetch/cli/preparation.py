@@ -9,7 +9,6 @@ import secrets
 from pathlib import Path
 
 import click
-from sqlalchemy import text
 
 from ppcfetch.accounts.first_operator import first_operator
 from ppcfetch.accounts.passwords import Passwords
@@ -21,7 +20,6 @@ from ppcfetch.errors import PpcFetchError
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.request import Request, request_refresh
 from ppcfetch.infrastructure import logs
-from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.infrastructure.embedded import folder as files
 from ppcfetch.settings import Settings, load_settings
 from ppcfetch.wiring.addresses import (
@@ -36,16 +34,8 @@ from ppcfetch.wiring.addresses import (
 from ppcfetch.wiring.commands import CommandServices, open_commands
 from ppcfetch.wiring.origin import start_with
 
-_SHOPS = (*DEMO_RIVALS, DEMO_CLIENT)
 _UNFINISHED_LOGIN = f"{DEMO_LOGIN}.unfinished"
 """Holds the login until the demo is set up. The next start finishes what this one has left."""
-
-_HAS_OTHER_USERS = text("SELECT EXISTS (SELECT FROM users WHERE id <> :user)")
-_LISTS_OF_CLIENT = text("""
-SELECT id, user_id, bool_or(domain <> ALL(:shops)) AS has_others
-FROM lists JOIN list_domains ON list_id = id
-WHERE id IN (SELECT list_id FROM list_domains WHERE domain = :client) GROUP BY id
-""")
 
 
 def _prepare(settings: Settings) -> None:
@@ -81,15 +71,10 @@ def _set_up_demo(folder: Path, services: CommandServices, *, with_examples: bool
         user = account.user
     else:  # The database was restored from a backup.
         return
-    if with_examples and not _has_other_users(services, user.id):
+    if with_examples and not services.users.has_others(user.id):
         _add_demo_list(services, user.id)
         _request_examples(services, EXAMPLES)
     unfinished.replace(kept)
-
-
-def _has_other_users(services: CommandServices, user_id: int) -> bool:
-    with translated(), services.writing.connect() as connection:
-        return bool(connection.scalar(_HAS_OTHER_USERS, {"user": user_id}))
 
 
 def _add_demo_list(services: CommandServices, user_id: int) -> None:
@@ -102,13 +87,10 @@ def _add_demo_list(services: CommandServices, user_id: int) -> None:
 
 def _remove_demo_list(services: CommandServices) -> None:
     """Take the invented shops out of a list that has outlived the demo, and delete it if empty."""
-    values = {"client": DEMO_CLIENT, "shops": list(_SHOPS)}
-    with translated(), services.writing.connect() as connection:
-        found = connection.execute(_LISTS_OF_CLIENT, values).all()
-    for list_id, user_id, has_others in found:
-        if has_others:
-            services.lists.remove(list_id, user_id, list(map(DomainName, _SHOPS)))
-        else:
+    shops = list(map(DomainName, (DEMO_CLIENT, *DEMO_RIVALS)))
+    for list_id, user_id in services.lists.containing(DomainName(DEMO_CLIENT)):
+        services.lists.remove(list_id, user_id, shops)
+        if not services.lists.get(list_id, user_id).domains:
             services.lists.delete(list_id, user_id)
 
 

@@ -67,6 +67,9 @@ ON CONFLICT (user_id, name) DO NOTHING
 RETURNING id
 """)
 _NAMED = text("SELECT id FROM lists WHERE user_id = :user AND name = :name")
+_CONTAINING = text("""
+SELECT id, user_id FROM lists JOIN list_domains ON list_id = id WHERE domain = :domain
+""")
 
 _CHANGE = text("""
 UPDATE lists SET name = :name, shared = :shared, refresh_every = :refresh_every,
@@ -175,6 +178,12 @@ class PostgresLists:
         with translated(), self._reading.begin() as connection:
             found: int | None = connection.scalar(_NAMED, {"user": user_id, "name": _name(name)})
         return found
+
+    def containing(self, domain: DomainName) -> list[tuple[int, int]]:
+        """Return the ID and the owner of each list that has a domain."""
+        with translated(), self._reading.begin() as connection:
+            rows = connection.execute(_CONTAINING, {"domain": domain.name})
+            return [(row.id, row.user_id) for row in rows]
 
     def create(
         self,
