@@ -206,7 +206,7 @@ class ActivityChart:
         """Return `marks` with labels only for those of some days."""
         drawn = [one for one in self.events if self.first <= one.day <= self.after]
         marks = [replace(one, x=self.axis.x(one.day), lane=1) for one in drawn]
-        labelled = _label([one for one in marks if first <= one.day <= last])
+        labelled = _label([one for one in marks if first <= one.day <= last], self.after - _NEAR)
         others = [one for one in marks if not first <= one.day <= last]
         return sorted([*others, *labelled], key=lambda one: one.day)
 
@@ -227,12 +227,13 @@ def _shorten(ads: int) -> str:
     return str(format_compact_decimal(ads, locale=LOCALE, fraction_digits=1))
 
 
-def _label(marks: Iterable[ChartMark]) -> Sequence[ChartMark]:
-    """Give each mark the least width at which its label is free. The biggest chooses first.
+def _label(marks: Iterable[ChartMark], recent: date) -> Sequence[ChartMark]:
+    """Give each mark the least width at which its label is free.
 
+    Marks since the `recent` day choose before older ones, and bigger marks before smaller ones.
     Marks move apart as a chart grows, so labels that are free at one width stay free.
     """
-    placed = sorted(marks, key=lambda one: (one.ads, one.day), reverse=True)
+    placed = sorted(marks, key=lambda one: (one.day >= recent, one.ads, one.day), reverse=True)
     for room in _ROOMS:
         for index, mark in enumerate(placed):
             taken = [_extent(one, one.side, room) for one in placed if one.side]

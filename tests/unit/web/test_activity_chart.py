@@ -74,6 +74,10 @@ def test_the_biggest_of_crowded_marks_gets_the_label_and_none_is_dropped():
     assert [one.side for one in chart.marks] == ["left", "", "left", ""]
 
 
+def test_this_months_mark_is_labelled_before_a_bigger_old_one():
+    assert [bool(one.side) for one in crowded((30, 90), (25, 5)).marks] == [False, True]
+
+
 def test_a_report_shows_the_months_before_its_period_and_labels_only_its_marks():
     june = Period.month_before(TODAY)
     year = Period(TODAY - 300 * DAY, TODAY)
