@@ -165,7 +165,7 @@ class Reader:
             assert self._last_column(item) == len(seen.running(min(last, seen.checked_on)))
         counts = [int(one) for one in texts(page, f"//{of_class('tally')}//b")]
         bars = page.xpath(f"//{of_class('share')}/rect/@width")
-        assert bars in ([], [f"{ceil(100 * one / max(counts))}%" for one in counts])
+        assert bars == [f"{ceil(100 * one / max(counts))}%" for one in counts]
         [table] = page.xpath(f"//{of_class('as-table')}//table")
         months = [read_day(f"1 {one}", last) for one in texts(table, ".//thead//th")[1:]]
         ends = [one.replace(day=monthrange(one.year, one.month)[1]) for one in months]
