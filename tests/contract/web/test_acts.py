@@ -228,7 +228,7 @@ def test_an_old_stop_that_a_first_check_finds_is_only_a_fact(
 
     report, notice = texts(ada, "/lists/5/report", ".report")[0], next_notice(site)
 
-    assert f"No running ads; none since {rival.date(last_shown)}" in report
+    assert f"0 running ads; none since {rival.date(last_shown)}" in report
     assert ("appears to have stopped" in report) == is_in_report
     assert (notice is not None and "stopped" in notice.subject) == leads_mail
 
