@@ -4,6 +4,7 @@ import re
 from datetime import date, timedelta
 from random import Random
 
+import pytest
 from flask import get_template_attribute
 from playwright.sync_api import expect
 
@@ -42,6 +43,7 @@ def test_a_mark_and_the_table_work_without_scripts(window, site, address):
     expect(page.get_by_role("heading", level=1)).to_have_text("25 ads")
 
 
+@pytest.mark.proof
 def test_charts_fit_a_phone_and_a_report_prints_without_controls(window, site, address):
     store_rivals(site)
     page = window(390)

@@ -11,6 +11,7 @@ from tests.contract.web.test_competitor_report import FORM
 from tests.contract.web.test_current_offers import SHOP, store_shop
 from tests.contract.web.test_offers import GONE, RIVAL, store_agency
 from tests.contract.web.test_report_edits import RANGE
+from tests.support.tiers import first_only
 
 _WORDS = """sheet => {
   const copy = sheet.cloneNode(true)
@@ -66,7 +67,7 @@ def edit(page):
     page.get_by_label("Comment").fill("Hold prices")
 
 
-@pytest.mark.parametrize("has_scripts", [True, False], ids=["scripts", "no scripts"])
+@pytest.mark.parametrize("has_scripts", first_only([True, False]), ids=["scripts", "no scripts"])
 def test_the_form_the_paper_and_the_link_say_the_same(open_form, window, has_scripts):
     page, client = open_form(has_scripts=has_scripts), window()
     edit(page)
@@ -130,6 +131,7 @@ def test_a_link_that_is_asked_for_while_typing_has_no_row_that_was_not_read(open
     expect(page.locator(".view")).to_contain_text("Hold prices")
 
 
+@pytest.mark.proof
 def test_a_slow_or_failed_update_and_a_large_logo_lose_nothing(open_form):
     page, held = open_form(), []
     page.route(f"**{FORM}", lambda route: held.append(route), times=1)  # noqa: PLW0108

@@ -172,7 +172,8 @@ STEPS = (
 )
 
 
-@pytest.mark.parametrize("seed", [0, *(pytest.param(n, marks=pytest.mark.proof) for n in (1, 2))])
+@pytest.mark.proof
+@pytest.mark.parametrize("seed", range(3))
 def test_no_order_of_steps_loses_a_text(open_form, site, address, seed):
     author = Author(open_form(), site, address)
 
@@ -186,6 +187,7 @@ def test_no_order_of_steps_loses_a_text(open_form, site, address, seed):
     assert [word for word in author.periods if word not in saved + shown] == []
 
 
+@pytest.mark.proof
 def test_long_typing_is_saved_and_leaving_with_unsaved_text_asks(open_form, site):
     page = open_form()
     comment(page).focus()
@@ -206,6 +208,7 @@ def test_long_typing_is_saved_and_leaving_with_unsaved_text_asks(open_form, site
     assert typed == "a " * typed.count("a") + "end"
 
 
+@pytest.mark.proof
 def test_typing_during_an_update_replaces_another_tabs_text_in_the_open(open_form, address):
     page, held = open_form(), []
     other = page.context.new_page()
@@ -238,6 +241,7 @@ def test_typed_dates_show_their_draft_and_outlast_a_reload(open_form, site):
     assert dict(site.run(_COMMENTS))[f"{recent.first}/{recent.last}"] == "Recent"
 
 
+@pytest.mark.proof
 def test_without_scripts_text_survives_signing_in_and_back_undoes_nothing(open_form, site, address):
     page = open_form(java_script_enabled=False)
     comment(page).fill("First")

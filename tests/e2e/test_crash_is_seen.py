@@ -4,6 +4,7 @@ import json
 import re
 import signal
 
+import pytest
 from redis import Redis
 
 from tests.e2e.deployment import SLOW_PAGE_MS
@@ -71,6 +72,7 @@ def test_a_kill_is_logged_and_counted_and_a_deploy_is_not(deployment):
     assert deployment.run("worker", "--pool", "interactive", "--check")[0] == 0
 
 
+@pytest.mark.proof
 def test_a_worker_that_has_missed_a_heartbeat_is_silent_and_not_alive(deployment):
     deployment.start_worker(PPCFETCH_LEASE_SECONDS="600", PPCFETCH_STALL_SECONDS="1800").kill()
     (before,) = status(deployment, "--workers")["workers"]

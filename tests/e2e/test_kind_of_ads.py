@@ -77,6 +77,7 @@ def test_a_worker_with_the_wrong_source_holds_only_itself(deployment: Deployment
     assert deployment.requests()["total"] == 1
 
 
+@pytest.mark.proof
 def test_a_start_with_the_emulator_leaves_the_plan_of_other_workers_alone(deployment: Deployment):
     deployment.start_worker(**environment_for("serpapi", deployment.archive))
     pace = "SELECT value FROM facts WHERE name = 'pace'"

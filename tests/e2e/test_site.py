@@ -43,6 +43,7 @@ def test_the_site_is_not_ready_when_the_database_takes_no_new_connection(deploym
     assert [one["address"] for one in site.events("site.listening")] == [deployment.site]
 
 
+@pytest.mark.proof
 def test_gunicorn_can_be_given_the_application_without_brackets(deployment):
     address = f"127.0.0.1:{free_port()}"
     options = ["--config", "python:web.gunicorn_conf", "--bind", address]

@@ -14,6 +14,7 @@ RATE = "PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND"
 PROMISE = re.compile(r"in a moment|in about|(Done|start) within|again in")
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("broken", "cause"),
     [

@@ -222,6 +222,7 @@ def test_stored_acts_are_corrected_without_news(rival):
     assert figures(rival) == [(13, 6)]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("ads", [3, 20])
 @pytest.mark.parametrize("longer", [0, 2])
 @pytest.mark.parametrize("is_back", [False, True])

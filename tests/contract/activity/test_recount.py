@@ -25,7 +25,7 @@ from tests.contract.activity.stories import invent
 from tests.contract.tracking.over_time.year.installation import Receiver
 from tests.support.replay.output import mail_text
 from tests.support.replay.player import IDLE_CLIENT, open_player
-from tests.support.tiers import first_only, sample
+from tests.support.tiers import sample
 
 LAST_DAY = 35
 FALLS = ("ads_cut_back", "ads_stopped")
@@ -236,7 +236,8 @@ def receiver():
         server.shutdown()
 
 
-@pytest.mark.parametrize("seed", first_only(range(sample(2, soak=30))))
+@pytest.mark.proof
+@pytest.mark.parametrize("seed", range(sample(2, soak=30)))
 def test_every_figure_equals_a_recount(empty_database_url, redis_url, receiver, seed):
     random, every = Random(seed), 1 if seed % 2 else 7
     start = date(2025, 1, 1) + timedelta(random.randrange(365))

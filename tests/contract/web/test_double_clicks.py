@@ -21,6 +21,7 @@ from tests.contract.web.test_second_factor import (
 )
 from tests.support.routes import ROUTES, store_examples
 from tests.support.site import ADA, PASSWORD, send, token_in
+from tests.support.tiers import first_only
 from tests.support.waiting import wait_until
 
 FORMS = {
@@ -51,7 +52,7 @@ def client(site, valkey_server):
         yield made
 
 
-@pytest.mark.parametrize("name", FORMS)
+@pytest.mark.parametrize("name", first_only(FORMS, 8))
 def test_the_second_copy_of_every_form_gets_the_first_answer_and_adds_nothing(site, name):
     def sent():
         answer = ada.post(FORMS[name].address, data=form)

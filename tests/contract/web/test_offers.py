@@ -226,6 +226,7 @@ def test_a_secret_address_works_until_it_is_replaced_or_its_owner_leaves(site, a
     assert [load(one).status_code for one in (new, bobs)] == [404, 404]
 
 
+@pytest.mark.proof
 def test_what_is_beyond_a_limit_is_counted_or_on_the_next_page(site, ada):
     payer = {"advertiser_id": f"AR{9:020}", "first_shown": ago(300), "last_shown": ago(0)}
     ads = [ad(900 + number, **payer) for number in range(193)]
@@ -286,6 +287,7 @@ def test_a_running_offer_has_its_latest_words(site, ada):
     assert [one for one in texts(ada, "/lists/5", ".offers a") if "Resole" in one] == [said]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("days", [1, 8])
 def test_a_period_that_ends_on_the_readers_today_ends_on_the_last_day_that_there_is(ada, days):
     today = archive_today()

@@ -16,6 +16,7 @@ from tests.contract.web.test_competitor_report import FORM, OAK, link_of, press,
 from tests.contract.web.test_offers import CLIENT, GONE, RIVAL, store_agency, texts, texts_in
 from tests.contract.web.test_report_edits import NAME, WORDS, edits, select
 from tests.support.site import ADA, BOB
+from tests.support.tiers import first_only
 
 STORED = """
 SELECT CAST(one AS text) FROM report_choices one UNION ALL
@@ -98,6 +99,7 @@ def test_a_box_that_was_unticked_in_a_refused_form_stays_so(ada):
     assert "January Sale" not in texts_in(write(ada, refused, title=""), ".changes")[-1]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("days", "is_kept"), [(4, True), (5, False)])
 def test_the_last_30_days_keep_a_draft_for_four_days_and_then_offer_it(site, ada, days, is_kept):
     write(ada, comment="Hold", **edits(ada.get(FORM)))
@@ -131,7 +133,7 @@ def test_an_older_form_undoes_nothing(ada):
     assert texts(ada, FORM, ".sender") == ["Alder"]
 
 
-@pytest.mark.parametrize("field", ["comment", "title", NAME, "words"])
+@pytest.mark.parametrize("field", first_only(["comment", "title", NAME, "words"]))
 def test_of_two_edits_to_a_field_the_replaced_one_waits_until_it_is_discarded(ada, field):
     one, other = ada.get(FORM), ada.get(FORM)
     field = f"words:{row_key(one, 'Wool Socks')}" if field == "words" else field
@@ -168,6 +170,7 @@ def test_a_link_from_an_older_form_says_what_that_form_showed(site, ada):
     assert comment_in(ada.get(FORM)) == "Second"
 
 
+@pytest.mark.proof
 def test_one_more_replaced_text_than_is_kept_is_refused(site, ada):
     older, key = ada.get(FORM), key_of(Period.until(archive_today()))
     for n in range(MAX_REPLACED + 1):

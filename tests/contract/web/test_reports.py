@@ -264,6 +264,7 @@ def test_a_wrong_choice_is_explained(site):
     assert send(ada, f"{FORM}/links/{10**30}/revoke", FORM).status_code == 303
 
 
+@pytest.mark.proof
 def test_an_earlier_link_keeps_its_thousands_of_domains_in_a_short_report(site):
     site.run("INSERT INTO list_domains SELECT 5, n || '.example' FROM generate_series(1, 3000) n")
     site.run(

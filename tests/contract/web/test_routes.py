@@ -163,7 +163,8 @@ def test_opening_pages_changes_no_row_and_publishes_nothing(
     assert published(redis_url) == messages
 
 
-@pytest.mark.parametrize("query", first_only(HOSTILE))
+@pytest.mark.proof
+@pytest.mark.parametrize("query", HOSTILE)
 def test_no_query_string_breaks_a_page_or_steers_where_it_leads(site: Site, query: str) -> None:
     paths = [route.address.partition("?")[0] for route in PAGES]
 

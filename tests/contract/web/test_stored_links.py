@@ -333,6 +333,7 @@ def test_a_link_survives_a_backup_with_its_page(site, ada, empty_database_url, r
         assert restored.visitor().get(link).text == site.visitor().get(link).text
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("content", "repeat"),
     [

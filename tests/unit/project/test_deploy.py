@@ -155,6 +155,7 @@ def test_an_update_names_once_the_lines_that_systemd_had_dropped(tmp_path, insta
     assert "READERS" not in install("new")
 
 
+@pytest.mark.proof
 def test_an_update_that_would_refuse_the_settings_leaves_the_current_release(tmp_path, install):
     install("old")
     shutil.copy(Path(sys.executable).with_name("ppcfetch"), tmp_path)
@@ -166,6 +167,7 @@ def test_an_update_that_would_refuse_the_settings_leaves_the_current_release(tmp
     assert (tmp_path / "opt/ppcfetch/current").readlink() == Path("old")
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("file", "line", "starts"),
     [

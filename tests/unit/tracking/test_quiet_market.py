@@ -6,6 +6,8 @@ and 4, and pytest's `-s` shows the figures of a run that passes.
 
 import os
 
+import pytest
+
 from fixtures.emulator.market.shop_script import Shops
 from tests.bench.market.score import Score
 from tests.bench.market.serverless import score_without_servers
@@ -27,6 +29,7 @@ def test_no_direction_is_claimed_where_no_price_moves():
     assert total.is_honest, str(total)
 
 
+@pytest.mark.proof
 def test_true_moves_are_found_and_none_is_invented():
     total = total_of(Shops.MOVING)
 

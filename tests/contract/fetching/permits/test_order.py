@@ -24,6 +24,7 @@ def until_served(site, asks):
     return [sent.ask for sent in site.sent if sent.at >= asks[-1].at]
 
 
+@pytest.mark.proof
 def test_three_look_ups_on_a_busy_site_lose_only_the_share_of_background_work(open_site):
     look_ups = THREE_LOOK_UPS.asks[-3:]
 

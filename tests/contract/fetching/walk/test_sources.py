@@ -118,6 +118,7 @@ def test_a_refresh_looks_again_only_if_an_ad_could_be_missed_twice(worker, movin
     assert worker.postgres.run("SELECT count(*) FROM ads") == [(1450,)]
 
 
+@pytest.mark.proof
 def test_a_long_first_check_and_later_checks_look_at_the_top_again_past_the_cache(worker):
     start(worker, "serpapi")
     worker.emulator.calls.behave("searches", Behaviour(churn_per_page=1))
@@ -139,6 +140,7 @@ def test_only_a_domain_that_had_ads_pays_for_doubting_that_it_has_none(worker):
     assert last_fetch(worker).found == 5
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("first", "second"), [*permutations(REAL_SOURCES, 2)])
 def test_a_change_of_source_within_a_check_changes_no_ad_and_makes_no_news(worker, first, second):
     start(worker, first)

@@ -65,6 +65,7 @@ def test_it_takes_new_connections_after_a_log_out(server):
     assert Postgres().get(server.url) == "kept"
 
 
+@pytest.mark.proof
 def test_it_starts_although_its_process_id_is_now_another_programs(server, stranger):
     server.start()
 

@@ -68,6 +68,7 @@ def outline(row):
     return row.id, kind, row.count, tuple(one.id for one in row.steps), under
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("seed", "with_act", "read_ads"),
     [(1, False, None), (2, False, None), (2, False, 30), (1, True, None), (4, True, 30)],

@@ -70,6 +70,7 @@ def test_the_last_moves_of_thousands_of_topics_cost_a_few_blocks_each(stale):
     assert stale.scalar(_BLOCKS) - before < 20 * PRICES
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("usual", "cut"), [(SHARED, EACH), (EACH, SHARED)], ids=["apart", "alike"])
 def test_the_cuts_before_thousands_of_rises_cost_a_few_blocks_each(stale, usual, cut):
     add_moves(stale, MoveKind.PRICE_CUT, usual, cut)

@@ -6,6 +6,7 @@ from ppcfetch.tracking.news.reading.selection import Span, read_events, with_det
 from ppcfetch.tracking.phrases.moves import MoveKind
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.events_rig import SHOES
+from tests.support.tiers import first_only
 
 
 def major_moves(shop):
@@ -73,7 +74,7 @@ def test_an_old_price_returns_although_a_reseller_still_shows_the_lower_one(shop
     assert major_moves(shop)[-1][1:] == ("Tents From $80", "Tents From $60")
 
 
-@pytest.mark.parametrize("last_day", [-33, -24, -23, -22, -20])
+@pytest.mark.parametrize("last_day", first_only([-33, -24, -23, -22, -20]))
 @pytest.mark.parametrize("later", [None, -19, -8, -7, -3, -2, 0])
 def test_a_check_notes_every_ad_that_has_stopped_or_resumed(shop, last_day, later):
     for day in (-21, -20):

@@ -60,6 +60,7 @@ def test_no_length_is_claimed_for_a_cut_that_only_one_check_saw(shop):
     ]
 
 
+@pytest.mark.proof
 def test_two_cuts_that_are_undone_one_by_one_are_not_one_temporary_cut(shop):
     prices = {-28: 157, -24: 121, -20: 100, -6: 121, -2: 157}
     play(shop, *((day, f"Jackets ${price}") for day, price in prices.items()), checks=2)
@@ -139,6 +140,7 @@ def test_a_short_name_in_no_known_language_is_no_message(shop, headline, is_news
     assert (f"New message: {headline}" in told(shop)) == is_news
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("pictures", "is_told"), [(2, False), (3, True)])
 def test_two_of_an_ads_many_pictures_may_have_the_same_wrong_digit(shop, pictures, is_told):
     for day, percent in enumerate([15] * 4 + [16] * pictures, -10):

@@ -67,6 +67,7 @@ def test_a_step_that_fails_holds_up_no_other_domain(shop):
     assert upgrading(shop) == {SHOES}
 
 
+@pytest.mark.proof
 def test_another_domain_has_its_turn_after_one_batch_of_a_large_one(shop):
     queue_both(shop, BATCH + 1)
 

@@ -15,6 +15,7 @@ from tests.contract.tracking.over_time.billed_rig import DAY, HOUR
 from tests.contract.tracking.over_time.shops import Account
 from tests.contract.tracking.over_time.test_watches import ASKS_AT_3, SHOP, grow, live
 from tests.contract.tracking.over_time.year.installation import Person
+from tests.support.tiers import first_only
 
 LIMIT = "A first check uses at most 3 until you agree"
 QUESTION = f"Only the newest ads of {SHOP} are checked. Reading all costs about"
@@ -78,15 +79,18 @@ def most_searches(site):
 
 @pytest.mark.parametrize(
     "begin",
-    [
-        on_its_page,
-        in_the_inbox,
-        with_a_new_list,
-        with_a_list_s_rhythm,
-        with_a_brand_alert,
-        by_api,
-        after_an_import_command,
-    ],
+    first_only(
+        [
+            on_its_page,
+            in_the_inbox,
+            with_a_new_list,
+            with_a_list_s_rhythm,
+            with_a_brand_alert,
+            by_api,
+            after_an_import_command,
+        ],
+        2,
+    ),
 )
 def test_however_a_watch_begins_its_watcher_is_asked_once_and_nobody_else_can_agree(site, begin):
     ben = Person(site.site, "ben", operator=False)
@@ -105,7 +109,9 @@ def test_however_a_watch_begins_its_watcher_is_asked_once_and_nobody_else_can_ag
     assert site.agree() == {}
 
 
-@pytest.mark.parametrize("running", [50, 700], ids=["few run", "more run than can be read"])
+@pytest.mark.parametrize(
+    "running", first_only([50, 700]), ids=["few run", "more run than can be read"]
+)
 def test_until_then_a_stranger_among_the_newest_ads_is_told_and_nothing_false(site, running):
     site.shops[SHOP] = [Account(850, running)]
     site.subscribe()
@@ -204,6 +210,7 @@ def test_an_outdated_or_damaged_price_agrees_to_nothing(site):
     assert not site.postgres.run("SELECT FROM watch_agreements")
 
 
+@pytest.mark.proof
 def test_an_agreed_rest_that_does_not_fit_is_told_and_the_agreement_ends_with_the_watch(site):
     site.shops[SHOP] = [Account(30_000, 50)]
     site.subscribe()

@@ -117,6 +117,7 @@ def test_later_starts_show_the_moves_of_their_own_days(agency):
         assert_true_moves(agency, day)
 
 
+@pytest.mark.proof
 def test_the_moves_stay_while_one_emulator_runs_for_months(agency):
     start(agency, 0)
     first = price_moves(start_page(agency))

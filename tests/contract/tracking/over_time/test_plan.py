@@ -122,6 +122,7 @@ def test_the_hourly_limit_is_kept_without_being_refused(start):
     assert (site.billed, site.billing.state()["refused"]) == (14, 0)
 
 
+@pytest.mark.proof
 def test_previews_count_against_nothing_and_go_on_when_the_plan_is_used_up(start):
     settings = {"previews": 20, "previews_per_second": 1000, "requests_per_day": 10}
     site = start("serpapi", settings, left=1)
@@ -229,6 +230,7 @@ def test_the_rest_is_read_while_somebody_else_has_chosen_it_too(start, read_all,
     assert ("so it continued" in page) is (state == "done")
 
 
+@pytest.mark.proof
 def test_pages_promise_no_end_that_the_plan_cannot_pay_for(start):
     site = start("serpapi", {"ask_above_pages": 2}, per_month=250, left=12, per_hour=10)
     site.postgres.run("INSERT INTO workers VALUES ('interactive.1', 'p', 'infinity')")
@@ -261,6 +263,7 @@ def test_a_preview_does_not_call_a_waiting_check_running(start):
     assert "This costs" not in preview
 
 
+@pytest.mark.proof
 def test_a_list_leaves_two_fifths_of_the_burst_to_look_ups(start):
     site = start(per_month=250, per_hour=20)
     make_list(site, *(f"ads-{n}.example" for n in range(1, 9)))
@@ -339,6 +342,7 @@ def test_opening_an_outdated_large_domain_does_not_start_its_check(start):
     assert "“Check now” costs about 6 searches, at most 8." in site.page(LARGE)
 
 
+@pytest.mark.proof
 def test_searches_that_the_provider_did_not_bill_return_to_the_automatic_share(start):
     site = start(per_month=250)
     behave_as_provider(site.emulator, fault="failed_search")
@@ -352,6 +356,7 @@ def test_searches_that_the_provider_did_not_bill_return_to_the_automatic_share(s
     assert (site.billed, site.quota.searches_left, site.quota.automatic_left) == (0, 250, 200)
 
 
+@pytest.mark.proof
 def test_billed_responses_without_a_result_are_not_repeated_all_day(start):
     site = start("searchapi", per_month=250)
     behave_as_provider(site.emulator, fault="still_processing")

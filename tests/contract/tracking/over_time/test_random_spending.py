@@ -26,7 +26,7 @@ from tests.contract.tracking.over_time.billed_rig import DAY, HOUR
 from tests.contract.tracking.over_time.shops import Account
 from tests.contract.tracking.over_time.year.installation import Person
 from tests.support.archives.sources import set_plan
-from tests.support.tiers import first_only, sample
+from tests.support.tiers import sample
 
 ORDINARY = 3
 """Instead of 20, so that a giant has hundreds of ads and not thousands."""
@@ -350,7 +350,8 @@ class Months:
                     assert sum(bill[3] for bill in own if bill[1] == period) <= self.plan // 10
 
 
-@pytest.mark.parametrize("seed", first_only(SEEDS))
+@pytest.mark.proof
+@pytest.mark.parametrize("seed", SEEDS)
 def test_nothing_is_billed_beyond_what_was_shown_and_no_watch_stops_in_silence(start, seed):
     (plan, per_day), days = PLANS[seed % len(PLANS)], sample(34, soak=62)
     months = Months(start, seed, ("searchapi", "serpapi")[seed % 2], plan=plan, per_day=per_day)

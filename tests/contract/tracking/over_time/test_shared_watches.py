@@ -25,6 +25,7 @@ def test_a_slower_list_of_the_same_domain_stops_no_watch_after_an_outage(start):
     assert [state for _, state in site.checks(SMALL)] == ["done"] * 2
 
 
+@pytest.mark.proof
 def test_a_weekly_list_is_on_time_although_a_daily_watcher_s_share_is_too_small(start):
     site = start(per_month=30, per_hour=3000)
     site.ada.post("/lists", name="Shops", domains=SMALL)
@@ -54,6 +55,7 @@ def test_a_check_that_waits_for_an_allowance_before_its_first_page_stops_no_watc
     assert site.checks(SMALL)[-1] == ("full", "done")
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("leave", ["UPDATE users SET disabled_at = now()", "DELETE FROM users"])
 @pytest.mark.parametrize("is_watched", [True, False])
 def test_the_rest_that_a_former_user_agreed_to_is_read_only_for_a_watcher(start, leave, is_watched):

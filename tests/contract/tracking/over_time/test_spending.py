@@ -269,6 +269,7 @@ def test_programs_get_the_ceiling_of_the_agreed_size_and_no_more(start, product,
     assert (asked.json["searches_needed"], asked.json["searches_at_most"]) == (639, 852)
 
 
+@pytest.mark.proof
 def test_a_full_check_that_does_not_fit_is_postponed_and_other_watches_go_on(start):
     site = start("serpapi", {"ask_above_pages": 20, "full_walk_days": 2}, per_month=250)
     ben, giant = Person(site.site, "ben", operator=False), "ads-1200.example"

@@ -16,6 +16,7 @@ from tests.contract.tracking.over_time.retailer import watch_a_retailer
 from tests.contract.tracking.over_time.shops import Account
 from tests.contract.tracking.over_time.year.installation import Person
 from tests.support.archives.sources import set_plan
+from tests.support.tiers import first_only
 
 SHOP, SMALL = "shop.example", "ads-7.example"
 ASKS_AT_3 = {"ask_above_pages": 3}
@@ -118,7 +119,9 @@ def test_a_colleague_who_opens_the_page_stops_nobody_s_watch(start):
     assert site.postgres.run(spent, user=ben.id) == [(3,)]
 
 
-@pytest.mark.parametrize("wait", [HOUR / 4, 3 * HOUR], ids=["at once", "with an old cursor"])
+@pytest.mark.parametrize(
+    "wait", first_only([HOUR / 4, 3 * HOUR]), ids=["at once", "with an old cursor"]
+)
 def test_a_busy_day_stops_no_watch_although_the_whole_domain_does_not_fit(start, wait):
     site = watched(start, Account(1500, 150))
     site.start(**ASKS_AT_3, previews=0, pages_per_day=8)
@@ -134,6 +137,7 @@ def test_a_busy_day_stops_no_watch_although_the_whole_domain_does_not_fit(start,
     assert (site.states(), len(site.checks(SHOP))) == ({SHOP: "done"}, 2)
 
 
+@pytest.mark.proof
 def test_a_full_check_that_waits_for_a_colleague_s_allowance_gives_way_to_a_short_one(start):
     site = watched(start, Account(4000, 50), settings={"full_walk_days": 1}, plan=40)
     ben = Person(site.site, "ben", operator=False)
@@ -170,6 +174,7 @@ def test_an_old_cursor_that_gives_nothing_completes_nothing(start, per_day):
     assert site.postgres.run("SELECT state, found FROM fetches") == [("done", 850)]
 
 
+@pytest.mark.proof
 def test_a_full_check_beyond_a_day_s_allowance_is_postponed(start):
     site = watched(start, Account(900, 50))
     site.start(**ASKS_AT_3, full_walk_days=1, pages_per_day=6, previews=0)
@@ -193,6 +198,7 @@ def test_a_colleague_s_empty_allowance_stops_nobody_s_watch(start):
     assert site.checks(SHOP) == [("full", "done")]
 
 
+@pytest.mark.proof
 def test_a_large_domain_comes_back_after_a_takedown_and_keeps_its_agreed_size(start):
     site = watched(start, Account(800, 500))
     accounts, site.shops[SHOP] = site.shops[SHOP], []
@@ -209,6 +215,7 @@ def test_a_large_domain_comes_back_after_a_takedown_and_keeps_its_agreed_size(st
     assert "are back" in site.notifications()[0][1]
 
 
+@pytest.mark.proof
 def test_growth_by_more_than_a_third_postpones_no_full_check_that_fits(start):
     site = watched(start, Account(800, 50), settings={"full_walk_days": 2})
     site.shops[SHOP].append(Account(1300, 0))
@@ -219,6 +226,7 @@ def test_growth_by_more_than_a_third_postpones_no_full_check_that_fits(start):
     assert site.checks(SHOP) == [("full", "done"), ("refresh", "done"), ("full", "done")]
 
 
+@pytest.mark.proof
 def test_one_wrong_empty_response_spends_no_share(start):
     site = watched(start, Account(2500, 50), plan=30)
     site.ada.post(f"/domains/{SMALL}/watch")
@@ -236,6 +244,7 @@ def test_one_wrong_empty_response_spends_no_share(start):
     assert told.count(f"The full check of {SHOP} is postponed") == 1
 
 
+@pytest.mark.proof
 def test_a_takedown_is_confirmed_although_a_full_check_did_not_fit_before_it(start):
     site = watched(start, Account(2500, 50), Account(150, 0), plan=30)
 
@@ -244,6 +253,7 @@ def test_a_takedown_is_confirmed_although_a_full_check_did_not_fit_before_it(sta
     assert "no longer lists 2,500 ads" in live(site, 5)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("verdict", "is_colleague", "ends"),
     [("own", True, True), ("partner", True, False), ("own", False, False)],
@@ -266,6 +276,7 @@ def test_a_takedown_ends_when_the_owner_starts_ads_in_another_account(
     assert bool(site.postgres.run("SELECT FROM takedowns")) is not ends
 
 
+@pytest.mark.proof
 def test_a_rest_that_does_not_fit_is_told_once_and_costs_one_search_a_check_until_it_fits(
     start,
 ):
@@ -289,6 +300,7 @@ def test_a_rest_that_does_not_fit_is_told_once_and_costs_one_search_a_check_unti
     assert (site.late(), site.alarms(["watches_stopped"])) == ("", {})
 
 
+@pytest.mark.proof
 def test_a_domain_that_stays_stopped_slows_no_other_watch(start):
     site = watched(start, Account(150, 120), plan=100)
     site.ada.post(f"/domains/{SMALL}/watch")
@@ -386,6 +398,7 @@ def test_a_slower_rhythm_is_told_once_and_is_no_alarm(start):
     assert site.alarms(["watches_stopped"]) == {}
 
 
+@pytest.mark.proof
 def test_a_team_is_told_when_its_list_stops_with_the_owner_s_account(start):
     site = start()
     ben = Person(site.site, "ben", operator=False)

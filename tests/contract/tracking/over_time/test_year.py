@@ -11,9 +11,8 @@ import pytest
 from hypothesis.stateful import run_state_machine_as_test
 
 from tests.contract.tracking.over_time.year.machine import Year
-from tests.support.tiers import first_only, sample
+from tests.support.tiers import sample
 
-SHORT = 1
 LONG = 30
 """Seeds of `make mutants`. Later ones take fewer steps, so that a thousand are affordable."""
 SEEDS = range(*map(int, os.environ.get("YEARS", sample("0:7", soak="0:30")).split(":")))
@@ -26,7 +25,8 @@ ONE_RUN = hypothesis.settings(
 )
 
 
-@pytest.mark.parametrize("seed", first_only(SEEDS, SHORT))
+@pytest.mark.proof
+@pytest.mark.parametrize("seed", SEEDS)
 def test_the_product_agrees_with_the_model_for_a_year(product, seed):
     settings = hypothesis.settings(ONE_RUN, stateful_step_count=25 if seed < LONG else 8)
     run_state_machine_as_test(hypothesis.seed(seed)(lambda: Year(product, seed)), settings=settings)
