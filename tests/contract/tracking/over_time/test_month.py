@@ -1,4 +1,4 @@
-"""A simulated month on a provider's plan. `make bench` runs the one with 200 domains."""
+"""A simulated month on a provider's plan. `make bench ONLY=month` runs the one with 200 domains."""
 
 from dataclasses import dataclass, field
 from itertools import pairwise
