@@ -64,7 +64,8 @@ def remark_on_count(activity: Activity, first: date, last: date, today: date) ->
         return _removal(removals, today)
     if (change := activity.change(first, last)) is None:
         return _Remark()
-    if is_big_difference(running, change.after) or (not change.after and _is_big(change)):
+    is_far = is_big_difference(running, change.after) or (not change.after and _is_big(change))
+    if is_far or _have_all_ended(activity, day):
         return _last_week(activity, day, today)
     if not _is_big(change):
         return _Remark(_("no big change"), is_change=True, is_steady=True)
@@ -74,6 +75,13 @@ def remark_on_count(activity: Activity, first: date, last: date, today: date) ->
         is_provisional=change.is_provisional,
         direction=_direction(change.before, change.after),
     )
+
+
+def _have_all_ended(activity: Activity, day: date) -> bool:
+    """Return whether later checks show that all ads which count on a past day had ended by then."""
+    later = day + (RUNNING + 1) * _DAY
+    is_empty = later <= activity.checked_on and activity.running_on(later) == 0
+    return is_empty and not activity.removals(day, later)
 
 
 def _direction(before: int, after: int) -> int:

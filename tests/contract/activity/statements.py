@@ -78,11 +78,18 @@ def _check_remark(words, seen, period, today):
         last_shown = max(ad.last_day for ad in seen.began(date.min, last))
         assert words.startswith("none since "), words
         assert read_day(words.removeprefix("none since "), today) == last_shown, words
-    elif is_big(count, after) or (not after and is_big(before, after)):
+    elif is_big(count, after) or (not after and is_big(before, after)) or _is_over(seen, last):
         _check_what_happened(words, seen, last, today)
     else:
         before = max(after, before - gone) if after < before else before
         assert words == change_in_words(before, after), (words, before, after)
+
+
+def _is_over(seen, day):
+    """Return whether the ads that still count on a day are known to have ended."""
+    later = day + 4 * DAY
+    is_removed = any(day <= when <= later for when in seen.removals())
+    return later <= seen.checked_on and seen.count(later) == 0 and not is_removed
 
 
 def _check_what_happened(words, seen, last, today):

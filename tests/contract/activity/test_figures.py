@@ -142,6 +142,18 @@ def test_several_new_formats_are_told_with_all_the_ads_that_their_link_opens(riv
     assert "format" not in line.path
 
 
+@pytest.mark.parametrize(
+    ("last", "words"),
+    [(-21, "no big change"), (-20, "12 ended on"), (-17, "12 ended on"), (-16, "none since")],
+)
+def test_a_period_that_ends_with_a_stop_is_not_called_unchanged(rival, last, words):
+    rival.runs(12, days(-200, -20))
+
+    rival.checked(0)
+
+    assert remark(rival, -50, last).words.removesuffix(f" {rival.date(-20)}") == words
+
+
 def test_a_new_format_that_is_listed_two_days_behind_is_not_also_a_launch(rival):
     rival.runs(12, days(-400, -2))
     for ads, first in ((9, -7), (9, -6), (11, -3)):
