@@ -175,6 +175,18 @@ def test_routine_new_ads_are_news_only_if_nothing_else_is_and_read_as_no_count(s
     assert latest_news(site.visitor(), PAGE) == ["New advertiser: Bright Media, 1 ad"]
 
 
+def test_the_newest_event_is_among_the_latest_however_small(site):
+    ads = ads_of(OWNER, [0], 400)
+    check(site, *ads_of(OWNER, [0], 400, 25), at=ago(25))
+    for number, (first, count) in enumerate([(20, 4), (15, 3), (10, 2), (1, 1)], start=4):
+        ads += ads_of(f"AR{number:020}", range(10 * number, 10 * number + count), first)
+    check(site, *ads)
+
+    news = latest_news(site.visitor(), PAGE)
+
+    assert (len(news), news[0]) == (3, "New advertiser: Dealer 007, 1 ad")
+
+
 def test_an_advertiser_has_the_same_page_even_if_its_ads_name_no_domain(site):
     fetched(site.engine, *RUNNING[:9], domain=OWNER)
     count_queued(site.engine, timedelta(minutes=1))

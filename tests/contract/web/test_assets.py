@@ -143,10 +143,12 @@ def test_a_page_about_a_person_repeats_nothing_from_its_address(site: Site) -> N
     "part", first_only(["", "?all=ads", "?all=wordings&shown=all", "?all=payers"])
 )
 def test_the_largest_domain_page_stays_small(site: Site, part: str) -> None:
+    item = "<tr data-key" if "wordings" in part else '<li class="ad"'
+    count = {"?all=ads": 60, "?all=wordings&shown=all": 60}.get(part, 8)
     store_a_full_page(site)
     page = site.signed_in().get(f"{ADDRESS}{part}")
 
-    assert page.text.count('<li class="ad"') == (62 if part == "?all=ads" else 8)
+    assert page.text.count(item) == count
     assert len(gzip.compress(page.data, 6)) <= 20 * KILOBYTE
 
 

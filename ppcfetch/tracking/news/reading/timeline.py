@@ -28,7 +28,7 @@ from ppcfetch.tracking.news.reading.selection import (
     with_details,
 )
 from ppcfetch.tracking.news.reading.takedowns import read_takedowns
-from ppcfetch.tracking.news.rows.ranking import is_warning, merge
+from ppcfetch.tracking.news.rows.ranking import is_minor, is_warning, merge
 
 _SHORT = 3
 """Events under *Latest* on the domain's page."""
@@ -63,7 +63,7 @@ def read_latest(
     """Return the most important events of 30 days, and how many others those days have.
 
     The days end with the last check, or `on` a past day. A takedown stays until its ads are back.
-    Routine new ads are among them only if nothing else happened.
+    The newest event is among them, but routine new ads are only if nothing else happened.
     If there is room, the last of the chart's `marks` follows, however old it is.
     """
     first = first_of_month_to(as_of_page(page, on).day)
@@ -78,10 +78,21 @@ def read_latest(
     count = len(rows)
     rows = [one for one in rows if one.kind is not Kind.NEW_ADS or is_warning(one)] or rows
     more = count - len(rows[:_SHORT])
+    rows = _with_newest(rows)
     last = max(marks, key=lambda one: one.day, default=None)
     if last and last.id not in by_id and last.day <= (on or date.max):
         rows = [*rows, last]
     return with_details(connection, by_day(rows[:_SHORT]), ads=SHOWN) if rows else (), more
+
+
+def _with_newest(ranked: Sequence[Event]) -> list[Event]:
+    """Return the first events. The newest major one takes the last place, but no warning's."""
+    first = list(ranked[:_SHORT])
+    major = (one for one in ranked if not is_minor(one))
+    newest = max(major, key=lambda one: one.day, default=None)
+    if newest and all(one.day < newest.day for one in first) and not is_warning(first[-1]):
+        first[-1] = newest
+    return first
 
 
 def read_timeline(
