@@ -37,12 +37,19 @@ from ppcfetch.infrastructure.embedded.wheels import require_local
 from ppcfetch.infrastructure.memory import fill_gaps, release_memory
 from ppcfetch.pool import Pool
 from ppcfetch.settings import Settings
-from ppcfetch.wiring.addresses import ensure_secret_key, find_source, may_transcribe, source_key
+from ppcfetch.wiring.addresses import (
+    SECRET_FILE,
+    ensure_secret_key,
+    find_source,
+    may_transcribe,
+    source_key,
+)
 from ppcfetch.wiring.site_server import PROCESSES, THREADS, gunicorn_arguments
 
 READY_SECONDS = 90.0
 POLL_SECONDS = 0.1
 LOOPBACK = "127.0.0.1"
+_DEMO_SHOPS_FILE = "demo-shops"
 _SHARED_CODE = (
     "gunicorn.app.wsgiapp",
     "ppcfetch.content.transcribe",
@@ -92,6 +99,7 @@ class LocalStack:
         logs.configure(stream=log, process="up")
         _require_free_port(self._settings.host, self._settings.port)
         addresses = self._start_servers()
+        has_demo_shops = _keep_demo_shops(self._folder)
         ensure_secret_key(self._folder)
         running.announce(self._folder, addresses)
         self._stack.callback(running.withdraw, self._folder)
@@ -101,7 +109,7 @@ class LocalStack:
             return addresses
         if addresses.emulated:
             port = addresses.archive.rpartition(":")[2]
-            serve = ("archive", "serve", "--port", port, "--demo")
+            serve = ["archive", "serve", "--port", port, *(["--demo"] if has_demo_shops else [])]
             self._supervisor.start(self._program("archive", "ppcfetch", *serve))
         _import_shared_code()
         host, site_port = self._settings.host, self._settings.port
@@ -252,6 +260,17 @@ def _postgres(data_dir: Path) -> EmbeddedPostgres:
 
 def _valkey(data_dir: Path) -> EmbeddedValkey:
     return EmbeddedValkey(data_dir / "valkey", installed=stream_servers())
+
+
+def _keep_demo_shops(folder: Path) -> bool:
+    """Return whether a data folder has the demo's richer shops, which only a new folder gets.
+
+    In a folder of an earlier release, their additional ads would be false news.
+    """
+    marker = folder / _DEMO_SHOPS_FILE
+    if files.read(folder / SECRET_FILE) is None:
+        marker.touch()
+    return marker.exists()
 
 
 def _require_parts(settings: Settings) -> None:

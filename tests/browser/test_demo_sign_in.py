@@ -23,3 +23,6 @@ def test_the_printed_address_signs_in_and_its_password_is_in_no_address(window, 
     page.get_by_role("button", name="Open the demo").click()
     expect(page.get_by_role("button", name="Sign out")).to_be_visible()
     assert not any(PASSWORD in url for url in asked)
+
+    page.goto(f"{address}/?again#demo={PASSWORD}")
+    expect(page).to_have_url(f"{address}/?again")

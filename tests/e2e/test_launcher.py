@@ -9,7 +9,8 @@ import pytest
 
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
-from ppcfetch.wiring.local_stack import _SHARED_CODE, free_port
+from ppcfetch.wiring.addresses import ensure_secret_key
+from ppcfetch.wiring.local_stack import _SHARED_CODE, _keep_demo_shops, free_port
 from tests.e2e.test_up import PATIENCE, SETTINGS, up
 from tests.support.servers.embedded import libpq, short_folder
 from tests.support.waiting import wait_until
@@ -28,6 +29,17 @@ def test_the_launcher_starts_quickly_and_shares_only_what_keeps_running(modules,
     loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()
 
     assert not unwanted & {*loaded}
+
+
+@pytest.mark.parametrize("is_new", [True, False])
+def test_only_a_new_data_folder_gets_the_richer_shops_and_keeps_them(tmp_path, is_new) -> None:
+    if not is_new:
+        ensure_secret_key(tmp_path)
+
+    first = _keep_demo_shops(tmp_path)
+    ensure_secret_key(tmp_path)
+
+    assert (first, _keep_demo_shops(tmp_path)) == (is_new, is_new)
 
 
 @pytest.mark.proof

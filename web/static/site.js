@@ -5,6 +5,11 @@
   const doc = document.documentElement;
   const root = new URL("..", document.currentScript.src).pathname.replace(/(.)\/$/, "$1");
 
+  // The demo's link holds a password, which demo.js reads if the page has the form for it.
+  if (location.hash.startsWith("#demo=") && !document.getElementById("demo-sign-in")) {
+    history.replaceState(null, "", location.pathname + location.search);
+  }
+
   const memory = {
     get(key) { try { return localStorage.getItem(key); } catch { return null; } },
     set(key, value) { try { localStorage.setItem(key, value); return true; } catch { return false; } },
