@@ -46,6 +46,11 @@ WHERE domain = :domain AND last_shown > :quiet AND advertiser_id <> ALL(:listed)
 ORDER BY last_shown DESC, advertiser_id LIMIT :count
 """)  # noqa: S608 -- our own text
 
+_RECENT_PAYERS = text("""
+SELECT advertiser_id FROM domain_advertisers WHERE domain = :domain AND last_shown > :quiet
+ORDER BY last_shown DESC, advertiser_id
+""")
+
 _ADVERTISERS = text("""
 SELECT held.advertiser_id, advertisers.name, held.ads
 FROM domain_advertisers held LEFT JOIN advertisers USING (advertiser_id)
@@ -111,6 +116,12 @@ def read_unlisted_others(
     keys = connection.scalars(_MARKED_AS_OTHERS, values).all()
     found = keys and read_payers(connection, page.domain, as_of, count=0, also=keys, viewer=viewer)
     return [one for one in found if one.verdict is Verdict.OTHER and one.figures.held]
+
+
+def read_recent_payer_ids(connection: Connection, domain: DomainName, as_of: AsOf) -> Sequence[str]:
+    """Return every advertiser of a domain's last 30 days, the one last shown first."""
+    values = {"domain": domain.name, "quiet": end_of(as_of.quiet)}
+    return connection.scalars(_RECENT_PAYERS, values).all()
 
 
 def as_of_page(page: DomainPage, on: date | None = None) -> AsOf:

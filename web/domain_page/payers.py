@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from ppcfetch.catalogue.domain_page import read_unlisted_others
+from ppcfetch.catalogue.domain_page import read_recent_payer_ids, read_unlisted_others
 from ppcfetch.catalogue.payers import ELSEWHERE, Evidence, Payer, read_payers
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.tracking.news.rows.ranking import WARNS
@@ -53,17 +53,19 @@ def with_every_warning(page: DomainPage, viewer: int | None) -> DomainPage:
 def page_of_payers(page: DomainPage, wanted: int, viewer: int | None) -> PayerPage:
     """Return a page of a domain's advertisers, or the nearest page that there is.
 
-    Every advertiser with running ads is on some page, so that the table adds up to the count.
+    Every advertiser of the last 30 days is on some page, so that the table adds up to the count.
     """
     known = {one.advertiser_id: one for one in page.payers}
     running = page.as_of.running.by_advertiser if page.as_of and page.as_of.running else {}
     warnings = [key for key, one in known.items() if _is_warning(one)]
-    listed = list(dict.fromkeys([*warnings, *running, *known]))
+    read, recent = services().catalogue.read, list[str]()
+    if page.as_of and page.as_of.running and page.advertiser_count > len(known):
+        recent += read(read_recent_payer_ids, page.domain, page.as_of)
+    listed = list(dict.fromkeys([*warnings, *running, *known, *recent]))
     last = max(-(-len(listed) // _ON_PAGE), 1)
     at = min(max(wanted, 1), last)
     keys = listed[(at - 1) * _ON_PAGE : at * _ON_PAGE]
     if page.as_of and (missing := [key for key in keys if key not in known]):
-        read = services().catalogue.read
         found = read(read_payers, page.domain, page.as_of, count=0, also=missing, viewer=viewer)
         known |= {one.advertiser_id: one for one in as_visible(found)}
     return PayerPage(tuple(known[key] for key in keys if key in known), at, last, len(listed))

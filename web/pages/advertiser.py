@@ -39,7 +39,7 @@ def advertiser(advertiser_id: str) -> str:
 def mark_advertiser(advertiser_id: str) -> Response:
     """Store whose account a known advertiser is for a domain, or forget what the person said."""
     known = services().catalogue.advertiser(parse_advertiser(advertiser_id).name).advertiser_id
-    g.back = url_for("pages.advertiser", advertiser_id=known)
+    g.back = url_for("pages.advertiser", advertiser_id=known, all="payers", _anchor="domains")
     domain = DomainName.parse(request.form.get("domain", ""))
     verdict = one_of(Verdict, request.form.get("verdict"))
     services().verdicts.change(domain, known, verdict, require_user().id)

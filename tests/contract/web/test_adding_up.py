@@ -136,6 +136,17 @@ def test_two_hundred_advertisers_add_up_and_the_smallest_warning_is_in_sight(sit
     assert pages[5] == pages[4] == ["1"]
 
 
+def test_every_advertiser_of_the_last_30_days_is_in_the_table(site):
+    dealers = [f"AR{number:020}" for number in range(100, 300)]
+    ads = [one for at, key in enumerate(dealers) for one in ads_of(key, [100 + at], 400 - at, 10)]
+    check(site, *ads_of(OWNER, range(9)), *ads)
+    ada = site.signed_in()
+
+    pages = [texts(ada, f"{PAGE}?all=payers&page={number}", "td.key") for number in range(1, 6)]
+
+    assert [len(one) for one in pages] == [50, 50, 50, 50, 1]
+
+
 def test_until_a_check_is_counted_the_count_shows_its_date(site, ada):
     assert not select(ada, PAGE, "#counted")
 
