@@ -49,7 +49,8 @@ def _card(page: DomainPage, event: Event) -> _NewsCard:
         has_ended = page.activity and event.ads > page.activity.running_ads
         rest = _(" began, including those that have ended since") if has_ended else _(" began")
         line = replace(line, subject=count_ads(event.ads), rest=rest)
-    days = first_day_of(event), event.latest.day
+    # A move's sentence says how long the move lasted; its last event may have been noticed later.
+    days = first_day_of(event), event.day if event.move else event.latest.day
     return _NewsCard(line, label, *days, address, _ad_of(page, event))
 
 

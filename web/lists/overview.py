@@ -97,6 +97,7 @@ def _facts(found: Overview) -> Mapping[str, object]:
     return {
         "in_figures": sum_up_rivals(rivals) if some.pages == 1 else "",
         "facts_of": some,
+        "idle": {domain for domain, one in some.facts.items() if one.running_ads == 0},
         "facts": {one: shown.get(one) for one in some.domains},
         "names": services().catalogue.read(read_brand_names, some.domains),
         "notes": {one.name: _("Your client") for one in roles.clients},

@@ -1,5 +1,7 @@
 """What shops offer now, side by side, and the steps by which each price came about."""
 
+from datetime import timedelta
+
 import pytest
 from bs4 import BeautifulSoup
 
@@ -8,6 +10,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.reporting.reports.report import RIVALS
+from ppcfetch.tracking.events.activity import count_queued
 from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
 from ppcfetch.verdicts import Verdict
 from tests.contract.pages_rig import ad, fetched
@@ -162,6 +165,14 @@ def test_an_earlier_period_has_the_offers_of_its_last_day(site, ada):
     store_shop(site, ("Tents From £80", 90, 21), ("Tents From £60", 20, 0), ("Maps £5", 90, 31))
 
     assert offered(ada, f"{LIST}?to={archive_day(ago(30))}") == {"Prices": ["Tents From £80"]}
+
+
+def test_a_shop_without_running_ads_is_not_said_to_have_no_offer_in_them(site, ada):
+    store_shop(site, ("Tents From £80", 90, 21))
+    count_queued(site.engine, timedelta(minutes=1))
+
+    for page in (LIST, FORM):
+        assert said(row_of(ada, page).td) == "No running ads"
 
 
 def test_what_only_a_reseller_still_offers_is_not_the_shops(site, ada):

@@ -165,7 +165,7 @@ def _move(event: Event, today: date | None) -> Line:
         line = replace(line, rest=f"{line.rest} ({_read_ads(event)})")
     path = _path_of_ad(event)
     if is_summary(event):
-        path = path_of(event) + ("/history" if is_feed(event) else "#ads")
+        path = path_of(event) + ("/history" if is_feed(event) else "?shown=active#ads")
     elif path and event.old and event.old.ad.creative_id != event.shown[0].ad.creative_id:
         path += f"?before={event.old.ad.creative_id}"
     return replace(line, label=event.row.label, path=path)
