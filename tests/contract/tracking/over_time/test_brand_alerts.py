@@ -505,6 +505,6 @@ def test_a_fresh_copy_of_an_old_wording_is_not_featured_as_new(product, ada):
 
     page = html.fromstring(ada.get("/domains/shop.example").text)
 
-    cards = page.xpath("//ul[@data-keep='newest']/li")
-    assert [bool(card.xpath(".//b[text()='New']")) for card in cards] == [True, False]
-    assert b"CR0003" in html.tostring(cards[0])
+    cards = page.xpath("//ul[@data-keep='ads']/li")
+    [new] = [card for card in cards if card.xpath(".//b[text()='New']")]
+    assert (len(cards), b"CR0003" in html.tostring(new)) == (3, True)
