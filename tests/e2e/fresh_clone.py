@@ -79,7 +79,8 @@ def look_up_and_watch(person, provider):
     assert billed(provider) - before == 20
     person.submit("/", action="/watch/agree")
     wait_until(
-        lambda: "All ads (2,250)" in person.get(path).get_text(), describe="the rest is read"
+        lambda: "All ads (2,250)" in person.get(f"{path}?shown=active").get_text(),
+        describe="the rest is read",
     )
 
 

@@ -1,6 +1,7 @@
 """A person who runs a program at a real terminal."""
 
 import os
+import signal
 import subprocess
 import sys
 import termios
@@ -73,4 +74,6 @@ def terminal(*command, **options):
         try:
             yield Terminal(keyboard, popen)
         finally:
-            os.close(keyboard)  # This hangs up on whatever still runs.
+            if popen.poll() is None:  # Closing hangs up on the leader alone, and make then waits.
+                os.killpg(popen.pid, signal.SIGHUP)
+            os.close(keyboard)

@@ -182,8 +182,10 @@ def test_an_advertiser_has_one_table_of_domains_and_is_marked_there(site, worker
     worker.finish()
 
     for domain, verdict in (("fern.example", "partner"), ("wrenfield.example", "other")):
-        send(ada, f"{page}/verdicts", page, domain=domain, verdict=verdict)
+        sent = send(ada, f"{page}/verdicts", page, domain=domain, verdict=verdict)
 
+    page += "?all=payers"
+    assert sent.location == f"{page}#domains"
     [section] = html.fromstring(ada.get(page).text).xpath("//section[@aria-labelledby='domains']")
     cells = [[" ".join(one.text_content().split()) for one in row] for row in section.iter("tr")]
     assert [(row[0], row[1], row[4]) for row in cells[1:]] == [

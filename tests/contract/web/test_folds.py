@@ -51,7 +51,7 @@ def in_sight(browser, path):
     ("path", "words"),
     [
         (ADDRESS, ["Platform", "JSON Lines", "About the data"]),
-        ("/", ["Checked only since", "Unwatch", "+1"]),
+        ("/", ["Checked only since", "Unwatch"]),
     ],
 )
 def test_what_few_people_need_is_folded(ada, path, words):

@@ -12,6 +12,7 @@ from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.backup import back_up, restore
+from tests.support.domain_page import option_counts
 from tests.support.links import store_as_earlier
 from tests.support.routes import store_list
 from tests.support.site import (
@@ -149,7 +150,8 @@ def test_no_change_is_claimed_against_a_time_that_the_archive_had_dropped(site):
 
 def test_its_figures_are_those_of_the_domain_page(site):
     site.store(a_fetch(found=1000), ads=[an_ad(1)])
-    active, new, _ = lines(read(site, ADDRESS), ".four .big")
+    counts = option_counts(site.visitor(), f"{ADDRESS}?shown=all")
+    active, new = str(counts["active"]), str(counts["new"])
 
     assert lines(read(site, share_as_earlier(site, days=30)), ".client .num")[0] == active
     assert lines(read(site, share_as_earlier(site, days=7)), ".client .num")[1] == new
