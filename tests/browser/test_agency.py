@@ -108,7 +108,7 @@ def monday_comes(market, box, week):
 def link_last_month(reader, name):
     """Return the link to a client's report, with the ads that name the client."""
     reader.page.goto("/")
-    reader.page.get_by_role("heading", name=name).get_by_role("link").click()
+    reader.page.get_by_role("heading", name=name, level=2).get_by_role("link").click()
     for step in ("Client report", "Last month"):
         reader.press(step)
     reader.page.wait_for_load_state()

@@ -58,7 +58,7 @@ def test_pasted_domains_lead_to_a_report_with_one_rival_and_the_authors_verdicts
 
     assert reader.has_missed("Report to a client") == set()
     report = client.get_by_role("article")
-    for words in (steps.SENDER, steps.COMMENT, steps.ITS_RIVAL, "Running ads"):
+    for words in (steps.SENDER, steps.COMMENT, steps.ITS_RIVAL, "running ads"):
         expect(report).to_contain_text(words)
     for of_the_short_sale in ("Walking Boots", "£157", "£119"):
         expect(report).to_contain_text(of_the_short_sale)

@@ -39,6 +39,9 @@ def test_an_empty_folder_and_a_key_lead_to_a_page_with_ads_and_words(window, pro
             expect(page.locator("#running")).to_contain_text("running ads")
             expect(page.locator("#shown")).to_contain_text("All ads (130)")
             expect(page.locator(".gallery img").first).not_to_have_js_property("naturalWidth", 0)
+            page.goto(
+                f"/domains/{DOMAIN}?all=wordings&shown=all"
+            )  # The newest may all be pictures.
             headlines = {ad.wording.headline for ad in emulator.calls.archive.all_ads(DOMAIN)}
             wait_until(
                 lambda: any(one in page.locator("main").inner_text() for one in headlines if one),

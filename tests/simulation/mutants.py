@@ -643,8 +643,8 @@ ppcfetch/activity/counting.py
 + WHERE is_counted AND is_listed AND turn IN ('start',
 ppcfetch/activity/change_words.py
 * activity: what happened replaces a change far from the count (contract/activity/test_recount.py)
-- if is_big_difference(running, change.after) or (
-+ if (
+- is_far = is_big_difference(running, change.after) or (
++ is_far = (
 * activity: one removed ad is not why no ad runs (contract/activity/test_recount.py)
 - is_big_difference(running, running - removed) or
 + removed > 0 or
