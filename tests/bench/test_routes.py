@@ -32,6 +32,7 @@ SELECT relname, heap_blks_hit + heap_blks_read + coalesce(idx_blks_hit + idx_blk
 FROM pg_statio_user_tables
 """
 _LOGO = "INSERT INTO logos VALUES (1, '00000000-0000-0000-0000-000000000001', 'RIFF')"
+_STYLE = "INSERT INTO report_styles VALUES (decode(repeat('ab', 32), 'hex'), 'body {}')"
 
 
 @pytest.fixture(scope="module")
@@ -43,6 +44,7 @@ def sites(databases, used_site, valkey_server):
     with open_test_site(tenth, redis_url) as few, open_test_site(whole, redis_url) as many:
         for site in (few, many):
             site.run(_LOGO)
+            site.run(_STYLE)
         yield few, many
     databases.drop(tenth)
     databases.drop(whole)
