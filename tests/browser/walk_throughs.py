@@ -123,7 +123,7 @@ def watch_rivals(reader, rivals, *, studied=None):
             reader.press("Watch as a rival")
             reader.see("Unwatch", "button")
     reader.press("Inbox")
-    reader.picture("inbox", reader.see("New since"), 400)
+    reader.picture("inbox", reader.see("New since"), 760)
     reader.see("Mark as read", "button")
 
 
