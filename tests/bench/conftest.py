@@ -3,14 +3,18 @@
 import logging
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
+from functools import partial
 
 import pytest
 import structlog
 
 from ppcfetch.infrastructure.database.engine import make_engine
+from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from tests.bench.baseline import GUARDED_RELEASE, run_release, unpack_baseline
 from tests.bench.huge import load
-from tests.bench.used_site import load_old_site, upgrade_site
+from tests.bench.kept import FOLDER, KeptDatabases
+from tests.bench.used_site import load_old_site, load_site, upgrade_site
+from tests.support.servers.embedded import Databases
 
 UPGRADE = "import sys; from tests.bench.used_site import upgrade_site; upgrade_site(sys.argv[1])"
 
@@ -21,32 +25,65 @@ def _only_warnings():
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.WARNING))
 
 
+def _wanted(request):
+    """Return the fixtures of large databases that the chosen benchmarks need."""
+    used = {name for item in request.session.items for name in item.fixturenames}
+    return used & {"address", "used_site", "guarded_site", "tenth_of_site"}
+
+
 @pytest.fixture(scope="session")
-def large_databases(request, databases, tmp_path_factory):
-    """Load side by side what the chosen benchmarks need; return it by the name of its fixture."""
-    wanted = {name for item in request.session.items for name in item.fixturenames}
-    loaded, loads = {}, []
-    with ThreadPoolExecutor(2) as beside:
-        if "address" in wanted:
-            loaded["address"] = databases.migrated()
-            loads.append(beside.submit(lambda: print(f"\n{load(loaded['address'])}")))
-        if "used_site" in wanted:
-            loaded["used_site"] = url = databases.empty()
-            load_old_site(url)
-            if "guarded_site" in wanted:
-                source = unpack_baseline(tmp_path_factory.mktemp("guarded"), GUARDED_RELEASE)
-                loaded["guarded_site"] = source, (copy := databases.copy(url))
-                loads.append(beside.submit(run_release, source, "-c", UPGRADE, copy))
-            upgrade_site(url)
+def postgres_server(request, server_folder):
+    """Start the PostgreSQL that keeps the large databases, or a new one if none is needed."""
+    folder = FOLDER if _wanted(request) else server_folder
+    with EmbeddedPostgres(folder / "postgres", durable=False) as server:
+        kept = KeptDatabases(Databases(server))
+        kept.drop_others()
+        yield server
+        kept.drop_others()
+    if folder != FOLDER:
+        server.destroy()
+
+
+@pytest.fixture(scope="session")
+def guarded_source(tmp_path_factory):
+    """Return the files of `GUARDED_RELEASE`."""
+    return unpack_baseline(tmp_path_factory.mktemp("guarded"), GUARDED_RELEASE)
+
+
+@pytest.fixture(scope="session")
+def kept(request, databases):
+    """Load side by side the large databases that are needed and not yet kept."""
+    kept = KeptDatabases(databases)
+    missing = {name for name in _wanted(request) if not kept.has(name)}
+
+    def fill(name, url, loader):
+        if loaded := loader(url):
+            print(f"\n{loaded}")
+        kept.keep(name, url)
+
+    loaders = {"used_site": upgrade_site}
+    if "guarded_site" in missing:
+        source = request.getfixturevalue("guarded_source")
+        loaders["guarded_site"] = partial(run_release, source, "-c", UPGRADE)
+    with ThreadPoolExecutor(3) as beside:
+        loads = []
+        if "address" in missing:
+            loads.append(beside.submit(fill, "address", databases.migrated(), load))
+        if sites := missing & loaders.keys():
+            load_old_site(old := databases.empty())
+            loads += [beside.submit(fill, one, databases.copy(old), loaders[one]) for one in sites]
+        if "tenth_of_site" in missing:
+            tenth = partial(load_site, markets=1)
+            loads.append(beside.submit(fill, "tenth_of_site", databases.empty(), tenth))
     for each in loads:
         each.result()
-    return loaded
+    return kept
 
 
 @pytest.fixture(scope="session")
-def address(large_databases):
+def address(kept):
     """Return a database with a domain of two million ads and one of three hundred."""
-    return large_databases["address"]
+    return kept.copy("address")
 
 
 @pytest.fixture
@@ -60,12 +97,18 @@ def huge(databases, address):
 
 
 @pytest.fixture(scope="session")
-def used_site(large_databases):
+def used_site(kept):
     """Return the database of a site after a year of use."""
-    return large_databases["used_site"]
+    return kept.copy("used_site")
 
 
 @pytest.fixture(scope="session")
-def guarded_site(large_databases, used_site):
+def tenth_of_site(kept):
+    """Return a database with the first of the used site's ten markets."""
+    return kept.copy("tenth_of_site")
+
+
+@pytest.fixture(scope="session")
+def guarded_site(kept, guarded_source):
     """Return the files of `GUARDED_RELEASE`, and the used site as that release upgrades it."""
-    return large_databases["guarded_site"]
+    return guarded_source, kept.copy("guarded_site")

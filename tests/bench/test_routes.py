@@ -14,7 +14,6 @@ import structlog
 from sqlalchemy import Engine, Pool, event
 from werkzeug.exceptions import NotFound
 
-from tests.bench.used_site import load_site
 from tests.bench.used_site.addresses import SHOWS_MORE, WITHOUT_A_MATCH, addresses_on
 from tests.support.routes import METRICS
 from tests.support.site import open_test_site
@@ -36,17 +35,15 @@ _STYLE = "INSERT INTO report_styles VALUES (decode(repeat('ab', 32), 'hex'), 'bo
 
 
 @pytest.fixture(scope="module")
-def sites(databases, used_site, valkey_server):
+def sites(databases, used_site, tenth_of_site, valkey_server):
     """Return a tenth of the site, and a copy of all of it."""
-    tenth, whole, redis_url = databases.empty(), databases.copy(used_site), valkey_server.url
-    load_site(tenth, markets=1)
+    tenth, whole, redis_url = tenth_of_site, databases.copy(used_site), valkey_server.url
     structlog.configure(logger_factory=structlog.ReturnLoggerFactory())
     with open_test_site(tenth, redis_url) as few, open_test_site(whole, redis_url) as many:
         for site in (few, many):
             site.run(_LOGO)
             site.run(_STYLE)
         yield few, many
-    databases.drop(tenth)
     databases.drop(whole)
 
 
