@@ -86,12 +86,12 @@ def _add_demo_list(services: CommandServices, user_id: int) -> None:
 
 
 def _remove_demo_list(services: CommandServices) -> None:
-    """Take the invented shops out of a list that has outlived the demo, and delete it if empty."""
-    shops = list(map(DomainName, (DEMO_CLIENT, *DEMO_RIVALS)))
-    for list_id, user_id in services.lists.containing(DomainName(DEMO_CLIENT)):
-        services.lists.remove(list_id, user_id, shops)
-        if not services.lists.get(list_id, user_id).domains:
-            services.lists.delete(list_id, user_id)
+    """Take the invented shops out of all lists. Delete the demo's list if nothing else is in it."""
+    lists, shops = services.lists, list(map(DomainName, (DEMO_CLIENT, *DEMO_RIVALS)))
+    for list_id, user_id in {one for shop in shops for one in lists.containing(shop)}:
+        lists.remove(list_id, user_id, shops)
+        if lists.named(user_id, DEMO_LIST) == list_id and lists.is_unused(list_id):
+            lists.delete(list_id, user_id)
 
 
 def _request_examples(services: CommandServices, domains: tuple[str, ...]) -> None:

@@ -70,6 +70,14 @@ _NAMED = text("SELECT id FROM lists WHERE user_id = :user AND name = :name")
 _CONTAINING = text("""
 SELECT id, user_id FROM lists JOIN list_domains ON list_id = id WHERE domain = :domain
 """)
+_IS_UNUSED = text("""
+SELECT NOT EXISTS (
+    SELECT FROM list_domains WHERE list_id = :list
+    UNION ALL SELECT FROM saved_ads WHERE list_id = :list
+    UNION ALL SELECT FROM offer_links WHERE list_id = :list
+    UNION ALL SELECT FROM subscriptions WHERE list_id = :list
+)
+""")
 
 _CHANGE = text("""
 UPDATE lists SET name = :name, shared = :shared, refresh_every = :refresh_every,
@@ -184,6 +192,11 @@ class PostgresLists:
         with translated(), self._reading.begin() as connection:
             rows = connection.execute(_CONTAINING, {"domain": domain.name})
             return [(row.id, row.user_id) for row in rows]
+
+    def is_unused(self, list_id: int) -> bool:
+        """Return whether a list has no domain, saved ad, secret address or subscription."""
+        with translated(), self._writing.begin() as connection:
+            return bool(connection.scalar(_IS_UNUSED, {"list": list_id}))
 
     def create(
         self,

@@ -18,9 +18,11 @@ from ppcfetch.errors import PpcFetchError
 from ppcfetch.infrastructure.audit import Action
 from ppcfetch.infrastructure.embedded import folder as files
 from ppcfetch.infrastructure.embedded import running
+from ppcfetch.reporting.messages.subscriptions import Choice, Subscriptions
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import DEMO_CLIENT, DEMO_EMAIL, DEMO_LIST, DEMO_RIVALS
 from tests.contract.cli.commands_rig import Commands
+from tests.contract.content.content_rig import Bell
 
 NOWHERE = "http://127.0.0.1:1"
 WATCHED = """
@@ -126,3 +128,42 @@ def test_a_demo_that_becomes_real_before_its_first_ads_keeps_only_added_domains(
     assert folder.run(WATCHED) == [(owner.text, DEMO_LIST, one, False) for one in added]
     assert len(folder.run("SELECT FROM lists")) == len(added)
     assert not (folder.path / DEMO_LOGIN).exists()
+
+
+@pytest.mark.parametrize("added", [[], ["shop.com"]])
+def test_a_list_without_the_demos_client_loses_the_invented_rivals_too(folder, added):
+    folder.start()
+    lists = folder.commands.database.lists
+    [(list_id, user_id)] = folder.run("SELECT id, user_id FROM lists")
+    lists.remove(list_id, user_id, [DomainName(DEMO_CLIENT)])
+    lists.add(list_id, user_id, list(map(DomainName, added)))
+
+    folder.start(is_real=True)
+
+    assert folder.run("SELECT domain FROM list_domains") == [(one,) for one in added]
+    assert len(folder.run("SELECT FROM lists")) == len(added)
+
+
+@pytest.mark.parametrize(
+    "work",
+    [
+        "UPDATE lists SET name = 'My client'",
+        "INSERT INTO offer_links (list_id, user_id) SELECT id, user_id FROM lists",
+        "INSERT INTO saved_ads SELECT 1, id, 'shop.com', 'AR1', 'CR1' FROM lists",
+        None,
+    ],
+    ids=["name", "link", "saved ad", "subscription"],
+)
+def test_an_emptied_list_stays_if_it_has_something_of_its_owners(folder, work):
+    folder.start()
+    database = folder.commands.database
+    [(list_id, user_id)] = folder.run("SELECT id, user_id FROM lists")
+    if work:
+        database.run(work)
+    else:
+        Subscriptions(database.engine, Bell(), window=8).add(user_id, Choice(list_id=list_id))
+
+    folder.start(is_real=True)
+
+    assert folder.run("SELECT id FROM lists") == [(list_id,)]
+    assert folder.run("SELECT FROM list_domains") == []
