@@ -105,6 +105,8 @@ class RunningAds:
     ads: int
     change: str
     """The change over 30 days or what has happened instead, after the day of an older count."""
+    heading: str = ""
+    """The list that it stands under. Empty if the table needs no such headings."""
 
 
 @dataclass(frozen=True, slots=True)

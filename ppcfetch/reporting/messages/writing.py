@@ -11,7 +11,7 @@ from typing import Any
 
 from ppcfetch.infrastructure.mail import render
 from ppcfetch.reporting.messages import chat
-from ppcfetch.reporting.messages.notice import Link, Notice, Row, Section, SharedRow
+from ppcfetch.reporting.messages.notice import Link, Notice, Row, RunningAds, Section, SharedRow
 from ppcfetch.words import _, number
 
 WIDTH = 72
@@ -111,17 +111,21 @@ def _running_as_text(notice: Notice) -> str:
         return ""
     title = _("Running ads, and their change in 30 days")
     digits = max(len(number(one.ads)) for one in notice.running)
-    rows = (
-        fill(
+
+    def row(one: RunningAds) -> str:
+        return fill(
             f"{one.domain.words}: {one.change}" if one.change else one.domain.words,
             WIDTH,
             initial_indent=f"{number(one.ads):>{digits}}  ",
             subsequent_indent=" " * (digits + 4),
             **_WHOLE_WORDS,
         )
-        for one in notice.running
+
+    lists = (
+        "\n".join(filter(None, (_fill(heading), *map(row, own))))
+        for heading, own in groupby(notice.running, lambda one: one.heading)
     )
-    parts = (f"\n{title}\n{'=' * len(title)}", "\n".join(rows), notice.more_running)
+    parts = (f"\n{title}\n{'=' * len(title)}", *lists, notice.more_running)
     return "\n\n".join(filter(None, parts))
 
 

@@ -59,7 +59,8 @@ def test_a_quiet_weeks_mail_has_the_figures_of_the_inbox(site, ada):
     notice = Notice.from_json(next_notice(site).to_json())
 
     page = BeautifulSoup(write_html(notice, PLACES), "lxml")
-    rows = [[cell.text.strip() for cell in row.select("td")] for row in page.select("#running tr")]
+    table = page.select("#running tr:has(td)")
+    rows = [[cell.text.strip() for cell in row.select("td")] for row in table]
     inbox = [one.split(" running ads") for one in texts(ada, "/", ".tally")]
     assert rows == [[ads, change.lstrip(",; ")] for ads, change in inbox]
     assert (len(rows), page.select("img, svg")) == (4, [])
@@ -80,7 +81,7 @@ def test_the_domains_without_a_row_are_counted(site, ada):
     assert texts(ada, "/", ".tally b") == ["53", "10", "9", "8", "7", "6"]
     assert texts(ada, "/", "#not-compared")[0].startswith("5 more have fewer running ads")
     assert texts(ada, "/?list=5", ".tally b") == ["53", "3", "0", "9"]
-    assert [one.ads for one in notice.running] == [53, 10, 9, 8, 7, 6, 5, 4, 3, 0]
+    assert [one.ads for one in notice.running] == [53, 3, 0, 10, 9, 8, 7, 6, 5, 4]
     assert "1 more has fewer running ads" in write_text(notice, PLACES)
     assert "1 more has fewer running ads" in write_html(notice, PLACES)
 
@@ -103,3 +104,20 @@ def test_only_a_new_weekly_mail_comes_without_news_unless_the_form_says_otherwis
     chosen = [one.choice.even_if_nothing for one in site.services.subscriptions.of(ADA.id)]
 
     assert chosen == [True, False, False, True, False]
+
+
+def test_the_mail_has_each_domain_under_its_own_list(site, ada):
+    site.services.lists.remove(5, ADA.id, list(map(DomainName, (STOPPED, STALE))))
+    other = site.services.lists.create(ADA.id, "Birch <Beds>", rivals=[DomainName(STOPPED)])
+    site.services.lists.watch(other, ADA.id)
+    site.services.watches.add(ADA.id, DomainName(STALE))
+    send(ada, "/messages")
+
+    notice = Notice.from_json(next_notice(site).to_json())
+
+    first = site.services.lists.get(5, ADA.id).name
+    wanted = [first, LAUNCHER, CLIENT, "Birch <Beds>", STOPPED, "Not in a list", STALE]
+    page = BeautifulSoup(write_html(notice, PLACES), "lxml")
+    assert [one.text.strip() for one in page.select("#running th")] == wanted
+    table = write_text(notice, PLACES).partition("change in 30 days")[2]
+    assert sorted(wanted, key=table.index) == wanted
