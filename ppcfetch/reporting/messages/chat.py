@@ -5,6 +5,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
+from functools import lru_cache
 from html import escape
 from itertools import groupby
 from typing import Any
@@ -35,6 +36,8 @@ TEAMS_BYTES, TEAMS_CARD_BYTES = 28_000, 20_000
 """Its limit of 28 KB includes what Teams adds to a card."""
 SUPPRESS_EMBEDS = 1 << 2
 
+_KEPT_LINES = 512
+"""Each line is escaped once, however often a message must be shortened until it fits."""
 _GAP = "\u200b"
 _ACTIVE = re.compile(r"(?<=@)(?=\w)|(?<=\])(?=[(:\[])|(?<=:)(?=//)|(?<=www)(?=\.)", re.IGNORECASE)
 """Places in mentions and links where a gap without width ends their effect."""
@@ -133,6 +136,11 @@ def write_body(service: Service, message: ChatMessage, data: Mapping[str, object
 
 def inert(text: str) -> str:
     """Return text that reads the same, but mentions nobody and has no link markup."""
+    return _inert(text)
+
+
+@lru_cache(_KEPT_LINES)
+def _inert(text: str) -> str:
     return _ACTIVE.sub(_GAP, text.translate(MENTIONS))
 
 
@@ -217,17 +225,24 @@ def _mattermost(message: ChatMessage) -> tuple[_Json, bool]:
 
 
 def _google_chat(message: ChatMessage) -> tuple[_Json, bool]:
-    lines = (inert(one).translate(_LOOKALIKES) for one in message.paragraphs)
+    lines = map(_with_lookalikes, message.paragraphs)
     text = "\n".join([*lines, *(f"<{url}|{inert(words)}>" for words, url in message.links)])
     return {"text": text}, len(text) <= GOOGLE_CHAT_CHARACTERS
 
 
-def _markdown(message: ChatMessage) -> str:
-    def escaped(text: str) -> str:
-        return _MARKDOWN.sub(r"\\\g<0>", inert(text))
+@lru_cache(_KEPT_LINES)
+def _with_lookalikes(text: str) -> str:
+    return inert(text).translate(_LOOKALIKES)
 
-    links = (f"[{escaped(words)}]({url})" for words, url in message.links)
-    return "\n".join([*map(escaped, message.paragraphs), *links])
+
+@lru_cache(_KEPT_LINES)
+def _escaped(text: str) -> str:
+    return _MARKDOWN.sub(r"\\\g<0>", inert(text))
+
+
+def _markdown(message: ChatMessage) -> str:
+    links = (f"[{_escaped(words)}]({url})" for words, url in message.links)
+    return "\n".join([*map(_escaped, message.paragraphs), *links])
 
 
 def _encoded(written: Mapping[str, object]) -> bytes:
