@@ -13,10 +13,12 @@ OF_APPEARANCE = ["color-contrast", "link-in-text-block", "scrollable-region-focu
 
 
 def load_axe(page: Page) -> None:
-    """Put axe into every page that this window opens from now on."""
+    """Put axe into every page that this window opens from now on. Use it if most are checked."""
     page.add_init_script(Axe().axe_script)
 
 
 def violations(page: Page, rules: list[str] | None = None) -> list[str]:
     """Return what breaks these rules, or any. Sending axe's whole report would take longer."""
+    if not page.evaluate("'axe' in window"):
+        page.evaluate(Axe().axe_script)
     return page.evaluate(_RUN, rules)

@@ -5,7 +5,7 @@ from playwright.sync_api import expect
 
 from ppcfetch.reporting.reports.edits import MAX_WORDING
 from ppcfetch.reporting.reports.logos import MAX_LOGO_BYTES
-from tests.browser.accessibility import load_axe, violations
+from tests.browser.accessibility import violations
 from tests.browser.test_site_in_a_browser import sign_in
 from tests.contract.web.test_competitor_report import FORM
 from tests.contract.web.test_current_offers import SHOP, store_shop
@@ -32,7 +32,6 @@ def open_form(window, site, address):
 
     def open_page(*, has_scripts=True):
         page = window(java_script_enabled=has_scripts)
-        load_axe(page)
         sign_in(page, address)
         page.goto(address + FORM)
         return page

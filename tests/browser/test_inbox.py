@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 from ppcfetch.domains.domain_name import DomainName
-from tests.browser.accessibility import load_axe, violations
+from tests.browser.accessibility import violations
 from tests.browser.walk_throughs import BUSY, Reader, subscribe, watch_rivals
 from tests.contract.tracking.over_time.year.installation import Receiver
 from tests.e2e.deployment import Deployment
@@ -148,7 +148,6 @@ def test_two_clicks_lead_from_the_inbox_to_a_zip_of_the_matching_ads(ada, site, 
 
 def test_rows_fill_and_take_their_answer_in_place(ada, site):
     page = ada()
-    load_axe(page)
     page.goto(f"/brands/{DOMAIN}")
     rows, row = page.locator("#decisions > li"), page.locator(f"#row-{OUTLET}")
     places = [one.bounding_box() for one in rows.all()]

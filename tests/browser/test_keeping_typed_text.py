@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 
 from ppcfetch.days import archive_today
 from ppcfetch.reporting.reports.period import DAY, Period
-from tests.browser.accessibility import load_axe, violations
+from tests.browser.accessibility import violations
 from tests.browser.test_site_in_a_browser import sign_in
 from tests.contract.web.test_competitor_report import FORM
 from tests.contract.web.test_offers import store_agency
@@ -26,7 +26,6 @@ def open_form(window, site, address):
 
     def open_page(**options):
         page = window(**options)
-        load_axe(page)
         sign_in(page, address)
         page.goto(address + FORM)
         return page

@@ -161,7 +161,6 @@ def test_a_stale_page_requests_a_refresh_and_fills_during_the_fetch(
 ) -> None:
     """The only click after registering is on *Look up*."""
     page = window(base_url=deployment.site)
-    load_axe(page)
     deployment.behave(latency_ms=2000)
     deployment.start_worker()
     page.goto("/register")
