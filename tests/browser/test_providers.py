@@ -46,6 +46,7 @@ def test_an_empty_folder_and_a_key_lead_to_a_page_with_ads_and_words(window, pro
             wait_until(
                 lambda: any(one in page.locator("main").inner_text() for one in headlines if one),
                 describe="the words of an ad are shown",
+                rest=0.5,
             )
 
             page.goto(f"/domains/{LARGE}")
@@ -59,6 +60,7 @@ def test_an_empty_folder_and_a_key_lead_to_a_page_with_ads_and_words(window, pro
             wait_until(
                 lambda: goes_on in page.request.get(f"/domains/{LARGE}").text(),
                 describe="the watch reads the rest",
+                rest=0.5,
             )
 
             page.goto("/about/data")

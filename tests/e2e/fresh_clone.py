@@ -75,12 +75,13 @@ def look_up_and_watch(person, provider):
     path, before = f"/domains/{RIVAL}", billed(provider)
     person.submit(path, action=f"{path}/refresh")
     person.submit("/", action="/watch", domains=RIVAL, role="rival")
-    wait_until(lambda: person.get("/").select("#questions"), describe="the inbox asks")
+    wait_until(lambda: person.get("/").select("#questions"), describe="the inbox asks", rest=0.5)
     assert billed(provider) - before == 20
     person.submit("/", action="/watch/agree")
     wait_until(
         lambda: "All ads (2,250)" in person.get(f"{path}?shown=active").get_text(),
         describe="the rest is read",
+        rest=0.5,
     )
 
 
@@ -110,6 +111,7 @@ def test_two_commands_lead_to_a_colleague_who_sees_a_clients_ads(clone):
             wait_until(
                 lambda: "250" in [cell.text.strip() for cell in colleague.get(path).select("td")],
                 describe="the colleague sees the client's ads in the list",
+                rest=0.5,
             )
             look_up_and_watch(colleague, provider)
             accounts = operator.get("/ops/people").get_text()

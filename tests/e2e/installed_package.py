@@ -73,7 +73,7 @@ def test_a_person_opens_a_domain_and_exports_its_ads_with_words(installed):
         up.wait_until_ready()
         visitor.log_in(*(empty / "var/demo-login").read_text().split())
         visitor.refresh(DOMAIN)
-        wait_until(is_read, describe="all ads are stored, some with words", timeout=300)
+        wait_until(is_read, describe="all ads are stored, some with words", timeout=300, rest=5)
         downloaded = visitor.client.get(f"/domains/{DOMAIN}/ads.jsonl").text
         run(program, "evidence", re.search(r"AR\d+", downloaded)[0], "evidence.zip", **place)
     finally:

@@ -125,12 +125,14 @@ def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
         wait_until(
             lambda: {one.text for one in visitor.get("/").select("details a")} > set(DEMO_RIVALS),
             describe="the demo's rivals and the examples are checked without being asked for",
+            rest=0.5,
             timeout=PATIENCE,
         )
         visitor.log_in(email, password)
         wait_until(
             lambda: "Tarnside Ltd" in visitor.get(f"/domains/{DEMO_CLIENT}").get_text(),
             describe="the demo's emulator has served the client",
+            rest=0.5,
             timeout=PATIENCE,
         )
         assert DEMO_LIST in visitor.get("/").get_text()
@@ -147,6 +149,7 @@ def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
         wait_until(
             lambda: "250 ads" in visitor.get(f"/domains/{DOMAIN}").get_text(),
             describe="the page has filled",
+            rest=0.5,
             timeout=PATIENCE,
         )
         visitor.close()

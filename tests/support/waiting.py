@@ -14,12 +14,13 @@ _MAX_PAUSE = 0.05
 
 
 def wait_until(
-    predicate: Callable[[], Value], *, describe: str, timeout: float = PATIENCE
+    predicate: Callable[[], Value], *, describe: str, timeout: float = PATIENCE, rest: float = 0
 ) -> Value:
     """Return the first true value of the predicate.
 
     Raise AssertionError with the description and the last value after the limit in seconds.
-    Errors of the predicate are not caught.
+    Errors of the predicate are not caught. `rest` adds seconds to each pause, for a predicate that
+    would keep a core busy because it opens a page or runs a command.
     """
     deadline, pause = time.monotonic() + timeout, _FIRST_PAUSE
     while True:
@@ -29,5 +30,5 @@ def wait_until(
             return value
         if is_last:
             raise AssertionError(f"waited {timeout} s until {describe}; last value: {value!r}")
-        time.sleep(pause)
+        time.sleep(pause + rest)
         pause = min(pause * 1.3, _MAX_PAUSE)
