@@ -23,6 +23,8 @@ import ppcfetch.cli
 from ppcfetch.cli import main
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure import http
+from ppcfetch.text.prices.terms import read_terms
+from ppcfetch.verdicts.names import likeness
 from tests.e2e import crashing_worker
 from tests.support.templates import share_compiled_templates
 
@@ -41,6 +43,22 @@ WARM = (
     "sqlalchemy.dialects.postgresql.psycopg",
 )
 LOOK_SECONDS = 0.02
+_PHRASES = (
+    "Walking Boots From £39",
+    "Save Up to 40% on All the Tents",
+    "Free Delivery on Orders Over $50",
+    "Made for the Hills",
+    "Tarnside",
+)
+
+
+def _fill_caches() -> None:
+    """Build the tables and patterns that would take each child up to a few seconds."""
+    http.Client()  # loads the certificate authorities, and starts no thread
+    DomainName.parse("github.io")  # loads both lists of public suffixes
+    likeness("Tarnside Ltd", DomainName("tarnside.example"))  # loads the names of all countries
+    for phrase in _PHRASES:
+        read_terms(phrase)
 
 
 def serve() -> None:
@@ -48,8 +66,7 @@ def serve() -> None:
     gc.disable()
     for module in WARM:
         importlib.import_module(module)
-    http.Client()  # loads the certificate authorities, and starts no thread
-    DomainName.parse("example.com")  # loads the list of public suffixes
+    _fill_caches()
     gc.freeze()
     gc.enable()
     os.write(1, b"ready\n")
