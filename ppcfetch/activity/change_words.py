@@ -2,6 +2,7 @@
 
 A change compares two weekly medians. Those are no counts that a reader could check, so only the
 rounded result is printed. Where the medians would mislead, the words count ads instead.
+"No big change" is held against the count of the day before the period, which a reader can see.
 """
 
 from collections.abc import Mapping, Sequence
@@ -65,8 +66,25 @@ def remark_on_count(activity: Activity, first: date, last: date, today: date) ->
     if (change := activity.change(first, last)) is None:
         return _Remark()
     is_far = is_big_difference(running, change.after) or (not change.after and _is_big(change))
-    if is_far or _have_all_ended(activity, day):
+    if _have_all_ended(activity, day):
         return _last_week(activity, day, today)
+    earlier = activity.running_on(first - _DAY)
+    if is_far:
+        week = _last_week(activity, day, today)
+        # Ads that are replaced every few days keep the count above the level all the time.
+        is_usual = earlier is not None and not is_big_difference(earlier, running)
+        if week.direction or _is_big(change) or not is_usual:
+            return week
+    elif not _is_big(change) and earlier is not None:
+        direction = _direction(earlier, running)
+        if direction and direction == _direction(change.before, running):
+            words = _("up from {}") if direction > 0 else _("down from {}")
+            return _Remark(
+                words.format(number(earlier) if earlier else _("none")),
+                is_change=True,
+                is_provisional=direction < 0 and (activity.checked_on - day).days < SETTLED,
+                direction=direction,
+            )
     if not _is_big(change):
         return _Remark(_("no big change"), is_change=True, is_steady=True)
     return _Remark(
@@ -75,6 +93,23 @@ def remark_on_count(activity: Activity, first: date, last: date, today: date) ->
         is_provisional=change.is_provisional,
         direction=_direction(change.before, change.after),
     )
+
+
+def describe_just_ended(activity: Activity, day: date) -> str:
+    """Return a sentence if many of the ads that count on a day are known to have ended by then."""
+    running = activity.running_on(day) or 0
+    ended = _by_day(activity, activity.ended, day - RUNNING * _DAY, _known_until(activity, day))
+    ads = min(sum(ended.values()), running)
+    if not is_big_difference(running, running - ads):
+        return ""
+    words = _("The count includes {} that had just ended: an ad counts for {} more days.")
+    return words.format(number(ads), RUNNING)
+
+
+def _known_until(activity: Activity, day: date) -> date:
+    """Return the last day, up to `day`, for which a last showing means that the ad has ended."""
+    newest = activity.last_shown_on or activity.first_day
+    return min(day, max(newest - _BEHIND, activity.checked_on - (RUNNING + 1) * _DAY))
 
 
 def _have_all_ended(activity: Activity, day: date) -> bool:
@@ -138,12 +173,10 @@ def _removal(removals: Mapping[date, int], today: date) -> _Remark:
 def _last_week(activity: Activity, day: date, today: date) -> _Remark:
     """Return the ads that began, resumed and ended in the week before a day, or on the day."""
     first = day - WEEK * _DAY
-    newest = activity.last_shown_on or activity.first_day
-    certain = max(newest - _BEHIND, activity.checked_on - (RUNNING + 1) * _DAY)
     starts = list(map(sum, zip(*activity.starts.values(), strict=True)))
     began = _by_day(activity, starts, first, day)
     resumed = _by_day(activity, activity.resumed, first, day)
-    ended = _by_day(activity, activity.ended, first, min(day, certain))
+    ended = _by_day(activity, activity.ended, first, _known_until(activity, day))
     counted = {_("{} began"): began, _("{} resumed"): resumed, _("{} ended"): ended}
     parts = [words.format(number(sum(ads.values()))) for words, ads in counted.items() if ads]
     if not parts:

@@ -121,6 +121,14 @@ class Activity:
         days = ((self.first_day + timedelta(days=at), ads) for at, ads in self.removed.items())
         return {day: ads for day, ads in days if first <= day <= last}
 
+    def big_removals(self, first: date, last: date) -> Mapping[date, int]:
+        """Return those `removals` that made a big difference to the count."""
+        return {
+            day: ads
+            for day, ads in self.removals(first, last).items()
+            if is_big_difference((left := self.running_on(day) or 0) + ads, left)
+        }
+
     def may_be_launching(self, day: date) -> bool:
         """Return whether the level has jumped since a day of the last week, as after a launch."""
         if not 0 < (self.checked_on - day).days < WEEK:

@@ -13,8 +13,11 @@ from ppcfetch.tracking.news.reading.history import first_day_of
 from ppcfetch.tracking.news.reading.timeline import read_latest
 from ppcfetch.tracking.news.words.descriptions import describe, still_shows
 from ppcfetch.tracking.news.words.line import Line
-from ppcfetch.words import _
+from ppcfetch.words import _, plural
 from web.http.visitor import services, site
+
+_ROOM = 3
+"""The most cards."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,6 +27,7 @@ class _NewsCard:
     first_day: date
     last_day: date
     address: str
+    """Empty if no page lists the card's ads."""
     ad: StoredAd | None
     """An ad of the event that can be seen."""
 
@@ -35,22 +39,46 @@ def latest_of(
     if not page.ads:
         return (), 0
     events, more = services().catalogue.read(read_latest, page, on, viewer, marks=marks)
-    return [_card(page, event) for event in events], more
+    cards = [_card(page, event) for event in events]
+    is_told = any(one.kind is Kind.TAKEN_DOWN for one in events)
+    if len(cards) < _ROOM and not is_told and (removal := _removal_card(page, on, marks)):
+        cards.insert(sum(one.last_day >= removal.last_day for one in cards), removal)
+    return cards, more
+
+
+def _removal_card(page: DomainPage, on: date | None, marks: Sequence[Event]) -> _NewsCard | None:
+    """Return a card for the chart's last mark if that is a removal, which is no stored event."""
+    if not page.activity:
+        return None
+    last = on or page.activity.checked_on
+    acted = (one.day for one in marks if one.day <= last)
+    removals = page.activity.big_removals(max(acted, default=page.activity.first_day), last)
+    if not removals:
+        return None
+    day = max(removals)
+    ads = plural(removals[day], "{} running ad", "{} running ads")
+    line = Line("", ads, _(" left Google’s archive, which gives no reason"))
+    return _NewsCard(line, _("Removal"), day, day, "", None)
 
 
 def _card(page: DomainPage, event: Event) -> _NewsCard:
     line = describe(event)
     label = line.label if line.is_sentence else line.event.removesuffix(":") or line.label
     address = site().prefix + line.path
-    if event.kind is Kind.TAKEN_DOWN:
-        address += f"?shown={Shown.EARLIER}#ads"
-    if event.kind is Kind.NEW_ADS and not line.is_warning:
-        # Beside the count of running ads, "146 new ads" would read as a second count.
-        has_ended = page.activity and event.ads > page.activity.running_ads
-        rest = _(" began, including those that have ended since") if has_ended else _(" began")
-        line = replace(line, subject=count_ads(event.ads), rest=rest)
     # A move's sentence says how long the move lasted; its last event may have been noticed later.
     days = first_day_of(event), event.day if event.move else event.latest.day
+    # Beside the count of running ads, any other number of ads has to say what it counts.
+    if event.kind is Kind.TAKEN_DOWN:
+        address += f"?shown={Shown.EARLIER}#ads"
+        if event.ads > 1:
+            line = replace(line, rest=line.rest + _(", counting past ads as well as running ones"))
+    if event.kind is Kind.NEW_ADS and not line.is_warning:
+        rest = _(" began")
+        if (length := (days[1] - days[0]).days + 1) > 1:
+            rest += plural(length, " over {} day", " over {} days")
+        if event.ads > 1:
+            rest += _(", counting any that have ended since")
+        line = replace(line, subject=count_ads(event.ads), rest=rest)
     return _NewsCard(line, label, *days, address, _ad_of(page, event))
 
 

@@ -8,7 +8,7 @@ from statistics import median_low
 from babel.lists import format_list
 
 from ppcfetch.activity.acts import FALLS
-from ppcfetch.activity.change_words import date_count, remark_on_count
+from ppcfetch.activity.change_words import date_count, describe_just_ended, remark_on_count
 from ppcfetch.activity.levels import Activity, is_big_difference
 from ppcfetch.activity.thresholds import HORIZON, SETTLED
 from ppcfetch.catalogue.words import FORMATS, count_ads
@@ -81,7 +81,9 @@ def show_facts(
     if remark.is_provisional:
         caveat = _("{} (provisional)").format(caveat)
     words = remark.words and remark.separator + remark.words + caveat
-    rest = [_describe_started(facts, remark.began)] if axis else []
+    rest = [describe_just_ended(activity, facts.day)]
+    if axis:
+        rest.append(_describe_started(facts, remark.began))
     if facts.is_taken_down:
         rest.append(_("Its ads were removed from the archive."))
     elif words and not (running or is_stop_told):
@@ -126,17 +128,18 @@ def show_side_by_side(
 
 
 def sum_up_rivals(rivals: Sequence[Facts]) -> str:
-    """Return one sentence about those rivals that have figures for the period, if any has."""
+    """Return one sentence about those rivals that have figures for the period, if any has.
+
+    Running ads are not added up: ads are often replaced as a month ends, and both sets count.
+    """
     known = [one for one in rivals if one.running_ads is not None and not one.is_outdated]
     if not known:
         return ""
     days = known[0].period.first, known[0].period.last
     started = sum(sum(one.activity.started(*days).values()) for one in known)
-    running = sum(one.running_ads or 0 for one in known)
-    return _("{} had {} and ended the period with {} running.").format(
+    return _("{} had {} in the period.").format(
         plural(len(known), "{} rival", "Together, {} rivals"),
         plural(started, "{} new ad", "{} new ads") if started else _("no new ads"),
-        number(running) if running else _("none"),
     )
 
 
@@ -148,13 +151,12 @@ def _describe_started(facts: Facts, told: int) -> str:
         return _("No new ad began in the period.") if facts.running_ads else ""
     if total == told:
         return ""
+    when = _("in the whole period") if told else _("in the period")
     if len(started) == 1:
-        words = plural(total, "{} {{}} ad began in the period.", "{} {{}} ads began in the period.")
-        return words.format(FORMATS[next(iter(started))])
+        words = plural(total, "{} {{}} ad began {{}}.", "{} {{}} ads began {{}}.")
+        return words.format(FORMATS[next(iter(started))], when)
     parts = [f"{number(ads)} {FORMATS[one]}" for one, ads in started.items()]
-    return _("{} began in the period: {}.").format(
-        count_ads(total), format_list(parts, locale=LOCALE)
-    )
+    return _("{} began {}: {}.").format(count_ads(total), when, format_list(parts, locale=LOCALE))
 
 
 def _year_to(last: date) -> TimeAxis:
@@ -191,11 +193,9 @@ def _provisional_from(activity: Activity) -> date | None:
 
 def _marks_of_removals(activity: Activity, axis: TimeAxis, today: date) -> Iterator[ChartMark]:
     """Yield a mark for each step of the chart that the archive has made by removing many ads."""
-    for when, ads in activity.removals(axis.first, axis.last).items():
-        left = activity.running_on(when) or 0
-        if is_big_difference(left + ads, left):
-            words = _("{} left the archive on {}").format(count_ads(ads), day_in_words(when, today))
-            yield ChartMark(when, Kind.TAKEN_DOWN, _("Removal"), words, ads=ads)
+    for when, ads in activity.big_removals(axis.first, axis.last).items():
+        words = _("{} left the archive on {}").format(count_ads(ads), day_in_words(when, today))
+        yield ChartMark(when, Kind.TAKEN_DOWN, _("Removal"), words, ads=ads)
 
 
 def _mark(event: Event) -> ChartMark:

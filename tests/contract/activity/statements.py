@@ -59,7 +59,9 @@ def check_fact_line(line, seen, period, today):
     assert read_day(said["day"], today) == day if said["day"] else today - day <= DAY, line
     if count is not None and first <= day and said["words"] != "when we last looked":
         _check_remark(said["words"] or "", seen, (first, day), today)
-    if began := re.search(r"(No|\d+) .*began in the period.*", said["rest"] or ""):
+    if ended := re.search(r"The count includes (\d+) that had just ended", said["rest"] or ""):
+        assert int(ended[1]) == len(_known_to_have_ended(seen, day - 3 * DAY, day, today)), line
+    if began := re.search(r"(No|\d+) [^.]*began in the (whole )?period.*", said["rest"] or ""):
         formats = Counter(ad.format for ad in seen.began(first, last))
         assert (began[1], _by_format(began[0])) == (str(formats.total() or "No"), formats), line
 
@@ -78,10 +80,25 @@ def _check_remark(words, seen, period, today):
         last_shown = max(ad.last_day for ad in seen.began(date.min, last))
         assert words.startswith("none since "), words
         assert read_day(words.removeprefix("none since "), today) == last_shown, words
-    elif is_big(count, after) or (not after and is_big(before, after)) or _is_over(seen, last):
-        _check_what_happened(words, seen, last, today)
     else:
         before = max(after, before - gone) if after < before else before
+        _check_change(words, seen, period, today, medians=(before, after))
+
+
+def _check_change(words, seen, period, today, *, medians):
+    (first, last), (before, after) = period, medians
+    count, earlier = seen.count(last), seen.count(first - DAY)
+    is_level = earlier is not None and not is_big(before, after)
+    is_far = is_big(count, after) or (not after and is_big(before, after))
+    began = seen.began(last - 7 * DAY, last)
+    ended = _known_to_have_ended(seen, last - 7 * DAY, last, today)
+    is_usual = is_level and not is_big(earlier, count) and not is_big(len(began), len(ended))
+    has_moved = is_level and not is_far and is_big(earlier, count) and is_big(before, count)
+    if _is_over(seen, last) or (is_far and not is_usual):
+        _check_what_happened(words, seen, last, today)
+    elif has_moved and (count > earlier) == (count > before):
+        assert words == f"{'up' if count > earlier else 'down'} from {earlier or 'none'}"
+    else:
         assert words == change_in_words(before, after), (words, before, after)
 
 
@@ -92,14 +109,19 @@ def _is_over(seen, day):
     return later <= seen.checked_on and seen.count(later) == 0 and not is_removed
 
 
-def _check_what_happened(words, seen, last, today):
-    newest = max(ad.last_day for ad in seen.ended(date.min, today))
-    began = [ad.first_day for ad in seen.began(last - 7 * DAY, last)]
-    ended = [
+def _known_to_have_ended(seen, first, last, today):
+    """Return the last day of each ad that has certainly ended within some days."""
+    newest = max((ad.last_day for ad in seen.ended(date.min, today)), default=today)
+    return [
         ad.last_day
-        for ad in seen.ended(last - 7 * DAY, last)
+        for ad in seen.ended(first, last)
         if ad.last_day <= newest - 2 * DAY or ad not in seen.running(seen.checked_on)
     ]
+
+
+def _check_what_happened(words, seen, last, today):
+    began = [ad.first_day for ad in seen.began(last - 7 * DAY, last)]
+    ended = _known_to_have_ended(seen, last - 7 * DAY, last, today)
     said = _HAPPENED.fullmatch(words)
     assert said, (words, seen.count(last), seen.median_level(last))
     assert (int(said[1] or 0), int(said[2] or 0)) == (len(began), len(ended)), words

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.activity.change_words import remark_on_count
+from ppcfetch.activity.change_words import describe_just_ended, remark_on_count
 from ppcfetch.archive.ad import AdFormat
 from tests.contract.activity.rival import days
 from tests.contract.pages_rig import rows
@@ -74,6 +74,36 @@ def test_what_happened_replaces_a_change_that_is_far_from_the_count(
 
     dated = words.format_map({str(day): rival.date(day) for day in range(-20, 0)})
     assert (remark(rival).words, remark(rival).is_provisional) == (dated, is_provisional)
+
+
+def test_a_count_that_has_both_sets_of_replaced_ads_says_so(rival):
+    rival.runs(22, days(-200, -20))
+    rival.runs(22, days(-20))
+
+    activity = rival.checked(0)
+
+    said = [describe_just_ended(activity, rival.day(day)) for day in (-21, -20, -17, -16, 0)]
+    both = "The count includes 22 that had just ended: an ad counts for 3 more days."
+    assert said == ["", both, both, "", ""]
+
+
+@pytest.mark.parametrize(
+    ("batches", "words", "is_provisional"),
+    [
+        ([(42, days(-200)), (6, days(-12)), (8, days(-1))], "up from 42", False),
+        ([(42, days(-200)), (6, days(-12)), (7, days(-1))], "no big change", False),
+        ([(30, days(-200)), (5, days(-200, -12)), (5, days(-200, -4))], "down from 40", True),
+        ([(22, days(-200, -30)), (22, days(-30))], "no big change", False),
+        ([(5, [first, first + 1]) for first in range(-60, 0)], "no big change", False),
+    ],
+)
+def test_no_big_change_fits_the_count_before_the_period(rival, batches, words, is_provisional):
+    for ads, shown in batches:
+        rival.runs(ads, shown)
+
+    rival.checked(0)
+
+    assert (remark(rival).words, remark(rival).is_provisional) == (words, is_provisional)
 
 
 def test_a_past_day_keeps_its_count_while_the_ads_rotate(rival):

@@ -180,14 +180,13 @@ class Reader:
 
     def _read_sum(self, page, first, last):
         text = texts(page, "//main")[0]
-        said = re.search(r"(\d+) rivals had (\w+) new ads? and ended the period with (\w+)", text)
+        said = re.search(r"(\d+) rivals had (\w+) new ads? in the period", text)
         known = [
             one for one in self.seen.values() if one.count(min(last, one.checked_on)) is not None
         ]
         if said and all(one.checked_on >= last for one in self.seen.values()):
             began = sum(len(one.began(first, last)) for one in known)
-            running = sum(one.count(last) for one in known)
-            assert said.groups() == (str(len(known)), str(began or "no"), str(running or "none"))
+            assert said.groups() == (str(len(known)), str(began or "no"))
 
     def read_files(self):
         path = self.player.list_path

@@ -182,8 +182,39 @@ def test_routine_new_ads_are_news_only_if_nothing_else_is_and_read_as_no_count(s
 
     check(site, *ads, *ads_of(AGENCY, [3], first=0))
 
-    assert alone == ["New ads: 2 ads began, including those that have ended since"]
+    assert alone == ["New ads: 2 ads began, counting any that have ended since"]
     assert latest_news(site.visitor(), PAGE) == ["New advertiser: Bright Media, 1 ad"]
+
+
+def test_new_ads_of_several_days_say_how_many_days(site):
+    ads = [*ads_of(OWNER, range(20), 400), *ads_of(OWNER, [30], first=12)]
+    check(site, *ads_of(OWNER, range(20), 400, 20), at=ago(20))
+    check(site, *ads, *ads_of(OWNER, [31], first=2))
+
+    assert latest_news(site.visitor(), PAGE) == [
+        "New ads: 2 ads began over 11 days, counting any that have ended since"
+    ]
+
+
+@pytest.mark.parametrize(("removed", "is_marked"), [(2, False), (8, True)])
+def test_a_removal_that_the_chart_marks_last_is_among_the_latest(site, removed, is_marked):
+    gone = ads_of(OWNER, range(20, 20 + removed), 400, 60)
+    check(site, *ads_of(OWNER, range(9), 400, 60), *gone, at=ago(60))
+    check(site, *ads_of(OWNER, range(9), 400, 59), at=ago(59))
+    check(site, *ads_of(OWNER, range(9), 400))
+    visitor, card = site.visitor(), "Removal: 8 running ads left Google’s archive, which gives no"
+
+    assert ("8 ads left the archive" in visitor.get(PAGE).text) == is_marked
+    assert latest_news(visitor, PAGE) == [f"{card} reason"] * is_marked
+    assert latest_news(visitor, f"{PAGE}?on={ago(70).date()}") == []
+
+
+def test_a_page_says_that_replaced_ads_are_still_in_its_count(site):
+    check(site, *ads_of(OWNER, range(22), last=2), *ads_of(OWNER, range(30, 52), first=2))
+
+    assert texts(site.visitor(), PAGE, "#running b, #running + p") == [
+        *("44", "The count includes 22 that had just ended: an ad counts for 3 more days.")
+    ]
 
 
 def test_the_newest_event_is_among_the_latest_however_small(site):

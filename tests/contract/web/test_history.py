@@ -74,7 +74,8 @@ def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
 
     takedown = "Takedown: 21 ads no longer in the archive"
     for browser in (ada, site.visitor()):
-        assert latest_news(browser, page)[0].startswith(takedown)
+        card = latest_news(browser, page)[0]
+        assert card == f"{takedown}, counting past ads as well as running ones"
         counts = {"running": 0, "active": 0, "new": 0, "quiet": 21, "earlier": 21}
         assert option_counts(browser, page) == counts
         assert lines(browser, page, "#running b, #ads") == ["0", "The last ads shown"]
@@ -87,7 +88,7 @@ def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
     answer = ada.get(f"/api/v1{page}").json
     assert (answer["active"], bool(answer["taken_down_on"])) == (0, True)
     assert len(ada.get(f"{page}/ads.csv?shown=active").text.splitlines()) == 1
-    assert "no longer lists 21 ads" in lines(ada, report_link(site, GONE), "#changes")[0]
+    assert "lists 21 ads, running or past" in lines(ada, report_link(site, GONE), "#changes")[0]
 
     site.run("UPDATE events SET day = day - 100")
     assert latest_news(ada, page)[0].startswith(takedown)

@@ -81,7 +81,8 @@ def _quiet(event: Event, today: date | None) -> str:
 
 def _takedown(event: Event, today: date | None) -> str:
     stops = (_(", last shown on {}").format(name_day(one.day, today)) for one in event.parts[1:])
-    return _("{domain} had ads removed: Google’s archive no longer lists {what}") + "".join(stops)
+    which = "".join(stops) or (_(", running or past") if event.ads > 1 else "")
+    return _("{domain} had ads removed: Google’s archive no longer lists {what}") + which
 
 
 _SENTENCES: Mapping[Kind, Callable[[Event, date | None], str]] = {
