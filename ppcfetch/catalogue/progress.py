@@ -1,5 +1,6 @@
 """What changes on a domain's page while a fetch runs: its counters, its fetches and the queue."""
 
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
@@ -21,14 +22,21 @@ from ppcfetch.verdicts.store import version_of
 
 FETCHES = 10
 
-# The left join returns the time even if the domain is unknown. Every page of ads that is stored
-# updates the domain's row, and so its xmin.
+# Every page of ads that is stored updates the domain's row, and so its xmin.
+_REVISION = f"""
+concat(domains.xmin, ' ', domains.created_at, ' ', {version_of("domains.domain")}, ARRAY(
+    SELECT mark FROM revisions WHERE domain IN (domains.domain, '') ORDER BY domain, mark
+))
+"""  # noqa: S608 -- our own text
+
+_REVISIONS = planned_once(f"""
+SELECT domain, {_REVISION} FROM domains WHERE domain = ANY(CAST(:domains AS text[]))
+""")  # noqa: S608 -- our own text
+
+# The left join returns the time even if the domain is unknown.
 _DOMAIN = planned_once(f"""
 SELECT clock.now, domains.domain, checked_at, attempted_at, complete_fetch_id, total_lower,
-    total_upper, ads, advertisers,
-    concat(domains.xmin, ' ', domains.created_at, ' ', {version_of("domains.domain")}, ARRAY(
-        SELECT mark FROM revisions WHERE domain IN (domains.domain, '') ORDER BY domain, mark
-    )) AS revision,
+    total_upper, ads, advertisers, {_REVISION} AS revision,
     (
         SELECT pool FROM jobs
         WHERE kind = 'previews' AND subject = :domain AND state IN ('queued', 'running')
@@ -164,6 +172,11 @@ def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> 
         revision=row.revision,
         advertiser=advertiser,
     )
+
+
+def read_revisions(connection: Connection, domains: Sequence[str]) -> Mapping[str, str]:
+    """Return for each stored domain a text that changes with its ads, its counts and its news."""
+    return dict(connection.execute(_REVISIONS, {"domains": list(domains)}).all())
 
 
 def _waiting_of(
