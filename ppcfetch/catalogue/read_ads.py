@@ -59,7 +59,8 @@ SELECT content.advertiser_id,
     max(last_shown) AS last, max(days_shown) AS days, state, wording, headline COLLATE "C",
     CASE WHEN wording IS NULL THEN look END AS wordless_look, count(picture) > 0 AS has_picture,
     CASE WHEN content.domain = content.advertiser_id THEN named_domain END AS named,
-    split_part(landing_url, '?', 1) COLLATE "C" AS landing, countries, platforms, looked_up
+    split_part(landing_url, '?', 1) COLLATE "C" AS landing, countries, platforms, looked_up,
+    NULL AS stored, max(first_shown) AS newest_start
 FROM {source}
     AND (state <> 'waiting' OR num_nonnulls(wording, look, countries, platforms) > 0)
 GROUP BY content.advertiser_id, format, wording, headline COLLATE "C", state, source, countries,
@@ -177,4 +178,4 @@ def _group(face: StoredAd, outline: Outline) -> StoredAd:
         last_shown=outline.last_shown,
         days_shown=outline.days_shown,
     )
-    return replace(face, ad=ad, copies=tuple(outline.ids[1:]))
+    return replace(face, ad=ad, copies=tuple(outline.ids[1:]), newest_start=outline.newest_start)

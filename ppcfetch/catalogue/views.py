@@ -154,6 +154,8 @@ class StoredAd:
     content: Content = Content()
     copies: tuple[str, ...] = ()
     """IDs of equal ads that it stands for as well. Its dates then span them all."""
+    newest_start: datetime | None = None
+    """If it has copies: when the newest of them all was first shown."""
 
     @property
     def leads_to(self) -> DomainName | None:
@@ -198,6 +200,8 @@ class Outline(NamedTuple):
     looked_up: Sequence[str]
     stored: StoredAd | None = None
     """The whole ad, if it is at hand."""
+    newest_start: datetime | None = None
+    """When the newest of the copies was first shown. None may mean `first_shown`."""
 
     @classmethod
     def of(cls, stored: StoredAd) -> "Outline":
@@ -222,6 +226,7 @@ class Outline(NamedTuple):
             content.platforms,
             content.looked_up,
             stored,
+            stored.newest_start,
         )
 
 

@@ -20,6 +20,7 @@ from ppcfetch.catalogue.wordings import (
     longest,
 )
 from ppcfetch.catalogue.words import count_ads
+from ppcfetch.days import archive_day
 from ppcfetch.tracking.phrases.postgres.earlier_headlines import read_earlier_headlines
 from ppcfetch.words import _, number, plural
 from web.domain_page.facets import count_of
@@ -74,6 +75,8 @@ class Cards:
     keys: Sequence[str] = ()
     """The ID by which each card keeps its place; empty for one that has nothing to show."""
     is_sorted: bool = True
+    newest: Sequence[datetime | None] = ()
+    """For each card, the later start of its newest ad, if the cards are in that order."""
 
     @property
     def are_read(self) -> bool:
@@ -102,9 +105,31 @@ def cards_of(page: DomainPage, selection: Selection, kept: Sequence[str] = ()) -
     """Return the chosen ads, equal ones as one card; those with the `kept` IDs stay in place."""
     chosen = by_card(page.choice.outlines)
     short = MOST if selection.whole is Section.ADS else SHORT_CARDS
-    shown, is_sorted = _first(chosen, _ranking_for(page, selection), short, kept)
+    is_newest_first = selection.order is Order.NEWEST
+    rank = _by_newest_copy if is_newest_first else _ranking_for(page, selection)
+    shown, is_sorted = _first(chosen, rank, short, kept)
     cards = with_faces(page, shown)
-    return Cards(cards, len(chosen), keys=[_key(same, kept) for same in cards], is_sorted=is_sorted)
+    keys = [_key(same, kept) for same in cards]
+    newest = list(map(_later_start, shown)) if is_newest_first else ()
+    return Cards(cards, len(chosen), keys=keys, is_sorted=is_sorted, newest=newest)
+
+
+def _newest_start(ads: Alike) -> datetime | None:
+    return max(filter(None, (one.newest_start or one.first_shown for one in ads)), default=None)
+
+
+def _later_start(ads: Alike) -> datetime | None:
+    """Return when the newest of some ads began, unless all of them began on that day."""
+    first, newest = earliest(ads), _newest_start(ads)
+    return None if first and newest and archive_day(first) == archive_day(newest) else newest
+
+
+def _by_newest_copy(ads: Alike) -> tuple[bool, bool, datetime]:
+    return _is_visible(ads), True, _newest_start(ads) or LONG_AGO
+
+
+def _is_visible(ads: Alike) -> bool:
+    return ads[0].wording is not None or any(one.has_picture for one in ads)
 
 
 def _first(
@@ -149,9 +174,8 @@ def _ranking(order: Order, running_on: AsOf | None = None) -> _Rank:
     measure, unknown = _MEASURES.get(order, (latest, LONG_AGO))
 
     def rank(ads: Alike) -> tuple[bool, bool, int | datetime]:
-        is_visible = ads[0].wording is not None or any(one.has_picture for one in ads)
         has_ended = running_on and running_on.has_ended(latest(ads))
-        return is_visible, not has_ended, measure(ads) or unknown
+        return _is_visible(ads), not has_ended, measure(ads) or unknown
 
     return rank
 
