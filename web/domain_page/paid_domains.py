@@ -48,6 +48,11 @@ class DomainRow:
         """Where its ads were shown, as far as is known."""
         return self.paid.countries if self.paid else ()
 
+    @property
+    def running(self) -> int | None:
+        """The running ads that the domain's page has for it; None if they are not known."""
+        return self.paid.running if self.paid and self.is_confirmed else None
+
 
 @dataclass(frozen=True, slots=True)
 class PaidDomains:

@@ -56,7 +56,13 @@ SELECT paid.domain AS paid_domain, paid.ads AS paid_ads, paid.first_shown AS sin
     paid.last_shown AS until, EXISTS (
         SELECT FROM ad_days WHERE domain = paid.domain AND advertiser_id = :advertiser
             AND day = '-infinity' AND started > 0
-    ) AS undated, places.found AS places, kept.*, advertisers.name, {CONTENT}
+    ) AS undated, (
+        SELECT (
+            SELECT coalesce(sum(CAST(value AS integer)), 0)
+            FROM json_each_text(running -> 'ads' -> CAST(:advertiser AS text))
+        ) FROM domain_activity
+        WHERE domain = paid.domain AND CAST(running ->> 'fetch_id' AS bigint) = fetch_id
+    ) AS running_ads, places.found AS places, kept.*, advertisers.name, {CONTENT}
 FROM paid
 LEFT JOIN LATERAL (
     SELECT wording, min(creative_id) AS creative_id FROM (
@@ -98,6 +104,8 @@ class PaidDomain:
     """Whether the advertiser is called like the domain."""
     may_be_earlier: bool
     """Whether some of its ads have no first date, so that they may be older than `first_shown`."""
+    running: int | None = None
+    """Its running ads at the domain's last count; None if that has not stored them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,6 +165,7 @@ def _paid(row: Row[Any], figures: Figures, name: str | None) -> PaidDomain:
         countries=row.places or (),
         has_its_name=has_name_of(name, domain),
         may_be_earlier=row.undated,
+        running=row.running_ads,
     )
 
 
