@@ -1,11 +1,12 @@
 """The inbox: the unread news by list, what is to decide, and what is not working."""
 
-from datetime import datetime
+from datetime import date, datetime
 from functools import cache, partial
 
 from babel.dates import format_date
 from flask import render_template, request, url_for
 
+from ppcfetch.activity.acts import FALLS
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.wordings import changes
 from ppcfetch.catalogue.words import count_targets
@@ -19,6 +20,7 @@ from ppcfetch.reporting.messages.subscriptions import describe_rhythm
 from ppcfetch.tracking.brands.alerts import read_full_alerts
 from ppcfetch.tracking.lists.grouping import read_checked_lists
 from ppcfetch.tracking.lists.roles import read_rivals
+from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.ranking import group, is_routine, is_update, set_aside
 from ppcfetch.tracking.news.words.descriptions import name_day, since_tracking_began
 from ppcfetch.tracking.news.words.move_words import tell_opening
@@ -160,11 +162,18 @@ def _news(news: InboxNews, found: Scope, selection: Selection, now: datetime) ->
         "count_rows": count_rows,
         "updates": sum(map(is_update, news.events)),
         "short_day": cache(partial(format_date, format="d MMM", locale=LOCALE)),
+        "noticed_on": partial(_noticed_on, selection),
         "routine_of": lambda events: list(filter(is_routine, events)),
         "count_warnings": count_warnings,
         "changes": changes,
         "count_targets": count_targets,
     }
+
+
+def _noticed_on(selection: Selection, event: Event) -> date | None:
+    """Return when a stop or a cutback became news, which is weeks after the day that it names."""
+    is_late = event.kind in FALLS and not selection.span.first_day
+    return archive_day(event.known_at) if is_late else None
 
 
 def _visit(user_id: int) -> Visit:

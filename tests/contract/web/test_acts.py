@@ -6,6 +6,7 @@ import pytest
 from bs4 import BeautifulSoup
 
 from ppcfetch.archive.ad import AdFormat
+from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.messages.finding import prepare
 from ppcfetch.reporting.messages.subscriptions import Choice, Subscriptions
@@ -284,3 +285,14 @@ def test_tables_have_no_count_where_a_removal_has_left_it_unknown(ada, rival):
     assert texts(ada, period, ".as-table tbody tr:last-child td")[0] == "–"
     weeks = texts(ada, f"/domains/{SHOES}", ".as-table td:first-of-type")
     assert weeks[3:6] == ["2", "–", "22"]
+
+
+def test_the_inbox_says_when_an_old_stop_was_noticed(site, ada, rival):
+    rival.runs(28, days(-500, -18), by=OAK)
+    rival.checked(-7, 0)
+    [(known_at,)] = site.run("SELECT known_at FROM events WHERE kind = 'ads_stopped'")
+
+    [noticed] = texts(ada, "/watch", ".inbox-events time")
+
+    assert noticed.startswith(f"noticed {archive_day(known_at).day} ")
+    assert texts(ada, f"/watch?since={rival.day(-20)}", ".inbox-events time") == []
