@@ -19,6 +19,7 @@ from web.domain_page.selection import Selection
 MOST = 10
 """Values of a facet that are listed."""
 _MOST_IN_SELECT = 50
+_HOME_PAGE = _("Home page")
 SHOWN = {
     Shown.RUNNING: _("Running now"),
     Shown.ACTIVE: _("In the last 30 days"),
@@ -209,7 +210,7 @@ def _options(
         values = [chosen, *values]
     return [
         Option(
-            words=(names or {}).get(value) or value,
+            words=(names or {}).get(value) or (_HOME_PAGE if value == "/" else value),
             address=selection.link(**{facet.value: _other(facet, value, chosen)}),
             count=None if counts is None or value in unknown else counts.get(value, missing),
             is_on=value == chosen,

@@ -46,6 +46,8 @@ class Offer:
     is_all: bool
     """Whether the domain has no others."""
     most_countries: int = MOST_COUNTRIES
+    is_recent: bool = False
+    """Whether they are all those of the last 30 days."""
 
     @property
     def per_country(self) -> int:
@@ -64,7 +66,7 @@ def offer_of(page: DomainPage, selection: Selection) -> Offer:
     only_active = query.shown in {Shown.RUNNING, Shown.ACTIVE, Shown.NEW} and query.on is None
     active = sum(page.figures.values(), Figures()).active
     ads = min(active if only_active and active else page.ads, MOST_ADS)
-    return Offer(ads, is_all=ads == page.ads)
+    return Offer(ads, is_all=ads == page.ads, is_recent=ads == active and query.on is None)
 
 
 def request_placements(domain: DomainName) -> str:

@@ -7,12 +7,14 @@ import pytest
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.reader import Catalogue
+from ppcfetch.days import archive_day
 from ppcfetch.tracking.events.activity import count_queued
+from ppcfetch.words import day
 from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
 from tests.contract.web.test_offers import ago, rows_in, texts
 from tests.contract.web.test_running_ads import select
 from tests.support.domain_page import latest_news
-from tests.support.site import send
+from tests.support.site import BOB, send
 
 SHOP = "oak.example"
 PAGE = f"/domains/{SHOP}"
@@ -239,3 +241,69 @@ def test_an_advertiser_has_the_same_page_even_if_its_ads_name_no_domain(site):
     assert texts(visitor, address, NUMBERS) == ["9 running ads", "Text 6", "Video 3"]
     assert texts(visitor, count["href"], "#ads") == ["9 running ads"]
     assert "names a domain" in texts(visitor, address, ".beside")[0]
+
+
+@pytest.mark.parametrize("window", [300, 2])
+def test_a_new_copy_of_an_old_ad_comes_first_and_its_card_says_why(site, window):
+    old, other, copy = (ads_of(OWNER, [first], first)[0] for first in (90, 20, 3))
+    check(site, old, other, copy)
+    for one, headline in ((old, "Sofas"), (other, "Beds"), (copy, "Sofas")):
+        site.say(one, domain=SHOP, headline=headline)
+    catalogue = Catalogue(site.engine, window=window)
+    browser = site.variant(replace(site.services, catalogue=catalogue)).visitor()
+
+    assert texts(browser, PAGE, ".ad .headline") == ["Sofas", "Beds"]
+    began, copied, alone = (day(archive_day(one.first_shown)) for one in (old, copy, other))
+    assert texts(browser, PAGE, ".ad > p .dim") == [
+        f"since {began} · 2 ads, the newest since {copied}",
+        f"since {alone}",
+    ]
+    assert texts(browser, f"{PAGE}?shown=running&all=wordings", "tbody th[dir]") == [
+        "Beds",
+        "Sofas",
+    ]
+
+
+def test_an_unchecked_advertiser_has_the_running_ads_of_the_domains_page(site, ada):
+    address, figures = f"/advertisers/{OWNER}", "[aria-labelledby=domains] td.num a"
+
+    assert texts(ada, address, "thead .num")[:3] == ["Running", "Shown in the last 30 days", "All"]
+    assert texts(ada, address, figures) == ["9", "14"]
+    assert texts(ada, select(ada, address, figures)[0]["href"], "#ads") == ["9 running ads"]
+    assert texts(ada, f"/advertisers/{RESELLER}", "td.key") == ["0"]
+    site.run("UPDATE domain_activity SET fetch_id = fetch_id + 1")
+    assert texts(ada, address, figures) == ["14"]
+
+
+def test_only_who_has_given_a_verdict_is_offered_its_removal(site, ada):
+    pages, bob = (f"/advertisers/{AGENCY}", f"{PAGE}?all=payers"), site.signed_in(BOB)
+
+    def offers(browser):
+        return ["Remove my verdict" in browser.get(one).text for one in pages]
+
+    assert offers(ada) == [False, False]
+    send(ada, f"{PAGE}/verdicts", PAGE, advertiser=AGENCY, verdict="partner")
+    assert (offers(ada), offers(bob)) == ([True, True], [False, False])
+
+
+def test_the_platform_filter_has_no_figure_that_seems_to_disagree_with_the_count(site, ada):
+    address = f"{PAGE}?shown=running&platform=youtube&all=wordings"
+    check(site, *RUNNING, *ENDED, *ads_of(OWNER, [60], last=90))
+
+    assert texts(ada, address, "#placements p")[0].startswith("This covers all ads of the last 30")
+    assert texts(ada, address, "#basis") == []
+    site.run("UPDATE ad_content SET platforms = '{search,youtube}', looked_up = '{search,youtube}'")
+    page = site.variant(site.services).visitor().get(f"{PAGE}?shown=running").text
+    assert "An ad may be on several platforms, or on none of these." in page
+
+
+def test_a_landing_page_without_a_path_is_called_the_home_page(site):
+    home, sofas, unknown = ads = ads_of(OWNER, range(3))
+    check(site, *ads)
+    site.say(home, domain=SHOP, headline="Beds", landing_url=f"https://{SHOP}/")
+    site.say(sofas, domain=SHOP, headline="Sofas", landing_url=f"https://{SHOP}/sofas")
+    site.say(unknown, domain=SHOP, headline="Rugs")
+    browser, address = site.visitor(), f"{PAGE}?all=wordings"
+
+    assert sorted(texts(browser, address, "td.place")) == ["", "/sofas", "Home page"]
+    assert "Home page 1" in texts(browser, address, ".facets li")

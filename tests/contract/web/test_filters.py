@@ -212,7 +212,7 @@ def tasks(site):
 def test_a_person_sees_the_cost_and_asks_for_platforms(idle):
     browser, view = idle.signed_in(), "shown=all&platform=shopping"
     page = browser.get(f"{ADDRESS}?{view}").text
-    assert "This covers all 12 ads." in page
+    assert "This covers all ads, past ones too." in page
     assert "up to 6 searches" in page
 
     sent = send(browser, f"{ADDRESS}/placements", ADDRESS, view=view, count="12")

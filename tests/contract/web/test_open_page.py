@@ -40,7 +40,7 @@ def test_an_update_keeps_the_filters_and_the_places_of_cards_on_screen(site):
     assert headlines(free) == ["Parkas", "Boots", "Tents"]
     assert headlines(kept) == ["Tents", "Parkas", "Boots"]
     assert "· 2 ads" in kept
-    assert ["Sort again" in one for one in (free, kept)] == [False, True]
+    assert ["The order has changed." in one for one in (free, kept)] == [False, True]
 
 
 @pytest.mark.parametrize("path", ["?shown=earlier", "/ads?shown=earlier"])

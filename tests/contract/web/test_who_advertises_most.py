@@ -121,3 +121,25 @@ def test_the_mail_has_each_domain_under_its_own_list(site, ada):
     assert [one.text.strip() for one in page.select("#running th")] == wanted
     table = write_text(notice, PLACES).partition("change in 30 days")[2]
     assert sorted(wanted, key=table.index) == wanted
+
+
+def test_a_second_person_with_the_same_domains_sees_no_list_or_verdict_of_the_first(site, ada):
+    page, payer = f"/domains/{CLIENT}", f"AR{ord(CLIENT[0]):020}"
+    bob, domains = site.signed_in(BOB), list(map(DomainName, (CLIENT, LAUNCHER, STOPPED)))
+    own = site.services.lists.create(BOB.id, "Mine", domains[:1], domains[1:])
+    site.services.lists.watch(own, BOB.id)
+    site.run("UPDATE lists SET name = 'Secret client' WHERE id = 5")
+    views = ["/", page, f"{page}?all=payers", f"/advertisers/{payer}"]
+
+    def read(browser, list_id):
+        return [texts(browser, one, "main")[0] for one in (*views, f"/lists/{list_id}")]
+
+    before = read(bob, own)
+    send(ada, f"{page}/verdicts", page, advertiser=payer, verdict="partner")
+    adas, after = read(ada, 5), read(bob, own)
+
+    assert all("Secret client" in one for one in (*adas[:2], adas[-1]))
+    assert ("Partner" in adas[1], "Partner" in after[1]) == (True, False)
+    assert [one for one in after if "Secret client" in one or STALE in one] == []
+    assert [one.count("Partner") for one in after] == [one.count("Partner") for one in before]
+    assert bob.get("/lists/5").status_code == 404
