@@ -3,6 +3,7 @@
 from datetime import timedelta
 
 import pytest
+from sqlalchemy import Engine, event
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.tracking.events.activity import count_queued
@@ -11,7 +12,6 @@ from tests.contract.pages_rig import fetched
 from tests.contract.web.test_offers import texts
 from tests.contract.web.test_running_ads import LAUNCHER, batch, store_rivals
 from tests.support.site import ADA, BOB
-from web.inbox import rivals
 
 PAYER = f"AR{ord(LAUNCHER[0]):020}"
 
@@ -23,12 +23,20 @@ def ada(site):
     return site.signed_in()
 
 
-def test_unchanged_rows_are_read_once(ada, monkeypatch):
-    first = texts(ada, "/", ".timelines > li")
+def test_unchanged_rows_are_read_once(ada):
+    sent = []
 
-    monkeypatch.delattr(rivals, "read_facts_of_busiest")
+    def note(_connection, _cursor, statement, *_rest):
+        sent.append(statement)
 
-    assert texts(ada, "/", ".timelines > li") == first != []
+    event.listen(Engine, "before_cursor_execute", note)
+    try:
+        first, second = (texts(ada, "/", ".timelines > li") for _ in range(2))
+    finally:
+        event.remove(Engine, "before_cursor_execute", note)
+
+    assert first == second != []
+    assert sum("AS face" in statement for statement in sent) == 1
 
 
 def test_the_rows_follow_new_words_and_a_new_count(site, ada):
