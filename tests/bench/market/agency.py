@@ -28,6 +28,7 @@ from tests.contract.tracking.over_time.year.installation import Person, migrate_
 from tests.support.archives.emulated import LoneRun
 from tests.support.logins import as_login
 from tests.support.servers.mail import mailbox
+from tests.support.servers.plans import keeping_plans
 from tests.support.site import open_test_site
 from tests.support.waiting import wait_until
 
@@ -202,6 +203,7 @@ def open_agency(empty_database_url, redis_url, emulator=None):
         postgres.run(f"ALTER DATABASE {name} SET synchronous_commit = off")
     emulator = emulator or NumberedPictures(date_of(LAST_DAY))
     with ExitStack() as stack:
+        stack.enter_context(keeping_plans(empty_database_url))
         box = stack.enter_context(mailbox())
         workers_url = as_login(empty_database_url, "workers")
         settings = Settings(
