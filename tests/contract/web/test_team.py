@@ -104,6 +104,7 @@ def test_the_latest_verdict_counts_for_the_team_on_its_domains_only(team):
     assert [verdict_for(team, one, ELSEWHERE) for one in people[:3]] == ["partner", "other", None]
     assert "Set by a colleague" in team.signed_in(ADA).get(f"{ADDRESS}?all=payers").text
     assert "Nine Rivers" not in team.signed_in(OPERATOR).get("/lists/5/review").text
+    assert "Remove my verdict" in team.signed_in(ADA).get(f"{ADDRESS}?all=payers").text
 
     say(team, ADA, "partner")
     assert verdict_for(team, BOB) is Verdict.PARTNER, "saying the same again is the latest"
