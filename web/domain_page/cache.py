@@ -72,6 +72,7 @@ class PageCache:
         self.tables = VersionedCache[tuple[Wordings, Cards]](MOST_ADS // 2)
         self.html = VersionedCache[bytes](MOST_BYTES)
         self.charts = VersionedCache[str](MOST_BYTES // 4)
+        self.inbox_rows = VersionedCache[str](MOST_BYTES // 2)
 
     def page(self, query: DomainQuery, state: DomainPage | None = None) -> DomainPage:
         """Return the catalogue's outlined page. Pass the domain's state if it was just read."""

@@ -36,7 +36,7 @@ def read_busiest_rows(domains: Sequence[str], viewer: int, today: date) -> _Busi
     busiest, version = read(read_busiest_with_version, domains, viewer, today, most=_ROWS)
     if not busiest:
         return None
-    cache, key = page_cache().charts, (request.script_root, viewer, *busiest)
+    cache, key = page_cache().inbox_rows, (request.script_root, viewer, *busiest)
     rows = cache.get(key, version)
     if rows is None:
         rows = _render(busiest, viewer, today)
