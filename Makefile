@@ -74,15 +74,13 @@ trial: .venv/dev.stamp ## try deploy/install --site on a fresh Debian in a conta
 ha: .venv/dev.stamp .venv/patroni.stamp ## break Patroni, Sentinel and PgBouncer under load, and time the recovery (ONLY=sentinel)
 	@$(BIN)/python -m pytest tests/e2e/availability/failovers.py -q -p no:randomly $(if $(ONLY),-k "$(ONLY)")
 
-check: .venv/dev.stamp ## check spelling, lint, formatting, types, import rules, dead code and the catalogue
+check: .venv/dev.stamp ## check spelling, lint, formatting, types, import rules and dead code
 	@$(BIN)/codespell
 	@$(BIN)/ruff check .
 	@$(BIN)/ruff format --check .
 	@$(BIN)/mypy
 	@$(BIN)/lint-imports
 	@$(BIN)/python -m tests.support.dead_code
-	@$(MAKE) words WORDS=--check || { \
-		echo "Sentences have changed: run 'make words' and commit the result." >&2; exit 1; }
 
 bench: .venv/dev.stamp ## measure the speeds that users feel, or all (ALL=1), or some (ONLY="ingest fetch")
 	@$(BENCH) $(if $(and $(ALL),$(if $(ONLY),,all)),tests/bench,$(BENCH_FILES))
@@ -122,12 +120,14 @@ mutants: .venv/dev.stamp ## sabotage one line at a time and print which test not
 schema: .venv/dev.stamp ## write migrations/schema.sql again, after a new migration
 	@$(BIN)/python -m tests.support.schema
 
-words: .venv/dev.stamp ## update the catalogue of sentences after changing one
-	@mkdir -p var
+words: .venv/dev.stamp ## write or update a catalogue of all sentences, for a translator
+	@mkdir -p var $(dir $(CATALOGUE))
+	@touch $(CATALOGUE)
 	@$(BIN)/pybabel --quiet extract --mapping pyproject.toml --keywords plural:2,3 \
 		--no-location --sort-output --omit-header --output-file var/messages.pot .
 	@$(BIN)/pybabel --quiet update --input-file var/messages.pot --output-file $(CATALOGUE) \
 		--locale en --no-fuzzy-matching --ignore-obsolete --omit-header $(WORDS)
+	@echo "Translate $(CATALOGUE). Each process reads it when it starts."
 
 screenshots: .venv/dev.stamp ## follow the walk-throughs and take the pictures of the docs again
 	@$(BIN)/python -m tests.support.screenshots

@@ -1,6 +1,7 @@
 """What people read: the catalogue of sentences, and how numbers, dates and durations are written.
 
-The site and the commands share it. After changing a sentence, run `make words`.
+The site and the commands share it. `make words` writes a catalogue for a translator. Without that
+file, sentences appear as they stand in the source.
 
 Only text for visitors is translatable. Diagnostics are written where they arise, so searching for
 one leads to its rule.
@@ -42,15 +43,17 @@ _STRIP = dict.fromkeys(code for first, last in _HIDDEN for code in range(first, 
 MAX_NAME_LENGTH = 200
 
 
-def _load() -> Translations:
+def _load(catalogue: Path) -> Translations:
+    if not catalogue.exists():
+        return Translations()
     compiled = BytesIO()
-    with CATALOGUE.open("rb") as file:
+    with catalogue.open("rb") as file:
         write_mo(compiled, read_po(file))
     compiled.seek(0)
     return Translations(compiled)
 
 
-CATALOGUED = _load()
+CATALOGUED = _load(CATALOGUE)
 _ = CATALOGUED.gettext
 
 

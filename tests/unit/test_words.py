@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from ppcfetch.words import ago, day, duration, moment, number, plural, with_one_full_stop
+from ppcfetch.words import _load, ago, day, duration, moment, number, plural, with_one_full_stop
 
 NOW = datetime(2026, 11, 30, 12, 0, tzinfo=UTC)
 
@@ -12,6 +12,15 @@ NOW = datetime(2026, 11, 30, 12, 0, tzinfo=UTC)
 def test_numbers_have_separators_and_the_right_plural() -> None:
     assert (number(2350), number(None)) == ("2,350", "–")
     assert (plural(1, "{} ad", "{} ads"), plural(2350, "{} ad", "{} ads")) == ("1 ad", "2,350 ads")
+
+
+def test_a_catalogue_is_used_only_if_it_exists(tmp_path) -> None:
+    catalogue = tmp_path / "messages.po"
+    assert _load(catalogue).gettext("unknown") == "unknown"
+    assert _load(catalogue).ngettext("{} ad", "{} ads", 2) == "{} ads"
+
+    catalogue.write_text('msgid "unknown"\nmsgstr "ungeklärt"\n', encoding="utf-8")
+    assert _load(catalogue).gettext("unknown") == "ungeklärt"
 
 
 def test_dates_are_in_utc() -> None:
