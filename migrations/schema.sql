@@ -192,6 +192,15 @@ BEGIN
 END
 $$;
 
+CREATE FUNCTION forget_counting_rules() RETURNS trigger
+    LANGUAGE plpgsql
+    AS $$
+BEGIN
+    NEW.rules := 0;
+    RETURN NEW;
+END
+$$;
+
 CREATE FUNCTION guard_second_factor_rule() RETURNS trigger
     LANGUAGE plpgsql
     AS $$
@@ -1347,7 +1356,8 @@ CREATE TABLE domain_activity (
     tracked_from date NOT NULL,
     last_shown_on date,
     series json NOT NULL,
-    running json
+    running json,
+    rules smallint DEFAULT 0 NOT NULL
 );
 
 COMMENT ON TABLE domain_activity IS 'a domain''s running ads, as of its last complete check that is not in doubt';
@@ -1355,6 +1365,8 @@ COMMENT ON TABLE domain_activity IS 'a domain''s running ads, as of its last com
 COMMENT ON COLUMN domain_activity.series IS 'counts, levels and starts of the year before checked_on; see ppcfetch/activity/levels.py';
 
 COMMENT ON COLUMN domain_activity.running IS 'the running ads by advertiser and format, and what selects them; see ppcfetch/activity/running.py';
+
+COMMENT ON COLUMN domain_activity.rules IS 'the version of the rules behind the count and the acts; see ppcfetch/tracking/events/activity.py';
 
 CREATE TABLE domain_advertisers (
     domain text NOT NULL COLLATE "C",
@@ -2962,6 +2974,8 @@ CREATE INDEX brand_findings_checked ON brand_findings USING btree (target) WHERE
 
 CREATE INDEX brand_findings_in_order ON brand_findings USING btree ("position");
 
+CREATE INDEX domain_activity_by_rules ON domain_activity USING btree (rules);
+
 CREATE INDEX domain_advertisers_by_ads ON domain_advertisers USING btree (domain, ads DESC, advertiser_id);
 
 CREATE INDEX domain_advertisers_by_advertiser ON domain_advertisers USING btree (advertiser_id, ads DESC, domain);
@@ -3143,6 +3157,8 @@ CREATE CONSTRAINT TRIGGER assign_position AFTER INSERT ON events DEFERRABLE INIT
 CREATE CONSTRAINT TRIGGER assign_position AFTER INSERT ON mentions DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN (new.is_news) EXECUTE FUNCTION assign_mention_position();
 
 CREATE TRIGGER drop_picture_of_links AFTER UPDATE ON ad_content FOR EACH ROW WHEN (((old.picture IS NOT NULL) AND (new.picture IS NULL))) EXECUTE FUNCTION drop_picture_of_links();
+
+CREATE TRIGGER forget_counting_rules BEFORE UPDATE OF series ON domain_activity FOR EACH ROW EXECUTE FUNCTION forget_counting_rules();
 
 CREATE TRIGGER guard_second_factor_rule AFTER DELETE OR UPDATE ON facts FOR EACH ROW WHEN ((old.name = 'second factor required'::text)) EXECUTE FUNCTION guard_second_factor_rule();
 

@@ -31,6 +31,7 @@ PpcFetchError
 │   ├── DatabaseUnavailable
 │   │   ├── DatabaseFull               no room to write
 │   │   └── DatabaseUnfit              a right, table or column is missing
+│   │       └── ReleaseOutdated            the schema needs a newer release than this one
 │   └── StreamUnavailable          while publishing: log it, a sweep will publish
 ├── LeaseLost                   → stop quietly: another worker has the job
 ├── NameLost                    → hand back all jobs and exit: another process has our name
@@ -221,6 +222,10 @@ class DatabaseUnavailable(Unavailable):
 
 class DatabaseUnfit(DatabaseUnavailable):
     """PostgreSQL lacks a right, a table or a column that we need; the message says what helps."""
+
+
+class ReleaseOutdated(DatabaseUnfit):
+    """The schema has been upgraded, and this release must no longer use it."""
 
 
 class DatabaseFull(DatabaseUnavailable):

@@ -17,6 +17,7 @@ from web.http import (
     health,
     notes,
     origin,
+    outdated,
     permissions,
     prefix,
     rate_limits,
@@ -54,6 +55,7 @@ def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = F
         origin.install(app, services.catalogue)
     visitor.install(app)
     responses.install(app, https=site.https)
+    outdated.install(app)
     double_clicks.install(app)
     permissions.install(app)
     forms.install(app)

@@ -70,6 +70,8 @@ class SiteConfig:
     source_advice: str = ""
     previews: int = 2_000
     """The most ads of a domain that are read unasked."""
+    outdated: str = ""
+    """Why this release is too old for the schema, and serves no pages."""
 
     @property
     def prefix(self) -> str:

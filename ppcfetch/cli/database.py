@@ -22,8 +22,10 @@ from ppcfetch.infrastructure.audit import Action, note
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.backup import Backup, back_up, verify
 from ppcfetch.infrastructure.database.backup import restore as restore_from
-from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.engine import maintenance_engine, translated
 from ppcfetch.infrastructure.database.grants import Part, grant
+from ppcfetch.infrastructure.database.releases import why_outdated
+from ppcfetch.operations.running_releases import advice_after_upgrade, read_running_releases
 from ppcfetch.operations.upkeep import note_backup, note_failed_backup
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_addresses
@@ -42,7 +44,11 @@ def db() -> None:
 @db.command()
 @json_option
 def upgrade(*, as_json: bool) -> None:
-    """Update the schema to the newest revision. Safe to repeat, even from several machines."""
+    """Update the schema to the newest revision. Safe to repeat, even from several machines.
+
+    The previous release can keep running. Its processes are named on standard error, with what to
+    do about them.
+    """
     url = find_addresses(load_settings()).database
     before = migrate.revision(url)
     if before in migrate.revisions()[:-1]:
@@ -50,14 +56,20 @@ def upgrade(*, as_json: bool) -> None:
     else:
         migrate.upgrade(url)
     after = migrate.revision(url)
+    with translated(), maintenance_engine(url).connect() as connection:
+        outdated, running = why_outdated(connection), read_running_releases(connection)
     if as_json:
         print_json({"before": before, "after": after})
+    elif outdated:
+        click.echo(f"{outdated} The schema ({after}) stays as it is.")
     elif after not in migrate.revisions():
         click.echo(f"The schema ({after}) is newer than this release, which can use it as it is.")
     elif before == after:
         click.echo(f"The schema is already at the newest revision ({after}).")
     else:
         click.echo(f"Updated the schema from {before or 'nothing'} to {after}.")
+    for advice in advice_after_upgrade(running, before):
+        click.echo(advice, err=True)
 
 
 @db.command("kind")

@@ -88,6 +88,8 @@ def transcribe(
     from ppcfetch.content.reader_process import ReaderProcess
     from ppcfetch.content.transcribe import announced, read_sample, transcribe_all
     from ppcfetch.infrastructure.database.engine import make_engine
+    from ppcfetch.infrastructure.database.releases import with_release
+    from ppcfetch.operations.running_releases import TRANSCRIBER_CONNECTION
     from workers.signals import on_signals
 
     settings = load_settings()
@@ -99,7 +101,8 @@ def transcribe(
     os.environ.setdefault("OMP_THREAD_LIMIT", "1")
     with ExitStack() as stack:
         address = find_addresses(settings).database
-        engine = make_engine(address, application="ppcfetch transcribe", pool_size=1, ping=False)
+        application = with_release(TRANSCRIBER_CONNECTION)
+        engine = make_engine(address, application=application, pool_size=1, ping=False)
         stack.callback(engine.dispose)
         if install_ocr is not None:
             ensure_engine(install_ocr, partial(announced, engine, "RapidOCR (being installed)"))

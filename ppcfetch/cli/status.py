@@ -34,6 +34,7 @@ from ppcfetch.operations.doctor import (
 from ppcfetch.operations.ledger import differences
 from ppcfetch.operations.plan import finding_of_plan
 from ppcfetch.operations.rate_limits import SEARCH_RATE_SETTING, describe_rate
+from ppcfetch.operations.running_releases import read_running_releases
 from ppcfetch.operations.servers import Finding, Verdict, good, warn
 from ppcfetch.operations.shared_settings import differing_settings
 from ppcfetch.operations.status import (
@@ -74,8 +75,8 @@ def status(
     does so for longer than two sweeps, something is wrong: --ledger names the jobs. Up to 10,000
     jobs are counted of those that wait for their turn, and of dead ones.
 
-    Failing sweeps and servers that refuse writes are named on standard error. With --json, so are
-    alarms.
+    Failing sweeps, mixed releases and servers that refuse writes are named on standard error. With
+    --json, so are alarms.
 
     \b
     Exit codes:
@@ -114,6 +115,9 @@ def _print_all(services: CommandServices, settings: Settings, *, as_json: bool) 
         _print_egresses(services, settings, as_json=False)
     for chore in failed_chores(services.reading):
         click.echo(f"sweep: {chore}", err=True)
+    running = services.catalogue.read(read_running_releases)
+    if running.problem:
+        click.echo(f"releases: {running.problem}; {running.advice}", err=True)
     print_broken_servers(services.examine_servers())
     return bool(alarms)
 
@@ -242,6 +246,7 @@ def _examine(services: CommandServices, settings: Settings) -> list[Finding]:
     if verdicts.get("schema", Verdict.BAD) is Verdict.BAD:
         return findings
     read = services.catalogue.read
+    findings.append(read(read_running_releases).finding)
     running, waiting = read(read_transcriber), read(read_backlog).words
     findings.append(finding_of_transcriber(running, waiting, is_on=may_transcribe(settings)))
     if awaited := read(read_awaited_models):

@@ -30,6 +30,7 @@ from ppcfetch.content.transcript import (
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.infrastructure.database.notifications import wait_for_notification
+from ppcfetch.infrastructure.database.releases import refuse_if_outdated
 
 IDLE_SECONDS = 2.0
 """How long to wait without a database, or behind a pooler when there is nothing to do."""
@@ -221,6 +222,7 @@ def read_sample(engine: Engine, read: Reader, count: int) -> list[Words | None]:
 
 def _note(engine: Engine, statement: TextClause, values: dict[str, object]) -> None:
     with translated(), engine.begin() as connection:
+        refuse_if_outdated(connection)
         connection.execute(statement, {**values, "name": TRANSCRIBER})
 
 

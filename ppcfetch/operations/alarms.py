@@ -35,6 +35,7 @@ from ppcfetch.operations.monitoring.alarm_news import (
 )
 from ppcfetch.operations.plan import finding_of_plan
 from ppcfetch.operations.planned_waiting import waits_as_planned
+from ppcfetch.operations.running_releases import RunningReleases, read_running_releases
 from ppcfetch.operations.servers import FULL, MAX_MEMORY_USED, REFUSALS, memory_used, require_writes
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.sweeper import failed_chores, sweeper_turn
@@ -69,6 +70,8 @@ POSTING_TURN = 2 * (POST_DEADLINE + MAIL_DEADLINE)
 MAX_DELIVERIES = 5
 MAX_DEAD_PER_HOUR = 5
 MIN_FREE_BYTES = 2**30
+_MIXED_RELEASES = "mixed_releases"
+"""The one problem that is normal for a while, and becomes an alarm only after a day."""
 
 # Admitted jobs are few, however many wait for their turn. Some of those that wait for a permit
 # count too, since only a worker admits them. Whatever a job of any kind stores is progress, and so
@@ -153,11 +156,12 @@ FROM unnest(
 ON CONFLICT (name) DO UPDATE SET message = excluded.message
 """)
 
-_BEGIN = text("""
+_BEGIN = text(f"""
 UPDATE alarms SET began_at = clock_timestamp()
-WHERE began_at IS NULL AND since <= clock_timestamp() - CAST(:patience AS interval)
+WHERE began_at IS NULL AND since <= clock_timestamp()
+    - CASE name WHEN '{_MIXED_RELEASES}' THEN interval '1 day' ELSE CAST(:patience AS interval) END
 RETURNING name, message, since
-""")
+""")  # noqa: S608 -- our own name
 
 _END = text("""
 UPDATE alarms SET ended_at = clock_timestamp()
@@ -226,6 +230,8 @@ class Alarms:
         turn = sweeper_turn(self._engine)
         if turn is None or not turn.is_current:
             present, _ = self._look()
+            if _MIXED_RELEASES not in {alarm.name for alarm in self.noted()}:
+                present.pop(_MIXED_RELEASES, None)
             return [Alarm(name, problem.message) for name, problem in present.items()]
         return self.noted()
 
@@ -339,6 +345,8 @@ def causes(  # noqa: PLR0913 - all but two are named
     found["provider_refuses"] = partial(_provider_problem, engine, _has_no_account, lease)
     found["archive_changed"] = partial(_changed_archive, engine)
     found["wrong_source"] = partial(_wrong_source, engine, lease)
+    found[_MIXED_RELEASES] = partial(_release_problem, engine, lambda running: running.is_mixed)
+    found["outdated_release"] = partial(_release_problem, engine, lambda running: running.is_urgent)
     found["watches_stopped"] = partial(_stopped_watches, engine, every)
     certificate = SiteCertificate(https_address) if https_address else None
     found["certificate_expires"] = partial(_expiring_certificate, certificate, lease)
@@ -351,6 +359,12 @@ def _expiring_certificate(
     """Return the problem as having lasted long enough: renewals have been failing for days."""
     message = certificate.problem() if certificate else None
     return Problem(message, lasted=patience) if message else None
+
+
+def _release_problem(engine: Engine, applies: Callable[[RunningReleases], bool]) -> Problem | None:
+    with translated(), engine.connect() as connection:
+        running = read_running_releases(connection)
+    return Problem(f"{running.problem}; {running.advice}") if applies(running) else None
 
 
 def _stopped_watches(engine: Engine, every: timedelta | None) -> Problem | None:

@@ -11,6 +11,8 @@ from sqlalchemy import Engine, TextClause, exc, text
 
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.operations.running_releases import MAY_HAVE_OTHER_RELEASE
+from ppcfetch.tracking.events.activity import COUNTING_RULES
 from ppcfetch.tracking.lists.scope import IS_ANY_FOLLOWED
 from ppcfetch.verdicts.store import MARKED_OTHER
 
@@ -18,7 +20,8 @@ from ppcfetch.verdicts.store import MARKED_OTHER
 _CHORES = text(f"""
 SELECT has_jobs AS admitted, has_jobs AS published,
     has_alerts OR EXISTS (SELECT FROM brand_queue) OR EXISTS (SELECT FROM mention_queue) AS alerts,
-    EXISTS (SELECT FROM wording_queue) OR EXISTS (SELECT FROM event_queue) AS wordings,
+    EXISTS (SELECT FROM wording_queue) OR EXISTS (SELECT FROM event_queue)
+        OR EXISTS (SELECT FROM domain_activity WHERE rules < {COUNTING_RULES}) AS wordings,
     has_jobs OR has_alerts OR {IS_ANY_FOLLOWED}
         OR EXISTS (SELECT FROM preview_backlog WHERE due_at <= now())
         OR NOT EXISTS (
@@ -46,12 +49,13 @@ SELECT has_jobs AS stuck_interactive, has_jobs AS stuck_bulk, has_jobs AS ledger
     has_plan AS plan_low, has_plan AS provider_refuses,
     {IS_ANY_FOLLOWED} OR EXISTS (SELECT FROM brand_alerts) AS watches_stopped,
     EXISTS (SELECT FROM facts WHERE name = 'verification') AS archive_changed,
+    has_other_release AS mixed_releases, has_other_release AS outdated_release,
     (SELECT value FROM facts WHERE name = 'kind of ads') IS DISTINCT FROM (
         SELECT CAST(value AS json) ->> 'kind' FROM facts WHERE name = 'source of workers'
     ) AS wrong_source
 FROM (
     SELECT EXISTS (SELECT FROM jobs WHERE state IN ('queued', 'running')) AS has_jobs,
-        EXISTS (SELECT FROM quota) AS has_plan
+        EXISTS (SELECT FROM quota) AS has_plan, {MAY_HAVE_OTHER_RELEASE} AS has_other_release
 ) site
 WHERE NOT EXISTS (SELECT FROM alarms)
 """)  # noqa: S608 -- our own text

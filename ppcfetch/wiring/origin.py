@@ -6,7 +6,7 @@ import structlog
 
 from ppcfetch.archive.postgres.origin import Origin, note_source, read_origin
 from ppcfetch.archive.sources.source import Source
-from ppcfetch.fetching.refresh.postgres.hold import GuardedPauses
+from ppcfetch.fetching.refresh.postgres.hold import GuardedPauses, ReleasePauses
 from ppcfetch.infrastructure.database.engine import Engine, translated
 from ppcfetch.operations.verification import forget_verification
 from ppcfetch.queue.postgres.pauses import PostgresPauses
@@ -24,7 +24,7 @@ def start_with(database: Engine, source: Source) -> Origin:
 def open_pauses(database: Engine, source: Source, on_release: Callable[[], None]) -> PostgresPauses:
     """Return the pauses of a starting worker. One without a source runs only jobs of its own."""
     if not source.address:
-        return PostgresPauses(database)
+        return ReleasePauses(database)
     if warning := start_with(database, source).warning:
         structlog.get_logger().error("source.refused", message=warning)
     return GuardedPauses(database, source, on_release)

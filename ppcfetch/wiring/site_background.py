@@ -5,11 +5,13 @@ from contextlib import ExitStack, contextmanager
 from functools import partial
 
 from ppcfetch.accounts.account_mail import AccountMail
+from ppcfetch.infrastructure.database.releases import with_release
 from ppcfetch.infrastructure.mail import send
 from ppcfetch.infrastructure.memory import RELEASE_EVERY, limit_free_memory, release_memory
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.monitoring.background import repeating, watch_without_workers
 from ppcfetch.operations.monitoring.shared_counts import sharing_counts
+from ppcfetch.operations.running_releases import SITE_CONNECTION
 from ppcfetch.operations.shared_settings import note_settings
 from ppcfetch.queue.lease import Holder
 from ppcfetch.queue.redis.consumers import this_process
@@ -28,7 +30,8 @@ def site_background(settings: Settings) -> Iterator[None]:
     """Share counts, retry account mail, free memory, and look for alarms while no worker does."""
     addresses, every = find_addresses(settings), settings.sweep_every
     with ExitStack() as stack:
-        engine = open_engine(stack, addresses.database, "ppcfetch alarms", size=1, ping=False)
+        application = with_release(SITE_CONNECTION)
+        engine = open_engine(stack, addresses.database, application, size=1, ping=False)
         redis = open_redis(stack, addresses.redis, patience=PATIENCE)
         watch = partial(
             watch_without_workers,

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from functools import partial
 
@@ -365,7 +365,7 @@ def _watch(tools: Tools) -> Callable[[], None]:
 
 def _refuse_what_cannot_work(database: Engine, redis: Connections) -> None:
     findings = examine_servers(
-        partial(database_facts, database),
+        lambda: replace(database_facts(database), outdated=""),  # Such a worker starts, and waits.
         partial(redis_facts, redis.rest, Keys()),
         partial(read_epoch, database),
     )

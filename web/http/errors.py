@@ -25,6 +25,7 @@ from ppcfetch.errors import (
     InvalidFilter,
     NotAllowedNow,
     NotFound,
+    ReleaseOutdated,
     Unavailable,
 )
 from ppcfetch.fetching.refresh.request import TooManyActive
@@ -124,7 +125,7 @@ def _status_of(error: Exception) -> int:
 
 def _reason(error: Exception) -> str | None:
     """Return what people read about this error in particular."""
-    if isinstance(error, InvalidDomain | InvalidFilter | NotAllowedNow):
+    if isinstance(error, InvalidDomain | InvalidFilter | NotAllowedNow | ReleaseOutdated):
         return str(error)
     if isinstance(error, FormExpired | ForeignForm | OtherAccount | TooManyRequests):
         return error.description

@@ -49,6 +49,8 @@ class Health:
     """Redis takes writes. Without it requests are stored, but wait for a sweep."""
     takes_writes: bool = True
     """The database takes writes. Without that, pages can only be read."""
+    outdated: str = ""
+    """Why this release is too old for the schema."""
 
     @property
     def is_ready(self) -> bool:
@@ -61,7 +63,7 @@ class Health:
         if not self.database:
             return "the database is unavailable"
         if not self.schema:
-            return "the database schema does not fit this release"
+            return self.outdated or "the database schema does not fit this release"
         if not self.takes_writes:
             return "the database refuses writes"
         return "" if self.stream else "Redis is unavailable or refuses writes"
@@ -101,6 +103,7 @@ class Checks:
             schema=facts is not None and facts.is_fit,
             stream=not faults["stream"],
             takes_writes=facts is None or facts.takes_writes,
+            outdated="" if facts is None else facts.outdated,
         )
         if facts is not None and not facts.is_fit:
             faults["database"] = f"schema at {facts.revision}, the code wants {facts.head}"

@@ -1,4 +1,7 @@
-"""Pages call ads invented if the database says so, whatever the site was started with."""
+"""Pages call ads invented if the database says so, whatever the site was started with.
+
+The site learns in the same way that its release is too old for the schema.
+"""
 
 from contextlib import suppress
 from dataclasses import replace
@@ -10,6 +13,7 @@ from flask import Flask, request
 from ppcfetch.archive.postgres.origin import AdKind, Origin, read_origin
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.errors import DatabaseUnavailable
+from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
 from web.config import SiteConfig
 from web.domain_page.cache import PageCache
@@ -35,7 +39,8 @@ def install(app: Flask, catalogue: Catalogue) -> None:
             if monotonic() < recheck_at:
                 return
             with suppress(DatabaseUnavailable):
-                config = _config_for(started, catalogue.read(read_origin))
+                origin, outdated = catalogue.read(lambda db: (read_origin(db), why_outdated(db)))
+                config = replace(_config_for(started, origin), outdated=outdated)
                 if config != app.extensions["ppcfetch.site"]:
                     app.extensions["ppcfetch.site"] = config
                     app.extensions["ppcfetch.pages"] = PageCache(catalogue)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import psycopg
 import structlog
-from psycopg.errors import LockNotAvailable
+from psycopg.errors import DeadlockDetected, LockNotAvailable
 from sqlalchemy import Connection, text
 
 import ppcfetch
@@ -23,6 +23,9 @@ _LOCK = 7_740_018_846_503_121_920
 """Any number, as long as nothing else in the database locks the same one."""
 
 LOCK_SECONDS = 2
+_BRIEF_LOCK_SECONDS = 0.25
+"""For the first tries: in a deadlock the upgrade gives way before PostgreSQL ends a request."""
+_BRIEF_TRIES = 5
 ENCODING = "UTF8"
 
 _IN_THE_WAY = text("""
@@ -62,29 +65,35 @@ def upgrade(
     Raises: DatabaseUnavailable; then the schema is as it was, or done.
     """
     engine = maintenance_engine(url)
-    for tries_left in reversed(range(tries)):
+    for tried, tries_left in enumerate(reversed(range(tries))):
+        patience = _BRIEF_LOCK_SECONDS if tried < _BRIEF_TRIES else LOCK_SECONDS
         try:
             with translated(), engine.begin() as connection:
-                upgrade_within(connection, to=to, patience=LOCK_SECONDS, progress=progress)
+                upgrade_within(connection, to=to, patience=patience, progress=progress)
         except DatabaseUnavailable as error:
-            if not isinstance(getattr(error.__cause__, "orig", None), LockNotAvailable):
+            cause = getattr(error.__cause__, "orig", None)
+            if not isinstance(cause, LockNotAvailable | DeadlockDetected):
                 raise
             with translated(), engine.connect() as connection:
                 who = connection.scalar(_IN_THE_WAY) or "another transaction"
             if not tries_left:
                 raise DatabaseUnavailable(f"the schema is as it was: {who} locks a table") from None
             structlog.get_logger().warning("upgrade.waits", who=who)
-            time.sleep(LOCK_SECONDS)
+            time.sleep(patience)
         else:
             return
 
 
 def upgrade_within(
-    connection: Connection, *, to: str = "head", patience: int = 0, progress: Progress | None = None
+    connection: Connection,
+    *,
+    to: str = "head",
+    patience: float = 0,
+    progress: Progress | None = None,
 ) -> None:
     """Do the same in a transaction that the caller has begun, with a limit in seconds for locks.
 
-    Leave a schema of a newer release as it is: migrations only add, so that this one can use it.
+    Leave a schema of a newer release as it is; `releases` says whether this one can use it.
     """
     encoding = connection.scalar(text("SHOW server_encoding"))
     if encoding != ENCODING:

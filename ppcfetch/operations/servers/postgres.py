@@ -12,6 +12,7 @@ from ppcfetch.errors import (
 )
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.engine import forgotten_settings, translated
+from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.operations.servers.finding import Finding, bad, good, judge_clock, warn
 
 _DATABASE = text("""
@@ -53,7 +54,7 @@ class DatabaseFacts:
     offset: timedelta
     """Its clock minus ours."""
     ahead: bool
-    """A newer release has migrated the schema; migrations only add, so this one still works."""
+    """A newer release has migrated the schema; this one still works, unless it is `outdated`."""
     reader_role: bool
     durable: bool
     standby: bool = False
@@ -67,11 +68,13 @@ class DatabaseFacts:
     """Why it refused a row, empty if it would have taken it."""
     strangers: tuple[str, ...] = ()
     """Roles that are not ours and have rights on accounts."""
+    outdated: str = ""
+    """Why this release is too old for the schema; empty if it is not."""
 
     @property
     def is_fit(self) -> bool:
         """Whether this release can work on the schema."""
-        return (self.ahead or self.revision == self.head) and not self.hidden
+        return (self.ahead or self.revision == self.head) and not (self.hidden or self.outdated)
 
     @property
     def takes_writes(self) -> bool:
@@ -100,14 +103,7 @@ def findings_of_database(facts: DatabaseFacts) -> Iterator[Finding]:
             "name PostgreSQL itself or PgBouncer in PPCFETCH_DATABASE_URL, not this pooler",
         )
     yield from _tables(facts)
-    if facts.revision == facts.head:
-        yield good("schema", f"at the newest revision, {facts.head}")
-    elif facts.ahead:
-        found = f"at {facts.revision}, newer than this release, which knows {facts.head}"
-        yield warn("schema", found, "finish the upgrade: replace processes of the older release")
-    else:
-        found = f"at {facts.revision or 'no revision'}, but this release needs {facts.head}"
-        yield bad("schema", found, "run: ppcfetch db upgrade")
+    yield _schema(facts)
     yield judge_clock("database clock", facts.offset)
     if not facts.durable:
         yield warn(
@@ -122,6 +118,18 @@ def findings_of_database(facts: DatabaseFacts) -> Iterator[Finding]:
             "run: ppcfetch db upgrade; if it may not create roles, let an administrator run"
             " CREATE ROLE ppcfetch_reader and GRANT ppcfetch_reader TO our user, then repeat it",
         )
+
+
+def _schema(facts: DatabaseFacts) -> Finding:
+    if facts.outdated:
+        return bad("schema", facts.outdated, "install the newer release here")
+    if facts.revision == facts.head:
+        return good("schema", f"at the newest revision, {facts.head}")
+    if facts.ahead:
+        found = f"at {facts.revision}, newer than this release, which knows {facts.head}"
+        return warn("schema", found, "finish the upgrade: replace processes of the older release")
+    found = f"at {facts.revision or 'no revision'}, but this release needs {facts.head}"
+    return bad("schema", found, "run: ppcfetch db upgrade")
 
 
 def _tables(facts: DatabaseFacts) -> Iterator[Finding]:
@@ -163,11 +171,13 @@ def database_facts(engine: Engine, *others: Engine) -> DatabaseFacts:
         reader_role = migrate.has_reader(connection)
         revision = migrate.revision_of(connection)
         ahead = revision is not None and revision not in migrate.revisions()
+        outdated = why_outdated(connection) if ahead else ""
     return DatabaseFacts(
         version=row.version,
         revision=revision,
         head=migrate.head(),
         ahead=ahead,
+        outdated=outdated,
         offset=row.now - before,
         reader_role=reader_role,
         durable=row.durable,

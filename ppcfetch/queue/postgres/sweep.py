@@ -7,6 +7,7 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Holder, Limits
 from ppcfetch.queue.postgres.admission import WINDOW, admit
@@ -88,11 +89,14 @@ class PostgresDue:
     def take_turn(self, holder: Holder, length: timedelta) -> bool:
         """Take the turn if it is free or expired; keep it if it is ours.
 
-        Every worker asks for it in each round, which also shows that it is alive.
+        Every worker asks for it in each round, which also shows that it is alive. A worker that is
+        too old for the schema never gets it.
         """
         turn = {"name": _SWEEPER, "length": length, **_who(holder)}
         with translated(), self._engine.begin() as connection:
             connection.execute(_SEEN, turn)
+            if why_outdated(connection):
+                return False
             return connection.scalar(_TAKE_TURN, turn) is not None
 
     def admit(self, again: Collection[int] = ()) -> Sequence[tuple[int, Pool]]:

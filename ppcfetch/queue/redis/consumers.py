@@ -8,9 +8,8 @@ expires after a lease without renewal.
 import os
 import socket
 import sys
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
-from importlib.metadata import version
 from itertools import count
 from pathlib import Path
 from typing import Any
@@ -20,6 +19,7 @@ from redis import Redis
 from redis.exceptions import ResponseError
 
 from ppcfetch.errors import NameLost
+from ppcfetch.infrastructure.database.releases import THIS_RELEASE
 from ppcfetch.infrastructure.redis.connections import command, translated
 from ppcfetch.infrastructure.redis.keys import GROUP, Keys
 from ppcfetch.infrastructure.redis.scripts import STREAM, Argument, Scripts
@@ -106,10 +106,11 @@ def this_process(host: str | None = None) -> str:
 
 
 def _release() -> str:
-    """Return our version, and which of the folders of `deploy/install` this is, if it is one."""
+    """Return our release, and which of the folders of `deploy/install` this is, if it is one."""
     folder = Path(sys.prefix)
     is_named = (folder / "complete").is_file()
-    return f"{version('ppcfetch')}-{folder.name}" if is_named else version("ppcfetch")
+    named = replace(THIS_RELEASE, version=f"{THIS_RELEASE.version}-{folder.name}")
+    return str(named if is_named else THIS_RELEASE)
 
 
 def lock_value(process: str) -> str:

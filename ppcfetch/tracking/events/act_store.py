@@ -52,6 +52,8 @@ class CountedCheck:
     """The day of the check that was counted before it."""
     news_from: date | None
     """The first day that no earlier check has covered; None if nobody is to be notified."""
+    has_earlier_rules: bool = False
+    """Whether the stored acts were written by earlier rules."""
 
     def index_of(self, day: date) -> int:
         """Return the index of a day in the series of this check."""
@@ -67,6 +69,7 @@ def write_acts(connection: Connection, check: CountedCheck, counts: Counts) -> N
     }
     since = check.index_of(check.counted_before) - LATE if check.counted_before else 0
     by_format, total = counts.by_format, add_up(counts.by_format.values())
+    rewrites_all = check.news_from is None or check.has_earlier_rules
     for event_id, stored in known.items():
         is_recent = stored.day + stored.act.days > since
         if is_recent and is_undone(total, stored):
@@ -74,7 +77,7 @@ def write_acts(connection: Connection, check: CountedCheck, counts: Counts) -> N
             continue
         grown = with_late_ads(by_format, stored) if is_recent else stored
         known[event_id] = corrected = recount(by_format, total, grown)
-        if corrected != stored or (check.news_from is None and stored.day > 0):
+        if corrected != stored or (rewrites_all and stored.day > 0):
             connection.execute(_UPDATE, {**_values(connection, check, corrected), "id": event_id})
     found = (
         recount(by_format, total, one) for one in find_acts(by_format, [*known.values()], since)

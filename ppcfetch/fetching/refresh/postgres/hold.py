@@ -2,6 +2,7 @@
 
 Such a worker keeps running, so that pages and alarms can say why. Each compares its own source, so
 a stray one cannot halt the others. The hold is not stored as a pause, which `resume` could delete.
+A worker whose release is too old for the schema holds its jobs in the same way.
 """
 
 from collections.abc import Callable
@@ -11,8 +12,10 @@ from time import monotonic
 from sqlalchemy import Connection, Engine
 
 from ppcfetch.archive.postgres.origin import AdKind, Origin, note_source, read_origin
+from ppcfetch.archive.postgres.request_count import database_time
 from ppcfetch.archive.sources.source import Source
 from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 from ppcfetch.queue.postgres.pauses import PostgresPauses, read_pause
@@ -27,6 +30,15 @@ _SILENCE = timedelta(seconds=30)
 def read_any_pause(connection: Connection, pool: Pool) -> Pause | None:
     """Return why a pool starts nothing: the wrong kind of source, or an operator's pause."""
     return _hold(read_origin(connection), pool) or read_pause(connection, pool)
+
+
+class ReleasePauses(PostgresPauses):
+    """The pauses as a worker without a source sees them."""
+
+    def pause_of(self, pool: Pool) -> Pause | None:
+        """Return the hold of an outdated release, or the pause. Raises: DatabaseUnavailable."""
+        with translated(), self._engine.begin() as connection:
+            return _hold_if_outdated(connection, pool) or read_pause(connection, pool)
 
 
 class GuardedPauses(PostgresPauses):
@@ -45,6 +57,8 @@ class GuardedPauses(PostgresPauses):
     def pause_of(self, pool: Pool) -> Pause | None:
         """Return the hold or the pool's pause. Raises: DatabaseUnavailable."""
         with translated(), self._engine.begin() as connection:
+            if outdated := _hold_if_outdated(connection, pool):
+                return outdated
             origin = self._check_origin(connection) if monotonic() >= self._recheck_at else None
             pause = read_pause(connection, pool)
         if origin is not None:
@@ -62,6 +76,11 @@ class GuardedPauses(PostgresPauses):
         if origin.kind is not AdKind.of(self._source) or is_left_over:
             return note_source(connection, self._source)
         return origin
+
+
+def _hold_if_outdated(connection: Connection, pool: Pool) -> Pause | None:
+    reason = why_outdated(connection)
+    return Pause(pool, database_time(connection), HELD_BY, reason) if reason else None
 
 
 def _hold(origin: Origin, pool: Pool) -> Pause | None:

@@ -19,6 +19,7 @@ from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.days import RECENT
 from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.text.languages import fingerprint
 from ppcfetch.tracking.phrases.claims import Claim, ClaimReview
 from ppcfetch.tracking.phrases.history import Version
@@ -138,7 +139,8 @@ def _rules() -> int:
 def queue_outdated(engine: Engine) -> None:
     """Queue the domains whose phrases other rules have read. Raises: DatabaseUnavailable."""
     with translated(), engine.begin() as connection:
-        connection.execute(_QUEUE_OUTDATED, {"rules": _rules()})
+        if not why_outdated(connection):
+            connection.execute(_QUEUE_OUTDATED, {"rules": _rules()})
 
 
 def read_rules(connection: Connection, domain: str) -> Row[Any]:

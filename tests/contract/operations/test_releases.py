@@ -1,0 +1,126 @@
+"""Commands and alarms name the releases that run, and say what to do about the older ones."""
+
+import psycopg
+import pytest
+
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.database.engine import maintenance_engine
+from ppcfetch.infrastructure.database.releases import (
+    THIS_RELEASE,
+    Release,
+    read_oldest_release,
+    with_release,
+)
+from ppcfetch.operations.alarms import Alarms
+from ppcfetch.operations.idleness import quiet_alarms
+from ppcfetch.operations.running_releases import SITE_CONNECTION
+from ppcfetch.queue.lease import Holder
+from ppcfetch.queue.postgres.sweep import forget_worker, note_worker
+from ppcfetch.queue.redis.consumers import this_process
+from tests.contract.database_rig import LEASE
+from tests.contract.operations.test_alarms import all_causes, problems
+from tests.support.servers.embedded import libpq
+
+NEEDS_A_LATER_RELEASE = """
+INSERT INTO facts VALUES ('oldest release', '{"version": "99.0.0", "revision": "9999"}')
+ON CONFLICT (name) DO UPDATE SET value = excluded.value
+"""
+NEEDS_0_9 = NEEDS_A_LATER_RELEASE.replace("99.0.0", "0.9.0").replace("9999", "0068")
+OURS = Holder("bulk.1", this_process("alder"))
+
+
+def worker_of(release):
+    return Holder("bulk.2", f"birch pid 7 release {release} 0123abcd")
+
+
+def start(commands, *workers):
+    for worker in workers:
+        note_worker(commands.database.engine, worker, LEASE)
+
+
+def site(url, name=SITE_CONNECTION):
+    """Connect as a site does; by default, as one of 0.9.0 or older."""
+    return psycopg.connect(libpq(url), application_name=name)
+
+
+def test_the_schema_still_lets_0_9_0_work(databases):
+    url = databases.migrated()
+    with maintenance_engine(url).connect() as connection:
+        assert read_oldest_release(connection) == Release("0.9.0", "0068")
+    databases.drop(url)
+
+
+def test_one_release_is_no_problem_whatever_folder_it_is_in(commands):
+    start(commands, OURS, worker_of(f"{THIS_RELEASE.version}-a b schema {THIS_RELEASE.revision}"))
+    with site(commands.database_url, with_release(SITE_CONNECTION)):
+        assert commands.findings()["releases"]["found"] == f"only {THIS_RELEASE} runs"
+        assert "releases" not in commands.run("status").stderr
+        assert commands.run("db", "upgrade").stderr == ""
+        assert "mixed_releases" in quiet_alarms(commands.database.engine)
+
+
+def test_a_rollback_of_all_processes_is_not_mixed(commands):
+    start(commands, worker_of("0.9.0-514fcc31"))
+    with site(commands.database_url):
+        assert commands.findings()["releases"]["verdict"] == "good"
+
+
+def test_status_and_doctor_name_an_old_site_beside_new_workers(commands):
+    start(commands, OURS)
+    with site(commands.database_url):
+        status, finding = commands.run("status"), commands.findings()["releases"]
+
+    assert (status.exit_code, finding["verdict"]) == (0, "warn")
+    for said in (status.stderr, finding["found"]):
+        assert "0.9.0 or older (site" in said
+        assert f"{THIS_RELEASE} (worker bulk.1 on alder pid " in said
+
+
+def test_mixed_releases_become_an_alarm_after_a_day(commands):
+    database, old = commands.database, worker_of("0.9.0")
+    alarms = Alarms(database.engine, all_causes(commands), patience=LEASE)
+    start(commands, OURS, old)
+    assert list(problems(commands)) == ["mixed_releases"]
+
+    def after(time):
+        database.run("UPDATE alarms SET since = since - CAST(:time AS interval)", time=time)
+        alarms.watch()
+        return [alarm.message for alarm in alarms.current()]
+
+    assert after("0 hours") == after("23 hours") == []
+    [message] = after("1 hour")
+    assert "0.9.0 (worker bulk.2 on birch pid 7)" in message
+
+    forget_worker(database.engine, old)
+    assert after("0 hours") == []
+
+
+@pytest.mark.parametrize(
+    ("needs", "release", "advice", "is_alarm"),
+    [
+        (NEEDS_0_9, "0.9.0", "keep working on this schema: 0.9.0 (worker bulk.2 on birch", False),
+        (NEEDS_0_9, "0.8.0", "Stop these processes now: 0.8.0 (worker bulk.2 on birch", True),
+        (NEEDS_A_LATER_RELEASE, "0.9.0", "Stop these processes now: 0.9.0 (worker", True),
+        (NEEDS_A_LATER_RELEASE, str(THIS_RELEASE), "Workers wait and sites answer 503", True),
+    ],
+    ids=["previous", "too old", "cannot stand aside", "stands aside"],
+)
+def test_an_upgrade_says_what_to_do_about_a_process(commands, needs, release, *, advice, is_alarm):
+    commands.database.run(needs)
+    start(commands, worker_of(release))
+
+    upgrade = commands.run("db", "upgrade")
+
+    assert upgrade.exit_code == 0
+    assert advice in upgrade.stderr
+    assert ("outdated_release" in problems(commands)) == is_alarm
+
+
+def test_a_site_from_before_0_9_0_is_known_by_the_schema_that_it_had(commands, empty_database_url):
+    migrate.upgrade(empty_database_url, to="0064")
+    commands.database_url = empty_database_url
+    with site(empty_database_url):
+        upgrade = commands.run("db", "upgrade", "--json")
+
+    assert upgrade.exit_code == 0
+    assert "Stop these processes now: 0.9.0 or older (site" in upgrade.stderr
