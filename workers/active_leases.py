@@ -93,6 +93,8 @@ class ActiveLeases:
         """Begin without any."""
         self.suspects: dict[int, tuple[int, Delivery]] = {}
         """Jobs that wait here because they may have killed their last worker, with their starts."""
+        self.needs_repair = False
+        """A lease was lost or a server has failed, so a row or a message may be left behind."""
         self._lock = threading.Lock()
         self._held: dict[int, ActiveLease] = {}
         self._older: list[ActiveLease] = []

@@ -4,12 +4,16 @@ import math
 from collections.abc import Sequence
 from datetime import timedelta
 
+from ppcfetch.errors import Unavailable
 from ppcfetch.queue.lease import Delivery, Limits, PendingDelivery, Token
 from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.active_leases import ActiveLeases
+from workers.deaths import GRACE_SECONDS, DeathWatch
+from workers.repair import Repair
 
 LOOK = 100
 MAX_BLOCK = timedelta(seconds=2)
+_MIN_BLOCK = timedelta(milliseconds=10)
 
 
 class Receiver:
@@ -26,21 +30,31 @@ class Receiver:
         self._is_starting = True
         self._look_at = self._clock.monotonic()
         self._seen_since: dict[Token, float] = {}
+        self._look_every = min(limits.renew.total_seconds(), GRACE_SECONDS)
+        self._deaths = DeathWatch(ports)
+        self._repair = Repair(ports, leases=leases, limits=limits)
 
     def receive(self, free: int) -> Sequence[Delivery]:
         """Return at most `free` deliveries, waiting a moment if there are none.
 
         Raises: StreamUnavailable, DatabaseUnavailable.
         """
-        return self._recover(free) or self._deliveries.receive(
-            free, min(self._limits.renew, MAX_BLOCK)
-        )
+        try:
+            return self._recover(free) or self._deliveries.receive(free, self._until_next_look())
+        except Unavailable:
+            self._leases.needs_repair = True
+            self._deaths.begin_look()
+            self._look_at = -math.inf
+            raise
+
+    def _until_next_look(self) -> timedelta:
+        left = timedelta(seconds=self._look_at - self._clock.monotonic())
+        return min(max(left, _MIN_BLOCK), MAX_BLOCK)
 
     def _recover(self, free: int) -> Sequence[Delivery]:
         """Claim deliveries that nobody works on: the one way back for all of them.
 
-        Looks every quarter lease, and to the end of the list: any number of busy ones may come
-        first.
+        Looks every second, and to the end of the list: any number of busy ones may come first.
         """
         now = self._clock.monotonic()
         if now < self._look_at:
@@ -48,6 +62,8 @@ class Receiver:
         claimed: list[Delivery] = []
         pending: set[Token] = set()
         after = "0"
+        self._deaths.begin_look()
+        self._repair.run_if_needed()
         while len(claimed) < free and (found := self._deliveries.pending(after, LOOK)):
             after = found[-1].delivery.token.message_id
             pending |= {one.delivery.token for one in found}
@@ -55,11 +71,12 @@ class Receiver:
             wanted = self._unattended(found, now)[: free - len(claimed)]
             claimed += self._deliveries.claim(wanted) if wanted else ()
         if claimed:
+            self._repair.note_claimed(claimed)
             self._seen_since |= dict.fromkeys((d.token for d in claimed), self._clock.monotonic())
         else:
             self._is_starting = False
             self._seen_since = {t: at for t, at in self._seen_since.items() if t in pending}
-            self._look_at = now + self._limits.renew.total_seconds()
+            self._look_at = self._clock.monotonic() + self._look_every
         return claimed
 
     def _note(self, found: Sequence[PendingDelivery]) -> None:
@@ -75,15 +92,20 @@ class Receiver:
     def _unattended(self, found: Sequence[PendingDelivery], now: float) -> list[Delivery]:
         """Return the deliveries that are a lease old and whose job nobody works on.
 
-        Redis tells the age, but its clock may have been set back; then our own sightings do.
+        Redis tells the age, but its clock may have been set back; then our own sightings do. Those
+        of a dead process need not be old, and neither do our own after a server has failed.
         """
         in_slots = self._leases.message_ids()
+        found = [seen for seen in found if seen.delivery.token.message_id not in in_slots]
+        deliveries = [seen.delivery for seen in found]
+        early = self._deaths.abandoned(deliveries) + self._repair.left_behind(deliveries)
+        left = {delivery.token for delivery in early}
         seen_before = now - self._limits.lease.total_seconds()
         old = [
             one.delivery
             for one in found
-            if one.delivery.token.message_id not in in_slots
-            and (one.is_idle or self._seen_since[one.delivery.token] <= seen_before)
+            if one.delivery.token in left
+            or (one.is_idle or self._seen_since[one.delivery.token] <= seen_before)
         ]
         if not old:
             return []

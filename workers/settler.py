@@ -49,10 +49,10 @@ class Settler:
 
     def settle(self, batch: Sequence[tuple[ActiveLease, Ended]]) -> None:
         """Settle a batch; while the database is unavailable, as long as the leases may hold."""
-        left = list(batch)
+        left, is_complete = list(batch), False
         while left:
             try:
-                settle([ended for _, ended in left], jobs=self._jobs, acks=self._acks)
+                is_complete = settle([ended for _, ended in left], jobs=self._jobs, acks=self._acks)
             except DatabaseUnavailable as silent:
                 left = self._still_ours(left, str(silent))
                 self._clock.sleep(REPEAT_SECONDS)
@@ -60,6 +60,8 @@ class Settler:
                 break
         for held, _ in batch:
             self._leases.drop(held)
+        if not is_complete or len(left) < len(batch):
+            self._leases.needs_repair = True
         gave_way = [one for _, one in batch if isinstance(one.outcome, Spill | WaitForPermit)]
         self._admitter.wake(one.lease.job.id for one in gave_way)
         if self._caller and any(isinstance(one.outcome, WaitForPermit) for _, one in batch):

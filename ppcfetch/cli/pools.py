@@ -80,7 +80,7 @@ def list_(*, as_json: bool) -> None:
         with suppress(PpcFetchError):  # The names can be listed without the database.
             workers = read_workers(services.reading, services.inspector).workers
         ages = {one.name: one.heartbeat_age for one in workers}
-        silent = {one.name for one in workers if one.state == "silent"}
+        silent = {one.name for one in workers if one.state in {"silent", "gone"}}
         rows = [
             {
                 "pool": str(one.pool),

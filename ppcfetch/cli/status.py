@@ -14,7 +14,7 @@ from ppcfetch.catalogue.backlog import read_awaited_models, read_backlog, read_t
 from ppcfetch.catalogue.words import describe_scope
 from ppcfetch.cli.earlier_keys import with_earlier_names
 from ppcfetch.cli.terminal import json_option, print_json, print_rows
-from ppcfetch.cli.worker_status import print_workers
+from ppcfetch.cli.worker_status import print_troubled_workers, print_workers
 from ppcfetch.errors import ConfigurationError, PpcFetchError
 from ppcfetch.fetching.refresh.fetch import Fetch
 from ppcfetch.infrastructure.counts import FORWARDED, OTHER_PREFIX
@@ -25,6 +25,7 @@ from ppcfetch.operations.doctor import (
     finding_of_egresses,
     finding_of_models,
     finding_of_proxies,
+    finding_of_recovery,
     finding_of_settings,
     finding_of_transcriber,
     finding_of_verification,
@@ -76,7 +77,7 @@ def status(
     jobs are counted of those that wait for their turn, and of dead ones.
 
     Failing sweeps, mixed releases and servers that refuse writes are named on standard error. With
-    --json, so are alarms.
+    --json, so are alarms, and workers that are silent or dead.
 
     \b
     Exit codes:
@@ -108,6 +109,7 @@ def _print_all(services: CommandServices, settings: Settings, *, as_json: bool) 
     alarms = services.alarms.current()
     for alarm in alarms:
         click.secho(f"ALARM: {alarm}", bold=True, err=as_json)
+    print_troubled_workers(read_workers(services.reading, services.inspector), err=as_json)
     rows = status_rows(services.reading, services.inspector, schedule=settings.schedule_every)
     shown = with_earlier_names(rows) if as_json else _by_fact(rows)
     print_rows(shown, as_json=as_json, title="Pools", empty="There are no pools.")
@@ -234,6 +236,8 @@ def _examine(services: CommandServices, settings: Settings) -> list[Finding]:
         pools = pool_states(services.reading, services.inspector)
         turn = sweeper_turn(services.reading)
         findings.extend(findings_of_queue(pools, turn, patience=settings.limits.lease))
+        workers = read_workers(services.reading, services.inspector).workers
+        findings.append(finding_of_recovery(workers, settings.limits.lease))
         findings.append(finding_of_egresses(services.inspector.egresses(settings.egresses)))
         findings.append(
             finding_of_proxies(

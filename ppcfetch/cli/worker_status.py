@@ -31,7 +31,7 @@ def print_workers(found: Workers, *, as_json: bool) -> None:
             click.echo(f"  {printable(worker.process)}")
         for job in worker.jobs:
             click.echo(f"  {_describe_job(job, found.now)}")
-    if not any(worker.process for worker in found.workers):
+    if all(worker.state == "gone" for worker in found.workers):
         click.echo("No worker is running.")
     click.echo(f"Jobs recovered in the last 24 hours: {found.recovered:,}")
     for one in found.recoveries:
@@ -39,6 +39,27 @@ def print_workers(found: Workers, *, as_json: bool) -> None:
         click.echo(f"  {printable(what)} at {moment(one.recovered_at)}")
     if earlier := found.recovered - len(found.recoveries):
         click.echo(f"  and {earlier:,} earlier")
+
+
+def print_troubled_workers(found: Workers, *, err: bool) -> None:
+    """Print the workers that are silent, have just died, or have left jobs behind."""
+    for worker in found.workers:
+        if worker.is_absent:
+            trouble = "is dead, or cut off from the database"
+        elif worker.state == "silent" and worker.heartbeat_age:
+            trouble = f"is silent, last heartbeat {duration(worker.heartbeat_age)} ago"
+        elif worker.state == "gone" and worker.jobs:
+            trouble = "is gone"
+        else:
+            continue
+        place = f" ({worker.process})" if worker.process else ""
+        left = "its jobs wait for another worker:" if worker.jobs else "it holds no job"
+        if worker.jobs and worker.state == "silent":
+            left = "it keeps these jobs until their leases expire:"
+        click.secho(printable(f"Worker {worker.name}{place} {trouble}; {left}"), bold=True, err=err)
+        for job in worker.jobs:
+            line = f"job {job.id}, {job.kind} {job.subject}: page {job.pages:,}"
+            click.echo(f"  {printable(line)}", err=err)
 
 
 def _describe_worker(worker: Worker) -> str:

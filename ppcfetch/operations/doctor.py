@@ -8,6 +8,7 @@ from ppcfetch.archive.egress import EgressFacts
 from ppcfetch.catalogue.backlog import Transcriber
 from ppcfetch.content.model import install_command, missing_part
 from ppcfetch.operations.alarms import Alarm
+from ppcfetch.operations.console.workers import Worker
 from ppcfetch.operations.servers import Finding, Verdict, good, warn
 from ppcfetch.operations.status import MAX_COUNTED, PoolState
 from ppcfetch.operations.sweeper import FailedChore, SweeperTurn
@@ -122,6 +123,24 @@ def _sweeper(turn: SweeperTurn | None, *, alive: bool) -> Finding:
         ago = f"{duration(-turn.remaining)} ago"
         return warn("sweeper", f"nobody sweeps: the turn of {turn.holder} expired {ago}", advice)
     return good("sweeper", f"{turn.holder} sweeps")
+
+
+def finding_of_recovery(workers: Sequence[Worker], lease: timedelta) -> Finding:
+    """Say for which of the running workers a crash is noticed at once, and for which it is not."""
+    running = [worker for worker in workers if worker.state != "gone"]
+    longest = max((worker.lease for worker in running if worker.lease), default=lease)
+    wait = f"the lease of {duration(longest)}"
+    outcomes = {
+        "sessions": f"within seconds if killed, after {wait} if frozen or without power",
+        "pooler": f"after {wait}, since a pooler or missing rights hide database sessions",
+        "release": f"after {wait}, since release 0.9.0 and older leave no evidence of a crash",
+    }
+    parts = [
+        f"jobs of {', '.join(names)} are taken over {outcome}"
+        for evidence, outcome in outcomes.items()
+        if (names := [worker.name for worker in running if worker.evidence == evidence])
+    ]
+    return good("recovery", "; ".join(parts) or "not known until a worker runs")
 
 
 def finding_of_verification(last: Verification | None) -> Finding:

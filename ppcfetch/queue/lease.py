@@ -1,7 +1,7 @@
 """Leases: who may work on a job, proved by a token in the stream and a request id in the row."""
 
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import datetime, timedelta
 from enum import StrEnum
 
 from ppcfetch.pool import Pool
@@ -67,6 +67,17 @@ class Lease:
     """A uuid drawn for this lease."""
     recovered_from: str | None = None
     """The consumer whose lease on the job had expired; None if the job was queued."""
+
+
+@dataclass(frozen=True, slots=True)
+class Absence:
+    """A lease whose process has no session in the database. A heartbeat makes it another one."""
+
+    job_id: int
+    consumer: str
+    request: str
+    beat_at: datetime
+    is_expired: bool
 
 
 class RefusalReason(StrEnum):

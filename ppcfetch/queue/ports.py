@@ -13,6 +13,7 @@ from typing import Protocol
 from ppcfetch.infrastructure.audit import OperatorAction
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import (
+    Absence,
     Delivery,
     Holder,
     Lease,
@@ -69,6 +70,29 @@ class Jobs(Protocol):
 
     def actively_held(self, job_ids: Collection[int]) -> frozenset[int]:
         """Return the jobs that are running and had a heartbeat within a lease."""
+        ...
+
+
+class Presence(Protocol):
+    """Ends leases early that nobody holds. Their jobs are then recovered like any others.
+
+    A job that was recovered before and has stored nothing since is left to its lease.
+    """
+
+    def absences(self, job_ids: Collection[int]) -> Sequence[Absence]:
+        """Return the leases of these jobs whose process has no session, by job id.
+
+        Nothing is returned about a process that has lost its sessions to a restart or a failover,
+        or that never had one of its own.
+        """
+        ...
+
+    def expire(self, absences: Sequence[Absence]) -> None:
+        """Let these leases expire now, unless they have had a heartbeat since they were seen."""
+        ...
+
+    def expire_dropped(self, holder: Holder, held: Sequence[Lease]) -> None:
+        """Let the leases expire now that this process has taken, except those that it holds."""
         ...
 
 

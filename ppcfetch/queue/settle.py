@@ -59,9 +59,10 @@ class Ended:
         return self.lease.job.state is JobState.DONE
 
 
-def settle(ended: Sequence[Ended], *, jobs: Jobs, acks: Acknowledger) -> None:
+def settle(ended: Sequence[Ended], *, jobs: Jobs, acks: Acknowledger) -> bool:
     """Write all outcomes, then settle all deliveries whose row says what happens next.
 
+    Return whether that was all of them.
     Raises: DatabaseUnavailable: nothing is known to be written; the call may be repeated.
     While Redis is unavailable the deliveries stay pending; they are settled when found again.
     """
@@ -76,6 +77,8 @@ def settle(ended: Sequence[Ended], *, jobs: Jobs, acks: Acknowledger) -> None:
         _settle_deliveries(known, acks)
     except StreamUnavailable as silent:
         structlog.get_logger().warning("deliveries.left", count=len(known), error=str(silent))
+        return False
+    return len(known) == len(ended)
 
 
 def answer(refused: Sequence[tuple[Delivery, LeaseRefusal]], *, acks: Acknowledger) -> None:

@@ -82,7 +82,7 @@ def sweep(  # noqa: PLR0913 - one for each chore
             rebuild_after_loss, due=due, publisher=publisher, maintenance=maintenance
         ),
         "admitted": partial(admit, due=due, publisher=publisher),
-        "published": partial(_publish, due, publisher),
+        "published": partial(publish_due, due, publisher),
         "orphans": maintenance.delete_orphans,
         "forgotten": lambda: len(maintenance.forget_consumers()),
         "alerts": update_alerts,
@@ -132,12 +132,13 @@ def rebuild_after_loss(*, due: Due, publisher: Publisher, maintenance: StreamMai
     if maintenance.epoch() == epoch:
         return False
     maintenance.ensure_groups()
-    _publish(due, publisher)
+    publish_due(due, publisher)
     maintenance.restore(epoch)
     return True
 
 
-def _publish(due: Due, publisher: Publisher) -> int:
+def publish_due(due: Due, publisher: Publisher) -> int:
+    """Publish the jobs that should have a message; return how many had none."""
     return sum(publisher.publish(batch) for batch in _batches(due))
 
 

@@ -15,6 +15,7 @@ from ppcfetch.queue.ports import (
     Deliveries,
     Due,
     Jobs,
+    Presence,
     Publisher,
     StreamMaintenance,
 )
@@ -114,3 +115,5 @@ class WorkerPorts:
     """Names the chores that a sweep can skip."""
     is_first_start: bool = False
     """No worker has swept this database yet, so an empty Redis has lost nothing."""
+    presence: Presence | None = None
+    """Without it, only time ends a lease."""

@@ -45,6 +45,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pauses
 from ppcfetch.queue.postgres.jobs import PostgresJobs
 from ppcfetch.queue.postgres.kinds import Kinds, Steps
+from ppcfetch.queue.postgres.presence import PostgresPresence, show_presence
 from ppcfetch.queue.postgres.sweep import PostgresDue, forget_worker, note_worker, read_epoch
 from ppcfetch.queue.redis.consumers import ConsumerName, take_name, this_process
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
@@ -280,14 +281,19 @@ def open_worker(
     one of them does not answer, after which a supervisor should start the worker again.
     """
     addresses, limits, keys = find_addresses(settings), settings.limits, Keys()
+    process = this_process(settings.worker_name)
     with ExitStack() as stack:
-        open_pool = partial(open_engine, stack, addresses.database, lease=limits.lease)
+        open_pool = partial(
+            _open_pool, stack, addresses.database, process=process, lease=limits.lease
+        )
         work = open_pool(f"ppcfetch {pool}", size=threads + BESIDE_SLOTS)
         redis = open_redis(stack, addresses.redis, patience=limits.renew)
         _refuse_what_cannot_work(work, redis)
         # Or until the first sweep, the next worker would take this one for another installation's.
         RedisStreamMaintenance(redis.rest, keys).forget_other_epoch(read_epoch(work))
-        name = _take_name(stack, work, redis, pool=pool, settings=settings, threads=threads)
+        name = _take_name(
+            stack, work, redis, pool=pool, settings=settings, threads=threads, process=process
+        )
         queue_outdated(work)
         consumer = name.holder.consumer
         tools = Tools(stack, settings, addresses, work, redis, SystemClock(), consumer, kinds)
@@ -295,10 +301,12 @@ def open_worker(
         publish = partial(publish_limits, settings, work, redis, tools.clock, consumer=consumer)
         pauses = open_pauses(work, find_source(settings), publish)
         open_jobs = partial(PostgresJobs, limits=limits, kinds=kinds, runs=handlers.keys())
+        leasing = open_pool(f"ppcfetch lease {pool}", size=LEASING, one_plan=True)
         yield WorkerPorts(
             holder=name.holder,
             name=name,
-            jobs=open_jobs(open_pool(f"ppcfetch lease {pool}", size=LEASING, one_plan=True)),
+            jobs=open_jobs(leasing),
+            presence=PostgresPresence(leasing, limits),
             beat_jobs=open_jobs(open_pool(f"ppcfetch beat {pool}", size=1)),
             deliveries=RedisDeliveries(
                 redis, keys, pool=pool, consumer=consumer, lease=limits.lease
@@ -331,6 +339,22 @@ def open_worker(
             note_database=make_database_alarm(redis, settings).note,
             is_first_start=sweeper_turn(work) is None,
         )
+
+
+def _open_pool(
+    stack: ExitStack,
+    url: str,
+    application: str,
+    *,
+    process: str,
+    lease: timedelta,
+    size: int,
+    one_plan: bool = False,
+) -> Engine:
+    """Return connections of which each shows that this process lives."""
+    engine = open_engine(stack, url, application, size=size, lease=lease, one_plan=one_plan)
+    show_presence(engine, process, lease)
+    return engine
 
 
 def _derive_events(database: Engine, settings: Settings) -> int:
@@ -384,9 +408,10 @@ def _take_name(
     pool: Pool,
     settings: Settings,
     threads: int,
+    process: str,
 ) -> ConsumerName:
     """Return a name for this worker. Until it ends, others see that it is alive."""
-    process, lease = this_process(settings.worker_name), settings.limits.lease
+    lease = settings.limits.lease
     name = take_name(redis.renewing, Keys(), pool=pool, process=process, lease=lease)
 
     def release() -> None:

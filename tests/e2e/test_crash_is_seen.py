@@ -74,7 +74,9 @@ def test_a_kill_is_logged_and_counted_and_a_deploy_is_not(deployment):
 
 @pytest.mark.proof
 def test_a_worker_that_has_missed_a_heartbeat_is_silent_and_not_alive(deployment):
-    deployment.start_worker(PPCFETCH_LEASE_SECONDS="600", PPCFETCH_STALL_SECONDS="1800").kill()
+    deployment.start_worker(PPCFETCH_LEASE_SECONDS="600", PPCFETCH_STALL_SECONDS="1800").signal(
+        signal.SIGSTOP
+    )
     (before,) = status(deployment, "--workers")["workers"]
     with Redis.from_url(deployment.redis) as redis:  # as it is five minutes later
         redis.expire("{ppcfetch}:consumer:interactive.1", 300)
@@ -84,3 +86,4 @@ def test_a_worker_that_has_missed_a_heartbeat_is_silent_and_not_alive(deployment
 
     assert (before["state"], after["state"], consumer["alive"]) == ("idle", "silent", False)
     assert after["heartbeat_age_seconds"] >= 300
+    assert re.search(r"Worker interactive.1 .* is silent", deployment.run("status")[1])

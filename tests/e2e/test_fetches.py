@@ -33,7 +33,7 @@ def test_a_click_on_a_stale_page_ends_in_the_whole_truth(deployment: Deployment)
 
 
 def test_kill_9_in_the_middle_repeats_at_most_one_page(deployment: Deployment) -> None:
-    """Another worker continues when the lease has expired, and nothing is lost or doubled."""
+    """Another worker continues, and nothing is lost or doubled."""
     deployment.settings |= SHORT_LEASES
     visitor = deployment.visitor()
     deployment.behave(latency_ms=SLOW_PAGE_MS)

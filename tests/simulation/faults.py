@@ -11,12 +11,13 @@ from enum import Enum
 
 from ppcfetch.queue.lease import Limits
 from tests.simulation.wires import Server, Side
+from workers.deaths import GRACE_SECONDS
 
 CALLS: dict[Server, tuple[str, ...]] = {
     Server.DATABASE: (
         "take_lease", "take_lease", "write_page", "write_page", "beat", "settle", "settle",
         "actively_held", "refund_starts", "due_without_message", "take_turn",
-        "request", "cancel", "admit", "admit",
+        "request", "cancel", "admit", "admit", "absences", "expire", "expire_dropped",
     ),
     Server.REDIS: (
         "receive", "receive", "pending", "claim", "claim", "settle", "settle", "move", "renew",
@@ -44,11 +45,17 @@ class Cost(Enum):
     ONE = 1
     EACH_LEASE = 2
     """One, and another for each lease that it lasts."""
+    EACH_GRACE = 3
+    """One for each time that an absence can be confirmed while it lasts."""
 
 
 KINDS: dict[str, tuple[int, Cost]] = {
     "kill": (6, Cost.ONE),
+    "power cut": (2, Cost.ONE),
     "pause": (6, Cost.ONE),
+    "sessions lost": (4, Cost.EACH_GRACE),
+    "sessions lost for a moment": (3, Cost.NONE),
+    "database restarted": (2, Cost.NONE),
     "lost answer": (6, Cost.NONE),
     "lost call": (3, Cost.NONE),
     "stop": (3, Cost.NONE),
@@ -113,6 +120,8 @@ class Fault:
         cost = KINDS[self.kind][1]
         if cost is Cost.EACH_LEASE:
             return 1 + int(self.length / limits.lease.total_seconds())
+        if cost is Cost.EACH_GRACE:
+            return 1 + int(self.length / GRACE_SECONDS)
         return int(cost is Cost.ONE)
 
     def __str__(self) -> str:

@@ -41,6 +41,8 @@ class Ledger:
     acknowledged: set[int] = field(default_factory=set)
     unclear: int = 0
     refused_writes: int = 0
+    expired: Counter[str] = field(default_factory=Counter)
+    """Leases that were ended early, by what had become of their holder."""
     complete: int = 0
     slowest: float = 0.0
     looks: dict[tuple[int, str], Mapping[str, datetime | None]] = field(default_factory=dict)
@@ -115,6 +117,11 @@ class Ledger:
             self.violation(f"L3: {faults} faults since its last page cost {job.starts - 1} starts")
         if job.pool is not pool:
             self.violation(f"a worker of pool {pool} runs job {job.id} of pool {job.pool}")
+
+    def expired_early(self, job: Job) -> None:
+        """L3: a job that keeps losing its workers uses up its starts no faster than leases pass."""
+        if job.starts > 1:
+            self.violation(f"L3: the lease of job {job.id} ended early at start {job.starts}")
 
     def _look_for_cause(self, job_id: int) -> None:
         """L3: a lease ends with a report of its holder or by a fault."""

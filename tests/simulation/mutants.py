@@ -168,7 +168,7 @@ ppcfetch/queue/outcome.py
 + case Permanent():
 ppcfetch/queue/sweep.py
 * the sweeper publishes what has no message (unit/workers/test_turns.py)
-- "published": partial(_publish, due, publisher),
+- "published": partial(publish_due, due, publisher),
 + "published": int,
 * the sweeper deletes messages that nobody will receive (seeds)
 - "orphans": maintenance.delete_orphans,

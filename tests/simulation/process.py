@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 
 POLL = timedelta(seconds=1.5)
 """Less often than the real one: most of these calls change nothing."""
+POOLED_EVERY = 5
+"""One process in so many is behind a pooler, where its death leaves no evidence."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +87,8 @@ class Process:
         self._began = world.scheduler.now
         self._worker: WorkerPool | None = None
         self._is_stopping = False
+        if (world.seed + number) % POOLED_EVERY == 0:
+            world.database.pooled.add(self.name)
 
     @property
     def leases(self) -> ActiveLeases:
@@ -118,10 +122,13 @@ class Process:
         if self._worker is not None:
             self._worker.stopping.set()
 
-    def die(self, why: str) -> None:
+    def die(self, why: str, *, closes_sockets: bool = True) -> None:
         """End at once, wherever its threads are."""
         if self.alive:
             self.alive = False
+            if closes_sockets:
+                self.world.database.dead.add(self.name)
+                self.world.database.absent.add(self.name)
             self.world.ended(self, why)
 
     # Port Threads
@@ -190,6 +197,7 @@ class Process:
             pauses=database,
             handlers={WALK: self._walk},
             clock=self.clock,
+            presence=database,
         )
 
     def _walk(self, run: Run) -> Iterator[Progress | None]:

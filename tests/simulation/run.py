@@ -26,6 +26,7 @@ class Summary:
     pages: int = 0
     starts: int = 0
     refused_writes: int = 0
+    expired: Counter[str] = field(default_factory=Counter)
     steps: int = 0
     slowest: float = 0.0
     """In leases."""
@@ -42,6 +43,7 @@ class Summary:
         self.pages += sum(ledger.commits.values())
         self.starts += sum(ledger.starts.values())
         self.refused_writes += ledger.refused_writes
+        self.expired += ledger.expired
         self.steps += world.scheduler.steps
         self.walks += walks_of(world, ledger)
         self.slowest = max(self.slowest, ledger.slowest)
@@ -55,7 +57,12 @@ class Summary:
             "seeds": self.seeds,
             "faults": dict(sorted(self.faults.items())),
             "faults_in_flight": dict(sorted(self.hits.items())),
-            "kills": sum(self.faults[kind] for kind in ("kill", "stop and kill", "poison")),
+            "kills": sum(
+                self.faults[kind] for kind in ("kill", "stop and kill", "poison", "power cut")
+            ),
+            "leases_ended_by_death": self.expired["dead holder"],
+            "leases_ended_by_false_evidence": self.expired["living holder"],
+            "leases_ended_by_their_holder": self.expired["dropped"],
             "pauses": self.faults["pause"],
             "stale_writes_refused": self.refused_writes,
             "acknowledged": self.acknowledged,

@@ -20,7 +20,7 @@ from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.fetching.walk.checkpoint import Checkpoint
 from ppcfetch.fetching.walk.run_job import Progress
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Holder, Lease, LeaseRefusal, Limits
+from ppcfetch.queue.lease import Absence, Holder, Lease, LeaseRefusal, Limits
 from ppcfetch.queue.outcome import Outcome
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.worker_ports import Run
@@ -31,6 +31,7 @@ from tests.support.builders import a_page, an_ad
 from tests.support.fakes.database import FakeDatabase
 from tests.support.fakes.redis import FakeRedis, State
 from tests.support.fakes.stream import FakeStream, Id
+from tests.support.fakes.tables import JobRow
 
 if TYPE_CHECKING:
     from tests.simulation.process import Process
@@ -46,6 +47,10 @@ class WatchedDatabase(FakeDatabase):
         super().__init__(limits=limits, now=now)
         self.ledger = ledger
         self.rewound = 0
+        self.dead: set[str] = set()
+        """The absent processes that have really ended."""
+        self.returning: set[str] = set()
+        """Those that have not connected since a restart."""
 
     def rewind(self, backup: Mapping[str, object]) -> None:
         super().rewind(backup)
@@ -65,6 +70,32 @@ class WatchedDatabase(FakeDatabase):
             if isinstance(answer, Lease) and answer.request != before[answer.job.id]:
                 self.ledger.started(answer, pool)
         return answers
+
+    def expire(self, absences: Sequence[Absence]) -> None:
+        held = self._held_rows()
+        super().expire(absences)
+        for row in held:
+            if not self.is_held(row) and row.holder:
+                is_true = row.holder.process in self.dead
+                self.ledger.expired["dead holder" if is_true else "living holder"] += 1
+                self.ledger.expired_early(row.job)
+
+    def expire_dropped(self, holder: Holder, held: Sequence[Lease]) -> None:
+        before = self._held_rows()
+        super().expire_dropped(holder, held)
+        for row in before:
+            if not self.is_held(row):
+                self.ledger.expired["dropped"] += 1
+                self.ledger.expired_early(row.job)
+
+    def _note_session(self, row: JobRow) -> None:
+        super()._note_session(row)
+        if row.holder and row.holder.process in self.returning:
+            self.returning.remove(row.holder.process)
+            self.absent.discard(row.holder.process)
+
+    def _held_rows(self) -> list[JobRow]:
+        return [row for row in self.jobs.values() if self.is_held(row)]
 
     def settle(self, outcomes: Sequence[tuple[Lease, Outcome]]) -> frozenset[int]:
         told = {lease.job.id: outcome for lease, outcome in outcomes}

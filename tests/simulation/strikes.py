@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
 MAX_LAG_SECONDS = 3.0
 """How far a standby may be behind when it is promoted."""
+RECONNECT_SECONDS = 0.6
 HASTE = 0.02
 """By this factor the delays after errors are shorter, so that hours of them fit into a run."""
 
@@ -40,6 +41,38 @@ def pool_of(fault: Fault) -> Pool:
 
 def kill(fates: "Fates", fault: Fault, victim: Process) -> None:
     victim.die("killed")
+
+
+def cut_power(fates: "Fates", fault: Fault, victim: Process) -> None:
+    victim.die("lost power", closes_sockets=False)
+
+
+def lose_sessions(fates: "Fates", fault: Fault, victim: Process) -> None:
+    """False evidence: it looks dead to others, and goes on working, at once or after a freeze."""
+    world = fates.world
+    busy = [process for process in world.processes if process.holds_work]
+    victim = victim if victim.holds_work or not busy else busy[0]
+    _look_absent(fates, victim, fault.length)
+    if fault.pick < 0.7:
+        victim.paused_until = world.scheduler.now + fault.length * fault.pick
+    if sum(process.post.pool is victim.post.pool for process in world.processes) == 1:
+        world.start(victim.post)
+
+
+def lose_sessions_briefly(fates: "Fates", fault: Fault, victim: Process) -> None:
+    """A proxy cuts its connections, and it is back with its next poll."""
+    _look_absent(fates, victim, RECONNECT_SECONDS * fault.pick)
+
+
+def _look_absent(fates: "Fates", victim: Process, seconds: float) -> None:
+    database = fates.world.database
+    database.absent.add(victim.name)
+
+    def reconnect() -> None:
+        if victim.alive:
+            database.absent.discard(victim.name)
+
+    fates.lasts(seconds, reconnect)
 
 
 def pause(fates: "Fates", fault: Fault, victim: Process) -> None:
@@ -121,6 +154,15 @@ def delete_entry(fates: "Fates", fault: Fault) -> None:
 
 def database_away(fates: "Fates", fault: Fault) -> None:
     fates.is_out("database", fault.length)
+
+
+def restart_database(fates: "Fates", fault: Fault) -> None:
+    """All locks are gone, and each process is absent until it next takes or renews a lease."""
+    database = fates.world.database
+    returning = {process.name for process in fates.world.processes} - database.absent
+    database.server_run += 1
+    database.absent |= returning
+    database.returning |= returning
 
 
 def database_read_only(fates: "Fates", fault: Fault) -> None:
@@ -237,6 +279,9 @@ def redis_clock_forward(fates: "Fates", fault: Fault) -> None:
 
 BY_PROCESS: dict[str, Callable[["Fates", Fault, Process], None]] = {
     "kill": kill,
+    "power cut": cut_power,
+    "sessions lost": lose_sessions,
+    "sessions lost for a moment": lose_sessions_briefly,
     "pause": pause,
     "stop": stop,
     "stop and kill": stop_and_kill,
@@ -251,6 +296,7 @@ BY_SERVER: dict[str, Callable[["Fates", Fault], None]] = {
     "consumer deleted": delete_consumer,
     "entry deleted": delete_entry,
     "database away": database_away,
+    "database restarted": restart_database,
     "database read-only": database_read_only,
     "database full": database_full,
     "database rewound": rewind_database,

@@ -46,6 +46,13 @@ def test_late_workers_tried_to_write(summary: Summary) -> None:
 
 
 @pytest.mark.proof
+def test_leases_were_ended_early_on_true_and_on_false_evidence(summary: Summary) -> None:
+    kinds = ("dead holder", "living holder", "dropped")
+
+    assert [kind for kind in kinds if summary.expired[kind] < MIN_HITS] == []
+
+
+@pytest.mark.proof
 def test_walks_had_laps_and_were_refreshed_and_compared_with_the_archive(summary: Summary) -> None:
     """Otherwise this proves nothing about them."""
     kinds = ("laps", "refreshes", "out_of_order", "complete")

@@ -229,6 +229,7 @@ class Stage:
             pauses=self.database,
             handlers={WALK: self.walk},
             clock=self.clock,
+            presence=self.database,
         )
 
     def walk(self, run: Run) -> Iterator[Progress | None]:

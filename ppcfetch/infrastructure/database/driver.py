@@ -11,7 +11,7 @@ import psycopg
 from psycopg.rows import namedtuple_row
 from sqlalchemy import Connection, Engine, PoolProxiedConnection, exc
 
-from ppcfetch.infrastructure.database.connection import GuardedConnection
+from ppcfetch.infrastructure.database.connection import PROMPT_SECONDS, GuardedConnection
 
 Raw: TypeAlias = psycopg.Connection[Any]
 """The driver's connection."""
@@ -68,6 +68,19 @@ def patient(raw: Raw) -> Iterator[None]:
         yield
     finally:
         raw.is_patient = before
+
+
+@contextmanager
+def impatient(raw: Raw) -> Iterator[None]:
+    """Give up on a silent server soon, for statements that give it almost nothing to do."""
+    if not isinstance(raw, GuardedConnection):
+        yield
+        return
+    before, raw.max_silence = raw.max_silence, PROMPT_SECONDS
+    try:
+        yield
+    finally:
+        raw.max_silence = before
 
 
 def ask(raw: Raw, statement: bytes, values: Mapping[str, object]) -> Cursor:

@@ -2,24 +2,28 @@
 
 from collections import defaultdict
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from typing import Literal
+from typing import Any, Literal
 
 from sqlalchemy import Engine, text
 
 from ppcfetch.archive.postgres.request_count import database_time
 from ppcfetch.errors import StreamUnavailable
+from ppcfetch.infrastructure.database.driver import driver
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.operations.jobs import VIEW_COLUMNS, JobView, view_of
 from ppcfetch.operations.recoveries import Recovery, read_recent_recoveries
 from ppcfetch.operations.stream_inspector import RedisInspector
+from ppcfetch.queue.postgres.presence import Sessions, key_of, read_sessions
 
 _RUNNING = text(f"""
 SELECT {VIEW_COLUMNS} FROM jobs WHERE state = 'running' AND admitted ORDER BY taken_at, id
 """)  # noqa: S608 -- our own names
 _WORKERS = text("""
-SELECT consumer, process, threads, lease, expires_at > clock_timestamp() AS is_alive FROM workers
+SELECT consumer, process, threads, lease, expires_at > clock_timestamp() AS is_alive,
+    process_key, server_started_at, seen_at
+FROM workers
 """)
 _SILENT_AFTER_LEASES = 0.4
 """Heartbeats are at most a third of a lease apart."""
@@ -38,11 +42,15 @@ class Worker:
     """This and the next two are None if they are not known."""
     heartbeat_age: timedelta | None = None
     lease: timedelta | None = None
+    is_absent: bool = False
+    """Its process has closed all connections to the database, as a killed one does."""
+    evidence: Literal["sessions", "pooler", "release"] | None = None
+    """Whether its sessions would show its death, or why not; None if that is not known."""
 
     @property
     def state(self) -> Literal["busy", "idle", "silent", "gone"]:
-        """A worker is silent after a missed heartbeat, and gone after a lease without any."""
-        if self.process is None:
+        """A worker is silent after a missed heartbeat, gone if absent or after a lease."""
+        if self.process is None or self.is_absent:
             return "gone"
         age, lease = self.heartbeat_age, self.lease
         if age and lease and age > lease * _SILENT_AFTER_LEASES:
@@ -64,7 +72,7 @@ class Workers:
 
 
 def read_workers(engine: Engine, inspector: RedisInspector) -> Workers:
-    """Return the workers by name; without Redis, those that the database has heard from."""
+    """Return the workers by name. Where Redis is away or has lost a name, the database says."""
     try:
         consumers, has_redis = inspector.consumers(), True
         expiries = inspector.name_expiries([one.name for one in consumers])
@@ -79,18 +87,43 @@ def read_workers(engine: Engine, inspector: RedisInspector) -> Workers:
             jobs[row.holder or ""].append(view_of(row))
         now = database_time(connection)
         recovered, recoveries = read_recent_recoveries(connection)
-    if not has_redis:
-        alive = (row for row in stored.values() if row.is_alive)
-        processes = {row.consumer: row.process.rpartition(" ")[0] for row in alive}
+        with driver(connection) as raw:
+            sessions = read_sessions(raw)
+
+    def last_beat(name: str) -> timedelta | None:
+        return min((now - job.beat_at for job in jobs.get(name, ()) if job.beat_at), default=None)
+
+    for name, row in stored.items():
+        age = last_beat(name)
+        is_beating = age is not None and row.lease and age <= row.lease * _SILENT_AFTER_LEASES
+        if not processes.get(name) and (row.is_alive or is_beating):
+            processes[name] = _place(row)
 
     def worker(name: str) -> Worker:
         process = processes.get(name)
         row = stored.get(name) if process else None
         threads, lease = (row.threads, row.lease) if row else (None, None)
-        age = min((now - job.beat_at for job in jobs[name] if job.beat_at), default=None)
+        age = last_beat(name)
         if lease and name in expiries:
             age = max(lease - expiries[name], timedelta(0))
-        return Worker(name, process, messages.get(name, 0), jobs[name], threads, age, lease)
+        found = Worker(name, process, messages.get(name, 0), jobs[name], threads, age, lease)
+        return _with_evidence(found, row, sessions) if row and _place(row) == process else found
 
     workers = list(map(worker, sorted({*processes, *jobs})))
     return Workers(now, workers, has_redis, recovered, recoveries)
+
+
+def _place(row: Any) -> str:
+    return str(row.process).rpartition(" ")[0]
+
+
+def _with_evidence(worker: Worker, row: Any, sessions: Sessions | None) -> Worker:
+    """Return the worker with what its row and the database's sessions say about its process."""
+    if row.process_key != key_of(row.process):
+        return replace(worker, evidence="release")
+    if row.server_started_at is None:
+        return replace(worker, evidence="pooler")
+    is_absent = sessions is not None and sessions.lacks(
+        row.process_key, locked_on=row.server_started_at, heard_at=row.seen_at
+    )
+    return replace(worker, is_absent=is_absent, evidence="sessions")

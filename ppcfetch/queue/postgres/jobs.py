@@ -22,6 +22,7 @@ from ppcfetch.queue.outcome import Outcome
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.kinds import Kinds, tell_ended
 from ppcfetch.queue.postgres.outcomes import ends_job, settle_outcomes
+from ppcfetch.queue.postgres.presence import LOCKED_ON, key_of
 
 JOB_COLUMNS = (
     "id, kind, pool, subject, state, fence, starts, attempts, pages, task, checkpoint, error,"
@@ -85,6 +86,9 @@ WITH asked AS (
         start_given_back = false,
         holder = %(consumer)s,
         request = found.asked_request,
+        process_key = %(process_key)s,
+        process_fence = jobs.fence + 1,
+        server_started_at = {LOCKED_ON},
         beat_at = clock_timestamp(),
         taken_at = CASE found.verdict WHEN 'free' THEN clock_timestamp() ELSE jobs.taken_at END,
         finished_at = CASE found.verdict WHEN 'dies' THEN clock_timestamp() END,
@@ -149,6 +153,7 @@ def take_leases(
         "ids": array(requests),
         "requests": array(requests.values()),
         "consumer": taker.holder.consumer,
+        "process_key": key_of(taker.holder.process),
         "pool": taker.pool.value,
         "lease": taker.limits.lease,
         "max_starts": taker.limits.max_starts,
@@ -191,7 +196,7 @@ def job_of(row: Any) -> Job:
 
 # A row that another transaction has locked must not delay the heartbeats of the others: it counts
 # as held meanwhile. It is our own page write, which counts as a heartbeat, or the next round shows.
-_BEAT = text("""
+_BEAT = text(f"""
 WITH asked AS (
     SELECT * FROM unnest(CAST(:ids AS bigint[]), CAST(:requests AS text[])) AS asked (id, request)
 ), held AS (
@@ -202,10 +207,12 @@ WITH asked AS (
     ORDER BY jobs.id
     FOR UPDATE OF jobs SKIP LOCKED
 ), beaten AS (
-    UPDATE jobs SET beat_at = clock_timestamp() FROM free WHERE jobs.id = free.id
+    UPDATE jobs SET beat_at = clock_timestamp(),
+        server_started_at = {LOCKED_ON}
+    FROM free WHERE jobs.id = free.id
 )
 SELECT id FROM held
-""")
+""")  # noqa: S608 -- our own text
 
 _REFUND = text("""
 WITH held AS (

@@ -11,6 +11,7 @@ from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Holder, Limits
 from ppcfetch.queue.postgres.admission import WINDOW, admit
+from ppcfetch.queue.postgres.presence import LOCKED_ON, key_of
 
 _SWEEPER = "sweeper"
 _AFTER_ALL = 2**63 - 1
@@ -27,11 +28,16 @@ WHERE (turns.holder, turns.process) = (excluded.holder, excluded.process)
 RETURNING holder
 """)
 
-_SEEN = text("""
-INSERT INTO workers (consumer, process, expires_at)
-VALUES (:holder, :process, clock_timestamp() + CAST(:length AS interval))
-ON CONFLICT (consumer) DO UPDATE SET process = excluded.process, expires_at = excluded.expires_at
-""")
+_SEEN = text(f"""
+INSERT INTO workers (consumer, process, expires_at, seen_at, process_key, server_started_at)
+VALUES (
+    :holder, :process, clock_timestamp() + CAST(:length AS interval), clock_timestamp(), :key,
+    {LOCKED_ON}
+)
+ON CONFLICT (consumer) DO UPDATE SET process = excluded.process, expires_at = excluded.expires_at,
+    seen_at = excluded.seen_at, process_key = excluded.process_key,
+    server_started_at = excluded.server_started_at
+""")  # noqa: S608 -- our own text
 
 _STARTED_WITH = text(
     "UPDATE workers SET threads = :threads, lease = :lease WHERE consumer = :holder"
@@ -159,8 +165,8 @@ def forget_worker(engine: Engine, holder: Holder) -> None:
         connection.execute(_GONE, _who(holder))
 
 
-def _who(holder: Holder) -> dict[str, str]:
-    return {"holder": holder.consumer, "process": holder.process}
+def _who(holder: Holder) -> dict[str, str | int]:
+    return {"holder": holder.consumer, "process": holder.process, "key": key_of(holder.process)}
 
 
 def read_epoch(engine: Engine) -> str:

@@ -3,7 +3,7 @@
 It judges seconds, so it is no part of `make test` or `make proof`.
 
 A row passes if no ad is lost or doubled, pages are readable within 5 seconds of the promotion (15
-after a freeze), and the check moves within one lease (two with a lagging standby).
+after a freeze), and old and new checks move within 5 seconds (one lease after a freeze).
 """
 
 import pytest
@@ -15,7 +15,7 @@ from tests.support.servers.daemons import find
 from tests.support.servers.sentinels import Sentinels
 
 LEASE = 60
-READABLE = 5
+READABLE = MOVING = 5
 READABLE_AFTER_FREEZE = 15
 PAGES_BEHIND = 24
 PACKAGES = {
@@ -48,7 +48,7 @@ def start(install):
 
 @pytest.fixture
 def judge(request, capsys):
-    def report(figures, fault="kill", *, leases=1):
+    def report(figures, fault="kill"):
         with capsys.disabled():
             print(  # noqa: T201 - the result
                 f"\n{request.node.name}: promoted in {figures.promoted:.1f} s;"
@@ -58,7 +58,7 @@ def judge(request, capsys):
                 f" {figures.lost} lost, {figures.doubled} doubled"
             )
         assert figures.readable <= (READABLE_AFTER_FREEZE if fault == "freeze" else READABLE)
-        assert max(figures.moving, figures.new_work) <= leases * LEASE
+        assert max(figures.moving, figures.new_work) <= (LEASE if fault == "freeze" else MOVING)
 
     return report
 
@@ -95,7 +95,7 @@ def test_lagging_standby(prepare, start, judge, redis_url):
         fail_over, lambda: setups.is_primary(standby.port), new_primary=setups.address(standby.port)
     )
 
-    judge(figures, leases=2)
+    judge(figures)
     # What an asynchronous standby costs: it never heard of this answered request.
     assert deployment.query("SELECT id FROM fetches WHERE domain = 'ads-7.example'") == []
 

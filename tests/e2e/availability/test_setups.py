@@ -52,6 +52,7 @@ def test_everything_works_behind_pgbouncer_and_leaves_nothing(prepare, install, 
 
     assert_truth(deployment, DOMAIN)
     assert output.count("\n") > 250
+    assert "interactive.1 are taken over after the lease" in deployment.run("doctor")[1]
     assert visitor.client.get(f"/domains/{DOMAIN}").status_code == 200
     with ExitStack() as stack:  # Each open transaction holds another of the pooled sessions.
         for _ in range(setups.as_superuser(port, SESSIONS)):

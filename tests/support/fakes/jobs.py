@@ -5,7 +5,7 @@ from datetime import timedelta
 
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import ACTIVE, JobState
-from ppcfetch.queue.lease import Holder, Lease, LeaseRefusal, RefusalReason
+from ppcfetch.queue.lease import Absence, Holder, Lease, LeaseRefusal, RefusalReason
 from ppcfetch.queue.outcome import (
     Dead,
     Done,
@@ -23,7 +23,7 @@ from tests.support.fakes.tables import JobRow, Tables
 
 
 class FakeJobs(Tables):
-    """The port `Jobs`."""
+    """The ports `Jobs` and `Presence`."""
 
     def take_lease(
         self,
@@ -45,6 +45,7 @@ class FakeJobs(Tables):
             held = self._held(leases)
             for row in held.values():
                 row.beat_at = self.moment()
+                self._note_session(row)
             return frozenset(held)
 
     def refund_starts(self, leases: Sequence[Lease]) -> None:
@@ -69,6 +70,39 @@ class FakeJobs(Tables):
         with self.call(writes=False):
             rows = {job_id: self.jobs[job_id] for job_id in job_ids if job_id in self.jobs}
             return frozenset(job_id for job_id, row in rows.items() if self.is_held(row))
+
+    def absences(self, job_ids: Collection[int]) -> Sequence[Absence]:
+        with self.call(writes=False):
+            return [
+                Absence(
+                    job_id, row.holder.consumer, row.request, row.beat_at, not self.is_held(row)
+                )
+                for job_id, row in sorted(self.jobs.items())
+                if job_id in job_ids and _may_expire_early(row) and row.holder and row.request
+                if row.locked_on == self.server_run and row.holder.process in self.absent
+            ]
+
+    def expire(self, absences: Sequence[Absence]) -> None:
+        with self.call():
+            for absence in absences:
+                row = self.jobs.get(absence.job_id)
+                if row and (row.request, row.beat_at) == (absence.request, absence.beat_at):
+                    self._expire(row)
+
+    def expire_dropped(self, holder: Holder, held: Sequence[Lease]) -> None:
+        with self.call():
+            kept = self._held(held)
+            for job_id, row in self.jobs.items():
+                if row.holder == holder and job_id not in kept and _may_expire_early(row):
+                    self._expire(row)
+
+    def _expire(self, row: JobRow) -> None:
+        if self.is_held(row):
+            row.beat_at = self.moment() - self.limits.lease
+
+    def _note_session(self, row: JobRow) -> None:
+        is_pooled = row.holder is None or row.holder.process in self.pooled
+        row.locked_on = None if is_pooled else self.server_run
 
     def is_held(self, row: JobRow) -> bool:
         """Return whether the job is running and had a heartbeat within a lease."""
@@ -125,6 +159,7 @@ class FakeJobs(Tables):
         row.recovered_from = last.consumer if last else None
         row.holder, row.request, row.beat_at = holder, request, self.moment()
         row.start_given_back = False
+        self._note_session(row)
         starts, fence = row.job.starts, row.job.fence + 1
         if starts >= self.limits.max_starts:
             row.change(
@@ -196,6 +231,11 @@ class FakeJobs(Tables):
 
     def _is_due(self, row: JobRow) -> bool:
         return row.job.state is JobState.QUEUED and row.due_at <= self.moment()
+
+
+def _may_expire_early(row: JobRow) -> bool:
+    is_first_loss = row.job.starts == 0 or (row.job.starts == 1 and not row.recovered_from)
+    return row.job.state is JobState.RUNNING and is_first_loss
 
 
 def _give_back(row: JobRow) -> None:

@@ -52,6 +52,8 @@ class JobRow:
     admitted: bool = True
     requester: str = ""
     turn: int = 0
+    locked_on: int | None = None
+    """The run of the server in which its holder had a session; None without evidence."""
 
     def is_under(self, lease: Lease) -> bool:
         """Return whether a lease is the row's newest."""
@@ -120,6 +122,12 @@ class Tables:
     errors: dict[str, str] = field(default_factory=dict)
     pauses: dict[Pool, Pause] = field(default_factory=dict)
     numbers: Counter[str] = field(default_factory=Counter)
+    server_run: int = 0
+    """Rises with each restart and failover."""
+    absent: set[str] = field(default_factory=set)
+    """Processes without a session."""
+    pooled: set[str] = field(default_factory=set)
+    """Processes whose sessions show nothing."""
     _ahead: timedelta = timedelta(0)
     _one_at_a_time: RLock = field(default_factory=RLock)
 
@@ -135,6 +143,7 @@ class Tables:
         """Continue from a backup, as a standby does that was promoted some commits behind."""
         for name, value in backup.items():
             setattr(self, name, value)
+        self.server_run += 1
 
     def moment(self) -> datetime:
         """The database's clock."""

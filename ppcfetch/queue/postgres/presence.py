@@ -1,0 +1,191 @@
+"""Evidence that a worker's process is gone: none of its database sessions is left.
+
+Every session of a worker holds the same shared advisory lock. PostgreSQL releases it when the last
+socket closes, which the kernel does for a killed process and not for a slow or frozen one.
+
+A restart or failover also releases all locks. A missing lock therefore counts only on the server
+on which the worker held it, and only if that server has not crashed since it last heard from the
+worker. Behind a pooler a session belongs to nobody, so no lock is taken.
+"""
+
+from collections.abc import Collection, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from hashlib import sha256
+
+import psycopg
+from sqlalchemy import Engine, event
+
+from ppcfetch.infrastructure.database.connection import GuardedConnection
+from ppcfetch.infrastructure.database.driver import Raw, array, ask, impatient, lent
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.queue.lease import Absence, Holder, Lease, Limits
+
+LOCKED_ON = (
+    "CASE current_setting('ppcfetch.present', true) WHEN 'on' THEN pg_postmaster_start_time() END"
+)
+"""The start of this server if this session holds its worker's lock, else null."""
+
+# A time limit for idle sessions that is shorter than a lease would make a frozen worker look dead.
+_LOCK = b"""
+SELECT set_config('ppcfetch.present', 'on', false), (
+    SELECT set_config(name, CAST(%(lease_ms)s AS text), false) FROM pg_settings
+    WHERE name = 'idle_session_timeout' AND CAST(setting AS bigint) BETWEEN 1 AND %(lease_ms)s
+)
+WHERE pg_try_advisory_lock_shared(%(key)s)
+    AND has_table_privilege('pg_catalog.pg_locks', 'SELECT')
+"""
+# Otherwise a session notices its closed socket only after its statement. Not on every platform.
+_WATCH_SOCKET = b"SET client_connection_check_interval = '500ms'"
+
+# After the crash of one session PostgreSQL ends all others and keeps its start time, but it resets
+# its statistics.
+_SESSIONS = b"""
+SELECT pg_postmaster_start_time() AS started_at,
+    (SELECT stats_reset FROM pg_stat_bgwriter) AS reset_at,
+    ARRAY(
+        SELECT DISTINCT CAST(classid AS bigint) << 32 | CAST(objid AS bigint) FROM pg_locks
+        WHERE locktype = 'advisory' AND objsubid = 1 AND mode = 'ShareLock'
+    ) AS keys
+"""
+
+# A job that is lost again without progress waits for its lease, or a crash loop would use up its
+# starts in seconds.
+_MAY_EXPIRE_EARLY = """
+state = 'running' AND process_fence = fence AND (starts = 0 OR starts = 1 AND NOT EXISTS (
+    SELECT FROM recoveries WHERE job_id = jobs.id AND recoveries.request = jobs.request
+))
+"""
+
+_HOLDERS = f"""
+SELECT id, holder, request, beat_at, process_key, server_started_at,
+    beat_at <= clock_timestamp() - CAST(%(lease)s AS interval) AS is_expired
+FROM jobs
+WHERE id = ANY(CAST(%(ids)s AS bigint[])) AND server_started_at IS NOT NULL AND {_MAY_EXPIRE_EARLY}
+ORDER BY id
+""".encode()  # noqa: S608 -- our own text
+
+_EXPIRE = b"""
+UPDATE jobs SET beat_at = least(beat_at, clock_timestamp() - CAST(%(lease)s AS interval))
+WHERE id = ANY(ARRAY(
+    SELECT id FROM jobs JOIN unnest(
+        CAST(%(ids)s AS bigint[]), CAST(%(requests)s AS text[]), CAST(%(beats)s AS timestamptz[])
+    ) AS seen (id, request, beat_at) USING (id, request, beat_at)
+    WHERE state = 'running'
+    ORDER BY id FOR UPDATE OF jobs SKIP LOCKED
+))
+"""
+
+_EXPIRE_DROPPED = f"""
+UPDATE jobs SET beat_at = clock_timestamp() - CAST(%(lease)s AS interval)
+WHERE id = ANY(ARRAY(
+    SELECT id FROM jobs
+    WHERE admitted AND process_key = %(key)s AND {_MAY_EXPIRE_EARLY}
+        AND beat_at > clock_timestamp() - CAST(%(lease)s AS interval)
+        AND (id, request) NOT IN (
+            SELECT * FROM unnest(CAST(%(ids)s AS bigint[]), CAST(%(requests)s AS text[]))
+        )
+    ORDER BY id FOR UPDATE SKIP LOCKED
+))
+""".encode()  # noqa: S608 -- our own text
+
+
+def key_of(process: str) -> int:
+    """Return the key of a process's advisory lock, a positive bigint."""
+    return int.from_bytes(sha256(process.encode()).digest()[:8]) >> 1
+
+
+def show_presence(engine: Engine, process: str, lease: timedelta) -> None:
+    """Make every connection that the engine opens from now on hold the lock of the process."""
+    values = {"key": key_of(process), "lease_ms": round(lease / timedelta(milliseconds=1))}
+
+    def lock(connection: GuardedConnection, _record: object) -> None:
+        if connection.is_pooled:
+            return
+        connection.autocommit = True
+        try:
+            with impatient(connection):
+                with suppress(psycopg.errors.InsufficientPrivilege):
+                    connection.execute(_LOCK, values)
+                with suppress(psycopg.errors.InvalidParameterValue):
+                    connection.execute(_WATCH_SOCKET)
+        except psycopg.Error:
+            connection.close()
+            raise
+        connection.autocommit = False
+
+    event.listen(engine, "connect", lock)
+
+
+@dataclass(frozen=True, slots=True)
+class Sessions:
+    """Which processes are connected to a server, and since when it has dropped nobody."""
+
+    started_at: datetime
+    reset_at: datetime | None
+    keys: frozenset[int]
+
+    def lacks(self, key: int, *, locked_on: datetime | None, heard_at: datetime | None) -> bool:
+        """Return whether a process has lost its lock, and the server is not the cause.
+
+        `locked_on` is the start of the server on which the process held the lock at `heard_at`.
+        Without `heard_at`, a crash of the server is not ruled out.
+        """
+        has_crashed = bool(heard_at and self.reset_at and self.reset_at >= heard_at)
+        return locked_on == self.started_at and not has_crashed and key not in self.keys
+
+
+def read_sessions(raw: Raw) -> Sessions | None:
+    """Return who is connected, None if our login may not know. Read the workers' rows before."""
+    try:
+        (row,) = ask(raw, _SESSIONS, {}).fetchall()
+    except psycopg.errors.InsufficientPrivilege:
+        return None
+    return Sessions(row.started_at, row.reset_at, frozenset(row.keys))
+
+
+class PostgresPresence:
+    """The port `ppcfetch.queue.ports.Presence` on PostgreSQL."""
+
+    def __init__(self, engine: Engine, limits: Limits) -> None:
+        self._engine = engine
+        self._lease = limits.lease
+
+    def absences(self, job_ids: Collection[int]) -> Sequence[Absence]:
+        """Return the leases of these jobs whose process has no session now."""
+        with translated(), lent(self._engine) as raw, impatient(raw):
+            rows = ask(raw, _HOLDERS, {"ids": array(job_ids), "lease": self._lease}).fetchall()
+            sessions = read_sessions(raw) if rows else None
+        return [
+            Absence(row.id, row.holder, row.request, row.beat_at, row.is_expired)
+            for row in rows
+            if sessions
+            and sessions.lacks(
+                row.process_key,
+                locked_on=row.server_started_at,
+                heard_at=None if row.is_expired else row.beat_at,
+            )
+        ]
+
+    def expire(self, absences: Sequence[Absence]) -> None:
+        """Date the last heartbeats back by a lease, unless there has been another since."""
+        values = {
+            "ids": array(absence.job_id for absence in absences),
+            "requests": array(absence.request for absence in absences),
+            "beats": array(absence.beat_at.isoformat() for absence in absences),
+            "lease": self._lease,
+        }
+        with translated(), lent(self._engine) as raw, impatient(raw):
+            ask(raw, _EXPIRE, values)
+
+    def expire_dropped(self, holder: Holder, held: Sequence[Lease]) -> None:
+        """Date the last heartbeats of the holder's other leases back by a lease."""
+        values = {
+            "key": key_of(holder.process),
+            "ids": array(lease.job.id for lease in held),
+            "requests": array(lease.request for lease in held),
+            "lease": self._lease,
+        }
+        with translated(), lent(self._engine) as raw, impatient(raw):
+            ask(raw, _EXPIRE_DROPPED, values)

@@ -1,0 +1,212 @@
+"""When a lease ends early: its process has died, or has dropped it after a failure."""
+
+from datetime import timedelta
+
+import pytest
+
+from ppcfetch.errors import DatabaseUnavailable, StreamUnavailable
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.pool import Pool
+from ppcfetch.queue.outcome import Done, Leave
+from tests.support.stage import Stage
+from tests.unit.workers.test_receiver import ask_for
+
+SECOND = timedelta(seconds=1)
+
+
+def die(stage, worker):
+    stage.database.absent.add(worker.ports.holder.process)
+
+
+def seconds_until_lease(stage, worker, free=1):
+    """Let a worker look once a second; return when it got jobs, and those."""
+    for seconds in range(int(2 * stage.limits.lease.total_seconds())):
+        if held := worker.lease(free):
+            return seconds, held
+        stage.pass_time(SECOND)
+    raise AssertionError("it never got a job")
+
+
+def one_job_and_a_rescuer():
+    stage = Stage()
+    stage.request()
+    holder, rescuer = stage.worker(), stage.worker()
+    (held,) = holder.lease()
+    return stage, holder, held, rescuer
+
+
+def a_lease(stage):
+    return pytest.approx(stage.limits.lease.total_seconds(), abs=2)
+
+
+@pytest.mark.parametrize("reason", [FetchReason.PERSON, FetchReason.SCHEDULE])
+def test_the_job_of_a_dead_process_is_leased_at_the_second_look(reason):
+    stage = Stage()
+    pool = Pool.INTERACTIVE if reason is FetchReason.PERSON else Pool.BULK
+    stage.request(reason)
+    holder = stage.worker(pool)
+    holder.lease()
+    die(stage, holder)
+
+    seconds, (held,) = seconds_until_lease(stage, stage.worker(pool))
+
+    assert (seconds, held.lease.job.starts) == (1, 2)
+    assert held.lease.recovered_from == holder.ports.holder.consumer
+
+
+def test_a_silent_process_keeps_its_job_for_the_lease():
+    stage, _, _, rescuer = one_job_and_a_rescuer()
+
+    assert seconds_until_lease(stage, rescuer)[0] == a_lease(stage)
+
+
+def test_a_process_that_is_back_at_the_next_look_keeps_its_job_however_often():
+    stage, holder, held, rescuer = one_job_and_a_rescuer()
+
+    for _ in range(5):
+        for change in (stage.database.absent.add, stage.database.absent.remove):
+            change(holder.ports.holder.process)
+            assert not rescuer.lease()
+            stage.pass_time(SECOND)
+
+    assert holder.finish(held) == Done()
+
+
+def test_a_process_that_looks_absent_keeps_its_job_while_it_saves_pages():
+    stage, holder, held, rescuer = one_job_and_a_rescuer()
+    die(stage, holder)
+
+    for _ in holder.begin(held):
+        assert not rescuer.lease()
+        stage.pass_time(SECOND)
+
+    assert held.ended
+
+
+def test_an_absence_before_an_outage_does_not_count_after_it():
+    """The holder was cut off by the same fault, and needs its moment to come back."""
+    stage, holder, _, rescuer = one_job_and_a_rescuer()
+    die(stage, holder)
+    rescuer.lease()
+    stage.redis.down = True
+    with pytest.raises(StreamUnavailable):
+        rescuer.lease()
+    stage.pass_time(5 * SECOND)
+    stage.redis.down = False
+
+    assert seconds_until_lease(stage, rescuer)[0] == 1
+
+
+def test_false_evidence_costs_the_holder_its_lease_and_doubles_nothing():
+    stage, holder, held, rescuer = one_job_and_a_rescuer()
+    die(stage, holder)
+    _, (taken,) = seconds_until_lease(stage, rescuer)
+
+    assert isinstance(holder.finish(held), Leave)
+    assert rescuer.finish(taken) == Done()
+    assert {page.holder for page in stage.database.page_log.values()} == {rescuer.ports.holder}
+
+
+def test_further_jobs_follow_as_suspects_and_stay_with_who_claimed_them():
+    stage = Stage()
+    ask_for(stage, 3)
+    holder, rescuer, third = stage.worker(), stage.worker(), stage.worker()
+    holder.lease(3)
+    die(stage, holder)
+
+    _, (first,) = seconds_until_lease(stage, rescuer, free=3)
+    beside = rescuer.lease(2)
+    stolen = third.receiver.receive(3)
+    next(filter(None, rescuer.begin(first)))
+
+    assert (list(beside), list(stolen)) == ([], [])
+    assert len(rescuer.lease(2)) == 1
+
+
+def test_a_job_that_did_not_fit_one_rescuer_goes_to_the_next_at_once():
+    stage = Stage()
+    ask_for(stage, 2)
+    holder = stage.worker()
+    holder.lease(2)
+    die(stage, holder)
+    seconds_until_lease(stage, stage.worker())
+
+    assert seconds_until_lease(stage, stage.worker())[0] == 0
+
+
+def test_nobody_asks_the_database_while_no_other_worker_has_a_job():
+    stage = Stage()
+    stage.request()
+    worker = stage.worker()
+    worker.lease()
+    stage.database.down = True
+    stage.pass_time(2 * SECOND)
+
+    assert not worker.receiver.receive(1)
+
+
+def test_a_job_goes_on_at_once_after_the_database_lost_its_last_pages():
+    stage, holder, held, _ = one_job_and_a_rescuer()
+    pages = filter(None, holder.begin(held))
+    next(pages)
+    standby = stage.database.backup()
+    next(pages)
+    stage.database.rewind(standby)
+
+    assert isinstance(holder.finish(held), Leave)
+    seconds, (again,) = seconds_until_lease(stage, holder)
+
+    assert (seconds, again.lease.job.pages) == (1, 1)
+    assert holder.finish(again) == Done()
+    assert stage.stored() == stage.archive.creatives()
+
+
+def test_a_job_whose_message_a_failover_swallowed_needs_no_sweep():
+    """The site may reconnect later than the worker does."""
+    stage = Stage()
+    worker = stage.worker()
+    stage.redis.down = True
+    with pytest.raises(StreamUnavailable):
+        worker.lease()
+    stage.redis.down = False
+    assert not worker.lease()
+    stage.redis.down = True
+    stage.request()
+    stage.redis.down = False
+
+    assert seconds_until_lease(stage, worker)[0] == 1
+
+
+def test_a_repair_leaves_running_jobs_alone():
+    stage, holder, held, rescuer = one_job_and_a_rescuer()
+    holder.leases.needs_repair = rescuer.leases.needs_repair = True
+
+    for _ in range(3):
+        stage.pass_time(SECOND)
+        assert not holder.lease()
+        assert not rescuer.lease()
+
+    assert holder.finish(held) == Done()
+
+
+def test_a_message_whose_reply_was_lost_is_claimed_once_after_a_failure():
+    stage = Stage()
+    stage.request()
+    worker = stage.worker()
+    worker.receiver.receive(1)
+    worker.leases.needs_repair = True
+    stage.pass_time(SECOND)
+
+    assert [len(worker.receiver.receive(1)) for _ in range(3)] == [1, 0, 0]
+
+
+def test_a_repair_that_fails_does_not_stop_the_reading():
+    stage = Stage()
+    stage.request()
+    worker = stage.worker()
+    worker.leases.needs_repair = True
+    stage.database.read_only = True
+    with pytest.raises(DatabaseUnavailable):
+        stage.database.admit()
+
+    assert len(worker.receiver.receive(1)) == 1
