@@ -1,11 +1,15 @@
-"""What `ppcfetch up` does in the database at a start: note the source, and set up the demo.
+"""What `ppcfetch up` does in the database before it starts workers.
 
-It runs this file as a program, so that it need not keep the application's code in memory. It
-prints a line of JSON, with a `warning` about the source if there is one.
+`up` runs this file as a program, so that `up` need not keep the application's code in memory. With
+the argument `upgrade`, the program updates the schema. Without one, the program notes the source,
+sets up the demo, and prints a line of JSON, with a `warning` about the source if there is one.
+Both wait for a database that is only slow or locked.
 """
 
 import json
 import secrets
+import sys
+from datetime import timedelta
 from pathlib import Path
 
 import click
@@ -14,12 +18,15 @@ from ppcfetch.accounts.first_operator import first_operator
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.users import EmailAddress, add_user
 from ppcfetch.archive.postgres.origin import AdKind
+from ppcfetch.cli import EXIT_CONFIGURATION, EXIT_FAILED
+from ppcfetch.cli.database import upgrade
 from ppcfetch.cli.up import DEMO_LOGIN
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.errors import PpcFetchError
+from ppcfetch.errors import ConfigurationError, PpcFetchError
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.request import Request, request_refresh
 from ppcfetch.infrastructure import logs
+from ppcfetch.infrastructure.database.busy import retry_while_busy
 from ppcfetch.infrastructure.embedded import folder as files
 from ppcfetch.settings import Settings, load_settings
 from ppcfetch.wiring.addresses import (
@@ -32,6 +39,7 @@ from ppcfetch.wiring.addresses import (
     find_source,
 )
 from ppcfetch.wiring.commands import CommandServices, open_commands
+from ppcfetch.wiring.local_stack import READY_SECONDS
 from ppcfetch.wiring.origin import start_with
 
 _UNFINISHED_LOGIN = f"{DEMO_LOGIN}.unfinished"
@@ -104,9 +112,20 @@ def _request_examples(services: CommandServices, domains: tuple[str, ...]) -> No
         )
 
 
-if __name__ == "__main__":
+def _main(arguments: list[str]) -> None:
+    def step() -> None:
+        if arguments == ["upgrade"]:
+            upgrade.main([], standalone_mode=False)
+        else:
+            _prepare(load_settings())
+
     logs.configure(level=logs.WARNING)
     try:
-        _prepare(load_settings())
+        retry_while_busy(step, patience=timedelta(seconds=READY_SECONDS), say=click.echo)
     except PpcFetchError as error:
-        raise SystemExit(str(error)) from None
+        click.echo(error, err=True)
+        sys.exit(EXIT_CONFIGURATION if isinstance(error, ConfigurationError) else EXIT_FAILED)
+
+
+if __name__ == "__main__":
+    _main(sys.argv[1:])

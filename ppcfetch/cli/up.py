@@ -49,9 +49,14 @@ def up(
     hang_up = [] if is_under_nohup else [signal.SIGHUP]
     on_signals((signal.SIGTERM, signal.SIGINT, *hang_up), supervisor.stopping.set)
     stack = LocalStack(settings, supervisor, print_line=_print_line, ocr_lock=install_ocr)
-    try:
-        addresses = stack.start()
+    login = warning = None
+
+    def prepare() -> None:
+        nonlocal login, warning
         login, warning = _prepare(settings, stack)
+
+    try:
+        addresses = stack.start(before_workers=prepare)
         is_demo = addresses.emulated and not warning
         stack.wait_until_ready()
         if not supervisor.stopping.is_set():

@@ -5,12 +5,14 @@ that the site, the workers and the transcriber share one copy of it in memory.
 """
 
 import gc
+import json
 import socket
 import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
+from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException
 from importlib import import_module
 from pathlib import Path
@@ -20,6 +22,7 @@ import structlog
 from ppcfetch.content.model import missing_part
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure import logs
+from ppcfetch.infrastructure.database.busy import WAITING
 from ppcfetch.infrastructure.embedded import folder as files
 from ppcfetch.infrastructure.embedded import running
 from ppcfetch.infrastructure.embedded.installed import postgres_servers, stream_servers
@@ -46,7 +49,9 @@ from ppcfetch.wiring.addresses import (
 )
 from ppcfetch.wiring.site_server import PROCESSES, THREADS, gunicorn_arguments
 
-READY_SECONDS = 90.0
+READY_SECONDS = 300.0
+"""How long each step of a start waits for a slow database or site."""
+_QUIET_SECONDS = 30.0
 POLL_SECONDS = 0.1
 LOOPBACK = "127.0.0.1"
 _DEMO_SHOPS_FILE = "demo-shops"
@@ -82,9 +87,10 @@ class LocalStack:
         self._logs = self._folder / "logs"
         self._stack = ExitStack()
 
-    def start(self) -> Addresses:
+    def start(self, *, before_workers: Callable[[], None] | None = None) -> Addresses:
         """Start servers, emulator, site and workers, and return the servers' addresses.
 
+        `before_workers` runs when the schema is ready, and no worker can yet lock a row.
         Call `stop` also after an error. Raises: ConfigurationError if something is in the way.
         """
         _require_parts(self._settings)
@@ -104,7 +110,7 @@ class LocalStack:
         running.announce(self._folder, addresses)
         self._stack.callback(running.withdraw, self._folder)
         self._print_line("Updating the database schema …")
-        self.run_once("upgrade", "ppcfetch", "db", "upgrade")
+        self.run_once("upgrade", "ppcfetch.cli.preparation", "upgrade")
         if self._supervisor.stopping.is_set():
             return addresses
         if addresses.emulated:
@@ -115,6 +121,8 @@ class LocalStack:
         host, site_port = self._settings.host, self._settings.port
         site = gunicorn_arguments(host, site_port, workers=PROCESSES, threads=THREADS)
         self._run("web", *site, module="gunicorn")
+        if before_workers is not None:
+            before_workers()
         for pool in Pool:
             self._run(f"worker-{pool}", "worker", "--pool", str(pool))
         return addresses
@@ -126,7 +134,8 @@ class LocalStack:
 
     def run_once(self, name: str, module: str, *arguments: str, is_shown: bool = True) -> list[str]:
         """Run a module as a program; see `Supervisor.run_once`."""
-        return self._supervisor.run_once(self._program(name, module, *arguments), is_shown=is_shown)
+        program = self._program(name, module, *arguments)
+        return self._supervisor.run_once(program, is_shown=is_shown, notices=(WAITING,))
 
     def look_after_servers(self) -> None:
         """Restart an embedded server that has died; it keeps its data and address.
@@ -157,16 +166,21 @@ class LocalStack:
 
         Raises: ConfigurationError if it takes too long.
         """
-        deadline = time.monotonic() + READY_SECONDS
+        began, is_told = time.monotonic(), False
         while not self._supervisor.stopping.wait(POLL_SECONDS):
-            if _is_ready(self._settings):
+            cause = _why_not_ready(self._settings)
+            if cause is None:
                 self._start_transcriber()
                 return
             self._supervisor.look()
-            if time.monotonic() > deadline:
+            waited = time.monotonic() - began
+            if waited > READY_SECONDS:
                 raise ConfigurationError(
-                    f"the site is not ready after {READY_SECONDS:.0f} s: see {self._logs}"
+                    f"the site is not ready after {READY_SECONDS:.0f} s ({cause}): see {self._logs}"
                 )
+            if waited > _QUIET_SECONDS and not is_told:
+                is_told = True
+                self._print_line(f"Waiting up to {READY_SECONDS:.0f} s for the site: {cause}")
 
     def _start_transcriber(self) -> None:
         if not may_transcribe(self._settings):
@@ -302,13 +316,14 @@ def _require_free_port(host: str, port: int) -> None:
         ) from None
 
 
-def _is_ready(settings: Settings) -> bool:
+def _why_not_ready(settings: Settings) -> str | None:
     host = {"0.0.0.0": LOOPBACK, "::": "::1"}.get(settings.host, settings.host)  # noqa: S104 - compared, not bound
     connection = HTTPConnection(host, settings.port, timeout=5)  # the site itself may take 2 s
     try:
         connection.request("GET", "/readyz")
-        return connection.getresponse().status == 200  # noqa: PLR2004 - OK in HTTP
-    except (OSError, HTTPException):
-        return False
+        response = connection.getresponse()
+        return None if response.status == HTTPStatus.OK else str(json.load(response)["reason"])
+    except (OSError, HTTPException, ValueError, KeyError):
+        return "no response yet"
     finally:
         connection.close()

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import psutil
+import psycopg
 import pytest
 
 from ppcfetch.infrastructure.embedded import running
@@ -20,7 +21,7 @@ from ppcfetch.wiring.local_stack import free_port
 from tests.contract.infrastructure.embedded.servers_rig import processes_in
 from tests.e2e.loopback import ask
 from tests.e2e.visitor import Visitor
-from tests.support.servers.embedded import short_folder
+from tests.support.servers.embedded import libpq, short_folder
 from tests.support.waiting import wait_until
 
 PATIENCE = 300.0
@@ -211,3 +212,19 @@ def test_it_ignores_variables_of_another_database_and_repeats_a_failed_restart(f
 
         fetch = [sys.executable, "-m", "ppcfetch", "fetch", DOMAIN, "--wait"]
         subprocess.run(fetch, cwd=folder, env=settings, check=True)
+
+
+@pytest.mark.proof
+def test_a_start_waits_for_a_lock_says_so_and_starts_workers_afterwards(folder, database_url):
+    settings = SETTINGS | {"PPCFETCH_DATABASE_URL": database_url, "PPCFETCH_TRANSCRIBE": "false"}
+    with psycopg.connect(libpq(database_url)) as holder:
+        holder.execute("LOCK domains IN EXCLUSIVE MODE")
+        with up(folder, free_port(), settings) as stack:
+            wait_until(lambda: "lock timeout" in stack.text(), describe="it says why it waits")
+            assert "Waiting for the database, for up to 5 minutes" in stack.text()
+            assert stack.child("worker --pool") is None
+            holder.rollback()
+
+            stack.wait_until_ready()
+            assert holder.execute("SELECT count(*) FROM fetches").fetchone() == (len(DEMO_RIVALS),)
+            assert stack.child("worker --pool")

@@ -75,10 +75,13 @@ class Supervisor:
         self._children.append(child)
         self._run(child)
 
-    def run_once(self, program: Program, *, is_shown: bool = True) -> list[str]:
+    def run_once(
+        self, program: Program, *, is_shown: bool = True, notices: tuple[str, ...] = ()
+    ) -> list[str]:
         """Run a program to its end and return its output; kill it when `stopping` is set.
 
-        With `is_shown`, each line is also printed as it is written.
+        With `is_shown`, each line is also printed as it is written. Otherwise only those are
+        printed that begin with one of the `notices`.
         Raises: ConfigurationError or PpcFetchError if it fails, as its exit code says.
         """
         lines: list[str] = []
@@ -91,7 +94,7 @@ class Supervisor:
                 code = process.poll()
                 for line in out.read().splitlines():
                     lines.append(line)
-                    if is_shown:
+                    if is_shown or line.startswith(notices):
                         self._print_line(line)
         if code and not self.stopping.is_set():
             error = ConfigurationError if code == EXIT_CONFIGURATION else PpcFetchError

@@ -2,9 +2,12 @@
 
 import os
 from dataclasses import dataclass
+from datetime import timedelta
+from functools import partial
 from pathlib import Path
 
 import pytest
+from sqlalchemy import text
 from sqlalchemy.exc import DBAPIError
 
 from ppcfetch.accounts.first_operator import set_up_operator
@@ -14,8 +17,11 @@ from ppcfetch.cli.preparation import _prepare
 from ppcfetch.cli.terminal import by_this_user
 from ppcfetch.cli.up import DEMO_LOGIN
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.errors import PpcFetchError
+from ppcfetch.errors import DatabaseUnavailable, PpcFetchError
 from ppcfetch.infrastructure.audit import Action
+from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.database.busy import retry_while_busy
+from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.infrastructure.embedded import folder as files
 from ppcfetch.infrastructure.embedded import running
 from ppcfetch.reporting.messages.subscriptions import Choice, Subscriptions
@@ -167,3 +173,47 @@ def test_an_emptied_list_stays_if_it_has_something_of_its_owners(folder, work):
 
     assert folder.run("SELECT id FROM lists") == [(list_id,)]
     assert folder.run("SELECT FROM list_domains") == []
+
+
+def test_a_lock_is_waited_for_and_said_and_the_demo_is_set_up_once(folder):
+    said = []
+    with folder.commands.database.engine.connect() as holder:
+        holder.execute(text("LOCK list_domains"))
+
+        def release(line):
+            said.append(line)
+            holder.rollback()
+
+        retry_while_busy(folder.start, patience=timedelta(minutes=5), say=release)
+
+    folder.assert_ready()
+    assert said[0] == (
+        "Waiting for the database, for up to 5 minutes in all. The cause: the database gave no"
+        " answer: canceling statement due to lock timeout (55P03)"
+    )
+
+
+@pytest.mark.parametrize(
+    ("limit", "statement", "cause"),
+    [("lock_timeout", "LOCK users", "55P03"), ("statement_timeout", "SELECT pg_sleep(9)", "57014")],
+)
+def test_waiting_ends_with_the_cause(commands, limit, statement, cause):
+    engine, said = commands.database.engine, []
+
+    def step():
+        with translated(), engine.begin() as connection:
+            connection.execute(text(f"SET LOCAL {limit} = 10; {statement}"))
+
+    with engine.begin() as holder:
+        holder.execute(text("LOCK users"))
+        with pytest.raises(DatabaseUnavailable, match=f"still slow or locked after .*{cause}"):
+            retry_while_busy(step, patience=timedelta(0), say=said.append)
+
+    assert said == []
+
+
+def test_a_database_that_refuses_connections_is_not_waited_for():
+    step = partial(migrate.revision, "postgresql://ppcfetch@127.0.0.1:1/ppcfetch")
+
+    with pytest.raises(DatabaseUnavailable, match="Connection refused"):
+        retry_while_busy(step, patience=timedelta(minutes=5), say=pytest.fail)
