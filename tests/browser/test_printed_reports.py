@@ -1,6 +1,8 @@
 """A printed report fills its pages, and keeps long names whole."""
 
-import re
+from io import BytesIO
+
+from pypdf import PdfReader
 
 from tests.browser.test_site_in_a_browser import sign_in
 from tests.contract.web.test_competitor_report import FORM
@@ -10,24 +12,27 @@ from tests.contract.web.test_offers import GONE, RIVAL, SHOWN, store_agency
 _NAME = "Wolverhamptonshoeandbootmakers & Sons"
 _SHOPS = ("ash.example", "box.example", "yew.example")
 
-# Chromium breaks columns as it breaks pages, and a script can measure columns.
-_FILLED = """sheet => {
-  sheet.style.cssText = "width: 182mm; height: 271mm; columns: 182mm; column-fill: auto; gap: 0"
-  const paper = sheet.getBoundingClientRect(), filled = []
-  for (const one of sheet.querySelectorAll("p, td, .ad")) {
-    for (const box of one.getClientRects()) {
-      const page = Math.floor((box.left - paper.left + 1) / paper.width)
-      filled[page] = Math.max(filled[page] ?? 0, (box.bottom - paper.top) / paper.height)
-    }
-  }
-  return filled
-}"""
+_MARGIN = 13 / 25.4 * 72  # points above and below the report, where the page's number stands
+_AS_WIDE_AS_PAPER = 'sheet => { sheet.style.width = "182mm" }'
 _LINES_OF_FIRST_WORD = """names => names.map(name => {
   const word = new Range()
   word.setStart(name.firstChild, 0)
   word.setEnd(name.firstChild, name.textContent.indexOf(" "))
   return word.getClientRects().length
 })"""
+
+
+def filled_part(sheet):
+    """Return how far down a page of a PDF its last line stands, from 0 to 1."""
+    heights = []
+
+    def note(words, page_matrix, text_matrix, *_font):
+        if words.strip():
+            heights.append(text_matrix[5] * page_matrix[3] + page_matrix[5])
+
+    sheet.extract_text(visitor_text=note)
+    top = sheet.mediabox.height - _MARGIN
+    return (top - min(height for height in heights if height > _MARGIN)) / (top - _MARGIN)
 
 
 def test_no_page_but_the_last_is_half_empty_and_no_name_breaks(window, site, address):
@@ -42,10 +47,10 @@ def test_no_page_but_the_last_is_half_empty_and_no_name_breaks(window, site, add
         rivals = "+".join((RIVAL, *_SHOPS, GONE)[:count])
         typed = f"comment={'Advice%0A' * lines}&name:{RIVAL}={_NAME.replace('&', '%26')}"
         page.goto(f"{address}{FORM}?rivals={rivals}&{typed}")
-        pages = len(re.findall(rb"/Type /Page\b", page.pdf(format="A4")))
-        filled = page.locator(".report").evaluate(_FILLED)
+        filled = list(map(filled_part, PdfReader(BytesIO(page.pdf(format="A4"))).pages))
+        page.locator(".report").evaluate(_AS_WIDE_AS_PAPER)
         names = page.locator(".report :is(h3, th) > bdi:visible", has_text=_NAME)
 
-        assert len(filled) == pages
+        assert 0 < min(filled) <= max(filled) <= 1
         assert min(filled[:-1], default=1) > 2 / 3, (count, filled)
         assert names.evaluate_all(_LINES_OF_FIRST_WORD) == [1, 1, 1]
