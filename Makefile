@@ -8,7 +8,8 @@ PYTHON ?= python3
 BIN := .venv/bin
 PIP := PIP_NO_COMPILE=1 PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_NO_INPUT=1 $(BIN)/python -m pip
 CODE := ppcfetch web workers migrations fixtures tests
-PYTEST = $(BIN)/python -m pytest --durations 10 $(if $(JUNIT),--junitxml $(JUNIT)/$@.xml)
+CLOCK = $(if $(WHEN),$(BIN)/python -m tests.support.moved_clock "$(WHEN)")
+PYTEST = $(CLOCK) $(BIN)/python -m pytest --durations 10 $(if $(JUNIT),--junitxml $(JUNIT)/$@.xml)
 # More test processes than cores, because tests also wait, and long tests wait more.
 EXTRA_JOBS = 1
 proof suite: EXTRA_JOBS = 2
@@ -51,7 +52,7 @@ run: .venv/runtime.stamp ## start everything: database, stream, archive emulator
 setup: .venv/runtime.stamp ## change from the demo to real ads, your own account and mail
 	@exec $(BIN)/ppcfetch setup
 
-test: .venv/dev.stamp ## run the tests, or those of a folder (T=tests/unit/queue), or a file with its proofs
+test: .venv/dev.stamp ## run the tests, or those of a folder (T=tests/unit/queue), or a file with its proofs; also at another time (WHEN=2028-01-01T12:00)
 	@$(PYTEST) $(T) $(if $(T_HAS_FILE),-m "not bench",$(PARALLEL) --ignore tests/bench -m "not proof")
 
 proof: $(PROOF_NEEDS) ## run the long tests: crashes, chaos, deployments, sabotage, Debian's Redis

@@ -1,0 +1,65 @@
+/* Adds SHIFT seconds to the wall clock, and leaves the monotonic clock and the times of files alone.
+ * Programs that are started with an environment of their own get this LIBRARY too. */
+
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <spawn.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <sys/time.h>
+#include <time.h>
+#include <unistd.h>
+
+/* A system call, because allocators ask for the time before dlsym can work. */
+int clock_gettime(clockid_t clock, struct timespec *now) {
+    int failed = syscall(SYS_clock_gettime, clock, now);
+    if (!failed && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE))
+        now->tv_sec += SHIFT;
+    return failed;
+}
+
+int gettimeofday(struct timeval *now, void *zone) {
+    struct timespec exact;
+    clock_gettime(CLOCK_REALTIME, &exact);
+    TIMESPEC_TO_TIMEVAL(now, &exact);
+    return 0;
+}
+
+time_t time(time_t *now) {
+    struct timespec exact;
+    clock_gettime(CLOCK_REALTIME, &exact);
+    return now ? *now = exact.tv_sec : exact.tv_sec;
+}
+
+static size_t length(char *const variables[]) {
+    size_t count = 0;
+    while (variables && variables[count])
+        count++;
+    return count;
+}
+
+/* Copies the variables, and adds this library unless they already name one to preload. */
+static char **preloading(char *const variables[], char *copy[]) {
+    size_t count = length(variables);
+    copy[count] = "LD_PRELOAD=" LIBRARY;
+    copy[count + 1] = NULL;
+    for (size_t place = 0; place < count; place++) {
+        copy[place] = variables[place];
+        if (!strncmp(variables[place], "LD_PRELOAD=", strlen("LD_PRELOAD=")))
+            copy[count] = NULL;
+    }
+    return copy;
+}
+
+int execve(const char *path, char *const arguments[], char *const variables[]) {
+    char *copy[length(variables) + 2];
+    return syscall(SYS_execve, path, arguments, preloading(variables, copy));
+}
+
+int posix_spawn(pid_t *child, const char *path, const posix_spawn_file_actions_t *actions,
+                const posix_spawnattr_t *options, char *const arguments[],
+                char *const variables[]) {
+    char *copy[length(variables) + 2];
+    __typeof__(posix_spawn) *original = dlsym(RTLD_NEXT, "posix_spawn");
+    return original(child, path, actions, options, arguments, preloading(variables, copy));
+}
