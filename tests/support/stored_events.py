@@ -1,15 +1,14 @@
 """Events that are stored directly, for tests of their readers."""
 
-from datetime import UTC, datetime, timedelta
-
 from sqlalchemy import text
 
 from ppcfetch.days import archive_day
+from tests.support.past import ago
 
 
 def store_event(engine, domain, kind, *, days_ago=0, **columns):
     """Store news that happened and became known so many days ago, and its domain."""
-    moment = datetime.now(UTC) - timedelta(days=days_ago)
+    moment = ago(days_ago)
     row = {"domain": str(domain), "kind": str(kind), "day": archive_day(moment), "known_at": moment}
     row |= {"fetch_id": 1, "ads": 1, **columns}
     names, values = ", ".join(row), ", ".join(f":{name}" for name in row)

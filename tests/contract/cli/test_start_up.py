@@ -1,7 +1,9 @@
 """The help and the health check import none of the large libraries."""
 
+import os
 import subprocess
 import sys
+import time
 
 import pytest
 
@@ -30,6 +32,7 @@ def test_the_health_check_finds_the_data_folder(tmp_path, in_file, in_environmen
     (tmp_path / ".env").write_text(f"PPCFETCH_DATA_DIR='{in_file}'\n")
     (tmp_path / folder).mkdir()
     (tmp_path / folder / "worker-bulk.alive").touch()
+    os.utime(tmp_path / folder / "worker-bulk.alive", (time.time(),) * 2)  # if the clock is moved
 
     said = run(tmp_path, "worker", "--pool", "bulk", "--check", PPCFETCH_DATA_DIR=in_environment)
 

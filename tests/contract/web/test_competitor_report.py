@@ -82,13 +82,13 @@ def save(browser, creative, note, **more):
 
 def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples(site, ada):
     link, client = link_of(ada), site.visitor()
-    ended = archive_day(ago(20))
+    first, ended, today = (archive_day(ago(days)) for days in (29, 20, 0))
     last_seen = f"{ended.day} {ended:%B}" + f" {ended.year}" * (ended.year != archive_today().year)
 
     assert texts(client, link, "h2") == [
         "Who advertises how much",
         "What your rivals did",
-        f"Offers as of {archive_today():%-d %b}",
+        f"Offers as of {today:%-d %b}" + f" {today:%y}" * (first.year != today.year),
         "Who else used your brand",
     ]
     assert [" ".join(texts(client, link, ".lead, .highlights li"))] == [

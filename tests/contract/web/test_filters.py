@@ -18,7 +18,6 @@ from ppcfetch.catalogue.views import AdQuery, AdSort, DomainQuery
 from ppcfetch.days import archive_today, end_of, start_of
 from tests.support.site import ADA, ADDRESS, DOMAIN, NOW, a_fetch, an_ad, send
 
-TODAY = archive_today()
 TIMES = {
     1: (2, 1), 2: (90, 2), 3: (19, 3), 4: (20, 15), 5: (45, 20), 6: (30, 25), 7: (60, 40),
     8: (50, 41), 9: (None, 10), 10: (None, 70), 11: (10, None), 12: (None, None),
@@ -29,7 +28,7 @@ PLATFORMS = {1: ["search"], 2: ["search", "youtube"], 5: ["youtube"], 7: ["searc
 
 
 def ago(days):
-    return TODAY - timedelta(days=days)
+    return archive_today() - timedelta(days=days)
 
 
 CASES = [

@@ -1,7 +1,7 @@
 """A domain's headline and History, its row in a list and a report all say what its events say."""
 
 import re
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 
 import pytest
 from bs4 import BeautifulSoup
@@ -15,6 +15,7 @@ from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.database_rig import RealRig
 from tests.support.domain_page import latest_news, option_counts
 from tests.support.links import store_as_earlier
+from tests.support.past import ago
 from tests.support.routes import store_list
 from tests.support.site import ADA, ADDRESS, ADVERTISER, DOMAIN, OPERATOR, a_fetch, an_ad, send
 from tests.support.stored_events import store_event
@@ -34,7 +35,7 @@ def worker(site, valkey_server):
 
 
 def advertise(worker, domain, headline, days_ago):
-    shown = datetime.now(UTC) - timedelta(days=days_ago)
+    shown = ago(days_ago)
     name = f"{domain.partition('.')[0].title()} Ltd"
     ad = NewAd(domain=domain, advertiser=name, headline=headline, shown_at=shown)
     worker.emulator.calls.archive.add(ad)

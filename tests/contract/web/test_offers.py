@@ -1,7 +1,7 @@
 """A list with rivals shows what changed and their offers: on its page, as a file and in the API."""
 
 import csv
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from io import StringIO
 from urllib.parse import urlencode
 
@@ -17,6 +17,7 @@ from ppcfetch.tracking.events.activity import count_queued
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.words import day
 from tests.contract.pages_rig import ad, fetched
+from tests.support.past import ago
 from tests.support.routes import store_list
 from tests.support.site import ADA, BOB, send
 from tests.support.stored_events import store_event
@@ -40,10 +41,6 @@ SHOWN = {
     ],
     GONE: [("Family Wellies From £35", 100, 2)],
 }
-
-
-def ago(days):
-    return datetime.now(UTC) - timedelta(days=days)
 
 
 def store_agency(site):

@@ -1,5 +1,7 @@
 """One act is one row for every reader, reach orders the rows, and the counts agree."""
 
+import re
+
 import pytest
 
 from ppcfetch.archive.ad import AdFormat
@@ -354,7 +356,10 @@ def test_a_stop_is_a_part_of_the_takedown_that_follows_it(site, ada, rival):
     play(rival, ("Good Boots", -300, -18, 6))
     store_event(site.engine, SHOES, Kind.TAKEN_DOWN, ads=6)
 
-    assert next_notice(site).subject.endswith(f"6 ads, last shown on {rival.date(-18)}")
+    notice, ending = next_notice(site), f"6 ads, last shown on {rival.date(-18)}"
+
+    assert ending in notice.lead + notice.name
+    assert notice.subject.endswith(re.sub(r" \d{4}$", "…", ending)), "a year does not fit"
     assert texts(ada, FORM, ".lead")[0] == (
         f"Shoes appears to have stopped advertising on {rival.date(-18)}; 6 ads had been running."
     )

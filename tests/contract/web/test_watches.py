@@ -10,6 +10,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.tracking.watches.visits import Visits
+from tests.support.past import ago
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, Site, a_fetch, an_ad, send
 from tests.support.wordings import judge_now
 
@@ -147,7 +148,7 @@ def test_the_list_can_be_downloaded(site: Site) -> None:
     site.run("UPDATE phrases SET text = '=1+1'")
     watched(site, DOMAIN.name, "never.example")
 
-    file = site.signed_in().get(f"/watch.csv?since={NOW.date() - 8 * DAY}")
+    file = site.signed_in().get(f"/watch.csv?since={ago(8).date()}")
 
     head, first, second = file.text.removeprefix("\ufeff").splitlines()
     assert head.startswith("domain,what_is_new,new,gone_quiet,active,checked_at")
