@@ -34,6 +34,11 @@ def archive_today() -> date:
     return archive_day(datetime.now(UTC))
 
 
+def today_in(zone: ZoneInfo) -> date:
+    """Return a reader's own date, which may be a day before or after the archive's."""
+    return datetime.now(UTC).astimezone(zone).date()
+
+
 def first_new_day(found_on: date, compared_on: date) -> date:
     """Return the earliest first day of an ad that is new to a check, given the previous check.
 

@@ -170,6 +170,9 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "ppcfetch.content.transcript", "MAX_MISREAD", "corrected"
     ),
     "ppcfetch.content.window": _now_in("ppcfetch.retired.content", "lock_content", "forget_others"),
+    "ppcfetch.activity.change_words": _now_in(
+        "ppcfetch.retired.change_words", "describe_just_ended", "remark_on_count"
+    ),
     "ppcfetch.tracking.news.reading.act_reading": {
         "without_strangers_acts": "ppcfetch.retired.acts"
     },

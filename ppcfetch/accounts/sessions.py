@@ -24,7 +24,7 @@ VALUES (:token_hash, :user, clock_timestamp() + CAST(:length AS interval), :with
 """)
 
 _USER_OF = planned_once("""
-SELECT users.id, users.email, users.operator, users.colleague, sessions.with_code,
+SELECT users.id, users.email, users.operator, users.colleague, users.time_zone, sessions.with_code,
     EXISTS (SELECT FROM second_factors WHERE user_id = users.id) AS has_factor,
     EXISTS (SELECT FROM facts WHERE name = 'second factor required') AS is_required
 FROM sessions JOIN users ON users.id = sessions.user_id
@@ -100,7 +100,7 @@ class Sessions:
         if row is None:
             return None
         return Session(
-            User(row.id, row.email, row.operator, row.colleague),
+            User(row.id, row.email, row.operator, row.colleague, row.time_zone),
             with_code=row.with_code,
             awaits_code=row.has_factor and not row.with_code,
             awaits_setup=row.is_required and not row.has_factor,

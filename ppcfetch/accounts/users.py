@@ -94,6 +94,8 @@ class User:
     operator: bool = False
     colleague: bool = False
     """Like operators, colleagues edit the lists that are open to the team."""
+    time_zone: str = field(default="UTC", compare=False)
+    """An IANA name. Only the user of a session has the account's own."""
 
 
 @dataclass(frozen=True, slots=True)

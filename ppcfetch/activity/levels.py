@@ -1,11 +1,11 @@
-"""A domain's running ads by day, and their change over a period.
+"""A domain's running ads by day, and their average over a period.
 
 People see one *count*: an ad counts from its first showing until three days after its last, and a
-rare ad only if it still runs. A change compares *levels*, which lack those three days, because a
+rare ad only if it still runs. Rules also compare *levels*, which lack those three days, because a
 replaced set of ads doubles the count meanwhile. No page shows a level.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date, timedelta
 from functools import cached_property
@@ -15,14 +15,19 @@ from statistics import median_high
 from ppcfetch.activity.thresholds import (
     BIG_SHARE,
     FEW_ADS,
+    KNOWN_DAYS,
     LAUNCH_GROWTH,
     LAUNCH_PACE,
     MONTH,
     PACE_DAYS,
+    RUNNING,
     SETTLED,
     WEEK,
 )
 from ppcfetch.archive.ad import AdFormat
+
+_BEHIND = 2
+"""An ad that still counts has ended only if other ads were shown this many days later."""
 
 
 def is_big_difference(one: int, other: int) -> bool:
@@ -116,6 +121,48 @@ class Activity:
         ads, unseen = self.totals[self._index(day)], self.unseen.get(self._index(day), 0)
         return None if unseen and (not ads or is_big_difference(ads + unseen, ads)) else ads
 
+    def counts_between(self, first: date, last: date) -> Sequence[int]:
+        """Return the counts of some days, without the days that have none."""
+        return [ads for ads in self._daily[self._slice(first, last)] if ads is not None]
+
+    def levels_between(self, first: date, last: date) -> Sequence[int]:
+        """Return the levels of some days, with the rare ads that still run."""
+        return self._with_rare[self._slice(first, last)]
+
+    def average(self, first: date, last: date) -> float | None:
+        """Return the average count of a period, or None if too few of its days have a count.
+
+        A period without any showing has 0, although earlier ads count on its first three days.
+        """
+        counts = self.counts_between(first, last)
+        if len(counts) < min(KNOWN_DAYS, ((last - first).days + 1) / 2):
+            return None
+        was_shown = (
+            any(self._daily[self._slice(first + timedelta(days=RUNNING), last)])
+            or any(self.levels_between(first, last))
+            or first <= (self.last_shown_on or date.min) <= last
+        )
+        return sum(counts) / len(counts) if was_shown else 0
+
+    def began_between(self, first: date, last: date) -> Mapping[date, int]:
+        """Return how many ads were first shown on each of some days, if any were."""
+        days = self._slice(first, last)
+        starts = zip(*(series[days] for series in self.starts.values()), strict=True)
+        return self._by_day(map(sum, starts), days.start)
+
+    def ended_between(self, first: date, last: date) -> Mapping[date, int]:
+        """Return how many counted ads were last shown on each of some days, if any were."""
+        days = self._slice(first, last)
+        return self._by_day(self.ended[days], days.start)
+
+    def just_ended(self, day: date) -> Mapping[date, int]:
+        """Return the ads that count on a day and are known to have ended, by their last day."""
+        known_until = max(
+            (self.last_shown_on or self.first_day) - timedelta(days=_BEHIND),
+            self.checked_on - timedelta(days=RUNNING + 1),
+        )
+        return self.ended_between(day - timedelta(days=RUNNING), min(day, known_until))
+
     def removals(self, first: date, last: date) -> Mapping[date, int]:
         """Return how many running ads the checks of some days no longer found, by day."""
         days = ((self.first_day + timedelta(days=at), ads) for at, ads in self.removed.items())
@@ -141,12 +188,12 @@ class Activity:
 
     def started(self, first: date, last: date) -> Mapping[AdFormat, int]:
         """Return how many ads of each format were first shown in a period, the most first."""
-        days = slice(max(self._index(first), 0), max(self._index(last) + 1, 0))
+        days = self._slice(first, last)
         counts = [(ad_format, sum(starts[days])) for ad_format, starts in self.starts.items()]
         return {name: ads for name, ads in sorted(counts, key=lambda one: -one[1]) if ads}
 
     def change(self, first: date, last: date) -> Change | None:
-        """Return the change over a period, as far as the period was checked.
+        """Return the change of the levels over a period, for programs. Pages use `comparison`.
 
         Return None if it has no level yet, or if the week before it is beyond the horizon.
         """
@@ -167,6 +214,14 @@ class Activity:
         )
 
     @cached_property
+    def _daily(self) -> Sequence[int | None]:
+        """`running_on` for each day up to the check."""
+        counts: list[int | None] = [*self.totals, self.running_ads]
+        for index in self.unseen:
+            counts[index] = self.running_on(self.first_day + timedelta(days=index))
+        return counts
+
+    @cached_property
     def _with_rare(self) -> Sequence[int]:
         return list(map(sum, zip_longest(self.regular, self.rare, fillvalue=0)))
 
@@ -177,6 +232,13 @@ class Activity:
 
     def _index(self, day: date) -> int:
         return (day - self.first_day).days
+
+    def _slice(self, first: date, last: date) -> slice:
+        return slice(max(self._index(first), 0), max(self._index(last) + 1, 0))
+
+    def _by_day(self, series: Iterable[int], start: int) -> Mapping[date, int]:
+        first = self.first_day
+        return {first + timedelta(days=at): ads for at, ads in enumerate(series, start) if ads}
 
 
 def _week_before(levels: Sequence[int], end: int) -> int:

@@ -1,6 +1,6 @@
 """The table `domain_activity`: one row for each domain, rewritten after each complete check."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
 from operator import sub
@@ -14,6 +14,8 @@ from ppcfetch.activity.running import RunningAds
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
+
+_BATCH = 500
 
 _READ = planned_once("""
 SELECT domain, checked_on, tracked_from, last_shown_on, CAST(series AS text) FROM domain_activity
@@ -68,6 +70,14 @@ def read_activity(
         domain: Activity(*days, *msgspec.structs.astuple(_SERIES.decode(series)))
         for domain, *days, series in rows
     }
+
+
+def read_each_activity(
+    connection: Connection, domains: Sequence[DomainName]
+) -> Iterator[tuple[str, Activity]]:
+    """Yield the items of `read_activity` for a long list, of which only a part is in memory."""
+    for start in range(0, len(domains), _BATCH):
+        yield from read_activity(connection, domains[start : start + _BATCH]).items()
 
 
 def read_running(connection: Connection, domain: str) -> RunningAds | None:

@@ -23,6 +23,8 @@ STALL = 24
 
 BIG_SHARE = 1 / 4
 """A change is big from this share of the larger number, and from `FEW_ADS` ads."""
+KNOWN_DAYS = 14
+"""An average needs this many days with a count, or half the days of its period."""
 
 MONTH = 28
 """The days that give the recent level. After as many without any ad, new ads are a return."""

@@ -642,12 +642,19 @@ ppcfetch/activity/counting.py
 - WHERE is_counted AND turn IN ('start',
 + WHERE is_counted AND is_listed AND turn IN ('start',
 ppcfetch/activity/change_words.py
-* activity: what happened replaces a change far from the count (contract/activity/test_recount.py)
-- is_far = is_big_difference(running, change.after) or (
-+ is_far = (
+* activity: a replaced set is explained (unit/activity/test_comparison.py)
+- if 2 * replaced > new and
++ if False and
 * activity: one removed ad is not why no ad runs (contract/activity/test_recount.py)
 - is_big_difference(running, running - removed) or
 + removed > 0 or
+ppcfetch/activity/comparison.py
+* activity: an arrow needs the levels to agree (unit/activity/test_comparison.py)
+- has_arrow = numbers.is_average or _do_levels_agree(activity, numbers)
++ has_arrow = True
+* activity: removed ads make no fall (unit/activity/test_comparison.py)
+- _direction(max(before - removed, 0), ads)
++ _direction(before, ads)
 """  # noqa: E501 - an entry names its tests on one line
 
 ALL = tuple(read(SAFEGUARDS))

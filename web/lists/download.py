@@ -9,7 +9,9 @@ from io import StringIO
 from flask import Response
 
 from ppcfetch.catalogue.export import FileFormat, harmless
-from ppcfetch.days import archive_day
+from ppcfetch.days import archive_day, archive_today
+from ppcfetch.reporting.reports.facts import read_averages
+from ppcfetch.reporting.reports.period import Period
 from ppcfetch.tracking.lists.rows import ListedDomain, with_countries, with_takedowns
 from web.domain_page.download import BYTE_ORDER_MARK, TYPES
 from web.http.visitor import services
@@ -21,15 +23,27 @@ COLUMNS = (
     *("domain", "state", "payer", "whose_account", "active_advertisers", "active", "ads"),
     *("active_of_other", "countries", "first_shown", "last_shown", "checked_at"),
     *("new", "unreviewed", "unreviewed_advertisers", "payer_id", "unreviewed_ids", "role"),
-    *("taken_down_on", "running_ads"),
+    *("taken_down_on", "running_ads", "average_running_ads", "average_running_ads_before"),
 )
 
 
-def file_of(rows: Sequence[ListedDomain], name: str, file_format: FileFormat) -> Response:
-    """Return the rows as a file with a name that any system accepts."""
+def file_of(
+    rows: Sequence[ListedDomain],
+    name: str,
+    file_format: FileFormat,
+    period: Period | None = None,
+    *,
+    is_over: bool = False,
+) -> Response:
+    """Return the rows as a file with a name that any system accepts.
+
+    The averages are those of a period, by default the last 30 days, and of the period before.
+    """
+    period, domains = period or Period.until(archive_today()), [row.domain for row in rows]
+    averages = services().catalogue.read(read_averages, domains, period, is_over=is_over)
     rows = services().catalogue.read(with_takedowns, rows)
     lines = [
-        _line(row)
+        _line(row, averages.get(row.domain.name, (None, None)))
         for start in range(0, len(rows), BATCH)
         for row in services().catalogue.read(with_countries, rows[start : start + BATCH])
     ]
@@ -58,7 +72,7 @@ def _attachment(body: bytes, name: str, file_format: FileFormat) -> Response:
     return response
 
 
-def _line(row: ListedDomain) -> Mapping[str, str | int | None]:
+def _line(row: ListedDomain, averages: Iterable[int | None]) -> Mapping[str, str | int | None]:
     """Return a row's cells by the names of their columns. None stands for what is not known."""
     is_paid = row.advertiser_id is not None
     cells: tuple[str | int | None, ...] = (
@@ -82,6 +96,7 @@ def _line(row: ListedDomain) -> Mapping[str, str | int | None]:
         row.role.value,
         row.taken_down_on.isoformat() if row.taken_down_on else None,
         row.running_ads,
+        *averages,
     )
     return dict(zip(COLUMNS, cells, strict=True))
 

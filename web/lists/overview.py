@@ -24,7 +24,7 @@ from ppcfetch.tracking.news.words.sentences import describe_row
 from ppcfetch.words import LOCALE, _, number, plural
 from web.http.visitor import require_user, services, site
 from web.lists.offers import describe_left_out, offer_links
-from web.lists.periods import describe_early_end, named_periods, period_of
+from web.lists.periods import describe_early_end, is_over, named_periods, period_of, readers_date
 from web.rendering.charts import offer_bars
 from web.rendering.facts import show_side_by_side, sum_up_rivals
 
@@ -54,7 +54,7 @@ def overview_of(kept: KeptList) -> Mapping[str, object]:
     most = max((trend.active for trend in found.trends.values() if trend), default=0)
     return {
         "overview": found,
-        "periods": named_periods(),
+        "periods": named_periods(readers_date()),
         "period_problem": problem,
         "early_end": "" if problem else describe_early_end(args.get("to"), period),
         "period_name": name_period(period),
@@ -88,7 +88,9 @@ def name_period(period: Period) -> str:
 def _facts(found: Overview) -> Mapping[str, object]:
     """Return the values of `lists/facts.html`."""
     roles, period, page = found.listed.roles, found.period, request.args.get("facts", 1, type=int)
-    some = services().catalogue.read(read_facts_page, roles, period, require_user().id, page=page)
+    some = services().catalogue.read(
+        read_facts_page, roles, period, require_user().id, page=page, is_over=is_over(period)
+    )
     rivals = [one for domain, one in some.facts.items() if domain in roles.rivals]
     stopped = {
         one.domain for one in found.events if one.kind is Kind.ADS_STOPPED and not one.resumed_on

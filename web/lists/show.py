@@ -22,6 +22,7 @@ from web.lists import blueprint
 from web.lists.bar import ListBar, bar_of
 from web.lists.download import file_of
 from web.lists.overview import overview_of
+from web.lists.periods import is_over, period_of
 from web.lists.saved_ads import saved_ads_of
 from web.lists.table import (
     COLUMNS,
@@ -83,7 +84,8 @@ def download(list_id: int, file_format: str) -> Answer:
     kept = services().lists.get(list_id, require_user().id)
     found = services().catalogue.read(read_list_rows, list_id, require_user().id)
     rows = chosen(found.rows, choice_from(list_id, request.args))
-    return file_of(rows, kept.name, FileFormat(file_format))
+    period = period_of(request.args.get("from"), request.args.get("to"))
+    return file_of(rows, kept.name, FileFormat(file_format), period, is_over=is_over(period))
 
 
 def _table(choice: RowChoice, count: int = PAGE) -> Table:

@@ -7,6 +7,7 @@ from typing import Any
 from flask import url_for
 
 from ppcfetch.catalogue.figures import RECENT
+from ppcfetch.reporting.reports.period import Period
 from ppcfetch.tracking.lists.choice import RowChoice, Sort, Tab, choose
 from ppcfetch.tracking.lists.rows import (
     ListedDomain,
@@ -55,11 +56,10 @@ class Choice(RowChoice):
         other = replace(self, **{"page": 1, **changes})
         return url_for("lists.show", list_id=self.list_id, **other.query)
 
-    def file(self, file_format: str) -> str:
-        """Return the address of the chosen rows as a file."""
-        return url_for(
-            "lists.download", list_id=self.list_id, file_format=file_format, **self.query
-        )
+    def file(self, file_format: str, period: Period | None = None) -> str:
+        """Return the address of the chosen rows as a file, with the averages of a period."""
+        query = {**self.query, **({"from": period.first, "to": period.last} if period else {})}
+        return url_for("lists.download", list_id=self.list_id, file_format=file_format, **query)
 
     @property
     def query(self) -> Mapping[str, Any]:

@@ -23,7 +23,8 @@ _DAY = timedelta(days=1)
 _NEAR = timedelta(weeks=4)
 _FEW_WEEKS = timedelta(weeks=8)
 _STACK = (AdFormat.TEXT, AdFormat.IMAGE, AdFormat.VIDEO, AdFormat.UNKNOWN)
-_WIDTH, _LABEL_WIDTH, _MONTH_WIDTH = 100, 12, 4
+_MOST_OF_A_YEAR = 300
+_WIDTH, _LABEL_WIDTH, _MONTH_WIDTH, _YEAR_FITS = 100, 12, 4, 86
 """In per cent of the chart."""
 _ROOMS = (180, 260, 340, 460, 640)
 """Widths of the plotted area in pixels, from which more labels appear. `chart.css` repeats them."""
@@ -67,16 +68,26 @@ class TimeAxis:
 
     @cached_property
     def labels(self) -> Sequence[tuple[float, str, int]]:
-        """The named `ticks`, each with the least width that shows it. Narrow charts skip evenly."""
+        """The named `ticks`, each with the least width that shows it. Narrow charts skip evenly.
+
+        A year's chart names a year at every width: for January or, if January is missing or at the
+        right edge, beside the first month.
+        """
         named = [(x, name) for x, name in self.ticks if name]
         gap = min((right[0] - left[0] for left, right in pairwise(named)), default=_WIDTH)
         longest = _LETTER * max((len(name) for _x, name in named), default=0)
+        years = [at for at, (x, name) in enumerate(named) if name.isdigit() and x <= _YEAR_FITS]
+        if not years and self.days > _MOST_OF_A_YEAR:
+            month = self.first if self.first.day == 1 else self.first.replace(day=28) + 4 * _DAY
+            named[0] = named[0][0], format_date(month, "MMM y", LOCALE)
         rooms: dict[tuple[float, str], int] = {}
         for room in _ROOMS:
-            step = next(2**n for n in count() if 2**n * gap * room / _WIDTH >= longest)
-            for x, name in named[::step]:
-                if x * room / _WIDTH + _LETTER * len(name) <= room + _MARGIN:
+            step, free = next(2**n for n in count() if 2**n * gap * room / _WIDTH >= longest), 0.0
+            for x, name in named[years[0] % step if years else 0 :: step]:
+                left = x * room / _WIDTH
+                if free <= left <= room + _MARGIN - _LETTER * len(name):
                     rooms.setdefault((x, name), room)
+                    free = left + _LETTER * len(name)
         return sorted((x, name, room) for (x, name), room in rooms.items())
 
     @property
@@ -111,6 +122,15 @@ class ChartMark:
     """The least width of the plotted area that shows the label, in pixels."""
 
 
+@dataclass(frozen=True, slots=True)
+class AverageLine:
+    """The average count of some days, as a line across those days."""
+
+    first: date
+    last: date
+    ads: float
+
+
 @dataclass(frozen=True)
 class ActivityChart:
     """The running ads of one domain by day, stacked by format."""
@@ -126,6 +146,7 @@ class ActivityChart:
     """A count that the scale must have room for."""
     unknown: Collection[date] = ()
     """The days without a count, because ads were removed between two distant checks."""
+    averages: Sequence[AverageLine] = ()
 
     @cached_property
     def totals(self) -> Sequence[int]:
@@ -175,7 +196,7 @@ class ActivityChart:
     @cached_property
     def top(self) -> int:
         """The upper end of the scale: a round number whose half is round too."""
-        most = max((self.running_ads, *self.totals))
+        most = max((self.running_ads, *self.totals, *(line.ads for line in self.averages)))
         tops = (step * 10**power for power in count() for step in (2, 3, 4, 6, 8, 10, 12, 16))
         return int(next(top for top in tops if top > most and top % 2 == 0))
 
@@ -196,6 +217,15 @@ class ActivityChart:
             steps = "".join(f"V{-level}h{len(list(days))}" for level, days in groupby(stacked))
             areas.append((ad_format, f"M{start} 0{steps}V0Z"))
         return areas[::-1]
+
+    @property
+    def average_lines(self) -> Sequence[tuple[float, float, float]]:
+        """Where each of `averages` begins and ends, and its share of the height."""
+        lines = (
+            (self.axis.x(max(line.first, self.first)), self.axis.x(line.last + _DAY), line.ads)
+            for line in self.averages
+        )
+        return [(left, right, ads / self.top) for left, right, ads in lines if left < right]
 
     @cached_property
     def marks(self) -> Sequence[ChartMark]:

@@ -8,7 +8,8 @@ from statistics import median_low
 from babel.lists import format_list
 
 from ppcfetch.activity.acts import FALLS
-from ppcfetch.activity.change_words import date_count, describe_just_ended, remark_on_count
+from ppcfetch.activity.change_words import date_count, describe_before, remark_on, write_ads
+from ppcfetch.activity.comparison import Comparison, rounded
 from ppcfetch.activity.levels import Activity, is_big_difference
 from ppcfetch.activity.thresholds import HORIZON, SETTLED
 from ppcfetch.catalogue.words import FORMATS, count_ads
@@ -19,7 +20,8 @@ from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.words.descriptions import describe
 from ppcfetch.words import LOCALE, _, day_in_words, number, plural
-from web.rendering.activity_chart import ActivityChart, ChartMark, TimeAxis
+from ppcfetch.words import day as format_day
+from web.rendering.activity_chart import ActivityChart, AverageLine, ChartMark, TimeAxis
 
 _DAY = timedelta(days=1)
 _MONTHS_BEFORE = timedelta(days=59)
@@ -34,7 +36,7 @@ _LABELS = {
 
 @dataclass(frozen=True, slots=True)
 class ShownFacts:
-    """Such as: 53 running ads, up about 90%. 26 ads began in the period: 25 video and 1 text."""
+    """Such as: 53 running ads, up from about 28. 25 video ads began in the period."""
 
     facts: Facts
     count: str
@@ -45,62 +47,77 @@ class ShownFacts:
     is_steady: bool = False
     """Whether the count is known to have had no big change."""
     dated: str = ""
-    """The first part of `change`: the day of a count that is not today's or yesterday's."""
+    """The first part of `change`: "on average", or the day of an older count."""
     remark: str = ""
-    """The change alone, such as "up about 90%", or what has happened instead."""
+    """The second number, such as "up from about 28" or "June: 20"."""
     caveat: str = ""
-    """What follows the remark: its period, and whether it is provisional."""
+    """What the numbers do not say, such as "none since 26 December (provisional)"."""
     direction: int = 0
-    """1 for a rise, -1 for a fall."""
+    """The arrow: 1 for up, -1 for down."""
     past_day: date | None = None
     """The day of the count, if a later check has made another one."""
+    figure: str = ""
+    """The first number, such as "22" or "under 1". Empty if there is none."""
+    basis: str = ""
+    """The sentence that explains the second number beside a count. A page has it once."""
 
 
 def show_facts(
     facts: Facts, today: date, axis: TimeAxis | None = None, *, is_stop_told: bool = False
 ) -> ShownFacts:
-    """Return the words and the chart, which ends at the count.
+    """Return the words and the chart, which ends with the period.
 
-    Without a common axis they are for a domain's own page: the chart ends with the last check, the
-    words name the length of the period, and the page has its own figure for new ads.
+    Without a common axis they are for a domain's own page: the chart ends with the last check, and
+    the page has its own figure for new ads.
     `is_stop_told` says that a row on the same page names the source of a stop.
     """
-    running, activity, period = facts.running_ads, facts.activity, facts.period
-    chart = _chart(facts, axis or _year_to(facts.day), today)
-    dated = date_count(activity, period.first, period.last, today)
+    numbers, activity = facts.numbers, facts.activity
+    chart, dated = _chart(facts, axis or _year_to(facts.day), today), _qualify(facts, today)
     if facts.day < activity.first_day:
         return ShownFacts(facts, _("No figures"), "", _("The archive keeps only a year."), chart)
-    if running is None:
+    if numbers.ads is None:
         why = _("Its ads were removed from the archive, and no check saw until when they ran.")
         return ShownFacts(facts, _("No count"), dated, why, chart, dated=dated)
-    count = plural(running, "{} running ad", "{} running ads") if running else _("No running ads")
-    if facts.is_outdated:
-        return ShownFacts(facts, count, dated, "", chart, dated=dated)
-    remark = remark_on_count(activity, period.first, period.last, today)
-    caveat = _(" in {} days").format(period.days) if remark.is_change and not axis else ""
-    if remark.is_provisional:
-        caveat = _("{} (provisional)").format(caveat)
-    words = remark.words and remark.separator + remark.words + caveat
-    rest = [describe_just_ended(activity, facts.day)]
-    if axis:
-        rest.append(_describe_started(facts, remark.began))
+    figure = write_ads(numbers.ads)
+    is_single = numbers.ads and rounded(numbers.ads) <= 1
+    count = (_("{} running ad") if is_single else _("{} running ads")).format(figure)
+    count = count if numbers.ads else _("No running ads")
+    if numbers.is_outdated:
+        return ShownFacts(facts, count, dated, "", chart, dated=dated, figure=figure)
+    before, remark = describe_before(numbers), remark_on(activity, numbers, today)
+    second = ", {}" if numbers.direction and not numbers.is_average else " ({})"
+    rest = [_describe_started(facts, remark.began) if axis else ""]
     if facts.is_taken_down:
         rest.append(_("Its ads were removed from the archive."))
-    elif words and not (running or is_stop_told):
+    elif remark.words and not (facts.running_ads or is_stop_told):
         rest.append(_("Google’s public archive may not show every ad."))
+    basis = _("The second number is the daily average from {} to {}.")
     return ShownFacts(
         facts,
         count,
-        dated + words,
+        dated + (before and second.format(before)) + (str(remark) and f"; {remark}"),
         " ".join(filter(None, rest)),
         chart,
-        remark.is_steady,
+        numbers.is_level and not remark.is_news,
         dated=dated,
-        remark=remark.words,
-        caveat=caveat,
-        direction=remark.direction,
+        remark=before,
+        caveat=str(remark),
+        direction=numbers.direction,
         past_day=facts.day if facts.day < activity.checked_on else None,
+        figure=figure,
+        basis=""
+        if numbers.is_average or not before
+        else basis.format(*map(format_day, numbers.earlier)),
     )
+
+
+def _qualify(facts: Facts, today: date) -> str:
+    """Return what follows the first number: that it is an average, or the day of an older count."""
+    period = facts.period
+    if not facts.numbers.is_average:
+        return date_count(facts.activity, period.first, period.last, today)
+    is_whole = facts.day >= period.last - _DAY
+    return _(" on average") if is_whole else _(" on average until {}").format(format_day(facts.day))
 
 
 def axis_of_report(period: Period, today: date) -> TimeAxis:
@@ -178,7 +195,16 @@ def _chart(facts: Facts, axis: TimeAxis, today: date) -> ActivityChart:
         _provisional_from(activity),
         [*map(_mark, facts.acts), *_marks_of_removals(activity, axis, today)],
         unknown={one for one in in_doubt if activity.running_on(one) is None},
+        averages=list(_average_lines(facts.numbers)),
     )
+
+
+def _average_lines(numbers: Comparison) -> Iterator[AverageLine]:
+    """Yield a line for each printed average, across the days that it is taken from."""
+    if numbers.before:
+        yield AverageLine(*numbers.earlier, numbers.before)
+    if numbers.is_average and numbers.ads:
+        yield AverageLine(numbers.first, numbers.day, numbers.ads)
 
 
 def _provisional_from(activity: Activity) -> date | None:

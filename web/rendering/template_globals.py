@@ -5,6 +5,7 @@ from datetime import datetime
 from flask import Flask, current_app, request
 from jinja2 import StrictUndefined
 
+from ppcfetch.activity.change_words import write_ads
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.figures import AsOf
@@ -82,6 +83,7 @@ def install(app: Flask) -> None:
         next_check=next_check,
         next_check_of_list=next_check_of_list,
         number=number,
+        write_ads=write_ads,
         outage=_outage,
         picture_address=picture_address,
         plain=plain,

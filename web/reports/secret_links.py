@@ -19,6 +19,7 @@ from ppcfetch.verdicts.words import VERDICTS
 from ppcfetch.words import _
 from web.http.assets import FOLDER, FOREVER
 from web.http.visitor import keep_private, services, site
+from web.lists.periods import is_over
 from web.reports import blueprint
 from web.reports.seen import fingerprint, has_changed
 from web.reports.words import words_of
@@ -69,7 +70,7 @@ def _show_earlier_link(secret: str) -> tuple[str, int]:
 
 def create_link(brief: Brief) -> None:
     """Store a link with the report that the request's form has shown. Raises: NotAllowedNow."""
-    report = services().catalogue.read(read_competitor_report, brief)
+    report = services().catalogue.read(read_competitor_report, brief, is_over=is_over(brief.period))
     if has_changed(report, request.form.get("seen", "")):
         raise NotAllowedNow(
             _("The report has changed meanwhile. Read it, then create the link again.")

@@ -39,8 +39,7 @@ def _evidence(report: CompetitorReport) -> object:
     figures = [
         (
             domain,
-            one.running_ads,
-            one.change,
+            one.numbers,
             sorted(one.activity.started(one.period.first, one.period.last).items()),
         )
         for domain, one in report.facts.items()

@@ -26,7 +26,7 @@ from ppcfetch.tracking.lists.roles import read_roles
 from ppcfetch.words import _
 from web.http.notes import Note, leave_note
 from web.http.visitor import keep_private, require_user, services
-from web.lists.periods import describe_early_end, named_periods
+from web.lists.periods import describe_early_end, is_over, named_periods, readers_date
 from web.reports import blueprint
 from web.reports.edit_fields import edits_in, unshown_fields
 from web.reports.form import (
@@ -168,7 +168,7 @@ def _page(
         clients=roles.clients or roles.rivals,
         others=[one for one in (*roles.rivals, *roles.clients) if one.name != form["client"]],
         rivals=rivals_in(form),
-        periods=named_periods(),
+        periods=named_periods(readers_date()),
         latest_day=archive_today() + DAY,
         early_end=describe_early_end(form["to"], report.brief.period) if report else "",
         typed=typed,
@@ -199,7 +199,8 @@ def _read(
 ) -> tuple[Ticks, CompetitorReport]:
     """Return the report that a form asks for. Raises: InvalidDomain, NotAllowedNow."""
     ticks = read_ticks(brief_of(list_id, form), form, unticked, suggests="print" not in form)
-    return ticks, services().catalogue.read(read_competitor_report, ticks.brief)
+    brief, read = ticks.brief, services().catalogue.read
+    return ticks, read(read_competitor_report, brief, is_over=is_over(brief.period))
 
 
 def _for_printing(report: CompetitorReport, logo: UUID | None, back: str) -> tuple[str, int]:

@@ -104,7 +104,7 @@ class RunningAds:
     domain: Link
     ads: int
     change: str
-    """The change over 30 days or what has happened instead, after the day of an older count."""
+    """The earlier average and any remark, after the day of an older count."""
     heading: str = ""
     """The list that it stands under. Empty if the table needs no such headings."""
 

@@ -7,7 +7,8 @@ from datetime import date, timedelta
 from sqlalchemy import Connection, text
 
 from ppcfetch.activity.busiest import read_busiest
-from ppcfetch.activity.change_words import date_count, is_count_outdated, remark_on_count
+from ppcfetch.activity.change_words import date_count, describe_before, remark_on
+from ppcfetch.activity.comparison import compare
 from ppcfetch.activity.levels import Activity
 from ppcfetch.activity.store import read_activity
 from ppcfetch.catalogue.figures import ACTIVE
@@ -15,10 +16,12 @@ from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.messages.notice import Link, Notice, RunningAds, isolate
 from ppcfetch.reporting.messages.scope import DOMAINS
-from ppcfetch.tracking.lists.grouping import read_lists_of
+from ppcfetch.tracking.lists.grouping import read_every_list_of
 from ppcfetch.words import _, plain, plural
 
 _ROWS = 10
+_LISTS = 5
+"""A domain stands under at most so many of its lists."""
 
 _DOMAINS = text(f"""
 SELECT wanted.domain FROM subscriptions CROSS JOIN LATERAL ({DOMAINS}) AS wanted
@@ -36,19 +39,18 @@ def with_running_ads(
     if not busiest:
         return notice
     counted, titles = read_activity(connection, busiest), read_titles(connection, busiest)
-    headings = _read_headings(
-        connection, subscription_id, busiest, is_headed=bool(notice.list_name)
-    )
-    order = list(headings.values())
-    rows = (
-        RunningAds(
-            Link(isolate(titles[one]), f"/domains/{one.name}"),
-            counted[one.name].running_ads,
-            _describe_change(counted[one.name], today),
-            headings[one],
-        )
-        for one in sorted(busiest, key=lambda one: order.index(headings[one]))
-    )
+    lists = _read_lists(connection, subscription_id, busiest, is_headed=bool(notice.list_name))
+    by_list: dict[tuple[int, str], list[RunningAds]] = {}
+    for domain in busiest:
+        link = Link(isolate(titles[domain]), f"/domains/{domain.name}")
+        activity, shown = counted[domain.name], lists[domain][:_LISTS]
+        change = _describe_change(activity, today)
+        if others := len(lists[domain]) - len(shown):
+            also = plural(others, "also in {} more list", "also in {} more lists")
+            change = "; ".join(filter(None, (change, also)))
+        for list_id, heading in shown:
+            row = RunningAds(link, activity.running_ads, change, heading)
+            by_list.setdefault((list_id, heading), []).append(row)
     rest = len(followed) - len(busiest)
     more = plural(
         rest,
@@ -58,28 +60,29 @@ def with_running_ads(
     named = (one.name for one in busiest if one.advertiser_id)
     return replace(
         notice,
-        running=tuple(rows),
+        running=tuple(row for rows in by_list.values() for row in rows),
         more_running=more if rest else "",
         advertisers=tuple(sorted({*notice.advertisers, *named})),
     )
 
 
-def _read_headings(
+def _read_lists(
     connection: Connection, subscription_id: int, domains: Sequence[DomainName], *, is_headed: bool
-) -> Mapping[DomainName, str]:
-    """Return each domain's list, since the e-mail is headed with only that of its biggest news."""
+) -> Mapping[DomainName, Sequence[tuple[int, str]]]:
+    """Return the ID and heading of each domain's lists. The e-mail's own head names only one."""
     reader = connection.scalar(_READER_OF_ALL_LISTS, {"id": subscription_id})
-    lists = read_lists_of(connection, reader, [one.name for one in domains]) if reader else {}
-    names = {domain: isolate(plain(name)) for domain, (_id, name) in lists.items()}
-    unlisted = _("Not in a list") if lists or (reader and is_headed) else ""
-    return {one: names.get(one.name, unlisted) for one in domains}
+    lists = read_every_list_of(connection, reader, list(map(str, domains))) if reader else {}
+    unlisted = [(0, _("Not in a list") if lists or (reader and is_headed) else "")]
+    return {
+        domain: [(list_id, isolate(plain(name))) for list_id, name in lists.get(domain.name, ())]
+        or unlisted
+        for domain in domains
+    }
 
 
 def _describe_change(activity: Activity, today: date) -> str:
     first = today - ACTIVE + timedelta(days=1)
-    dated = date_count(activity, first, today, today).strip()
-    if is_count_outdated(activity, first, today):
-        return dated
-    remark = remark_on_count(activity, first, today, today)
-    words = _("{} (provisional)").format(remark.words) if remark.is_provisional else remark.words
-    return remark.separator.join(filter(None, (dated, words)))
+    dated = date_count(activity, first, today, today).strip(", ")
+    numbers = compare(activity, first, today)
+    counted = ", ".join(filter(None, (dated, describe_before(numbers))))
+    return "; ".join(filter(None, (counted, str(remark_on(activity, numbers, today)))))

@@ -109,7 +109,7 @@ def _running_as_text(notice: Notice) -> str:
     """Return the table of running ads. The counts come first, so they line up in any font."""
     if not notice.running:
         return ""
-    title = _("Running ads, and their change in 30 days")
+    title = _("Running ads, and their average 30 to 59 days ago")
     digits = max(len(number(one.ads)) for one in notice.running)
 
     def row(one: RunningAds) -> str:

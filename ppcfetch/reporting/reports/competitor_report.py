@@ -120,9 +120,16 @@ class CompetitorReport:
         return sum((Counter(one.counts) for one in self.changes), Counter())
 
 
-def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorReport:
-    """Return a report. Raises: NotAllowedNow if it names a domain that its list lacks."""
+def read_competitor_report(
+    connection: Connection, brief: Brief, *, is_over: bool | None = None
+) -> CompetitorReport:
+    """Return a report. Raises: NotAllowedNow if it names a domain that its list lacks.
+
+    `is_over` says whether the reader's date has passed the period; by default, the archive's.
+    """
     basis = read_standings(connection, brief)
+    if is_over is None:
+        is_over = brief.period.last < archive_day(basis.made_at)
     domains = [one.domain for one in basis.standings]
     rivals = [one for one in domains if one != brief.client]
     usual = read_brand_names(connection, {*domains, *basis.unchecked_names})
@@ -154,7 +161,7 @@ def read_competitor_report(connection: Connection, brief: Brief) -> CompetitorRe
     choices = [with_unticked_keys(one, brief.unticked) for one in every]
     left_out |= keys_of_offers(every, brief.unticked)
     featured = _read_ads_of_rows(connection, changes) if brief.is_concise else ()
-    facts = _read_facts(connection, basis, choices, left_out, featured=featured)
+    facts = _read_facts(connection, basis, choices, left_out, featured=featured, is_over=is_over)
     # The author of an earlier release's link has not seen these offers, and could not untick one.
     shops = () if brief.ticked is None else read_shops_of_report(connection, basis)
     return CompetitorReport(
@@ -213,11 +220,12 @@ def _read_facts(
     left_out: Collection[str],
     *,
     featured: Sequence[StoredAd],
+    is_over: bool,
 ) -> Mapping[DomainName, Facts]:
     brief = basis.brief
     domains = [*(one.domain for one in basis.standings), *basis.unchecked_names]
-    found = read_facts(connection, domains, brief.period, brief.user_id)
-    ranked = sorted(found, key=lambda one: (one != brief.client, -(found[one].running_ads or 0)))
+    found = read_facts(connection, domains, brief.period, brief.user_id, is_over=is_over)
+    ranked = sorted(found, key=lambda one: (one != brief.client, -(found[one].numbers.ads or 0)))
     if not brief.with_acts:  # The author of an earlier release's link has seen no marks or ads.
         return {one: replace(found[one], acts=()) for one in ranked}
     if brief.listed_by:  # Nor has the author of such a link seen the acts of other accounts.

@@ -4,13 +4,14 @@ import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, timedelta
+from functools import cached_property
 
 from sqlalchemy import Connection, text
 
 from ppcfetch.activity.busiest import read_busiest
-from ppcfetch.activity.change_words import is_count_outdated
+from ppcfetch.activity.comparison import Comparison, compare, days_before, rounded
 from ppcfetch.activity.levels import Activity, Change
-from ppcfetch.activity.store import read_activity
+from ppcfetch.activity.store import read_activity, read_each_activity
 from ppcfetch.activity.thresholds import HORIZON
 from ppcfetch.catalogue.read_ads import format_codes
 from ppcfetch.catalogue.views import StoredAd
@@ -63,15 +64,11 @@ ORDER BY first_shown DESC, creative_id
 """)
 
 _COUNTS = text("""
-SELECT domain, CASE WHEN checked_on <= :day THEN running_ads ELSE (
-    SELECT coalesce(sum(CAST(counts ->> (CAST(:day AS date) - checked_on) AS integer)), 0)
-    FROM json_each(series -> 'levels') AS of_format (format, counts)
-) END
-FROM domain_activity WHERE domain = ANY(CAST(:domains AS text[]))
+SELECT domain, running_ads FROM domain_activity WHERE domain = ANY(CAST(:domains AS text[]))
 """)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Facts:
     """A domain's running ads in a period."""
 
@@ -82,6 +79,13 @@ class Facts:
     is_taken_down: bool = False
     ads: Sequence[StoredAd] = ()
     """Its newest distinct ads, if `with_newest_ads` has added them."""
+    is_over: bool = False
+    """Whether the period is over for its reader, so that its average describes it."""
+
+    @cached_property
+    def numbers(self) -> Comparison:
+        """The two numbers that are shown. Bars and order follow the first."""
+        return compare(self.activity, self.period.first, self.period.last, is_over=self.is_over)
 
     @property
     def day(self) -> date:
@@ -96,11 +100,11 @@ class Facts:
     @property
     def is_outdated(self) -> bool:
         """Whether the last check is too old to say anything about the period."""
-        return is_count_outdated(self.activity, self.period.first, self.period.last)
+        return self.numbers.is_outdated
 
     @property
     def change(self) -> Change | None:
-        """The change over the period, if it is known."""
+        """The change of the levels over the period, if it is known. Pages show `numbers`."""
         if self.is_outdated or self.is_taken_down:
             return None
         return self.activity.change(self.period.first, self.period.last)
@@ -114,20 +118,27 @@ class _FactsPage:
     facts: Mapping[DomainName, Facts]
     page: int
     pages: int
-    most: int
-    """The highest count on any page, which gives the bars of all pages one scale."""
+    most: float
+    """The highest first number on any page, which gives the bars of all pages one scale."""
 
 
 def read_facts_page(
-    connection: Connection, roles: Roles, period: Period, viewer: int, *, page: int
+    connection: Connection,
+    roles: Roles,
+    period: Period,
+    viewer: int,
+    *,
+    page: int,
+    is_over: bool = False,
 ) -> _FactsPage:
     """Return a page of a list's facts, or the nearest page that there is."""
-    running = _read_counts(connection, [*roles.clients, *roles.rivals], period.last)
+    listed = [*roles.clients, *roles.rivals]
+    running = _read_first_numbers(connection, listed, period, is_over=is_over)
     every = [*roles.clients, *sorted(roles.rivals, key=lambda one: -running.get(one.name, 0))]
     pages = max(1, -(-len(every) // _PAGE))
     page = min(max(1, page), pages)
     domains = every[(page - 1) * _PAGE : page * _PAGE]
-    facts = read_facts(connection, domains, period, viewer)
+    facts = read_facts(connection, domains, period, viewer, is_over=is_over)
     facts = with_newest_ads(connection, facts, domains, viewer)
     return _FactsPage(domains, facts, page, pages, max(running.values(), default=0))
 
@@ -141,23 +152,47 @@ def read_facts_of_busiest(
     return with_newest_ads(connection, facts, busiest, viewer)
 
 
-def _read_counts(
-    connection: Connection, domains: Sequence[DomainName], day: date
-) -> Mapping[str, int]:
-    """Return the running ads of a day by domain, without reading the series of a whole year."""
-    values = {"domains": [one.name for one in domains], "day": day}
-    return dict(connection.execute(_COUNTS, values).all())
+def _read_first_numbers(
+    connection: Connection, domains: Sequence[DomainName], period: Period, *, is_over: bool
+) -> Mapping[str, float]:
+    """Return each domain's first number. Today's count needs no series of a whole year."""
+    if not is_over:
+        return dict(connection.execute(_COUNTS, {"domains": list(map(str, domains))}).all())
+    return {
+        domain: compare(activity, period.first, period.last, is_over=True).ads or 0
+        for domain, activity in read_each_activity(connection, domains)
+    }
+
+
+def read_averages(
+    connection: Connection, domains: Sequence[DomainName], period: Period, *, is_over: bool
+) -> Mapping[str, Sequence[int | None]]:
+    """Return each counted domain's rounded average of a period, and of the period before."""
+    periods = (period.first, period.last), days_before(period.first, period.last, is_over=is_over)
+    return {
+        domain: [
+            None if (ads := activity.average(*days)) is None else rounded(ads) for days in periods
+        ]
+        for domain, activity in read_each_activity(connection, domains)
+    }
 
 
 def read_facts(
-    connection: Connection, domains: Sequence[DomainName], period: Period, viewer: int | None
+    connection: Connection,
+    domains: Sequence[DomainName],
+    period: Period,
+    viewer: int | None,
+    *,
+    is_over: bool = False,
 ) -> Mapping[DomainName, Facts]:
     """Return the facts of those domains whose ads have been counted, in the given order."""
     counted = read_activity(connection, domains)
     acts = group(read_marks(connection, domains, period.last, viewer), lambda one: one.domain)
     gone = {one.domain for one in read_takedowns(connection, domains) if one.day <= period.last}
     return {
-        domain: Facts(counted[domain.name], period, acts.get(domain, ()), domain in gone)
+        domain: Facts(
+            counted[domain.name], period, acts.get(domain, ()), domain in gone, is_over=is_over
+        )
         for domain in domains
         if domain.name in counted
     }

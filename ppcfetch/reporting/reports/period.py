@@ -59,6 +59,16 @@ class Period:
             raise NotAllowedNow(_("A period can have at most {} days.").format(MAX_DAYS))
         return period
 
+    def is_over(self, reader_today: date, archive_today: date) -> bool:
+        """Return whether the reader's own date has passed the period.
+
+        East of the archive, the last 30 days and the month so far may end on the reader's
+        yesterday. Those periods are still about today, unless they make a whole month.
+        """
+        is_current = self in {self.until(archive_today), self.month_until(archive_today)}
+        is_month = self == self.month_before(self.after)
+        return self.last < reader_today and (is_month or not is_current)
+
     @property
     def days(self) -> int:
         """How long it is."""

@@ -8,8 +8,7 @@ from sqlalchemy import Connection, Row
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.lists.scope import editable_by, visible_to
 
-_LISTS = planned_once(f"""
-SELECT DISTINCT ON (domain) domain, seen.id, seen.name
+_FOLLOWED = f"""
 FROM ({visible_to(":viewer")}) seen JOIN list_domains ON list_id = seen.id
 WHERE domain = ANY(CAST(:domains AS text[])) AND (
     seen.id IN (SELECT id FROM ({editable_by(":viewer")}) edited)
@@ -17,7 +16,9 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND (
     OR seen.id IN (SELECT list_id FROM subscriptions WHERE user_id = :viewer)
 )
 ORDER BY domain, is_rival, seen.user_id <> :viewer AND NOT seen.for_team, seen.id
-""")
+"""
+_LISTS = planned_once(f"SELECT DISTINCT ON (domain) domain, seen.id, seen.name {_FOLLOWED}")
+_EVERY_LIST = planned_once(f"SELECT domain, seen.id, seen.name {_FOLLOWED}")
 
 # The team's watch on a list is stored as that of its owner.
 _CHECKED = planned_once(f"""
@@ -45,3 +46,13 @@ def read_lists_of(
     """
     rows = connection.execute(_LISTS, {"viewer": user_id, "domains": list(domains)})
     return {row.domain: (row.id, row.name) for row in rows}
+
+
+def read_every_list_of(
+    connection: Connection, user_id: int, domains: Collection[str]
+) -> Mapping[str, Sequence[tuple[int, str]]]:
+    """Return all the person's lists with each domain, that of `read_lists_of` first."""
+    lists: dict[str, list[tuple[int, str]]] = {}
+    for row in connection.execute(_EVERY_LIST, {"viewer": user_id, "domains": list(domains)}):
+        lists.setdefault(row.domain, []).append((row.id, row.name))
+    return lists

@@ -2,7 +2,8 @@
 
 import pytest
 
-from ppcfetch.activity.change_words import describe_just_ended, remark_on_count
+from ppcfetch.activity.change_words import describe_before, remark_on
+from ppcfetch.activity.comparison import compare
 from ppcfetch.archive.ad import AdFormat
 from tests.contract.activity.rival import days
 from tests.contract.pages_rig import rows
@@ -15,8 +16,12 @@ SELECT domain, 'activity', checked_on, checked_on FROM domain_activity
 """
 
 
-def remark(rival, first=-29, last=0):
-    return remark_on_count(rival.activity(), rival.day(first), rival.day(last), rival.day(0))
+def said(rival, first=-29, last=0):
+    """Return the second number of a period, and its remark."""
+    activity = rival.activity()
+    numbers = compare(activity, rival.day(first), rival.day(last), is_over=last < 0)
+    words = describe_before(numbers), str(remark_on(activity, numbers, rival.day(0)))
+    return "; ".join(filter(None, words))
 
 
 def figures(rival):
@@ -25,85 +30,28 @@ def figures(rival):
 
 
 @pytest.mark.parametrize(
-    ("before", "after", "words"),
+    ("batches", "words"),
     [
-        (20, 26, "no big change"),
-        (20, 27, "up about 40%"),
-        (20, 16, "no big change"),
-        (20, 15, "down about 30%"),
-        (2, 4, "no big change"),
-        (2, 5, "up about 150%"),
-        (20, 58, "up about 190%"),
-        (20, 59, "about 3 times as many"),
-        (8, 33, "about 4 times as many"),
-        (0, 3, "up from none"),
-        (0, 2, "no big change"),
-        (60, 1, "down about 90%"),
+        ([(8, days(-200)), (25, days(-2))], "about 8 before; 25 began on {-2}"),
+        ([(22, days(-200, -2)), (22, days(-2))], "about 22 before; 22 replaced on {-2}"),
+        ([(22, days(-200, -1)), (22, days(-1))], "about 22 before; 22 began on {-1}"),
+        ([(8, days(-200)), (12, days(-200, -4))], "about 20 before; provisional"),
+        ([(8, days(-200)), (12, days(-200, -30) + days(-1))], "about 20 before"),
+        ([(20, days(-200, -4))], "about 20 before; none since {-4} (provisional)"),
+        ([(20, days(-200, -14))], "about 20 before; none since {-14}"),
+        ([(20, days(-200, -15))], "down from about 20; none since {-15}"),
+        ([(25, days(-200, -3))], "about 25 before"),
+        ([(10, days(-200)), (20, days(-20)), (1, [-2])], "up from about 10"),
+        ([(5, [first, first + 1]) for first in range(-70, 0)], "about 25 before"),
     ],
 )
-def test_a_change_is_rounded_and_needs_three_ads_and_a_quarter(rival, before, after, words):
-    rival.runs(before, days(-200, -21))
-    rival.runs(after, days(-20))
-
-    rival.checked(0)
-
-    assert remark(rival).words == words
-
-
-@pytest.mark.parametrize(
-    ("batches", "words", "is_provisional"),
-    [
-        ([(8, days(-200)), (25, days(-2))], "25 began on {-2}", False),
-        ([(22, days(-200, -2)), (22, days(-2))], "22 began and 22 ended on {-2}", False),
-        ([(22, days(-200, -1)), (22, days(-1))], "22 began on {-1}", False),
-        ([(8, days(-200)), (12, days(-200, -4))], "12 ended on {-4}", True),
-        ([(8, days(-200)), (12, days(-200, -30) + days(-1))], "12 resumed on {-1}", False),
-        ([(20, days(-200, -4))], "none since {-4}", True),
-        ([(20, days(-200, -14))], "none since {-14}", False),
-        ([(25, days(-200, -3))], "no big change", False),
-        ([(10, days(-200)), (20, days(-20)), (1, [-2])], "about 3 times as many", False),
-    ],
-)
-def test_what_happened_replaces_a_change_that_is_far_from_the_count(
-    rival, batches, words, is_provisional
-):
+def test_the_words_beside_a_count_follow_the_stored_ads(rival, batches, words):
     for ads, shown in batches:
         rival.runs(ads, shown)
 
     rival.checked(-10, 0)
 
-    dated = words.format_map({str(day): rival.date(day) for day in range(-20, 0)})
-    assert (remark(rival).words, remark(rival).is_provisional) == (dated, is_provisional)
-
-
-def test_a_count_that_has_both_sets_of_replaced_ads_says_so(rival):
-    rival.runs(22, days(-200, -20))
-    rival.runs(22, days(-20))
-
-    activity = rival.checked(0)
-
-    said = [describe_just_ended(activity, rival.day(day)) for day in (-21, -20, -17, -16, 0)]
-    both = "The count includes 22 that had just ended: an ad counts for 3 more days."
-    assert said == ["", both, both, "", ""]
-
-
-@pytest.mark.parametrize(
-    ("batches", "words", "is_provisional"),
-    [
-        ([(42, days(-200)), (6, days(-12)), (8, days(-1))], "up from 42", False),
-        ([(42, days(-200)), (6, days(-12)), (7, days(-1))], "no big change", False),
-        ([(30, days(-200)), (5, days(-200, -12)), (5, days(-200, -4))], "down from 40", True),
-        ([(22, days(-200, -30)), (22, days(-30))], "no big change", False),
-        ([(5, [first, first + 1]) for first in range(-60, 0)], "no big change", False),
-    ],
-)
-def test_no_big_change_fits_the_count_before_the_period(rival, batches, words, is_provisional):
-    for ads, shown in batches:
-        rival.runs(ads, shown)
-
-    rival.checked(0)
-
-    assert (remark(rival).words, remark(rival).is_provisional) == (words, is_provisional)
+    assert said(rival) == words.format_map({str(day): rival.date(day) for day in range(-20, 0)})
 
 
 def test_a_past_day_keeps_its_count_while_the_ads_rotate(rival):
@@ -119,14 +67,14 @@ def test_a_removal_is_told_in_place_of_a_fall_and_the_month_before_keeps_its_wor
     rival.runs(4, days(-200))
     gone = rival.runs(10, days(-200), by="AR02") + rival.runs(20, days(-50), by="AR02")
     rival.checked(-9)
-    before = rival.activity().running_on(rival.day(-31)), remark(rival, -60, -31)
+    before = rival.activity().running_on(rival.day(-31)), said(rival, -62, -31)
 
     activity = rival.checked(-8, 0, without=gone)
 
-    assert (activity.running_on(rival.day(-31)), remark(rival, -60, -31)) == before
-    assert (before[0], before[1].words) == (34, "up about 140%")
+    assert (activity.running_on(rival.day(-31)), said(rival, -62, -31)) == before
+    assert before == (34, "previous 32 days: 14")
     assert activity.started(rival.day(-60), rival.day(-31)) == {AdFormat.TEXT: 20}
-    assert remark(rival).words == f"30 left the archive on {rival.date(-8)}"
+    assert said(rival) == f"about 28 before; 30 left the archive on {rival.date(-8)}"
 
 
 def test_a_removal_keeps_its_day_after_retention_has_deleted_the_old_checks(rival):
@@ -174,14 +122,14 @@ def test_several_new_formats_are_told_with_all_the_ads_that_their_link_opens(riv
 
 @pytest.mark.parametrize(
     ("last", "words"),
-    [(-21, "no big change"), (-20, "12 ended on"), (-17, "12 ended on"), (-16, "none since")],
+    [(-21, ""), (-20, ""), (-19, "none since"), (-16, "none since")],
 )
-def test_a_period_that_ends_with_a_stop_is_not_called_unchanged(rival, last, words):
+def test_a_stop_is_remarked_from_its_first_day_without_ads(rival, last, words):
     rival.runs(12, days(-200, -20))
 
     rival.checked(0)
 
-    assert remark(rival, -50, last).words.removesuffix(f" {rival.date(-20)}") == words
+    assert said(rival, -50, last).partition("; ")[2].removesuffix(f" {rival.date(-20)}") == words
 
 
 def test_a_new_format_that_is_listed_two_days_behind_is_not_also_a_launch(rival):
@@ -207,7 +155,7 @@ def test_a_stop_is_blamed_on_the_archive_only_for_many_ads_or_the_last_ones(
 
     rival.checked(-10, 0, without=gone)
 
-    assert remark(rival).words == f"{words} {rival.date(-20 if words == 'none since' else -10)}"
+    assert said(rival).endswith(f"; {words} {rival.date(-20 if words == 'none since' else -10)}")
 
 
 def ended_between(rival, first, last):

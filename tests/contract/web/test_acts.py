@@ -1,6 +1,7 @@
 """A launch and a stop reach every reader, in the same words."""
 
 import json
+import re
 
 import pytest
 from bs4 import BeautifulSoup
@@ -229,7 +230,7 @@ def test_an_old_stop_that_a_first_check_finds_is_only_a_fact(
 
     report, notice = texts(ada, "/lists/5/report", ".report")[0], next_notice(site)
 
-    assert f"0 running ads; none since {rival.date(last_shown)}" in report
+    assert re.search(rf"0 running ads[^;]+; none since {rival.date(last_shown)}", report)
     assert ("appears to have stopped" in report) == is_in_report
     assert (notice is not None and "stopped" in notice.subject) == leads_mail
 
@@ -279,10 +280,12 @@ def test_tables_have_no_count_where_a_removal_has_left_it_unknown(ada, rival):
     gone = rival.runs(20, days(-500), **AGENCY)
     rival.checked(-35)
     rival.checked(-25, 0, without=gone)
-    period = f"/lists/5?from={rival.day(-40)}&to={rival.day(-28)}"
+    mostly_known, mostly_unknown = (
+        f"/lists/5?from={rival.day(first)}&to={rival.day(-28)}" for first in (-35, -34)
+    )
 
-    assert "No count" in texts(ada, period, ".tally strong")
-    assert texts(ada, period, ".as-table tbody tr:last-child td")[0] == "–"
+    assert "22" in texts(ada, mostly_known, ".tally b")
+    assert "No count" in texts(ada, mostly_unknown, ".tally strong")
     weeks = texts(ada, f"/domains/{SHOES}", ".as-table td:first-of-type")
     assert weeks[3:6] == ["2", "–", "22"]
 

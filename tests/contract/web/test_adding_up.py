@@ -7,9 +7,9 @@ import pytest
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.days import archive_day
+from ppcfetch.days import archive_day, archive_today
 from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.words import day
+from ppcfetch.words import day, day_in_words
 from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
 from tests.contract.web.test_offers import ago, rows_in, texts
 from tests.contract.web.test_running_ads import select
@@ -214,9 +214,8 @@ def test_a_removal_that_the_chart_marks_last_is_among_the_latest(site, removed, 
 def test_a_page_says_that_replaced_ads_are_still_in_its_count(site):
     check(site, *ads_of(OWNER, range(22), last=2), *ads_of(OWNER, range(30, 52), first=2))
 
-    assert texts(site.visitor(), PAGE, "#running b, #running + p") == [
-        *("44", "The count includes 22 that had just ended: an ad counts for 3 more days.")
-    ]
+    when = day_in_words(archive_day(ago(2)), archive_today())
+    assert texts(site.visitor(), PAGE, "#running b, .caveat") == ["44", f"22 replaced on {when}"]
 
 
 def test_the_newest_event_is_among_the_latest_however_small(site):

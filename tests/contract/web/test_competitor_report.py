@@ -1,7 +1,7 @@
 """The report that an agency sends: what it says, what its form remembers, and what a link keeps."""
 
 import re
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from bs4 import BeautifulSoup
@@ -201,7 +201,7 @@ def test_a_reader_of_a_shared_list_gets_neither_notes_nor_alerts(site, ada):
 
 def test_it_remembers_the_choices_for_each_client_and_offers_last_month(site, ada):
     site.services.lists.add(5, ADA.id, [DomainName("ash.example")])
-    month, chosen = Period.month_before(archive_today()), f"{FORM}?client={CLIENT}"
+    month, chosen = Period.month_before(datetime.now(UTC).date()), f"{FORM}?client={CLIENT}"
     assert texts(ada, FORM, "#client option") == ["ash.example", CLIENT]
     assert texts(ada, chosen, ".rivals label:has([checked])") == [GONE, RIVAL]
 

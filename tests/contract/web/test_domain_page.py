@@ -110,7 +110,7 @@ def test_a_domain_without_active_ads_says_when_the_last_one_was_shown(site: Site
 
     page = site.visitor().get(ADDRESS).text
 
-    assert re.search(r"(?s)<b>0</b> running ads.{,99}none since \d+ \w+", page)
+    assert re.search(r"(?s)<b>0</b> running ads.{,250}none since \d+ \w+", page)
     assert an_ad(60).creative_id in page.partition("The last ads shown")[2]
 
 

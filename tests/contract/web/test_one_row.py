@@ -200,7 +200,7 @@ def test_a_report_does_not_name_the_level_of_a_launch_that_is_over(ada, rival):
     play(rival, ("Good Shoes", -25, -12, 25), among=10, checks=(-30, -20, 0))
 
     assert f"Shoes launched 25 text ads on {rival.date(-25)}." in texts(ada, FORM, ".lead")
-    assert "10 running ads, no big change 25 text" in texts(ada, FORM, ".timelines")[0]
+    assert "10 running ads (about 10 before) 25 text" in texts(ada, FORM, ".timelines")[0]
 
 
 def test_a_launch_of_videos_takes_no_offer_of_a_text_ad(rival):
@@ -220,7 +220,7 @@ def test_an_ending_waits_for_its_stop_and_stands_under_it(site, ada, rival):
 
     [row] = reported(rival)
     assert (row.label, row.line.folded) == ("No ads", ["“Boots From £80”"])
-    said = f"0 running ads; none since {rival.date(-18)}"
+    said = f"0 running ads, down from about 6; none since {rival.date(-18)}"
     assert said in texts(ada, "/lists/5", ".tally")
 
 

@@ -56,7 +56,7 @@ def select(browser, address, selector):
 def test_a_page_opens_with_its_year_and_a_mark_leads_to_its_ads(ada):
     address = f"/domains/{LAUNCHER}"
 
-    assert texts(ada, address, "h2")[0] == "53 running ads, up about 90% in 30 days"
+    assert texts(ada, address, "h2")[0] == "53 running ads, up from about 28"
     cells = texts(ada, address, ".as-table td")
     assert (cells[:3], cells[-3:]) == (["53", "28", "25"], ["28", "28", "0"])
     for domain, ads in ((LAUNCHER, "25 ads"), (STOPPED, "28 ads")):
@@ -69,17 +69,18 @@ def test_a_page_opens_with_its_year_and_a_mark_leads_to_its_ads(ada):
 
 def test_every_rival_has_the_same_facts_in_the_list_and_the_report(site, ada):
     check = day(archive_day(ago(60)))
+    stop = day_in_words(archive_day(ago(18)), archive_today())
     link = link_of(ada)
 
     assert texts(site.visitor(), link, ".timelines p") == texts(ada, "/lists/5", ".timelines p")
     assert texts(ada, "/lists/5", ".timelines p") == [
-        *("3 running ads, no big change", "No new ad began in the period."),
-        *("53 running ads, up about 90%", "25 video ads began in the period."),
+        *("3 running ads (about 3 before)", "No new ad began in the period."),
+        *("53 running ads, up from about 28", "25 video ads began in the period."),
         f"9 running ads on {check}, when we last looked",
-        f"0 running ads; none since {day_in_words(archive_day(ago(18)), archive_today())}",
+        f"0 running ads, down from about 28; none since {stop}",
     ]
     assert (texts(ada, "/lists/5", ".up"), len(texts(ada, "/lists/5", ".down"))) == (
-        ["up about 90%"],
+        ["up from about 28"],
         1,
     )
     bars = [one["width"] for one in select(ada, "/lists/5", ".share rect")]
@@ -135,13 +136,44 @@ def test_the_eleventh_domain_is_on_the_next_page_and_old_periods_have_no_figures
     assert set(texts(ada, f"/lists/5?{old}", ".tally")) == {"No figures"}
 
 
-def test_a_past_period_orders_and_scales_by_its_own_counts(ada):
+def test_a_past_period_orders_and_scales_by_its_averages(ada):
     last = archive_day(ago(30))
     address = f"/lists/5?from={last - timedelta(20)}&to={last}"
 
     assert texts(ada, address, ".tally b") == ["3", "28", "28", "9"]
     assert [one["width"] for one in select(ada, address, ".share rect")][1:3] == ["100%"] * 2
-    assert select(ada, address, ".tally a")[1]["href"] == f"/domains/{STOPPED}?on={last}"
+    assert texts(ada, address, ".tally")[1] == "28 running ads on average (previous 30 days: 28)"
+    assert select(ada, address, ".tally a") == select(ada, address, ".basis") == []
+    assert [len(chart.select(".average")) for chart in select(ada, address, ".levels")][:3] == [
+        2
+    ] * 3
+
+
+def test_a_page_says_once_what_the_second_number_is(ada):
+    first, last = (day(archive_today() - timedelta(days)) for days in (59, 30))
+
+    for address in (f"/domains/{LAUNCHER}", "/lists/5", FORM):
+        assert texts(ada, address, ".basis") == [
+            f"The second number is the daily average from {first} to {last}."
+        ]
+
+
+def test_the_file_of_a_list_has_both_averages_of_the_chosen_period(ada):
+    first, last = archive_day(ago(21)), archive_day(ago(8))
+    [link] = select(ada, f"/lists/5?from={first}&to={last}", "a[href*='domains.csv']")
+
+    def averages(address):
+        return {
+            row["domain"]: (row["average_running_ads"], row["average_running_ads_before"])
+            for row in rows_in(ada.get(address))
+        }
+
+    assert averages(link["href"]) == {
+        **{CLIENT: ("3", "3"), LAUNCHER: ("41", "28")},
+        **{STOPPED: ("14", "28"), STALE: ("", "")},
+    }
+    assert averages("/lists/5/domains.csv")[LAUNCHER] == ("41", "28")
+    assert ada.get("/lists/5/domains.csv?from=soon").status_code == 400
 
 
 def test_a_link_of_an_earlier_release_gains_no_mark_ad_or_chapter(site, ada):

@@ -1,5 +1,6 @@
 """A quiet week's inbox and e-mail show the running ads, in the same words as a list."""
 
+import re
 from datetime import timedelta
 
 import pytest
@@ -60,11 +61,11 @@ def test_a_quiet_weeks_mail_has_the_figures_of_the_inbox(site, ada):
 
     page = BeautifulSoup(write_html(notice, PLACES), "lxml")
     table = page.select("#running tr:has(td)")
-    rows = [[cell.text.strip() for cell in row.select("td")] for row in table]
+    rows = [[cell.text.strip() for cell in row.select("b, .d")] for row in table]
     inbox = [one.split(" running ads") for one in texts(ada, "/", ".tally")]
-    assert rows == [[ads, change.lstrip(",; ")] for ads, change in inbox]
+    assert rows == [[ads, change.strip(",; ()")] for ads, change in inbox]
     assert (len(rows), page.select("img, svg")) == (4, [])
-    lines = f"\n53  {LAUNCHER}: up about 90%\n 3  {CLIENT}: no big change\n"
+    lines = f"\n53  {LAUNCHER}: up from about 28\n 3  {CLIENT}: about 3 before\n"
     assert lines in write_text(notice, PLACES)
 
 
@@ -106,9 +107,10 @@ def test_only_a_new_weekly_mail_comes_without_news_unless_the_form_says_otherwis
     assert chosen == [True, False, False, True, False]
 
 
-def test_the_mail_has_each_domain_under_its_own_list(site, ada):
+def test_the_mail_has_each_domain_under_all_its_lists(site, ada):
     site.services.lists.remove(5, ADA.id, list(map(DomainName, (STOPPED, STALE))))
-    other = site.services.lists.create(ADA.id, "Birch <Beds>", rivals=[DomainName(STOPPED)])
+    rivals = [DomainName(STOPPED), DomainName(LAUNCHER)]
+    other = site.services.lists.create(ADA.id, "Birch <Beds>", rivals=rivals)
     site.services.lists.watch(other, ADA.id)
     site.services.watches.add(ADA.id, DomainName(STALE))
     send(ada, "/messages")
@@ -116,11 +118,21 @@ def test_the_mail_has_each_domain_under_its_own_list(site, ada):
     notice = Notice.from_json(next_notice(site).to_json())
 
     first = site.services.lists.get(5, ADA.id).name
-    wanted = [first, LAUNCHER, CLIENT, "Birch <Beds>", STOPPED, "Not in a list", STALE]
+    wanted = [first, LAUNCHER, CLIENT, "Birch <Beds>", LAUNCHER, STOPPED, "Not in a list", STALE]
     page = BeautifulSoup(write_html(notice, PLACES), "lxml")
-    assert [one.text.strip() for one in page.select("#running th")] == wanted
-    table = write_text(notice, PLACES).partition("change in 30 days")[2]
-    assert sorted(wanted, key=table.index) == wanted
+    assert [one.text.strip() for one in page.select("#running th, #running a")] == wanted
+    table = write_text(notice, PLACES).partition("59 days ago")[2]
+    assert re.search(".*".join(wanted), table, re.DOTALL)
+
+
+def test_the_mail_counts_the_lists_of_a_domain_beyond_five(site, ada):
+    for number in range(5):
+        site.services.lists.create(ADA.id, f"Client {number}", rivals=[DomainName(LAUNCHER)])
+    send(ada, "/messages")
+
+    rows = [row for row in next_notice(site).running if row.ads == 53]
+
+    assert [row.change for row in rows] == ["up from about 28; also in 1 more list"] * 5
 
 
 def test_a_second_person_with_the_same_domains_sees_no_list_or_verdict_of_the_first(site, ada):

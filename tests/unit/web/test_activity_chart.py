@@ -22,17 +22,18 @@ def shown(recent, running, *, checked=TODAY, axis=AXIS):
     """Return the facts of a shop that ran 20 ads before some recent days."""
     levels = [20] * (365 - len(recent)) + recent
     text = AdFormat.TEXT
-    activity = Activity(checked, AXIS.first, checked, {text: running}, {text: levels}, {}, levels)
+    counts = [max(levels[max(day - 3, 0) : day + 1]) for day in range(365)]
+    activity = Activity(checked, AXIS.first, checked, {text: running}, {text: counts}, {}, levels)
     return show_facts(Facts(activity, Period.until(TODAY)), TODAY, axis)
 
 
 @pytest.mark.parametrize(
     ("recent", "running", "words"),
     [
-        ([], 20, "20 running ads, no big change"),
-        ([8] * 10, 8, "8 running ads, down about 60% (provisional)"),
-        ([8] * 14, 8, "8 running ads, down about 60%"),
-        ([16] * 10, 16, "16 running ads, no big change"),
+        ([], 20, "20 running ads (about 20 before)"),
+        ([8] * 10, 8, "8 running ads (about 20 before); provisional"),
+        ([8] * 14, 8, "8 running ads, down from about 20"),
+        ([16] * 10, 16, "16 running ads (about 20 before)"),
     ],
 )
 def test_a_young_fall_is_provisional_in_words_and_chart_alike(recent, running, words):
@@ -95,7 +96,7 @@ def test_a_long_number_on_the_scale_is_shortened():
     assert [label for _share, label in chart.scale(2)] == ["0", "800k", "1.6m"]
 
 
-def test_a_month_in_the_table_has_the_count_of_its_last_day():
+def test_a_month_ends_with_the_count_of_its_last_day():
     (_july, *today), (name, *june) = AXIS.spans_of_months[:2]
     chart = shown([40], 35).chart
 
@@ -117,6 +118,25 @@ def test_an_axis_of_up_to_eight_weeks_names_days_instead_of_months():
 
     assert short.ticks[:2] == [(0, "1 May"), (12.5, "8 May")]
     assert [name for _x, name in long.ticks] == ["May", "Jun"]
+
+
+@pytest.mark.parametrize("last", [date(2026, 12, 1) + days * DAY for days in range(0, 120, 5)])
+def test_a_years_chart_names_a_year_at_every_width(last):
+    labels = TimeAxis(last - 364 * DAY, last).labels
+
+    assert [name for _x, name, room in labels if room == 180 and re.search(r"\d{4}", name)]
+
+
+def test_in_january_the_first_month_has_its_year_and_keeps_its_distance():
+    labels = TimeAxis(date(2026, 1, 6), date(2027, 1, 5)).labels
+
+    assert [name for _x, name, _room in labels][:2] == ["Feb 2026", "Apr"]
+
+
+def test_an_average_is_drawn_across_its_own_days():
+    axis = TimeAxis(TODAY - 99 * DAY, TODAY)
+
+    assert shown([8] * 14, 8, axis=axis).chart.average_lines == [(40, 70, 20 / 30)]
 
 
 def luminance(colour):

@@ -177,6 +177,12 @@ def _count_started(act: Act) -> str:
         return count_ads(sum(act.started.values()))
     most_first = sorted(act.started.items(), key=lambda one: (-one[1], one[0]))
     counts = [f"{number(ads)} {_FORMATS[name]}" for name, ads in most_first]
+    if 1 in act.started.values():  # "87 image ads and 1 video ad"
+        own = [
+            plural(ads, "{} {{}} ad", "{} {{}} ads").format(_FORMATS[name])
+            for name, ads in most_first
+        ]
+        return str(format_list(own, locale=LOCALE))
     return _("{} ads").format(format_list(counts, locale=LOCALE))
 
 

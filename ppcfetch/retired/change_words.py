@@ -1,0 +1,40 @@
+"""What 0.9.0 offered about the words beside a count of running ads."""
+
+from datetime import date
+from typing import NamedTuple
+
+from ppcfetch.activity.change_words import describe_before, remark_on
+from ppcfetch.activity.comparison import compare
+from ppcfetch.activity.levels import Activity, is_big_difference
+from ppcfetch.activity.thresholds import RUNNING
+
+
+class _Remark(NamedTuple):
+    words: str
+    is_change: bool
+    is_steady: bool
+    is_provisional: bool
+    began: int
+    direction: int
+
+    @property
+    def separator(self) -> str:
+        return ", " if self.is_change else "; "
+
+
+def remark_on_count(activity: Activity, first: date, last: date, today: date) -> _Remark:
+    """Return what to say about the count at the end of a period: a remark, or its change."""
+    numbers = compare(activity, first, last)
+    remark = remark_on(activity, numbers, today)
+    change = "" if remark.words else describe_before(numbers)
+    is_steady = numbers.is_level and not remark.is_news
+    figures = remark.is_provisional, remark.began, numbers.direction
+    return _Remark(remark.words or change, bool(change), is_steady, *figures)
+
+
+def describe_just_ended(activity: Activity, day: date) -> str:
+    """Return a sentence if many of the ads that count on a day are known to have ended by then."""
+    running = activity.running_on(day) or 0
+    ads = min(sum(activity.just_ended(day).values()), running)
+    words = f"The count includes {ads:,} that had just ended: an ad counts for {RUNNING} more days."
+    return words if is_big_difference(running, running - ads) else ""
