@@ -4,7 +4,8 @@ Nothing here may come from the product.
 """
 
 from datetime import timedelta
-from statistics import median
+from math import floor
+from statistics import mean
 
 DAY = timedelta(1)
 
@@ -18,7 +19,7 @@ class Recount:
 
     def __init__(self):
         self.ads, self.missed, self.checks = {}, {}, []
-        self._doubted_on = None
+        self._doubted_on, self._counts = None, {}
 
     def see(self, day, listed):
         """Take in a check. It needs a second one to believe that all ads are gone."""
@@ -29,7 +30,7 @@ class Recount:
         for number in self.ads.keys() - {ad.number for ad in listed}:
             self.missed.setdefault(number, self.checks[-1])
         self.ads |= {ad.number: ad for ad in listed}
-        self.checked_on = day
+        self.checked_on, self._counts = day, {}
 
     def running(self, day):
         return [
@@ -40,6 +41,11 @@ class Recount:
 
     def count(self, day):
         """Return the count of a day, or None if many or all ads left at an unknown time."""
+        if day not in self._counts:
+            self._counts[day] = self._count(day)
+        return self._counts[day]
+
+    def _count(self, day):
         unknown = sum(
             ad.last_day + 3 * DAY < day < when
             for when, removed in self.removals().items()
@@ -66,22 +72,44 @@ class Recount:
                 found.setdefault(when, []).append(self.ads[number])
         return found
 
-    def median_level(self, last):
-        """Return the median level of the week up to a day. The check's own day is unfinished."""
-        week = [min(last, self.checked_on - DAY) - back * DAY for back in range(7)]
+    def average(self, first, last):
+        """Return the average count of some days, or None if too few of them have a count."""
+        days = days_of(max(first, self.checked_on - 365 * DAY), min(last, self.checked_on))
+        counts = [count for count in map(self.count, days) if count is not None]
+        if len(counts) < 14 and 2 * len(counts) < len(days_of(first, last)):
+            return None
+        is_shown = any(ad.first_day <= last and ad.last_day >= first for ad in self.ads.values())
+        return mean(counts) if is_shown else 0
+
+    def levels(self, first, last):
         ads = self.ads.values()
-        return median(sum(ad.first_day <= day <= ad.last_day for ad in ads) for day in week)
+        return [
+            sum(ad.first_day <= day <= ad.last_day for ad in ads) for day in days_of(first, last)
+        ]
 
     def _is_gone(self, ad, day):
         return ad.number in self.missed and self.missed[ad.number] <= day
 
 
-def change_in_words(before, after):
-    if not is_big(before, after):
-        return "no big change"
-    if not before:
-        return "up from none"
-    percent = 10 * int(10 * abs(after - before) / before + 0.5)
-    if percent >= 200:
-        return f"about {int(after / before + 0.5)} times as many"
-    return f"up about {percent}%" if after > before else f"down about {min(percent, 90)}%"
+def days_of(first, last):
+    return [first + after * DAY for after in range((last - first).days + 1)]
+
+
+def period_before(first, last, *, is_over):
+    days, end = len(days_of(first, last)), first - DAY
+    is_month = (last + DAY).day == 1 if is_over else days != 30
+    if first.day == 1 and first.month == last.month and is_month:
+        return end.replace(day=1), end
+    return first - max(days, 30) * DAY, end
+
+
+def whole(ads):
+    return floor(ads + 0.5)
+
+
+def written(ads):
+    return "–" if ads is None else "under 1" if 0 < ads < 0.5 else str(whole(ads))
+
+
+def direction(before, after):
+    return (1 if after > before else -1) if is_big(whole(before), whole(after)) else 0

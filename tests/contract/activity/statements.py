@@ -3,20 +3,23 @@
 import re
 from collections import Counter
 from datetime import date, datetime
+from statistics import mean, median
 from urllib.parse import parse_qs, urlsplit
 
-from tests.contract.activity.recount import DAY, change_in_words, is_big
+from tests.contract.activity.recount import DAY, direction, is_big, period_before, whole, written
 
 _DAY = r"\d+ [A-Z][a-z]+(?: \d{4})?"
 _WHEN = rf"(?:on {_DAY}|between (?:{_DAY}|\d+) and {_DAY})"
 _FACT_LINE = re.compile(
-    r"(?:(?P<count>\d+) running ads?|(?P<zero>No) running ads|No count)"
-    r"(?: on (?P<day>\d+ \w+ \d+))?"
-    r"(?:[,;] (?P<words>.+?))?(?: in 30 days)?(?: \(provisional\))?(?:\. ?(?P<rest>.*))?"
+    r"(?:(?P<count>\d+|under 1|No) running ads?|No count)(?P<average> on average)?"
+    r"(?: (?:on|until) (?P<day>\d+ \w+ \d+))?(?P<outdated>, when we last looked)?"
+    r"(?:(?:, | \()(?P<before>[^;.()]+)\)?)?"
+    r"(?:; (?P<remark>[^;.(]*?) ?(?P<provisional>\(provisional\)|provisional)?)?"
+    r"(?:\. ?(?P<rest>.*))?"
 )
-_HAPPENED = re.compile(rf"(?:(\d+) began)?(?: and )?(?:(\d+) ended)? ({_WHEN})")
+_REMARK = re.compile(rf"(\d+) (left the archive|began|replaced) ({_WHEN})")
 _LAUNCH = re.compile(
-    rf"(?P<who>.+) (?:launched|started) (?:(?P<paid>\d+) of )?(?P<ads>.+?) ads(?: for \S+)?"
+    rf"(?P<who>.+) (?:launched|started) (?:(?P<paid>\d+) of )?(?P<ads>.+?) ads?(?: for \S+)?"
     rf" (?P<when>{_WHEN})(?:, and now runs (?P<now>\d+) ads instead of (?P<before>\w+))?"
     r"(?:; .* (?P<formats>(?:\w+ and )?\w+) ads (?:in|for) at least (?P<months>\d+) months)?"
 )
@@ -49,64 +52,87 @@ def _by_format(words):
     return {name: int(ads) for ads, name in re.findall(r"(\d+) (text|image|video)", words)}
 
 
-def check_fact_line(line, seen, period, today):
-    """Check a line such as "53 running ads, up about 90%. 25 video ads began in the period"."""
+def check_fact_line(line, arrow, seen, period, today, *, is_over=False):
+    """Check a line such as "53 running ads, up from about 28. 25 video ads began in the period".
+
+    `arrow` is 1, 0 or -1. Return the first number.
+    """
     first, last = period
     said, day = _FACT_LINE.fullmatch(line), min(last, seen.checked_on)
     assert said, line
-    count = int(said["count"]) if said["count"] else 0 if said["zero"] else None
-    assert count == seen.count(day), line
-    assert read_day(said["day"], today) == day if said["day"] else today - day <= DAY, line
-    if count is not None and first <= day and said["words"] != "when we last looked":
-        _check_remark(said["words"] or "", seen, (first, day), today)
-    if ended := re.search(r"The count includes (\d+) that had just ended", said["rest"] or ""):
-        assert int(ended[1]) == len(_known_to_have_ended(seen, day - 3 * DAY, day, today)), line
+    average = seen.average(first, last) if is_over else None
+    ads = seen.count(day) if average is None else average
+    assert (said["count"] or "–").replace("No", "0") == written(ads), line
+    assert bool(said["average"]) == (average is not None), line
+    is_current = (today if average is None else last) - day <= DAY
+    assert read_day(said["day"], today) == day if said["day"] else is_current, line
     if began := re.search(r"(No|\d+) [^.]*began in the (whole )?period.*", said["rest"] or ""):
         formats = Counter(ad.format for ad in seen.began(first, last))
         assert (began[1], _by_format(began[0])) == (str(formats.total() or "No"), formats), line
+    if ads is None or said["outdated"]:
+        assert (said["before"], said["remark"], arrow) == (None, None, 0), line
+        return ads
+    earlier = period_before(first, last, is_over=is_over)
+    _check_arrow(said, arrow, seen, (ads, day), earlier)
+    _check_remark(said, seen, (first, day), earlier[0], today)
+    return ads
 
 
-def _check_remark(words, seen, period, today):
-    first, last = period
-    count, before, after = seen.count(last), seen.median_level(first - DAY), seen.median_level(last)
-    since = first - 7 * DAY if count else date.min
-    removed = {when: len(ads) for when, ads in seen.removals().items() if since <= when <= last}
-    gone = sum(removed.values())
-    if is_big(count, count + gone):
-        said = re.fullmatch(rf"(\d+) left the archive ({_WHEN})", words)
-        assert said, (words, removed)
-        assert (int(said[1]), *_read_days(said[2], today)) == (gone, min(removed), max(removed))
-    elif not count:
-        last_shown = max(ad.last_day for ad in seen.began(date.min, last))
-        assert words.startswith("none since "), words
-        assert read_day(words.removeprefix("none since "), today) == last_shown, words
+def _check_arrow(said, arrow, seen, counted, earlier):
+    """Check the second number. An arrow never points against the numbers, nor is one missing."""
+    (ads, day), before, line = counted, seen.average(*earlier), said[0]
+    if before is None or not (before or ads or said["average"]):
+        assert (said["before"], arrow) == (None, 0), line
+        return
+    if said["average"]:
+        days = (earlier[1] - earlier[0]).days + 1
+        names = (f"{earlier[0]:%B}", f"previous {days} days")
+        assert said["before"] in {f"{name}: {written(before)}" for name in names}, line
     else:
-        before = max(after, before - gone) if after < before else before
-        _check_change(words, seen, period, today, medians=(before, after))
+        about = f"about {whole(before)}" if whole(before) else "under 1" if before else "none"
+        assert (
+            said["before"] == (f"{about} before", f"up from {about}", f"down from {about}")[arrow]
+        )
+    printed = direction(before, ads)
+    assert arrow in {0, printed}, line
+    level = mean(seen.levels(*earlier))
+    ends = [day - DAY, *[min(day - DAY, seen.checked_on - 11 * DAY)] * (printed < 0)]
+    weeks = {direction(level, median(seen.levels(end - 6 * DAY, end))) for end in ends}
+    expected = printed if said["average"] or weeks == {printed} else 0
+    is_removed = any(earlier[0] <= when <= day for when in seen.removals())
+    assert arrow == expected or (is_removed and expected < 0 == arrow), line
+    if is_removed and arrow < 0:
+        assert any(ad.number not in seen.missed for ad in seen.last_shown(earlier[0], day)), line
 
 
-def _check_change(words, seen, period, today, *, medians):
-    (first, last), (before, after) = period, medians
-    count, earlier = seen.count(last), seen.count(first - DAY)
-    is_level = earlier is not None and not is_big(before, after)
-    is_far = is_big(count, after) or (not after and is_big(before, after))
-    began = seen.began(last - 7 * DAY, last)
-    ended = _known_to_have_ended(seen, last - 7 * DAY, last, today)
-    is_usual = is_level and not is_big(earlier, count) and not is_big(len(began), len(ended))
-    has_moved = is_level and not is_far and is_big(earlier, count) and is_big(before, count)
-    if _is_over(seen, last) or (is_far and not is_usual):
-        _check_what_happened(words, seen, last, today)
-    elif has_moved and (count > earlier) == (count > before):
-        assert words == f"{'up' if count > earlier else 'down'} from {earlier or 'none'}"
+def _check_remark(said, seen, period, earliest, today):
+    (first, day), words, line = period, said["remark"] or "", said[0]
+    count, removed = seen.count(day), {when: len(ads) for when, ads in seen.removals().items()}
+    gone = sum(ads for when, ads in removed.items() if first <= when <= day)
+    if count and is_big(count, count + gone):
+        assert "left the archive" in words, line
+    if words.startswith("none since "):
+        last_shown = max(ad.last_day for ad in seen.began(date.min, day))
+        assert read_day(words.removeprefix("none since "), today) == last_shown < day, line
+        assert bool(said["provisional"]) == (seen.checked_on - last_shown < 14 * DAY), line
+        return
+    if said["provisional"]:
+        assert seen.ended(seen.checked_on - 16 * DAY, day), line
+    if not words:
+        assert count != 0 or not seen.began(date.min, day), line
+        return
+    ads, verb, when = _REMARK.fullmatch(words).groups()
+    start, end = _read_days(when, today)
+    if verb == "left the archive":
+        assert {start, end} <= removed.keys(), line
+        assert start >= earliest or not count, line
+        assert int(ads) == sum(ads for when, ads in removed.items() if start <= when <= end), line
+    elif verb == "began":
+        assert (int(ads), day - start < 7 * DAY) == (len(seen.began(start, end)), True), line
     else:
-        assert words == change_in_words(before, after), (words, before, after)
-
-
-def _is_over(seen, day):
-    """Return whether the ads that still count on a day are known to have ended."""
-    later = day + 4 * DAY
-    is_removed = any(day <= when <= later for when in seen.removals())
-    return later <= seen.checked_on and seen.count(later) == 0 and not is_removed
+        ended, began = _known_to_have_ended(seen, start, end, today), seen.began(day - 6 * DAY, day)
+        assert (min(ended), max(ended), day - start <= 3 * DAY) == (start, end, True), line
+        assert int(ads) <= min(len(ended), len(began)), line
 
 
 def _known_to_have_ended(seen, first, last, today):
@@ -117,15 +143,6 @@ def _known_to_have_ended(seen, first, last, today):
         for ad in seen.ended(first, last)
         if ad.last_day <= newest - 2 * DAY or ad not in seen.running(seen.checked_on)
     ]
-
-
-def _check_what_happened(words, seen, last, today):
-    began = [ad.first_day for ad in seen.began(last - 7 * DAY, last)]
-    ended = _known_to_have_ended(seen, last - 7 * DAY, last, today)
-    said = _HAPPENED.fullmatch(words)
-    assert said, (words, seen.count(last), seen.median_level(last))
-    assert (int(said[1] or 0), int(said[2] or 0)) == (len(began), len(ended)), words
-    assert _read_days(said[3], today) == (min(began + ended), max(began + ended)), words
 
 
 def check_act(sentence, link, seen, today, *, opened):

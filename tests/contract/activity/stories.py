@@ -5,6 +5,7 @@ Days are numbers here: 0 is the first check.
 
 from dataclasses import dataclass, field
 from datetime import date, timedelta
+from itertools import pairwise
 from random import Random
 
 from fixtures.emulator.listings import DomainListing, ListedAd
@@ -39,6 +40,11 @@ class Story:
     @property
     def domain(self):
         return f"{self.name.lower()}.example"
+
+    def month_ends(self, first, last):
+        """Return the last days of months among some days."""
+        days = range(first, last + 1)
+        return [day for day in days if (self.start + timedelta(day + 1)).day == 1]
 
     def runs(self, ads, first=None, last=_NEVER, *, by=None, form=None, late=0, removed=_NEVER):
         """Plan some ads. Without a first day they are over a year old."""
@@ -121,6 +127,20 @@ def _takedown(shop, between):
     shop.runs(between(0, 1) * 25, between(-45, -10), form="video", removed=removed)
 
 
+def _monthly_swaps(shop, between):
+    """Replace all ads on each month's last day, on which both sets are shown."""
+    ads = between(6, 12)
+    for first, last in pairwise(shop.month_ends(-200, 90)):
+        shop.runs(ads + between(0, 1), first, last)
+
+
+def _idle_month(shop, between):
+    """Stop on a month's last day before tracking begins, and show nothing in the next month."""
+    stop, idle_until = shop.month_ends(-100, -9)[-2:]
+    shop.runs(between(8, 16), last=stop)
+    shop.runs(between(4, 9), idle_until + 1)
+
+
 _STORIES = {
     "Oak": _launch,
     "Alder": _agency,
@@ -129,6 +149,8 @@ _STORIES = {
     "Spruce": _stop,
     "Elm": _vanished_account,
     "Teak": _takedown,
+    "Hazel": _monthly_swaps,
+    "Larch": _idle_month,
 }
 
 

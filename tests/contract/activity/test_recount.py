@@ -1,6 +1,6 @@
 """Every figure about running ads, for every reader, equals a recount of the archive's listings.
 
-Real workers check seven invented shops for five weeks: weekly for even seeds, daily for odd ones.
+Real workers check nine invented shops for five weeks: weekly for even seeds, daily for odd ones.
 """
 
 import csv
@@ -19,7 +19,7 @@ from lxml import html
 
 from ppcfetch.reporting.messages.rhythm import Rhythm
 from ppcfetch.reporting.messages.subscriptions import Choice
-from tests.contract.activity.recount import DAY, Recount
+from tests.contract.activity.recount import DAY, Recount, period_before, whole, written
 from tests.contract.activity.statements import acts_in, check_act, check_fact_line, read_day
 from tests.contract.activity.stories import invent
 from tests.contract.tracking.over_time.year.installation import Receiver
@@ -40,6 +40,10 @@ def texts(element, path):
 
 def of_class(name):
     return f"*[contains(concat(' ', @class, ' '), ' {name} ')]"
+
+
+def arrow_in(element):
+    return len(element.xpath(f".//{of_class('up')}")) - len(element.xpath(f".//{of_class('down')}"))
 
 
 class Reader:
@@ -93,7 +97,8 @@ class Reader:
 
     def _read_year(self, page, seen, end):
         [line] = texts(page, "//*[@id='running']")
-        check_fact_line(line, seen, (end - 29 * DAY, end), self.today)
+        arrow = arrow_in(page.get_element_by_id("running"))
+        check_fact_line(line, arrow, seen, (end - 29 * DAY, end), self.today)
         last = min(end, seen.checked_on)
         [table] = page.xpath(f"//{of_class('as-table')}/table")
         formats = [one.lower() for one in texts(table, ".//thead//th")[2:]]
@@ -116,6 +121,7 @@ class Reader:
         """Read the list and its report, for a period or else for the last 30 days."""
         query = f"?from={first}&to={last}" if first else ""
         period = (first, last) if first else (self.today - 29 * DAY, self.today)
+        self._read_averages_in_file(query, *period)
         for reader, path in (("list", ""), ("report", "/report")):
             page = self.open(f"{self.player.list_path}{path}{query}")
             self._read_timelines(page, *period)
@@ -125,6 +131,15 @@ class Reader:
                 if seen := self._seen_of(texts(row, "th")[0]):
                     [cell] = texts(row, "td[contains(@data-after, 'running')]")
                     assert int(cell.split()[0]) == seen.count(seen.checked_on)
+
+    def _read_averages_in_file(self, query, first, last):
+        file = self.get(f"{self.player.list_path}/domains.csv{query}").text.lstrip("\ufeff")
+        periods = (first, last), period_before(first, last, is_over=last < self.today)
+        rows = {row["domain"]: row for row in csv.DictReader(StringIO(file))}
+        for domain, seen in self.seen.items():
+            cells = [rows[domain][f"average_running_ads{end}"] for end in ("", "_before")]
+            averages = (seen.average(*days) for days in periods)
+            assert cells == ["" if ads is None else str(whole(ads)) for ads in averages], domain
 
     def read_inbox(self):
         """Read the rows of the six domains with the most running ads."""
@@ -142,14 +157,20 @@ class Reader:
     def read_table_of_mail(self, mail):
         """Read the running ads in the HTML and in the plain text of a weekly e-mail."""
         page = html.fromstring(mail.get_body(["html"]).get_content())
-        rows = [texts(row, "*") for row in page.xpath("//table[@id='running']//tr")]
-        own = [row for row in rows if row[0] in self.seen]
+        rows = [texts(row, "td/*") for row in page.xpath("//table[@id='running']//tr[td]")]
+        own = [row for row in rows if row[1] in self.seen]
         assert len(own) == len(self.seen)
-        for domain, ads, change in own:
+        for ads, domain, change in own:
             assert f" {ads} {domain}: {change} " in " ".join(mail_text(mail).split())
-            line = f"{ads} running ads{' ' if change.startswith('on ') else ', '}{change}"
+            joint = " " if change.startswith("on ") else ", "
+            if re.match(r"none since|\d+ left", change):
+                joint = "; "
+            arrow, period = (
+                ("up from" in change) - ("down from" in change),
+                (self.today - 29 * DAY, self.today),
+            )
             check_fact_line(
-                line, self.seen[domain], (self.today - 29 * DAY, self.today), self.today
+                f"{ads} running ads{joint}{change}", arrow, self.seen[domain], period, self.today
             )
 
     def _seen_of(self, name):
@@ -160,23 +181,31 @@ class Reader:
         lines = [(seen, one) for one in items if (seen := self._seen_of(texts(one, ".//h3")[0]))]
         is_client_shown = IDLE_CLIENT in texts(page, f"//{of_class('timelines')}//h3")
         assert len(lines) == (rows - is_client_shown if rows else len(self.seen))
+        numbers = []
         for seen, item in lines:
-            check_fact_line(". ".join(texts(item, "div/p")), seen, (first, last), self.today)
+            line, is_over = ". ".join(texts(item, "div/p")), last < self.today
+            numbers.append(
+                check_fact_line(
+                    line, arrow_in(item), seen, (first, last), self.today, is_over=is_over
+                )
+            )
             assert self._last_column(item) == len(seen.running(min(last, seen.checked_on)))
-        counts = [int(one) for one in texts(page, f"//{of_class('tally')}//b")]
-        bars = page.xpath(f"//{of_class('share')}/rect/@width")
-        assert bars == [f"{ceil(100 * one / max(counts))}%" for one in counts]
+        known = [ads for ads in numbers if ads is not None]
+        bars = [
+            bar
+            for _seen, item in lines
+            for bar in item.xpath(f".//{of_class('share')}/rect/@width")
+        ]
+        assert bars == [f"{ceil(100 * ads / max(known))}%" for ads in known]
+        if last < self.today:
+            assert known == sorted(known, reverse=True)
         [table] = page.xpath(f"//{of_class('as-table')}//table")
         months = [read_day(f"1 {one}", last) for one in texts(table, ".//thead//th")[1:]]
-        ends = [one.replace(day=monthrange(one.year, one.month)[1]) for one in months]
+        ends = [min(one.replace(day=monthrange(one.year, one.month)[1]), last) for one in months]
+        starts = [max(month, last - 364 * DAY) for month in months]
         for name, *cells in (texts(row, "*") for row in table.xpath(".//tbody/tr")):
             if seen := self._seen_of(name):
-                days = [min(one, last, seen.checked_on) for one in ends]
-                counts = [
-                    seen.count(day) if day >= max(one, seen.checked_on - 365 * DAY) else None
-                    for day, one in zip(days, months, strict=True)
-                ]
-                assert cells == ["–" if one is None else str(one) for one in counts], name
+                assert cells == list(map(written, map(seen.average, starts, ends))), name
 
     def _read_sum(self, page, first, last):
         text = texts(page, "//main")[0]
@@ -268,6 +297,10 @@ def test_every_figure_equals_a_recount(empty_database_url, redis_url, receiver, 
                 reader.read_inbox()
                 reader.read_list()
                 reader.read_list(past - random.randint(6, 40) * DAY, past)
+            month = today.replace(day=1)
+            for _ in range(4 * (day == LAST_DAY)):
+                month, end = (month - DAY).replace(day=1), month - DAY
+                reader.read_list(month, end)
             for body in hooks:
                 reader.read_webhook(body)
                 stops_told["webhook"] += [

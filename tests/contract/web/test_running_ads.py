@@ -143,7 +143,7 @@ def test_a_past_period_orders_and_scales_by_its_averages(ada):
     assert texts(ada, address, ".tally b") == ["3", "28", "28", "9"]
     assert [one["width"] for one in select(ada, address, ".share rect")][1:3] == ["100%"] * 2
     assert texts(ada, address, ".tally")[1] == "28 running ads on average (previous 30 days: 28)"
-    assert select(ada, address, ".tally a") == select(ada, address, ".basis") == []
+    assert texts(ada, address, ".tally a, .basis") == ["9 running ads"], "only the outdated count"
     assert [len(chart.select(".average")) for chart in select(ada, address, ".levels")][:3] == [
         2
     ] * 3
@@ -169,8 +169,10 @@ def test_the_file_of_a_list_has_both_averages_of_the_chosen_period(ada):
         }
 
     assert averages(link["href"]) == {
-        **{CLIENT: ("3", "3"), LAUNCHER: ("41", "28")},
-        **{STOPPED: ("14", "28"), STALE: ("", "")},
+        CLIENT: ("3", "3"),
+        LAUNCHER: ("41", "28"),
+        STOPPED: ("14", "28"),
+        STALE: ("", ""),
     }
     assert averages("/lists/5/domains.csv")[LAUNCHER] == ("41", "28")
     assert ada.get("/lists/5/domains.csv?from=soon").status_code == 400
