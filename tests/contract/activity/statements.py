@@ -52,7 +52,7 @@ def _by_format(words):
     return {name: int(ads) for ads, name in re.findall(r"(\d+) (text|image|video)", words)}
 
 
-def check_fact_line(line, arrow, seen, period, today, *, is_over=False):
+def check_fact_line(line, arrow, seen, period, *, today, is_over=False):
     """Check a line such as "53 running ads, up from about 28. 25 video ads began in the period".
 
     `arrow` is 1, 0 or -1. Return the first number.
@@ -73,12 +73,12 @@ def check_fact_line(line, arrow, seen, period, today, *, is_over=False):
         assert (said["before"], said["remark"], arrow) == (None, None, 0), line
         return ads
     earlier = period_before(first, last, is_over=is_over)
-    _check_arrow(said, arrow, seen, (ads, day), earlier)
-    _check_remark(said, seen, (first, day), earlier[0], today)
+    _check_arrow(said, arrow, seen, (ads, day), earlier=earlier)
+    _check_remark(said, seen, (first, day), earlier[0], today=today)
     return ads
 
 
-def _check_arrow(said, arrow, seen, counted, earlier):
+def _check_arrow(said, arrow, seen, counted, *, earlier):
     """Check the second number. An arrow never points against the numbers, nor is one missing."""
     (ads, day), before, line = counted, seen.average(*earlier), said[0]
     if before is None or not (before or ads or said["average"]):
@@ -105,7 +105,7 @@ def _check_arrow(said, arrow, seen, counted, earlier):
         assert any(ad.number not in seen.missed for ad in seen.last_shown(earlier[0], day)), line
 
 
-def _check_remark(said, seen, period, earliest, today):
+def _check_remark(said, seen, period, earliest, *, today):
     (first, day), words, line = period, said["remark"] or "", said[0]
     count, removed = seen.count(day), {when: len(ads) for when, ads in seen.removals().items()}
     gone = sum(ads for when, ads in removed.items() if first <= when <= day)

@@ -98,7 +98,7 @@ class Reader:
     def _read_year(self, page, seen, end):
         [line] = texts(page, "//*[@id='running']")
         arrow = arrow_in(page.get_element_by_id("running"))
-        check_fact_line(line, arrow, seen, (end - 29 * DAY, end), self.today)
+        check_fact_line(line, arrow, seen, (end - 29 * DAY, end), today=self.today)
         last = min(end, seen.checked_on)
         [table] = page.xpath(f"//{of_class('as-table')}/table")
         formats = [one.lower() for one in texts(table, ".//thead//th")[2:]]
@@ -170,7 +170,11 @@ class Reader:
                 (self.today - 29 * DAY, self.today),
             )
             check_fact_line(
-                f"{ads} running ads{joint}{change}", arrow, self.seen[domain], period, self.today
+                f"{ads} running ads{joint}{change}",
+                arrow,
+                self.seen[domain],
+                period,
+                today=self.today,
             )
 
     def _seen_of(self, name):
@@ -186,7 +190,7 @@ class Reader:
             line, is_over = ". ".join(texts(item, "div/p")), last < self.today
             numbers.append(
                 check_fact_line(
-                    line, arrow_in(item), seen, (first, last), self.today, is_over=is_over
+                    line, arrow_in(item), seen, (first, last), today=self.today, is_over=is_over
                 )
             )
             assert self._last_column(item) == len(seen.running(min(last, seen.checked_on)))
