@@ -1929,8 +1929,11 @@ CREATE TABLE pauses (
     paused_at timestamp with time zone DEFAULT now() NOT NULL,
     paused_by text NOT NULL,
     reason text,
+    ends_at timestamp with time zone,
     CONSTRAINT pauses_pool_check CHECK ((pool = ANY (ARRAY['interactive'::text, 'bulk'::text])))
 );
+
+COMMENT ON COLUMN pauses.ends_at IS 'null if the pause lasts until somebody resumes the pool';
 
 CREATE TABLE pending_ads (
     domain text NOT NULL COLLATE "C",

@@ -1,0 +1,13 @@
+"""Store when a pause ends by itself."""
+
+from pathlib import Path
+
+from alembic import op
+
+revision = "0071"
+down_revision = "0070"
+
+
+def upgrade() -> None:
+    script = Path(__file__).with_suffix(".sql").read_text(encoding="utf-8")
+    op.get_bind().exec_driver_sql(script, execution_options={"no_parameters": True})
