@@ -1,12 +1,14 @@
 """Static files, kept in memory and compressed once, when the site starts.
 
-Their names contain a hash of their content, so browsers may cache them forever.
+Their names contain a hash of their content, so browsers may cache them forever. During a deploy, a
+page of another release asks with another hash, and gets this release's file for that one time.
 """
 
 import gzip
 import hashlib
+import re
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -25,6 +27,7 @@ TYPES = {
 }
 FOREVER = f"public, max-age={YEAR_SECONDS}, immutable"
 CHECKED = "public, max-age=0, must-revalidate"
+_HASH = re.compile(r"\.[0-9a-f]{12}\.")
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,10 +47,15 @@ class StaticFiles:
         self._application = application
         self._headers = static_headers(https=https)
         self._files = {address: _read(FOLDER / name) for name, address in addresses.items()}
+        self._for_any_hash = {
+            tuple(_HASH.split(address)): replace(file, caching="no-store")
+            for address, file in self._files.items()
+        }
 
     def __call__(self, environ: Any, start_response: Any) -> Iterable[bytes]:
         """Answer a request."""
-        file = self._files.get(environ["PATH_INFO"])
+        path = environ["PATH_INFO"]
+        file = self._files.get(path) or self._for_any_hash.get(tuple(_HASH.split(path)))
         if file is None or environ["REQUEST_METHOD"] not in {"GET", "HEAD"}:
             answer: Iterable[bytes] = self._application(environ, start_response)
             return answer

@@ -179,3 +179,11 @@ def test_the_address_of_a_file_contains_a_hash_of_it(site: Site) -> None:
     assert address is not None
     assert site.visitor().get(address[1]).data == (FOLDER / "static" / "site.css").read_bytes()
     assert site.visitor().get("/static/site.css").status_code == 404
+
+
+def test_a_page_of_another_release_gets_our_file_which_no_cache_keeps(site: Site) -> None:
+    response = site.visitor().get("/static/site.0123456789ab.css")
+
+    assert response.data == (FOLDER / "static" / "site.css").read_bytes()
+    assert response.headers["Cache-Control"] == "no-store"
+    assert site.visitor().get("/static/other.0123456789ab.css").status_code == 404
