@@ -271,9 +271,16 @@ the ports 80 and 443 are open to the internet, then run this again."
 update_running_site() {
     has_tables || return 0
     step "Updating the database"
-    systemctl stop $WORKERS
+    # Releases before 0.9.0 cannot work on a newer schema, and do not notice one.
+    stopped=''
+    if [ "$(echo "SELECT version_num < '0068' FROM alembic_version" | sql ppcfetch)" = t ]; then
+        ! systemctl is-active --quiet ppcfetch-web.socket || stopped='ppcfetch-web.socket ppcfetch-web'
+        systemctl stop $stopped $WORKERS
+    fi
     systemctl start ppcfetch-upgrade || fail "That failed: see 'journalctl -u ppcfetch-upgrade'."
     systemctl try-restart ppcfetch-web
+    [ -z "$stopped" ] || systemctl start $stopped
+    systemctl try-restart $WORKERS
     ! systemctl is-enabled --quiet ppcfetch-worker@bulk || systemctl start $WORKERS
 }
 
