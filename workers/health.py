@@ -1,5 +1,7 @@
 """Tell `ppcfetch worker --check` that a worker runs, and why it can keep no lease."""
 
+import fcntl
+import os
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -12,11 +14,16 @@ EVERY_SECONDS = 0.5
 
 
 class AliveFile:
-    """The file whose age shows that a worker's main loop runs."""
+    """The file whose age shows that a worker's main loop runs.
+
+    The worker also holds a shared lock on the file, which ends with the process. The file stays
+    empty where locks do not work, so that a missing lock is not taken for a death.
+    """
 
     def __init__(self, path: Path) -> None:
         self._path = path
         self._has_warned = False
+        self._descriptor: int | None = None
 
     def touch(self) -> None:
         """Touch the file, or warn once: a full disk must not end a worker."""
@@ -33,6 +40,19 @@ class AliveFile:
             self._has_warned = True
         else:
             self._has_warned = False
+            with suppress(OSError):
+                self._lock()
+
+    def _lock(self) -> None:
+        """Lock the file, also a new one that has replaced a deleted one."""
+        if self._descriptor is not None and not os.fstat(self._descriptor).st_nlink:
+            os.close(self._descriptor)
+            self._descriptor = None
+        if self._descriptor is None:
+            with self._path.open("r+b", buffering=0) as file:
+                fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+                self._descriptor = os.dup(file.fileno())
+                file.write(b"locked while the worker runs\n")
 
 
 def report_problems(finished: Signal, problem: Callable[[], str], alive_file: Path) -> None:

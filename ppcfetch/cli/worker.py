@@ -1,5 +1,6 @@
 """`ppcfetch worker`. Health checks run `--check` all day, so it imports next to nothing."""
 
+import fcntl
 import os
 import sys
 import time
@@ -80,6 +81,16 @@ def _check_age(file: Path) -> None:
     if age > MAX_SILENCE_SECONDS:
         advice = f"it last reported that {problem}" if problem else "start it again"
         raise PpcFetchError(f"the worker has been silent for {age:,.0f} s: {advice}")
+    if _has_lost_lock(file):
+        raise PpcFetchError("the worker's process has ended: start it again")
     if problem:
         raise PpcFetchError(f"the worker is unhealthy: {problem}")
     click.echo("The worker is healthy.")
+
+
+def _has_lost_lock(file: Path) -> bool:
+    """Return whether a worker has locked the file, and no process holds that lock any more."""
+    with suppress(OSError), file.open("rb") as opened:
+        fcntl.flock(opened, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        return bool(opened.read(1))
+    return False

@@ -40,3 +40,21 @@ def test_a_worker_is_healthy_without_redis_and_unhealthy_when_it_hangs(
     assert [code for code, _ in (missing, healthy, hangs)] == [1, 0, 1]
     assert "no such file" in missing[1]
     assert "start it again" in hangs[1]
+
+
+@pytest.mark.proof
+def test_the_check_fails_as_soon_as_the_worker_is_killed_but_not_while_it_is_slow(deployment):
+    check = ("worker", "--pool", "bulk", "--check")
+    file = deployment.folder / "var" / "worker-bulk.alive"
+    worker = deployment.start_worker("bulk")
+    wait_until(file.exists, describe="the worker has started")
+    file.unlink()
+    wait_until(lambda: file.exists() and file.read_text(), describe="the new file is locked")
+
+    worker.signal(signal.SIGSTOP)
+    assert deployment.run(*check)[0] == 0
+    worker.kill()
+    code, output = deployment.run(*check)
+    assert (code, "process has ended" in output) == (1, True)
+    deployment.start_worker("bulk")
+    wait_until(lambda: deployment.run(*check)[0] == 0, describe="the successor is healthy")
