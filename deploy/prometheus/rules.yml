@@ -102,9 +102,10 @@ groups:
           runbook: docs/operations.md#pages-slow
       - alert: PpcfetchBacklog
         expr: >
-          ppcfetch_oldest_waiting_seconds{pool="bulk"} > 86400
+          (ppcfetch_oldest_waiting_seconds{pool="bulk"} > 86400
           or on (pool) ppcfetch_jobs_waiting{pool="bulk"}
-          / on (pool) sum by (pool) (rate(ppcfetch_jobs_finished_total[1h])) > 86400
+          / on (pool) sum by (pool) (rate(ppcfetch_jobs_finished_total[1h])) > 86400)
+          unless on (pool) ppcfetch_pool_paused == 1
         for: 10m
         labels: {severity: ticket}
         annotations:

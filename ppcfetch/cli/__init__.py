@@ -32,6 +32,7 @@ _LISTED = {
     "status": ("status:status", "Show alarms, pools and egresses."),
     "explain": ("explain:explain", "Say where a job is and what happens next."),
     "jobs": ("jobs:jobs", "List jobs, newest first."),
+    "cancel": ("jobs:_cancel", "Stop jobs, and keep what they have saved."),
     "dead": ("jobs:dead", "Show, retry or discard jobs that failed for good."),
     "consumers": ("pools:consumers", "List or remove the names of workers."),
     "pause": ("pools:pause", "Pause a pool."),

@@ -83,7 +83,8 @@ def fetch(
             click.echo(warning, err=True)
         for pool in sorted({pool for _job, pool in result.jobs}):
             if pause := services.pauses.pause_of(pool):
-                resume = f"it waits for: ppcfetch resume {pool}"
+                waits = "it waits until then, or for" if pause.ends_at else "it waits for"
+                resume = f"{waits}: ppcfetch resume {pool}"
                 click.echo(f"The pool {pool} is paused {pause.told}; {resume}", err=True)
         question = partial(_question, services.catalogue)
         if not wait:

@@ -1,4 +1,4 @@
-"""`ppcfetch jobs` lists all jobs; `ppcfetch dead` handles those that need a decision."""
+"""`ppcfetch jobs` lists jobs, `cancel` stops them, and `dead` handles those that failed."""
 
 import sys
 from collections.abc import Sequence
@@ -15,11 +15,13 @@ from ppcfetch.cli.terminal import (
     json_option,
     print_json,
     print_rows,
+    print_wide_rows,
     reason_option,
 )
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotFound, StreamUnavailable
 from ppcfetch.infrastructure.audit import Action, job_target
+from ppcfetch.operations.cancelling import cancel_job
 from ppcfetch.operations.dead_jobs import Result, discard_dead, retry_dead
 from ppcfetch.operations.jobs import JobFilter, JobView
 from ppcfetch.operations.retry_price import describe_retry_price
@@ -27,6 +29,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.commands import open_commands
+from ppcfetch.wiring.kinds import KINDS
 
 DEAD = frozenset({JobState.DEAD})
 
@@ -66,7 +69,7 @@ def jobs(
     )
     with open_commands(load_settings()) as services:
         rows = [_row(job, whole=as_json) for job in services.jobs.newest(wanted, limit)]
-    print_rows(rows, as_json=as_json, title="Jobs", empty="There are no such jobs.")
+    print_wide_rows(rows, as_json=as_json, title="Jobs", empty="There are no such jobs.")
 
 
 def _row(job: JobView, *, whole: bool) -> dict[str, object]:
@@ -97,6 +100,21 @@ def _row(job: JobView, *, whole: bool) -> dict[str, object]:
         "holder": job.holder if job.state is JobState.RUNNING else None,
         **job_keys(job),
     }
+
+
+@click.command("cancel")
+@click.argument("jobs", type=JOB, nargs=-1, required=True)
+@reason_option
+@json_option
+def _cancel(jobs: Sequence[int], reason: str | None, *, as_json: bool) -> None:
+    """Stop queued or running JOBS, whoever requested them, and keep what they have saved.
+
+    `ppcfetch jobs --domain DOMAIN` gives their numbers. Exit with 1 if a job has already ended.
+    """
+    action = by_this_user(Action.CANCEL, reason)
+    with open_commands(load_settings()) as services:
+        results = [cancel_job(services.writing, KINDS, job, action) for job in dict.fromkeys(jobs)]
+    _print_results(results, "was cancelled", as_json=as_json)
 
 
 @click.group()
@@ -151,7 +169,7 @@ def list_(
                 }
                 for job in dead_jobs
             ]
-    print_rows(rows, as_json=as_json, title="Dead", empty="There are none.")
+    print_wide_rows(rows, as_json=as_json, title="Dead", empty="There are none.")
     if price and not as_json:
         click.echo(price)
 

@@ -15,28 +15,35 @@ from ppcfetch.cli.terminal import (
     print_rows,
     reason_option,
 )
-from ppcfetch.errors import PpcFetchError
+from ppcfetch.errors import NotAllowedNow, PpcFetchError
 from ppcfetch.infrastructure.audit import Action
 from ppcfetch.operations.console.workers import Worker, read_workers
 from ppcfetch.operations.consumers import remove_consumer
 from ppcfetch.pool import Pool
-from ppcfetch.queue.pause import Pause
+from ppcfetch.queue.pause import Pause, parse_pause_length
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.commands import open_commands
 
 
 @click.command()
 @click.argument("pool", type=POOL)
+@click.option("--for", "length", metavar="LENGTH", help="Such as 90s, 30m, 1h30m or 2d; up to 7d.")
 @click.option("--reason", help="Why; shown by status, doctor and explain.")
 @json_option
-def pause(pool: str, reason: str | None, *, as_json: bool) -> None:
-    """Pause POOL until `ppcfetch resume POOL`.
+def pause(pool: str, reason: str | None, *, as_json: bool, length: str | None = None) -> None:
+    """Pause POOL for some time, or until `ppcfetch resume POOL`.
 
     Running jobs save their current page and are requeued, and new ones wait. This takes effect
     within a second, and also applies to workers that are started later.
+
+    With --for, the pause ends by itself and raises no alarm. Pausing again replaces the end.
     """
+    try:
+        lasts = None if length is None else parse_pause_length(length)
+    except NotAllowedNow as refusal:
+        raise click.BadParameter(str(refusal), param_hint="--for") from None
     with open_commands(load_settings()) as services:
-        changed = services.pauses.pause(Pool(pool), by_this_user(Action.PAUSE, reason))
+        changed = services.pauses.pause(Pool(pool), by_this_user(Action.PAUSE, reason), lasts)
         _print_state(pool, services.pauses.pause_of(Pool(pool)), changed=changed, as_json=as_json)
 
 
@@ -54,7 +61,12 @@ def resume(pool: str, reason: str | None, *, as_json: bool) -> None:
 def _print_state(pool: str, now: Pause | None, *, changed: bool, as_json: bool) -> None:
     already = "" if changed else " already"
     if as_json:
-        paused = now and {"since": now.since, "by": now.by, "reason": now.reason}
+        paused = now and {
+            "since": now.since,
+            "by": now.by,
+            "reason": now.reason,
+            "until": now.ends_at,
+        }
         print_json({"pool": pool, "changed": changed, "paused": paused})
     elif now is None:
         click.echo(f"The pool {pool} is running{already}.")

@@ -13,7 +13,7 @@ from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.backlog import read_awaited_models, read_backlog, read_transcriber
 from ppcfetch.catalogue.words import describe_scope
 from ppcfetch.cli.earlier_keys import with_earlier_names
-from ppcfetch.cli.terminal import json_option, print_json, print_rows
+from ppcfetch.cli.terminal import json_option, print_json, print_rows, print_wide_rows
 from ppcfetch.cli.worker_status import print_troubled_workers, print_workers
 from ppcfetch.errors import ConfigurationError, PpcFetchError
 from ppcfetch.fetching.refresh.fetch import Fetch
@@ -95,7 +95,7 @@ def status(
             rows = [_fetch_row(one) for one in notable_fetches(services.reading)]
             empty = "No fetch is active, and none has had problems in the last week."
             rows = with_earlier_names(rows) if as_json else rows
-            print_rows(rows, as_json=as_json, title="Fetches", empty=empty)
+            print_wide_rows(rows, as_json=as_json, title="Fetches", empty=empty)
         elif workers:
             print_workers(read_workers(services.reading, services.inspector), as_json=as_json)
         elif egresses:

@@ -4,6 +4,7 @@ import json
 import os
 import pwd
 import sys
+import textwrap
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import date, datetime, timedelta
@@ -109,6 +110,30 @@ def print_rows(
     if not rows:
         click.echo(empty)
         return
+    console().print(_table(rows, title))
+
+
+def print_wide_rows(
+    rows: Sequence[Mapping[str, object]], *, as_json: bool, title: str, empty: str
+) -> None:
+    """Print like `print_rows`, but a paragraph for each row if the table would have to wrap."""
+    width, unlimited = console().width, Console(width=sys.maxsize)
+    if as_json or not rows or unlimited.measure(_table(rows, title)).maximum <= width:
+        print_rows(rows, as_json=as_json, title=title, empty=empty)
+        return
+    wrapper = textwrap.TextWrapper(
+        width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False
+    )
+    for row in rows:
+        facts = (
+            f"{name.replace('_', ' ')}: {value if isinstance(value, int) else _cell(value)}"
+            for name, value in row.items()
+            if value is not None
+        )
+        click.echo(wrapper.fill(", ".join(facts)))
+
+
+def _table(rows: Sequence[Mapping[str, object]], title: str) -> Table:
     table = Table(title=title, title_justify="left", title_style="bold")
     for name, value in rows[0].items():
         is_number = isinstance(value, int | float) and not isinstance(value, bool)
@@ -118,7 +143,7 @@ def print_rows(
     for row in rows:
         # As text, not as markup of the terminal: it may be anybody's.
         table.add_row(*(Text(_cell(value)) for value in row.values()))
-    console().print(table)
+    return table
 
 
 def _cell(value: object) -> str:

@@ -16,6 +16,7 @@ class Action(StrEnum):
 
     RETRY = "retry"
     DISCARD = "discard"
+    CANCEL = "cancel"
     PAUSE = "pause"
     RESUME = "resume"
     REMOVE_CONSUMER = "remove consumer"

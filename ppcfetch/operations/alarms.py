@@ -372,6 +372,8 @@ def _stopped_watches(engine: Engine, every: timedelta | None) -> Problem | None:
         domains, oldest = count_stopped(connection, every, is_for_alarm=True)
     if not domains:
         return None
+    if (pause := PostgresPauses(engine).pause_of(Pool.BULK)) and pause.ends_at:
+        return None
     return Problem(
         f"watched domains without a check for two intervals: {domains:,}, longest {oldest}; their"
         f" watchers are told why, and ppcfetch explain {oldest} shows its last check"
@@ -380,7 +382,7 @@ def _stopped_watches(engine: Engine, every: timedelta | None) -> Problem | None:
 
 def _pending(engine: Engine, redis: Redis, pool: Pool, lease: timedelta) -> Problem | None:
     problem = _unsettled(engine, redis, pool, lease)
-    if problem and (PostgresPauses(engine).pause_of(pool) or _wrong_source(engine, lease)):
+    if problem and (PostgresPauses(engine).was_paused(pool, lease) or _wrong_source(engine, lease)):
         return None
     return problem
 
@@ -420,11 +422,13 @@ def _stuck(
         work = connection.execute(_WORK, {"pool": pool, "limit": limit}).one()
     if not work.jobs or _wrong_source(engine, lease):
         return None
-    if pause := PostgresPauses(engine).pause_of(pool):
-        return Problem(
+    pauses = PostgresPauses(engine)
+    if pause := pauses.pause_of(pool):
+        message = (
             f"the pool {pool} has work but is paused {pause.told}; to resume it:"
             f" ppcfetch resume {pool}"
         )
+        return None if pause.ends_at else Problem(message)
     is_renewed = work.last_beat is not None and work.last_beat <= lease
     if not is_renewed and pool not in map(Keys.pool_of, inspector.owners()):
         return Problem(
@@ -432,7 +436,9 @@ def _stuck(
             lasted=work.silence,
         )
     is_still = work.wait is not None and work.wait > limit and not work.has_moved
-    if is_still and not waits_as_planned(engine, inspector, pool):
+    if is_still and not (
+        pauses.was_paused(pool, limit) or waits_as_planned(engine, inspector, pool)
+    ):
         message = (
             f"jobs of the pool {pool} wait, but its workers have saved nothing for"
             f" {duration(limit)}; ppcfetch status and ppcfetch explain say more"

@@ -60,6 +60,7 @@ _CORRECTIONS = (
     "DELETE FROM standstills WHERE ended_at > now()",
     "UPDATE suggestions SET read_at = now() WHERE read_at > now()",
     "UPDATE brand_alerts SET planned_at = NULL WHERE planned_at > now()",
+    "UPDATE pauses SET ends_at = ends_at - :ahead",
     "UPDATE alarms SET since = now() WHERE since > now()",
     "UPDATE workers SET expires_at = expires_at - :ahead WHERE expires_at > now() + :ahead / 2",
     "DELETE FROM facts WHERE name = 'permits'",

@@ -18,7 +18,7 @@ from ppcfetch.queue.redis.dead_letters import RedisDeadLetters
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """What became of a dead job."""
+    """What became of a job that an operator wanted to change."""
 
     job: int
     refused: str | None = None

@@ -76,8 +76,9 @@ def _workers(facts: PoolState, patience: timedelta) -> Finding:
     pool, check = facts.pool, f"pool {facts.pool}"
     state = f"workers: {facts.workers}, jobs due: {facts.due:,}, running: {facts.running:,}"
     if facts.pause is not None:
+        until = f" until {facts.pause.ends_at:%Y-%m-%d %H:%M} UTC" if facts.pause.ends_at else ""
         why = f": {facts.pause.reason}" if facts.pause.reason else ""
-        since = f"{facts.pause.since:%Y-%m-%d %H:%M} UTC by {facts.pause.by}{why}"
+        since = f"{facts.pause.since:%Y-%m-%d %H:%M} UTC{until} by {facts.pause.by}{why}"
         return warn(
             check, f"paused since {since}; {state}", f"to resume it: ppcfetch resume {pool}"
         )

@@ -336,6 +336,8 @@ def _obstacles(it: Situation) -> Iterator[Reason]:
 def _until_resumed(pause: Pause) -> str:
     if pause.by == HELD_BY:
         return "nothing until that is corrected: ppcfetch doctor says how"
+    if pause.ends_at:
+        return f"nothing until {moment(pause.ends_at)}, or: ppcfetch resume {pause.pool}"
     return f"nothing until you resume it: ppcfetch resume {pause.pool}"
 
 

@@ -23,6 +23,7 @@ SELECT has_jobs AS admitted, has_jobs AS published,
     EXISTS (SELECT FROM wording_queue) OR EXISTS (SELECT FROM event_queue)
         OR EXISTS (SELECT FROM domain_activity WHERE rules < {COUNTING_RULES}) AS wordings,
     has_jobs OR has_alerts OR {IS_ANY_FOLLOWED}
+        OR EXISTS (SELECT FROM pauses WHERE ends_at <= now())
         OR EXISTS (SELECT FROM preview_backlog WHERE due_at <= now())
         OR NOT EXISTS (
             SELECT FROM facts WHERE CASE WHEN name = 'clock'

@@ -190,6 +190,7 @@ def status_rows(
         {
             "pool": str(state.pool),
             "paused_since": state.pause and state.pause.since,
+            "paused_until": state.pause and state.pause.ends_at,
             "paused_by": state.pause and state.pause.by,
             "paused_reason": state.pause and state.pause.reason,
             "workers": state.workers,

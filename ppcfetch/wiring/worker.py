@@ -45,6 +45,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pauses
 from ppcfetch.queue.postgres.jobs import PostgresJobs
 from ppcfetch.queue.postgres.kinds import Kinds, Steps
+from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.queue.postgres.presence import PostgresPresence, show_presence
 from ppcfetch.queue.postgres.sweep import PostgresDue, forget_worker, note_worker, read_epoch
 from ppcfetch.queue.redis.consumers import ConsumerName, take_name, this_process
@@ -445,6 +446,7 @@ def _schedule(settings: Settings, work: Engine, redis: Connections, pauses: Paus
 
     def run() -> int:
         correct_future_times(work)
+        PostgresPauses(work).end_expired()
         return catch_up(work, _lanes(settings)) + checks() + store_missing(work)
 
     return run

@@ -50,6 +50,7 @@ ANNA = Holder("interactive.1", "anna")
 BERT = Holder("interactive.2", "bert")
 
 _TIMES = {
+    "pauses": ("ends_at",),
     "ad_content": ("read_at", "transcribe_at"),
     "ad_details": ("read_at",),
     "alarms": ("since",),

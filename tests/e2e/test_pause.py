@@ -45,6 +45,25 @@ def test_a_pause_hands_a_running_job_back_until_the_pool_is_resumed(deployment: 
     wait_until(lambda: deployment.messages() == 0, describe="the stream is empty")
 
 
+@pytest.mark.proof
+def test_the_next_job_runs_after_a_cancelled_one_and_a_timed_pause(deployment):
+    deployment.behave(latency_ms=SLOW_PAGE_MS)
+    deployment.start_worker(threads=1)
+    deployment.ask("ads-200000.example", "ads-40.example")
+    deployment.wait_for_pages("ads-200000.example", 1)
+
+    assert deployment.run("cancel", "1")[0] == 0
+    stopped = deployment.wait_for_end("ads-200000.example", "cancelled")
+    deployment.wait_for_end("ads-40.example")
+    assert deployment.run("pause", "interactive", "--for", "2s")[0] == 0
+    deployment.ask("ads-50.example")
+
+    deployment.wait_for_end("ads-50.example")
+    wait_until(lambda: not deployment.query("SELECT pool FROM pauses"), describe="it has ended")
+    wait_until(lambda: deployment.messages() == 0, describe="the stream is empty")
+    assert len(deployment.stored("ads-200000.example")) == stopped["found"] > 0
+
+
 def taken_while_paused(events: list[dict[str, object]]) -> int:
     """Count the leases that a process took between a pause and the next resume."""
     paused, taken = False, 0

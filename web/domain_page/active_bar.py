@@ -80,6 +80,8 @@ def _paused(pause: Pause, *, is_operator: bool) -> str:
     parts = [_("Reason: {}.").format(reason)] if reason else []
     if is_operator:
         parts.append(_("By {}, since {}.").format(plain(pause.by), moment(pause.since)))
+    if pause.ends_at:
+        parts.append(_("The pause ends on {}.").format(moment(pause.ends_at)))
     return " ".join([*parts, _("This check continues afterwards.")])
 
 

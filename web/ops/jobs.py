@@ -6,14 +6,16 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import InvalidDomain, NotAllowedNow
-from ppcfetch.infrastructure.audit import job_target
+from ppcfetch.infrastructure.audit import Action, job_target
+from ppcfetch.operations.cancelling import cancel_job
 from ppcfetch.operations.jobs import JobFilter
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
+from ppcfetch.wiring.kinds import KINDS
 from ppcfetch.words import _
 from web.ops import blueprint
-from web.ops.requests import after_id, commands, console, field, parse_id
-from web.ops.responses import PAGE_SIZE, page
+from web.ops.requests import after_id, by_this_operator, commands, console, field, parse_id
+from web.ops.responses import PAGE_SIZE, done, page
 
 CHOICES = {"state": list(map(str, JobState)), "pool": list(map(str, Pool))}
 
@@ -43,6 +45,17 @@ def show_job(job: str) -> Response:
     job_id = parse_id(job)
     found = console().explain_job(job_id)
     return page("job", found=found, entries=commands().audit.about(job_target(job_id)))
+
+
+@blueprint.post("/jobs/<job>/cancel")
+def cancel(job: str) -> Response:
+    """Stop a job for everybody, and keep what it has saved."""
+    job_id = commands().jobs.get(parse_id(job)).id
+    refused = cancel_job(commands().writing, KINDS, job_id, by_this_operator(Action.CANCEL)).refused
+    words = _("You stopped this job. What it has saved is kept.")
+    if refused:
+        words = _("This job was not changed: {}.").format(refused)
+    return done("ops.show_job", words, job=job_id)
 
 
 def _filter(filters: Mapping[str, str]) -> JobFilter:

@@ -19,7 +19,7 @@ from ppcfetch.operations.plan import finding_of_plan
 from ppcfetch.operations.status import MAX_COUNTED
 from ppcfetch.pool import Pool
 from ppcfetch.tracking.watches.spending import read_spending
-from ppcfetch.words import _, plural
+from ppcfetch.words import _, moment, plural
 from web.http.visitor import site
 from web.ops import blueprint
 from web.ops.requests import commands, console
@@ -113,8 +113,11 @@ def _of_wait(pace: Pace) -> Concern:
 def _of_pool(pool: PoolOverview) -> Concern | None:
     name, pause = pool.state.pool, pool.state.pause
     if pause:
+        headline = _("The {} pool is paused.").format(name)
+        if pause.ends_at:
+            headline = _("The {} pool is paused until {}.").format(name, moment(pause.ends_at))
         return Concern(
-            _("The {} pool is paused.").format(name),
+            headline,
             sentence(_("Paused by {}: {}").format(pause.by, pause.reason or _("no reason given"))),
             since=pause.since,
             resume=name,

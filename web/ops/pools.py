@@ -8,6 +8,7 @@ from ppcfetch.operations.console.workers import read_workers
 from ppcfetch.operations.consumers import remove_consumer
 from ppcfetch.operations.status import MAX_COUNTED, pool_states
 from ppcfetch.pool import Pool
+from ppcfetch.queue.pause import parse_pause_length
 from ppcfetch.words import _
 from web.ops import blueprint
 from web.ops.requests import by_this_operator, commands, field
@@ -15,19 +16,23 @@ from web.ops.responses import done, page, sentence
 
 
 @blueprint.get("/pools/<pool>/pause")
-def confirm_pause(pool: str) -> Response:
+def confirm_pause(pool: str, problem: str | None = None) -> Response:
     """Show what a pause would hold up."""
     wanted, services = _pool(pool), commands()
     [state] = [
         one for one in pool_states(services.reading, services.inspector) if one.pool is wanted
     ]
-    return page("pause", state=state, most=MAX_COUNTED)
+    return page("pause", problem, state=state, most=MAX_COUNTED)
 
 
 @blueprint.post("/pools/<pool>/pause")
 def pause(pool: str) -> Response:
-    """Pause a pool."""
-    changed = commands().pauses.pause(_pool(pool), by_this_operator(Action.PAUSE))
+    """Pause a pool, for the length in the form if it has one."""
+    try:
+        length = parse_pause_length(text) if (text := field("length")) else None
+    except NotAllowedNow as refusal:
+        return confirm_pause(pool, str(refusal))
+    changed = commands().pauses.pause(_pool(pool), by_this_operator(Action.PAUSE), length)
     words = _("You paused the {} pool.") if changed else _("The {} pool was already paused.")
     return done("ops.show_overview", words.format(pool))
 

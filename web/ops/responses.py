@@ -1,6 +1,7 @@
 """Pages of the console, and where its forms lead."""
 
 from http import HTTPStatus
+from typing import Any
 
 from flask import make_response, redirect, render_template, request, url_for
 from werkzeug.wrappers import Response
@@ -20,9 +21,9 @@ def page(name: str, problem: str | None = None, **values: object) -> Response:
     return make_response(body, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)
 
 
-def done(endpoint: str, result: str) -> Response:
+def done(endpoint: str, result: str, **values: Any) -> Response:
     """Lead to a page that says what a form has done."""
-    response = redirect(url_for(endpoint), HTTPStatus.SEE_OTHER)
+    response = redirect(url_for(endpoint, **values), HTTPStatus.SEE_OTHER)
     leave_note(response, Note(result))
     return response
 

@@ -1,27 +1,56 @@
-"""Pauses of pools: one row while a pool is paused."""
+"""Pauses of pools: one row while a pool is paused.
+
+A timed pause is over at its `ends_at`. A sweep deletes the row afterwards, and records the end.
+"""
+
+from datetime import timedelta
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.infrastructure.audit import OperatorAction, note, pool_target
+from ppcfetch.infrastructure.audit import Action, OperatorAction, note, pool_target
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 
-_OF = text("SELECT paused_at, paused_by, reason FROM pauses WHERE pool = :pool")
+_OF = text("""
+SELECT paused_at, paused_by, reason, ends_at FROM pauses
+WHERE pool = :pool AND (ends_at IS NULL OR ends_at > now())
+""")
 
 _PAUSE = text("""
-INSERT INTO pauses (pool, paused_at, paused_by, reason)
-VALUES (:pool, clock_timestamp(), :by, :reason)
-ON CONFLICT (pool) DO NOTHING
+INSERT INTO pauses (pool, paused_at, paused_by, reason, ends_at)
+VALUES (:pool, clock_timestamp(), :by, :reason, clock_timestamp() + CAST(:length AS interval))
+ON CONFLICT (pool) DO UPDATE SET ends_at = excluded.ends_at, paused_by = excluded.paused_by,
+    reason = coalesce(excluded.reason, pauses.reason)
+WHERE pauses.ends_at IS DISTINCT FROM excluded.ends_at
 """)
 
 _RESUME = text("DELETE FROM pauses WHERE pool = :pool")
+
+_END_EXPIRED = text("DELETE FROM pauses WHERE ends_at <= now() RETURNING pool, paused_by")
+
+_WAS_PAUSED = text("""
+SELECT EXISTS (
+    SELECT FROM pauses
+    WHERE pool = :pool AND (ends_at IS NULL OR ends_at > now() - CAST(:within AS interval))
+) OR EXISTS (
+    SELECT FROM audit
+    WHERE target = :target AND action = 'resume'
+        AND at BETWEEN now() - CAST(:within AS interval) AND clock_timestamp()
+)
+""")
 
 
 def read_pause(connection: Connection, pool: Pool) -> Pause | None:
     """Return who has paused a pool; None if it is not paused."""
     row = connection.execute(_OF, {"pool": str(pool)}).one_or_none()
-    return None if row is None else Pause(pool, row.paused_at, row.paused_by, row.reason)
+    return None if row is None else Pause(pool, *row)
+
+
+def _end_expired(connection: Connection) -> None:
+    for row in connection.execute(_END_EXPIRED).all():
+        action = OperatorAction(row.paused_by, Action.RESUME, "the timed pause ended by itself")
+        note(connection, action, pool_target(Pool(row.pool)))
 
 
 class PostgresPauses:
@@ -35,10 +64,22 @@ class PostgresPauses:
         with translated(), self._engine.begin() as connection:
             return read_pause(connection, pool)
 
-    def pause(self, pool: Pool, action: OperatorAction) -> bool:
-        """Add the pool's row; an older pause stays as it is."""
+    def was_paused(self, pool: Pool, within: timedelta) -> bool:
+        """Return whether a pool is paused, or was until at most so long ago."""
+        values = {"pool": str(pool), "target": pool_target(pool), "within": within}
         with translated(), self._engine.begin() as connection:
-            values = {"pool": str(pool), "by": action.who, "reason": action.reason}
+            return bool(connection.scalar(_WAS_PAUSED, values))
+
+    def pause(self, pool: Pool, action: OperatorAction, length: timedelta | None = None) -> bool:
+        """Pause a pool for `length` from now, or without an end; a current pause gets that end."""
+        with translated(), self._engine.begin() as connection:
+            _end_expired(connection)
+            values = {
+                "pool": str(pool),
+                "by": action.who,
+                "reason": action.reason,
+                "length": length,
+            }
             if not connection.execute(_PAUSE, values).rowcount:
                 return False
             note(connection, action, pool_target(pool))
@@ -47,7 +88,13 @@ class PostgresPauses:
     def resume(self, pool: Pool, action: OperatorAction) -> bool:
         """Delete the pool's row."""
         with translated(), self._engine.begin() as connection:
+            _end_expired(connection)
             if not connection.execute(_RESUME, {"pool": str(pool)}).rowcount:
                 return False
             note(connection, action, pool_target(pool))
             return True
+
+    def end_expired(self) -> None:
+        """Delete the pauses whose time is up, which release 0.9.0 would take for endless."""
+        with translated(), self._engine.begin() as connection:
+            _end_expired(connection)

@@ -12,7 +12,7 @@ COMMANDS = [
     "backup /nowhere/copy", "consumers list", "dead list", "dead retry 1", "doctor", "explain 1",
     "explain shop.example", "export shop.example", "fetch shop.example", "jobs",
     "hide AR00000000000000000001", "mail test ann@mail.example", "pause bulk", "resume bulk",
-    "show shop.example", "status", "status --ledger", "status --fetches", "user list",
+    "show shop.example", "status", "status --ledger", "status --fetches", "user list", "cancel 1",
 ]  # fmt: skip
 
 

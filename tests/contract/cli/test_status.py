@@ -11,6 +11,7 @@ from ppcfetch.operations.shared_settings import note_settings
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Holder
 from ppcfetch.queue.outcome import Dead, Rest
+from ppcfetch.queue.postgres.sweep import note_worker
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.worker import open_worker
 from tests.contract.cli.commands_rig import NOWHERE, Commands
@@ -76,6 +77,29 @@ def test_a_pause_and_workers_are_shown(commands: Commands) -> None:
     assert all(
         words in shown for words in ("paused since", "ann", "a look", "host1 pid 7 release 0.9")
     )
+
+
+def test_a_worker_whose_job_beats_is_not_gone_after_both_servers_restarted(commands):
+    """Redis has lost the worker's name, and its row has expired during the outage."""
+    rig = commands.database
+    rig.lease(rig.queued())
+    [(name,)] = rig.run("SELECT holder FROM jobs")
+    note_worker(rig.engine, Holder(name, "host pid 7 uuid"), -LEASE, threads=4, lease=LEASE)
+
+    assert f"{name}: busy" in commands.run("status", "--workers").stdout
+    rig.passes(LEASE)
+    assert f"Worker {name} is gone; its jobs wait" in commands.run("status").stdout
+
+
+def test_lists_keep_a_domain_whole_in_a_narrow_terminal(commands):
+    rig, domain = commands.database, "the-bluebird-outdoor-company.example"
+    rig.jobs.settle([(rig.lease(rig.queued(domain)), Dead("the archive rejects the request"))])
+    commands.settings["COLUMNS"] = "80"
+
+    for command in ("dead list", "jobs", "status --fetches"):
+        shown = commands.run(*command.split()).stdout
+        assert domain in shown
+        assert [len(line) <= 80 for line in shown.splitlines()] == [True] * 3, shown
 
 
 def test_the_last_page_is_told_after_its_job_has_ended(commands: Commands) -> None:

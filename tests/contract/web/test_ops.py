@@ -128,6 +128,25 @@ def test_the_overview_says_what_is_wrong_until_nothing_is(site, operator, redis_
     assert audited(site) == ["pause", "resume"]
 
 
+def test_a_pause_can_be_given_a_length(site, operator):
+    assert "like 90s" in submit(operator, "/ops/pools/bulk/pause", length="soon")
+    assert "pool is paused until" in submit(operator, "/ops/pools/bulk/pause", length="2h")
+    assert audited(site) == ["pause"]
+
+
+def test_a_job_is_stopped_on_its_page_once(site, operator):
+    [job] = store_jobs(site, 1, "running")
+    before = operator.get(f"/ops/jobs/{job}").text
+
+    first, second = (submit(operator, f"/ops/jobs/{job}/cancel") for _ in range(2))
+
+    assert f'action="/ops/jobs/{job}/cancel"' in before
+    assert re.search("You stopped this job.* State cancelled", first)
+    assert "Stop and keep results" not in first
+    assert "it is already cancelled" in second
+    assert audited(site) == ["cancel"]
+
+
 def test_each_egress_shows_its_pace_and_rest(site, operator):
     plan = Plan(("one:3128", "two:3128"), dict.fromkeys(Lane, 0.5), per_day=9000, first_rest=DAY)
     with site.engine.begin() as connection:

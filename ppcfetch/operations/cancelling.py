@@ -1,0 +1,24 @@
+"""An operator cancels a job of any kind. Whatever the job has saved is kept."""
+
+from sqlalchemy import Engine, text
+
+from ppcfetch.infrastructure.audit import OperatorAction, job_target, note
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.operations.dead_jobs import Result
+from ppcfetch.queue.postgres.kinds import Kinds, cancel
+
+_STATE = text("SELECT state FROM jobs WHERE id = :id")
+
+
+def cancel_job(engine: Engine, kinds: Kinds, job_id: int, action: OperatorAction) -> Result:
+    """End a queued or running job and record the action, in one transaction.
+
+    This needs neither Redis nor the job's worker, whose next write is refused.
+    Raises: DatabaseUnavailable: it is safe to try again.
+    """
+    with translated(), engine.begin() as connection:
+        if cancel(connection, [job_id], kinds):
+            note(connection, action, job_target(job_id))
+            return Result(job_id)
+        state = connection.scalar(_STATE, {"id": job_id})
+    return Result(job_id, refused=f"it is already {state}" if state else "there is no such job")
