@@ -12,13 +12,16 @@ import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
+from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
 import httpx
 import psycopg
+from bs4 import BeautifulSoup
 from redis import Redis
 
+from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.request import Request, request_refresh
@@ -47,6 +50,18 @@ SELECT a.advertiser_id AS advertiser, a.creative_id AS creative, v.name,
     to_char(a.last_shown AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"+00:00"') AS last_shown
 FROM ads a JOIN advertisers v USING (advertiser_id)
 WHERE a.domain = %s
+"""
+_UNFINISHED = """
+SELECT 'job' AS work FROM jobs WHERE subject = %s AND state IN ('queued', 'running')
+UNION SELECT work FROM (
+    SELECT domain, 'previews' AS work FROM preview_backlog WHERE due_at <= now()
+    UNION SELECT domain, 'words' FROM wording_queue
+    UNION SELECT domain, task FROM event_queue
+    UNION SELECT domain, 'screenshots'
+    FROM ad_content JOIN ads USING (domain, advertiser_id, creative_id)
+    WHERE to_transcribe AND ads.format = 1
+) waiting
+WHERE domain = %s
 """
 
 
@@ -102,6 +117,7 @@ class Deployment:
     fork_server: ForkServer | None = None
     program: Sequence[str] = ("-m", "ppcfetch")
     """How Python runs our commands."""
+    _has_reading_workers: bool = False
     _logins: dict[tuple[str, str], str] = field(default_factory=dict)
     _connections: dict[str, psycopg.Connection[dict[str, Any]]] = field(default_factory=dict)
 
@@ -224,6 +240,72 @@ class Deployment:
         response = ask(address, method="PUT", json=behaviour)
         assert response.is_success, f"{response.text}; see fixtures/emulator/behaviour.py"
 
+    def add_ad(self, domain: str, headline: str, *, days_ago: int = 0, **fields: object) -> str:
+        """Add a text ad to the archive, which began so many days ago and still runs; return its ID.
+
+        The advertiser is named after the domain. fixtures/emulator/added.py has the other fields.
+        """
+        owner = domain.partition(".")[0].replace("-", " ").title()
+        first_day = _date(days_ago) if days_ago else None
+        ad = {"domain": domain, "advertiser": owner, "headline": headline, "first_day": first_day}
+        return self._send_ad("POST", ad | fields)
+
+    def edit_ad(self, ad: str, headline: str | None = None, **fields: object) -> None:
+        """Change an ad's words in the archive. fixtures/emulator/edits.py has the other fields."""
+        self._send_ad("PATCH", {"creative": ad, "headline": headline, **fields})
+
+    def end_ad(self, ad: str, *, days_ago: int) -> None:
+        """Make the archive say that an added ad was last shown so many days ago."""
+        assert not self.query("SELECT 1 FROM ads WHERE creative_id = %s", ad), (
+            "a check has seen this ad running, and stored dates never move back: end the ad first"
+        )
+        self.edit_ad(ad, last_day=_date(days_ago))
+
+    def _send_ad(self, method: str, fields: dict[str, Any]) -> str:
+        response = ask(f"{self.archive}/_emulator/ads", method=method, json=fields)
+        assert response.is_success, response.text
+        return str(response.json()["creative"])
+
+    def check(self, domain: str) -> None:
+        """Check a domain, and wait until the words of its ads are read and its news is stored.
+
+        The first call starts a worker for each pool. Unlike others, these read words.
+        """
+        if not self._has_reading_workers:
+            assert not self._is_running("worker"), "check() starts its own workers: start no other"
+            reading = {"PPCFETCH_PREVIEWS": "10000", "PPCFETCH_SWEEP_SECONDS": "0.2"}
+            self.settings = reading | self.settings
+            self.start_worker("interactive")
+            self.start_worker("bulk")
+            self._has_reading_workers = True
+        self.ask(domain, reason=FetchReason.COMMAND)
+        self.wait_for_end(domain)
+
+        def is_finished() -> bool:
+            left = {row["work"] for row in self.query(_UNFINISHED, domain, domain)}
+            assert "screenshots" not in left or self._is_running("transcribe"), (
+                f"{domain} has text ads that are screenshots, and its offers would wait for OCR:"
+                " write `has_screenshots = false` in its file, or use add_ad() on a new domain"
+            )
+            return not left
+
+        wait_until(is_finished, describe=f"the news of {domain} is stored; see {self.folder}")
+
+    def _is_running(self, command: str) -> bool:
+        return any(
+            process.name.startswith(command) and process.popen.poll() is None
+            for process in self.processes
+        )
+
+    def latest(self, domain: str) -> str:
+        """Return the text under *Latest* on a domain's page; start the site if necessary."""
+        if not self.site:
+            self.start_site()
+        page = BeautifulSoup(ask(f"{self.site}/domains/{domain}").text, "lxml")
+        section = page.select_one("#latest")
+        assert section, f"the page of {domain} has no news: check() it first"
+        return " ".join(section.get_text().split())
+
     def requests(self, **wanted: str) -> dict[str, Any]:
         """Return the requests to the archive; `domain=…` selects those for one domain."""
         asked = ask(f"{self.archive}/_emulator/requests", params=wanted)
@@ -342,6 +424,10 @@ class Deployment:
             return False
 
         wait_until(answers, describe=f"{process.name} answers; see {process.log}")
+
+
+def _date(days_ago: int) -> str:
+    return str(archive_today() - timedelta(days=days_ago))
 
 
 def assert_truth(deployment: Deployment, domain: str) -> None:
