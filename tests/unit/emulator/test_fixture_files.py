@@ -31,6 +31,7 @@ TEXT = EXAMPLE.read_text("utf-8")
         ("headline", "since = 30\nheadline", "`says`", "without `since`"),
         ("headline", 'since = "May"\nheadline', ".since`", "a whole number"),
         ("headline", 'offers = {a = "b"}\nheadline', ".offers[", "a whole number"),
+        ("headline", "offers = {a = 9, b = 900}\nheadline", ".offers`", "most days first"),
     ],
 )
 def test_a_mistake_is_explained(tmp_path, *, right, wrong, key, mend):

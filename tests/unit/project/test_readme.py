@@ -143,13 +143,16 @@ def test_the_figures_of_the_readme_are_those_of_their_source(figure: str) -> Non
     assert set(NUMBER.findall(figure)) <= set(NUMBER.findall(" ".join(sources)))
 
 
-def test_the_first_example_is_printed_as_it_is_run() -> None:
+def test_the_examples_are_printed_as_they_are_run() -> None:
     guide = (ROOT / "CONTRIBUTING.md").read_text("utf-8")
-    company, test = re.findall(r"This is `(\S+)`:\n\n```\w+\n(.*?)```", guide, re.DOTALL)
+    company, first, second, *others = re.findall(
+        r"This is `(\S+)`:\n\n```\w+\n(.*?)```", guide, re.DOTALL
+    )
 
-    for path, printed in (company, test):
+    for path, printed in (company, first, second, *others):
         assert printed == (ROOT / path).read_text("utf-8")
-    assert f"make test T={test[0]}\n" in guide
+    for path, _ in (first, second):
+        assert f"make test T={path}\n" in guide
 
 
 def text_of(page: Path, anchor: str) -> str:
