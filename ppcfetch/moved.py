@@ -170,6 +170,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "ppcfetch.content.transcript", "MAX_MISREAD", "corrected"
     ),
     "ppcfetch.content.window": _now_in("ppcfetch.retired.content", "lock_content", "forget_others"),
+    "web.rendering.facts": _now_in("ppcfetch.retired.change_words", "sum_up_rivals"),
     "ppcfetch.activity.change_words": _now_in(
         "ppcfetch.retired.change_words", "describe_just_ended", "remark_on_count"
     ),

@@ -82,3 +82,18 @@ def established_on(kind: Kind, day: date, act: Act) -> date:
     if wait > STALE:
         wait = act.days - 1 + (SETTLED if kind in FALLS else RUNNING)
     return day + timedelta(days=wait)
+
+
+def dated_from(kind: Kind, day: date) -> date:
+    """Return the first day with an act's new ads, or the first day without the ads of a fall."""
+    return day + timedelta(days=kind in FALLS)
+
+
+def lead_day(kind: Kind, day: date, act: Act, tracked_from: date) -> date:
+    """Return the one day that a period must include for an act to lead its report.
+
+    That is the day on which the act was established, since earlier reports were sent without it.
+    An act from before tracking has missed no report, and keeps its own date.
+    """
+    dated = dated_from(kind, day)
+    return dated if dated < tracked_from else max(dated, established_on(kind, day, act))

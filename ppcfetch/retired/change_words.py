@@ -1,5 +1,6 @@
 """What 0.9.0 offered about the words beside a count of running ads."""
 
+from collections.abc import Sequence
 from datetime import date
 from typing import NamedTuple
 
@@ -7,6 +8,8 @@ from ppcfetch.activity.change_words import describe_before, remark_on
 from ppcfetch.activity.comparison import compare
 from ppcfetch.activity.levels import Activity, is_big_difference
 from ppcfetch.activity.thresholds import RUNNING
+from ppcfetch.reporting.reports.facts import Facts
+from ppcfetch.words import _, plural
 
 
 class _Remark(NamedTuple):
@@ -38,3 +41,19 @@ def describe_just_ended(activity: Activity, day: date) -> str:
     ads = min(sum(activity.just_ended(day).values()), running)
     words = f"The count includes {ads:,} that had just ended: an ad counts for {RUNNING} more days."
     return words if is_big_difference(running, running - ads) else ""
+
+
+def sum_up_rivals(rivals: Sequence[Facts]) -> str:
+    """Return one sentence about those rivals that have figures for the period, if any has.
+
+    Running ads are not added up: ads are often replaced as a month ends, and both sets count.
+    """
+    known = [one for one in rivals if one.running_ads is not None and not one.is_outdated]
+    if not known:
+        return ""
+    days = known[0].period.first, known[0].period.last
+    started = sum(sum(one.activity.started(*days).values()) for one in known)
+    return _("{} had {} in the period.").format(
+        plural(len(known), "{} rival", "Together, {} rivals"),
+        plural(started, "{} new ad", "{} new ads") if started else _("no new ads"),
+    )

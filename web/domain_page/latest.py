@@ -4,13 +4,17 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import date
 
+from ppcfetch.catalogue.domain_page import as_of_page
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.views import DomainPage, StoredAd
 from ppcfetch.catalogue.words import count_ads
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.tracking.lists.roles import read_rivals
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.tracking.news.reading.history import first_day_of
+from ppcfetch.tracking.news.reading.history import first_day_of, first_of_month_to
 from ppcfetch.tracking.news.reading.timeline import read_latest
+from ppcfetch.tracking.news.rows.ranking import is_update
 from ppcfetch.tracking.news.words.descriptions import describe, still_shows
 from ppcfetch.tracking.news.words.line import Line
 from ppcfetch.words import _, plural
@@ -30,6 +34,13 @@ class _NewsCard:
     """Empty if no page lists the card's ads."""
     ad: StoredAd | None
     """An ad of the event that can be seen."""
+    is_major: bool
+    """Whether the card tells an update of the 30 days. Without any, they are called quiet."""
+
+
+def is_rival_of(viewer: int | None, domain: DomainName) -> bool:
+    """Return whether a viewer follows a domain only as a rival. A visitor follows none."""
+    return viewer is not None and bool(services().catalogue.read(read_rivals, viewer, [domain]))
 
 
 def latest_of(
@@ -38,11 +49,13 @@ def latest_of(
     """Return the cards, and how many events are left out. `marks` are those of the chart."""
     if not page.ads:
         return (), 0
-    events, more = services().catalogue.read(read_latest, page, on, viewer, marks=marks)
+    events, more = services().catalogue.read(
+        read_latest, page, on, viewer, marks=marks, is_rival=is_rival_of(viewer, page.domain)
+    )
     cards = [_card(page, event) for event in events]
     is_told = any(one.kind is Kind.TAKEN_DOWN for one in events)
     if len(cards) < _ROOM and not is_told and (removal := _removal_card(page, on, marks)):
-        cards.insert(sum(one.last_day >= removal.last_day for one in cards), removal)
+        cards.insert(sum(card.is_major or not removal.is_major for card in cards), removal)
     return cards, more
 
 
@@ -58,7 +71,8 @@ def _removal_card(page: DomainPage, on: date | None, marks: Sequence[Event]) -> 
     day = max(removals)
     ads = plural(removals[day], "{} running ad", "{} running ads")
     line = Line("", ads, _(" left Google’s archive, which gives no reason"))
-    return _NewsCard(line, _("Removal"), day, day, "", None)
+    is_recent = day >= first_of_month_to(as_of_page(page, on).day)
+    return _NewsCard(line, _("Removal"), day, day, "", None, is_recent)
 
 
 def _card(page: DomainPage, event: Event) -> _NewsCard:
@@ -79,7 +93,8 @@ def _card(page: DomainPage, event: Event) -> _NewsCard:
         if event.ads > 1:
             rest += _(", counting any that have ended since")
         line = replace(line, subject=count_ads(event.ads), rest=rest)
-    return _NewsCard(line, label, *days, address, _ad_of(page, event))
+    is_major = is_update(event) and not event.is_only_listed
+    return _NewsCard(line, label, *days, address, _ad_of(page, event), is_major)
 
 
 def _ad_of(page: DomainPage, event: Event) -> StoredAd | None:

@@ -13,6 +13,7 @@ from ppcfetch.errors import InvalidFilter, NotFound
 from ppcfetch.tracking.news.reading.history import describe_wording_limit, first_of_month_to
 from ppcfetch.tracking.news.reading.timeline import read_check_events, read_timeline
 from web.domain_page.history import checks_of
+from web.domain_page.latest import is_rival_of
 from web.http.visitor import current_user, services, site
 
 
@@ -29,7 +30,9 @@ def render_history(domain: DomainName) -> Response:
     period, user = Period(first, asked.last), current_user()
     viewer = user.id if user else None
     page = request.args.get("page", 1, type=int)
-    found = read(read_timeline, domain, period, viewer, page=page)
+    found = read(
+        read_timeline, domain, period, viewer, page=page, is_rival=is_rival_of(viewer, domain)
+    )
 
     def address(first: date | None, last: date | None, page: int | None = None) -> str:
         days = {"from": first, "to": last}

@@ -1,11 +1,9 @@
 """What the page of a list with rivals needs above its table: sentences, charts and links."""
 
-from collections import Counter
 from collections.abc import Mapping, Sequence
 from functools import partial
 
 from babel.dates import format_date, format_interval
-from babel.lists import format_list
 from flask import request, url_for
 
 from ppcfetch.catalogue.titles import read_brand_names
@@ -19,14 +17,14 @@ from ppcfetch.reporting.reports.period import Period
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.lists.lists import KeptList
 from ppcfetch.tracking.news.reading.history import describe_wording_limit
-from ppcfetch.tracking.news.words.move_words import tell_opening
+from ppcfetch.tracking.news.words.move_words import tell_move
 from ppcfetch.tracking.news.words.sentences import describe_row
-from ppcfetch.words import LOCALE, _, number, plural
+from ppcfetch.words import LOCALE, _, with_one_full_stop
 from web.http.visitor import require_user, services, site
 from web.lists.offers import describe_left_out, offer_links
 from web.lists.periods import describe_early_end, is_over, named_periods, period_of, readers_date
 from web.rendering.charts import offer_bars
-from web.rendering.facts import show_side_by_side, sum_up_rivals
+from web.rendering.facts import show_side_by_side, tell_standout
 
 STATES = {
     OfferState.NEW: _("New"),
@@ -60,8 +58,7 @@ def overview_of(kept: KeptList) -> Mapping[str, object]:
         "period_name": name_period(period),
         "charted_name": name_period(period.charted),
         "within": partial(_within, kept.id),
-        "opening": tell_opening(found.opening, found.events),
-        "summary": _summary(found),
+        "opening": _tell_opening(found),
         "offers": _by_state(found.listed.offers),
         "steps": found.listed.steps,
         "more_offers": found.listed.more,
@@ -91,17 +88,19 @@ def _facts(found: Overview) -> Mapping[str, object]:
     some = services().catalogue.read(
         read_facts_page, roles, period, require_user().id, page=page, is_over=is_over(period)
     )
-    rivals = [one for domain, one in some.facts.items() if domain in roles.rivals]
     stopped = {
         one.domain for one in found.events if one.kind is Kind.ADS_STOPPED and not one.resumed_on
     }
     shown = show_side_by_side(some.facts, period.last, archive_today(), told_stops=stopped)
+    names = services().catalogue.read(read_brand_names, some.domains)
+    rivals = {domain: facts for domain, facts in shown.items() if domain in roles.rivals}
+    standout = tell_standout(rivals, names) if some.page == 1 and not found.opening else None
     return {
-        "in_figures": sum_up_rivals(rivals) if some.pages == 1 else "",
+        "in_figures": standout[1] if standout else "",
         "facts_of": some,
         "idle": {domain for domain, one in some.facts.items() if one.running_ads == 0},
         "facts": {one: shown.get(one) for one in some.domains},
-        "names": services().catalogue.read(read_brand_names, some.domains),
+        "names": names,
         "notes": {one.name: _("Your client") for one in roles.clients},
     }
 
@@ -115,19 +114,11 @@ def _by_state(offers: Sequence[Offer]) -> Mapping[OfferState, Sequence[Offer]]:
     return {state: [one for one in offers if one.state is state] for state in OfferState}
 
 
-def _summary(found: Overview) -> str:
-    """Return what the rivals did themselves: a reseller's offer, or a takedown, is not that."""
-    counts = Counter(found.listed.of_rivals)
-    verbs = {
-        OfferState.NEW: _("added {}"),
-        OfferState.CHANGED: _("changed {}"),
-        OfferState.ENDED: _("dropped {}"),
-    }
-    if did := [(verb, counts[state]) for state, verb in verbs.items() if counts[state]]:
-        (verb, count), *others = did
-        first = verb.format(plural(count, "{} selling point", "{} selling points"))
-        rest = (verb.format(number(count)) for verb, count in others)
-        return _("Rivals {}.").format(format_list([first, *rest], locale=LOCALE))
-    if not found.further.keys().isdisjoint(found.listed.roles.rivals):
+def _tell_opening(found: Overview) -> str:
+    """Return the biggest row as a sentence, or that the period has no row."""
+    if row := found.opening:
+        return tell_move(row) or with_one_full_stop(f"{describe_row(row)}.")
+    if found.events:
         return ""
-    return _("No offer of a rival is known to have changed.")
+    is_partial = found.is_unfinished or None in found.trends.values()
+    return _("No major news so far.") if is_partial else _("No major news.")

@@ -1,6 +1,6 @@
 """A domain's facts as people get them: a line of words, and the chart of its year."""
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import date, timedelta
 from statistics import median_low
@@ -19,7 +19,7 @@ from ppcfetch.reporting.reports.period import Period
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.words.descriptions import describe
-from ppcfetch.words import LOCALE, _, day_in_words, number, plural
+from ppcfetch.words import LOCALE, _, day_in_words, isolate, number, plural
 from ppcfetch.words import day as format_day
 from web.rendering.activity_chart import ActivityChart, AverageLine, ChartMark, TimeAxis
 
@@ -144,20 +144,26 @@ def show_side_by_side(
     }
 
 
-def sum_up_rivals(rivals: Sequence[Facts]) -> str:
-    """Return one sentence about those rivals that have figures for the period, if any has.
+def tell_standout(
+    rivals: Mapping[DomainName, ShownFacts], names: Mapping[str, str]
+) -> tuple[DomainName, str] | None:
+    """Return a rival and its figures as a sentence, for a page that no row leads.
 
-    Running ads are not added up: ads are often replaced as a month ends, and both sets count.
+    The rival is the one with the biggest difference under an arrow, or else with the most ads.
     """
-    known = [one for one in rivals if one.running_ads is not None and not one.is_outdated]
-    if not known:
-        return ""
-    days = known[0].period.first, known[0].period.last
-    started = sum(sum(one.activity.started(*days).values()) for one in known)
-    return _("{} had {} in the period.").format(
-        plural(len(known), "{} rival", "Together, {} rivals"),
-        plural(started, "{} new ad", "{} new ads") if started else _("no new ads"),
-    )
+
+    def prominence(domain: DomainName) -> tuple[float, float]:
+        numbers = rivals[domain].facts.numbers
+        ads = numbers.ads or 0
+        return numbers.direction * (ads - (numbers.before or 0)), ads
+
+    current = (domain for domain, shown in rivals.items() if not shown.facts.is_outdated)
+    domain = max(current, key=prominence, default=None)
+    if domain is None or not any(prominence(domain)):
+        return None
+    shown, name = rivals[domain], isolate(names.get(domain.name) or domain.unicode)
+    sentence = _("{} had {}{}.") if shown.dated else _("{} has {}{}.")
+    return domain, sentence.format(name, shown.count.lower(), shown.change)
 
 
 def _describe_started(facts: Facts, told: int) -> str:
@@ -187,13 +193,14 @@ def _chart(facts: Facts, axis: TimeAxis, today: date) -> ActivityChart:
         (first - activity.first_day).days, max((axis.last - activity.first_day).days + 1, 0)
     )
     in_doubt = (activity.first_day + index * _DAY for index in activity.unseen)
+    marks = (mark for mark in map(_mark, facts.acts) if mark.day <= axis.last)
     return ActivityChart(
         axis,
         first,
         {ad_format: levels[days] for ad_format, levels in activity.counts.items()},
         activity.tracked_from,
         _provisional_from(activity),
-        [*map(_mark, facts.acts), *_marks_of_removals(activity, axis, today)],
+        [*marks, *_marks_of_removals(activity, axis, today)],
         unknown={one for one in in_doubt if activity.running_on(one) is None},
         averages=list(_average_lines(facts.numbers)),
     )

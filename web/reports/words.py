@@ -31,7 +31,7 @@ from ppcfetch.reporting.reports.unticked import key_of_ad
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.words import LOCALE, _, isolate, number, plain, plural
 from web.lists.overview import name_period
-from web.rendering.facts import ShownFacts, axis_of_report, show_facts, sum_up_rivals
+from web.rendering.facts import ShownFacts, axis_of_report, show_facts, tell_standout
 from web.reports.chapters import chapters_of
 
 _QUOTED = 50
@@ -161,7 +161,7 @@ def _summary(
     biggest: dict[tuple[DomainName, bool], Change] = {}
     for domain, one in rows:
         is_removal = one.kind is ChangeKind.TAKEDOWN and (one.day or date.min) >= began
-        if one.sentence or is_removal or edits.is_lead(one):
+        if (one.sentence and not one.is_only_listed) or is_removal or edits.is_lead(one):
             biggest.setdefault((domain, is_mention(one)), one)
     rivals = list(dict.fromkeys(domain for domain, _is_mention in biggest))
     first = [
@@ -209,7 +209,7 @@ def _without_changes(
     rivals = [one for one in report.shops if one.domain != report.brief.client]
     is_known = bool(rivals) and all(one.is_read and one.domain in facts for one in rivals)
     is_steady = is_known and all(facts[one.domain].is_steady for one in rivals)
-    figures = [] if _key_of_figures(report) in report.left_out else [_in_figures(report)]
+    figures = [] if _key_of_figures(report) in report.left_out else [_in_figures(report, facts)]
     has_gaps = report.choices or report.more_shops or report.is_unfinished
     if report.brief.is_concise and is_steady and not has_gaps:
         quiet = _("Your rivals held steady: we saw no major change in their ads, prices or offers.")
@@ -217,16 +217,26 @@ def _without_changes(
     return figures
 
 
-def _in_figures(report: CompetitorReport) -> _Sentence:
-    """Return what the rivals ran together, or else what the client did."""
-    rivals = dict(report.facts)
-    own = rivals.pop(report.brief.client, None)
-    if report.brief.with_acts and (summed := sum_up_rivals(list(rivals.values()))):
-        return summed, [domain.name for domain, one in rivals.items() if sum_up_rivals([one])]
-    if own is None or own.running_ads is None:
+def _in_figures(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]) -> _Sentence:
+    """Return the figures of the rival that stands out, or else the client's.
+
+    A rival with an unticked row is passed over, since its figures may tell the same story.
+    """
+    client = report.brief.client
+    passed_over = {client} | {
+        rival.domain
+        for rival in report.choices
+        if any(row.key in report.left_out for row in rival.listed)
+    }
+    rivals = {domain: shown for domain, shown in facts.items() if domain not in passed_over}
+    if report.brief.with_acts and (standout := tell_standout(rivals, report.names)):
+        domain, sentence = standout
+        return sentence, [domain.name]
+    own = facts.get(client)
+    if own is None or not own.figure:
         return _("There are no figures for your site in this period."), ()
-    running = plural(own.running_ads, "{} running ad", "{} running ads")
-    return _("On {}, {} led to your site.").format(_short_day(own.period, own.day), running), ()
+    sentence = _("Your site had {}{}.") if own.dated else _("Your site has {}{}.")
+    return sentence.format(own.count.lower(), own.change), ()
 
 
 def _uncounted(report: CompetitorReport) -> Sequence[str]:

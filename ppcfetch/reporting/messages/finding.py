@@ -25,7 +25,11 @@ from ppcfetch.infrastructure.database.snapshot import snapshot
 from ppcfetch.reporting.messages.chat import Service, service_of
 from ppcfetch.reporting.messages.coverage import Coverage
 from ppcfetch.reporting.messages.due_rule import REMIND_EVERY
-from ppcfetch.reporting.messages.held_events import read_held_events, select_held_events
+from ppcfetch.reporting.messages.held_events import (
+    read_held_events,
+    select_held_arrivals,
+    select_held_events,
+)
 from ppcfetch.reporting.messages.layout import (
     Item,
     choose,
@@ -194,7 +198,12 @@ class _Draft:
         if self._is_for_program:
             return ()
         untold = [one for one in self._events if one.id not in self._told_ids]
-        return select_held_events(self._connection, untold, self._viewer)
+        return [*select_held_events(self._connection, untold, self._viewer), *self._held_arrivals]
+
+    @cached_property
+    def _held_arrivals(self) -> Sequence[int]:
+        is_immediate = self._is_for_program or self._is_test
+        return () if is_immediate else select_held_arrivals(self._connection, self._news.rows)
 
     @cached_property
     def _told_ids(self) -> Collection[int]:
@@ -251,7 +260,10 @@ class _Draft:
     @cached_property
     def _items(self) -> Sequence[Item]:
         """All that there is to tell, ranked. Advertisers that are only introduced are no news."""
-        news = self._news.rows
+        news = [
+            replace(row, is_known=True, parts=()) if row.id in self._held_arrivals else row
+            for row in self._news.rows
+        ]
         named = {(one.domain, one.advertiser_id) for one in news if is_update(one) and not one.act}
         standing = rank(
             standing_event(domain, payer, self.now)
@@ -334,7 +346,9 @@ class _Draft:
         ]
         told = set(map(id, chosen))
         rest = [item for item in self._items if id(item) not in told]
-        notice = lay_out(shown, sum(is_update(one.event) and not one.is_standing for one in rest))
+        left_out = sum(is_update(item.event) and not item.is_standing for item in rest)
+        is_digest = self._subscription.choice.rhythm is not Rhythm.AT_ONCE
+        notice = lay_out(shown, left_out, is_digest=is_digest)
         if warnings := sum(is_warning(one.event) and not one.is_standing for one in rest):
             among = plural(warnings, ", with {} warning", ", with {} warnings")
             notice = replace(notice, more=notice.more + among)

@@ -3,6 +3,7 @@
 A subscription remembers those events, and each later notification looks at them again. So a new
 message is still sent if its ads turn out to be no launch, and an offer's end if other ads begin.
 Words that one ad showed on a single day wait in the same way, and are sent if they are shown again.
+So does a rival's new advertiser whose ads look like a launch, so that one launch heads one e-mail.
 """
 
 from collections.abc import Sequence
@@ -10,12 +11,14 @@ from dataclasses import replace
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.activity.store import read_activity
 from ppcfetch.activity.thresholds import LATE
 from ppcfetch.reporting.messages.scope import DOMAINS
 from ppcfetch.tracking.events.kinds import ACTS, Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.selection import Span, read_events, read_events_by_id
 from ppcfetch.tracking.news.rows.act_rows import window_of
+from ppcfetch.tracking.news.rows.ranking import is_update, is_warning
 
 # An offer that is shown again had only paused. Until the newer ads are read, that is not known.
 _HELD = text(f"""
@@ -64,6 +67,23 @@ def select_held_events(connection: Connection, events: Sequence[Event], viewer: 
         move.id
         for move in moves
         if not any(domain == move.domain and window.includes(move) for domain, window in windows)
+    ]
+
+
+def select_held_arrivals(connection: Connection, rows: Sequence[Event]) -> list[int]:
+    """Return the IDs of the rivals' new advertisers whose launch is not established yet."""
+    with_act = {row.domain for row in rows if row.act and row.act.started}
+    arrivals = [
+        row
+        for row in rows
+        if row.kind is Kind.ADVERTISER_ACTIVE and row.is_at_rival and row.domain not in with_act
+        if is_update(row) and not (is_warning(row) or row.away_since)
+    ]
+    counted = read_activity(connection, {row.domain for row in arrivals}) if arrivals else {}
+    return [
+        row.id
+        for row in arrivals
+        if (activity := counted.get(row.domain.name)) and activity.may_be_launching(row.day)
     ]
 
 

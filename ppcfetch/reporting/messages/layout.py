@@ -162,14 +162,17 @@ def describe_left_out(items: Sequence[Item]) -> Iterator[str]:
         yield _("Updates that are only in your inbox: {}.").format("; ".join(names))
 
 
-def lay_out(items: Sequence[Item], left_out: int = 0) -> Notice:
+def lay_out(items: Sequence[Item], left_out: int = 0, *, is_digest: bool = False) -> Notice:
     """Return a notice about some items. They are ranked, and have their words.
 
     It begins with the worst. If that is about somebody who was reported before, a stranger who
-    is new follows at once and takes the subject.
+    is new follows at once and takes the subject. Ordinary new ads lead no daily or weekly digest.
     """
     if all(is_minor(item.event) for item in items):
         return _with_rows(items, (), left_out)
+    if is_digest and all(is_routine(item.event) for item in items):
+        quiet = _with_rows(items, (), left_out)
+        return replace(quiet, subject=_("No major news"), lead=_("There was no major news."))
     first = items[0]
     newest = next(filter(_is_first_report, items), first) if _is_repeated(first) else first
     leads = [first] if newest is first else [first, newest]
@@ -290,7 +293,7 @@ def _links(first: Item, items: Sequence[Item]) -> tuple[Link, ...]:
         return (Link(_("Review the findings"), _findings_path(next(unreviewed, event.finding))),)
     news = _news(first)
     if first.line.advertiser_id and event.ads:
-        words = _("See the {}").format(count_ads(event.ads))
+        words = _("See the {}").format(count_ads(event.ads + event.later_ads))
     elif event.act:
         words = _("See the ads")
     elif event.shown and not is_routine(event) and not is_feed(event):

@@ -112,6 +112,8 @@ class Change:
     reach: float = 0
     event_ids: Sequence[int] = ()
     """The stored events that its words tell."""
+    is_only_listed: bool = False
+    """Whether the row is an act that leads the report of another period."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -282,7 +284,7 @@ def _is_told(event: Event) -> bool:
 
 
 def _without_later_count(event: Event, period: Period) -> Event:
-    """Return an act that names no count from after the period, as the rival's facts have theirs."""
+    """Return an act whose sentence does not speak of now, if the period is over."""
     is_past = event.act is not None and period.last < archive_today() - DAY
     return replace(event, running_ads=None) if is_past else event
 
@@ -400,5 +402,6 @@ def _of_event(event: Event, period: Period) -> Change:
         line=line,
         topics=_topics(event),
         reach=reach_of(event),
+        is_only_listed=event.is_only_listed,
         event_ids=sorted({one.id for part in (event, *event.opened) for one in part.members}),
     )

@@ -83,7 +83,7 @@ class Overview:
     is_unfinished: bool
     """Whether ads are still being read, or the past filled in."""
     opening: Event | None = None
-    """The biggest move of a rival, with its details."""
+    """The biggest move of a rival, or else the first row that may lead, with its details."""
     further: Mapping[DomainName, int] = field(default_factory=dict)
     """For each domain with any change, its updates beyond the biggest three; the most first."""
 
@@ -140,6 +140,9 @@ def read_overview(
     minor = (one.domain.name for one in news.rows if is_minor(one))
     changed = sorted({*more, *minor, *news.changed}, key=lambda name: (-more[name], name))
     trends = read_trends(connection, compared[:_SIDE_BY_SIDE], period)
+    opening = news.opening(row for row in ranked if row.domain in rivals)
+    if opening is None and (leading := [row for row in ranked if not row.is_only_listed]):
+        [[opening]] = news.detailed(leading[:1])
     return Overview(
         period=period,
         listed=listed,
@@ -149,7 +152,7 @@ def read_overview(
         page=page,
         pages=pages,
         is_unfinished=is_unfinished(connection, compared),
-        opening=news.opening(one for one in ranked if one.domain in rivals),
+        opening=opening,
         further={DomainName(name): more[name] for name in changed},
     )
 

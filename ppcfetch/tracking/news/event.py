@@ -123,6 +123,10 @@ class Event:
     """The first of the `parts` or of those `under` it. Only `with_details` fills in these."""
     message_quote: str = ""
     """A new message with its ad's headline or opening. Only `with_details` fills this in."""
+    is_only_listed: bool = False
+    """Whether the act leads another period than the one that is viewed; see `acts.lead_day`."""
+    later_ads: int = 0
+    """The ads that a stranger has started since the arrival, if they share the arrival's row."""
 
     @property
     def first_day(self) -> date:

@@ -21,6 +21,8 @@ _REMARK = re.compile(rf"(\d+) (left the archive|began|replaced) ({_WHEN})")
 _LAUNCH = re.compile(
     rf"(?P<who>.+) (?:launched|started) (?:(?P<paid>\d+) of )?(?P<ads>.+?) ads?(?: for \S+)?"
     rf" (?P<when>{_WHEN})(?:, and now runs (?P<now>\d+) ads instead of (?P<before>\w+))?"
+    r"(?:, (?:and went|taking the site) from (?P<from>\d+) to (?P<to>\d+) running ads?)?"
+    r"(?: at the time)?"
     r"(?:; .* (?P<formats>(?:\w+ and )?\w+) ads (?:in|for) at least (?P<months>\d+) months)?"
 )
 _CUTBACK = re.compile(rf"\w+ cut back from (\d+) to (\d+) running ads? after ({_DAY}), as far .*")
@@ -29,7 +31,9 @@ _STOP = re.compile(
 )
 _RETURN = re.compile(rf"\w+ came back with (\d+) ads? ({_WHEN}), after (\d+) days without any .*")
 _ACT_BEGINS = re.compile(r"(\w+ (launched|cut back|appears to|came back)|Agency started) ")
-_ACT_GOES_ON = re.compile(r"[,;]? ?(\d|and now|and went|between|on \d|after|they |the site)")
+_ACT_GOES_ON = re.compile(
+    r"[,;]? ?(\d|and now|and went|taking the|between|on \d|after|they |the site)"
+)
 
 
 def read_day(words, today):
@@ -169,11 +173,12 @@ def _check_launch(said, seen, today):
     ads = [ad for ad in seen.began(first, last) if ad.format in formats or not formats]
     assert (min(ad.first_day for ad in ads), max(ad.first_day for ad in ads)) == (first, last)
     before, now = len(seen.running(first - DAY)), seen.count(seen.checked_on)
+    after = len(seen.running(min(last + 4 * DAY, seen.checked_on)))
+    counts = said["from"] or (said["before"] or "").replace("none", "0"), said["to"] or said["now"]
+    assert counts == ((str(before), str(after)) if after > before else ("", None)), said[0]
+    assert said["now"] in {None, str(now)}, said[0]
     if formats:
         assert formats == Counter(ad.format for ad in ads), said[0]
-        adds_up = before + len(ads) == now and today - first <= 30 * DAY
-        counts = (str(now), str(before or "none")) if adds_up else (None, None)
-        assert (said["now"], said["before"]) == counts, said[0]
     else:
         paid = sum(ad.advertiser == said["who"] for ad in ads)
         assert (int(said["ads"]), int(said["paid"] or said["ads"])) == (len(ads), paid), said[0]
@@ -182,7 +187,7 @@ def _check_launch(said, seen, today):
             first - 30 * int(said["months"]) * DAY, first
         )
         assert [ad for ad in earlier if ad.format in said["formats"] and ad not in ads] == []
-    return ads, (first, before, len(seen.running(min(last + 4 * DAY, seen.checked_on))))
+    return ads, (first, before, after)
 
 
 def _check_cutback(said, linked, seen, today):
@@ -218,6 +223,14 @@ def _shared_length(text, sentence):
     return next(n for n in range(len(sentence), -1, -1) if text.startswith(sentence[:n]))
 
 
+def _in_the_past(sentence):
+    """Return a launch as the report of an earlier period has it."""
+    past = re.sub(
+        r"now runs (\d+) ads instead of (\w+)", r"went from \2 to \1 running ads", sentence
+    )
+    return past.replace("from none", "from 0").replace(" at the time", "")
+
+
 def acts_in(text, checked):
     """Return those of the `checked` sentences that a text has, whole or without later clauses.
 
@@ -225,6 +238,7 @@ def acts_in(text, checked):
     """
     text = " ".join(text.split()).replace("came back and ", "").replace("Agency, ", "Agency ")
     known = {one[_ACT_BEGINS.search(one).start() :]: one for one in checked}
+    known |= {_in_the_past(said): sentence for said, sentence in known.items()}
     found = []
     for begins in _ACT_BEGINS.finditer(text):
         said = text[begins.start() :][:300]

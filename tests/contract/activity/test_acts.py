@@ -162,7 +162,7 @@ def test_a_launch_of_another_account(rival, name, older_ads, verdict, *, is_cred
         assert (line.event, line.subject) == ("Shoes launched", "42 text ads")
     else:
         assert line.event.startswith(name)
-        assert str(line).endswith(f" started 40 of 42 ads for {SHOES} on {rival.date(-5)}")
+        assert f" started 40 of 42 ads for {SHOES} on {rival.date(-5)}, taking the" in str(line)
 
 
 def test_a_reseller_that_leaves_is_named_and_accounts_may_take_turns(rival):

@@ -92,7 +92,7 @@ def test_a_removal_keeps_its_day_after_retention_has_deleted_the_old_checks(riva
     assert activity.removals(activity.first_day, rival.day(0)) == {rival.day(-99): 10}
 
 
-def test_a_launch_over_several_days_has_counts_only_while_they_add_up(rival):
+def test_a_launch_over_several_days_keeps_its_counts_when_another_ad_ends(rival):
     rival.runs(9, days(-400))
     rival.runs(1, days(-400, -4))
     for day in (-10, -9, -8):
@@ -104,7 +104,7 @@ def test_a_launch_over_several_days_has_counts_only_while_they_add_up(rival):
 
     rival.checked(0)
     assert rival.lines()[0].subject == "24 text ads"
-    assert str(rival.lines()[0]).endswith(rival.date(-8))
+    assert str(rival.lines()[0]).endswith(", and went from 10 to 34 running ads")
 
 
 def test_several_new_formats_are_told_with_all_the_ads_that_their_link_opens(rival):

@@ -126,7 +126,6 @@ class Reader:
             page = self.open(f"{self.player.list_path}{path}{query}")
             self._read_timelines(page, *period)
             self.read_acts(reader, " ".join(page.xpath(_WORDS)))
-            self._read_sum(page, *period)
             for row in page.xpath(f"//{of_class('sorted')}//tbody/tr[th]"):
                 if seen := self._seen_of(texts(row, "th")[0]):
                     [cell] = texts(row, "td[contains(@data-after, 'running')]")
@@ -210,16 +209,6 @@ class Reader:
         for name, *cells in (texts(row, "*") for row in table.xpath(".//tbody/tr")):
             if seen := self._seen_of(name):
                 assert cells == list(map(written, map(seen.average, starts, ends))), name
-
-    def _read_sum(self, page, first, last):
-        text = texts(page, "//main")[0]
-        said = re.search(r"(\d+) rivals had (\w+) new ads? in the period", text)
-        known = [
-            one for one in self.seen.values() if one.count(min(last, one.checked_on)) is not None
-        ]
-        if said and all(one.checked_on >= last for one in self.seen.values()):
-            began = sum(len(one.began(first, last)) for one in known)
-            assert said.groups() == (str(len(known)), str(began or "no"))
 
     def read_files(self):
         path = self.player.list_path

@@ -2,6 +2,8 @@
 
 from importlib import import_module
 
+from ppcfetch.reporting.reports.facts import Facts
+from ppcfetch.reporting.reports.period import Period
 from tests.unit.activity.test_comparison import OLD, STILL, TODAY, activity_of, ago
 
 words = import_module("ppcfetch.activity.change_words")
@@ -28,3 +30,11 @@ def test_a_count_that_has_both_sets_of_replaced_ads_says_so():
 
     both = "The count includes 22 that had just ended: an ad counts for 3 more days."
     assert said == ["", both, both, "", ""]
+
+
+def test_the_new_ads_of_rivals_are_added_up():
+    rival = Facts(activity_of((20, ago(20), STILL)), Period.until(TODAY))
+    sum_up = import_module("web.rendering.facts").sum_up_rivals
+
+    assert sum_up([rival, rival]) == "Together, 2 rivals had 40 new ads in the period."
+    assert sum_up([]) == ""

@@ -8,12 +8,9 @@ from bs4 import BeautifulSoup
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import archive_day
-from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.messages.finding import prepare
 from ppcfetch.reporting.messages.subscriptions import Choice, Subscriptions
 from ppcfetch.reporting.messages.writing import write_html, write_json, write_text
-from ppcfetch.reporting.reports.changes import read_changes
-from ppcfetch.reporting.reports.period import Period
 from tests.contract.activity.rival import Rival, days
 from tests.contract.content.content_rig import Bell
 from tests.contract.pages_rig import fetched
@@ -102,19 +99,6 @@ def test_a_stop_reaches_every_reader_but_no_link_of_an_earlier_release(site, ada
     assert "had been running" not in site.visitor().get(link).text
 
 
-def test_an_act_is_in_the_reports_of_its_day_and_of_the_day_that_established_it(site, rival):
-    rival.runs(8, days(-500, -30), by=OAK)
-    rival.checked(-20, -10, 0)
-
-    def is_reported(first, last):
-        period = Period(rival.day(first), rival.day(last))
-        with site.engine.connect() as connection:
-            return bool(read_changes(connection, [DomainName(SHOES)], period, ADA.id, in_detail=()))
-
-    periods = [(-40, -31), (-30, -30), (-29, -11), (-10, -10), (-9, 0)]
-    assert [one for one in periods if is_reported(*one)] == [(-30, -30), (-10, -10)]
-
-
 @pytest.mark.usefixtures("ada")
 def test_only_a_program_is_told_that_a_stopped_rival_has_gone_quiet(site, rival):
     rival.runs(8, days(-500, -31), by=OAK)
@@ -156,6 +140,7 @@ def test_a_new_payer_and_its_launch_share_one_row(site, ada, rival):
     rival.checked(-7, 0)
 
     said = f"A new advertiser, {AGENCY['name']}, started 25 ads for {SHOES} on {rival.date(-5)}"
+    said += ", taking the site from 8 to 33 running ads"
     assert texts(ada, "/lists/5", ".inbox-events li") == [said]
     assert texts(ada, "/lists/5/report", ".report .changes li") == [said]
     assert (next_notice(site).lead, next_notice(site).is_warning) == (f"{said}.", False)

@@ -384,7 +384,7 @@ def test_a_cut_and_its_return_are_one_row_but_another_thing_at_that_price_is_no_
     charts = [one.select(".amount") for one in soup_of(ada, LIST).select(".changed .stairs")]
 
     assert [list(map(said, one)) for one in charts] == [["£121", "£70"], ["£157", "£121", "£157"]]
-    assert texts(ada, LIST, "#summary")[0].endswith("Rivals changed 2 selling points.")
+    assert "cut a price from £121 to £70" in texts(ada, LIST, "#summary")[0]
 
 
 def test_a_domains_page_strikes_out_an_old_amount_but_no_other_product(site, ada):

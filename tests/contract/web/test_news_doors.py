@@ -355,5 +355,6 @@ def test_a_returning_advertiser_has_as_many_ads_at_every_door(site, ada):
 
     [row] = rows_of(page_of(ada))
 
-    assert "16 ads after a pause" in ada.get("/watch.csv").text
-    assert f"runs 16 ads for {DOMAIN} again" in row
+    assert "11 ads after a pause" in ada.get("/watch.csv").text
+    assert f"runs 11 ads for {DOMAIN} again" in row
+    assert all("; 5 more ads followed" in words for words in (row, ada.get("/watch.csv").text))

@@ -115,8 +115,7 @@ def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
         *(f"oak {RIVAL}", "6"),
         *(f"elm {GONE}", "0"),
     ]
-    said = "period. Rivals added 2 selling points, changed 1 and dropped 1."
-    assert texts(ada, page, "#summary")[0].endswith(said), "a takedown is not the rival's doing"
+    assert texts(ada, page, ".move")[1].startswith(texts(ada, page, "#opening")[0].rstrip("."))
     assert texts(ada, page, ".move")[0].startswith(f"{GONE} had ads removed")
     assert texts(ada, page, "#further li")[0] == f"{RIVAL} 2 more updates"
     assert "oak now advertises: “January Sale: 40% Off”" in texts(ada, page, ".move")

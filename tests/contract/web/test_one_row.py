@@ -196,10 +196,13 @@ def test_the_box_of_many_price_changes_leaves_the_table_alone(site, ada, rival):
     assert "held steady" not in site.visitor().get(link).text
 
 
-def test_a_report_does_not_name_the_level_of_a_launch_that_is_over(ada, rival):
+def test_a_report_puts_the_counts_of_a_launch_that_is_over_in_the_past(ada, rival):
     play(rival, ("Good Shoes", -25, -12, 25), among=10, checks=(-30, -20, 0))
 
-    assert f"Shoes launched 25 text ads on {rival.date(-25)}." in texts(ada, FORM, ".lead")
+    counts = "went from 10 to 35 running ads at the time"
+    assert f"Shoes launched 25 text ads on {rival.date(-25)}, and {counts}." in texts(
+        ada, FORM, ".lead"
+    )
     assert "10 running ads (about 10 before) 25 text" in texts(ada, FORM, ".timelines")[0]
 
 

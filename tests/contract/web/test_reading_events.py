@@ -161,5 +161,5 @@ def test_summing_in_the_database_changes_no_sentence(site):
         store(site, Kind.NEW_ADS, days_ago=days, fetch_id=4 - days)
         store(site, Kind.NEW_ADS, THEIRS, days_ago=days, fetch_id=4 - days)
 
-    assert sentences(site) == ["New advertiser: Summit Resale, 4 ads", "4 new ads"]
+    assert sentences(site) == ["New advertiser: Summit Resale, 1 ad", "7 new ads"]
     assert sentences(site, summed=True) == sentences(site)

@@ -144,7 +144,7 @@ def test_a_rival_that_leaves_takes_its_sentences_and_totals_along_for_good(site,
     site.run("UPDATE events SET is_withdrawn = true")
     link = link_of(with_charts)
     before = read(site, link)
-    assert texts(site.visitor(), link, ".lead")[0].startswith("Together, 2 rivals")
+    assert " running ad" in texts(site.visitor(), link, ".lead")[0]
 
     site.services.lists.remove(5, ADA.id, [DomainName(LAUNCHER)])
     site.run("INSERT INTO list_domains (list_id, domain) VALUES (5, :name)", name=LAUNCHER)

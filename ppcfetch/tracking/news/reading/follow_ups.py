@@ -1,13 +1,13 @@
 """An act that several checks find is one update, however many notifications lie between them.
 
 A cut that reaches two more towns each day is an update on the day on which it has enough reach.
-Its later towns are minor changes. So is a launch of ads whose offer or payer was an update
-already, and an act that is found long after it could have been, such as an old stop at a
-first check.
+Its later towns are minor changes. So is a launch of ads whose offer, payer, return or format
+was an update already, and an act that is found long after it could have been,
+such as an old stop at a first check.
 """
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from sqlalchemy import Connection
@@ -38,8 +38,8 @@ CROSS JOIN LATERAL (
         AND day BETWEEN new.day AND new.day + {RECENT.days}
     UNION ALL
     SELECT id, position, is_withdrawn FROM events
-    WHERE new.act IS NOT NULL AND domain = new.domain AND kind = '{Kind.ADVERTISER_ACTIVE}'
-        AND advertiser_id = new.advertiser_id AND 2 * ads > new.ads
+    WHERE new.act IS NOT NULL AND domain = new.domain AND 2 * ads > new.ads
+        AND kind IN ('{Kind.ADVERTISER_ACTIVE}', '{Kind.ADS_RESUMED}', '{Kind.FORMAT_NEW}')
         AND day BETWEEN new.day - {RECENT.days} AND new.day + {RECENT.days}
     OFFSET 0
 ) earlier
@@ -49,11 +49,17 @@ WHERE new.id = ANY(CAST(:ids AS bigint[]))
 
 
 def with_follow_ups(
-    connection: Connection, events: Sequence[Event], after: int | None, viewer: int
+    connection: Connection,
+    events: Sequence[Event],
+    after: int | None,
+    viewer: int,
+    *,
+    adapt: Callable[[Sequence[Event]], Sequence[Event]] = list,
 ) -> list[Event]:
     """Return the news after a position, with the events marked that continue an earlier update.
 
     Earlier wordings of a change are added if the change only now has enough reach.
+    `adapt` marks earlier events as a client's or a rival's, to tell which ones were updates.
     """
     events = [replace(one, is_known=True) if _is_outdated(one) else one for one in events]
     ids = [one.id for one in events if one.kind is Kind.WORDING_CHANGED or _is_launch(one)]
@@ -63,7 +69,9 @@ def with_follow_ups(
     if not found:
         return list(events)
     earlier = read_events_by_id(connection, found, viewer)
-    known = {one.id for one in events if _is_launch(one) and _was_told(one, earlier)}
+    held_back = {event.id for event in events}
+    told = list(filter(is_update, adapt([event for event in earlier if event.id not in held_back])))
+    known = {event.id for event in events if _is_launch(event) and _was_told(event, told)}
     numbers, added = number_changes([*earlier, *events]), []
     sides = defaultdict[int, tuple[list[Event], list[Event]]](lambda: ([], []))
     for side, some in enumerate((earlier, events)):
@@ -81,9 +89,7 @@ def with_follow_ups(
 
 
 def _is_launch(event: Event) -> bool:
-    return event.kind is Kind.ADS_LAUNCHED or (
-        event.kind is Kind.FORMAT_NEW and not event.is_owners
-    )
+    return event.kind in {Kind.ADS_LAUNCHED, Kind.FORMAT_NEW}
 
 
 def _is_outdated(event: Event) -> bool:
@@ -93,12 +99,24 @@ def _is_outdated(event: Event) -> bool:
     return (archive_day(event.known_at) - established).days > SETTLED
 
 
-def _was_told(launch: Event, earlier: Sequence[Event]) -> bool:
-    """Return whether most ads of a launch were an update: by their offer, or with their payer."""
-    if not launch.is_owners:
-        arrivals = (one for one in earlier if one.kind is Kind.ADVERTISER_ACTIVE)
-        payer = launch.domain, launch.advertiser_id
-        return any((one.domain, one.advertiser_id) == payer and is_update(one) for one in arrivals)
+def _was_told(launch: Event, updates: Sequence[Event]) -> bool:
+    """Return whether an earlier update was about most of the ads of a launch."""
     window = window_of(launch)
-    offers = (one for one in earlier if one.domain == launch.domain and 2 * one.ads > launch.ads)
-    return window is not None and any(window.includes(one) and is_update(one) for one in offers)
+
+    def has_same_ads(update: Event) -> bool:
+        if update.move:
+            return window is not None and window.includes(update)
+        if update.act and launch.act:
+            shares_format = not update.act.started.keys().isdisjoint(launch.act.started)
+            return (
+                shares_format
+                and -launch.act.days < (launch.day - update.day).days < update.act.days
+            )
+        return (
+            update.advertiser_id == launch.advertiser_id and abs(update.day - launch.day) <= RECENT
+        )
+
+    return any(
+        update.domain == launch.domain and 2 * update.ads > launch.ads and has_same_ads(update)
+        for update in updates
+    )

@@ -106,7 +106,7 @@ def read_ranked_news(
     are folded, `adapt` may leave some out or mark them, for example as a client's or a rival's.
     """
     if isinstance(wanted, AllEvents):
-        selected = _select_all(connection, wanted, viewer, beside)
+        selected = _select_all(connection, wanted, viewer, beside, adapt=adapt)
     else:
         selected = _select_biggest(connection, wanted, viewer, beside)
     events = adapt(selected.events)
@@ -121,7 +121,12 @@ def read_ranked_news(
 
 
 def _select_all(
-    connection: Connection, wanted: AllEvents, viewer: int, beside: Sequence[Event]
+    connection: Connection,
+    wanted: AllEvents,
+    viewer: int,
+    beside: Sequence[Event],
+    *,
+    adapt: Callable[[Sequence[Event]], Sequence[Event]],
 ) -> _Selected:
     span, kinds = wanted.span, {*REPORTED, Kind.TRACKING_BEGAN}
     found = read_events(connection, wanted.domains, span, viewer, kinds=kinds, summed=wanted.summed)
@@ -130,7 +135,8 @@ def _select_all(
         for one in found
         if (until := wanted.skipped_until.get(one.domain.name)) is None or one.known_at > until
     ]
-    return _Selected(stored, with_follow_ups(connection, [*stored, *beside], span.after, viewer))
+    events = with_follow_ups(connection, [*stored, *beside], span.after, viewer, adapt=adapt)
+    return _Selected(stored, events)
 
 
 def _select_biggest(

@@ -14,7 +14,7 @@ from typing import Any
 import msgspec
 from sqlalchemy import Connection, TextClause, text
 
-from ppcfetch.activity.acts import Act, established_on
+from ppcfetch.activity.acts import Act, dated_from, established_on, lead_day
 from ppcfetch.catalogue.ads import AD, CONTENT, WITH_CONTENT, stored_ads
 from ppcfetch.catalogue.titles import read_advertiser_names, read_brand_names
 from ppcfetch.catalogue.views import StoredAd
@@ -61,11 +61,12 @@ _EVENTS = f"""
 {_SELECT} WHERE {_OF_DOMAINS} AND kind = ANY(CAST(:kinds AS text[])) AND {{limits}}
 """
 _BY_ID = planned_once(f"{_SELECT} WHERE id = ANY(CAST(:ids AS bigint[]))")
-# `ranking.merge` adds the ads found after an advertiser's arrival to those it came with. They are
-# summed apart. Arrivals are looked up in an object: the planner might join them row by row.
+# `ranking.merge` tells an arrival's own ads from earlier and later ones, so those are summed apart.
+# Arrivals are looked up in an object: the planner might join them row by row.
 _SUMMED = f"""
 WITH chosen AS ({_EVENTS}), arrivals AS (
-    SELECT jsonb_object_agg(concat(domain, ' ', advertiser_id), fetch_id ORDER BY day, id) AS checks
+    SELECT jsonb_object_agg(concat(domain, ' ', advertiser_id), fetch_id ORDER BY day, id) AS found,
+        jsonb_object_agg(concat(domain, ' ', advertiser_id), day ORDER BY day, id) AS days
     FROM chosen WHERE kind = '{Kind.ADVERTISER_ACTIVE}'
 )
 SELECT * FROM chosen WHERE kind <> '{Kind.NEW_ADS}'
@@ -74,7 +75,8 @@ SELECT kind, domain, max(day), max(known_at), max(id), max(position), min(fetch_
     CAST(sum(ads) AS bigint), CAST(ARRAY[] AS text[]), NULL, NULL, NULL, false, false, NULL
 FROM chosen WHERE kind = '{Kind.NEW_ADS}'
 GROUP BY kind, domain, advertiser_id,
-    fetch_id > CAST((SELECT checks FROM arrivals) -> (domain || ' ' || advertiser_id) AS bigint)
+    sign(fetch_id - CAST((SELECT found FROM arrivals) -> (domain || ' ' || advertiser_id) AS int8)),
+    sign(day - CAST((SELECT days FROM arrivals) ->> (domain || ' ' || advertiser_id) AS date))
 """
 # Anybody's verdict will do here. The one that counts for the viewer is looked up afterwards.
 _NOT_ROUTINE = f"""
@@ -176,7 +178,7 @@ def read_events(
 ) -> list[Event]:
     """Return all events of some domains in a span, in no order. A viewer of None is a visitor.
 
-    If `summed`, the new ads of an advertiser come as one or two events that name none. That keeps
+    If `summed`, the new ads of an advertiser come as a few events that name none. That keeps
     a long span cheap. Without `routine`, new ads are left out unless `ranking.merge` may tell them
     with their advertiser: one that became active, or is somebody else.
     """
@@ -225,14 +227,23 @@ def read_acts(
     *,
     viewer: int | None,
 ) -> list[Event]:
-    """Return the acts that happened in a period, or that could only be established in it."""
+    """Return the acts that happened in a period, or that could only be established in it.
 
-    def is_within(event: Event) -> bool:
-        established = established_on(event.kind, event.day, event.act) if event.act else event.day
-        return event.day >= first or first <= established <= last
+    An act that is in two periods leads one of them, and `is_only_listed` in the other.
+    """
+    acts = [
+        (event, event.act)
+        for event in read_events(connection, domains, Span(last_day=last), viewer, kinds=ACTS)
+        if event.act and (dated := dated_from(event.kind, event.day)) <= last
+        if dated >= first or first <= established_on(event.kind, event.day, event.act) <= last
+    ]
+    began = read_tracking_began(connection, {event.domain for event, _act in acts}) if acts else {}
 
-    acts = read_events(connection, domains, Span(last_day=last), viewer, kinds=ACTS)
-    return list(filter(is_within, acts))
+    def leads(event: Event, act: Act) -> bool:
+        tracked_from = began.get(event.domain.name, date.min)
+        return first <= lead_day(event.kind, event.day, act, tracked_from) <= last
+
+    return [replace(event, is_only_listed=not leads(event, act)) for event, act in acts]
 
 
 def leaves_out_more(

@@ -64,6 +64,15 @@ def is_minor(event: Event) -> bool:
     return event.move.is_minor or not event.is_owners or has_little_reach(event)
 
 
+def is_pause_or_return(event: Event) -> bool:
+    """Return whether one of a domain's accounts has gone quiet, or is back without a warning."""
+    if event.kind is Kind.ADVERTISER_ACTIVE:
+        return (
+            bool(event.away_since) and event.verdict is not WARNS and not event.domain.advertiser_id
+        )
+    return event.kind is Kind.ADVERTISER_QUIET and not event.domain.advertiser_id
+
+
 def is_feed(event: Event) -> bool:
     """Return whether an event stands for many small price moves, as a product feed makes them."""
     return event.move is not None and event.move.kind is MoveKind.SMALL_CHANGES
@@ -126,8 +135,9 @@ def rank(events: Iterable[Event]) -> list[Event]:
 def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
     """Return the events ranked, with the new ads of all days and checks put together.
 
-    They go with their advertiser if it became active, or if it is somebody else. The rest become
-    one event for each domain. Ads that are back stand for the advertisers that returned with them.
+    New ads go with the arrival that brought them, or with their advertiser if it is somebody else.
+    The rest become one event for each domain.
+    Ads that are back stand for the advertisers that returned with them.
     If it `folds_moves`, one act becomes one row; see `move_rows` and `act_rows`.
     The minor moves of phrases that no check saw, as before tracking began, are always one event.
     What a stop explains is left out, and so is what a return does; see `act_rows`.
@@ -136,23 +146,27 @@ def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
     events = fold_returns(list(events))
     events = without_launching_accounts(events) if folds_moves else events
     latest_first = sorted(_merge_returns(events), key=lambda one: (one.day, one.id), reverse=True)
-    groups: dict[tuple[str, str | None], list[Event]] = defaultdict(list)
+    arrivals: dict[tuple[str, str | None], list[Event]] = {}
+    new_ads: dict[tuple[str, str | None], list[Event]] = defaultdict(list)
     merged = []
     for event in latest_first:
         key = event.domain.name, event.advertiser_id
-        if event.kind is Kind.ADVERTISER_ACTIVE and key not in groups:
-            groups[key].append(event)
+        if event.kind is Kind.ADVERTISER_ACTIVE and key not in arrivals:
+            arrivals[key] = [event]
         elif event.kind is not Kind.NEW_ADS:
             merged.append(event)
     for event in latest_first:
         if event.kind is Kind.NEW_ADS:
             key = event.domain.name, event.advertiser_id
-            groups[key if key in groups or is_warning(event) else (key[0], None)].append(event)
+            if key in arrivals and _shares_row(arrivals[key][0], event):
+                arrivals[key].append(event)
+            else:
+                new_ads[key if is_warning(event) else (key[0], None)].append(event)
     merged = list(fold_earlier_phrases(merged))
     if folds_moves:
         merged = list(fold_price_feeds(put_under_acts(list(fold_wordings(fold_stops(merged))))))
     merged = [one for one in merged if (one.move and not folds_moves) or not _is_explained(one)]
-    merged += map(_together, groups.values())
+    merged += map(_together, (*arrivals.values(), *new_ads.values()))
     return rank(_fold_findings(fold_payers(merged)) if folds_moves else merged)
 
 
@@ -193,7 +207,7 @@ def group(ranked: Iterable[Event], key: Callable[[Event], _Key]) -> dict[_Key, l
 
 
 def _is_major(event: Event) -> bool:
-    return bool(event.act or event.move) and not is_minor(event)
+    return bool(event.act or event.move) and not (is_minor(event) or event.is_only_listed)
 
 
 def _is_explained(row: Event) -> bool:
@@ -202,8 +216,10 @@ def _is_explained(row: Event) -> bool:
 
 def _is_bookkeeping(event: Event) -> bool:
     """Return whether a domain only spreads its ads differently over its accounts."""
+    if event.is_at_rival and is_pause_or_return(event):
+        return not any(part.finding for part in event.parts)
     if event.kind is Kind.ADVERTISER_QUIET:
-        return bool(event.running_ads) and (event.verdict is Verdict.OWN or event.is_at_rival)
+        return bool(event.running_ads) and event.verdict is Verdict.OWN
     is_arrival = event.is_at_rival and event.kind is Kind.ADVERTISER_ACTIVE
     return is_arrival and event.verdict is Verdict.OWN
 
@@ -255,6 +271,21 @@ def _has_returned_with(back: Event, event: Event) -> bool:
     return taken_down is not None and last_shown is not None and last_shown > taken_down - ACTIVE
 
 
+def _is_counted_in(arrival: Event, new_ads: Event) -> bool:
+    """Return whether an arrival's number has some new ads: those of its check, or of its day."""
+    is_inferred = arrival.position is None and arrival.ads > 0
+    if is_inferred:
+        return new_ads.day == arrival.day
+    return new_ads.fetch_id <= arrival.fetch_id and new_ads.day >= arrival.day
+
+
+def _shares_row(arrival: Event, new_ads: Event) -> bool:
+    """Return whether new ads are told with an arrival. A stranger's later ads are no routine."""
+    is_stranger = is_warning(arrival) or (arrival.concerns_client and arrival.position is not None)
+    is_later = new_ads.day >= arrival.day or new_ads.fetch_id > arrival.fetch_id
+    return _is_counted_in(arrival, new_ads) or (is_stranger and is_later)
+
+
 def _together(parts: Sequence[Event]) -> Event:
     """Return the first of some events, standing for the new ads that follow it as well."""
     first, *others = parts
@@ -262,8 +293,9 @@ def _together(parts: Sequence[Event]) -> Event:
         return first
     whole = replace(first, parts=parts, known_at=max(one.known_at for one in parts))
     if first.kind is Kind.ADVERTISER_ACTIVE:
-        later = sum(one.ads for one in others if one.fetch_id > first.fetch_id)
-        return replace(whole, ads=max(first.ads + later, whole.new_ads))
+        later = sum(part.ads for part in others if not _is_counted_in(first, part))
+        # An advertiser that came and went between two checks was stored without a number.
+        return replace(whole, ads=first.ads or whole.new_ads - later, later_ads=later)
     if any(one.advertiser_id != first.advertiser_id for one in others):
         return replace(whole, ads=whole.new_ads, advertiser_id=None, verdict=None)
     return replace(whole, ads=whole.new_ads)

@@ -14,6 +14,7 @@ from urllib.parse import urlencode
 from babel.lists import format_list
 
 from ppcfetch.activity.acts import FALLS, Act, days_of_ads
+from ppcfetch.activity.levels import is_big_difference
 from ppcfetch.activity.thresholds import LATE, RUNNING, SETTLED
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.words import count_ads
@@ -75,11 +76,12 @@ def act_data(event: Event, act: Act) -> dict[str, Any]:
 
 
 def _launch(event: Event, act: Act, today: date) -> tuple[str, str, str]:
+    rest = _when(event, act, today) + _growth(event, act, today)
     if not event.is_owners:
         sentence = _payer(event) + _(" started ") + _part_paid(event, act) + _for_domain(event)
-        return sentence, count_ads(event.ads), _when(event, act, today)
+        return sentence, count_ads(event.ads), rest
     sentence = _("{who} came back and launched {what}") if event.parts else event.row.sentence
-    return sentence, _count_started(act), _when(event, act, today) + _growth(event, act, today)
+    return sentence, _count_started(act), rest
 
 
 def _payer(event: Event) -> str:
@@ -191,12 +193,18 @@ def _count_running(ads: int) -> str:
 
 
 def _growth(event: Event, act: Act, today: date) -> str:
-    """Return the counts before and since a recent launch, but only while they add up."""
-    now = act.before + sum(act.started.values())
-    if event.running_ads != now or (today - event.day).days > LATE:
+    """Return the counts before and after a launch, unless as many other ads ended meanwhile."""
+    if act.after <= act.before:
         return ""
-    before = number(act.before) if act.before else _("none")
-    return _(", and now runs {} instead of {}").format(count_ads(now), before)
+    if event.is_owners and event.running_ads == act.after and (today - event.day).days <= LATE:
+        before = number(act.before) if act.before else _("none")
+        return _(", and now runs {} instead of {}").format(count_ads(act.after), before)
+    went = (
+        _(", and went from {} to {}") if event.is_owners else _(", taking the site from {} to {}")
+    )
+    if event.running_ads is not None and is_big_difference(act.after, event.running_ads):
+        went += _(" at the time")
+    return went.format(number(act.before), _count_running(act.after))
 
 
 def _when(event: Event, act: Act, today: date) -> str:

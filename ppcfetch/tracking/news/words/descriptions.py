@@ -107,9 +107,16 @@ def _active(event: Event, today: date | None) -> Line:
     else:
         words = _("Somebody else pays:") if is_other else _opening(event)
         rest = _(", {} since {}").format(ads, name_day(event.day, today)) if today else f", {ads}"
+    rest += describe_later_ads(event)
     if is_other:
         return _advertiser(event, words, rest, VERDICTS[Verdict.OTHER])
     return _advertiser(event, words, _whose(event) + rest)
+
+
+def describe_later_ads(arrival: Event) -> str:
+    """Return the end of an arrival's sentence, if its row also stands for later ads."""
+    more = plural(arrival.later_ads, "; {} more ad followed", "; {} more ads followed")
+    return more if arrival.later_ads else ""
 
 
 def _quiet(event: Event, _today: date | None) -> Line:

@@ -15,7 +15,12 @@ from ppcfetch.days import archive_day
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.ranking import is_minor, is_routine, is_update
-from ppcfetch.tracking.news.words.descriptions import date_if_late, describe, name_day
+from ppcfetch.tracking.news.words.descriptions import (
+    date_if_late,
+    describe,
+    describe_later_ads,
+    name_day,
+)
 from ppcfetch.tracking.news.words.line import Line, fill_in
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import LOCALE, _, isolate, plural
@@ -37,6 +42,7 @@ def describe_row(event: Event, now: datetime | None = None) -> Line:
     rest = whole.rest + (line.rest if event.finding else "")
     for found in filter(None, (one.finding for one in event.parts)):
         rest += _(", and {}").format(isolate(found.claim))
+    rest += describe_later_ads(event)
     has_days = event.kind is Kind.ADVERTISER_QUIET
     return replace(line, event=whole.event, rest=rest, is_sentence=True, has_days=has_days)
 

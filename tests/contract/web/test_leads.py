@@ -1,0 +1,142 @@
+"""What a report, a list, *Latest* and an e-mail open with, and what is only listed."""
+
+import pytest
+
+from ppcfetch.reporting.messages.finding import prepare_and_hold
+from ppcfetch.reporting.messages.held_events import store_held_events
+from ppcfetch.reporting.messages.subscriptions import Subscriptions
+from ppcfetch.tracking.events.past import fill_past
+from tests.contract.activity.recount import DAY
+from tests.contract.activity.rival import days
+from tests.contract.content.content_rig import Bell
+from tests.contract.tracking.events.events_rig import SHOES
+from tests.contract.web import test_acts
+from tests.contract.web.test_acts import AGENCY
+from tests.contract.web.test_every_kind import OAK
+from tests.contract.web.test_offers import texts
+from tests.support.domain_page import latest_news
+from tests.support.site import ADA
+
+ada, rival = test_acts.ada, test_acts.rival
+PAGE = f"/domains/{SHOES}"
+
+
+def subjects_after_checks(site, rival, first, *later):
+    """Return the subject of the e-mail after each later check; an empty one if none is sent."""
+    subjects = []
+    for day in (first, *later):
+        rival.checked(day)
+        [subscription] = Subscriptions(site.engine, Bell(), window=8).of(ADA.id)
+        prepared, held = prepare_and_hold(site.engine, subscription, is_test=False)
+        with site.engine.begin() as connection:
+            store_held_events(connection, subscription.id, held)
+        site.run("UPDATE subscriptions SET told_position = last_position(), told_until = now()")
+        subjects.append(prepared.notice.subject if prepared.notice else "")
+    return subjects[1:]
+
+
+@pytest.mark.parametrize(
+    ("checks", "expected"),
+    [((-29, -10), ["", "listed", "leads"]), ((-28, -10), ["", "leads", "listed"])],
+    ids=["tracked", "before tracking"],
+)
+def test_a_cutback_leads_one_period_and_is_not_in_that_of_its_last_ads(
+    ada, rival, checks, expected
+):
+    rival.runs(3, days(-500), by=OAK)
+    rival.runs(15, days(-500, -30), by=OAK)
+    rival.checked(*checks)
+
+    for (first, last), place in zip(((-59, -30), (-29, -11), (-10, 0)), expected, strict=True):
+        for page in ("/lists/5", "/lists/5/report"):
+            address = f"{page}?from={rival.day(first)}&to={rival.day(last)}"
+            whole, lead, *_others = texts(ada, address, "main, .lead")
+            assert ("cut back" in lead, "cut back" in whole) == (place == "leads", bool(place))
+            assert not (place and ("held steady" in lead or "No major" in lead))
+            assert place or "Cutback" not in whole
+
+
+def test_an_arrival_and_a_return_have_one_number_in_every_period(site, ada, rival):
+    rival.runs(90, days(-500), by=OAK)
+    for first in (-200, -170, -140):
+        rival.runs(5, days(first, first + 29), **AGENCY)
+    rival.runs(2, days(-20), **AGENCY)
+    rival.runs(3, days(-10), **AGENCY)
+    rival.checked(0)
+    fill_past(site.engine, DAY)
+
+    for last in (-200, -100, 0):
+        period = f"?from={rival.day(-210)}&to={rival.day(last)}"
+        assert "began to run 5 ads" in texts(ada, f"/lists/5{period}", "#opening")[0]
+        assert "Agency, 5 ads" in texts(ada, f"{PAGE}/history{period}", "main")[0]
+    for first in (-360, -20):
+        history = f"{PAGE}/history?from={rival.day(first)}"
+        assert ", 2 ads after a pause" in texts(ada, history, "#pauses")[0]
+    assert ", 2 ads after a pause" in texts(site.visitor(), history, "main > .events")[0]
+    assert "3 new ads" in texts(ada, history, "main > .events")[0]
+
+
+@pytest.mark.parametrize("is_rival", [True, False])
+def test_an_account_that_returns_is_minor_only_at_a_rival(site, ada, rival, is_rival):
+    site.run("UPDATE list_domains SET is_rival = is_rival = :is_rival", is_rival=is_rival)
+    rival.runs(30, days(-500), by=OAK)
+    rival.runs(2, days(-200, -120), **AGENCY)
+    rival.runs(2, days(-5), **AGENCY)
+
+    [subject] = subjects_after_checks(site, rival, -7, 0)
+
+    assert ("2 ads" in subject) is not is_rival
+    assert texts(ada, "/lists/5", "#opening")[0].startswith("No major news") is is_rival
+    assert bool(texts(ada, PAGE, "#quiet")) is is_rival
+
+
+def test_the_launch_of_a_returning_account_leads_everywhere(site, ada, rival):
+    rival.runs(20, days(-500), by=OAK)
+    rival.runs(3, days(-500, -9), by=OAK)
+    rival.runs(2, days(-200, -120), **AGENCY)
+    rival.runs(70, days(-9), **AGENCY)
+    rival.runs(1, days(-1), by="AR00000000000000000078", name="Small Resale")
+
+    early, established = subjects_after_checks(site, rival, -12, -8, 0)
+
+    said = f"started 70 ads for {SHOES} on {rival.date(-9)}, taking the site from 23 to 90 running"
+    assert (early, "started 70 ads" in established) == ("", True)
+    assert said in texts(ada, "/lists/5", "#opening")[0]
+    assert all(said in latest_news(reader, PAGE)[0] for reader in (ada, site.visitor()))
+
+
+@pytest.mark.usefixtures("ada")
+@pytest.mark.parametrize(("last", "said"), [(0, "started 25 ads"), (-9, "has run 10 ads")])
+def test_a_rivals_new_advertiser_waits_for_its_launch_but_not_for_ever(site, rival, last, said):
+    rival.runs(8, days(-500), by=OAK)
+    rival.runs(10, days(-10, last), **AGENCY)
+    rival.runs(0 if last else 15, days(-8), **AGENCY)
+
+    early, later, final = subjects_after_checks(site, rival, -12, -9, -2, 0)
+
+    assert (early, final) == ("", "")
+    assert said in later
+
+
+@pytest.mark.usefixtures("ada")
+def test_a_return_and_its_launch_head_one_mail(site, rival):
+    rival.runs(8, days(-500, -100), by=OAK)
+    rival.runs(15, days(-9), by=OAK)
+    rival.runs(10, days(-7), by=OAK)
+
+    early, later = subjects_after_checks(site, rival, -12, -8, 0)
+
+    assert ("came back with 15 ads" in early, later) == (True, "")
+    assert site.run("SELECT ads FROM events WHERE kind = 'ads_launched' AND is_news") == [(25,)]
+
+
+def test_ordinary_new_ads_lead_nothing(site, ada, rival):
+    site.run("UPDATE subscriptions SET even_if_nothing = true")
+    rival.runs(30, days(-500), by=OAK)
+    rival.runs(2, days(-5), by=OAK)
+
+    assert subjects_after_checks(site, rival, -7, 0) == ["No major news"]
+    figures = "Shoes has 32 running ads (about 30 before)."
+    assert texts(ada, "/lists/5", "#summary")[0].endswith(figures)
+    assert figures in texts(ada, "/lists/5/report", ".report :is(.lead, .highlights li)")
+    assert texts(ada, PAGE, "#quiet") == ["No major news in these 30 days."]
