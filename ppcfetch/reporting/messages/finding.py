@@ -347,7 +347,7 @@ class _Draft:
         told = set(map(id, chosen))
         rest = [item for item in self._items if id(item) not in told]
         left_out = sum(is_update(item.event) and not item.is_standing for item in rest)
-        is_digest = self._subscription.choice.rhythm is not Rhythm.AT_ONCE
+        is_digest = not (self._is_for_program or self._subscription.choice.rhythm is Rhythm.AT_ONCE)
         notice = lay_out(shown, left_out, is_digest=is_digest)
         if warnings := sum(is_warning(one.event) and not one.is_standing for one in rest):
             among = plural(warnings, ", with {} warning", ", with {} warnings")
