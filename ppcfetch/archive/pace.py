@@ -9,6 +9,7 @@ from math import ceil, inf
 import msgspec
 from sqlalchemy import Connection, text
 
+from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.postgres.blocks import Standing, read_standings
 from ppcfetch.archive.postgres.outages import describe_outage
 from ppcfetch.archive.postgres.quota import Hold, Quota, read_quota
@@ -38,6 +39,7 @@ _SMALLEST_PLAN = 50
 _MAX_BURST = 100
 _KEPT_FOR_LOOK_UPS = 0.4
 """The part of a provider's burst that background work leaves."""
+_ADVICE = {Hold.KEY: Advice.KEY, Hold.USED_UP: Advice.USED_UP, Hold.HOURLY: Advice.HOURLY}
 
 
 class Lane(StrEnum):
@@ -135,6 +137,13 @@ class Pace:
         return max(
             time, self.until_midnight + timedelta(days) + each * (later - days * self.per_day)
         )
+
+    @property
+    def advice(self) -> Advice | None:
+        """What an operator can do, if a block or the provider makes work wait."""
+        if self.hold:
+            return _ADVICE.get(self.hold)
+        return advice_for(self.block, of_previews=not self.provider_would_help)
 
     @property
     def sentence(self) -> str:

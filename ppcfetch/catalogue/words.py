@@ -5,7 +5,9 @@ from collections.abc import Collection
 from datetime import date
 
 from ppcfetch.archive.ad import AdFormat
+from ppcfetch.archive.advice import advice_for
 from ppcfetch.archive.details import Exposure
+from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import UNEXPECTED
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
@@ -52,6 +54,16 @@ def public_error(text: str | None) -> str:
     text = _FIELD.sub(UNREADABLE, text or "")
     found = _NOT_OURS.search(text)
     return text[: found.start()] + HIDDEN if found else text
+
+
+def advise_on_check(page: DomainPage) -> str:
+    """Return what an operator can do if the source holds up or has failed the latest check."""
+    latest, advice = page.latest, None
+    if latest and latest.state is FetchState.ACTIVE:
+        advice = page.waiting.pace.advice or advice_for(page.waiting.error)
+    elif latest and latest.state in {FetchState.FAILED, FetchState.PARTIAL}:
+        advice = advice_for(latest.error)
+    return advice.sentence if advice else ""
 
 
 def describe_state(fetch: Fetch) -> str:

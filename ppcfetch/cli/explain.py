@@ -3,7 +3,7 @@
 import click
 
 from ppcfetch.catalogue.backlog import Backlog, describe
-from ppcfetch.catalogue.words import MALFORMED, SHRUNK, describe_scope
+from ppcfetch.catalogue.words import MALFORMED, SHRUNK, advise_on_check, describe_scope
 from ppcfetch.cli.earlier_keys import job_keys
 from ppcfetch.cli.fetch import describe_fetch
 from ppcfetch.cli.status import print_broken_servers
@@ -36,6 +36,7 @@ def explain(what: str, *, as_json: bool) -> None:
         )
         fetch_id = explanation.job.fetch_id
         fetch = services.fetches.get(fetch_id) if fetch_id else None
+        page = services.catalogue.state(fetch.domain) if fetch else None
         print_broken_servers([one for one in broken if not one.away])
     if as_json:
         print_json([_row(explanation, fetch)])
@@ -47,6 +48,8 @@ def explain(what: str, *, as_json: bool) -> None:
     if fetch and fetch.shrunk:
         click.echo(SHRUNK)
     _print_explanation(explanation)
+    if page and page.latest and page.latest.id == fetch_id and (advice := advise_on_check(page)):
+        click.echo(advice)
 
 
 def _print_explanation(found: Explanation) -> None:

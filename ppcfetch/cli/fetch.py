@@ -2,7 +2,6 @@
 
 import sys
 import time
-from collections.abc import Callable
 from dataclasses import asdict, replace
 from functools import partial
 
@@ -15,6 +14,7 @@ from ppcfetch.catalogue.views import DomainPage, DomainSummary
 from ppcfetch.catalogue.words import (
     MALFORMED,
     SHRUNK,
+    advise_on_check,
     count_ads,
     count_pages,
     describe_changes,
@@ -23,7 +23,7 @@ from ppcfetch.catalogue.words import (
     describe_state,
 )
 from ppcfetch.cli.earlier_keys import UNSPLIT_FETCH
-from ppcfetch.cli.terminal import json_option, print_json, print_rows, progress_bar
+from ppcfetch.cli.terminal import json_option, print_json, print_rows, printable, progress_bar
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason, FetchState, WalkScope
@@ -94,7 +94,7 @@ def fetch(
             return
         if not as_json:
             click.echo(f"If this takes long: ppcfetch explain {name} says why.", err=True)
-        ended = _watch(result.fetch, services.catalogue.fetch, quiet=as_json)
+        ended = _watch(result.fetch, services.catalogue, quiet=as_json)
         if asked := question(ended):
             click.echo(asked, err=True)
         summary = services.catalogue.summary(name)
@@ -146,14 +146,21 @@ def _question(catalogue: Catalogue, fetch: Fetch) -> str:
     return f"The check has stopped at {count_ads(fetch.found)}.{cost} {how}"
 
 
-def _watch(fetch: Fetch, look: Callable[[int], Fetch], *, quiet: bool) -> Fetch:
-    """Follow a fetch until it ends, with a bar on a terminal and silently elsewhere."""
+def _watch(fetch: Fetch, catalogue: Catalogue, *, quiet: bool) -> Fetch:
+    """Follow a fetch until it ends, with a bar on a terminal, and advice if the source fails."""
     bar = progress_bar("{task.fields[progress]}", quiet=quiet)
+    advised = {""}
     with bar:
         task = bar.add_task(str(fetch.domain), total=None, progress="queued")
         while fetch.state is FetchState.ACTIVE:
             time.sleep(POLL_SECONDS)
-            fetch = look(fetch.id)
+            fetch = catalogue.fetch(fetch.id)
+            page = catalogue.state(fetch.domain)
+            if (advice := advise_on_check(page)) not in advised:
+                advised.add(advice)
+                error = page.latest.error if page.latest else None
+                why = error or page.waiting.error or page.waiting.pace.sentence
+                click.echo(f"ppcfetch: {printable(why)}\n{advice}", file=sys.stderr)
             if fetch.pages:
                 total = fetch.total.upper if fetch.total and fetch.total.upper else None
                 progress = f"{fetch.pages:,} pages, {fetch.found:,} ads, {fetch.new:,} new"

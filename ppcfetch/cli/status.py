@@ -20,6 +20,7 @@ from ppcfetch.fetching.refresh.fetch import Fetch
 from ppcfetch.infrastructure.counts import FORWARDED, OTHER_PREFIX
 from ppcfetch.infrastructure.embedded.running import program_of
 from ppcfetch.operations.certificate import SiteCertificate
+from ppcfetch.operations.console.dead_groups import read_dead_groups
 from ppcfetch.operations.console.workers import read_workers
 from ppcfetch.operations.doctor import (
     finding_of_egresses,
@@ -30,6 +31,7 @@ from ppcfetch.operations.doctor import (
     finding_of_transcriber,
     finding_of_verification,
     findings_of_alarms,
+    findings_of_failed_checks,
     findings_of_queue,
 )
 from ppcfetch.operations.ledger import differences
@@ -257,6 +259,7 @@ def _examine(services: CommandServices, settings: Settings) -> list[Finding]:
         findings.append(finding_of_models(awaited))
     if quota := read(read_quota):
         findings.append(finding_of_plan(quota))
+    findings.extend(findings_of_failed_checks(read(read_dead_groups)))
     last = read(last_verification)
     source = find_source(settings)
     if last or not (source.is_invented or source.is_billed):

@@ -18,6 +18,7 @@ from redis import Redis
 from sqlalchemy import Engine, text
 
 from ppcfetch.accounts.account_mail import ALARM_AFTER, lasting_failure
+from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.archive.postgres.quota import Hold, Quota, read_quota
@@ -548,11 +549,10 @@ def _silent_archive(
         for lane, what in ((Lane.SEARCHES, "the archive"), (Lane.PICTURES, "previews")):
             pace = read_pace(connection, lane, Pool.INTERACTIVE)
             if pace.block and pace.continues_at:
-                ways = "; wait, or use a provider: see PPCFETCH_SOURCE in docs/archive.md"
+                advice = Advice.PREVIEWS_BLOCKED if lane.is_preview else Advice.BLOCKED
                 return Problem(
                     f"{what} cannot be read, because we are blocked: {pace.block}; nothing is lost,"
-                    f" and the next try is at {pace.continues_at:%Y-%m-%d %H:%M} UTC"
-                    f"{ways if pace.provider_would_help else ''}"
+                    f" and the next try is at {pace.continues_at:%Y-%m-%d %H:%M} UTC; {advice}"
                 )
     found = inspector.egresses(egresses)
     if any(one.state not in {"resting", "on trial"} for one in found):
@@ -560,9 +560,10 @@ def _silent_archive(
     with translated(), engine.connect() as connection:
         if not connection.scalar(_HAS_WORK):
             return None  # Nobody has tried again.
+    what_helps = advice_for(found[0].why) or Advice.UNAVAILABLE
     return Problem(
         f"the archive cannot be read: {found[0].why}; checks wait until it answers,"
-        " and ppcfetch status --egresses says more"
+        f" and ppcfetch status --egresses says more; {what_helps}"
     )
 
 

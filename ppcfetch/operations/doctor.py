@@ -1,13 +1,16 @@
 """What `doctor` says about alarms, pools, sweeps, dead jobs, settings and egresses."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import timedelta
 from enum import StrEnum
 
+from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.egress import EgressFacts
 from ppcfetch.catalogue.backlog import Transcriber
 from ppcfetch.content.model import install_command, missing_part
+from ppcfetch.fetching.refresh.fetch import WALK
 from ppcfetch.operations.alarms import Alarm
+from ppcfetch.operations.console.dead_groups import DeadGroup
 from ppcfetch.operations.console.workers import Worker
 from ppcfetch.operations.servers import Finding, Verdict, good, warn
 from ppcfetch.operations.status import MAX_COUNTED, PoolState
@@ -152,7 +155,7 @@ def finding_of_verification(last: Verification | None) -> Finding:
     found = f"{last.held} of {last.checks} were as expected on {last.at:%Y-%m-%d %H:%M} UTC"
     if last.broken:
         found = f"{found}, but not: {', '.join(last.broken)}"
-        return warn(check, found, f"see what that breaks: {advice}")
+        return warn(check, found, f"see what that breaks, and what to do: {advice}")
     return good(check, found)
 
 
@@ -211,6 +214,20 @@ def finding_of_egresses(egresses: Sequence[EgressFacts]) -> Finding:
     """Judge the egresses: at most a warning, because their pauses end automatically."""
     slow = [f"{one.name} is {one.state}: {one.why}" for one in egresses if one.state != "well"]
     if slow:
-        advice = "nothing, if this passes; else use a provider, or correct PPCFETCH_PROXIES"
+        advice = _advice_for_all(egress.why for egress in egresses) or "nothing, if this passes"
         return warn("archive", "; ".join(slow), advice)
     return good("archive", f"egresses: {len(egresses)}, none is paused")
+
+
+def findings_of_failed_checks(dead: Sequence[DeadGroup]) -> Iterator[Finding]:
+    """Report the commonest error for each cause for which a source has made checks fail."""
+    errors: dict[Advice, str] = {}
+    for group in dead:
+        if group.kind == WALK and (advice := advice_for(group.error)):
+            errors.setdefault(advice, f"{group.examples[0]}: {group.error}")
+    for advice, error in errors.items():
+        yield warn("failed checks", error, advice)
+
+
+def _advice_for_all(errors: Iterable[str]) -> str:
+    return "; ".join(dict.fromkeys(filter(None, map(advice_for, errors))))

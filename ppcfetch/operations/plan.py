@@ -1,5 +1,6 @@
 """What operators are told about a provider's plan, in `doctor` and by alarms."""
 
+from ppcfetch.archive.advice import Advice
 from ppcfetch.archive.postgres.quota import Hold, Quota
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.operations.servers import Finding, good, warn
@@ -12,22 +13,23 @@ def finding_of_plan(quota: Quota) -> Finding:
     title = SOURCES[quota.source].title if quota.source in SOURCES else quota.source
     renewal = f"; it renews on {quota.renews_on}" if quota.renews_on else ""
     left = f"searches left at {title}: {quota.searches_left:,}"
-    buy = "wait for that, or buy more searches" if renewal else "buy more searches"
+    advice: str
     match hold := quota.hold(is_automatic=True):
         case Hold.KEY:
             found = f"{title} does not accept the key, so checks wait"
-            advice = "correct PPCFETCH_SOURCE_KEY and start the workers again"
+            advice = Advice.KEY
         case Hold.UNREAD:
             found = f"the account at {title} has not been read yet, so checks wait"
             advice = "nothing, if this passes within a minute, or else read the workers' logs"
         case Hold.USED_UP:
-            found, advice = f"the plan at {title} is used up, so checks wait{renewal}", buy
+            found = f"the plan at {title} is used up, so checks wait{renewal}"
+            advice = Advice.USED_UP
         case Hold.HOURLY:
             until = f"{quota.end_of(hold):%Y-%m-%d %H:%M} UTC"
             found = f"the hourly limit at {title} is reached, so checks wait until {until}"
-            advice = "nothing, unless other programs use the same key"
+            advice = Advice.HOURLY
         case _ if quota.is_low:
-            found, advice = f"the plan is about to run out, {left}{renewal}", buy
+            found, advice = f"the plan is about to run out, {left}{renewal}", Advice.USED_UP
         case Hold.SHARE_USED:
             found = f"automatic checks have used their share of the plan, {left}{renewal}"
             advice = "follow fewer domains, or choose a larger plan"

@@ -105,6 +105,8 @@ def _of_wait(pace: Pace) -> Concern:
     if pace.quota and pace.hold:
         advice = finding_of_plan(pace.quota).advice
         return Concern(pace.sentence, _("What to do: {}.").format(advice))
+    if pace.advice:
+        return Concern(pace.sentence, pace.advice.sentence)
     if not pace.continues_at:
         return Concern(pace.outage, _("To see why:"), command="ppcfetch status --egresses")
     return Concern(pace.sentence, _("There is nothing to do: work continues by itself."))

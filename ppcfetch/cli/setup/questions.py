@@ -11,6 +11,7 @@ import click
 from ppcfetch.accounts.passwords import MIN_PASSWORD_LENGTH, Passwords
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.ad import Query
+from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.archive.sources.client import ProviderClient
 from ppcfetch.archive.sources.source import Account
@@ -20,6 +21,7 @@ from ppcfetch.cli.terminal import printable
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
     ArchiveBlocked,
+    ArchiveThrottled,
     ArchiveUnavailable,
     ConfigurationError,
     PpcFetchError,
@@ -127,8 +129,11 @@ class Questions:
         settings = self.settings(**trial)
         try:
             click.echo(_contact_source(settings))
-        except (ArchiveUnavailable, ArchiveBlocked) as error:
-            if not self._is_saved(trial):
+        except PpcFetchError as error:
+            if advice := advice_for(error):
+                error.args = (f"{str(error).rstrip('.')}. {advice.sentence}",)
+            may_pass = isinstance(error, ArchiveUnavailable | ArchiveBlocked | ArchiveThrottled)
+            if not (may_pass and self._is_saved(trial)):
                 raise
             click.echo(f"The source stays, but does not answer now: {printable(error)}", err=True)
         self.answers |= trial
@@ -248,5 +253,7 @@ def _contact_source(settings: Settings) -> str:
 def _describe_plan(account: Account) -> str:
     total = f" of {account.per_month:,} a month" if account.per_month else ""
     renewal = f"; the plan renews on {account.renews_on}" if account.renews_on else ""
-    waits = "" if account.searches_left > 0 else " Checks will wait until there are more."
+    waits = ""
+    if account.searches_left <= 0:
+        waits = f" Checks will wait until there are more. {Advice.USED_UP.sentence}"
     return f"Searches left: {account.searches_left:,}{total}{renewal}.{waits}"
