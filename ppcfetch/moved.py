@@ -141,6 +141,12 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.archive.postgres.quota": _now_in(
         "ppcfetch.retired.spending", "note_purpose", "spend_extra_search", "spend_search"
     ),
+    "ppcfetch.archive.verify": {
+        **_now_in(
+            "ppcfetch.archive.recording.journal", "Journal", "MAX_NAME_LENGTH", "MAX_REQUESTS"
+        ),
+        **_now_in("ppcfetch.archive.recording.redaction", "without_names"),
+    },
     "ppcfetch.catalogue.news": {
         **_now_in("ppcfetch.retired.news", "DomainNews", "Window", "Wording"),
         "GONE": 20,

@@ -108,14 +108,8 @@ class Transport:
         lines = HEADERS if request.form is None else FORM_HEADERS
         sent = dict(line.split(": ") for line in lines) | dict(request.headers)
         read = range(1000) if request.secret else _READ
-        try:
-            response = client.send(
-                http.Request(request.url, sent, request.form, request.max_bytes, read=read),
-                within=within,
-                is_abandoned=request.is_abandoned,
-            )
-        except http.RequestFailed as failure:
-            raise self._error_for(failure, request.host) from None
+        prepared = http.Request(request.url, sent, request.form, request.max_bytes, read=read)
+        response = self._send(client, request, prepared, within)
         status, headers = response.status, response.headers
         if secret := request.secret:
             headers = {name: _hide(secret, one.encode()).decode() for name, one in headers.items()}
@@ -126,6 +120,14 @@ class Transport:
         encoding = headers.get("content-encoding", "")
         body = decompress(response.body, encoding, request.max_bytes)
         return Reply(status, headers, _hide(secret, body) if secret else body)
+
+    def _send(
+        self, client: http.Client, request: Request, sent: http.Request, within: timedelta
+    ) -> http.Response:
+        try:
+            return client.send(sent, within=within, is_abandoned=request.is_abandoned)
+        except http.RequestFailed as failure:
+            raise self._error_for(failure, request.host) from None
 
     def _error_for(self, failure: http.RequestFailed, host: str) -> Exception:
         if self._proxy and not failure.connected:

@@ -6,18 +6,14 @@ was written is known from recordings; `ppcfetch archive verify` says whether it 
 
 import base64
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import timedelta
 from functools import partial
-from hashlib import blake2b
 from typing import Any, TypeVar
-from urllib.parse import urlsplit
 
 from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview, PreviewKind, Query
 from ppcfetch.archive.client import ArchiveClient
-from ppcfetch.archive.egress import Proxy
 from ppcfetch.archive.order import times_of, without_strays
 from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.placements import search_in
@@ -25,13 +21,10 @@ from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.preview.overlay import overlay_parts
 from ppcfetch.archive.sources import GOOGLE
 from ppcfetch.archive.sources.source import Feature, Source
-from ppcfetch.archive.transport import Reply, Request, Transport
-from ppcfetch.archive.wire.names import ADVERTISER_PATH, SUGGESTIONS_PATH
 from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.days import RECORDS_BEGIN, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
-    ArchiveUnavailable,
     NotYet,
     Permanent,
     PpcFetchError,
@@ -39,8 +32,6 @@ from ppcfetch.errors import (
     Retryable,
 )
 
-MAX_REQUESTS = 20
-MAX_NAME_LENGTH = 60
 COUNTRY = "DE"
 PLATFORM = "youtube"
 NOBODY = DomainName("ppcfetch-verifies-that-nobody-advertises.example")
@@ -50,16 +41,6 @@ MOST = 0.75
 _TYPES = ("expected", "byte order mark", "row that is not an object", "well-formed id")
 _CURSOR = re.compile(rb"\x0a\x0a(.{10})\x12", re.DOTALL)
 _NEWEST_CURSOR = 0x3FBCFFFFFFFFFFFFFF
-_ID = re.compile(rb"\b(AR|CR)[0-9]{20}\b")
-_NAME = re.compile(rb"""("12":\s*|"22":\s*(?:\{\s*"1":\s*)?)("(?:[^"\\]|\\.)*+")""")
-"""In a row of a search, and in the page of an ad."""
-_ANY_NAME = re.compile(rb"""("[0-9]+":\s*)(?!"(?:[A-Z]{2}|(?:AR)?[0-9]+)")("(?:[^"\\]|\\.)*+")""")
-"""In answers about names: every text but a country, an ID or a number."""
-_PROVIDERS_NAME = re.compile(
-    rb"""("(?:advertiser|\w*name|ad_funded_by|headline|q|\w+_(?:endpoint|file|url))":\s*)"""
-    rb"""("(?:[^"\\]|\\.)*+")"""
-)
-"""In a provider's responses: names, and the addresses under which it keeps the original."""
 _NEAR = timedelta(days=1)
 
 T = TypeVar("T")
@@ -81,69 +62,6 @@ class Check:
     """What does not work if it does not hold."""
 
 
-class Journal:
-    """Counts the requests of several clients, and keeps the answers."""
-
-    def __init__(self) -> None:
-        self.requests = 0
-        self.answers: dict[str, bytes] = {}
-        """The bodies by file names, which say what was requested."""
-
-    def connect(self, proxy: Proxy | None) -> Transport:
-        """Return a transport whose requests are counted."""
-        return _Recorded(self, proxy)
-
-    def begin(self) -> None:
-        """Count a request. Raises: ArchiveUnavailable if there were too many."""
-        if self.requests >= MAX_REQUESTS:
-            raise ArchiveUnavailable(f"not requested: {MAX_REQUESTS} requests are the limit")
-        self.requests += 1
-
-    def keep(self, request: Request, reply: Reply) -> None:
-        """Keep the body of an answer; those of the archive itself without names and IDs."""
-        name = f"{self.requests:02}-{urlsplit(request.url).path.rpartition('/')[2]}"
-        if request.url.endswith((ADVERTISER_PATH, SUGGESTIONS_PATH)):
-            self.answers[f"{name}.json"] = _ANY_NAME.sub(_other_name, without_names(reply.body))
-        elif request.secret:
-            anonymous = _PROVIDERS_NAME.sub(_other_name, without_names(reply.body))
-            self.answers[f"{name.removesuffix('.json')}.json"] = anonymous
-        elif request.form:
-            self.answers[f"{name}.json"] = without_names(reply.body)
-        else:
-            self.answers[name[:MAX_NAME_LENGTH]] = reply.body
-
-
-def without_names(answer: bytes) -> bytes:
-    """Return an answer with other IDs of ads and advertisers, and numbers for names.
-
-    Equal ones stay equal, also in other answers. All other bytes stay as they are.
-    """
-    answer = _ID.sub(lambda found: b"%s%020d" % (found[1], _number(found[0]) << 32 | 1), answer)
-    return _NAME.sub(lambda found: b'%s"Advertiser %d"' % (found[1], _number(found[2])), answer)
-
-
-def _other_name(found: re.Match[bytes]) -> bytes:
-    """Return a key with a text that can stand for an advertiser's name or a domain."""
-    return b'%s"name-%d.example"' % (found[1], _number(found[2]))
-
-
-def _number(text: bytes) -> int:
-    return int.from_bytes(blake2b(text, digest_size=4).digest(), "big")
-
-
-class _Recorded(Transport):
-    def __init__(self, journal: Journal, proxy: Proxy | None) -> None:
-        super().__init__(proxy)
-        self._journal = journal
-
-    @contextmanager
-    def exchange(self, request: Request, *, within: timedelta) -> Iterator[Reply]:
-        self._journal.begin()
-        with super().exchange(request, within=within) as reply:
-            self._journal.keep(request, reply)
-            yield reply
-
-
 @dataclass(slots=True)
 class Session:
     """What the checks ask, and the first page, which most of them are about."""
@@ -160,9 +78,12 @@ class Session:
     source: Source = GOOGLE
     refusal: NotYet | None = None
     """What ended the verification early, such as a block. It says nothing about the answers."""
+    last_lane: Lane = Lane.SEARCHES
+    """The kind of the latest request."""
 
     def ask(self, lane: Lane, request: Callable[..., T], *arguments: object) -> T:
         """Return the answer to a request, which gets its egress as `via`."""
+        self.last_lane = lane
         if self.paced is None:
             return request(*arguments, via=self.take_turn())
         answer: T = self.paced(lane, partial(request, *arguments))

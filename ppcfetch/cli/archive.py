@@ -1,4 +1,4 @@
-"""`ppcfetch archive`: run the emulator, read a saved answer, or send a single request.
+"""`ppcfetch archive`: run the emulator, or ask a source and record what it answers.
 
 Each command imports only what it needs, so that the emulator starts quickly.
 """
@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ppcfetch.cli.files import refuse_dash, source
+from ppcfetch.cli.files import FILE, refuse_dash, source
 
 if TYPE_CHECKING:
     from ppcfetch.archive.ad import Ad
@@ -45,21 +45,47 @@ def serve(host: str, port: int, seed: int, today: str | None, *, demo: bool = Fa
 @archive.command()
 @click.argument("file", type=click.Path(path_type=Path, allow_dash=True))
 def read(file: Path) -> None:
-    """Print what would be stored from a saved answer in FILE, one JSON object per ad.
+    """Print the ads in a recording or a saved response of any source, one JSON object per ad.
 
-    Warnings and the total are written to standard error.
+    Statuses, totals and warnings are written to standard error. The exit code is 1 if FILE cannot
+    be read, or if it records a failure.
     """
-    from ppcfetch.archive.wire.page import read_page
+    from ppcfetch.archive.recording.file import Recording
+    from ppcfetch.archive.recording.reading import read_saved
+    from ppcfetch.cli.recording import print_recording, print_total
     from ppcfetch.cli.terminal import naming
 
-    with naming(file), source(file) as saved:
-        page = read_page(saved.read(), now=datetime.now(UTC))
-    for ad in page.ads:
-        click.echo(json.dumps(_fields(ad), ensure_ascii=False))
-    total = f"{page.total.lower} to {page.total.upper}" if page.total else "unknown"
-    click.echo(f"{len(page.ads)} ads; the archive's total: {total}", err=True)
-    for warning in page.warnings:
-        click.echo(f"warning: {warning}", err=True)
+    with naming(file), source(file) as opened:
+        saved = read_saved(opened.read(), now=datetime.now(UTC))
+    if isinstance(saved, Recording):
+        sys.exit(0 if print_recording(saved, _print_ad) else 1)
+    for ad in saved.ads:
+        _print_ad(ad)
+    print_total(saved)
+
+
+@archive.command("record")
+@click.argument("domain")
+@click.argument("file", type=FILE)
+@click.option(
+    "--max-requests",
+    type=click.IntRange(min=1),
+    default=20,
+    show_default=True,
+    help="Stop after this many. A provider bills each as a search.",
+)
+def _record(domain: str, file: Path, max_requests: int) -> None:
+    """Check DOMAIN without storing ads, and write each request and response to FILE.
+
+    Advertisers' names and IDs are replaced. Keys, cookies, proxy logins, accounts and IP addresses
+    are removed. The exit code is 0 once FILE is written, also if the check has failed.
+    """
+    from ppcfetch.cli.recording import record_check
+    from ppcfetch.cli.terminal import print_unknown_settings
+    from ppcfetch.domains.targets import parse_target
+
+    print_unknown_settings()
+    record_check(parse_target(domain), file, max_requests)
 
 
 @archive.command()
@@ -98,7 +124,7 @@ def probe(domain: str, cursor: str | None) -> None:
     "--save",
     type=click.Path(file_okay=False, path_type=Path),
     callback=refuse_dash,
-    help="Keep the answers in this folder. Names and IDs are replaced, except in previews.",
+    help="Keep answers and a recording here. Names and IDs are replaced, except in previews.",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print JSON for scripts.")
 def verify(save: Path | None, *, as_json: bool) -> None:
@@ -115,6 +141,10 @@ def verify(save: Path | None, *, as_json: bool) -> None:
     from ppcfetch.cli.verify import verify_archive
 
     sys.exit(not verify_archive(save, as_json=as_json))
+
+
+def _print_ad(ad: "Ad") -> None:
+    click.echo(json.dumps(_fields(ad), ensure_ascii=False))
 
 
 def _fields(ad: "Ad") -> dict[str, str | int | None]:

@@ -1,21 +1,19 @@
 """What `ppcfetch archive verify` does."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import asdict
 from pathlib import Path
 
 import click
 
+from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.postgres.origin import read_origin
+from ppcfetch.archive.recording.journal import Journal
 from ppcfetch.archive.sources.source import Source
-from ppcfetch.archive.verify import Check, Journal, verify
+from ppcfetch.archive.verify import Check, Session, verify
 from ppcfetch.cli.terminal import naming, print_json, print_rows, print_unknown_settings
 from ppcfetch.errors import (
-    ArchiveBlocked,
-    ArchiveThrottled,
     ConfigurationError,
-    NotYet,
-    ProxyFailed,
     Unavailable,
 )
 from ppcfetch.operations.verification import store_verification
@@ -36,29 +34,32 @@ def verify_archive(folder: Path | None, *, as_json: bool) -> bool:
             folder.mkdir(parents=True, exist_ok=True)
             for name, body in journal.answers.items():
                 (folder / name).write_bytes(body)
+            recording = journal.recording(session.source, session.domain, session.refusal)
+            (folder / "recording.json").write_bytes(recording.to_bytes())
     if as_json:
         print_json([asdict(check) for check in checks])
     else:
         _print_table(checks, settings.archive_control_domain)
     is_as_expected = all(check.holds is not False for check in checks)
-    if session.refusal:
-        click.echo(_explain(session.refusal, session.source), err=as_json)
+    for line in _explain(session, checks):
+        click.echo(line, err=as_json)
     # A verification that was cut short must not end an alarm about the rest.
     if not (session.refusal and is_as_expected):
         _store(settings, session.source, checks)
     return is_as_expected and not session.refusal
 
 
-def _explain(refusal: NotYet, source: Source) -> str:
-    """Return why the verification has stopped, and what helps."""
-    stopped = f"Stopped: {refusal}. This is no sign that the archive has changed."
-    is_block = isinstance(refusal, ArchiveBlocked | ArchiveThrottled)
-    if source.is_billed or not is_block or isinstance(refusal, ProxyFailed):
-        return stopped
-    return (
-        f"{stopped}\nThis address is blocked. Wait, which can take more than a day, or use a"
-        " provider: PPCFETCH_SOURCE=serpapi or searchapi, as docs/archive.md describes."
-    )
+def _explain(session: Session, checks: Sequence[Check]) -> Iterator[str]:
+    """Yield why the verification has stopped, and the advice for each cause of a failure."""
+    failed = [check.found for check in checks if check.holds is False]
+    advised = [advice_for(found) or Advice.UNREADABLE for found in failed]
+    if session.refusal:
+        yield f"Stopped: {session.refusal}. This is no sign that the archive has changed."
+    if advice := advice_for(session.refusal, of_previews=session.last_lane.is_preview):
+        advised.append(advice)
+    if advice in {Advice.BLOCKED, Advice.PREVIEWS_BLOCKED}:
+        yield "This address is blocked."
+    yield from dict.fromkeys(advice.sentence for advice in advised)
 
 
 def _print_table(checks: Sequence[Check], domain: str) -> None:

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 from ppcfetch.archive.egress import Permit
-from ppcfetch.archive.verify import Journal
+from ppcfetch.archive.recording.journal import Journal
 from ppcfetch.infrastructure.database.engine import Engine
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.verification import Acquire, _ask_what_is_due, _due, open_session

@@ -11,7 +11,8 @@ from ppcfetch.archive.postgres.origin import AdKind, read_origin
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.rate_limit.local import LocalRateLimiter
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
-from ppcfetch.archive.verify import Journal, Session, answers_as_expected, verify
+from ppcfetch.archive.recording.journal import Journal
+from ppcfetch.archive.verify import Session, answers_as_expected, verify
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotYet, Retryable
 from ppcfetch.fetching.permits.gate import Gate

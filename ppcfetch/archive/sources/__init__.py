@@ -4,10 +4,10 @@ Start at `source`.
 
 A provider is a folder here, with its description in `__init__.py` and a `client.py`.
 
-To add one, copy such a folder and name it in `SOURCES` and `clients.CLIENTS`. Its `features` decide
-what pages offer and which jobs send a request. Give it a module in fixtures/emulator/providers, and
-add its name to `PROVIDERS` in tests/support/archives/sources.py, which runs tests/contract/sources
-against it.
+To add one, copy such a folder and name it in `SOURCES`, `clients.CLIENTS` and `recording.reading`.
+Its `features` decide what pages offer and which jobs send a request. Give it a module in
+fixtures/emulator/providers, and add its name to `PROVIDERS` in tests/support/archives/sources.py,
+which runs tests/contract/sources against it.
 """
 
 from collections.abc import Mapping

@@ -10,7 +10,8 @@ from fixtures.emulator.server import EmulatorServer
 from ppcfetch.archive.client import KNOWN_TO_ADVERTISE, ArchiveClient
 from ppcfetch.archive.egress import DIRECT
 from ppcfetch.archive.preview.client import PreviewClient
-from ppcfetch.archive.verify import LINES, MAX_REQUESTS, NOBODY, Check, Journal, Session, verify
+from ppcfetch.archive.recording.journal import MAX_REQUESTS, Journal
+from ppcfetch.archive.verify import LINES, NOBODY, Check, Session, verify
 from ppcfetch.archive.wire.names import read_suggestions
 from tests.support.archives.emulated import NOW, running_emulator
 from tests.support.tiers import first_only

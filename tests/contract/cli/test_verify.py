@@ -73,7 +73,7 @@ def test_a_block_is_called_a_block_and_raises_no_alarm(commands, emulator, fault
     result = commands.run("archive", "verify")
 
     assert result.exit_code == 1
-    assert "This address is blocked. Wait" in result.stdout
+    assert "This address is blocked.\nWhat to do: wait" in result.stdout
     assert "or use a provider" in result.stdout
     assert "can be checked" not in result.stdout
     assert "cannot be checked" not in result.stdout

@@ -1,0 +1,91 @@
+"""A first check without a queue or a database: the requests of a worker, and nothing stored."""
+
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
+from datetime import timedelta
+
+from ppcfetch.archive.ad import ArchivePage
+from ppcfetch.archive.egress import Permit
+from ppcfetch.archive.ports import Archive
+from ppcfetch.archive.sources.source import Source
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.errors import ArchiveUnreadable, Retryable
+from ppcfetch.fetching.refresh.fetch import WALK, WalkTask
+from ppcfetch.fetching.walk.billing import History, Provider
+from ppcfetch.fetching.walk.checkpoint import Checkpoint
+from ppcfetch.fetching.walk.run_job import Progress, run_job
+from ppcfetch.infrastructure.clock import SystemClock
+from ppcfetch.pool import Pool
+from ppcfetch.queue.job import Job, JobState
+from ppcfetch.queue.lease import Holder, Lease
+
+
+def dry_run(
+    domain: DomainName, archive: Archive, source: Source, take_turn: Callable[[], str]
+) -> None:
+    """Walk a domain to its end; `take_turn` waits for the rate limit and returns an egress.
+
+    Raises: the first error that would interrupt a worker's job.
+    """
+    job = Job(
+        id=0,
+        kind=WALK,
+        pool=Pool.INTERACTIVE,
+        subject=domain.name,
+        state=JobState.RUNNING,
+        fence=1,
+        starts=1,
+        attempts=0,
+        pages=0,
+        task=WalkTask(0, domain).to_json(),
+        checkpoint={},
+    )
+    run = _RunInMemory(Lease(job, job.fence, Holder("", ""), request=""))
+    for _progress in run_job(
+        run,
+        archive=archive,
+        pages=run,
+        rate_limiter=_Turns(take_turn),
+        clock=SystemClock(),
+        patience=timedelta(0),
+        provider=Provider(source.name, lambda _task: History()) if source.is_billed else None,
+    ):
+        pass
+
+
+@dataclass(slots=True)
+class _RunInMemory:
+    """The protocols `Run` and `Pages`, with just enough memory to notice an endless walk."""
+
+    lease: Lease
+    found: set[str] = field(default_factory=set)
+    barren: int = 0
+
+    def check(self) -> None:
+        """Return, since nobody can take this lease away."""
+
+    def advanced(self, job: Job) -> None:
+        self.lease = replace(self.lease, job=job)
+
+    def write_page(self, lease: Lease, page: ArchivePage, checkpoint: Checkpoint) -> Progress:
+        new = {ad.creative_id for ad in page.ads} - self.found
+        self.found |= new
+        self.barren = 0 if new else self.barren + 1
+        job = lease.job.advanced(checkpoint.to_json(), ended=checkpoint.ended)
+        return Progress(job, len(new), changed=0, found=len(self.found), barren=self.barren)
+
+
+@dataclass(frozen=True, slots=True)
+class _Turns:
+    """The protocol `RateLimiter` without rests, so that a failure ends the walk."""
+
+    take_turn: Callable[[], str]
+
+    def acquire(self, _pool: Pool) -> Permit:
+        return Permit(self.take_turn())
+
+    def succeeded(self, permit: Permit) -> None: ...
+
+    def failed(self, permit: Permit, error: Retryable) -> None: ...
+
+    def suspect(self, permit: Permit, error: ArchiveUnreadable) -> None: ...
