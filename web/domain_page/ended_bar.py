@@ -113,7 +113,8 @@ def _by_age(page: DomainPage, complete: Fetch, window: timedelta) -> Bar:
     if page.ads == 0:
         none = _("The archive lists no ads for this domain.")
         hidden = _(
-            "Political ads are not included, nor ads that only signed-in Google users can see."
+            "Political ads are not included."
+            " The public archive hides some ads, such as age-restricted ones."
         )
         if page.is_political:
             return Bar(State.POLITICAL, POLITICAL, joined(headline))

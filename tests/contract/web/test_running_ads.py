@@ -20,6 +20,7 @@ from tests.support.routes import store_list
 from tests.support.site import ADA
 
 CLIENT, LAUNCHER, STOPPED, STALE = "fir.example", "oak.example", "elm.example", "yew.example"
+HIDES_ADS = "The public archive hides some ads, such as age-restricted ones."
 FILMS = ("Sofas <b>", "Beds", "Rugs", "Lamps")
 
 
@@ -65,6 +66,11 @@ def test_a_page_opens_with_its_year_and_a_mark_leads_to_its_ads(ada):
     before = f"{address}?on={archive_day(ago(20))}"
     assert texts(ada, before, "#running b, #running a, .act") == ["28"]
     assert texts(ada, f"{address}?on=2020-01-01", "#running, .levels") == ["No figures"]
+
+
+def test_a_page_and_a_report_say_that_ads_can_be_hidden(ada):
+    for address, part in ((f"/domains/{STOPPED}", ".year"), (link_of(ada), "#basis")):
+        assert HIDES_ADS in texts(ada, address, part)[0]
 
 
 def test_every_rival_has_the_same_facts_in_the_list_and_the_report(site, ada):
@@ -120,7 +126,7 @@ def test_nothing_is_drawn_from_an_incomplete_first_check(site):
     assert texts(site.visitor(), f"/domains/{CLIENT}", ".year") == [
         (
             "Running ads 9 found so far The chart needs all ads."
-            " It appears after the first complete check."
+            f" It appears after the first complete check. {HIDES_ADS}"
         )
     ]
     assert site.visitor().get(f"/api/v1/domains/{CLIENT}").json["running_ads"] is None

@@ -64,7 +64,8 @@ def bar(
             {"ads": 0},
             (
                 "The archive lists no ads for this domain. Checked 60 minutes ago."
-                " Political ads are not included, nor ads that only signed-in Google users can see."
+                " Political ads are not included."
+                " The public archive hides some ads, such as age-restricted ones."
                 " You can request a check in 23 hours."
             ),
         ),
