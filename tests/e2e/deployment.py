@@ -31,6 +31,7 @@ from ppcfetch.wiring.site import open_site
 from tests.e2e.fork_server import ForkedProcess, ForkServer
 from tests.e2e.loopback import ask
 from tests.e2e.visitor import Visitor
+from tests.support.archives.sources import environment_for
 from tests.support.logins import as_login
 from tests.support.servers.embedded import libpq
 from tests.support.waiting import PATIENCE, wait_until
@@ -239,6 +240,18 @@ class Deployment:
         address = f"{self.archive}/_emulator/behaviour"
         response = ask(address, method="PUT", json=behaviour)
         assert response.is_success, f"{response.text}; see fixtures/emulator/behaviour.py"
+
+    def serve_recording(self, file: str | Path) -> str:
+        """Make the emulator answer from a file of `archive record`; return the recorded domain.
+
+        The path starts at the repository. Programs that start later use the recorded source.
+        """
+        content = (Path(__file__).parents[2] / file).read_bytes()
+        response = ask(f"{self.archive}/_emulator/recording", method="PUT", content=content)
+        assert response.is_success, f"{file} is no recording: {response.text}"
+        recording = json.loads(content)
+        self.settings |= environment_for(recording["source"], self.archive)
+        return str(recording["domain"])
 
     def add_ad(self, domain: str, headline: str, *, days_ago: int = 0, **fields: object) -> str:
         """Add a text ad to the archive, which began so many days ago and still runs; return its ID.
