@@ -339,7 +339,9 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.tracking.suggestions.answers": _now_in(
         "ppcfetch.retired.catalogue", "without_hidden"
     ),
-    "ppcfetch.verdicts.accounts": _now_in("ppcfetch.retired.verdicts", "read_verdicts"),
+    "ppcfetch.verdicts.accounts": _now_in(
+        "ppcfetch.retired.verdicts", "read_owners", "read_verdicts"
+    ),
     "ppcfetch.verdicts.store": _now_in("ppcfetch.retired.verdicts", "unmark_advertiser"),
     "ppcfetch.wiring.verification": _now_in("ppcfetch.retired.verification", "watch_archive"),
     "ppcfetch.wiring.worker": _now_in(

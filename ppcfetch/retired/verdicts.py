@@ -19,6 +19,12 @@ def read_verdicts(
     return read_verdicts_and_owners(connection, keys, viewer)[0]
 
 
+def read_owners(connection: Connection, keys: Collection[Key], viewer: int | None) -> set[Key]:
+    """Return the advertisers that speak for their domain's owner, or stand in for a domain."""
+    followed = {key for key in keys if key[0] == key[1]}
+    return followed.union(read_verdicts_and_owners(connection, {*keys} - followed, viewer)[1])
+
+
 def unmark_advertiser(engine: Engine, advertiser_id: str, action: OperatorAction) -> int:
     """Remove everybody's verdict "somebody else" on an advertiser; return how many.
 

@@ -77,12 +77,6 @@ def read_verdicts_and_owners(
     }
 
 
-def read_owners(connection: Connection, keys: Collection[Key], viewer: int | None) -> set[Key]:
-    """Return the advertisers that speak for their domain's owner, or stand in for a domain."""
-    followed = {key for key in keys if key[0] == key[1]}
-    return followed.union(read_verdicts_and_owners(connection, {*keys} - followed, viewer)[1])
-
-
 def seen_by(
     connection: Connection, records: Mapping[Key, Record], viewer: int | None
 ) -> Mapping[Key, Account]:

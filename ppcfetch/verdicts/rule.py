@@ -4,9 +4,11 @@ Anybody can choose a name and anybody may have a login, also the advertiser. So 
 together with the history of paying, and another user's verdict is no more than a hint in review.
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import StrEnum
+from typing import NamedTuple
 
 from ppcfetch.verdicts.names import Likeness
 
@@ -24,6 +26,8 @@ LARGE = 0.1
 """The share of a domain's ads that makes a payer large."""
 _MAIN = 1 / 3
 """The share of a domain's ads that makes an unreviewed payer one of the main payers."""
+_SEVERAL = 3
+"""Fewer ads are no real part of a domain's, unless they are those of a main payer."""
 
 
 class Verdict(StrEnum):
@@ -103,6 +107,11 @@ class Record:
         return (self.follows_established or follows_first_check) and self.paid_for < YEAR
 
     @property
+    def is_unfamiliar(self) -> bool:
+        """Whether it is a newcomer, or has paid only briefly and was missed by the first check."""
+        return self.is_newcomer or (self.came_later and not self.is_established)
+
+    @property
     def has_most_ads(self) -> bool:
         """Whether it pays for more ads than all others together."""
         return self.share * 2 > 1
@@ -147,13 +156,38 @@ class Account:
         return self.said is None and (self.verdict is None or self.is_flagged)
 
 
+class Part(NamedTuple):
+    """An account's ads among all that were shown for a domain on some days."""
+
+    ads: int
+    all_ads: int
+
+
 def whose(said: Verdict | None, *, is_proven: bool) -> Verdict | None:
     """Return whose account it is, given the verdict that counts and whether it has a `proof`."""
     return said or (Verdict.OWN if is_proven else None)
 
 
+def advertises_for_owner(
+    verdict: Verdict | None, record: Record, parts: Sequence[Part] = (), *, at_client: bool = False
+) -> bool:
+    """Return whether an account's ads and offers are shown as the domain's, given its parts then.
+
+    Companies hand their ads from one agency to the next, and nobody reviews a rival's accounts. At
+    a client, a newcomer may be an impostor. Without dated ads at that time, the main payers count.
+    """
+    if verdict:
+        return verdict is not Verdict.OTHER
+    if at_client and record.is_unfamiliar:
+        return False
+    is_main = record.share >= _MAIN
+    if not parts:
+        return is_main
+    return any(ads / all_ads >= LARGE and (ads >= _SEVERAL or is_main) for ads, all_ads in parts)
+
+
 def speaks_for_owner(verdict: Verdict | None, share: float) -> bool:
-    """Return whether an advertiser's offers are the owner's, given its share of the ads."""
+    """Return whether a warning may blame the owner for an advertiser with this share of all ads."""
     return verdict is not Verdict.OTHER if verdict else share >= _MAIN
 
 
@@ -161,7 +195,7 @@ def suggest(record: Record, other_domains: int) -> Verdict:
     """Return the likeliest verdict, given how many other domains the account pays for."""
     if record.proof:
         return Verdict.OWN
-    if record.is_newcomer or (record.came_later and not record.is_established):
+    if record.is_unfamiliar:
         is_owner = record.likeness is Likeness.SAME and record.has_most_ads
         return Verdict.OWN if is_owner and record.paid_for >= SETTLED else Verdict.OTHER
     if record.share < LARGE or not (record.is_established or record.likeness is Likeness.SAME):

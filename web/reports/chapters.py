@@ -34,17 +34,18 @@ class _Chapter:
 def chapters_of(
     report: CompetitorReport, ticked_ads: Mapping[DomainName, Sequence[StoredAd]], *, in_form: bool
 ) -> Mapping[DomainName, _Chapter]:
-    """Return a chapter for each rival with rows or ads, those with rows first."""
+    """Return a chapter for each rival with rows or figures, those with rows first."""
     told = {one.domain: one for one in report.changes}
     offered = {one.domain: one for one in report.choices} if in_form else {}
     with_ads = [domain for domain, one in report.facts.items() if one.ads]
+    rivals = [domain for domain in report.facts if domain != report.brief.client]
     chapters = {}
-    for domain in dict.fromkeys((*told, *with_ads, *offered)):
+    for domain in dict.fromkeys((*told, *rivals, *offered)):
         chapter = _as_told(told.get(domain) or Changes(domain, (), {}, 0))
         if own := offered.get(domain):
             has_further = own.key_of_further not in report.left_out
             chapter = _as_offered(chapter, own, has_further=has_further)
-        is_told = domain in told or bool(ticked_ads.get(domain))
+        is_told = domain in told or domain in rivals or bool(ticked_ads.get(domain))
         if is_told or in_form:
             chapters[domain] = replace(chapter, has_ads=domain in with_ads, is_told=is_told)
     return chapters

@@ -1,7 +1,7 @@
 """The fields of a report's form that hold names, pins, the lead and reworded rows."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
 from werkzeug.datastructures import MultiDict
 
@@ -32,9 +32,12 @@ def presets_in(form: MultiDict[str, str]) -> Edits:
 
 
 def unshown_fields(
-    form: MultiDict[str, str], report: CompetitorReport | None
+    form: MultiDict[str, str], report: CompetitorReport | None, boxes: Collection[str] = ()
 ) -> MultiDict[str, str]:
-    """Return the edits for which a report has no field, such as those about an unticked rival."""
+    """Return the edits for which a report has no field, such as those about an unticked rival.
+
+    `boxes` are the keys of the checkboxes that belong to no row.
+    """
     typed, names = edits_in(form), report.names if report else {}
     rows = report.offered_rows if report else ()
     reworded = set(map(typed.key_of, rows))
@@ -42,7 +45,8 @@ def unshown_fields(
         (f"words:{key}", words) for key, words in typed.wordings.items() if key not in reworded
     )
     unshown.setlist("pinned", sorted(key for key in typed.pins if domain_in(key) not in names))
-    unshown.setlist("confirmed", sorted({*form.getlist("confirmed")} - {one.key for one in rows}))
+    shown = {*boxes, *(row.key for row in rows)}
+    unshown.setlist("confirmed", sorted({*form.getlist("confirmed")} - shown))
     return unshown
 
 

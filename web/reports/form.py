@@ -1,7 +1,7 @@
 """The form of a report: what it offers, what is ticked at first, and the brief that it makes."""
 
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from hashlib import sha256
 
@@ -28,7 +28,6 @@ from ppcfetch.reporting.reports.report import (
 from ppcfetch.reporting.reports.saved_ads import SavedAd
 from ppcfetch.tracking.lists.roles import Roles
 from ppcfetch.tracking.news.reading.selection import read_ads_by_key
-from ppcfetch.verdicts.names import Likeness, likeness
 from ppcfetch.words import _, number, plural
 from web.http.visitor import require_user, services
 from web.lists.saved_ads import saved_ads
@@ -36,7 +35,7 @@ from web.pages.ad import title_of
 from web.reports.edit_fields import ROW_KEY, edits_in, presets_in
 
 _OFFERED, _TICKED = 100, 12
-"""Findings that have a box, and those of them that are ticked at first."""
+"""Findings that have a box, and those that a verdict of *Somebody else* ticks."""
 _UNTICKED = 5_000
 """What is remembered as unticked for one client."""
 
@@ -49,6 +48,8 @@ class Box:
     name: str
     detail: str
     is_ticked: bool
+    field: str = "ticked"
+    """The name of the checkbox. The ticks in `confirmed` are saved with the draft."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,18 +141,26 @@ def read_ticks(
         rivals = {key for one in mentions for key in (one.advertiser_id, one.rival.name)}
         found = [one for one in found if one.to_client or one.target not in rivals]
     uses = {one.target: one for one in found[:_OFFERED]}
+    keys = {target: _key_of_use(brief.client, target) for target in uses}
+    judged = {use.target for use in found[:_TICKED] if use.is_other}
+    _confirm_new_ticks(form, {target: keys[target] for target in uses.keys() - judged})
     confirmed = set(filter(ROW_KEY.fullmatch, form.getlist("confirmed")))
     if len(confirmed) > _UNTICKED:
         raise NotAllowedNow(_("At most {} rows can be ticked.").format(number(_UNTICKED)))
     ticked = confirmed.union(form.getlist("ticked"))
     offered = set(form.getlist("was_ticked"))
+    accused = {target for target, key in keys.items() if key in confirmed}
+    # The form of an earlier release sends ticks that it only suggested. Those are no unticks.
+    suggested = (ticked & uses.keys()) - judged - accused
+    ticked = (ticked - suggested) | accused
+    offered = (offered - suggested) | {target for target, key in keys.items() if key in offered}
     for box in (one for one in form if one.endswith("/further")):
         # A box for further rows switches each of them, so that none can move up into a link later.
         if box in offered - ticked:
             ticked -= set(form.getlist(box))
         elif box in ticked - offered:
             ticked |= set(form.getlist(box))
-    rows = set(filter(ROW_KEY.fullmatch, offered))
+    rows = set(filter(ROW_KEY.fullmatch, offered)).difference(keys.values())
     left_out = {*unticked, *offered & {*saved, *uses, *rows}} - ticked
     if len(left_out) > _UNTICKED:
         raise NotAllowedNow(_("At most {} rows can be unticked.").format(number(_UNTICKED)))
@@ -160,8 +169,7 @@ def read_ticks(
         recent = {
             key for key, one in saved.items() if _belongs(one, ads.get(one.key), brief.period)
         }
-        telling = {one.target for one in found[:_TICKED] if _is_telling(one, brief.client)}
-        ticked |= (recent | telling) - left_out
+        ticked |= (recent | judged) - left_out
     return Ticks(
         brief=replace(
             brief,
@@ -176,13 +184,10 @@ def read_ticks(
             if one.key in ads
         ],
         findings=[
-            Box(
-                key,
-                one.name,
-                plural(one.ads, "{} ad", "{} ads") if one.ads else _("only its name"),
-                key in ticked,
-            )
-            for key, one in uses.items()
+            _box_of_use(use, target, "ticked", ticked)
+            if target in judged and target not in accused
+            else _box_of_use(use, keys[target], "confirmed", ticked)
+            for target, use in uses.items()
         ],
         more_findings=len(found) - len(uses),
         other_saved=len(every) - len(saved),
@@ -220,10 +225,21 @@ def _suggested_name(client: str, clients: Sequence[DomainName]) -> str:
     return report_choices().suggest_name(known) if known else ""
 
 
-def _is_telling(use: BrandUse, client: DomainName) -> bool:
-    """A new account that has the client's name and pays for its site may well be its own."""
-    may_be_own = use.to_client and likeness(use.name, client) >= Likeness.BEGINS
-    return use.is_other or (use.ads > 0 and not may_be_own)
+def _key_of_use(client: DomainName, target: str) -> str:
+    """Return the key of a tick that accuses somebody. A draft keeps it like the key of any row."""
+    return f"{client.name}/use{sha256(target.encode()).hexdigest()[:16]}"
+
+
+def _confirm_new_ticks(form: MultiDict[str, str], keys: Mapping[str, str]) -> None:
+    """Give the form the key of each target that a program or an address has newly `ticked`."""
+    new = set(form.getlist("ticked")).difference(form.getlist("was_ticked"))
+    for target in new & keys.keys():
+        form.add("confirmed", keys[target])
+
+
+def _box_of_use(use: BrandUse, key: str, field: str, ticked: Collection[str]) -> Box:
+    detail = plural(use.ads, "{} ad", "{} ads") if use.ads else _("only its name")
+    return Box(key, use.name, detail, use.target in ticked, field)
 
 
 def _belongs(saved: SavedAd, stored: StoredAd | None, period: Period) -> bool:

@@ -172,7 +172,7 @@ def _page(
         latest_day=archive_today() + DAY,
         early_end=describe_early_end(form["to"], report.brief.period) if report else "",
         typed=typed,
-        unshown=unshown_fields(form, report),
+        unshown=unshown_fields(form, report, [box.key for box in ticks.findings] if ticks else ()),
         search=report and search_offers(report, form.get("find_in", ""), words, typed.pins),
         is_withheld=is_withheld,
         logo=logo,

@@ -69,6 +69,7 @@ def words_of(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str,
         "ticked_ads": ticked_ads,
         "idle": {domain for domain, one in report.facts.items() if one.running_ads == 0},
         "chapters": chapters_of(report, ticked_ads, in_form=in_form),
+        "without_rows": _describe_rivals_without_rows(report, facts),
         "uncounted": _uncounted(report),
         "caption": partial(_caption, period),
         "period_name": name_period(period),
@@ -237,6 +238,30 @@ def _in_figures(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
         return _("There are no figures for your site in this period."), ()
     sentence = _("Your site had {}{}.") if own.dated else _("Your site has {}{}.")
     return sentence.format(own.count.lower(), own.change), ()
+
+
+def _describe_rivals_without_rows(
+    report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
+) -> Mapping[DomainName, str]:
+    """Return a sentence for each rival that has no row. It tells nothing that was unticked."""
+    told = {rival.domain for rival in report.changes if rival.listed}
+    changed = {rival.domain for rival in report.choices}
+    sentences = {}
+    for domain in facts.keys() - told - {report.brief.client}:
+        shown, name = facts[domain], isolate(report.names[domain.name])
+        numbers = shown.facts.numbers
+        if numbers.ads is None or numbers.is_outdated:
+            words = _("We have no figures for {} in this period.").format(name)
+        elif _key_of_figures(report) not in report.left_out:
+            words = _("{} had {}{}.").format(name, shown.count.lower(), shown.change)
+        elif numbers.ads or shown.facts.ads:
+            words = _("{} advertised in this period.").format(name)
+        else:
+            words = _("We have no ads of {} to show.").format(name)
+        is_quiet = shown.is_steady and domain not in changed and not report.is_unfinished
+        quiet = _("We saw no major change.") if is_quiet and numbers.ads else ""
+        sentences[domain] = f"{words} {quiet}".strip()
+    return sentences
 
 
 def _uncounted(report: CompetitorReport) -> Sequence[str]:

@@ -82,7 +82,7 @@ class CompetitorReport:
     made_at: datetime
     changes: Sequence[Changes]
     faces: Mapping[DomainName, StoredAd]
-    """For the rivals that are shown in detail, the newest ad."""
+    """The first ad that is shown of each rival."""
     brand_uses: Sequence[BrandUse]
     compared: Mapping[DomainName, Compared]
     """The most active ads first."""
@@ -242,7 +242,14 @@ def _read_facts(
     rivals = [one for one in domains if one != brief.client]
     sift = partial(unticked.sift, connection)
     return with_newest_ads(
-        connection, facts, rivals[:RIVALS], brief.user_id, sift=sift, featured=featured
+        connection,
+        facts,
+        rivals,
+        brief.user_id,
+        sift=sift,
+        featured=featured,
+        clients=(),
+        with_longest=True,
     )
 
 

@@ -92,6 +92,8 @@ class Shop:
     """Offers that are left out because their number may be misread."""
     counts: Mapping[Benefit, int] = field(default_factory=dict, hash=False)
     """How many offers it has with each benefit, since a page reads only the first."""
+    has_other_offers: bool = False
+    """Whether offers are left out because their accounts do not advertise for the owner."""
 
     def in_most_ads(self, benefit: Benefit, most: int) -> tuple[Sequence[CurrentOffer], int]:
         """Return the pinned offers and those in most ads, and how many more there are."""
@@ -126,7 +128,9 @@ def _quote_shops(
     selection: OfferSelection, domains: Sequence[DomainName], rows: Sequence[Row[Any]]
 ) -> Sequence[Shop]:
     offers = quote_offers(selection, [row for row in rows if not row.is_doubted], rows)
-    return fill_shops(selection.connection, domains, selection.period, current=rows, offers=offers)
+    shops = fill_shops(selection.connection, domains, selection.period, current=rows, offers=offers)
+    with_others = selection.with_other_offers(domains)
+    return [replace(shop, has_other_offers=shop.domain.name in with_others) for shop in shops]
 
 
 def read_shops_of_report(connection: Connection, basis: Report) -> Sequence[Shop]:
@@ -135,7 +139,9 @@ def read_shops_of_report(connection: Connection, basis: Report) -> Sequence[Shop
     every = [*dict.fromkeys([brief.client, *checked, *basis.unchecked_names])]
     with_pins = set(map(domain_in, brief.edits.pins))
     domains = [one for place, one in enumerate(every) if place <= RIVALS or one.name in with_pins]
-    selection = OfferSelection(connection, domains, brief.period, brief.user_id)
+    selection = OfferSelection(
+        connection, domains, brief.period, brief.user_id, clients=[brief.client]
+    )
     # The author of an earlier release's link has seen the lowest prices, and could untick no other.
     select = selection.current if brief.with_acts else selection.best
     pins, rows = {}, {}
@@ -172,7 +178,9 @@ def find_offers(
     connection: Connection, brief: Brief, domain: DomainName, words: str
 ) -> tuple[Sequence[CurrentOffer], int]:
     """Return a shop's first current offers that have all these words, and how many more do."""
-    selection = OfferSelection(connection, [domain], brief.period, brief.user_id)
+    selection = OfferSelection(
+        connection, [domain], brief.period, brief.user_id, clients=[brief.client]
+    )
     rows = selection.find(domain, words=words, most=_FOUND)
     [shop] = _quote_shops(selection, [domain], rows)
     return shop.offers, rows[0].found - len(rows) if rows else 0

@@ -1,8 +1,7 @@
 """What can be said of every domain, with or without news: its running ads, and the newest ones."""
 
-import re
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import date, timedelta
 from functools import cached_property
 
@@ -13,55 +12,22 @@ from ppcfetch.activity.comparison import Comparison, compare, days_before, round
 from ppcfetch.activity.levels import Activity, Change
 from ppcfetch.activity.store import read_activity, read_each_activity
 from ppcfetch.activity.thresholds import HORIZON
-from ppcfetch.catalogue.read_ads import format_codes
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.catalogue.wordings import fold_ads, headline_key
-from ppcfetch.days import LAG, start_of
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.reports.cards import choose_cards, read_candidates
 from ppcfetch.reporting.reports.period import Period
 from ppcfetch.tracking.events.kinds import ACTS
 from ppcfetch.tracking.lists.roles import Roles
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.selection import (
     Span,
-    read_ads_by_key,
     read_events,
     with_details,
 )
 from ppcfetch.tracking.news.reading.takedowns import read_takedowns
 from ppcfetch.tracking.news.rows.ranking import group, is_minor
-from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 
 _PAGE = 10
-_SHOWN = 3
-"""Ads beside a domain's facts."""
-_CANDIDATES = 10
-"""Different ads of a domain that are read whole, to choose those."""
-_LOOKED_AT = 100
-"""The newest ads of each format, among which the candidates are."""
-
-_NEWEST = text("""
-SELECT asked.domain, different.*
-FROM unnest(CAST(:domains AS text[])) AS asked (domain)
-CROSS JOIN LATERAL (
-    SELECT DISTINCT ON (advertiser_id, face) advertiser_id, creative_id, first_shown
-    FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
-    CROSS JOIN LATERAL (
-        SELECT advertiser_id, creative_id, first_shown, last_shown FROM ads
-        WHERE domain = asked.domain AND format = wanted.format AND first_shown < :end
-        ORDER BY first_shown DESC NULLS LAST LIMIT :looked_at
-    ) newest
-    CROSS JOIN LATERAL (
-        SELECT coalesce(headline, wording, encode(picture, 'hex')) AS face FROM ad_content
-        WHERE domain = asked.domain AND advertiser_id = newest.advertiser_id
-            AND creative_id = newest.creative_id
-        OFFSET 0
-    ) said
-    WHERE face IS NOT NULL AND last_shown >= :start
-    ORDER BY advertiser_id, face, first_shown DESC, creative_id
-) different
-ORDER BY first_shown DESC, creative_id
-""")
 
 _COUNTS = text("""
 SELECT domain, running_ads FROM domain_activity WHERE domain = ANY(CAST(:domains AS text[]))
@@ -81,6 +47,10 @@ class Facts:
     """Its newest distinct ads, if `with_newest_ads` has added them."""
     is_over: bool = False
     """Whether the period is over for its reader, so that its average describes it."""
+    payers: Mapping[str, str] = field(default_factory=dict, hash=False)
+    """The names to print beside `ads`, by advertiser ID."""
+    longest_id: str = ""
+    """The creative ID of its longest-running ad, which a report has among `ads`."""
 
     @cached_property
     def numbers(self) -> Comparison:
@@ -139,7 +109,7 @@ def read_facts_page(
     page = min(max(1, page), pages)
     domains = every[(page - 1) * _PAGE : page * _PAGE]
     facts = read_facts(connection, domains, period, viewer, is_over=is_over)
-    facts = with_newest_ads(connection, facts, domains, viewer)
+    facts = with_newest_ads(connection, facts, domains, viewer, clients=roles.clients)
     return _FactsPage(domains, facts, page, pages, max(running.values(), default=0))
 
 
@@ -208,7 +178,7 @@ def read_marks(
     return acts and with_details(connection, acts, ads=0)
 
 
-def with_newest_ads(
+def with_newest_ads(  # noqa: PLR0913 - its released arguments stay
     connection: Connection,
     facts: Mapping[DomainName, Facts],
     rivals: Collection[DomainName],
@@ -216,61 +186,36 @@ def with_newest_ads(
     *,
     sift: Callable[[Sequence[StoredAd]], Sequence[StoredAd]] = list,
     featured: Sequence[StoredAd] = (),
+    clients: Collection[DomainName] | None = None,
+    with_longest: bool = False,
 ) -> Mapping[DomainName, Facts]:
     """Add the newest distinct ads that some rivals ran in the period, without resellers' ads.
 
-    `sift` gets the candidates of all rivals, newest first, and returns those that may be shown.
+    `sift` gets the candidates of all rivals, and returns those that may be shown.
     `featured` ads come before the newest ones, also if they have ended.
+    `clients` are the domains where a newcomer needs a verdict; by default, the viewer's clients.
     """
     wanted = [one for one in facts if one in rivals and not facts[one].is_taken_down]
     if not wanted:
         return facts
-    ads: dict[DomainName, list[StoredAd]] = {one: [] for one in wanted}
-    newest = _read_candidates(connection, wanted, facts[wanted[0]].period, viewer)
-    for stored in sift([*(one for one in featured if one.domain in ads), *newest]):
-        ads[stored.domain].append(stored)
-    return {**facts, **{one: _with_ads(facts[one], ads[one], featured) for one in wanted}}
-
-
-def _with_ads(facts: Facts, ads: Sequence[StoredAd], featured: Sequence[StoredAd]) -> Facts:
-    """Ads that have ended may show an old price, so they stand in only if none still runs."""
-    since = start_of(facts.day - LAG)
-    running = [one for one in ads if (one.ad.last_shown or since) >= since]
-    first = [one for one in ads if one in featured]
-    return replace(facts, ads=_distinct([*first, *(running or ads)])[:_SHOWN])
-
-
-def _read_candidates(
-    connection: Connection, domains: Sequence[DomainName], period: Period, viewer: int
-) -> Sequence[StoredAd]:
-    values = {
-        "domains": [one.name for one in domains],
-        "formats": format_codes(None),
-        "start": period.start,
-        "end": start_of(period.after),
-        "looked_at": _LOOKED_AT,
-    }
-    rows = connection.execute(_NEWEST, values).all()
-    _verdicts, owners = read_verdicts_and_owners(connection, {(r[0], r[1]) for r in rows}, viewer)
-    own: dict[str, list[tuple[str, str, str]]] = {}
-    for domain, advertiser, creative, _first_shown in rows:
-        if (domain, advertiser) in owners or domain == advertiser:
-            own.setdefault(domain, []).append((domain, advertiser, creative))
-    keys = [key for every in own.values() for key in every[:_CANDIDATES]]
-    stored = read_ads_by_key(connection, keys)
-    return [stored[key] for key in keys]
-
-
-def _distinct(ads: Sequence[StoredAd]) -> Sequence[StoredAd]:
-    """Return the first ad of each headline or look.
-
-    Headlines that begin like an earlier one come later, and raw placeholders such as {City} last.
-    """
-    ranked: dict[object, tuple[bool, bool, StoredAd]] = {}
-    openings = set()
-    for one in (same.ads[0] for same in fold_ads(ads)):
-        headline = one.content.words.headline or one.ad.creative_id
-        opening = re.split(" [-–|] ", headline)[0]
-        ranked.setdefault(headline_key(headline), ("{" in headline, opening in openings, one))
-        openings.add(opening)
-    return [one for *_rank, one in sorted(ranked.values(), key=lambda one: one[:2])]
+    period, result = facts[wanted[0]].period, dict(facts)
+    found = read_candidates(
+        connection, wanted, period, viewer, clients=clients, with_longest=with_longest
+    )
+    candidates = (stored for own in found.values() for stored in (*own.newest, *own.lasting))
+    allowed = {(stored.domain, stored.ad.creative_id) for stored in sift([*featured, *candidates])}
+    for domain, own in found.items():
+        first, newest, lasting = (
+            [stored for stored in ads if (domain, stored.ad.creative_id) in allowed]
+            for ads in (featured, own.newest, own.lasting)
+        )
+        first = [
+            stored
+            for stored in first
+            if stored.domain == domain and (stored.ad.last_shown or period.start) >= period.start
+        ]
+        cards = choose_cards(first, newest, lasting, facts[domain].day)
+        result[domain] = replace(
+            facts[domain], ads=cards, payers=own.payers, longest_id=own.longest_id
+        )
+    return result

@@ -19,11 +19,11 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuples
 from ppcfetch.reporting.reports.period import DAY, Period
-from ppcfetch.verdicts.accounts import read_owners
+from ppcfetch.verdicts.shown import read_payers_of_period
 from ppcfetch.verdicts.store import read_said
 
-# A marketplace has thousands of payers. Those that its summary calls strangers speak for the owner
-# only by a verdict, or with a third of the ads, so their evidence need not be read again.
+# The accounts that the evidence may prove to be the owner's. A marketplace has thousands of payers,
+# and the evidence on those that its summary calls strangers need not be read again.
 _PAYERS = planned_once("""
 SELECT name, advertiser_id FROM unnest(CAST(:domains AS text[])) AS name
 CROSS JOIN LATERAL (
@@ -171,6 +171,25 @@ SELECT topic, benefit, unit, advertiser_id, cost, is_doubted, last_ads FROM ({_S
 WHERE is_owners AND benefit IS NOT NULL
 """
 
+# The shops with a current offer that only accounts make whose ads are not shown.
+_WITH_OTHERS = planned_once(f"""
+WITH shops AS MATERIALIZED ({_SHOPS})
+SELECT name FROM shops
+WHERE CASE WHEN EXISTS (
+    SELECT FROM domain_advertisers WHERE domain = name AND advertiser_id <> ALL(owners)
+) THEN EXISTS (
+    SELECT FROM offer_runs run
+    WHERE domain || '' = name AND ends_on > :first AND first_day <= :last
+        AND (last_day >= :last OR ends_on > checked_on) AND benefit IS NOT NULL
+        AND advertiser_id <> ALL(owners) AND NOT EXISTS (
+            SELECT FROM offer_runs
+            WHERE domain = name AND topic = run.topic AND advertiser_id = ANY(owners) IS true
+                AND first_day <= :last AND (last_day >= :last OR ends_on > checked_on)
+            OFFSET 0
+        )
+) END
+""")
+
 # `rank` is by value among the same benefit and unit. `alike` counts the same benefit.
 _ALL_CURRENT = planned_once(f"""
 WITH shops AS MATERIALIZED ({_SHOPS})
@@ -307,6 +326,8 @@ class OfferSelection:
         domains: Sequence[DomainName],
         period: Period,
         viewer: int | None,
+        *,
+        clients: Collection[DomainName] | None = None,
     ) -> None:
         self.connection, self.period, self.viewer = connection, period, viewer
         self._domains, self._days = domains, {"first": period.first, "last": period.last}
@@ -314,7 +335,9 @@ class OfferSelection:
         payers = connection.execute(_PAYERS, {"domains": names, **self._days})
         keys = {*map(tuple, payers), *read_said(connection, names, viewer)}
         self._owners = defaultdict[str, list[str]](list)
-        for domain, payer in read_owners(connection, keys, viewer):
+        days = period.first, period.last
+        self.payers = read_payers_of_period(connection, keys, days, viewer, clients=clients)
+        for domain, payer in self.payers:
             self._owners[domain].append(payer)
 
     def every(self) -> Sequence[Row[Any]]:
@@ -330,6 +353,10 @@ class OfferSelection:
         """Return what owners offer on the last day: of each benefit, so many in the most ads."""
         statement = _ALL_CURRENT if most is None else _FIRST_CURRENT
         return self._select(statement, domains, str(self.period.last), most=most)
+
+    def with_other_offers(self, domains: Sequence[DomainName]) -> Collection[str]:
+        """Return the domains of which `current` leaves out an offer because of who pays for it."""
+        return {row.name for row in self._select(_WITH_OTHERS, domains, "-infinity")}
 
     def best(self, domains: Sequence[DomainName], most: int) -> Sequence[Row[Any]]:
         """Return so many of the best `current` offers for the buyer, of each benefit and unit."""

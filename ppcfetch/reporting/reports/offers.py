@@ -90,6 +90,8 @@ class Offer:
     """None if only others make it, or it has ended or was replaced by the end of the period."""
     phrase: str = ""
     """The part of `headline` that makes the offer, since one headline may make several."""
+    payer: str = ""
+    """The advertiser's name, if it advertises for the owner and the owner has another name."""
 
     @property
     def values(self) -> tuple[Amount | None, Amount | None]:
@@ -146,6 +148,8 @@ def quote_offers(
             is_by_other = verdicts.get((row.domain, row.advertiser_id)) is Verdict.OTHER
             payer = names.get(row.advertiser_id) or row.advertiser_id
             offer = replace(offer, paid_by=payer, is_by_other=is_by_other)
+        elif name := selection.payers.get((row.domain, row.advertiser_id)):
+            offer = replace(offer, payer=name)
         if move and row.event_id:
             offer = _with_move(offer, own, move, phrases)
         if (is_doubted := doubts.get((row.domain, row.topic))) is not None:

@@ -95,7 +95,7 @@ def read_list_offers(
     roles = read_roles(connection, list_id)
     domains = _compared(roles)
     left_out = len(roles.clients) + len(roles.rivals) - len(domains)
-    selection = OfferSelection(connection, domains, period, viewer)
+    selection = OfferSelection(connection, domains, period, viewer, clients=roles.clients)
     current = selection.current(domains, None)
     offers = read_all_offers(selection, current)
     shops = fill_shops(connection, domains, period, current=current, offers=offers)
@@ -167,7 +167,7 @@ def _read_first_offers(
 ) -> ListOffers:
     roles = read_roles(connection, list_id)
     domains = _compared(roles)
-    selection = OfferSelection(connection, domains, period, viewer)
+    selection = OfferSelection(connection, domains, period, viewer, clients=roles.clients)
     shops = read_main_offers(selection, domains[:_SIDE_BY_SIDE], 1)
     listed = ListOffers(roles, (), len(roles.clients) + len(roles.rivals) - len(domains), shops)
     if not (rows := selection.stories(most, roles.rivals)):

@@ -79,7 +79,7 @@ class Event:
 
     move: Move | None = None
     is_owners: bool = True
-    """Whether the advertiser of a move speaks for the domain's owner; see `speaks_for_owner`."""
+    """Whether the advertiser of a move advertised for the domain's owner on the move's day."""
     # Only `selection.with_details` fills in these:
     phrase: str = ""
     old_phrase: str = ""
@@ -127,6 +127,8 @@ class Event:
     """Whether the act leads another period than the one that is viewed; see `acts.lead_day`."""
     later_ads: int = 0
     """The ads that a stranger has started since the arrival, if they share the arrival's row."""
+    payer: str = ""
+    """The name of an account that has made a move for the owner, if the owner has another name."""
 
     @property
     def first_day(self) -> date:

@@ -21,6 +21,10 @@ FORM = "/lists/5/report"
 OAK, STRANGER = f"AR{1:020}", f"AR{9:020}"
 SALE, WIDE = (ad(number).creative_id for number in (104, 108))
 WORKING_WORDS = r"(?i)\breview|verdict|wording|somebody else|own account|check|words known|domain\b"
+_SOMEBODY_ELSE = """
+INSERT INTO verdicts (domain, advertiser_id, verdict, set_by)
+SELECT :client, unnest(CAST(:advertisers AS text[])), 'other', :user
+"""
 _ALERT = """
 WITH alert AS (
     INSERT INTO brand_alerts (user_id, domain, words, searches)
@@ -36,7 +40,7 @@ FROM alert, ads WHERE advertiser_id = ANY(CAST(:advertisers AS text[])) GROUP BY
 """
 
 
-def store_month(site):
+def store_month(site, *, is_judged=True):
     """Store the agency's list, a stranger at its client, and a rival that uses the brand."""
     store_agency(site)
     payer = {"advertiser_id": STRANGER, "advertiser_name": "Voucher Fox"}
@@ -44,6 +48,8 @@ def store_month(site):
     fetched(site.engine, theirs, domain=CLIENT)
     site.say(theirs, domain=CLIENT, headline="Discount Codes")
     site.run(_ALERT, user=ADA.id, client=CLIENT, advertisers=[OAK, f"AR{0:020}"])
+    if is_judged:
+        site.run(_SOMEBODY_ELSE, user=ADA.id, client=CLIENT, advertisers=[OAK, STRANGER])
 
 
 @pytest.fixture
@@ -135,6 +141,7 @@ def test_a_link_has_only_what_was_ticked_when_it_was_made(site, ada):
 
 
 def test_a_new_account_with_the_clients_name_is_offered_but_not_ticked(site, ada):
+    site.run("DELETE FROM verdicts WHERE advertiser_id = :id", id=STRANGER)
     site.run("UPDATE advertisers SET name = 'Fir Outdoor' WHERE advertiser_id = :id", id=STRANGER)
 
     labels = BeautifulSoup(ada.get(FORM).text, "lxml").select(".sheet label:not(:has([checked]))")

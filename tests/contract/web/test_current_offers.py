@@ -74,7 +74,7 @@ def soup_of(browser, address):
 
 def row_of(browser, address, domain=SHOP):
     rows = soup_of(browser, address).select(".current tbody tr")
-    return next(row for row in rows if row.bdi.text in {domain, name_of(domain)})
+    return next(row for row in rows if row.bdi.text.lower() in {domain, name_of(domain)})
 
 
 def offered(browser, address, domain=SHOP):
@@ -179,7 +179,7 @@ def test_what_only_a_reseller_still_offers_is_not_the_shops(site, ada):
     store_shop(site, ("Tents From £80", 90, 7), *((f"Hello {one}", 200, 0) for one in "ABCDEF"))
     store_shop(site, ("Tents From £80", 40, 0), ("Pegs From £2", 40, 0), payer=f"AR{8:020}")
 
-    assert said(row_of(ada, LIST).td) == "We found no offer in its ads."
+    assert said(row_of(ada, LIST).td) == "Offers of other advertisers are left out."
 
     site.run(
         "INSERT INTO verdicts (domain, advertiser_id, verdict, set_by)"

@@ -8,9 +8,10 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date
+from typing import Any
 
 import msgspec
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row, text
 
 from ppcfetch.days import ACTIVE, LAG, RECENT
 from ppcfetch.domains.domain_name import DomainName
@@ -30,7 +31,8 @@ from ppcfetch.tracking.phrases.moves import (
     SMALL,
     UNDIRECTED,
 )
-from ppcfetch.verdicts.accounts import read_owners
+from ppcfetch.verdicts.accounts import read_verdicts_and_owners
+from ppcfetch.verdicts.shown import read_payers_of_moves
 
 # An end is stored under the day on which it became known, and belongs to the day last shown.
 _IN_PERIOD = f"""
@@ -40,9 +42,12 @@ domain = name AND move IS NOT NULL AND day BETWEEN first_day AND CAST(:last AS d
 """
 
 _PAYERS = text(f"""
-SELECT name, advertiser_id
+SELECT name, advertiser_id, days
 FROM unnest(CAST(:domains AS text[]), CAST(:first_days AS date[])) AS asked (name, first_day)
-CROSS JOIN LATERAL (SELECT DISTINCT advertiser_id FROM events WHERE {_IN_PERIOD}) paying
+CROSS JOIN LATERAL (
+    SELECT advertiser_id, array_agg(DISTINCT coalesce(away_since, day)) AS days FROM events
+    WHERE {_IN_PERIOD} GROUP BY advertiser_id
+) paying
 WHERE advertiser_id IS NOT NULL
 """)
 
@@ -188,10 +193,8 @@ def read_biggest_moves(  # noqa: PLR0913 - its released arguments stay
     if in_all or not payers:
         ids = connection.scalars(_EVERY, values).all() if payers else ()
         return _BiggestMoves([*beside, *read_events_by_id(connection, ids, viewer)])
-    owners = dict.fromkeys(names, "")
-    for domain, payer in read_owners(connection, list(map(tuple, payers)), viewer):
-        owners[domain] += f" {payer}"
-    values |= {"owners": list(owners.values()), "of_each": of_each, "of_feed": MANY, **_kinds()}
+    owners = _read_owners(connection, names, payers, viewer)
+    values |= {"owners": owners, "of_each": of_each, "of_feed": MANY, **_kinds()}
     values["of_any_reach"] = of_any_reach
     values["windows"] = _read_windows(connection, names, beside, with_explained=with_explained)
     found = connection.execute(_BIGGEST, values).all()
@@ -212,6 +215,19 @@ def read_biggest_moves(  # noqa: PLR0913 - its released arguments stay
             further[row.domain, row.kind] += row.stories
     others = (replace(one, more_under=under[one.id]) if under[one.id] else one for one in beside)
     return _BiggestMoves([*others, *events.values()], further, frozenset(row[0] for row in payers))
+
+
+def _read_owners(
+    connection: Connection, domains: Sequence[str], payers: Sequence[Row[Any]], viewer: int | None
+) -> list[str]:
+    """Return for each domain the accounts whose moves are shown, with spaces between their IDs."""
+    days = {(domain, payer): moved for domain, payer, moved in payers if payer != domain}
+    verdicts, _main = read_verdicts_and_owners(connection, days, viewer)
+    moves = [(key, day) for key, moved in days.items() for day in moved]
+    owners = {domain: domain for domain in domains}  # A followed advertiser is its own payer.
+    for domain, payer in read_payers_of_moves(connection, moves, verdicts, viewer):
+        owners[domain] += f" {payer}"
+    return list(owners.values())
 
 
 def _read_windows(

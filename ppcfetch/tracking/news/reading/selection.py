@@ -37,6 +37,7 @@ from ppcfetch.tracking.phrases.phrase import Phrase
 from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
+from ppcfetch.verdicts.shown import ShownPayer, read_payers_of_moves
 from ppcfetch.verdicts.store import MARKED_OTHER, Key, seen_verdicts
 
 REPORTED = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
@@ -51,7 +52,7 @@ _VARIANTS = 5
 # and to plan with than to look up.
 _OF_DOMAINS = "domain = ANY(CAST((SELECT string_to_array(:domains, ' ')) AS text[]))"
 # The columns are the first fields of `Event`. Reading them by position takes a third of the time.
-_DOMAIN, _ADVERTISER, _MOVE = 1, 7, 15
+_DOMAIN, _DAY, _ADVERTISER, _AWAY_SINCE, _MOVE = 1, 2, 7, 11, 15
 _SELECT = """
 SELECT kind, domain, day, known_at, id, position, fetch_id, advertiser_id, ads, creative_ids,
     old_creative_id, away_since, read_ads, is_doubted, is_offer, CAST(coalesce(move, act) AS text)
@@ -211,7 +212,13 @@ def _events_in(
     # The evidence never makes a warning, so summed new ads need none.
     told = {(row[_DOMAIN], row[_ADVERTISER]) for row in rows if row[0] != Kind.NEW_ADS}
     said_only = keys - told if summed else ()
-    verdicts, owners = read_verdicts_and_owners(connection, payers, viewer, said_only)
+    verdicts, _main = read_verdicts_and_owners(connection, payers, viewer, said_only)
+    moves = {
+        ((row[_DOMAIN], row[_ADVERTISER]), row[_AWAY_SINCE] or row[_DAY])
+        for row in rows
+        if row[_MOVE] and row[0] not in ACTS
+    }
+    owners = read_payers_of_moves(connection, moves, verdicts, viewer)
     names = {domain: DomainName(domain) for domain, _payer in keys}
     events = [_event(row, names, verdicts, owners) for row in rows]
     events = with_explained_endings(connection, with_payers(connection, events, viewer))
@@ -364,18 +371,20 @@ def _event(
     row: Sequence[Any],
     names: Mapping[str, DomainName],
     verdicts: Mapping[Key, Verdict | None],
-    owners: Collection[Key],
+    owners: Mapping[Key, ShownPayer],
 ) -> Event:
     kind, domain, *others = row[:_MOVE]
     key = domain, row[_ADVERTISER]
     others.append(verdicts.get(key))
     if row[_MOVE] is None:
         return Event(_KINDS[kind], names[domain], *others)
-    about = (
-        {"act": _ACTS.decode(row[_MOVE])}
-        if kind in ACTS
-        else {"move": _MOVES.decode(row[_MOVE]), "is_owners": key in owners or key not in verdicts}
-    )
+    about: dict[str, Any]
+    if kind in ACTS:
+        about = {"act": _ACTS.decode(row[_MOVE])}
+    elif key in owners and owners[key].is_shown_on(row[_AWAY_SINCE] or row[_DAY]):
+        about = {"move": _MOVES.decode(row[_MOVE]), "payer": owners[key].name}
+    else:
+        about = {"move": _MOVES.decode(row[_MOVE]), "is_owners": key not in verdicts}
     return Event(_KINDS[kind], names[domain], *others, **about)
 
 

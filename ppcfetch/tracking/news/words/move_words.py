@@ -55,7 +55,8 @@ def describe_move(event: Event, today: date) -> Line:
         + (_(" (the ad also says {})").format(_quoted(aside)) if aside else "")
         + _older_ad(event, today)
         + _when(event, today)
-        + _others(event),
+        + _others(event)
+        + _paid_for(event),
         is_sentence=True,
         has_days=bool(event.steps or event.away_since or _older_ad(event, today)),
         evidence=_evidence(event) if "{now}" in sentence and event.old_phrase else "",
@@ -169,6 +170,12 @@ def _who(event: Event) -> str:
     if event.is_owners:
         return brand
     return _("{}, which advertises {},").format(isolate(event.advertiser), isolate(brand))
+
+
+def _paid_for(row: Event) -> str:
+    """Return the payer of a row's moves, if all have the same one and that is not the owner."""
+    is_named = row.payer and all(move.payer == row.payer for move in row.members)
+    return _(", paid for by {}").format(isolate(row.payer)) if is_named else ""
 
 
 def _quoted(phrase: str) -> str:

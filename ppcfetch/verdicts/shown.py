@@ -1,0 +1,213 @@
+"""Read whose ads, offers and moves are shown as a domain's. `advertises_for_owner` is the rule.
+
+An account's part on a day is counted twice: among the ads of the last 30 days, and among those of
+the last few days, so that an agency which has just taken over need not wait for a month.
+"""
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Collection, Mapping, Sequence
+from datetime import date, timedelta
+from typing import Any, NamedTuple
+
+from sqlalchemy import Connection, Row
+
+from ppcfetch.days import ACTIVE, LAG
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.tracking.lists.scope import clients_of, listed_for, rivals_of
+from ppcfetch.verdicts.accounts import read_records, read_verdicts_and_owners
+from ppcfetch.verdicts.names import Likeness, likeness
+from ppcfetch.verdicts.rule import LARGE, Account, Part, Record, Verdict, advertises_for_owner
+from ppcfetch.verdicts.store import Key
+from ppcfetch.words import plain
+
+_MONTH = ACTIVE - timedelta(days=1)
+"""From the first of 30 days to the last."""
+
+# For each day, the ads that began and that ended on that day or later. The counters of all
+# advertisers together have an empty ID.
+_COUNTERS = planned_once("""
+SELECT asked.domain, asked.id, counted.*
+FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]), CAST(:since AS date[]))
+    AS asked (domain, id, since)
+CROSS JOIN LATERAL (
+    SELECT coalesce(array_agg(day ORDER BY day), '{}') AS days,
+        array_agg(started ORDER BY day) || 0 AS started, array_agg(ended ORDER BY day) || 0 AS ended
+    FROM (
+        SELECT day, CAST(sum(sum(started)) OVER later AS integer) AS started,
+            CAST(sum(sum(ended)) OVER later AS integer) AS ended
+        FROM ad_days WHERE domain = asked.domain AND advertiser_id = asked.id AND day >= since
+        GROUP BY day WINDOW later AS (ORDER BY day DESC)
+    ) daily
+) counted
+""")
+
+# A marketplace has thousands of payers, and few have enough stored ads to have had a real part.
+_LARGE_ENOUGH = planned_once("""
+SELECT asked.domain, advertiser_id
+FROM unnest(CAST(:domains AS text[]), CAST(:least AS bigint[]), CAST(:since AS date[]))
+    AS asked (domain, least_ads, since)
+CROSS JOIN LATERAL (
+    SELECT advertiser_id FROM domain_advertisers
+    WHERE domain = asked.domain AND ads >= least_ads AND last_shown >= since - 1
+    UNION
+    (SELECT advertiser_id FROM domain_advertisers WHERE domain = asked.domain
+        ORDER BY ads DESC LIMIT 3)
+) paying
+""")
+
+_CLIENTS = planned_once(f"""
+SELECT domain FROM (
+    SELECT domain FROM ({listed_for(":viewer")}) listed WHERE NOT is_rival
+    EXCEPT {rivals_of(":viewer")} UNION {clients_of(":viewer")}
+) clients
+WHERE domain = ANY(CAST(:domains AS text[]))
+""")
+
+_NAMES = planned_once("""
+SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(CAST(:ids AS text[]))
+""")
+
+
+class ShownPayer(NamedTuple):
+    """An account that advertises for a domain's owner."""
+
+    name: str
+    """What to print beside its ads. Empty if the name is hidden, or is the owner's own."""
+    days: Collection[date] | None
+    """The days on which it does so, among those asked for. None if a verdict says always."""
+
+    def is_shown_on(self, day: date) -> bool:
+        """Return whether the account advertised for the owner on one of the days asked for."""
+        return self.days is None or day in self.days
+
+
+def read_payers_of_period(
+    connection: Connection,
+    keys: Collection[Key],
+    period: tuple[date, date],
+    viewer: int | None,
+    *,
+    clients: Collection[DomainName] | None = None,
+) -> Mapping[Key, str]:
+    """Return the accounts whose ads are shown for a period, each with its `ShownPayer.name`.
+
+    Verdicts are read for `keys` alone, but any large account of their domains may be returned.
+    """
+    (first, last), followed = period, {key for key in keys if key[0] == key[1]}
+    verdicts, _main = read_verdicts_and_owners(connection, {*keys} - followed, viewer)
+    months = range((last - first) // ACTIVE + 1)
+    ends = {max(last - month * ACTIVE, min(first + _MONTH, last)) for month in months}
+    days = {domain: ends for domain, _advertiser in verdicts}
+    shown = _read_shown(connection, verdicts, days, viewer, clients=clients)
+    return dict.fromkeys(followed, "") | {key: payer.name for key, payer in shown.items()}
+
+
+def read_payers_of_moves(
+    connection: Connection,
+    moves: Collection[tuple[Key, date]],
+    verdicts: Mapping[Key, Verdict | None],
+    viewer: int | None,
+) -> Mapping[Key, ShownPayer]:
+    """Return the accounts whose moves are shown, given each move's account and day."""
+    asked = {key: verdicts[key] for key, _day in moves if key in verdicts}
+    days: dict[str, set[date]] = {}
+    for key, day in moves:
+        if key in asked and asked[key] is None:
+            days.setdefault(key[0], set()).add(day)
+    shown = _read_shown(connection, asked, days, viewer, clients=None)
+    return {key: payer for key, payer in shown.items() if key in asked}
+
+
+def _read_shown(
+    connection: Connection,
+    verdicts: Mapping[Key, Verdict | None],
+    days: Mapping[str, Collection[date]],
+    viewer: int | None,
+    *,
+    clients: Collection[DomainName] | None,
+) -> Mapping[Key, ShownPayer]:
+    """Apply the rule on some days of each domain. `clients` are by default the viewer's."""
+    reviewed = {key: verdict for key, verdict in verdicts.items() if verdict}
+    parts = _read_parts(connection, days, reviewed) if days else {}
+    records = read_records(connection, parts)
+    reviewed |= {key: own for key, record in records.items() if (own := Account(record).verdict)}
+    client_names = set(map(str, clients or ()))
+    entered = list({key[0] for key, record in records.items() if record.is_unfamiliar})
+    if clients is None and viewer is not None and entered:
+        client_names = set(connection.scalars(_CLIENTS, {"viewer": viewer, "domains": entered}))
+    shown: dict[Key, Collection[date] | None] = {
+        key: None for key, verdict in reviewed.items() if advertises_for_owner(verdict, Record())
+    }
+    for key in parts.keys() - reviewed.keys():
+        if own_days := {
+            day
+            for day, then in parts[key].items()
+            if advertises_for_owner(None, records[key], then, at_client=key[0] in client_names)
+        }:
+            shown[key] = own_days
+    names = _read_names(connection, [key for key in shown if reviewed.get(key) is not Verdict.OWN])
+    return {key: ShownPayer(names.get(key, ""), when) for key, when in shown.items()}
+
+
+def _read_parts(
+    connection: Connection, days: Mapping[str, Collection[date]], reviewed: Collection[Key]
+) -> Mapping[Key, Mapping[date, Sequence[Part]]]:
+    """Return the parts that each unreviewed account of some size had on its domain's days."""
+    since = {domain: min(asked) - _MONTH for domain, asked in days.items()}
+    totals = {
+        counters.domain: {day: _totals_on(counters, day) for day in days[counters.domain]}
+        for counters in _read_counters(connection, [(domain, "") for domain in days], since)
+    }
+    least = [
+        min(
+            (int(LARGE * ads) for then in totals[domain].values() for ads in then.values()),
+            default=None,
+        )
+        for domain in since
+    ]
+    values = {"domains": list(since), "since": list(since.values()), "least": least}
+    large = set(map(tuple, connection.execute(_LARGE_ENOUGH, values))).difference(reviewed)
+    return {
+        (counters.domain, counters.id): {
+            day: [Part(_count_shown(counters, *span), ads) for span, ads in then.items()]
+            for day, then in totals[counters.domain].items()
+        }
+        for counters in _read_counters(connection, large, since)
+    }
+
+
+def _read_counters(
+    connection: Connection, keys: Collection[Key], since: Mapping[str, date]
+) -> Sequence[Row[Any]]:
+    if not keys:
+        return ()
+    domains, ids = map(list, zip(*keys, strict=True))
+    values = {"domains": domains, "ids": ids, "since": [since[domain] for domain in domains]}
+    return connection.execute(_COUNTERS, values).all()
+
+
+def _totals_on(counters: Row[Any], day: date) -> Mapping[tuple[date, date], int]:
+    """Return a domain's ads in the month and in the last counted days up to a day, if any."""
+    counted = min([day, *counters.days[-1:]])
+    spans = (day - _MONTH, day), (max(counted - LAG, day - _MONTH), day)
+    return {span: ads for span in spans if (ads := _count_shown(counters, *span)) > 0}
+
+
+def _count_shown(counters: Row[Any], first: date, last: date) -> int:
+    """Return the ads that had not ended before the first day, and had begun by the last."""
+    days = counters.days
+    return int(
+        counters.ended[bisect_left(days, first)] - counters.started[bisect_right(days, last)]
+    )
+
+
+def _read_names(connection: Connection, keys: Collection[Key]) -> Mapping[Key, str]:
+    """Return the names of those accounts that are not called like their domain."""
+    ids = [advertiser for _domain, advertiser in keys]
+    names = dict(connection.execute(_NAMES, {"ids": ids}).all()) if ids else {}
+    return {
+        (domain, advertiser): plain(names.get(advertiser))
+        for domain, advertiser in keys
+        if likeness(names.get(advertiser), DomainName(domain)) is not Likeness.SAME
+    }
