@@ -9,7 +9,8 @@ from ppcfetch.queue.worker_ports import WorkerPorts
 
 GRACE_SECONDS = 1.0
 """How long a process must stay absent. A worker with jobs asks the database twice a second, so one
-that has only lost its connections is back by then."""
+that has only lost its connections is back by then. The first look of a new worker does not
+wait: a successor has already kept the jobs waiting while it started."""
 
 
 class DeathWatch:
@@ -18,12 +19,14 @@ class DeathWatch:
     def __init__(self, ports: WorkerPorts) -> None:
         self._presence = ports.presence
         self._clock = ports.clock
+        self._looks = 0
         self._since: dict[Absence, float] = {}
         self._earlier: dict[Absence, float] = {}
 
     def begin_look(self) -> None:
         """Forget every absence that the last look did not see."""
         self._earlier, self._since = self._since, {}
+        self._looks += 1
 
     def abandoned(self, deliveries: Sequence[Delivery]) -> list[Delivery]:
         """Expire the leases of dead processes, and return the deliveries that those still hold.
@@ -38,10 +41,11 @@ class DeathWatch:
         absences = self._presence.absences(job_ids)
         now = self._clock.monotonic()
         self._since |= {absence: self._earlier.get(absence, now) for absence in absences}
+        is_first_look = self._looks == 1
         dead = [
             absence
             for absence in absences
-            if absence.is_expired or asked - self._since[absence] >= GRACE_SECONDS
+            if is_first_look or absence.is_expired or asked - self._since[absence] >= GRACE_SECONDS
         ]
         if unexpired := [absence for absence in dead if not absence.is_expired]:
             self._presence.expire(unexpired)

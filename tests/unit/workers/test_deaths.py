@@ -27,12 +27,19 @@ def seconds_until_lease(stage, worker, free=1):
     raise AssertionError("it never got a job")
 
 
+def running_worker(stage, pool=Pool.INTERACTIVE):
+    worker = stage.worker(pool)
+    assert not worker.lease()
+    stage.pass_time(SECOND)
+    return worker
+
+
 def one_job_and_a_rescuer():
     stage = Stage()
     stage.request()
-    holder, rescuer = stage.worker(), stage.worker()
+    holder = stage.worker()
     (held,) = holder.lease()
-    return stage, holder, held, rescuer
+    return stage, holder, held, running_worker(stage)
 
 
 def a_lease(stage):
@@ -46,12 +53,20 @@ def test_the_job_of_a_dead_process_is_leased_at_the_second_look(reason):
     stage.request(reason)
     holder = stage.worker(pool)
     holder.lease()
+    rescuer = running_worker(stage, pool)
     die(stage, holder)
 
-    seconds, (held,) = seconds_until_lease(stage, stage.worker(pool))
+    seconds, (held,) = seconds_until_lease(stage, rescuer)
 
     assert (seconds, held.lease.job.starts) == (1, 2)
     assert held.lease.recovered_from == holder.ports.holder.consumer
+
+
+def test_a_successor_leases_the_job_at_its_first_look():
+    stage, holder, _, _ = one_job_and_a_rescuer()
+    die(stage, holder)
+
+    assert seconds_until_lease(stage, stage.worker())[0] == 0
 
 
 def test_a_silent_process_keeps_its_job_for_the_lease():
@@ -128,10 +143,11 @@ def test_a_job_that_did_not_fit_one_rescuer_goes_to_the_next_at_once():
     ask_for(stage, 2)
     holder = stage.worker()
     holder.lease(2)
+    second = running_worker(stage)
     die(stage, holder)
     seconds_until_lease(stage, stage.worker())
 
-    assert seconds_until_lease(stage, stage.worker())[0] == 0
+    assert seconds_until_lease(stage, second)[0] == 0
 
 
 def test_nobody_asks_the_database_while_no_other_worker_has_a_job():
@@ -156,7 +172,7 @@ def test_a_job_goes_on_at_once_after_the_database_lost_its_last_pages():
     assert isinstance(holder.finish(held), Leave)
     seconds, (again,) = seconds_until_lease(stage, holder)
 
-    assert (seconds, again.lease.job.pages) == (1, 1)
+    assert (seconds, again.lease.job.pages) == (0, 1)
     assert holder.finish(again) == Done()
     assert stage.stored() == stage.archive.creatives()
 
@@ -186,6 +202,7 @@ def test_a_repair_leaves_running_jobs_alone():
         assert not holder.lease()
         assert not rescuer.lease()
 
+    assert stage.database.actively_held([held.lease.job.id])
     assert holder.finish(held) == Done()
 
 
