@@ -5,23 +5,31 @@ import signal
 import subprocess
 import sys
 from contextlib import ExitStack, suppress
-from itertools import pairwise
+from itertools import pairwise, product
 from time import monotonic
 
+import psutil
 import pytest
 
-from ppcfetch.fetching.refresh.fetch import FetchReason
-from tests.e2e.deployment import SLOW_PAGE_MS, assert_truth
+from tests.e2e.deployment import SHORT_LEASES, assert_truth
+from tests.e2e.successors import (
+    LONG,
+    REASONS,
+    SUPERVISORS,
+    begin_long_check,
+    hide_locks,
+    supervised,
+    wait_for_takeover,
+)
 from tests.support.servers.embedded import heal
 from tests.support.tiers import IS_SOAK, first_only, sample
 from tests.support.waiting import wait_until
 
-LONG = "ads-200000.example"
 AN_HOUR = {"PPCFETCH_LEASE_SECONDS": "3600"}
 """No test waits so long, so a takeover proves evidence of a death."""
 LOOKS = sample(3, soak=30)
 """Seconds for which a fault lasts. Two looks, a second apart, would take a job over."""
-REASONS = {"interactive": FetchReason.PERSON, "bulk": FetchReason.IMPORT}
+LOWEST_PRIORITY = 19
 SPIN = "import os\nparent = os.getppid()\nwhile os.getppid() == parent: pass"
 POISONED = """
 import os, sys
@@ -50,22 +58,14 @@ run_worker(load_settings(), pool=Pool.INTERACTIVE, threads=4, opening=poisoned)
 def begin(deployment, pool="interactive"):
     """Return a worker that runs a long check, and an idle one beside it."""
     deployment.settings |= AN_HOUR | {"PPCFETCH_BULK_SECONDS": "3600"}
-    deployment.behave(latency_ms=SLOW_PAGE_MS)
     holder = deployment.start_worker(pool)
-    deployment.ask(LONG, reason=REASONS[pool])
-    deployment.wait_for_pages(LONG, 1)
+    begin_long_check(deployment, pool)
     return holder, deployment.start_worker(pool)
 
 
 def let_pass(seconds):
     until = monotonic() + seconds
     wait_until(lambda: monotonic() > until, describe="the fault has lasted", timeout=seconds + 60)
-
-
-def assert_kept(deployment, holder, other):
-    deployment.wait_for_pages(LONG, deployment.pages(LONG) + 2)
-    assert other.events("lease.taken", "worker.absent") == holder.events("lease.lost") == []
-    assert deployment.one("SELECT count(*) FROM recoveries") == 0
 
 
 @pytest.mark.parametrize("pool", first_only(REASONS))
@@ -106,6 +106,55 @@ def test_status_names_the_only_worker_as_dead_and_its_successor_goes_on(deployme
 
 
 @pytest.mark.proof
+@pytest.mark.parametrize(
+    ("supervisor", "pool"),
+    sample(
+        [("systemd", "bulk"), ("Compose", "interactive")], soak=list(product(SUPERVISORS, REASONS))
+    ),
+)
+def test_the_successor_of_the_only_worker_does_not_wait_for_the_lease(deployment, supervisor, pool):
+    deployment.settings |= AN_HOUR
+
+    with supervised(deployment, supervisor, pool) as replace_worker:
+        replace_worker()
+        wait_for_takeover(deployment, since=0)
+
+    assert deployment.one("SELECT last_holder FROM recoveries") == f"{pool}.1"
+
+
+@pytest.mark.proof
+def test_a_job_that_is_taken_over_waits_for_the_rate_limit(deployment):
+    """The killed worker's request has used up the only permit of an hour."""
+    deployment.settings |= AN_HOUR | {"PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND": "0.0002"}
+    deployment.behave(latency_ms=20_000)
+    holder = deployment.start_worker()
+    deployment.ask("ads-250.example")
+    wait_until(lambda: deployment.requests()["searches"], describe="it has asked")
+
+    holder.kill()
+    other = deployment.start_worker()
+
+    wait_until(lambda: other.events("job.waited"), describe="the job waits in line")
+    assert len(other.events("job.recovered")) == len(deployment.requests()["searches"]) == 1
+
+
+@pytest.mark.proof
+def test_the_lease_decides_where_logins_may_not_see_locks_and_doctor_says_so(deployment):
+    deployment.settings |= SHORT_LEASES
+    hide_locks(deployment)
+    holder = deployment.start_worker(**AN_HOUR, PPCFETCH_STALL_SECONDS="10800")
+    begin_long_check(deployment, "interactive")
+    doctor = deployment.run("doctor")[1]
+
+    holder.kill()
+    other = deployment.start_worker()
+
+    wait_for_takeover(deployment, since=0)
+    assert other.events("worker.absent", "receiver.failed") == []
+    assert "jobs of interactive.1 are taken over after the lease" in doctor
+
+
+@pytest.mark.proof
 def test_a_living_worker_keeps_its_job_through_a_freeze_and_restarts_of_both_servers(
     deployment, postgres_server, valkey_server
 ):
@@ -127,26 +176,44 @@ def test_a_living_worker_keeps_its_job_through_a_freeze_and_restarts_of_both_ser
         let_pass(LOOKS)
     holder.signal(signal.SIGCONT)
 
-    assert_kept(deployment, holder, other)
+    deployment.wait_for_pages(LONG, deployment.pages(LONG) + 2)
+    assert other.events("lease.taken", "worker.absent") == holder.events("lease.lost") == []
+    assert deployment.one("SELECT count(*) FROM recoveries") == 0
 
 
 @pytest.mark.proof
 def test_a_worker_keeps_its_job_beside_ten_busy_processes_for_each_core(deployment):
-    """They share one core with the holder. Under SOAK=1 they have all cores."""
-    holder, other = begin(deployment)
+    """They share one core with the holder, or all cores under SOAK=1.
+
+    Like the holder they have the lowest priority, so all ten weigh a seventh of another test.
+    """
+    deployment.settings |= AN_HOUR
+    # Linux shares the cores between sessions first, and a forked worker would have its own.
+    fork_server, deployment.fork_server = deployment.fork_server, None
+    holder = deployment.start_worker()
+    deployment.fork_server = fork_server
+    begin_long_check(deployment, "interactive")
+    other = deployment.start_worker()
     cores = sorted(os.sched_getaffinity(0))[: sample(1, soak=None)]
-    for thread in os.listdir(f"/proc/{holder.popen.pid}/task"):  # noqa: PTH208 - only the names
+
+    def confine(thread):
         with suppress(ProcessLookupError):
-            os.sched_setaffinity(int(thread), cores)
+            os.setpriority(os.PRIO_PROCESS, thread, LOWEST_PRIORITY)
+            os.sched_setaffinity(thread, cores)
 
-    with ExitStack() as stack:
+    for thread in psutil.Process(holder.popen.pid).threads():
+        confine(thread.id)
+    with ExitStack() as ended, ExitStack() as killed:
         for _ in range(10 * len(cores)):
-            busy = stack.enter_context(subprocess.Popen([sys.executable, "-IS", "-c", SPIN]))
-            stack.callback(busy.kill)
-            os.sched_setaffinity(busy.pid, cores)
+            busy = ended.enter_context(subprocess.Popen([sys.executable, "-IS", "-c", SPIN]))
+            killed.callback(busy.kill)
+            confine(busy.pid)
         let_pass(LOOKS)
+    while_alive = other.events("lease.taken", "worker.absent") + holder.events("lease.lost")
+    holder.kill()
 
-    assert_kept(deployment, holder, other)
+    assert while_alive == []
+    wait_until(lambda: other.events("job.recovered"), describe="only its death is noticed")
 
 
 @pytest.mark.proof

@@ -21,7 +21,9 @@ from ppcfetch.queue.postgres.jobs import PostgresJobs
 from ppcfetch.queue.postgres.presence import PostgresPresence, key_of, show_presence
 from ppcfetch.wiring.kinds import KINDS
 from tests.contract.database_rig import ANNA, BERT, LEASE, LIMITS, RealRig
+from tests.support.servers.daemons import daemons
 from tests.support.servers.embedded import Databases, libpq, short_folder
+from tests.support.servers.postgres_setups import pgbouncer
 from tests.support.waiting import wait_until
 
 SESSIONS = """
@@ -113,6 +115,17 @@ def test_a_process_that_never_held_a_lock_is_not_absent(postgres):
     postgres.lease(job)
 
     assert absences(postgres, job) == []
+
+
+def test_a_process_behind_a_pooler_takes_no_lock_and_survives_its_restart(postgres, start):
+    with daemons() as prepare:
+        bouncer, url = pgbouncer(prepare, postgres.url)
+        anna, job = start(url=url), postgres.queued()
+        anna.lease(job)
+        locks = anna.sessions()
+        bouncer.kill()
+
+    assert (locks, absences(postgres, job)) == ([], [])
 
 
 def test_a_lease_of_an_earlier_release_is_not_judged_by_its_predecessor(postgres, start):
