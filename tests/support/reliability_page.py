@@ -22,6 +22,8 @@ ROWS: dict[str, tuple[tuple[str, str], ...]] = {
         ("Seeds", "seeds"),
         ("Processes killed", "kills"),
         ("Processes paused past their lease", "pauses"),
+        ("Leases ended early because their worker had died", "leases_ended_by_death"),
+        ("Leases ended early on false evidence", "leases_ended_by_false_evidence"),
         ("Requests acknowledged", "acknowledged"),
         ("Archive pages stored", "pages"),
         ("Stale writes refused", "stale_writes_refused"),
