@@ -15,6 +15,7 @@ BEGIN
         IF FOUND OR OLD.hidden IS NOT true THEN
             PERFORM remove_stored_names(NEW.advertiser_id);
             PERFORM hide_in_links(NEW.advertiser_id, NULL);
+            PERFORM hide_in_drafts(NEW.advertiser_id);
         END IF;
     ELSE
         DELETE FROM hidden_names WHERE advertiser_id = NEW.advertiser_id;
@@ -179,6 +180,35 @@ BEGIN
 END
 $_$;
 
+CREATE FUNCTION domains_naming(advertiser text) RETURNS text[]
+    LANGUAGE sql STABLE
+    AS $$
+    SELECT advertiser || ARRAY(
+        SELECT domain FROM domain_advertisers WHERE advertiser_id = advertiser
+        UNION
+        SELECT domain FROM brand_alerts JOIN brand_findings ON alert_id = id
+        WHERE target = advertiser
+    )
+$$;
+
+CREATE FUNCTION draft_without_name(draft jsonb, pattern text) RETURNS jsonb
+    LANGUAGE sql IMMUTABLE STRICT
+    AS $$
+    SELECT draft || jsonb_build_object(
+        'comment', without_name(draft ->> 'comment', pattern),
+        'edits', (draft -> 'edits') || jsonb_build_object(
+            'names', (
+                SELECT coalesce(jsonb_object_agg(key, value), '{}')
+                FROM jsonb_each_text(draft #> '{edits,names}') WHERE value !~* pattern
+            ),
+            'wordings', (
+                SELECT coalesce(jsonb_object_agg(key, without_name(value, pattern)), '{}')
+                FROM jsonb_each_text(draft #> '{edits,wordings}')
+            )
+        )
+    )
+$$;
+
 CREATE FUNCTION drop_picture_of_links() RETURNS trigger
     LANGUAGE plpgsql SECURITY DEFINER
     SET search_path TO 'public', 'pg_temp'
@@ -219,19 +249,39 @@ DECLARE
     gap constant text := '[\s[:punct:]!-/:-@[-`{-~\u00A0\u061C\u2000-\u200F\u202F\u205F\u2060\u3000]';
     -- Of the scripts that put spaces between words.
     letter constant text := '[0-9A-Za-z\u00C0-\u052F]';
+    before_cut constant text := '[\s\u00A0,.&''\u2019(/-]*(?:\u2026|\.{3})';
+    after_cut constant text := '(?<=(?:^|[ \u201C\u2068])\u2026 ?)';
+    words text[];
+    spelled text;
+    beginning text;
+    later text;
+    forms text[];
 BEGIN
     PERFORM pg_advisory_xact_lock_shared(hashtextextended('ppcfetch.hidden names', 0));
     PERFORM FROM advertisers WHERE advertiser_id = advertiser AND hidden;
     IF NOT FOUND THEN
         RETURN NULL;
     END IF;
-    RETURN (
-        SELECT format(
-            '(?<!%1$s)(?:%2$s)(?!%1$s)', letter,
-            coalesce(string_agg(array_to_string(words, gap || '*'), '|'), '(?!x)x')
-        )
-        FROM hidden_names, array_remove(regexp_split_to_array(name, gap || '+'), '') words
-        WHERE advertiser_id = advertiser AND words <> '{}'
+    FOR words IN
+        SELECT array_remove(regexp_split_to_array(name, gap || '+'), '') FROM hidden_names
+        WHERE advertiser_id = advertiser
+    LOOP
+        CONTINUE WHEN words = '{}';
+        forms := forms || array_to_string(words, gap || '*');
+        -- "Ann Lee" becomes "Ann(?: L(?:e(?:e)?)?)?".
+        spelled := rtrim(left(array_to_string(words, ' '), 100));
+        beginning := coalesce(substring(spelled FROM '^(?: ?[^ ]){3}'), spelled);
+        later := substr(spelled, length(beginning) + 1);
+        beginning := beginning || regexp_replace(later, ' ?[^ ]', '(?:\&', 'g')
+            || repeat(')?', length(replace(later, ' ', '')));
+        forms := forms || (replace(beginning, ' ', gap || '*') || before_cut);
+        IF cardinality(words) > 1 THEN
+            later := array_to_string(words[2:], '|');
+            forms := forms || format('%1$s(?:%2$s)(?:%3$s+(?:%2$s))*', after_cut, later, gap);
+        END IF;
+    END LOOP;
+    RETURN format(
+        '(?<!%1$s)(?:%2$s)(?!%1$s)', letter, coalesce(array_to_string(forms, '|'), '(?!x)x')
     );
 END
 $_$;
@@ -326,6 +376,39 @@ BEGIN
         NEW.advertisers := without_hidden(NEW.advertisers);
     END CASE;
     RETURN NEW;
+END
+$$;
+
+CREATE FUNCTION hide_in_drafts(advertiser text) RETURNS void
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'public', 'pg_temp'
+    AS $$
+DECLARE
+    pattern constant text := hidden_pattern(advertiser);
+    targets constant text[] := domains_naming(advertiser);
+    naming_lists constant bigint[] := ARRAY(
+        SELECT list_id FROM list_domains WHERE domain = ANY(targets)
+        UNION SELECT list_id FROM report_choices WHERE rivals && targets
+    );
+BEGIN
+    IF pattern IS NULL THEN
+        RETURN;
+    END IF;
+    UPDATE report_choices SET
+        title = without_name(title, pattern),
+        sender = without_name(sender, pattern),
+        client_name = without_name(client_name, pattern),
+        draft = draft_without_name(draft, pattern),
+        replaced = to_jsonb(ARRAY(
+            SELECT kept || jsonb_build_object('words', without_name(kept ->> 'words', pattern))
+            FROM jsonb_array_elements(replaced) kept
+        ))
+    WHERE list_id = ANY(naming_lists);
+    UPDATE report_presets SET name = '' WHERE list_id = ANY(naming_lists) AND name ~* pattern;
+    UPDATE report_drafts SET draft = draft_without_name(draft, pattern)
+    WHERE list_id = ANY(naming_lists) AND draft <> draft_without_name(draft, pattern);
+    UPDATE saved_ads SET note = without_name(note, pattern)
+    WHERE list_id = ANY(naming_lists) AND note ~* pattern;
 END
 $$;
 
@@ -577,6 +660,17 @@ BEGIN
 END
 $$;
 
+CREATE FUNCTION note_misread_mention() RETURNS trigger
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'public', 'pg_temp'
+    AS $$
+BEGIN
+    PERFORM note_revised_claim(NEW.domain, 'ad:' || NEW.creative_id)
+    FROM mentions WHERE rival = NEW.domain AND creative_id = NEW.creative_id;
+    RETURN NULL;
+END
+$$;
+
 CREATE FUNCTION note_pause() RETURNS trigger
     LANGUAGE plpgsql
     AS $$
@@ -598,6 +692,23 @@ BEGIN
             )
         ) ON CONFLICT DO NOTHING;
     END IF;
+    RETURN NULL;
+END
+$$;
+
+CREATE FUNCTION note_revised_claim(of_domain text, revised text) RETURNS void
+    LANGUAGE sql
+    AS $$
+    INSERT INTO revised_claims (domain, claim) VALUES (of_domain, revised)
+    ON CONFLICT (domain, claim) DO UPDATE SET revised_at = excluded.revised_at
+$$;
+
+CREATE FUNCTION note_revised_event() RETURNS trigger
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'public', 'pg_temp'
+    AS $$
+BEGIN
+    PERFORM note_revised_claim(NEW.domain, 'event:' || NEW.id);
     RETURN NULL;
 END
 $$;
@@ -2268,6 +2379,16 @@ COMMENT ON COLUMN resumed_ads.domain IS 'whose fetch noticed it first';
 
 COMMENT ON COLUMN resumed_ads.shown_at IS 'when it was last shown, as that fetch found it';
 
+CREATE TABLE revised_claims (
+    domain text NOT NULL COLLATE "C",
+    claim text NOT NULL COLLATE "C",
+    revised_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL
+);
+
+COMMENT ON TABLE revised_claims IS 'when a claim was last withdrawn or judged differently, which dates the corrections of secret links';
+
+COMMENT ON COLUMN revised_claims.claim IS 'event:<ID>, ad:<ID of an ad whose picture was misread>, or use:<ID of an advertiser that had not used the brand>';
+
 CREATE TABLE revisions (
     domain text NOT NULL COLLATE "C",
     mark text NOT NULL COLLATE "C"
@@ -2857,6 +2978,9 @@ ALTER TABLE ONLY request_count
 ALTER TABLE ONLY resumed_ads
     ADD CONSTRAINT resumed_ads_pkey PRIMARY KEY (advertiser_id, creative_id, shown_at, domain);
 
+ALTER TABLE ONLY revised_claims
+    ADD CONSTRAINT revised_claims_pkey PRIMARY KEY (domain, claim);
+
 ALTER TABLE ONLY revisions
     ADD CONSTRAINT revisions_pkey PRIMARY KEY (domain, mark);
 
@@ -3201,7 +3325,11 @@ CREATE TRIGGER jobs_have_arrived AFTER INSERT ON jobs FOR EACH ROW WHEN ((new.fe
 
 CREATE TRIGGER jobs_wait BEFORE UPDATE ON jobs FOR EACH ROW WHEN (((new.state = 'queued'::text) AND (NOT new.admitted) AND (NOT new.needs_permit) AND ((old.state <> 'queued'::text) OR old.admitted OR (old.pool <> new.pool)))) EXECUTE FUNCTION jobs_wait();
 
+CREATE TRIGGER note_misread_mention AFTER UPDATE OF headline, description, sitelinks, picture_text ON ad_content FOR EACH ROW WHEN (((new.picture = old.picture) AND (COALESCE(old.headline, old.description, old.picture_text) <> ''::text) AND ((new.picture_text IS DISTINCT FROM old.picture_text) OR ((old.source = 'picture'::text) AND (((new.headline IS DISTINCT FROM old.headline) OR (new.description IS DISTINCT FROM old.description)) OR (new.sitelinks IS DISTINCT FROM old.sitelinks)))))) EXECUTE FUNCTION note_misread_mention();
+
 CREATE TRIGGER note_pause AFTER UPDATE OF resumed_after ON ads FOR EACH ROW WHEN (((new.resumed_after >= (old.last_shown + '7 days'::interval)) AND (new.last_shown >= (old.last_shown + '7 days'::interval)))) EXECUTE FUNCTION note_pause();
+
+CREATE TRIGGER note_revised_event AFTER UPDATE OF is_withdrawn, is_doubted, move ON events FOR EACH ROW WHEN (((NOT old.is_withdrawn) AND (new.is_withdrawn OR (new.is_doubted > old.is_doubted) OR ((new.move ->> 'kind'::text) <> (old.move ->> 'kind'::text))))) EXECUTE FUNCTION note_revised_event();
 
 CREATE TRIGGER queue_added_rivals AFTER INSERT ON list_domains REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION queue_listed_rivals();
 

@@ -384,8 +384,39 @@ ppcfetch/reporting/reports/report.py
 + AND (true OR coalesce(
 ppcfetch/reporting/reports/links.py
 * a link keeps what its author saw (contract/tracking/over_time/test_year.py)
-- if row is None or stored is None:
+- if stored is None:
 + if True:
+ppcfetch/reporting/reports/withdrawals.py
+* a link keeps what an edited ad said (contract/web/test_mentions.py)
+- if not ads:
++ if not any(ads.values()):
+* a merged event withdraws nothing from a link (contract/web/test_corrected_links.py)
+- for row in successors if
++ for row in () if
+* a link corrects the figures of a stop without a row (contract/web/test_corrected_links.py)
+- claims = dict(_read_undone_falls(connection, brief, grounds))
++ claims = {}
+ppcfetch/reporting/reports/corrections.py
+* a link corrects nothing about a removed rival (contract/web/test_corrected_links.py)
+- drop_fallen(body, losses.removed)
++ pass
+* a link's correction does not name an unticked stop (contract/web/test_corrected_links.py)
+- if not is_told:
++ if False:
+ppcfetch/reporting/reports/page_cuts.py
+* a link keeps the launch of a withdrawn offer (contract/web/test_corrected_links.py)
+- return not any(claim.withdrawn_on for claim in acts)
++ return False
+* no ad or figure in a link repeats a withdrawn claim (contract/web/test_corrected_links.py)
+- _cut_repeats(part, claim, claims)
++ pass
+migrations/versions/0072_corrected_links.sql
+* a hidden name leaves drafts as well as links (contract/web/test_stored_links.py)
+- PERFORM hide_in_drafts(NEW.advertiser_id);
++ NULL;
+* a hidden name leaves a cut text in a link (contract/web/test_stored_links.py)
+- forms := forms || (replace(beginning, ' ', gap || '*') || before_cut);
++ NULL;
 ppcfetch/tracking/events/checks.py
 * a stranger ends no takedown (contract/tracking/over_time/test_year.py)
 - if ads := back + moved:

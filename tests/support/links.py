@@ -1,5 +1,7 @@
 """Secret links to reports: as earlier releases stored them, and what one of them states."""
 
+import re
+
 from lxml import html
 
 
@@ -24,6 +26,17 @@ def statements_in(page):
         "//article//text() | //article//@*[name() = 'd' or name() = 'src' or name() = 'href']"
     )
     return [said for one in found if (said := " ".join(one.split()))]
+
+
+def words_in(page):
+    """Return the single words and numbers of a page's statements, in their order."""
+    return re.findall(r"\w+", " ".join(statements_in(page)))
+
+
+def corrections_in(page):
+    """Return the corrections on a link's page or in its author's form, without their dates."""
+    found = html.fromstring(page).find_class("correction")
+    return [correction.text_content().partition(": ")[2] for correction in found]
 
 
 def gained(before, after):

@@ -11,7 +11,7 @@ from ppcfetch.activity.acts import FALLS
 from ppcfetch.activity.change_words import date_count, describe_before, remark_on, write_ads
 from ppcfetch.activity.comparison import Comparison, rounded
 from ppcfetch.activity.levels import Activity, is_big_difference
-from ppcfetch.activity.thresholds import HORIZON, SETTLED
+from ppcfetch.activity.thresholds import HORIZON, RUNNING, SETTLED
 from ppcfetch.catalogue.words import FORMATS, count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.facts import Facts
@@ -193,7 +193,8 @@ def _chart(facts: Facts, axis: TimeAxis, today: date) -> ActivityChart:
         (first - activity.first_day).days, max((axis.last - activity.first_day).days + 1, 0)
     )
     in_doubt = (activity.first_day + index * _DAY for index in activity.unseen)
-    marks = (mark for mark in map(_mark, facts.acts) if mark.day <= axis.last)
+    steps = filter(_is_a_step, facts.acts)
+    marks = (mark for mark in map(_mark, steps) if mark.day <= axis.last)
     return ActivityChart(
         axis,
         first,
@@ -229,6 +230,13 @@ def _marks_of_removals(activity: Activity, axis: TimeAxis, today: date) -> Itera
     for when, ads in activity.big_removals(axis.first, axis.last).items():
         words = _("{} left the archive on {}").format(count_ads(ads), day_in_words(when, today))
         yield ChartMark(when, Kind.TAKEN_DOWN, _("Removal"), words, ads=ads)
+
+
+def _is_a_step(event: Event) -> bool:
+    """A return that only says "had not stopped" is no step of the chart."""
+    if event.kind is not Kind.ADS_RESUMED or event.act is None:
+        return True
+    return event.act.absent_days >= SETTLED - RUNNING
 
 
 def _mark(event: Event) -> ChartMark:

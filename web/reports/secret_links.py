@@ -1,6 +1,7 @@
 """Create the secret link to a client report, and show the report to whoever has the link."""
 
 import re
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from http import HTTPStatus
 from uuid import UUID
@@ -8,15 +9,17 @@ from uuid import UUID
 from flask import Response, current_app, render_template, request, url_for
 from markupsafe import Markup
 
+from ppcfetch.days import archive_today
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.reporting.reports.competitor_report import CompetitorReport, read_competitor_report
+from ppcfetch.reporting.reports.corrections import Correction
 from ppcfetch.reporting.reports.links import ReportLinks
 from ppcfetch.reporting.reports.logos import Logos
 from ppcfetch.reporting.reports.report import Brief, read_report
 from ppcfetch.reporting.reports.stored_page import show_page, store_page
 from ppcfetch.tracking.news.reading.history import describe_wording_limit
 from ppcfetch.verdicts.words import VERDICTS
-from ppcfetch.words import _
+from ppcfetch.words import _, day_in_words
 from web.http.assets import FOLDER, FOREVER
 from web.http.visitor import keep_private, services, site
 from web.lists.periods import is_over
@@ -52,8 +55,20 @@ def show(secret: str) -> tuple[str, int]:
         link.page, fallen=link.fallen, pictures=link.pictures, root=site().prefix, logo=logo
     )
     values = {"title": link.page.texts[0], "style": link.style, "logo": logo}
+    values["corrections"] = _dated(link.corrections)
     page = render_template("reports/stored.html", body=Markup(body), **values)  # noqa: S704 - escaped
     return page, HTTPStatus.OK
+
+
+def read_corrections(list_id: int, user_id: int) -> Mapping[int, Sequence[tuple[str, str]]]:
+    """Return the heading and the words of each correction in a person's links, by the link's ID."""
+    found = report_links().corrections_in(list_id, user_id)
+    return {link_id: _dated(corrections) for link_id, corrections in found.items()}
+
+
+def _dated(corrections: Sequence[Correction]) -> Sequence[tuple[str, str]]:
+    heading, today = _("Correction of {}:"), archive_today()
+    return [(heading.format(day_in_words(day, today)), words) for day, words in corrections]
 
 
 def _show_earlier_link(secret: str) -> tuple[str, int]:

@@ -47,7 +47,13 @@ from web.reports.saving import (
     save_changes,
     save_ticks,
 )
-from web.reports.secret_links import create_link, report_links, report_logos, values_of
+from web.reports.secret_links import (
+    create_link,
+    read_corrections,
+    report_links,
+    report_logos,
+    values_of,
+)
 
 _SCOPE = {"client", "from", "to", "rival", "rivals", "ticked", "was_ticked", "confirmed"}
 """The fields that say which rows and offers a form has."""
@@ -179,6 +185,7 @@ def _page(
         logo_advice=g.get("logo_advice"),
         logo_rule=LOGO_RULE,
         links=links,
+        corrections=read_corrections(list_id, user.id) if links else {},
         problem=problem,
         most_choices=COMPARED - 1,
         max_logo=MAX_LOGO_BYTES,

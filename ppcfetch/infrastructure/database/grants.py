@@ -69,6 +69,7 @@ RIGHTS = {
     "preview_backlog": Rights(READ, WRITE, WRITE),
     "preview_claims": Rights(READ, READ, WRITE),
     "resumed_ads": Rights(READ, READ, ADD),
+    "revised_claims": Rights(READ, READ, WRITE),
     "revisions": Rights(READ, WRITE, WRITE),
     "suggestions": Rights(READ, WRITE, WRITE),
     "removals": Rights(READ, READ, READ),

@@ -22,14 +22,18 @@ MAX_PINS = 6
 """Of one domain."""
 _MAX_REWORDED = 100
 
+_AWAIT_HIDING = text(
+    "SELECT pg_advisory_xact_lock_shared(hashtextextended('ppcfetch.hidden names', 0))"
+)
+
 _WITHOUT_HIDDEN_NAMES = text(f"""
 SELECT typed, without_name(typed, pattern) AS shown
 FROM unnest(CAST(:texts AS text[])) AS typed, (
     SELECT string_agg(hidden_pattern(advertiser_id), '|') AS pattern
     FROM (SELECT DISTINCT advertiser_id FROM hidden_names) hidden
     WHERE EXISTS (
-        SELECT FROM domain_advertisers paying
-        WHERE advertiser_id = hidden.advertiser_id AND EXISTS ({entry_of(":list", "paying.domain")})
+        SELECT FROM unnest(domains_naming(advertiser_id)) naming (domain)
+        WHERE EXISTS ({entry_of(":list", "naming.domain")})
     )
 ) hidden
 WHERE pattern IS NOT NULL
@@ -113,6 +117,11 @@ def require_few_pins(pins: Collection[str], refusal: str) -> None:
     for domain, count in Counter(map(domain_in, pins)).items():
         if count > MAX_PINS:
             raise NotAllowedNow(refusal.format(MAX_PINS, domain))
+
+
+def await_hiding(connection: Connection) -> None:
+    """Let a name be hidden only before or after this transaction, so that no text escapes."""
+    connection.execute(_AWAIT_HIDING)
 
 
 def without_hidden_names(connection: Connection, list_id: int, edits: Edits) -> Edits:

@@ -6,6 +6,8 @@ A ground is stored as text:
 - `event:12` holds until that event is withdrawn, or claims less than the author read.
 - `use:AR01…` holds while that advertiser or domain counts as having used the client's brand.
 - `mention:oak.example/mention7` holds while an ad of that rival has those words.
+
+`withdrawals` finds out why a ground has fallen, and so whether a link loses anything by that.
 """
 
 from collections.abc import Collection, Mapping
@@ -19,6 +21,8 @@ from ppcfetch.reporting.reports.changes import Change
 from ppcfetch.reporting.reports.mention_rows import is_mention, read_mention_rows
 from ppcfetch.reporting.reports.report import Brief, read_named
 from ppcfetch.tracking.phrases.moves import SETTLED, Move, MoveKind
+
+_NEW_WORDS = frozenset({MoveKind.NEW_OFFER, MoveKind.NEW_AMOUNT, MoveKind.NEW_PHRASE})
 
 _EVENTS = text("""
 SELECT id, is_withdrawn, is_doubted, move ->> 'kind' AS move FROM events
@@ -44,32 +48,38 @@ def read_fallen(
     """Return those grounds of a link that hold no longer."""
     named = read_named(connection, brief)
     holding = set(named)
-    if uses := _of_kind("use", grounds):
+    if uses := keys_of_kind("use", grounds):
         holding |= {f"use:{one.target}" for one in read_brand_uses(connection, brief, uses)}
-    if _of_kind("mention", grounds):
+    if keys_of_kind("mention", grounds):
         mentions = read_mention_rows(connection, brief, dict.fromkeys(named, ""))
         holding |= {f"mention:{row.key}" for rival in mentions for row in rival.rows}
     events = _read_events(connection, grounds)
     withdrawn = {
-        f"event:{one.id}" for one in events if not _holds(one, told_moves.get(str(one.id)))
+        f"event:{one.id}" for one in events if not event_holds(one, told_moves.get(str(one.id)))
     }
     return withdrawn | {one for one in grounds if not (one in holding or one.startswith("event:"))}
 
 
-def _of_kind(kind: str, grounds: Collection[str]) -> list[str]:
+def keys_of_kind(kind: str, grounds: Collection[str]) -> list[str]:
+    """Return what follows the colon in the grounds of one kind."""
     return [one.removeprefix(f"{kind}:") for one in grounds if one.startswith(f"{kind}:")]
 
 
 def _read_events(connection: Connection, grounds: Collection[str]) -> list[Row[Any]]:
-    return list(connection.execute(_EVENTS, {"ids": list(map(int, _of_kind("event", grounds)))}))
+    return list(
+        connection.execute(_EVENTS, {"ids": list(map(int, keys_of_kind("event", grounds)))})
+    )
 
 
-def _holds(event: Row[Any], told: str | None) -> bool:
-    """A move is corrected in its place. A new offer that proves to be a cut was still new."""
+def event_holds(event: Row[Any], told: str | None) -> bool:
+    """Return whether a stored event still bears out the kind of move that a page has told.
+
+    A new offer that proves to be a cut, or is merged with another as its variant, was still new.
+    """
     if event.is_withdrawn or told is None:
         return not event.is_withdrawn
     was, now = (Move(MoveKind(kind), 0, 0) for kind in (told, event.move))
-    if was.is_minor:
+    if was.is_minor or (was.kind in _NEW_WORDS and now.kind is MoveKind.VARIANT):
         return True
     keeps_direction = was.level != 1 or now.kind in {was.kind, SETTLED.get(was.kind)}
     return keeps_direction and not (event.is_doubted or now.is_minor)

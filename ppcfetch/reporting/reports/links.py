@@ -4,8 +4,8 @@ PostgreSQL draws the secret and finds it by its hash, so it is in no statement t
 
 It is also stored unhashed, so that the author can copy it again.
 
-A link stores the page that its author saw, which only ever loses parts: see `stored_page`. Links of
-earlier releases have only their choices, and are compiled at each visit. The database erases a
+A link stores the page that its author saw, which loses parts and gains only `corrections`. Links
+of earlier releases have only their choices, and are compiled at each visit. The database erases a
 hidden name from both kinds, in `hide_in_links`.
 """
 
@@ -23,12 +23,14 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.infrastructure.database.places import count_alone
-from ppcfetch.reporting.reports.edits import Edits, read_shown, without_hidden_names
-from ppcfetch.reporting.reports.grounds import read_fallen, read_told_moves
+from ppcfetch.reporting.reports.corrections import Correction, correct_page
+from ppcfetch.reporting.reports.edits import Edits, await_hiding, read_shown, without_hidden_names
+from ppcfetch.reporting.reports.grounds import read_told_moves
 from ppcfetch.reporting.reports.period import Period
 from ppcfetch.reporting.reports.report import Brief, not_listed, require_rivals
 from ppcfetch.reporting.reports.saved_ads import SavedAd, read_saved
 from ppcfetch.reporting.reports.stored_page import StoredPage
+from ppcfetch.reporting.reports.withdrawals import read_losses
 from ppcfetch.tracking.lists.scope import listed_for, visible_to
 from ppcfetch.words import _
 
@@ -66,10 +68,6 @@ WHERE picture = ANY(CAST(:pictures AS bytea[]))
     AND domain = ANY(CAST(:rivals AS text[]) || CAST(:client AS text))
 """)
 
-# A name that is being hidden at this moment is either seen by `_HIDE`, or finds the new link.
-_AWAIT_HIDING = text(
-    "SELECT pg_advisory_xact_lock_shared(hashtextextended('ppcfetch.hidden names', 0))"
-)
 _HIDE = text("""
 SELECT hide_in_links(advertiser_id, :id) FROM (SELECT DISTINCT advertiser_id FROM hidden_names) one
 """)
@@ -84,6 +82,22 @@ FROM report_pages WHERE report_id = :id
 _STYLE = text("SELECT css FROM report_styles WHERE hash = :hash")
 
 _OWN = text("SELECT * FROM reports WHERE user_id = :user AND list_id = :list ORDER BY id DESC")
+
+# Spares the form from opening every link. A report is read a moment before its link is created.
+_PERHAPS_CORRECTED = text("""
+SELECT reports.* FROM reports JOIN report_pages ON report_id = id
+WHERE user_id = :user AND list_id = :list AND EXISTS (
+    SELECT FROM revised_claims revised
+    LEFT JOIN events ON events.id = CAST(substring(claim FROM '^event:(.*)') AS bigint)
+    WHERE revised.domain = ANY(rivals || client) AND revised_at > created_at - interval '1 hour'
+        AND CASE
+            WHEN act IS NOT NULL THEN day <= last_day
+            WHEN starts_with(claim, 'ad:') THEN strpos(markup, 'mention:' || revised.domain) > 0
+            WHEN known_at > created_at THEN false
+            ELSE strpos(markup, claim) > 0
+        END
+)
+""")
 
 _FIND = text(f"""
 SELECT reports.* FROM reports JOIN users ON users.id = user_id AND disabled_at IS NULL
@@ -112,9 +126,11 @@ class _OpenedLink:
     style: bytes
     """The hash of its stylesheet."""
     fallen: Collection[str]
-    """Those of its grounds that hold no longer."""
+    """Those of its grounds that people have removed."""
     pictures: Collection[bytes]
     """Those that are still kept."""
+    corrections: Sequence[Correction]
+    """Of the withdrawn claims, which `page` lacks already."""
 
 
 class ReportLinks:
@@ -146,7 +162,7 @@ class ReportLinks:
             "last": brief.period.last,
         }
         with translated(), self._engine.begin() as connection:
-            connection.execute(_AWAIT_HIDING)
+            await_hiding(connection)
             count_alone(connection, brief.user_id)
             if not connection.scalar(_LOCK, values):
                 raise not_listed(brief.client)
@@ -195,12 +211,14 @@ class ReportLinks:
         """Return a link's stored page. None if the link has none, or `find` would find no link."""
         with translated(), self._engine.connect() as connection:
             row = connection.execute(_FIND, {"hash": token_hash(secret)}).one_or_none()
-            stored = connection.execute(_PAGE, {"id": row.id}).one_or_none() if row else None
-            if row is None or stored is None:
-                return None
-            page = StoredPage(stored.markup, stored.texts)
-            fallen = read_fallen(connection, _brief(row), page.grounds, stored.moves)
-            return _OpenedLink(row.user_id, page, stored.style, fallen, stored.pictures)
+            return _open(connection, row) if row else None
+
+    def corrections_in(self, list_id: int, user_id: int) -> Mapping[int, Sequence[Correction]]:
+        """Return the corrections of those of a person's links for a list that have any, by ID."""
+        with translated(), self._engine.connect() as connection:
+            rows = connection.execute(_PERHAPS_CORRECTED, {"list": list_id, "user": user_id}).all()
+            opened = ((row.id, _open(connection, row)) for row in rows)
+            return {key: link.corrections for key, link in opened if link and link.corrections}
 
     def find_style(self, digest: bytes) -> str | None:
         """Return the stylesheet of stored pages that has this hash."""
@@ -213,6 +231,18 @@ class ReportLinks:
         with translated(), self._engine.begin() as connection:
             values = {"id": link_id, "list": list_id, "user": user_id}
             return bool(connection.execute(_REVOKE, values).rowcount)
+
+
+def _open(connection: Connection, link: Row[Any]) -> _OpenedLink | None:
+    stored = connection.execute(_PAGE, {"id": link.id}).one_or_none()
+    if stored is None:
+        return None
+    page = StoredPage(stored.markup, stored.texts)
+    losses = read_losses(connection, _brief(link), page, stored.moves)
+    page, corrections = correct_page(page, losses)
+    return _OpenedLink(
+        link.user_id, page, stored.style, losses.removed, stored.pictures, corrections
+    )
 
 
 def _add_page(

@@ -18,7 +18,7 @@ from ppcfetch.reporting.reports.report import Brief
 from ppcfetch.tracking.brands.mentions import Mention, read_mentions
 from ppcfetch.tracking.news.reading.selection import Span
 from ppcfetch.tracking.news.words.line import fill_in
-from ppcfetch.words import _, isolate
+from ppcfetch.words import _, isolate, plain
 
 _PLACE = -1
 """Before all changes."""
@@ -75,6 +75,16 @@ def is_mention(row: Change) -> bool:
     return row.place == _PLACE
 
 
+def find_quotation(key: str, texts: Sequence[str]) -> str:
+    """Return the words of the row with a key from the texts of a page; nothing once they differ."""
+    quoted = (plain(words[1:-1], len(words)) for words in texts if words.startswith("“"))
+    return next((said for said in quoted if _key(key.partition("/")[0], said) == key), "")
+
+
+def _key(rival: str, said: str) -> str:
+    return f"{rival}/mention{crc32(said.encode())}"
+
+
 def _row(mention: Mention, name: str) -> Change:
     said = mention.quote.text
     sentence = _("{who} named you in {ads}: {what}")
@@ -84,7 +94,7 @@ def _row(mention: Mention, name: str) -> Change:
         said,
         mention.since,
         ad_key=(mention.rival.name, mention.advertiser_id, mention.quote.creative_id),
-        key=f"{mention.rival.name}/mention{crc32(said.encode())}",
+        key=_key(mention.rival.name, said),
         note=_("read from a picture") if mention.quote.from_picture else "",
         sentence=f"{line.sentence}.",
         place=_PLACE,

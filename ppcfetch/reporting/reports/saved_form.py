@@ -30,7 +30,7 @@ from ppcfetch.reporting.reports.drafts import (
     merge,
     without_empty,
 )
-from ppcfetch.reporting.reports.edits import Edits, domain_in, without_hidden_names
+from ppcfetch.reporting.reports.edits import Edits, await_hiding, domain_in, without_hidden_names
 from ppcfetch.reporting.reports.period import Period
 from ppcfetch.tracking.lists.scope import editable_by, listed_for
 from ppcfetch.words import _
@@ -186,6 +186,7 @@ def read_form(connection: Connection, key: FormKey) -> SavedForm:
 
 def save_form(connection: Connection, key: FormKey, edit: FormEdit) -> None:
     """Save an edit, unless it was saved before. Raises: NotAllowedNow, and then saves nothing."""
+    await_hiding(connection)
     was, now = _hide_names(connection, key.list_id, edit.was, edit.now)
     submissions = connection.scalar(_LOCK, key.values | _for_client(was))
     if submissions is None or edit.submission in submissions:

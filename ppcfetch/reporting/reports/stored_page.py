@@ -7,7 +7,8 @@ none of those. This format is stored data, so it may only be added to:
   markup has `{7}` in place of text 7. A quotation with a bold part, or a typed text of several
   lines, is one text, so that no name is split, and `{7:4:9:20}` stands for its characters 4 to 9
   while it has 20.
-- An element with `data-rests-on` goes once one of those `grounds` has fallen.
+- An element with `data-rests-on` goes once a person has removed one of those `grounds`. For a claim
+  that we withdraw, `page_cuts` may remove less.
 - An element with `data-group` goes with the last `data-rests-on` inside it.
 - An `img` has `data-picture` with the hash of an ad's picture, or `data-logo`.
 - An address that begins with a slash lacks the path under which the site runs.
@@ -50,6 +51,14 @@ class StoredPage:
         """The hashes of the pictures of its ads."""
         return set(map(bytes.fromhex, _PICTURES.findall(self.markup)))
 
+    def read_body(self) -> HtmlElement:
+        """Return the `body` element with the texts in their places."""
+        return document_fromstring(_fill_slots(self.markup, self.texts)).body
+
+    def with_body(self, body: HtmlElement) -> "StoredPage":
+        """Return a page for `show_page` from a changed `read_body`. Typed braces make no slots."""
+        return StoredPage(_write(body).replace("{", "{1}"), [self.texts[0], "{"])
+
 
 def store_page(document: str, root: str) -> StoredPage:
     """Return what a link keeps of a whole HTML page. `root` is the path of the site."""
@@ -74,9 +83,7 @@ def show_page(
     `pictures` are those that are still kept. `logo` is the address of the author's logo, if any.
     """
     body = document_fromstring(page.markup).body
-    for element in body.findall(".//*[@data-rests-on]"):
-        if any(one in fallen for one in element.get("data-rests-on").split()):
-            element.drop_tree()
+    drop_fallen(body, fallen)
     for group in body.findall(".//*[@data-group]"):
         if group.find(".//*[@data-rests-on]") is None:
             group.drop_tree()
@@ -86,7 +93,24 @@ def show_page(
             element.set("href", root + element.get("href"))
     for image in body.findall(".//img"):
         _show_image(image, pictures, root, logo)
-    return _SLOT.sub(lambda slot: html.escape(_text_in(slot, page.texts)), _write(body))
+    return _fill_slots(_write(body), page.texts)
+
+
+def drop_fallen(body: HtmlElement, fallen: Collection[str]) -> None:
+    """Remove the elements that rest on any of some grounds."""
+    for ground in fallen:
+        for element in parts_resting_on(body, ground):
+            element.drop_tree()
+
+
+def parts_resting_on(body: HtmlElement, ground: str) -> list[HtmlElement]:
+    """Return the elements that name a ground."""
+    parts = body.iterfind(".//*[@data-rests-on]")
+    return [part for part in parts if ground in part.get("data-rests-on").split()]
+
+
+def _fill_slots(markup: str, texts: Sequence[str]) -> str:
+    return _SLOT.sub(lambda slot: html.escape(_text_in(slot, texts)), markup)
 
 
 class _Texts(dict[str, int]):

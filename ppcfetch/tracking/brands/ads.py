@@ -147,6 +147,11 @@ _WITHDRAW = (
         AND NOT EXISTS (SELECT FROM brand_ads WHERE alert_id = :alert AND advertiser_id = target)
     """,
     """
+    SELECT note_revised_claim(domain, 'use:' || target)
+    FROM brand_alerts JOIN brand_findings ON alert_id = id
+    WHERE id = :alert AND target = :advertiser AND said_at IS NULL
+    """,
+    """
     DELETE FROM brand_findings
     WHERE alert_id = :alert AND target = :advertiser AND (named, said_at, review) IS NULL
     """,

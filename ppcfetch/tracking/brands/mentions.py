@@ -6,12 +6,12 @@ misreading that was corrected, or a name that was hidden, leaves no mention behi
 
 import re
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from datetime import date, datetime
 from typing import Any
 
-from sqlalchemy import Connection, Row
+from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.days import archive_day_sql
@@ -69,6 +69,13 @@ WHERE (is_news OR NOT CAST(:only_news AS boolean))
 ORDER BY source = 'picture', first_day DESC NULLS LAST, mention.creative_id, checksum
 """)
 
+_REREAD = text("""
+SELECT revised_at, jsonb_path_query_array(earlier, '$[*].* ? (@.type() == "string")') AS earlier
+FROM ad_content JOIN revised_claims USING (domain)
+WHERE (domain, advertiser_id, creative_id) = (:rival, :advertiser_id, :creative_id)
+    AND claim = 'ad:' || creative_id
+""")
+
 
 @dataclass(frozen=True, slots=True)
 class Mention:
@@ -117,15 +124,53 @@ def read_mentions(
     if not rows:
         return []
     own = read_own_accounts(connection, {(row.rival, row.advertiser_id) for row in rows}, user_id)
-    at_client = {(row.client, row.advertiser_id) for row in rows}
-    verdicts, _owners = read_verdicts_and_owners(connection, at_client, user_id)
     pairs = defaultdict(list)
-    for row in rows:
-        is_allowed = verdicts.get((row.client, row.advertiser_id)) in {Verdict.OWN, Verdict.PARTNER}
-        if (row.rival, row.advertiser_id) in own and not is_allowed and _text_of(row):
+    for row in _without_allowed(connection, rows, user_id):
+        if (row.rival, row.advertiser_id) in own and _text_of(row):
             pairs[row.client, row.rival, _text_of(row) if by_quote else ""].append(row)
     names = read_brand_names(connection, {DomainName(rival) for _client, rival, _text in pairs})
     return [_mention(same, names[same[0].rival]) for _key, same in sorted(pairs.items())]
+
+
+def read_ads_that_said(
+    connection: Connection, user_id: int, list_id: int, pair: tuple[str, str], *, quote: str
+) -> Mapping[str, datetime | None]:
+    """Return the ads in which a quotation was once found, whatever those ads say now.
+
+    `pair` is the client and the rival. Ads that a person has dismissed since are left out. An ad
+    whose picture was misread has the time of the better reading, and every other ad has None.
+    """
+    values = asdict(Span()) | {"user": user_id, "list": list_id, "only_news": False}
+    every = [row for row in connection.execute(_IN_SPAN, values) if (row.client, row.rival) == pair]
+    rows = [row for row in every if row.checksum in phrases_with(row.word, [quote])]
+    if not rows and "…" in quote:  # The excerpt of a long text may have only a part of the phrase.
+        rows = [row for row in every if not _text_of(row)] or every
+    at_rival = {(row.rival, row.advertiser_id) for row in rows}
+    verdicts, _owners = read_verdicts_and_owners(connection, at_rival, user_id)
+    return {
+        row.creative_id: _read_time_of_rereading(connection, row)
+        for row in _without_allowed(connection, rows, user_id)
+        if verdicts.get((row.rival, row.advertiser_id)) in {None, Verdict.OWN}
+    }
+
+
+def _read_time_of_rereading(connection: Connection, mention: Row[Any]) -> datetime | None:
+    """Return when a better reading took a phrase out of an ad. An edit keeps the earlier words."""
+    ad = connection.execute(_REREAD, mention._asdict()).one_or_none()
+    if ad is None or mention.checksum in phrases_with(mention.word, [*mention.texts, *ad.earlier]):
+        return None
+    revised_at: datetime = ad.revised_at
+    return revised_at
+
+
+def _without_allowed(
+    connection: Connection, rows: Sequence[Row[Any]], user_id: int
+) -> list[Row[Any]]:
+    """Return the mentions whose payer is neither the client's own account nor its partner."""
+    at_client = {(row.client, row.advertiser_id) for row in rows}
+    verdicts, _owners = read_verdicts_and_owners(connection, at_client, user_id)
+    allowed = {Verdict.OWN, Verdict.PARTNER}
+    return [row for row in rows if verdicts.get((row.client, row.advertiser_id)) not in allowed]
 
 
 def read_own_accounts(connection: Connection, keys: Collection[Key], user_id: int) -> set[Key]:

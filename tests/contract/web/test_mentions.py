@@ -1,5 +1,6 @@
 """A listed rival that names the client is quoted to the list's editors, and to nobody else."""
 
+import json
 from datetime import timedelta
 
 import pytest
@@ -22,6 +23,7 @@ from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import FORM, link_of
 from tests.contract.web.test_inbox import key_of
 from tests.contract.web.test_offers import ago, texts
+from tests.support.links import corrections_in
 from tests.support.routes import store_list
 from tests.support.site import ADA, BOB, send
 
@@ -233,8 +235,28 @@ def test_a_report_has_only_the_ticked_words_and_opens_with_them(site, ada):
     assert texts(client, link, ".lead") == [f"Oak named you in 1 ad: “{SAID}”."]
     assert "Showroom" not in " ".join(texts(client, link, ".changes"))
     assert "named you" not in site.signed_in(BOB).get(f"{FORM}?confirmed={key}").text
+    sent = client.get(link).text
     site.run("UPDATE ad_content SET headline = 'Cheaper Than Ever'")
+    assert client.get(link).text == sent, "what an ad said stays"
+    site.run("UPDATE lists SET shows_mentions = false")
     assert "named you" not in client.get(link).text
+    assert "Correction" not in client.get(link).text
+
+
+@pytest.mark.parametrize("was_edited", [False, True])
+def test_a_link_corrects_a_quotation_only_if_its_own_picture_was_misread(site, ada, was_edited):
+    site.say(shown(0), b"a text ad", domain=RIVAL, headline=SAID, source="picture")
+    sweep(site.engine)
+    key = BeautifulSoup(ada.get(FORM).text, "lxml").select_one("#mentions label").input["value"]
+    link, client = link_of(ada, confirmed=key), site.visitor()
+
+    earlier = json.dumps([{"sitelinks": [SAID], "until": ago(0).isoformat()}] * was_edited)
+    site.run("UPDATE ad_content SET headline = 'Cheaper Than Ever', earlier = :was", was=earlier)
+
+    correction = f"Oak had not said “{SAID}”. We had misread the picture of its ad."
+    for page in (client.get(link), ada.get(FORM)):
+        assert corrections_in(page.text) == ([] if was_edited else [correction])
+    assert (SAID in texts(client, link, "article")[0]) == was_edited
 
 
 def test_a_short_name_is_quoted_only_once_a_rival_writes_its_capital(site, ada):

@@ -33,7 +33,7 @@ from tests.contract.web.test_competitor_report import (
 )
 from tests.contract.web.test_offers import GONE, RIVAL, ago, texts
 from tests.contract.web.test_running_ads import LAUNCHER, STOPPED, batch, store_rivals
-from tests.support.links import gained, statements_in, store_as_earlier
+from tests.support.links import corrections_in, gained, statements_in, store_as_earlier
 from tests.support.logins import as_login
 from tests.support.site import ADA, open_test_site
 
@@ -82,7 +82,8 @@ def hide(site, advertiser):
 
 
 def stored(site):
-    tables = ("reports", "report_pages")
+    tables = ("reports", "report_pages", "report_drafts", "report_choices", "report_presets")
+    tables += ("saved_ads",)
     return str([site.run(f"SELECT * FROM {one}") for one in tables])  # noqa: S608
 
 
@@ -196,6 +197,7 @@ def test_a_move_goes_once_we_claim_less(site, ada, was, correction):
 
     for part in ("#changes", "#offers"):
         assert (words in " ".join(texts(site.visitor(), link, part))) == stays
+    assert len(corrections_in(site.visitor().get(link).text)) == (not stays)
     assert "Wide Feet Welcome" in " ".join(texts(site.visitor(), link, ".changes"))
     assert gained(before, read(site, link)) is None
 
@@ -210,20 +212,23 @@ def test_a_withdrawn_use_of_the_brand_goes_with_its_total(site, ada):
 
 
 @pytest.mark.parametrize("is_earlier", [False, True])
-def test_a_hidden_name_is_erased_from_all_that_a_link_stores(site, ada, is_earlier):
+def test_a_hidden_name_is_erased_from_all_that_links_and_drafts_store(site, ada, is_earlier):
     name, page = "Voucher Fox", ada.get(FORM)
     save(ada, SALE, f"Like {name}")
     typed = {
         "title": f"Beware of {name}",
         "comment": "Ask VOUCHER\N{NO-BREAK SPACE}FOX.",
         f"words:{row_key(page, 'Wool Socks')}": f"{name} copied it",
+        f"name:{GONE}": name,
     }
-    link = link_of(ada, **typed)
+    press(ada, page, "Show report", comment=f"Another tab replaces {name}")
+    link = link_of(ada, page, **typed)
     if is_earlier:
         store_as_earlier(site)
     assert name in stored(site)
 
     hide(site, STRANGER)
+    assert "voucher" not in (stored(site) + ada.get("/account/data.json").text).lower()
     link_of(ada, **typed)
 
     for said in (stored(site), site.visitor().get(link).text, texts(ada, FORM, ".sheet")[0]):
@@ -261,6 +266,23 @@ def test_a_hidden_name_takes_no_other_words_along(site, with_charts, name):
     hide(site, STRANGER)
 
     assert read(site, link) == before
+
+
+def test_a_hidden_name_is_erased_wherever_a_text_was_cut(site, with_charts):
+    name = "Margarethe O'Vanderslice & Co"
+    site.run("UPDATE advertisers SET legal_name = :name", name=name)
+    start(site, 300, headline=f"{'Sofas ' * 11}by {name}")
+    cuts = [f"{name[:end]}…" for end in range(3, len(name))]
+    others = "Margarine… Margarethe sells. Wait… Co-ops too."
+    comment = " + ".join((*cuts, "Margar...", "…Vanderslice & Co", others))
+    link = link_of(with_charts, comment=comment)
+    assert "by Margarethe O'Vanders…" in " ".join(read(site, link))
+
+    hide(site, LAUNCHERS_PAYER)
+
+    assert "Vander" not in stored(site)
+    [shown] = texts(site.visitor(), link, ".view p")
+    assert shown.split(" + ") == [*["[…]"] * (len(cuts) + 1), "…[…]", others]
 
 
 def test_a_hidden_name_is_erased_across_the_lines_of_a_comment(site, ada):
@@ -323,14 +345,20 @@ def test_a_link_says_that_a_picture_is_gone(site, with_charts, shows_name):
     assert site.run("SELECT count(*) FROM pictures") == [(0,)]
 
 
-def test_a_link_survives_a_backup_with_its_page(site, ada, empty_database_url, redis_url):
+def test_a_link_survives_a_backup_with_its_page_and_its_corrections(
+    site, ada, empty_database_url, redis_url
+):
     link, file = link_of(ada), BytesIO()
+    site.run("UPDATE events SET is_withdrawn = true WHERE move ->> 'kind' = 'price_cut'")
+    site.run("UPDATE revised_claims SET revised_at = '2020-01-09 20:00Z'")
 
+    prune_pictures(site)
     back_up(url_of(site), file)
     restore(empty_database_url, BytesIO(file.getvalue()))
 
     with open_test_site(empty_database_url, redis_url) as restored:
         assert restored.visitor().get(link).text == site.visitor().get(link).text
+    assert "Correction of 9 January 2020:" in site.visitor().get(link).text
 
 
 @pytest.mark.proof

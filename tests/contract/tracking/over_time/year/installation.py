@@ -212,7 +212,7 @@ class Installation:
         assert isinstance(lease, Lease), lease
         return lease
 
-    def write(self, lease, ads, *, is_last, is_short=False):
+    def write(self, lease, ads, *, is_last, is_short=False, is_daily=False):
         """Save a page of the model's ads; return the job afterwards."""
         found = [
             pages_rig.ad(
@@ -221,6 +221,7 @@ class Installation:
                 advertiser_name=ad.advertiser,
                 first_shown=BEGINNING + ad.first * DAY - timedelta(hours=2),
                 last_shown=BEGINNING + ad.last * DAY - timedelta(hours=1),
+                days_shown=ad.last - ad.first + 1 if is_daily else 5,
             )
             for ad in ads
         ]

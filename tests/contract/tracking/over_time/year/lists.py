@@ -30,13 +30,12 @@ from tests.contract.tracking.over_time.year.stage import (
     verdicts,
     with_lists,
 )
-from tests.support.links import gained, statements_in
+from tests.support.links import corrections_in, gained, statements_in, words_in
 
 _AS_EARLIER = """
 WITH link AS (UPDATE reports SET with_changes = false WHERE secret = :secret RETURNING id)
 DELETE FROM report_pages USING link WHERE report_id = id
 """
-_WITHDRAWN = "SELECT FROM events WHERE is_withdrawn LIMIT 1"
 
 
 class Lists(Stage):
@@ -159,7 +158,7 @@ class Lists(Stage):
                 self.product.run(_AS_EARLIER, secret=path.rpartition("/")[2])
             else:
                 page = self.product.site.visitor().get(path).text
-                self.stated[path] = statements_in(page), {client, *rivals}
+                self.stated[path] = page, {client, *rivals}
             self.model.links[path] = Link(who, list_id, client, rivals, self.model.moment())
             self.all_links.append(path)
             self.reports_are_read()
@@ -171,7 +170,7 @@ class Lists(Stage):
 
     @invariant()
     def links_only_lose(self):
-        """A link that stores its page loses only what has left the list or is withdrawn."""
+        """A link that stores its page loses only what has left the list or is corrected."""
         for path, (before, named_before) in list(self.stated.items()):
             link = self.model.links.get(path)
             if (
@@ -179,10 +178,10 @@ class Lists(Stage):
                 and link.who not in self.model.disabled
                 and (named := self.model.named_by(link))
             ):
-                now = statements_in(self.product.site.visitor().get(path).text)
-                expect("a link gains and changes no statement", gained(before, now), None)
-                if now != before and named == named_before:
-                    expect("a link loses nothing unwithdrawn", len(self.product.run(_WITHDRAWN)), 1)
+                now = self.product.site.visitor().get(path).text
+                expect("a link gains no word", gained(words_in(before), words_in(now)), None)
+                if named == named_before and corrections_in(now) == corrections_in(before):
+                    expect("a link loses nothing in silence", *map(statements_in, (now, before)))
                 self.stated[path] = now, named
 
     @rule()

@@ -9,6 +9,7 @@ from hypothesis.stateful import initialize
 from tests.contract.tracking.over_time.year import judge
 from tests.contract.tracking.over_time.year.brands import Brands
 from tests.contract.tracking.over_time.year.checks import Checks
+from tests.contract.tracking.over_time.year.corrections import Corrections
 from tests.contract.tracking.over_time.year.days import Days
 from tests.contract.tracking.over_time.year.installation import Person
 from tests.contract.tracking.over_time.year.lists import Lists
@@ -28,7 +29,7 @@ from tests.contract.tracking.over_time.year.stage import fates, rhythms, some_do
 from tests.contract.tracking.over_time.year.team import Team
 
 
-class Year(Checks, Days, Lists, Brands, Operators, Readers, Team):
+class Year(Checks, Days, Lists, Brands, Operators, Readers, Team, Corrections):
     """Two users, an operator, a hostile account, four domains and their advertisers."""
 
     @initialize(names=some_domains, rhythm=rhythms, daily=st.booleans(), fates=fates)
@@ -90,6 +91,7 @@ class Year(Checks, Days, Lists, Brands, Operators, Readers, Team):
             lambda: self.advertiser_returns(DOMAINS[1], 0, "ada"),
             lambda: self.advertiser_is_listed_late(STRANGERS[2], DOMAINS[1], "ada"),
         )[self.finale]()
+        self.remaining_turns_are_taken()
         self.links_only_lose()
         if self.has_team:
             self.running_ads_are_taken_down(BRAND, 2, "ada")
@@ -112,3 +114,4 @@ class Year(Checks, Days, Lists, Brands, Operators, Readers, Team):
             lambda: judge.judge_command(self.model, self.product),
         )
         self.chance.choice(looks)()
+        self.all_is_judged_again()

@@ -45,6 +45,7 @@ class Stage(RuleBasedStateMachine):
         self.people, self.leases, self.words = {}, {}, {}
         self.all_links, self.all_addresses, self.walks = [], [], {}
         self.stated = {}
+        self.sent, self.turns = None, Random(seed) if seed % 3 == 1 else None
         self.unread, self.is_reading_late = [], False
 
     def _post(self, who, path, *, may=True, **fields):

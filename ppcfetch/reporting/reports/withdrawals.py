@@ -1,0 +1,158 @@
+"""Why the fallen `grounds` of a secret link have fallen.
+
+- We have withdrawn the claim. The link loses the claim, and shows a correction.
+- A person has removed or hidden something. The link loses that part without a note.
+- The claim is still true: an ad was edited later, or another event now tells the same move.
+
+`revised_claims` has the days. Nothing prunes that table, events or mentions, so a correction lasts.
+"""
+
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass, field
+from datetime import date
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.days import RECENT, archive_day, archive_day_sql
+from ppcfetch.news_kinds import Kind
+from ppcfetch.reporting.reports.brand_use import read_brand_uses
+from ppcfetch.reporting.reports.grounds import event_holds, keys_of_kind, read_fallen
+from ppcfetch.reporting.reports.mention_rows import find_quotation
+from ppcfetch.reporting.reports.report import Brief
+from ppcfetch.reporting.reports.stored_page import StoredPage
+from ppcfetch.tracking.brands.mentions import read_ads_that_said
+from ppcfetch.tracking.phrases.moves import LINGERING, REPLACING
+from ppcfetch.words import plain
+
+MENTION, BRAND_USE = "mention", "use"
+"""The kinds of the claims that are no events."""
+
+_EVENTS = text(f"""
+SELECT events.id, events.domain, coalesce(move ->> 'kind', kind) AS kind, phrase.text AS phrase,
+    {archive_day_sql("coalesce(revised_at, now())")} AS revised_on
+FROM events
+LEFT JOIN revised_claims revised ON revised.domain = events.domain AND claim = 'event:' || id
+LEFT JOIN phrases phrase
+    ON phrase.domain = events.domain AND phrase.id = CAST(move ->> 'phrase_id' AS integer)
+WHERE events.id = ANY(CAST(:ids AS bigint[]))
+""")
+
+# Judging again gives the words of a withdrawn move a new topic, under which its successor is found.
+# Products with one price share a topic, so the successor of a change must also share an ad.
+_SUCCESSORS = text(f"""
+SELECT told.id, later.is_withdrawn, later.is_doubted, later.move ->> 'kind' AS move
+FROM events told
+JOIN phrases quoted
+    ON quoted.domain = told.domain AND quoted.id = CAST(told.move ->> 'phrase_id' AS integer)
+JOIN phrases reread ON reread.domain = told.domain AND reread.id >= quoted.id
+    AND (reread.advertiser_id, reread.text) = (quoted.advertiser_id, quoted.text)
+JOIN events later ON later.domain = told.domain AND NOT later.is_withdrawn
+    AND later.day BETWEEN told.day - {(LINGERING + RECENT).days} AND told.day + {RECENT.days}
+WHERE told.id = ANY(CAST(:ids AS bigint[])) AND told.is_withdrawn AND (
+    reread.topic <> quoted.topic OR later.move -> 'phrase_id' = told.move -> 'phrase_id'
+) AND CASE
+    WHEN told.away_since IS NOT NULL AND later.away_since IS NULL
+        THEN CAST(later.move ->> 'old_topic' AS integer) = reread.topic
+            AND later.move ->> 'kind' = ANY(CAST(:replacing AS text[]))
+    ELSE CAST(later.move ->> 'topic' AS integer) = reread.topic
+        AND (later.away_since IS NULL) = (told.away_since IS NULL)
+        AND later.day >= told.day - {RECENT.days}
+        AND (told.old_creative_id IS NULL OR later.creative_ids && told.creative_ids)
+END
+""")
+
+_UNDONE_FALLS = text(f"""
+SELECT claim, domain, kind, revised_at FROM events JOIN revised_claims USING (domain)
+WHERE domain = ANY(CAST(:domains AS text[])) AND claim = 'event:' || id AND is_withdrawn
+    AND kind IN ('{Kind.ADS_STOPPED}', '{Kind.ADS_CUT_BACK}')
+    AND day < :last AND revised_at > :created
+""")
+
+_MISREAD_USES = text("""
+SELECT claim, revised_at FROM revised_claims
+WHERE domain = :client AND claim = ANY(CAST(:grounds AS text[])) AND revised_at > :created
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class ToldClaim:
+    """An event, a mention or a use of the brand that a stored page rests on."""
+
+    domain: str
+    kind: str
+    """Of a move, the kind that the author read."""
+    phrase: str = ""
+    withdrawn_on: date | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Losses:
+    """What a stored page has lost since its link was created."""
+
+    removed: Collection[str] = ()
+    """The grounds that people have taken away."""
+    claims: Mapping[str, ToldClaim] = field(default_factory=dict)
+    """By ground: the withdrawn claims, and the events that may share a row with one of those."""
+
+
+def read_losses(
+    connection: Connection, brief: Brief, page: StoredPage, told_moves: Mapping[str, str]
+) -> Losses:
+    """Return what the page of a link has lost. `told_moves` are those of `read_told_moves`."""
+    grounds = page.grounds
+    fallen = read_fallen(connection, brief, grounds, told_moves)
+    removed = {ground for ground in fallen if not ground.startswith(("event:", "mention:"))}
+    claims = dict(_read_undone_falls(connection, brief, grounds))
+    claims.update(_read_events(connection, grounds, fallen, told_moves))
+    claims.update(_read_misread_uses(connection, brief, grounds))
+    for key in keys_of_kind(MENTION, fallen):
+        rival, said = key.partition("/")[0], find_quotation(key, page.texts)
+        pair = brief.client.name, rival
+        ads = read_ads_that_said(connection, brief.user_id, brief.list_id, pair, quote=said)
+        if not ads:
+            removed.add(f"{MENTION}:{key}")
+        elif all(ads.values()):
+            day = archive_day(max(filter(None, ads.values())))
+            claims[f"{MENTION}:{key}"] = ToldClaim(rival, MENTION, said, day)
+    return Losses(removed - claims.keys(), claims)
+
+
+def _read_events(
+    connection: Connection,
+    grounds: Collection[str],
+    fallen: Collection[str],
+    told_moves: Mapping[str, str],
+) -> Iterator[tuple[str, ToldClaim]]:
+    """Yield all events of a page, if any of those events is withdrawn."""
+    withdrawn = set(map(int, keys_of_kind("event", fallen)))
+    if not withdrawn:
+        return
+    values = {"ids": list(withdrawn), "replacing": list(map(str, REPLACING))}
+    successors = connection.execute(_SUCCESSORS, values)
+    withdrawn -= {row.id for row in successors if event_holds(row, told_moves.get(str(row.id)))}
+    for row in connection.execute(_EVENTS, {"ids": [*map(int, keys_of_kind("event", grounds))]}):
+        kind = told_moves.get(str(row.id), row.kind)
+        day = row.revised_on if row.id in withdrawn else None
+        yield f"event:{row.id}", ToldClaim(row.domain, kind, plain(row.phrase), day)
+
+
+def _read_undone_falls(
+    connection: Connection, brief: Brief, grounds: Collection[str]
+) -> Iterator[tuple[str, ToldClaim]]:
+    """Yield the withdrawn stops and cutbacks that a page's figures show, with or without a row."""
+    values = {"domains": list(grounds), "last": brief.period.last, "created": brief.listed_by}
+    for row in connection.execute(_UNDONE_FALLS, values):
+        yield row.claim, ToldClaim(row.domain, row.kind, withdrawn_on=archive_day(row.revised_at))
+
+
+def _read_misread_uses(
+    connection: Connection, brief: Brief, grounds: Collection[str]
+) -> Iterator[tuple[str, ToldClaim]]:
+    """Yield the uses of the brand for which a better reading of pictures has left no ad."""
+    uses = [f"{BRAND_USE}:{target}" for target in keys_of_kind(BRAND_USE, grounds)]
+    values = {"client": brief.client.name, "grounds": uses, "created": brief.listed_by}
+    for ground, revised_at in connection.execute(_MISREAD_USES, values).all() if uses else ():
+        left = read_brand_uses(connection, brief, keys_of_kind(BRAND_USE, [ground]))
+        if not any(use.ads for use in left):
+            day = archive_day(revised_at)
+            yield ground, ToldClaim(brief.client.name, BRAND_USE, withdrawn_on=day)

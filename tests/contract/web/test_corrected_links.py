@@ -1,0 +1,173 @@
+"""A link loses a withdrawn claim and nothing else, and says at its top what no longer holds."""
+
+import re
+
+import pytest
+
+from ppcfetch.days import archive_day, archive_today
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.words import day_in_words
+from tests.contract.pages_rig import fetched
+from tests.contract.web.test_competitor_report import FORM, link_of, row_key
+from tests.contract.web.test_mentions import sweep
+from tests.contract.web.test_offers import texts
+from tests.contract.web.test_report_edits import judge_by_new_rules
+from tests.contract.web.test_running_ads import CLIENT, LAUNCHER, STOPPED, batch, store_rivals
+from tests.contract.web.test_stored_links import LAUNCHERS_PAYER, hide, read
+from tests.support.links import corrections_in
+from tests.support.routes import store_list
+from tests.support.site import ADA
+from tests.support.wordings import judge_now
+
+_WITHDRAW = """
+UPDATE events SET is_withdrawn = true, is_superseded = true FROM phrases
+WHERE phrases.id = CAST(move ->> 'phrase_id' AS integer) AND text = :phrase
+    AND (away_since IS NOT NULL) = :is_ending
+RETURNING events.id
+"""
+_FIND_TWICE = """
+INSERT INTO events (domain, kind, fetch_id, day, advertiser_id, ads, creative_ids, is_offer, move)
+SELECT domain, kind, fetch_id, day, advertiser_id, ads, creative_ids, is_offer, move
+FROM events WHERE move IS NOT NULL
+"""
+SALE, BEDS = "40% Off Sofas", "Beds From £199"
+LAUNCH = (("Oak Furniture", 12, 400, 0), (SALE, 12, 10, 0), (BEDS, 6, 10, 0))
+
+
+def store_rival(site, *campaigns):
+    """Store a list whose rival has campaigns: a headline, its ads, and its first and last day."""
+    ads = [
+        (ad, headline)
+        for place, (headline, count, *days) in enumerate(campaigns)
+        for ad in batch(LAUNCHER, range(100 * place, 100 * place + count), *days)
+    ]
+    fetched(site.engine, *(ad for ad, _headline in ads), domain=LAUNCHER)
+    for ad, headline in ads:
+        site.say(ad, domain=LAUNCHER, headline=headline)
+    judge_now(site.engine)
+    store_list(site, CLIENT, LAUNCHER)
+    site.run("UPDATE list_domains SET is_rival = domain <> :client", client=CLIENT)
+    return site.signed_in()
+
+
+def withdraw(site, phrase, *, is_ending=False):
+    assert site.run(_WITHDRAW, phrase=phrase, is_ending=is_ending)
+
+
+def corrections(site, link):
+    return corrections_in(site.visitor().get(link).text)
+
+
+def test_a_withdrawn_stop_is_corrected_as_far_as_each_link_has_told_it(site):
+    store_rivals(site)
+    ada, client = site.signed_in(), site.visitor()
+    page = ada.get(FORM)
+    whole = link_of(ada, page, comment="{0} <b>", **{f"name:{STOPPED}": "Elm <i>"})
+    without_row = link_of(ada, without={row_key(page, "stopped")})
+    without_both = link_of(ada, without={f"{CLIENT}/figures"})
+    assert "none since" in client.get(whole).text
+
+    ended, late = batch(STOPPED, range(28), 400, 18), batch(STOPPED, range(50, 78), 40)
+    fetched(site.engine, *late, *ended, domain=STOPPED)
+    judge_now(site.engine)
+
+    [(withdrawn_at,)] = site.run("SELECT revised_at FROM revised_claims")
+    day = day_in_words(archive_day(withdrawn_at), archive_today())
+    too_low = "later, so its figures here are too low."
+    assert texts(client, whole, "main > :first-child") == [
+        f"Correction of {day}: Elm <i> had not stopped. Google listed more of its ads {too_low}"
+    ]
+    assert corrections(site, without_row) == [f"Google listed more ads of Elm <i> {too_low}"]
+    assert corrections(site, without_both) == []
+    assert not re.search("(?i)stop|none since|no running|down from", " ".join(read(site, whole)))
+    assert {"{0} <b>", "25 video ads"} <= set(read(site, whole))
+    assert "Your links (3) · 2 have a correction" in texts(ada, FORM, "summary")
+    assert "Return" not in texts(ada, f"/domains/{STOPPED}", ".act text")
+
+    site.services.lists.remove(5, ADA.id, [DomainName(STOPPED)])
+    assert not re.search("Elm|Correction", client.get(whole).text)
+    assert corrections_in(ada.get(FORM).text) == []
+
+
+@pytest.mark.parametrize(("false", "true"), [(SALE, BEDS), (BEDS, SALE)])
+def test_a_launch_loses_only_its_withdrawn_offer(site, false, true):
+    link, client = link_of(store_rival(site, *LAUNCH)), site.visitor()
+    [lead], before = texts(client, link, ".lead"), " ".join(read(site, link))
+    assert re.search(f"launched.*{SALE}", lead)
+
+    withdraw(site, false)
+
+    now = " ".join(read(site, link))
+    assert texts(client, link, ".lead") == [lead.replace(f"; the new ads include “{false}”", "")]
+    assert false not in now
+    for words in (true, "launched", "Launch"):
+        assert now.count(words) == before.count(words) > 0
+    correction = "We can no longer confirm the new offer that we reported for {}: “{}”."
+    assert corrections(site, link) == [correction.format("oak", false)]
+    hide(site, LAUNCHERS_PAYER)
+    assert corrections(site, link) == [correction.format("[…]", false)]
+
+
+def test_an_offer_in_several_wordings_loses_only_the_withdrawn_one(site):
+    wordings = [f"40% Off {things}" for things in ("Sofas", "Beds", "Rugs")]
+    ada = store_rival(site, ("Oak Furniture", 9, 400, 0), *((said, 2, 5, 0) for said in wordings))
+    link = link_of(ada)
+    first, second, third = re.findall("“(.*?)”", texts(site.visitor(), link, ".lead")[0])
+
+    withdraw(site, second)
+
+    told = f"oak now advertises: “{first}”; also “{third}”"
+    assert texts(site.visitor(), link, ".lead, .changes p") == [f"{told}.", told]
+    assert [second in words for words in corrections(site, link)] == [True]
+
+
+def test_an_offer_outlasts_its_withdrawn_end_and_an_unticked_row_gets_no_correction(site):
+    ada = store_rival(site, ("Oak Furniture", 3, 400, 0), (SALE, 2, 25, 18), (BEDS, 2, 5, 0))
+    link = link_of(ada, without={row_key(ada.get(FORM), BEDS)})
+    assert f"“{SALE}” for 8 days" in texts(site.visitor(), link, ".lead")[0]
+
+    withdraw(site, SALE, is_ending=True)
+    withdraw(site, BEDS)
+
+    told = f"oak advertised “{SALE}”"
+    assert texts(site.visitor(), link, ".lead, .changes p") == [f"{told}.", told]
+    assert corrections(site, link) == [
+        f"We can no longer confirm that oak stopped advertising “{SALE}”."
+    ]
+
+
+def test_a_move_that_is_merged_when_it_is_judged_again_withdraws_nothing(site):
+    ada = store_rival(site, ("Oak Furniture", 3, 400, 0), (SALE, 2, 5, 0))
+    site.run(_FIND_TWICE)
+    link = link_of(ada)
+    sent = site.visitor().get(link).text
+
+    for _ in range(2):
+        judge_by_new_rules(site)
+        assert site.visitor().get(link).text == sent
+
+    [(merged,)] = site.run("SELECT id FROM events WHERE is_withdrawn")
+    assert f"event:{merged}" in site.run("SELECT markup FROM report_pages")[0][0]
+    assert corrections_in(ada.get(FORM).text) == []
+
+
+def test_a_misread_use_of_the_brand_is_corrected(site):
+    ada = store_rival(site, ("Oak Furniture", 1, 400, 0))
+    [ad] = batch("yew.example", [900], 5)
+    fetched(site.engine, ad, domain="yew.example")
+    site.say(ad, b"a text ad", domain="yew.example", headline="Beats Firwood", source="picture")
+    alert = (
+        "INSERT INTO brand_alerts (user_id, domain, words, searches) VALUES (:id, :of, :is, :is)"
+    )
+    site.run(alert, **{"id": ADA.id, "of": CLIENT, "is": ["Firwood"]})
+    sweep(site.engine)
+    site.run("UPDATE brand_findings SET review = 'other'")
+    link = link_of(ada)
+    assert "Firwood" in read(site, link)
+
+    site.run("UPDATE ad_content SET headline = 'Best Firewood' WHERE source = 'picture'")
+    sweep(site.engine)
+
+    correction = "yew Ltd had not used your brand in its ads. We had misread a picture."
+    assert corrections(site, link) == corrections_in(ada.get(FORM).text) == [correction]
+    assert "brand" not in " ".join(read(site, link))
