@@ -18,6 +18,8 @@ from ppcfetch.archive.wire.names import ADVERTISER_PATH, SUGGESTIONS_PATH
 _REMOVED = b"***"
 _MIN_DISTINCT_LENGTH = 8
 """A shorter secret could be a part of any word, so it is removed only as a whole word."""
+_WORD_START = rb"(?:(?<!\w)|(?<=\\[nrt])|(?<=\\u\w{4})|(?<=%\w\w))"
+"""Also after a character that JSON or a URL escapes."""
 
 _TEXT = rb'("(?:[^"\\]|\\.)*+(?:"|\\?\Z))'
 """A string of JSON, also one in which a response breaks off."""
@@ -120,7 +122,7 @@ class Redactor:
             if len(secret) >= _MIN_DISTINCT_LENGTH:
                 text = text.replace(secret, _REMOVED)
             else:
-                text = re.sub(rb'(?<!\w)%s(?!\w|":)' % re.escape(secret), _REMOVED, text)
+                text = re.sub(_WORD_START + re.escape(secret) + rb'(?!\w|":)', _REMOVED, text)
         return _ADDRESS.sub(lambda found: found["escape"] or _REMOVED, text)
 
 
