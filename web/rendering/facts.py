@@ -86,7 +86,7 @@ def show_facts(
         return ShownFacts(facts, count, dated, "", chart, dated=dated, figure=figure)
     before, remark = describe_before(numbers), remark_on(activity, numbers, today)
     second = ", {}" if numbers.direction and not numbers.is_average else " ({})"
-    rest = [_describe_started(facts, remark.began) if axis else ""]
+    rest = [_describe_started(facts, remark.began), _reconcile(facts)] if axis else []
     if facts.is_taken_down:
         rest.append(_("Its ads were removed from the archive."))
     elif remark.words and not (facts.running_ads or is_stop_told):
@@ -180,6 +180,21 @@ def _describe_started(facts: Facts, told: int) -> str:
         return words.format(FORMATS[next(iter(started))], when)
     parts = [f"{number(ads)} {FORMATS[one]}" for one, ads in started.items()]
     return _("{} began {}: {}.").format(count_ads(total), when, format_list(parts, locale=LOCALE))
+
+
+def _reconcile(facts: Facts) -> str:
+    """Return why a period's new ads are more than its average, or too few for its rise."""
+    numbers, activity, period = facts.numbers, facts.activity, facts.period
+    if not (numbers.is_average and numbers.ads):
+        return ""
+    average, began = rounded(numbers.ads), sum(activity.started(period.first, period.last).values())
+    if began > average:
+        peak = max(activity.counts_between(period.first, facts.day), default=began)
+        return _("They did not all run at once.") if began > peak else ""
+    earlier = activity.running_on(period.first - _DAY) or 0
+    if numbers.direction > 0 and rounded(numbers.before or 0) + began < average <= earlier + began:
+        return _("The period opened with {}.").format(count_ads(earlier))
+    return ""
 
 
 def _year_to(last: date) -> TimeAxis:

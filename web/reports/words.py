@@ -16,6 +16,7 @@ from ppcfetch.days import LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import NEWS
 from ppcfetch.reporting.reports.brand_use import BrandUse
+from ppcfetch.reporting.reports.cards import has_face
 from ppcfetch.reporting.reports.changes import (
     Change,
     ChangeKind,
@@ -67,6 +68,12 @@ def words_of(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str,
         "has_figures": _key_of_figures(report) not in report.left_out,
         "key_of_ad": partial(_key_of_ad, report),
         "ticked_ads": ticked_ads,
+        "thumbnails": {domain: [*filter(has_face, ads)] for domain, ads in ticked_ads.items()},
+        "has_daily_counts": any(
+            facts[rival.domain].facts.numbers.is_average and facts[rival.domain].chart.events
+            for rival in report.changes
+            if rival.domain in facts
+        ),
         "idle": {domain for domain, one in report.facts.items() if one.running_ads == 0},
         "chapters": chapters_of(report, ticked_ads, in_form=in_form),
         "without_rows": _describe_rivals_without_rows(report, facts),
@@ -253,7 +260,8 @@ def _describe_rivals_without_rows(
         if numbers.ads is None or numbers.is_outdated:
             words = _("We have no figures for {} in this period.").format(name)
         elif _key_of_figures(report) not in report.left_out:
-            words = _("{} had {}{}.").format(name, shown.count.lower(), shown.change)
+            change = shown.change if numbers.ads else shown.change.removeprefix(_(" on average"))
+            words = _("{} had {}{}.").format(name, shown.count.lower(), change)
         elif numbers.ads or shown.facts.ads:
             words = _("{} advertised in this period.").format(name)
         else:

@@ -26,25 +26,28 @@ _LOOKED_AT = 100
 """The newest ads of each format, among which the candidates are."""
 _EARLIEST = 1_000
 """The earliest ads of each format, among which the longest-running one is looked for."""
+_SEARCHED_WHOLE = 10_000
+"""Up to so many stored ads, all are looked at."""
 
 _NEWEST = text("""
 SELECT asked.domain, different.*
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 CROSS JOIN LATERAL (
-    SELECT DISTINCT ON (advertiser_id, face) advertiser_id, creative_id, first_shown
+    SELECT DISTINCT ON (advertiser_id, face) advertiser_id, creative_id, first_shown,
+        face IS NOT NULL AS is_read
     FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
     CROSS JOIN LATERAL (
         SELECT advertiser_id, creative_id, first_shown, last_shown FROM ads
         WHERE domain = asked.domain AND format = wanted.format AND first_shown < :end
         ORDER BY first_shown DESC NULLS LAST LIMIT :looked_at
     ) newest
-    CROSS JOIN LATERAL (
+    LEFT JOIN LATERAL (
         SELECT coalesce(headline, wording, encode(picture, 'hex')) AS face FROM ad_content
         WHERE domain = asked.domain AND advertiser_id = newest.advertiser_id
             AND creative_id = newest.creative_id
         OFFSET 0
-    ) said
-    WHERE face IS NOT NULL AND last_shown >= :start
+    ) said ON true
+    WHERE last_shown >= :start
     ORDER BY advertiser_id, face, first_shown DESC, creative_id
 ) different
 ORDER BY first_shown DESC, creative_id
@@ -65,7 +68,10 @@ CROSS JOIN LATERAL (
         (
             SELECT advertiser_id, creative_id, first_shown, last_shown, true AS is_early FROM ads
             WHERE domain = asked.domain AND format = wanted.format AND first_shown < :end
-            ORDER BY first_shown NULLS FIRST LIMIT {_EARLIEST}
+            ORDER BY first_shown NULLS FIRST LIMIT (
+                SELECT CASE WHEN domains.ads > {_SEARCHED_WHOLE} THEN {_EARLIEST} END FROM domains
+                WHERE domain = asked.domain
+            )
         ) UNION ALL (
             SELECT advertiser_id, creative_id, first_shown, last_shown, false FROM ads
             WHERE domain = asked.domain AND format = wanted.format AND last_shown >= :start
@@ -109,7 +115,7 @@ def read_candidates(
         "end": start_of(period.after),
         "looked_at": _LOOKED_AT,
     }
-    by_start = connection.execute(_NEWEST, values).all()
+    by_start = [row for row in connection.execute(_NEWEST, values) if row.is_read or with_longest]
     by_length = connection.execute(_LONGEST, values).all() if with_longest else ()
     accounts, days = (
         {(row[0], row[1]) for row in (*by_start, *by_length)},
@@ -118,7 +124,9 @@ def read_candidates(
     payers = read_payers_of_period(connection, accounts, days, viewer, clients=clients)
     by_length = [row for row in by_length if (row[0], row[1]) in payers]
     longest = {row[0]: row.creative_id if row.is_early else "" for row in reversed(by_length)}
-    newest = _first_keys((row for row in by_start if (row[0], row[1]) in payers), _CANDIDATES)
+    by_start = [row for row in by_start if (row[0], row[1]) in payers]
+    newest = _first_keys(by_start, 1)  # for a domain of which no ad was read
+    newest |= _first_keys((row for row in by_start if row.is_read), _CANDIDATES)
     lasting = _first_keys(sorted(by_length, key=lambda row: not row.is_read), _SHOWN)
     stored = read_ads_by_key(connection, set(chain(*newest.values(), *lasting.values())))
     return {
@@ -132,9 +140,7 @@ def read_candidates(
     }
 
 
-def _first_keys(
-    rows: Iterable[Row[Any]], most: int
-) -> Mapping[str, Sequence[tuple[str, str, str]]]:
+def _first_keys(rows: Iterable[Row[Any]], most: int) -> dict[str, list[tuple[str, str, str]]]:
     """Return the keys of each domain's first ads."""
     keys: dict[str, list[tuple[str, str, str]]] = {}
     for key in dict.fromkeys((row[0], row[1], row[2]) for row in rows):
@@ -157,8 +163,14 @@ def choose_cards(
     cards = cards[:_SHOWN]
     if not lasting or lasting[0] in cards:
         return cards
-    others = (card for card in cards if card in featured or _distinct([card, lasting[0]])[1:])
-    return [*others, lasting[0]]
+    alike = [card for card in cards if has_face(card) and len(_distinct([card, lasting[0]])) == 1]
+    return [*(card for card in cards if card in featured or card not in alike), lasting[0]]
+
+
+def has_face(stored: StoredAd) -> bool:
+    """Return whether an ad has a picture or words to show."""
+    words = stored.content.words
+    return bool(stored.content.picture or words.headline or words.description)
 
 
 def _distinct(ads: Sequence[StoredAd]) -> Sequence[StoredAd]:

@@ -132,11 +132,26 @@ def test_a_chapter_has_the_newest_and_the_longest_running_ad_of_its_period(site,
     assert texts_in(without_figures, ".standing")[0].startswith("Ash advertised in this period.")
 
 
-def test_each_of_many_rivals_has_a_sentence_and_an_ad_even_if_none_was_read(site, ada):
+def test_each_of_many_rivals_has_a_sentence_and_two_ads_even_if_none_was_read(site, ada):
     for number in range(RIVALS + 1):
-        store_rival(site, (OWNER, 1, "", 200, 0), domain=f"shop{number}.example")
+        store_rival(
+            site, (OWNER, 1, "", 200, 0), (OWNER, 1, "", 90, 0), domain=f"shop{number}.example"
+        )
 
-    assert len(texts(ada, FORM, ".moves:has(.standing):has(.ad)")) == RIVALS + 1
+    report = ada.get(FORM)
+    assert len(texts_in(report, ".moves:has(.standing):has(.ad + .ad)")) == RIVALS + 1
+    assert not texts_in(report, ".newest")
+
+
+def test_new_ads_that_seem_too_many_or_too_few_for_an_average_are_explained(site, ada):
+    weekly = ((OWNER, 3, "", first, first - 6) for first in range(200, 10, -7))
+    store_rival(site, *weekly)
+    store_rival(site, (OWNER, 1, "", 300, 0), (OWNER, 20, "", 93, 0), domain="yew.example")
+
+    risen, rotating = texts(ada, report_of(90, 64), ".fact")
+
+    assert risen == "No new ad began in the period. The period opened with 21 ads."
+    assert rotating == "12 text ads began in the period. They did not all run at once."
 
 
 def box_of(page, name):
