@@ -22,7 +22,7 @@ import structlog
 from ppcfetch.content.model import missing_part
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure import logs
-from ppcfetch.infrastructure.database.busy import WAITING
+from ppcfetch.infrastructure.database import WAITING
 from ppcfetch.infrastructure.embedded import folder as files
 from ppcfetch.infrastructure.embedded import running
 from ppcfetch.infrastructure.embedded.installed import postgres_servers, stream_servers

@@ -2,3 +2,6 @@
 
 Start at `engine`.
 """
+
+WAITING = "Waiting for the database"
+"""How `busy` announces another attempt. The launcher needs the text without a database driver."""

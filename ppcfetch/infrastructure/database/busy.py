@@ -8,11 +8,10 @@ from psycopg import errors
 from sqlalchemy import exc
 
 from ppcfetch.errors import DatabaseUnavailable
+from ppcfetch.infrastructure.database import WAITING
 from ppcfetch.infrastructure.database.connection import NoAnswer
 from ppcfetch.words import duration
 
-WAITING = "Waiting for the database"
-"""The beginning of the line that announces another attempt."""
 _BACKOFF_SECONDS = 1.0
 _SIGNS_OF_LOAD = (
     NoAnswer,
