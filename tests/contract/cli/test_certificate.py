@@ -1,10 +1,12 @@
 """`doctor` and an alarm notice a certificate that is about to expire."""
 
+import os
 import ssl
 import subprocess
 
 import pytest
 
+from tests.support.past import ago
 from tests.support.servers.daemons import program
 from tests.support.servers.raw_server import serving
 
@@ -23,8 +25,9 @@ def findings_with(commands, script):
     [(75, 90, ""), (77, 90, "expires on"), (91, 90, "expired on"), (3, 6, ""), (1, 36_500, "")],
 )
 def test_an_alarm_begins_when_the_renewal_is_overdue(commands, tmp_path, *, age, days, alarm):
-    then = [program("faketime"), "-f", f"-{age}d"]
-    pem = subprocess.check_output([*then, program("openssl"), *REQUEST.split(), "-days", str(days)])
+    then = [program("faketime"), f"{ago(age):%F %T} UTC"]
+    request = [program("openssl"), *REQUEST.split(), "-days", str(days)]
+    pem = subprocess.check_output([*then, *request], env=os.environ | {"LD_PRELOAD": ""})
     (tmp_path / "both.pem").write_bytes(pem)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(tmp_path / "both.pem")

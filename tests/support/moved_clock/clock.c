@@ -1,4 +1,4 @@
-/* Adds SHIFT seconds to the wall clock, and leaves the monotonic clock and the times of files alone.
+/* Adds SHIFT seconds to the wall clock, also when a file is touched. The monotonic clock stays.
  * Programs that are started with an environment of their own get this LIBRARY too. */
 
 #define _GNU_SOURCE
@@ -29,6 +29,13 @@ time_t time(time_t *now) {
     struct timespec exact;
     clock_gettime(CLOCK_REALTIME, &exact);
     return now ? *now = exact.tv_sec : exact.tv_sec;
+}
+
+int utimensat(int folder, const char *path, const struct timespec times[2], int flags) {
+    struct timespec now[2];
+    clock_gettime(CLOCK_REALTIME, now);
+    now[1] = now[0];
+    return syscall(SYS_utimensat, folder, path, times ? times : now, flags);
 }
 
 static size_t length(char *const variables[]) {
