@@ -708,7 +708,7 @@ CREATE FUNCTION note_revised_event() RETURNS trigger
     SET search_path TO 'public', 'pg_temp'
     AS $$
 BEGIN
-    PERFORM note_revised_claim(NEW.domain, 'event:' || NEW.id);
+    PERFORM note_revised_claim(NEW.domain, TG_ARGV[0] || NEW.id);
     RETURN NULL;
 END
 $$;
@@ -2387,7 +2387,7 @@ CREATE TABLE revised_claims (
 
 COMMENT ON TABLE revised_claims IS 'when a claim was last withdrawn or judged differently, which dates the corrections of secret links';
 
-COMMENT ON COLUMN revised_claims.claim IS 'event:<ID>, ad:<ID of an ad whose picture was misread>, or use:<ID of an advertiser that had not used the brand>';
+COMMENT ON COLUMN revised_claims.claim IS 'event:<ID>, day:<ID of a move that began over a week earlier>, ad:<ID of an ad whose picture was misread>, or use:<ID of an advertiser that had not used the brand>';
 
 CREATE TABLE revisions (
     domain text NOT NULL COLLATE "C",
@@ -3325,11 +3325,13 @@ CREATE TRIGGER jobs_have_arrived AFTER INSERT ON jobs FOR EACH ROW WHEN ((new.fe
 
 CREATE TRIGGER jobs_wait BEFORE UPDATE ON jobs FOR EACH ROW WHEN (((new.state = 'queued'::text) AND (NOT new.admitted) AND (NOT new.needs_permit) AND ((old.state <> 'queued'::text) OR old.admitted OR (old.pool <> new.pool)))) EXECUTE FUNCTION jobs_wait();
 
+CREATE TRIGGER note_backdated_move AFTER UPDATE OF day ON events FOR EACH ROW WHEN (((new.move IS NOT NULL) AND (new.away_since IS NULL) AND (new.day < (old.day - 7)))) EXECUTE FUNCTION note_revised_event('day:');
+
 CREATE TRIGGER note_misread_mention AFTER UPDATE OF headline, description, sitelinks, picture_text ON ad_content FOR EACH ROW WHEN (((new.picture = old.picture) AND (COALESCE(old.headline, old.description, old.picture_text) <> ''::text) AND ((new.picture_text IS DISTINCT FROM old.picture_text) OR ((old.source = 'picture'::text) AND (((new.headline IS DISTINCT FROM old.headline) OR (new.description IS DISTINCT FROM old.description)) OR (new.sitelinks IS DISTINCT FROM old.sitelinks)))))) EXECUTE FUNCTION note_misread_mention();
 
 CREATE TRIGGER note_pause AFTER UPDATE OF resumed_after ON ads FOR EACH ROW WHEN (((new.resumed_after >= (old.last_shown + '7 days'::interval)) AND (new.last_shown >= (old.last_shown + '7 days'::interval)))) EXECUTE FUNCTION note_pause();
 
-CREATE TRIGGER note_revised_event AFTER UPDATE OF is_withdrawn, is_doubted, move ON events FOR EACH ROW WHEN (((NOT old.is_withdrawn) AND (new.is_withdrawn OR (new.is_doubted > old.is_doubted) OR ((new.move ->> 'kind'::text) <> (old.move ->> 'kind'::text))))) EXECUTE FUNCTION note_revised_event();
+CREATE TRIGGER note_revised_event AFTER UPDATE OF is_withdrawn, is_doubted, move ON events FOR EACH ROW WHEN (((NOT old.is_withdrawn) AND (new.is_withdrawn OR (new.is_doubted > old.is_doubted) OR ((new.move ->> 'kind'::text) <> (old.move ->> 'kind'::text))))) EXECUTE FUNCTION note_revised_event('event:');
 
 CREATE TRIGGER queue_added_rivals AFTER INSERT ON list_domains REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION queue_listed_rivals();
 

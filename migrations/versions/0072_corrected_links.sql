@@ -5,7 +5,7 @@ CREATE TABLE revised_claims (
     PRIMARY KEY (domain, claim)
 );
 COMMENT ON TABLE revised_claims IS 'when a claim was last withdrawn or judged differently, which dates the corrections of secret links';
-COMMENT ON COLUMN revised_claims.claim IS 'event:<ID>, ad:<ID of an ad whose picture was misread>, or use:<ID of an advertiser that had not used the brand>';
+COMMENT ON COLUMN revised_claims.claim IS 'event:<ID>, day:<ID of a move that began over a week earlier>, ad:<ID of an ad whose picture was misread>, or use:<ID of an advertiser that had not used the brand>';
 
 CREATE FUNCTION note_revised_claim(of_domain text, revised text) RETURNS void LANGUAGE sql AS $$
     INSERT INTO revised_claims (domain, claim) VALUES (of_domain, revised)
@@ -14,7 +14,7 @@ $$;
 
 CREATE FUNCTION note_revised_event() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$
 BEGIN
-    PERFORM note_revised_claim(NEW.domain, 'event:' || NEW.id);
+    PERFORM note_revised_claim(NEW.domain, TG_ARGV[0] || NEW.id);
     RETURN NULL;
 END
 $$;
@@ -187,7 +187,11 @@ CREATE TRIGGER note_revised_event AFTER UPDATE OF is_withdrawn, is_doubted, move
 FOR EACH ROW WHEN (NOT OLD.is_withdrawn AND (
     NEW.is_withdrawn OR NEW.is_doubted > OLD.is_doubted OR NEW.move ->> 'kind' <> OLD.move ->> 'kind'
 ))
-EXECUTE FUNCTION note_revised_event();
+EXECUTE FUNCTION note_revised_event('event:');
+
+CREATE TRIGGER note_backdated_move AFTER UPDATE OF day ON events
+FOR EACH ROW WHEN (NEW.move IS NOT NULL AND NEW.away_since IS NULL AND NEW.day < OLD.day - 7)
+EXECUTE FUNCTION note_revised_event('day:');
 
 -- An edited ad has a new picture. Other words for the same picture correct our reading.
 CREATE TRIGGER note_misread_mention

@@ -92,8 +92,11 @@ def _describe_event(claim: ToldClaim, parts: Sequence[HtmlElement], who: str) ->
     if is_only_in_table and claim.kind in ENDINGS:
         return ""
     if is_only_in_table:
-        words = _("We can no longer confirm this offer of {who}: {what}.")
         quotation = f"“{isolate(parts[0].xpath('string(.//bdi)'))}”"
+    if claim.is_backdated and quotation:
+        words = _("{who} had advertised {what} before this period. We found its older ads later.")
+    elif is_only_in_table:
+        words = _("We can no longer confirm this offer of {who}: {what}.")
     elif not claim.phrase:
         words = _("We can no longer confirm the {noun} that we reported for {who}.")
     elif not quotation:

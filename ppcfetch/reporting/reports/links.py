@@ -88,13 +88,13 @@ _PERHAPS_CORRECTED = text("""
 SELECT reports.* FROM reports JOIN report_pages ON report_id = id
 WHERE user_id = :user AND list_id = :list AND EXISTS (
     SELECT FROM revised_claims revised
-    LEFT JOIN events ON events.id = CAST(substring(claim FROM '^event:(.*)') AS bigint)
+    LEFT JOIN events ON events.id = CAST(substring(claim FROM ':([0-9]+)$') AS bigint)
     WHERE revised.domain = ANY(rivals || client) AND revised_at > created_at - interval '1 hour'
         AND CASE
             WHEN act IS NOT NULL THEN day <= last_day
             WHEN starts_with(claim, 'ad:') THEN strpos(markup, 'mention:' || revised.domain) > 0
             WHEN known_at > created_at THEN false
-            ELSE strpos(markup, claim) > 0
+            ELSE strpos(markup, coalesce('event:' || events.id, claim)) > 0
         END
 )
 """)

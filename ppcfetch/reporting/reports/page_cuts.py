@@ -21,6 +21,8 @@ from ppcfetch.words import _, number
 
 _ROWS = ".//*[@class='changes']//li[@data-rests-on]"
 _ADS_AND_OFFERS = "(.//ul[@class='ads' or @class='newest'] | .//td/ul)/li[@data-rests-on]"
+_LASTING_STOP = ".//*[@class='standing'] | .//*[@class='tally']/span[contains(., $words)]"
+_BESIDE_REMARK = "../span[@class='vh' or .=';' or .=','] | following-sibling::span[@class='dim']"
 _QUOTATION = re.compile("“[^”]*”")
 _LATER_CLAUSE = re.compile(r"“[^”]*”|(;(?:“[^”]*”|(?!\.†?\s*$)[^;“])*)")
 """A quotation is matched only to skip the semicolons inside it."""
@@ -141,7 +143,7 @@ def _cut_repeats(part: HtmlElement, claim: ToldClaim, claims: Mapping[str, ToldC
     """Remove what repeats a withdrawn claim in a part about its domain, without resting on it."""
     if claim.kind in FALLS:
         _cut_fall(part, is_stop=claim.kind == Kind.ADS_STOPPED)
-    elif claim.kind not in ENDINGS:
+    elif claim.kind not in ENDINGS and not claim.is_backdated:
         for entry in part.xpath(_ADS_AND_OFFERS):
             words = " ".join(entry.xpath(".//text() | .//@alt"))
             own = [claims[ground] for ground in _grounds_of(entry) & claims.keys()]
@@ -152,13 +154,11 @@ def _cut_repeats(part: HtmlElement, claim: ToldClaim, claims: Mapping[str, ToldC
 
 def _cut_fall(part: HtmlElement, *, is_stop: bool) -> None:
     """Remove the arrow and the words that call a domain's figures a fall. The figures stay."""
-    remarks = part.xpath(".//*[@class='trend down']")
+    remarks = part.find_class("down")
     if is_stop:
-        lasting = ".//*[@class='standing' or @class='caveat' and contains(., $words)]"
-        remarks += part.xpath(lasting, words=_("none since {}").format(""))
+        remarks += part.xpath(_LASTING_STOP, words=_("none since {}").format(""))
         for cell in part.xpath("td[normalize-space() = $words]", words=_("No running ads")):
             cell.text = number(None)
-    for remark in remarks:
-        for separator in remark.xpath("../*[@class='vh']"):
-            separator.drop_tree()
-        remark.drop_tree()
+    punctuation = [beside for remark in remarks for beside in remark.xpath(_BESIDE_REMARK)]
+    for element in dict.fromkeys((*remarks, *punctuation)):
+        element.drop_tree()

@@ -8,10 +8,11 @@
 """
 
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import date
+from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row, text
 
 from ppcfetch.days import RECENT, archive_day, archive_day_sql
 from ppcfetch.news_kinds import Kind
@@ -21,7 +22,7 @@ from ppcfetch.reporting.reports.mention_rows import find_quotation
 from ppcfetch.reporting.reports.report import Brief
 from ppcfetch.reporting.reports.stored_page import StoredPage
 from ppcfetch.tracking.brands.mentions import read_ads_that_said
-from ppcfetch.tracking.phrases.moves import LINGERING, REPLACING
+from ppcfetch.tracking.phrases.moves import LINGERING, REPLACING, Move, MoveKind
 from ppcfetch.words import plain
 
 MENTION, BRAND_USE = "mention", "use"
@@ -29,7 +30,11 @@ MENTION, BRAND_USE = "mention", "use"
 
 _EVENTS = text(f"""
 SELECT events.id, events.domain, coalesce(move ->> 'kind', kind) AS kind, phrase.text AS phrase,
-    {archive_day_sql("coalesce(revised_at, now())")} AS revised_on
+    {archive_day_sql("coalesce(revised_at, now())")} AS revised_on, (
+        SELECT revised_at FROM revised_claims
+        WHERE domain = events.domain AND claim = 'day:' || events.id
+            AND revised_at > :created AND day < :first
+    ) AS backdated_at
 FROM events
 LEFT JOIN revised_claims revised ON revised.domain = events.domain AND claim = 'event:' || id
 LEFT JOIN phrases phrase
@@ -83,6 +88,8 @@ class ToldClaim:
     """Of a move, the kind that the author read."""
     phrase: str = ""
     withdrawn_on: date | None = None
+    is_backdated: bool = False
+    """Whether the words are true, and only began before the period."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,7 +110,12 @@ def read_losses(
     fallen = read_fallen(connection, brief, grounds, told_moves)
     removed = {ground for ground in fallen if not ground.startswith(("event:", "mention:"))}
     claims = dict(_read_undone_falls(connection, brief, grounds))
-    claims.update(_read_events(connection, grounds, fallen, told_moves))
+    withdrawn = _read_withdrawn_ids(connection, fallen, told_moves)
+    ids = list(map(int, keys_of_kind("event", grounds)))
+    values = {"ids": ids, "first": brief.period.first, "created": brief.listed_by}
+    for event in connection.execute(_EVENTS, values):
+        told_kind = told_moves.get(str(event.id))
+        claims[f"event:{event.id}"] = _as_told(event, told_kind, is_withdrawn=event.id in withdrawn)
     claims.update(_read_misread_uses(connection, brief, grounds))
     for key in keys_of_kind(MENTION, fallen):
         rival, said = key.partition("/")[0], find_quotation(key, page.texts)
@@ -117,23 +129,24 @@ def read_losses(
     return Losses(removed - claims.keys(), claims)
 
 
-def _read_events(
-    connection: Connection,
-    grounds: Collection[str],
-    fallen: Collection[str],
-    told_moves: Mapping[str, str],
-) -> Iterator[tuple[str, ToldClaim]]:
-    """Yield all events of a page, if any of those events is withdrawn."""
-    withdrawn = set(map(int, keys_of_kind("event", fallen)))
-    if not withdrawn:
-        return
-    values = {"ids": list(withdrawn), "replacing": list(map(str, REPLACING))}
-    successors = connection.execute(_SUCCESSORS, values)
-    withdrawn -= {row.id for row in successors if event_holds(row, told_moves.get(str(row.id)))}
-    for row in connection.execute(_EVENTS, {"ids": [*map(int, keys_of_kind("event", grounds))]}):
-        kind = told_moves.get(str(row.id), row.kind)
-        day = row.revised_on if row.id in withdrawn else None
-        yield f"event:{row.id}", ToldClaim(row.domain, kind, plain(row.phrase), day)
+def _read_withdrawn_ids(
+    connection: Connection, fallen: Collection[str], told_moves: Mapping[str, str]
+) -> set[int]:
+    """Return the events among fallen grounds whose claim no other event has taken over."""
+    ids = set(map(int, keys_of_kind("event", fallen)))
+    values = {"ids": list(ids), "replacing": list(map(str, REPLACING))}
+    successors = connection.execute(_SUCCESSORS, values) if ids else ()
+    return ids - {row.id for row in successors if event_holds(row, told_moves.get(str(row.id)))}
+
+
+def _as_told(event: Row[Any], told_kind: str | None, *, is_withdrawn: bool) -> ToldClaim:
+    """Return the claim of an event. A major move that proves older than the period was no news."""
+    claim = ToldClaim(event.domain, told_kind or event.kind, plain(event.phrase))
+    if is_withdrawn:
+        return replace(claim, withdrawn_on=event.revised_on)
+    if event.backdated_at and not Move(MoveKind(claim.kind), 0, 0).is_minor:
+        return replace(claim, withdrawn_on=archive_day(event.backdated_at), is_backdated=True)
+    return claim
 
 
 def _read_undone_falls(

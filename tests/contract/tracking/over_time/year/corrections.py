@@ -25,11 +25,11 @@ from tests.support.links import corrections_in, gained, statements_in, words_in
 CLIENT, LARCH, ELM = "fernhill.example", "larch.example", "elm.example"
 MENTION, SALE, BEDS = "Cheaper Than Fernhill", "40% Off Sofas", "Beds From £199"
 OF_STOP = ("stopped advertising", "none since")
-CLAIMS = (f"“{MENTION}”", "Larch launched", SALE, BEDS, *OF_STOP)
+CLAIMS = (f"“{MENTION}”", "Larch launched", f"“{SALE}”", BEDS, *OF_STOP)
 NOT_STOPPED = (
     "Elm had not stopped. Google listed more of its ads later, so its figures here are too low."
 )
-NOT_NEW = f"We can no longer confirm the new offer that we reported for Larch: “{SALE}”."
+NOT_NEW = f"Larch had advertised “{SALE}” before this period. We found its older ads later."
 
 
 @dataclass
@@ -133,7 +133,7 @@ class Corrections(Stage):
         """Ads that are listed late show that the sale had run all along."""
         self._list(LARCH, (SALE, 12, -200, 0))
         self._judge_again()
-        self.sent.counts[SALE] = 0
+        self.sent.counts[f"“{SALE}”"] = 0
         self.sent.corrections.add(NOT_NEW)
 
     def _judge_again(self, domains=LARCH):
