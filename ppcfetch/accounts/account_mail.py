@@ -52,7 +52,7 @@ An operator has created a ppcfetch account for you. To begin, choose a password:
 
 {link}
 
-The link works once, within {time}. If it has expired, its page offers you a new one.
+The link works once, within {time}. If it has expired, ask for a new invitation.
 """)
 _INVITED_BY_SUBJECT = _("{sender} has invited you to ppcfetch")
 _INVITED_BY_TEXT = _("""\
@@ -61,7 +61,7 @@ say. To join, choose a password:
 
 {link}
 
-The link works once, within {time}. If it has expired, its page offers you a new one.
+The link works once, within {time}. If it has expired, ask for a new invitation.
 """)
 
 # The new ID keeps an attempt that is under way from ending the new request.
@@ -89,11 +89,18 @@ SELECT error FROM account_mail
 WHERE error IS NOT NULL AND created_at < now() - CAST(:age AS interval) ORDER BY created_at LIMIT 1
 """)
 
-# An account that an operator has promoted, disabled or given something stays.
+# An account that an operator has disabled or given something stays, and so does a registration that
+# was given a role. An invitation ends with its role, unless no other operator could repeat it.
 _FORGET = text(f"""
 DELETE FROM users
-WHERE password_hash = '{UNCONFIRMED}' AND created_at < now() - CAST(:age AS interval)
-    AND NOT operator AND NOT colleague AND disabled_at IS NULL
+WHERE created_at < now() - CAST(:age AS interval) AND disabled_at IS NULL
+    AND CASE password_hash
+        WHEN '{UNCONFIRMED}' THEN NOT operator AND NOT colleague
+        WHEN '{INVITED}' THEN NOT operator OR EXISTS (
+            SELECT FROM users other WHERE other.operator AND other.disabled_at IS NULL
+                AND other.password_hash NOT IN ('{UNCONFIRMED}', '{INVITED}')
+        )
+    END
     AND NOT EXISTS (SELECT FROM password_links WHERE user_id = users.id AND expires_at > now())
     AND NOT EXISTS (SELECT FROM account_mail WHERE email = users.email)
     AND NOT EXISTS (SELECT FROM api_keys WHERE user_id = users.id)
@@ -149,7 +156,7 @@ class AccountMail:
         return True
 
     def work(self, send: Callable[[Mail], None] | None, site: str) -> None:
-        """Delete old requests and accounts that were never confirmed, and try all that is due."""
+        """Delete old requests, unconfirmed accounts and expired invitations; send what is due."""
         self._run(_GIVE_UP, age=GIVE_UP_AFTER)
         self._run(_FORGET, age=UNCONFIRMED_KEPT)
         self._changes.forget_old()

@@ -56,6 +56,12 @@ DELETE FROM sessions WHERE token_hash IN (
 )
 """)
 
+_PASSWORD_LINKS = text("""
+DELETE FROM password_links WHERE token_hash IN (
+    SELECT token_hash FROM password_links WHERE expires_at <= statement_timestamp() LIMIT :count
+)
+""")
+
 # Dead jobs stay as long as their fetch, if they have one, so that they can be retried. So does the
 # job of a check that can be continued.
 _JOBS = text("""
@@ -251,6 +257,7 @@ class Pruner:
             partial(self._delete, _DEAD_JOBS, age=keeping.jobs),
             self._prune_fetches,
             partial(self._delete, _SESSIONS, age=timedelta(0)),
+            partial(self._delete, _PASSWORD_LINKS),
             partial(self._delete, _AUDIT, age=keeping.fetches),
             partial(self._delete, _SPENDING),
             partial(self._delete, _HIDDEN_PICTURES),
