@@ -66,10 +66,11 @@ class SiteConfig:
     is_public_as_demo: bool = False
     """Whether `public` was not chosen, but follows from the emulator."""
     source_problem: str = ""
-    """Why nothing is checked: the source has the wrong kind of ads for the database."""
+    """Why nothing is checked: a drill, or a source with the wrong kind of ads."""
     source_advice: str = ""
     previews: int = 2_000
     """The most ads of a domain that are read unasked."""
+    is_drill: bool = False
     outdated: str = ""
     """Why this release is too old for the schema, and serves no pages."""
 

@@ -77,6 +77,7 @@ UPDATE account_mail SET attempts = attempts + 1, due_at = clock_timestamp()
 WHERE id = (
     SELECT id FROM account_mail
     WHERE due_at <= clock_timestamp() AND created_at >= now() - CAST(:age AS interval)
+        AND NOT EXISTS (SELECT FROM facts WHERE name = 'drill')
     ORDER BY attempts, id LIMIT 1 FOR UPDATE SKIP LOCKED
 )
 RETURNING id, email, is_new, is_invitation, attempts, change_id

@@ -102,9 +102,11 @@ def probe(domain: str, cursor: str | None) -> None:
     from ppcfetch.settings import load_settings
     from ppcfetch.wiring.addresses import find_source
     from ppcfetch.wiring.connections import open_client
+    from ppcfetch.wiring.drill import refuse_in_drill
 
     print_unknown_settings()
     query, settings = Query(parse_target(domain)), load_settings()
+    refuse_in_drill(settings)
     with ExitStack() as stack:
         address = find_source(settings).address
         page = open_client(stack, settings, address).page(query, cursor)

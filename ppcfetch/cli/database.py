@@ -1,11 +1,13 @@
 """`ppcfetch db`, `backup` and `restore`: the whole database."""
 
-from contextlib import ExitStack
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
 from dataclasses import asdict
 from pathlib import Path
 from typing import IO, cast
 
 import click
+from sqlalchemy import Connection
 
 from ppcfetch.archive.postgres.origin import AdKind, read_kind, read_origin, set_kind
 from ppcfetch.cli.files import FILE, Counted, is_standard_output, new_file, source
@@ -25,6 +27,12 @@ from ppcfetch.infrastructure.database.backup import restore as restore_from
 from ppcfetch.infrastructure.database.engine import maintenance_engine, translated
 from ppcfetch.infrastructure.database.grants import Part, grant
 from ppcfetch.infrastructure.database.releases import why_outdated
+from ppcfetch.infrastructure.database.restored import (
+    RestoreNotice,
+    dismiss_restore_notice,
+    go_live,
+    read_restore_notice,
+)
 from ppcfetch.operations.running_releases import advice_after_upgrade, read_running_releases
 from ppcfetch.operations.upkeep import note_backup, note_failed_backup
 from ppcfetch.settings import load_settings
@@ -82,14 +90,12 @@ def _kind(kind: str | None, reason: str | None, *, as_json: bool) -> None:
     Workers check and send nothing while their source is of the other kind. No stored ad changes, so
     those that the source does not have will be reported as gone. Running processes follow at once.
     """
-    with running_database(load_settings()) as url, ExitStack() as stack:
-        engine = open_engine(stack, url, "ppcfetch command", size=1)
-        with translated(), engine.begin() as connection:
-            before = read_kind(connection)
-            if kind is not None:
-                set_kind(connection, AdKind(kind))
-                note(connection, by_this_user(Action.SET_KIND, reason), f"{kind} ads")
-            now, warning = read_kind(connection), read_origin(connection).warning
+    with _transaction() as connection:
+        before = read_kind(connection)
+        if kind is not None:
+            set_kind(connection, AdKind(kind))
+            note(connection, by_this_user(Action.SET_KIND, reason), f"{kind} ads")
+        now, warning = read_kind(connection), read_origin(connection).warning
     if as_json:
         print_json({"before": before, "kind": now})
     elif now is None:
@@ -179,26 +185,95 @@ def backup(file: Path, *, as_json: bool) -> None:
 @click.command()
 @click.argument("file", type=FILE)
 @click.option("--check", is_flag=True, help="Only verify FILE; this needs no database.")
+@click.option("--drill", is_flag=True, help="Make a copy that sends nothing and asks no source.")
 @json_option
-def restore(file: Path, *, check: bool = False, as_json: bool) -> None:
+def restore(file: Path, *, check: bool = False, drill: bool = False, as_json: bool) -> None:
     """Fill an empty database from FILE (- for standard input), and update its schema.
 
     If anything goes wrong, the database stays empty. Workers publish waiting jobs to Redis
-    afterwards, whatever it holds.
+    afterwards, whatever it holds. All sessions and password links end, and a checklist says what to
+    do again. Give a drill a Redis database of its own; `db go-live` makes it the real site.
     """
+    if check and drill:
+        raise click.UsageError("--check restores nothing: use either --check or --drill")
+    notice, warning = None, ""
     if check:
         with naming(file), source(file) as content:
             made = verify(content)
     else:
         with running_database(load_settings()) as url, naming(file), source(file) as content:
-            made = restore_from(url, content)
+            who = by_this_user(Action.RESTORE, None).who
+            made = restore_from(url, content, as_drill=drill, who=who)
+            with translated(), maintenance_engine(url).connect() as connection:
+                notice, warning = read_restore_notice(connection), read_origin(connection).warning
     _name_left_out(made)
     if as_json:
-        print_json({"file": str(file), **asdict(made)})
+        print_json({"file": str(file), **asdict(made), "drill": drill, **_notice_fields(notice)})
     elif check:
         click.echo(f"The backup is intact: {made.rows:,} rows as they were at {made.made_at}.")
     else:
         click.echo(f"Restored {made.rows:,} rows as they were at {made.made_at}.")
+        _print_notice(notice, warning)
+
+
+@db.command("go-live")
+@reason_option
+@json_option
+def _go_live(reason: str | None, *, as_json: bool) -> None:
+    """Make a drill the real site. Stop the original first, or both check and send.
+
+    Running processes follow within seconds. Run this also on a database that has come back by other
+    means than `restore`: its news then gets positions above all that programs may hold.
+    """
+    with _transaction() as connection:
+        notice = go_live(connection, by_this_user(Action.GO_LIVE, reason))
+        warning = read_origin(connection).warning
+    if as_json:
+        print_json({"was_drill": notice is not None, **_notice_fields(notice)})
+    elif notice:
+        click.echo("The drill has ended: this is now the real site.")
+        _print_notice(notice, warning)
+    else:
+        click.echo("This database is no drill. Later news gets positions above all earlier ones.")
+
+
+@db.command("dismiss-restore")
+@reason_option
+@json_option
+def _dismiss_restore(reason: str | None, *, as_json: bool) -> None:
+    """Stop `doctor` and the console from repeating the checklist of a restore."""
+    with _transaction() as connection:
+        changed = dismiss_restore_notice(connection, by_this_user(Action.DISMISS_RESTORE, reason))
+    if as_json:
+        print_json({"changed": changed})
+    else:
+        click.echo("The notice is dismissed." if changed else "There is no notice of a restore.")
+
+
+@contextmanager
+def _transaction() -> Iterator[Connection]:
+    with running_database(load_settings()) as url, ExitStack() as stack:
+        engine = open_engine(stack, url, "ppcfetch command", size=1)
+        with translated(), engine.begin() as connection:
+            yield connection
+
+
+def _notice_fields(notice: RestoreNotice | None) -> dict[str, object]:
+    if notice is None:
+        return {}
+    age = round((notice.restored_at - notice.made_at).total_seconds())
+    return {"age_seconds": age, "checklist": notice.checklist, "effects": notice.effects}
+
+
+def _print_notice(notice: RestoreNotice | None, warning: str) -> None:
+    if notice:
+        tasks = (f"  - {task}" for task in notice.checklist)
+        click.echo("\n".join((notice.summary, "", notice.request, *tasks, "", *notice.effects)))
+        click.echo(
+            "`doctor` and the console repeat this until you run: ppcfetch db dismiss-restore"
+        )
+    if warning:
+        click.echo(f"\n{warning}")
 
 
 def _name_left_out(made: Backup) -> None:

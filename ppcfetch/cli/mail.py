@@ -5,6 +5,7 @@ import click
 from ppcfetch.errors import ConfigurationError, PpcFetchError
 from ppcfetch.infrastructure.mail import Mail, parse_address, send
 from ppcfetch.settings import Settings, load_settings
+from ppcfetch.wiring.drill import refuse_in_drill
 
 
 @click.group()
@@ -16,7 +17,9 @@ def mail() -> None:
 @click.argument("address")
 def test(address: str) -> None:
     """Send a test message to ADDRESS."""
-    click.echo(send_test_mail(load_settings(), address))
+    settings = load_settings()
+    refuse_in_drill(settings)
+    click.echo(send_test_mail(settings, address))
 
 
 def send_test_mail(settings: Settings, address: str) -> str:

@@ -18,6 +18,7 @@ from ppcfetch.cli.worker_status import print_troubled_workers, print_workers
 from ppcfetch.errors import ConfigurationError, PpcFetchError
 from ppcfetch.fetching.refresh.fetch import Fetch
 from ppcfetch.infrastructure.counts import FORWARDED, OTHER_PREFIX
+from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.embedded.running import program_of
 from ppcfetch.operations.certificate import SiteCertificate
 from ppcfetch.operations.console.dead_groups import read_dead_groups
@@ -48,7 +49,7 @@ from ppcfetch.operations.status import (
     status_rows,
 )
 from ppcfetch.operations.sweeper import failed_chores, sweeper_turn
-from ppcfetch.operations.upkeep import findings_of_upkeep, read_backup_age
+from ppcfetch.operations.upkeep import findings_of_upkeep, read_backup_age, read_restore_findings
 from ppcfetch.operations.verification import last_verification
 from ppcfetch.settings import Settings, check_settings_file, load_settings, setting_warnings
 from ppcfetch.wiring.addresses import any_host_warning, find_source, may_transcribe
@@ -270,13 +271,13 @@ def _examine(services: CommandServices, settings: Settings) -> list[Finding]:
             backup_age, settings.links_to, is_demo=is_demo, overdue=settings.backup_overdue
         )
     )
-    findings.extend(_findings_of_site(settings))
+    findings.extend(_findings_of_site(services, settings))
     alarms, chores = services.alarms.current(), failed_chores(services.reading)
-    return [*findings_of_alarms(alarms, chores), *findings]
+    return [*findings_of_alarms(alarms, chores), *read(read_restore_findings), *findings]
 
 
-def _findings_of_site(settings: Settings) -> Iterator[Finding]:
+def _findings_of_site(services: CommandServices, settings: Settings) -> Iterator[Finding]:
     if warning := any_host_warning(settings):
         yield warn("host names", *warning)
-    if settings.certificate_address:
+    if settings.certificate_address and not is_drill(services.reading):
         yield SiteCertificate(settings.certificate_address).finding()

@@ -19,6 +19,7 @@ from ppcfetch.errors import (
 from ppcfetch.operations.verification import store_verification
 from ppcfetch.settings import Settings, load_settings
 from ppcfetch.wiring.commands import open_commands
+from ppcfetch.wiring.drill import refuse_in_drill
 from ppcfetch.wiring.verification import open_session
 
 
@@ -26,6 +27,7 @@ def verify_archive(folder: Path | None, *, as_json: bool) -> bool:
     """Print whether the archive answers as expected, store the result, and return it."""
     print_unknown_settings()
     settings = load_settings()
+    refuse_in_drill(settings)
     journal = Journal()
     with open_session(settings, journal) as session:
         checks = verify(session)

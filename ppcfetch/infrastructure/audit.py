@@ -44,6 +44,10 @@ class Action(StrEnum):
     REMOVE_VERDICT = "remove verdict"
     SET_KIND = "set kind of ads"
     EDIT_LIST = "edit list"
+    RESTORE = "restore"
+    RESTORE_DRILL = "restore for a drill"
+    GO_LIVE = "go live"
+    DISMISS_RESTORE = "dismiss restore notice"
     OTHER = "other"
 
     @classmethod

@@ -24,6 +24,7 @@ from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.archive.postgres.quota import Hold, Quota, read_quota
 from ppcfetch.errors import PpcFetchError, StreamUnavailable, WaitReason
 from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.certificate import SiteCertificate
 from ppcfetch.operations.ledger import Kind, Ledger, read_books
@@ -350,15 +351,15 @@ def causes(  # noqa: PLR0913 - all but two are named
     found["outdated_release"] = partial(_release_problem, engine, lambda running: running.is_urgent)
     found["watches_stopped"] = partial(_stopped_watches, engine, every)
     certificate = SiteCertificate(https_address) if https_address else None
-    found["certificate_expires"] = partial(_expiring_certificate, certificate, lease)
+    found["certificate_expires"] = partial(_expiring_certificate, engine, certificate, lease)
     return found
 
 
 def _expiring_certificate(
-    certificate: SiteCertificate | None, patience: timedelta
+    engine: Engine, certificate: SiteCertificate | None, patience: timedelta
 ) -> Problem | None:
     """Return the problem as having lasted long enough: renewals have been failing for days."""
-    message = certificate.problem() if certificate else None
+    message = certificate.problem() if certificate and not is_drill(engine) else None
     return Problem(message, lasted=patience) if message else None
 
 
@@ -421,7 +422,7 @@ def _stuck(
     limit = lease * STANDSTILL_LEASES
     with translated(), engine.connect() as connection:
         work = connection.execute(_WORK, {"pool": pool, "limit": limit}).one()
-    if not work.jobs or _wrong_source(engine, lease):
+    if not work.jobs or _wrong_source(engine, lease) or is_drill(engine):
         return None
     pauses = PostgresPauses(engine)
     if pause := pauses.pause_of(pool):
@@ -570,8 +571,8 @@ def _silent_archive(
 def _wrong_source(engine: Engine, patience: timedelta) -> Problem | None:
     """Return it as having lasted long enough: it does not pass by itself."""
     with translated(), engine.begin() as connection:
-        warning = read_origin(connection).warning
-    return Problem(warning, lasted=patience) if warning else None
+        origin = read_origin(connection)
+    return Problem(origin.warning, lasted=patience) if origin.problem and not origin.drill else None
 
 
 def _provider_problem(

@@ -1,4 +1,4 @@
-"""What `doctor` says about keeping an installation: its last backup, and its address."""
+"""What `doctor` says about keeping an installation: backups, restores, and its address."""
 
 from collections.abc import Iterator
 from contextlib import suppress
@@ -7,8 +7,10 @@ from urllib.parse import urlsplit
 
 from sqlalchemy import Connection, exc, text
 
+from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.infrastructure.database.engine import maintenance_engine, translated
+from ppcfetch.infrastructure.database.restored import read_restore_notice
 from ppcfetch.operations.servers import Finding, good, warn
 from ppcfetch.words import duration, plain
 
@@ -63,6 +65,20 @@ def read_backup_age(connection: Connection) -> timedelta | None:
     """Return the time since `ppcfetch backup` last completed; None if it never has."""
     age: timedelta | None = connection.scalar(_BACKUP_AGE)
     return age
+
+
+def read_restore_findings(connection: Connection) -> list[Finding]:
+    """Return warnings about a drill, and about a restore whose notice nobody has dismissed."""
+    findings = []
+    if (origin := read_origin(connection)).drill:
+        findings.append(
+            warn("drill", f"{origin.problem} Nothing is checked or sent.", origin.advice)
+        )
+    if notice := read_restore_notice(connection):
+        found = " ".join((notice.summary, *notice.effects))
+        advice = " ".join((notice.request, *notice.checklist))
+        findings.append(warn("restore", found, f"{advice} Then run: ppcfetch db dismiss-restore"))
+    return findings
 
 
 def findings_of_upkeep(

@@ -17,6 +17,7 @@ from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.infrastructure.database.elastic_pool import IDLE_SECONDS
 from ppcfetch.infrastructure.database.engine import Engine, make_engine
+from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.embedded import running
 from ppcfetch.infrastructure.redis.connections import Connections, connect
 from ppcfetch.infrastructure.redis.keys import Keys
@@ -129,6 +130,7 @@ def _client_for(settings: Settings, address: str, pay: Pay | None) -> Callable[.
 def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarms:
     """Return the alarms, which workers watch and commands show."""
     lease, folder = settings.limits.lease, settings.data_dir / "postgres"
+    post = poster(settings)
     return Alarms(
         engine,
         causes(
@@ -143,7 +145,7 @@ def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarm
             https_address=settings.certificate_address,
         ),
         patience=lease,
-        post=poster(settings),
+        post=(lambda news: not is_drill(engine) and post(news)) if post else None,
         quiet=partial(quiet_alarms, engine),
     )
 

@@ -25,6 +25,7 @@ def open_pauses(database: Engine, source: Source, on_release: Callable[[], None]
     """Return the pauses of a starting worker. One without a source runs only jobs of its own."""
     if not source.address:
         return ReleasePauses(database)
-    if warning := start_with(database, source).warning:
-        structlog.get_logger().error("source.refused", message=warning)
+    origin = start_with(database, source)
+    if origin.warning and not origin.drill:
+        structlog.get_logger().error("source.refused", message=origin.warning)
     return GuardedPauses(database, source, on_release)

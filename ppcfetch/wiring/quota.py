@@ -8,6 +8,7 @@ from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.rate_limit.billed import update_quota
 from ppcfetch.archive.sources.client import ProviderClient
 from ppcfetch.infrastructure.database.engine import Engine
+from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.queue.sweep import attempt
 
 
@@ -21,7 +22,11 @@ def follow_account(
     """
     if not isinstance(client, ProviderClient):
         return then
-    update = partial(update_quota, database, client.account)
+
+    def update(*, force: bool = False) -> None:
+        if not is_drill(database):
+            update_quota(database, client.account, force=force)
+
     first = partial(update, force=True)
     Thread(target=attempt, args=["account", first], name="account", daemon=True).start()
 

@@ -22,7 +22,9 @@ from ppcfetch.content.request import ContentRequests
 from ppcfetch.fetching.refresh.postgres.bulk_request import PostgresImports
 from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
 from ppcfetch.fetching.refresh.postgres.requesters import PostgresRequesters
-from ppcfetch.infrastructure.mail import Mail, can_send_to, send
+from ppcfetch.infrastructure.database.engine import Engine
+from ppcfetch.infrastructure.database.restored import is_drill
+from ppcfetch.infrastructure.mail import Mail, MailServer, can_send_to, send
 from ppcfetch.infrastructure.redis.form_answers import FormAnswers
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.monitoring.metrics import Metrics
@@ -105,6 +107,10 @@ class Services:
     logos: Logos | None = None
 
 
+def _can_mail(database: Engine, server: MailServer, address: str) -> bool:
+    return is_drill(database) or can_send_to(server, address)
+
+
 @contextmanager
 def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
     """Yield the site's services and close them at the end. Connections are made on first use."""
@@ -161,7 +167,7 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             ).text,
             probe_stream=partial(require_writes, redis, Keys()),
             account_mail=AccountMail(writing),
-            can_mail=None if mail_server is None else partial(can_send_to, mail_server),
+            can_mail=None if mail_server is None else partial(_can_mail, writing, mail_server),
             console=make_console(settings, reading, writing, clients),
             write_evidence=partial(write_evidence, reading),
             reports=ReportLinks(writing),

@@ -18,7 +18,8 @@ from ppcfetch.queue.redis.consumers import this_process
 from ppcfetch.queue.sweep import TURN_IN_ROUNDS, attempt
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import find_addresses
-from ppcfetch.wiring.connections import make_alarms, make_database_alarm, open_engine, open_redis
+from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis
+from ppcfetch.wiring.drill import watch_database
 from ppcfetch.wiring.site import PATIENCE
 
 _ROUNDS_TO_PRUNE = 20
@@ -37,7 +38,7 @@ def site_background(settings: Settings) -> Iterator[None]:
             watch_without_workers,
             engine,
             make_alarms(engine, redis, settings),
-            make_database_alarm(redis, settings).note,
+            watch_database(engine, redis, settings),
             holder=Holder("site", this_process()),
             turn=every * TURN_IN_ROUNDS,
         )

@@ -18,6 +18,7 @@ from ppcfetch.errors import NotYet, Retryable
 from ppcfetch.fetching.permits.gate import Gate
 from ppcfetch.infrastructure.clock import Clock, SystemClock
 from ppcfetch.infrastructure.database.engine import Engine, translated
+from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.operations.verification import (
     Due,
     due_question,
@@ -106,7 +107,7 @@ class Verifier:
 def _due(settings: Settings, database: Engine) -> Due | None:
     """Return what to ask. A provider's searches cost money, and its interface is documented."""
     source = find_source(settings)
-    if source.is_billed or (due := due_question(database)) is None:
+    if source.is_billed or (due := due_question(database)) is None or is_drill(database):
         return None
     with translated(), database.connect() as connection:
         return due if read_origin(connection).kind in {None, AdKind.of(source)} else None

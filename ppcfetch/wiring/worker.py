@@ -70,12 +70,12 @@ from ppcfetch.tracking.watches.watches import PostgresWatches
 from ppcfetch.wiring.addresses import find_addresses, find_source, is_invented
 from ppcfetch.wiring.connections import (
     make_alarms,
-    make_database_alarm,
     open_client,
     open_engine,
     open_redis,
     pruner,
 )
+from ppcfetch.wiring.drill import watch_database
 from ppcfetch.wiring.kinds import KINDS
 from ppcfetch.wiring.origin import open_pauses
 from ppcfetch.wiring.pacing import (
@@ -337,7 +337,7 @@ def open_worker(
             call_next=partial(_gate(tools).call_next, RedisPublisher(redis.rest, keys)),
             hurry=tools.stopping.close,
             idle_chores=partial(idle_chores, work),
-            note_database=make_database_alarm(redis, settings).note,
+            note_database=watch_database(work, redis, settings),
             is_first_start=sweeper_turn(work) is None,
         )
 

@@ -104,7 +104,9 @@ def test_a_restore_checks_first_can_be_repeated_and_has_a_way_back(compose, tmp_
     way_back = re.search(r"deploy/compose (switch \w+)", compose.run("restore", good))[1]
     compose.run("restore", good)
     assert compose.domains() == ["saved.example"]
+    given_out = compose.sql("SELECT next_position()")
     compose.run(*way_back.split())
+    assert compose.sql("SELECT next_position()") > given_out
 
     assert compose.domains() == ["later.example"]
     assert (tmp_path / "restarts").read_text().split() == ["stop", "up"] * 3

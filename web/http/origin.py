@@ -1,6 +1,6 @@
 """Pages call ads invented if the database says so, whatever the site was started with.
 
-The site learns in the same way that its release is too old for the schema.
+The site learns in the same way that it is a drill, or that its release is too old for the schema.
 """
 
 from contextlib import suppress
@@ -50,7 +50,12 @@ def install(app: Flask, catalogue: Catalogue) -> None:
 
 
 def _config_for(started: SiteConfig, origin: Origin) -> SiteConfig:
-    config = replace(started, source_problem=origin.problem, source_advice=origin.advice)
+    config = replace(
+        started,
+        source_problem=origin.problem,
+        source_advice=origin.advice,
+        is_drill=origin.drill is not None,
+    )
     if origin.kind is AdKind.INVENTED:
         return replace(config, invented=True, archive_site=None)
     if origin.kind is AdKind.REAL:

@@ -10,7 +10,9 @@ from werkzeug.wrappers import Response
 from ppcfetch.accounts.undelivered import read_undelivered
 from ppcfetch.archive.pace import Pace
 from ppcfetch.catalogue.backlog import describe
-from ppcfetch.infrastructure.audit import SIGN_INS
+from ppcfetch.infrastructure.audit import SIGN_INS, Action
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.restored import dismiss_restore_notice
 from ppcfetch.operations.alarms import Alarm
 from ppcfetch.operations.console.audit_log import read_audit_log
 from ppcfetch.operations.console.overview import MAX_READ, Overview, PoolOverview
@@ -22,8 +24,8 @@ from ppcfetch.tracking.watches.spending import read_spending
 from ppcfetch.words import _, moment, plural
 from web.http.visitor import site
 from web.ops import blueprint
-from web.ops.requests import commands, console
-from web.ops.responses import page, sentence
+from web.ops.requests import by_this_operator, commands, console
+from web.ops.responses import done, page, sentence
 
 RECENT_ACTIONS = 5
 PAGES_OF_ALARMS = {
@@ -63,6 +65,14 @@ def show_overview() -> Response:
         most=MAX_COUNTED,
         switched_off=list(_switched_off()),
     )
+
+
+@blueprint.post("/restore/dismiss")
+def _dismiss_restore() -> Response:
+    """Stop repeating the checklist of a restore."""
+    with translated(), commands().writing.begin() as connection:
+        dismiss_restore_notice(connection, by_this_operator(Action.DISMISS_RESTORE))
+    return done("ops.show_overview", _("The notice is dismissed."))
 
 
 def _switched_off() -> Iterator[tuple[str, str]]:

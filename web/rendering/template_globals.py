@@ -137,6 +137,7 @@ def _of_this_request() -> dict[str, object]:
         "invented": site().invented,
         "provider": site().source if site().source.is_billed else None,
         "source_problem": site().source_problem,
+        "is_drill": site().is_drill,
         "source_advice": site().source_advice,
         "may_browse": may_browse(),
         "registration": site().registration,

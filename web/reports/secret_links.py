@@ -90,7 +90,9 @@ def create_link(brief: Brief) -> None:
         raise NotAllowedNow(
             _("The report has changed meanwhile. Read it, then create the link again.")
         )
-    document = render_template("reports/shared.html", logo=_ANY_LOGO, **values_of(report))
+    document = render_template(
+        "reports/shared.html", logo=_ANY_LOGO, is_drill=False, **values_of(report)
+    )
     named = {one.name for one in (brief.client, *(brief.rivals or ()))}
     own = replace(brief, edits=brief.edits.of_domains(named))
     report_links().create(own, store_page(document, site().prefix), _read_styles(document))

@@ -3,6 +3,7 @@
 Checked against the other kind, all its ads would seem to be gone, and people would be told so. Both
 facts are rows of the database, so a backup carries them. A database without ads may go from
 invented to real, but not back: a forgotten setting must not fill a real site with invented ads.
+A copy that was restored for a drill is held in the same way, whatever its source.
 """
 
 from dataclasses import dataclass
@@ -13,11 +14,13 @@ import msgspec
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.sources.source import Source
+from ppcfetch.infrastructure.database.restored import RestoreNotice
 from ppcfetch.words import _
 
 _READ = text("""
 SELECT clock_timestamp() AS now,
     (SELECT value FROM facts WHERE name = 'kind of ads') AS kind,
+    (SELECT value FROM facts WHERE name = 'drill') AS drill,
     (SELECT value FROM facts WHERE name = 'source of workers') AS source
 """)
 
@@ -92,10 +95,14 @@ class Origin:
     """None before the first start."""
     source: NotedSource | None = None
     source_age: timedelta = timedelta(0)
+    drill: RestoreNotice | None = None
+    """The restore that made this database a copy for a drill."""
 
     @property
     def problem(self) -> str:
-        """Why nothing is checked or sent, as a sentence; empty if the kinds agree."""
+        """Why nothing is checked or sent, as a sentence; empty if work may go on."""
+        if self.drill:
+            return _("This site is a copy, restored from a backup for a drill.")
         if self.kind is None or self.source is None or self.source.kind is self.kind:
             return ""
         if self.kind is AdKind.REAL:
@@ -108,6 +115,8 @@ class Origin:
         """What an operator can do about the problem, in sentences; empty without one."""
         if not self.problem:
             return ""
+        if self.drill:
+            return _("To make it the real site, stop the original and run: ppcfetch db go-live")
         if self.kind is AdKind.REAL:
             return _(
                 "Start it again with PPCFETCH_SOURCE set to google, serpapi or searchapi. For the"
@@ -130,10 +139,11 @@ def read_origin(connection: Connection) -> Origin:
     """Return the kind of the stored ads and the workers' source."""
     row = connection.execute(_READ).one()
     kind = AdKind(row.kind) if row.kind else None
+    drill = RestoreNotice.parse(row.drill)
     if row.source is None:
-        return Origin(kind)
+        return Origin(kind, drill=drill)
     source = msgspec.json.decode(row.source, type=NotedSource)
-    return Origin(kind, source, row.now - source.at)
+    return Origin(kind, source, row.now - source.at, drill)
 
 
 def read_kind(connection: Connection) -> AdKind | None:

@@ -22,6 +22,7 @@ from ppcfetch.errors import ConfigurationError, NotAllowedNow
 from ppcfetch.infrastructure.audit import Action
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.engine import Engine, translated
+from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.embedded import running
 from ppcfetch.settings import PREFIX, Settings, settings_in_environment
 from ppcfetch.settings.parsing import data_folder
@@ -86,6 +87,11 @@ def _ask_and_save(questions: Questions, stored: SettingsFile, stack: ExitStack) 
     open_database = cache(partial(_open_database, stack, settings))
     is_new = settings.database_url is None and not (settings.data_dir / "postgres").exists()
     engine = None if is_new else _with_current_schema(*open_database())
+    if engine is not None and is_drill(engine):
+        raise NotAllowedNow(
+            "this database is a copy for a drill, and setup would try the source and the mail"
+            " server: run `ppcfetch db go-live` first, or choose another database"
+        )
     questions.ask_for_source()
     if engine is not None:
         _require_same_kind(engine, questions.settings())

@@ -24,10 +24,12 @@ from typing import IO, Any
 from sqlalchemy import Connection, Row, exc, text
 
 from ppcfetch.errors import ConfigurationError, PpcFetchError
+from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.driver import driver
 from ppcfetch.infrastructure.database.engine import maintenance_engine, translated
 from ppcfetch.infrastructure.database.grants import RIGHTS
+from ppcfetch.infrastructure.database.restored import note_restore
 
 FORMAT = 1
 END = b"\\.\n"
@@ -119,9 +121,10 @@ def back_up(url: str, file: IO[bytes]) -> Backup:
     return Backup(**about, rows=rows, left_out=left_out)
 
 
-def restore(url: str, file: IO[bytes]) -> Backup:
+def restore(url: str, file: IO[bytes], *, as_drill: bool = False, who: str = "a program") -> Backup:
     """Fill an empty database from a backup, and upgrade it; on any error it stays empty.
 
+    Sessions and password links end, and the audit log names `who`. A drill sends and asks nothing.
     Raises: DatabaseUnavailable; ConfigurationError if the database is not empty; PpcFetchError if
     the file is no backup, damaged or of a newer release.
     """
@@ -137,6 +140,8 @@ def restore(url: str, file: IO[bytes]) -> Backup:
             rows, left_out = _copy_all(connection, lines)
         connection.execute(_NEW_EPOCH)
         migrate.upgrade_within(connection)
+        action = OperatorAction(who, Action.RESTORE_DRILL if as_drill else Action.RESTORE)
+        note_restore(connection, _time_of(head), action, as_drill=as_drill)
         tables = ", ".join(row.quoted for row in connection.execute(_TABLES))
         connection.exec_driver_sql(f"ANALYZE {tables}")
     return replace(head, rows=rows, left_out=left_out)
@@ -215,7 +220,16 @@ def _header(line: bytes) -> Backup:
             f"the backup was made by a newer release, {head.release} with schema {head.revision}:"
             " restore it with that one"
         )
+    _time_of(head)
     return head
+
+
+def _time_of(backup: Backup) -> datetime:
+    """Return when a backup was made. Raises: PpcFetchError if its first line does not say."""
+    try:
+        return datetime.fromisoformat(backup.made_at).astimezone(UTC)
+    except (TypeError, ValueError):
+        raise PpcFetchError(DAMAGED) from None
 
 
 def _copy_out(connection: Connection, query: str, write: Callable[[bytes], object]) -> int:

@@ -3,16 +3,17 @@
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.pace import Lane, Pace, Plan, read_pace, read_plan
-from ppcfetch.archive.postgres.request_count import database_time, requests_today
+from ppcfetch.archive.postgres.request_count import requests_today
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.fetching.permits.forecast import Upcoming, read_upcoming
 from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.restored import RestoreNotice
 from ppcfetch.operations.alarms import Alarm, Alarms
 from ppcfetch.operations.console.activity import Activity, LastHour
 from ppcfetch.operations.console.egresses import EgressPace, read_egresses
@@ -23,6 +24,10 @@ from ppcfetch.operations.verification import Verification, last_verification
 
 MAX_READ = 500
 """How many rows of dead jobs, and of each pool's line, are read."""
+
+_NOW_AND_NOTICE = text("""
+SELECT clock_timestamp(), (SELECT value FROM facts WHERE name = 'restore notice')
+""")
 
 # An index answers this without the rows, so it can count much further.
 _ACTIVE = text("""
@@ -59,6 +64,7 @@ class Overview:
     requests_today: int
     verification: Verification | None
     upcoming: Sequence[Upcoming] = ()
+    restore_notice: RestoreNotice | None = None
 
 
 def read_overview(
@@ -74,7 +80,8 @@ def read_overview(
     has_redis = all(state.workers is not None for state in states)
     current = alarms.noted()  # while no worker looks for them, the site does
     with translated(), engine.connect() as connection:
-        now, plan = database_time(connection), read_plan(connection)
+        clock, notice = connection.execute(_NOW_AND_NOTICE).one()
+        now, plan = clock.astimezone(UTC), read_plan(connection)
         backoffs = {}
         if plan and has_redis:
             with suppress(StreamUnavailable):
@@ -101,6 +108,7 @@ def read_overview(
             requests_today=requests_today(connection, now),
             verification=last_verification(connection),
             upcoming=read_upcoming(connection),
+            restore_notice=RestoreNotice.parse(notice),
         )
 
 

@@ -22,6 +22,8 @@ FILE = Path(__file__).with_name("0.2.0.backup")
 WHOLE = FILE.read_bytes()
 RECOUNTED = {"ad_days"}
 """Counters that migrations compute again from the ads."""
+ENDED = {"sessions", "password_links"}
+"""Tables that a restore empties."""
 RENEWED = {
     "facts": {"value"},
     "jobs": {"task"},
@@ -58,7 +60,7 @@ def assert_every_row_is_stored(connection, content, *, but, empty=(), hidden="")
         is_erased = hidden and name == "reports"
         rows = [one.replace(hidden, "[…]") for one in written] if is_erased else written
         assert rows or name in empty, name
-        if name not in but:
+        if name not in {*but, *ENDED}:
             query = f"SELECT {', '.join(columns)} FROM {name}"  # noqa: S608 - our own
             with connection.cursor().copy(f"COPY ({query}) TO STDOUT") as copy:
                 stored = [bytes(row).decode()[:-1] for row in copy]

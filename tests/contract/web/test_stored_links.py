@@ -345,6 +345,16 @@ def test_a_link_says_that_a_picture_is_gone(site, with_charts, shows_name):
     assert site.run("SELECT count(*) FROM pictures") == [(0,)]
 
 
+def test_a_link_says_that_a_drill_is_a_copy_and_does_not_store_that(site, ada):
+    drill = site.variant(is_drill=True, source_problem="This site is a copy.")
+
+    link = link_of(drill.signed_in())
+
+    assert drill.visitor().get(link).text.count('id="drill">This site is a copy.</p>') == 1
+    assert "is a copy" in drill.visitor().get("/reports/unknown").text
+    assert "is a copy" not in site.visitor().get(link).text
+
+
 def test_a_link_survives_a_backup_with_its_page_and_its_corrections(
     site, ada, empty_database_url, redis_url
 ):

@@ -2,7 +2,8 @@
 
 Such a worker keeps running, so that pages and alarms can say why. Each compares its own source, so
 a stray one cannot halt the others. The hold is not stored as a pause, which `resume` could delete.
-A worker whose release is too old for the schema holds its jobs in the same way.
+A worker whose release is too old for the schema holds its jobs in the same way, and so does every
+worker of a drill.
 """
 
 from collections.abc import Callable
@@ -28,7 +29,7 @@ _SILENCE = timedelta(seconds=30)
 
 
 def read_any_pause(connection: Connection, pool: Pool) -> Pause | None:
-    """Return why a pool starts nothing: the wrong kind of source, or an operator's pause."""
+    """Return why a pool starts nothing: a drill, the wrong kind of source, or a pause."""
     return _hold(read_origin(connection), pool) or read_pause(connection, pool)
 
 
@@ -36,9 +37,13 @@ class ReleasePauses(PostgresPauses):
     """The pauses as a worker without a source sees them."""
 
     def pause_of(self, pool: Pool) -> Pause | None:
-        """Return the hold of an outdated release, or the pause. Raises: DatabaseUnavailable."""
+        """Return the hold of an outdated release or of a drill, or else the pool's pause."""
         with translated(), self._engine.begin() as connection:
-            return _hold_if_outdated(connection, pool) or read_pause(connection, pool)
+            return (
+                _hold_if_outdated(connection, pool)
+                or _hold_if_drill(read_origin(connection), pool)
+                or read_pause(connection, pool)
+            )
 
 
 class GuardedPauses(PostgresPauses):
@@ -62,7 +67,7 @@ class GuardedPauses(PostgresPauses):
             origin = self._check_origin(connection) if monotonic() >= self._recheck_at else None
             pause = read_pause(connection, pool)
         if origin is not None:
-            may_work = origin.kind is AdKind.of(self._source)
+            may_work = origin.kind is AdKind.of(self._source) and not origin.drill
             if may_work and self._held.problem:
                 self._on_release()
             self._held = Origin() if may_work else origin
@@ -83,7 +88,13 @@ def _hold_if_outdated(connection: Connection, pool: Pool) -> Pause | None:
     return Pause(pool, database_time(connection), HELD_BY, reason) if reason else None
 
 
+def _hold_if_drill(origin: Origin, pool: Pool) -> Pause | None:
+    return Pause(pool, origin.drill.restored_at, HELD_BY, origin.problem) if origin.drill else None
+
+
 def _hold(origin: Origin, pool: Pool) -> Pause | None:
+    if drill := _hold_if_drill(origin, pool):
+        return drill
     if origin.source is None or not origin.problem:
         return None
     return Pause(pool, origin.source.at, HELD_BY, origin.problem)

@@ -71,6 +71,8 @@ def a_backup_is_restored_between_news(crowd):
     crowd.wait(365 - crowd.today)
     crowd.check(DOMAINS[:5])
     crowd.product.back_up_and_restore()
+    for person in crowd.people.values():
+        person.sign_in()
     crowd.ads[BUSY].clear()
     crowd.planted[TAKEDOWN] = BUSY
     for _ in range(2):

@@ -1,0 +1,169 @@
+"""A restore says what it has brought back, ends all access by token, and loses no later news."""
+
+import json
+from contextlib import closing
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+from io import BytesIO
+
+import pytest
+
+from ppcfetch.accounts.users import EmailAddress
+from ppcfetch.infrastructure.audit import Action, OperatorAction
+from ppcfetch.infrastructure.database.backup import back_up, restore
+from ppcfetch.infrastructure.database.restored import RestoreNotice, is_drill, note_restore
+from tests.contract.database_rig import RealRig
+from tests.contract.reporting.messages.messages_rig import Reader, new_ad
+from tests.support.servers.mail import mailbox
+from tests.support.site import ADA, OPERATOR, open_test_site, send
+from tests.support.source import ROOT
+
+OF_0_9_0 = (ROOT / "tests/contract/releases/0.9.0.backup").read_bytes()
+TOPICS = ("accounts", "passwords", "keys", "subscriptions", "links", "Hide names", "sent again")
+SHOP = "shop.example"
+
+
+def mark_restored(engine, *, as_drill=False):
+    """Do what a restore does after it has loaded a backup of three days ago."""
+    made_at = datetime.now(UTC) - timedelta(days=3)
+    with engine.begin() as connection:
+        note_restore(connection, made_at, OperatorAction("ann", Action.RESTORE), as_drill=as_drill)
+
+
+def backup_of(url):
+    file = BytesIO()
+    back_up(url, file)
+    return file.getvalue()
+
+
+@pytest.fixture
+def site(commands):
+    with open_test_site(commands.database_url, commands.redis_url) as site:
+        site.clear()
+        yield site
+
+
+def test_the_command_prints_the_checklist_and_records_the_restore(commands, empty_database_url):
+    copy = replace(commands, database_url=empty_database_url)
+
+    result = copy.run("restore", "-", content=OF_0_9_0)
+
+    assert result.exit_code == 0
+    assert "A backup of 2026-12-31 04:05 UTC was restored on" in result.stdout
+    assert [topic for topic in TOPICS if topic not in result.stdout] == []
+    with closing(RealRig(empty_database_url)) as database:
+        assert database.run("SELECT 1 FROM sessions UNION SELECT 1 FROM password_links") == []
+        assert database.run("SELECT target FROM audit WHERE action = 'restore'") == [
+            ("backup of 2026-12-31 04:05 UTC",)
+        ]
+        assert not is_drill(database.engine)
+    assert copy.run("restore", "--check", "--drill", "-", content=OF_0_9_0).exit_code == 2
+
+
+def test_sessions_and_links_end(site):
+    ada, link = site.signed_in(), f"/password/{site.services.links.create(ADA.id)}"
+    site.services.address_changes.request(ADA.id, EmailAddress("new@mail.example"))
+    assert (ada.get("/account").status_code, ada.get(link).status_code) == (200, 200)
+
+    mark_restored(site.engine)
+
+    assert "/login" in ada.get("/account").location
+    assert ada.get(link).status_code == 410
+    assert site.run("SELECT 1 FROM address_changes UNION SELECT 1 FROM account_mail") == []
+
+
+def test_doctor_and_the_console_repeat_the_notice_until_it_is_dismissed(site, commands):
+    mark_restored(site.engine)
+    operator, doctor = site.signed_in(OPERATOR), commands.run("doctor")
+
+    assert doctor.exit_code == 0
+    for said in (doctor.stdout, operator.get("/ops").text):
+        assert [topic for topic in (*TOPICS, "3 days old") if topic not in said] == []
+
+    send(operator, "/ops/restore/dismiss", "/ops")
+
+    assert "3 days old" not in operator.get("/ops").text + commands.run("doctor").stdout
+    assert site.run("SELECT who FROM audit WHERE action LIKE 'dismiss%'") == [(OPERATOR.email,)]
+
+
+def test_a_drill_outlasts_its_notice_and_going_live_brings_that_back(commands):
+    mark_restored(commands.database.engine, as_drill=True)
+
+    assert [commands.json("db", "dismiss-restore")["changed"] for _ in range(2)] == [True, False]
+    assert commands.findings().keys() & {"drill", "restore", "alarm"} == {"drill"}
+    assert [commands.json("db", "go-live")["was_drill"] for _ in range(2)] == [True, False]
+    assert commands.findings().keys() & {"drill", "restore"} == {"restore"}
+
+
+def test_a_backup_from_the_future_is_blamed_on_a_clock():
+    now = datetime.now(UTC)
+
+    assert "a clock is wrong" in RestoreNotice(now + timedelta(days=1), now).summary
+
+
+@pytest.mark.parametrize("as_drill", [False, True])
+def test_going_live_passes_the_positions_of_a_later_restore(commands, engine, as_drill):
+    mark_restored(commands.database.engine, as_drill=as_drill)
+    mark_restored(engine)
+    with engine.begin() as connection:
+        given_out = connection.exec_driver_sql("SELECT next_position()").scalar_one()
+
+    commands.run("db", "go-live")
+
+    assert given_out < commands.database.run("SELECT next_position()")[0][0] < 10**15
+
+
+@pytest.mark.proof
+def test_the_backup_of_a_drill_is_restored_for_real(commands, empty_database_url):
+    mark_restored(commands.database.engine, as_drill=True)
+    copy = replace(commands, database_url=empty_database_url)
+
+    said = copy.json("restore", "-", content=backup_of(commands.database_url))
+
+    assert (said["drill"], len(said["checklist"])) == (False, 5)
+    assert "drill" not in copy.findings()
+
+
+def tell_of_a_stranger(url, redis_url, name, after):
+    """Return the API's news after a position, and the IDs of feed entries and mails."""
+    with (
+        closing(RealRig(url)) as database,
+        open_test_site(url, redis_url) as site,
+        mailbox() as box,
+    ):
+        database.run("DELETE FROM subscriptions")
+        reader = Reader(database, box.port)
+        reader.checked(SHOP, 10, new_ad(1, "Shop", 20, shown=10))
+        reader.subscribed()
+        reader.checked(SHOP, 0, new_ad(1, "Shop", 20), new_ad(2, name))
+        reader.comes_due()
+        reader.works()
+        key = {"Authorization": f"Bearer {site.services.keys.create(1, 'ours', may_request=False)}"}
+        answer = site.visitor().get(f"/api/v1/news?after={after}", headers=key)
+        entries = site.visitor().get(f"/domains/{SHOP}/new.json").json["items"]
+        return (
+            json.loads(answer.text, parse_int=float),
+            entries[0]["id"],
+            box.mails[0]["Message-ID"],
+        )
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize("release", ["this", "0.9.0"])
+def test_no_reader_misses_news_however_often_a_backup_is_restored(commands, databases, release):
+    content = OF_0_9_0 if release == "0.9.0" else backup_of(commands.database_url)
+    drill, first, second = (databases.empty() for _ in range(3))
+    restore(drill, BytesIO(content), as_drill=True)
+    position, ids = 1000, set()
+
+    for url, stranger in ((first, "Alder"), (second, "Birch"), (drill, "Cedar")):
+        if url == drill:
+            replace(commands, database_url=drill).run("db", "go-live")
+        else:
+            restore(url, BytesIO(content))
+        news, *given = tell_of_a_stranger(url, commands.redis_url, stranger, position)
+
+        assert stranger in str(news["events"])
+        assert position < news["position"] < 2**53
+        assert ids.isdisjoint(given)
+        position, ids = int(news["position"]), {*ids, *given}
