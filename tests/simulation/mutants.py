@@ -557,6 +557,43 @@ ppcfetch/tracking/watches/requests.py
 * a list's checks are charged to its owner (contract/web/test_team.py)
 - self.wish(owner, window)
 + self.wish(user_id, window)
+ppcfetch/infrastructure/database/restored.py
+* restore: sessions and links end (contract/operations/test_restore.py)
+- connection.execute(_END_ACCESS)
++ pass
+* restore: positions follow the clock (contract/operations/test_restore.py)
+- CAST(extract(epoch FROM clock_timestamp()) * 100000 AS bigint)
++ 1000000000
+ppcfetch/fetching/refresh/postgres/hold.py
+* restore: a drill holds all jobs (contract/operations/test_drill.py)
+- AdKind.of(self._source) and not origin.drill
++ AdKind.of(self._source)
+ppcfetch/accounts/account_mail.py
+* restore: a drill sends no mail about accounts (contract/operations/test_drill.py)
+- WHERE name = 'drill'
++ WHERE false
+* retention: an open invitation stays (contract/operations/test_invitation_retention.py)
+- user_id = users.id AND expires_at > now()
++ false
+ppcfetch/wiring/connections.py
+* restore: a drill sends no alarm (contract/operations/test_drill.py)
+- not is_drill(engine) and post(news)
++ post(news)
+ppcfetch/wiring/drill.py
+* restore: a drill without its database stays silent (contract/operations/test_drill.py)
+- if not was_drill:
++ if True:
+* restore: commands refuse in a drill (contract/operations/test_drill.py)
+- if origin.drill:
++ if False:
+ppcfetch/wiring/quota.py
+* restore: a drill reads no provider's account (e2e/test_drill.py)
+- if not is_drill(database):
++ if True:
+ppcfetch/wiring/verification.py
+* restore: a drill verifies nothing (e2e/test_drill.py)
+- is None or is_drill(database):
++ is None:
 web/templates/lists/offers.html
 * a CSV address says that it serves any period (contract/web/test_team.py)
 - offers, of any period
