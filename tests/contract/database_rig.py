@@ -231,7 +231,8 @@ class RealRig(_Ports):
     def person(self, user_id: int) -> int:
         """Create an account with this ID; return the ID."""
         self.run(
-            "INSERT INTO users (id, email, password_hash) VALUES (:id, :email, 'x')",
+            "INSERT INTO users (id, email, password_hash) VALUES (:id, :email, 'x')"
+            " ON CONFLICT (id) DO NOTHING",
             id=user_id,
             email=f"{user_id}@mail.example",
         )

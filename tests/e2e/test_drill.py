@@ -12,6 +12,7 @@ from tests.contract.reporting.messages.test_receivers import receiver
 from tests.e2e.loopback import ask
 from tests.support.archives.sources import environment_for
 from tests.support.servers.mail import mailbox
+from tests.support.servers.raw_server import serving
 from tests.support.waiting import wait_until
 
 READ, WANTED = "ads-30.example", "ads-40.example"
@@ -22,6 +23,7 @@ def make_everything_due(url, webhook):
     """Leave a notification by mail and by webhook, a mail about an account, and an alarm."""
     with closing(RealRig(url)) as postgres:
         postgres.run("DELETE FROM subscriptions")
+        postgres.run("SELECT nextval('users_id_seq')")  # The reader takes the first ID.
         reader = Reader(postgres, port=1)
         reader.checked(READ, 10, ad(1))
         reader.subscribed()
@@ -40,9 +42,10 @@ def test_nothing_leaves_a_drill_until_it_goes_live(deployment, databases, releas
     deployment.database = databases.empty()
     assert COPY in deployment.run("restore", "--drill", "ads.backup")[1]
     deployment.run("db", "kind", "real")
-    with receiver() as (url, received), mailbox() as box:
+    asked = []
+    with receiver() as (url, received), mailbox() as box, serving(asked.append) as archive:
         make_everything_due(deployment.database, f"{url}/news")
-        deployment.settings |= environment_for(source, f"{url}/source") | {
+        deployment.settings |= environment_for(source, archive.address) | {
             "PPCFETCH_WEBHOOK_NETWORKS": "127.0.0.1",
             "PPCFETCH_ALARM_URL": f"{url}/alarms",
             "PPCFETCH_ALARM_MAIL": "night@mail.example",
@@ -64,11 +67,12 @@ def test_nothing_leaves_a_drill_until_it_goes_live(deployment, databases, releas
 
         assert COPY in ask(f"{deployment.site}/login").text
         assert [worker.events("lease.taken") for worker in workers] == [[], []]
-        assert (received, box.mails, deployment.query("SELECT 1 FROM spending")) == ([], [], [])
+        assert (received, box.mails, asked) == ([], [], [])
+        assert deployment.query("SELECT 1 FROM spending") == []
 
         assert deployment.run("db", "go-live")[0] == 0
         wait_until(
-            lambda: {path.split("/")[1] for path, _ in received} >= {"news", "alarms", "source"},
+            lambda: asked and {path for path, _ in received} == {"/news", "/alarms"},
             describe="both webhooks and the source have been reached",
         )
         wait_until(lambda: len(set(box.recipients)) == 3, describe="each kind of mail has arrived")

@@ -1,6 +1,5 @@
 """Each way to the outside is closed in a drill, and opens when the copy goes live."""
 
-
 import pytest
 
 from ppcfetch.accounts.account_mail import AccountMail
@@ -96,6 +95,7 @@ def test_a_database_that_goes_away_is_remembered_as_a_drill(drill, commands):
     [
         "archive probe shop.example",
         "archive verify",
+        "archive record shop.example recording.json",
         "mail test ann@mail.example",
         "setup --no-input --email ann@mail.example",
         "doctor",
