@@ -125,16 +125,21 @@ def test_a_launch_loses_only_its_withdrawn_offer(site, false, true):
     assert corrections(site, link) == [correction.format("[…]", false)]
 
 
-def test_an_offer_in_several_wordings_loses_only_the_withdrawn_one(site):
-    wordings = [f"40% Off {things}" for things in ("Sofas", "Beds", "Rugs")]
-    ada = store_rival(site, ("Oak Furniture", 9, 400, 0), *((said, 2, 5, 0) for said in wordings))
-    link = link_of(ada)
-    first, second, third = re.findall("“(.*?)”", texts(site.visitor(), link, ".lead")[0])
+def test_a_cut_in_several_wordings_loses_only_the_withdrawn_one(site):
+    campaigns = [
+        (f"{things} From £{price}", 2, *days)
+        for things in ("Sofas", "Beds", "Rugs")
+        for price, *days in ((80, 400, 16), (60, 15, 0))
+    ]
+    link = link_of(store_rival(site, *campaigns))
+    [lead] = texts(site.visitor(), link, ".lead")
+    _first, second, _third = re.findall("“(.*?)”", lead)
 
     withdraw(site, second)
 
-    told = f"oak now advertises: “{first}”; also “{third}”"
-    assert texts(site.visitor(), link, ".lead, .changes p") == [f"{told}.", told]
+    told = lead.replace(f"“{second}” and ", "")
+    assert texts(site.visitor(), link, ".lead, .changes p") == [told, told.removesuffix(".")]
+    assert second not in " ".join(read(site, link))
     assert [second in words for words in corrections(site, link)] == [True]
 
 
