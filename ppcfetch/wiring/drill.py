@@ -10,8 +10,6 @@ from collections.abc import Callable
 from contextlib import suppress
 from datetime import timedelta
 
-from sqlalchemy import exc
-
 from ppcfetch.archive.postgres.origin import Origin, read_origin
 from ppcfetch.errors import NotAllowedNow, PpcFetchError
 from ppcfetch.infrastructure.database.engine import Engine, maintenance_engine, translated
@@ -34,7 +32,7 @@ def refuse_in_drill(settings: Settings) -> None:
         return
     origin = Origin()
     with (
-        suppress(PpcFetchError, exc.ProgrammingError),
+        suppress(PpcFetchError),
         running_database(settings) as url,
         translated(),
         maintenance_engine(url, silence=_SILENCE).connect() as connection,
@@ -59,7 +57,7 @@ def watch_database(
         if problem:
             must_ask = True  # Another database may come back under the same address.
         elif must_ask:
-            with suppress(PpcFetchError, exc.ProgrammingError):
+            with suppress(PpcFetchError):
                 was_drill = must_ask = is_drill(engine)
         if not was_drill:
             alarm.note(problem)

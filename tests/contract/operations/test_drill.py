@@ -122,3 +122,10 @@ def test_no_command_connects_to_the_outside(commands, command, tmp_path, monkeyp
         commands.run("db", "go-live")
         commands.run(*command.split())
         assert connections
+
+
+@pytest.mark.parametrize("command", ["go-live", "dismiss-restore"])
+def test_a_database_without_tables_gets_advice(commands, empty_database_url, command):
+    commands.database_url = empty_database_url
+
+    assert "ppcfetch db upgrade" in str(commands.run("db", command).exception)
