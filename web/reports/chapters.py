@@ -39,6 +39,8 @@ def chapters_of(
     offered = {one.domain: one for one in report.choices} if in_form else {}
     with_ads = [domain for domain, one in report.facts.items() if one.ads]
     rivals = [domain for domain in report.facts if domain != report.brief.client]
+    if not report.brief.with_acts:  # The author of such an earlier link has seen only rows.
+        rivals = []
     chapters = {}
     for domain in dict.fromkeys((*told, *rivals, *offered)):
         chapter = _as_told(told.get(domain) or Changes(domain, (), {}, 0))

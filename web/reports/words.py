@@ -16,7 +16,6 @@ from ppcfetch.days import LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import NEWS
 from ppcfetch.reporting.reports.brand_use import BrandUse
-from ppcfetch.reporting.reports.cards import has_face
 from ppcfetch.reporting.reports.changes import (
     Change,
     ChangeKind,
@@ -68,7 +67,6 @@ def words_of(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str,
         "has_figures": _key_of_figures(report) not in report.left_out,
         "key_of_ad": partial(_key_of_ad, report),
         "ticked_ads": ticked_ads,
-        "thumbnails": {domain: [*filter(has_face, ads)] for domain, ads in ticked_ads.items()},
         "has_daily_counts": any(
             facts[rival.domain].facts.numbers.is_average and facts[rival.domain].chart.events
             for rival in report.changes
@@ -259,10 +257,10 @@ def _describe_rivals_without_rows(
         numbers = shown.facts.numbers
         if numbers.ads is None or numbers.is_outdated:
             words = _("We have no figures for {} in this period.").format(name)
-        elif _key_of_figures(report) not in report.left_out:
+        elif domain not in changed and _key_of_figures(report) not in report.left_out:
             change = shown.change if numbers.ads else shown.change.removeprefix(_(" on average"))
             words = _("{} had {}{}.").format(name, shown.count.lower(), change)
-        elif numbers.ads or shown.facts.ads:
+        elif numbers.ads or shown.facts.ads or shown.facts.unread_ads:
             words = _("{} advertised in this period.").format(name)
         else:
             words = _("We have no ads of {} to show.").format(name)

@@ -26,7 +26,7 @@ _LOOKED_AT = 100
 """The newest ads of each format, among which the candidates are."""
 _EARLIEST = 1_000
 """The earliest ads of each format, among which the longest-running one is looked for."""
-_SEARCHED_WHOLE = 10_000
+_SEARCHED_WHOLE = 5_000
 """Up to so many stored ads, all are looked at."""
 
 _NEWEST = text("""
@@ -54,6 +54,7 @@ ORDER BY first_shown DESC, creative_id
 """)
 
 # No index has both of an ad's days. Where the earliest ads had all ended, the last shown stand in.
+# The constant limit keeps the planner from sorting all ads of a large domain.
 _LONGEST = text(f"""
 SELECT asked.domain, advertiser_id, creative_id, is_early, EXISTS (
     SELECT FROM ad_content
@@ -66,9 +67,12 @@ CROSS JOIN unnest(CAST(:formats AS smallint[])) AS wanted (format)
 CROSS JOIN LATERAL (
     SELECT * FROM (
         (
-            SELECT advertiser_id, creative_id, first_shown, last_shown, true AS is_early FROM ads
-            WHERE domain = asked.domain AND format = wanted.format AND first_shown < :end
-            ORDER BY first_shown NULLS FIRST LIMIT (
+            SELECT *, true AS is_early FROM (
+                SELECT advertiser_id, creative_id, first_shown, last_shown FROM ads
+                WHERE domain = asked.domain AND format = wanted.format AND first_shown < :end
+                ORDER BY first_shown NULLS FIRST LIMIT {_SEARCHED_WHOLE}
+            ) earliest
+            LIMIT (
                 SELECT CASE WHEN domains.ads > {_SEARCHED_WHOLE} THEN {_EARLIEST} END FROM domains
                 WHERE domain = asked.domain
             )
@@ -91,7 +95,7 @@ class Candidates:
 
     newest: Sequence[StoredAd]
     lasting: Sequence[StoredAd]
-    """The ads that had run longest by the period's end. Unread ones come after all others."""
+    """The ads that had run longest by the period's end."""
     longest_id: str
     """The creative ID of the very longest-running ad, if that is known."""
     payers: Mapping[str, str]
@@ -127,7 +131,7 @@ def read_candidates(
     by_start = [row for row in by_start if (row[0], row[1]) in payers]
     newest = _first_keys(by_start, 1)  # for a domain of which no ad was read
     newest |= _first_keys((row for row in by_start if row.is_read), _CANDIDATES)
-    lasting = _first_keys(sorted(by_length, key=lambda row: not row.is_read), _SHOWN)
+    lasting = _first_keys(by_length, _SHOWN)
     stored = read_ads_by_key(connection, set(chain(*newest.values(), *lasting.values())))
     return {
         domain: Candidates(

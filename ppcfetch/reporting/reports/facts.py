@@ -14,7 +14,7 @@ from ppcfetch.activity.store import read_activity, read_each_activity
 from ppcfetch.activity.thresholds import HORIZON
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.cards import choose_cards, read_candidates
+from ppcfetch.reporting.reports.cards import choose_cards, has_face, read_candidates
 from ppcfetch.reporting.reports.period import Period
 from ppcfetch.tracking.events.kinds import ACTS
 from ppcfetch.tracking.lists.roles import Roles
@@ -50,7 +50,9 @@ class Facts:
     payers: Mapping[str, str] = field(default_factory=dict, hash=False)
     """The names to print beside `ads`, by advertiser ID."""
     longest_id: str = ""
-    """The creative ID of its longest-running ad, which a report has among `ads`."""
+    """The creative ID of its longest-running ad, which only a report looks for."""
+    unread_ads: Sequence[StoredAd] = ()
+    """A report's newest or longest-running ad, if only its format and its days are known."""
 
     @cached_property
     def numbers(self) -> Comparison:
@@ -216,6 +218,10 @@ def with_newest_ads(  # noqa: PLR0913 - its released arguments stay
         ]
         cards = choose_cards(first, newest, lasting, facts[domain].day)
         result[domain] = replace(
-            facts[domain], ads=cards, payers=own.payers, longest_id=own.longest_id
+            facts[domain],
+            ads=list(filter(has_face, cards)),
+            unread_ads=[card for card in cards if not has_face(card)],
+            payers=own.payers,
+            longest_id=own.longest_id,
         )
     return result

@@ -139,7 +139,7 @@ def test_each_of_many_rivals_has_a_sentence_and_two_ads_even_if_none_was_read(si
         )
 
     report = ada.get(FORM)
-    assert len(texts_in(report, ".moves:has(.standing):has(.ad + .ad)")) == RIVALS + 1
+    assert len(texts_in(report, ".moves:has(.standing):has(.unread + .unread)")) == RIVALS + 1
     assert not texts_in(report, ".newest")
 
 
