@@ -66,8 +66,8 @@ class ForkServer:
 
 
 @contextmanager
-def open_fork_server() -> Iterator[ForkServer]:
-    """Start a fork server; at the end, kill the processes that still run."""
+def open_fork_server(source: Path = Path(__file__).parents[2]) -> Iterator[ForkServer]:
+    """Start the fork server of a source tree; at the end, kill the processes that still run."""
     import_module("fixtures.emulator.companies")  # A mistake in a company's file fails here.
     with subprocess.Popen(
         [sys.executable, "-m", "tests.e2e.fork_server_program"],
@@ -76,7 +76,7 @@ def open_fork_server() -> Iterator[ForkServer]:
         text=True,
         start_new_session=True,  # so that it can still end its children when the tests are killed
         env={n: v for n, v in os.environ.items() if not n.startswith("PPCFETCH_")},
-        cwd=Path(__file__).parents[2],
+        cwd=source,
     ) as program:
         try:
             assert program.stdout
