@@ -106,7 +106,7 @@ def test_the_figures_that_0_9_0_has_stored_lose_their_stop_too(look):
     assert "more ads of Elm" in correction.words
 
 
-@pytest.mark.parametrize(("false", "true"), [(SALE, BEDS), (BEDS, SALE)])
+@pytest.mark.parametrize(("false", "true"), [(SALE, BEDS), (BEDS, SALE)], ids=["quoted", "folded"])
 def test_a_launch_loses_only_its_withdrawn_offer(site, false, true):
     link, client = link_of(store_rival(site, *LAUNCH)), site.visitor()
     [lead], before = texts(client, link, ".lead"), " ".join(read(site, link))

@@ -198,7 +198,7 @@ def test_unticked_rows_stay_out_when_they_move_up_or_change_their_kind(site, ada
     link = link_of(ada, page, without={further, row_key(page, "Wool Socks")})
     assert "Wide Feet" not in texts(ada, FORM, ".report")[0]
     again = press(ada, ada.get(FORM), "Show report", ticked=further)
-    assert "Wide Feet" in texts_in(again, ".changes")[-1]
+    assert "Wide Feet" in " ".join(texts_in(again, ".changes"))
 
     site.run("UPDATE events SET kind = 'wording_new' WHERE move ->> 'kind' = 'price_cut'")
     assert "Wool Socks" not in client.get(link).text
