@@ -91,6 +91,19 @@ def test_a_stopped_check_does_not_hide_that_nothing_runs(start):
 
 
 @pytest.mark.proof
+def test_a_timed_pause_is_told_to_late_watchers_but_is_no_alarm(start):
+    site = watched(start, Account(5, 5))
+    pause(site)
+    site.worker.passes(3 * DAY)
+    assert SHOP in site.alarms(["watches_stopped"])["watches_stopped"]
+
+    site.postgres.run("UPDATE pauses SET ends_at = now() + interval '1 day'")
+
+    assert site.alarms(["watches_stopped"]) == {}
+    assert "Automatic checks are paused." in site.late()
+
+
+@pytest.mark.proof
 def test_a_domain_beyond_its_share_does_not_keep_the_alarm_from_telling_the_next_stoppage(start):
     site = watched(start, Account(150, 120), plan=100)
     site.watch([SMALL])
