@@ -25,6 +25,8 @@ from web.rendering.activity_chart import ActivityChart, AverageLine, ChartMark, 
 
 _DAY = timedelta(days=1)
 _MONTHS_BEFORE = timedelta(days=59)
+_ABOUT = 0.2
+"""Two counts are about the same if they differ by at most this share."""
 _LABELS = {
     Kind.ADS_LAUNCHED: _("Launch"),
     Kind.FORMAT_NEW: _("New format"),
@@ -189,6 +191,9 @@ def _reconcile(facts: Facts) -> str:
         return ""
     average, began = rounded(numbers.ads), sum(activity.started(period.first, period.last).values())
     if began > average:
+        ended = sum(activity.ended_between(period.first, period.last).values())
+        if abs(began - ended) <= _ABOUT * began:
+            return _("About as many ended.")
         peak = max(activity.counts_between(period.first, facts.day), default=began)
         return _("They did not all run at once.") if began > peak else ""
     earlier = activity.running_on(period.first - _DAY) or 0

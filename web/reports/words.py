@@ -289,7 +289,8 @@ def _caption(period: Period, stored: StoredAd, until: date) -> str:
     said = plain(stored.content.words.headline, _QUOTED)
     is_hidden = said and stored.content.picture and ad.format is not AdFormat.TEXT
     name = f"“{isolate(said)}”" if is_hidden else KINDS[ad.format]
-    return words.format(name, _short_day(period, first), _short_day(period, last))
+    years = period if first.year == last.year else Period(first, last)  # Both days get a year.
+    return words.format(name, _short_day(period, first), _short_day(years, last))
 
 
 def _short_day(period: Period, day: date) -> str:

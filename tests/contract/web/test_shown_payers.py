@@ -151,7 +151,7 @@ def test_new_ads_that_seem_too_many_or_too_few_for_an_average_are_explained(site
     risen, rotating = texts(ada, report_of(90, 64), ".fact")
 
     assert risen == "No new ad began in the period. The period opened with 21 ads."
-    assert rotating == "12 text ads began in the period. They did not all run at once."
+    assert rotating == "12 text ads began in the period. About as many ended."
 
 
 def box_of(page, name):
