@@ -238,19 +238,22 @@ def read_acts(
 
     An act that is in two periods leads one of them, and `is_only_listed` in the other.
     """
-    acts = [
-        (event, event.act)
-        for event in read_events(connection, domains, Span(last_day=last), viewer, kinds=ACTS)
-        if event.act and (dated := dated_from(event.kind, event.day)) <= last
-        if dated >= first or first <= established_on(event.kind, event.day, event.act) <= last
-    ]
-    began = read_tracking_began(connection, {event.domain for event, _act in acts}) if acts else {}
 
-    def leads(event: Event, act: Act) -> bool:
+    def is_within(event: Event) -> bool:
+        dated = dated_from(event.kind, event.day) if event.act else event.day
+        established = established_on(event.kind, event.day, event.act) if event.act else event.day
+        return dated <= last and (dated >= first or first <= established <= last)
+
+    found = read_events(connection, domains, Span(last_day=last), viewer, kinds=ACTS)
+    acts = list(filter(is_within, found))
+    began = read_tracking_began(connection, {event.domain for event in acts}) if acts else {}
+
+    def leads(event: Event) -> bool:
         tracked_from = began.get(event.domain.name, date.min)
-        return first <= lead_day(event.kind, event.day, act, tracked_from) <= last
+        day = lead_day(event.kind, event.day, event.act, tracked_from) if event.act else event.day
+        return first <= day <= last
 
-    return [replace(event, is_only_listed=not leads(event, act)) for event, act in acts]
+    return [replace(event, is_only_listed=not leads(event)) for event in acts]
 
 
 def leaves_out_more(

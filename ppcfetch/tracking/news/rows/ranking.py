@@ -273,8 +273,7 @@ def _has_returned_with(back: Event, event: Event) -> bool:
 
 def _is_counted_in(arrival: Event, new_ads: Event) -> bool:
     """Return whether an arrival's number has some new ads: those of its check, or of its day."""
-    is_inferred = arrival.position is None and arrival.ads > 0
-    if is_inferred:
+    if arrival.position is None:
         return new_ads.day == arrival.day
     return new_ads.fetch_id <= arrival.fetch_id and new_ads.day >= arrival.day
 
@@ -293,9 +292,11 @@ def _together(parts: Sequence[Event]) -> Event:
         return first
     whole = replace(first, parts=parts, known_at=max(one.known_at for one in parts))
     if first.kind is Kind.ADVERTISER_ACTIVE:
-        later = sum(part.ads for part in others if not _is_counted_in(first, part))
-        # An advertiser that came and went between two checks was stored without a number.
-        return replace(whole, ads=first.ads or whole.new_ads - later, later_ads=later)
+        own = [part for part in others if _is_counted_in(first, part)]
+        # The stored number has only active ads, and none if the advertiser has already left again.
+        # Every period that has the arrival also has the ads of the arrival's day.
+        ads = max(first.ads, sum(part.ads for part in own if part.day == first.day))
+        return replace(whole, ads=ads, later_ads=whole.new_ads - sum(part.ads for part in own))
     if any(one.advertiser_id != first.advertiser_id for one in others):
         return replace(whole, ads=whole.new_ads, advertiser_id=None, verdict=None)
     return replace(whole, ads=whole.new_ads)
