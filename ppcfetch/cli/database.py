@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import IO, cast
 
 import click
-from sqlalchemy import Connection
 
 from ppcfetch.archive.postgres.origin import AdKind, read_kind, read_origin, set_kind
 from ppcfetch.cli.files import FILE, Counted, is_standard_output, new_file, source
@@ -24,7 +23,7 @@ from ppcfetch.infrastructure.audit import Action, note
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.backup import Backup, back_up, verify
 from ppcfetch.infrastructure.database.backup import restore as restore_from
-from ppcfetch.infrastructure.database.engine import maintenance_engine, translated
+from ppcfetch.infrastructure.database.engine import Engine, maintenance_engine, translated
 from ppcfetch.infrastructure.database.grants import Part, grant
 from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.infrastructure.database.restored import (
@@ -90,7 +89,7 @@ def _kind(kind: str | None, reason: str | None, *, as_json: bool) -> None:
     Workers check and send nothing while their source is of the other kind. No stored ad changes, so
     those that the source does not have will be reported as gone. Running processes follow at once.
     """
-    with _transaction() as connection:
+    with _database() as engine, engine.begin() as connection:
         before = read_kind(connection)
         if kind is not None:
             set_kind(connection, AdKind(kind))
@@ -202,8 +201,8 @@ def restore(file: Path, *, check: bool = False, drill: bool = False, as_json: bo
             made = verify(content)
     else:
         with running_database(load_settings()) as url, naming(file), source(file) as content:
-            who = by_this_user(Action.RESTORE, None).who
-            made = restore_from(url, content, as_drill=drill, who=who)
+            action = by_this_user(Action.RESTORE_DRILL if drill else Action.RESTORE, None)
+            made = restore_from(url, content, as_drill=drill, record=action.record)
             with translated(), maintenance_engine(url).connect() as connection:
                 notice, warning = read_restore_notice(connection), read_origin(connection).warning
     _name_left_out(made)
@@ -225,8 +224,8 @@ def _go_live(reason: str | None, *, as_json: bool) -> None:
     Running processes follow within seconds. Run this also on a database that has come back by other
     means than `restore`: its news then gets positions above all that programs may hold.
     """
-    with _transaction() as connection:
-        notice = go_live(connection, by_this_user(Action.GO_LIVE, reason))
+    with _database() as engine, engine.begin() as connection:
+        notice = go_live(connection, by_this_user(Action.GO_LIVE, reason).record)
         warning = read_origin(connection).warning
     if as_json:
         print_json({"was_drill": notice is not None, **_notice_fields(notice)})
@@ -242,8 +241,10 @@ def _go_live(reason: str | None, *, as_json: bool) -> None:
 @json_option
 def _dismiss_restore(reason: str | None, *, as_json: bool) -> None:
     """Stop `doctor` and the console from repeating the checklist of a restore."""
-    with _transaction() as connection:
-        changed = dismiss_restore_notice(connection, by_this_user(Action.DISMISS_RESTORE, reason))
+    with _database() as engine, engine.begin() as connection:
+        changed = dismiss_restore_notice(
+            connection, by_this_user(Action.DISMISS_RESTORE, reason).record
+        )
     if as_json:
         print_json({"changed": changed})
     else:
@@ -251,11 +252,9 @@ def _dismiss_restore(reason: str | None, *, as_json: bool) -> None:
 
 
 @contextmanager
-def _transaction() -> Iterator[Connection]:
-    with running_database(load_settings()) as url, ExitStack() as stack:
-        engine = open_engine(stack, url, "ppcfetch command", size=1)
-        with translated(), engine.begin() as connection:
-            yield connection
+def _database() -> Iterator[Engine]:
+    with running_database(load_settings()) as url, ExitStack() as stack, translated():
+        yield open_engine(stack, url, "ppcfetch command", size=1)
 
 
 def _notice_fields(notice: RestoreNotice | None) -> dict[str, object]:

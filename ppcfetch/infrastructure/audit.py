@@ -69,6 +69,10 @@ class OperatorAction:
     action: Action
     reason: str | None = None
 
+    def record(self, connection: Connection, target: str) -> None:
+        """Record this action in the transaction of the change."""
+        note(connection, self, target)
+
 
 @dataclass(frozen=True, slots=True)
 class AuditEntry:

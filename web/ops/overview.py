@@ -71,7 +71,7 @@ def show_overview() -> Response:
 def _dismiss_restore() -> Response:
     """Stop repeating the checklist of a restore."""
     with translated(), commands().writing.begin() as connection:
-        dismiss_restore_notice(connection, by_this_operator(Action.DISMISS_RESTORE))
+        dismiss_restore_notice(connection, by_this_operator(Action.DISMISS_RESTORE).record)
     return done("ops.show_overview", _("The notice is dismissed."))
 
 

@@ -24,12 +24,11 @@ from typing import IO, Any
 from sqlalchemy import Connection, Row, exc, text
 
 from ppcfetch.errors import ConfigurationError, PpcFetchError
-from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.driver import driver
 from ppcfetch.infrastructure.database.engine import maintenance_engine, translated
 from ppcfetch.infrastructure.database.grants import RIGHTS
-from ppcfetch.infrastructure.database.restored import note_restore
+from ppcfetch.infrastructure.database.restored import Record, note_restore
 
 FORMAT = 1
 END = b"\\.\n"
@@ -121,10 +120,12 @@ def back_up(url: str, file: IO[bytes]) -> Backup:
     return Backup(**about, rows=rows, left_out=left_out)
 
 
-def restore(url: str, file: IO[bytes], *, as_drill: bool = False, who: str = "a program") -> Backup:
+def restore(
+    url: str, file: IO[bytes], *, as_drill: bool = False, record: Record = lambda *_: None
+) -> Backup:
     """Fill an empty database from a backup, and upgrade it; on any error it stays empty.
 
-    Sessions and password links end, and the audit log names `who`. A drill sends and asks nothing.
+    Sessions and password links end. A drill sends and asks nothing.
     Raises: DatabaseUnavailable; ConfigurationError if the database is not empty; PpcFetchError if
     the file is no backup, damaged or of a newer release.
     """
@@ -140,8 +141,7 @@ def restore(url: str, file: IO[bytes], *, as_drill: bool = False, who: str = "a 
             rows, left_out = _copy_all(connection, lines)
         connection.execute(_NEW_EPOCH)
         migrate.upgrade_within(connection)
-        action = OperatorAction(who, Action.RESTORE_DRILL if as_drill else Action.RESTORE)
-        note_restore(connection, _time_of(head), action, as_drill=as_drill)
+        note_restore(connection, _time_of(head), record, as_drill=as_drill)
         tables = ", ".join(row.quoted for row in connection.execute(_TABLES))
         connection.exec_driver_sql(f"ANALYZE {tables}")
     return replace(head, rows=rows, left_out=left_out)

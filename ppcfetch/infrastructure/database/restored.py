@@ -5,15 +5,18 @@ while the database is a copy that must send nothing and ask no source. `ppcfetch
 lists what obeys the second.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
 import msgspec
 from sqlalchemy import Connection, text
 
-from ppcfetch.infrastructure.audit import OperatorAction, note
 from ppcfetch.infrastructure.database.engine import Engine, translated
 from ppcfetch.words import _, duration
+
+Record = Callable[[Connection, str], None]
+"""Writes an action with this target to the audit log, in the same transaction."""
 
 _NOTICE, _DRILL = "restore notice", "drill"
 
@@ -90,7 +93,7 @@ class RestoreNotice:
 
 
 def note_restore(
-    connection: Connection, made_at: datetime, action: OperatorAction, *, as_drill: bool
+    connection: Connection, made_at: datetime, record: Record, *, as_drill: bool
 ) -> RestoreNotice:
     """End sessions and password links, move positions on, and record the restore of a backup."""
     connection.execute(_END_ACCESS)
@@ -99,19 +102,19 @@ def note_restore(
     connection.execute(_REMOVE, {"name": _DRILL})  # The backup may be that of a drill.
     for name in (_NOTICE, _DRILL) if as_drill else (_NOTICE,):
         connection.execute(_STORE, {"name": name, "value": msgspec.json.encode(notice).decode()})
-    note(connection, action, _audit_target(notice))
+    record(connection, _audit_target(notice))
     return notice
 
 
-def go_live(connection: Connection, action: OperatorAction) -> RestoreNotice | None:
+def go_live(connection: Connection, record: Record) -> RestoreNotice | None:
     """Turn a drill into a plain restore of this moment, and return the new notice.
 
     A database that is no drill only moves its positions on, and has no notice.
     """
     if drill := RestoreNotice.parse(connection.scalar(_REMOVE, {"name": _DRILL})):
-        return note_restore(connection, drill.made_at, action, as_drill=False)
+        return note_restore(connection, drill.made_at, record, as_drill=False)
     connection.execute(_ADVANCE_POSITIONS)
-    note(connection, action, "database")
+    record(connection, "database")
     return None
 
 
@@ -126,11 +129,11 @@ def read_restore_notice(connection: Connection) -> RestoreNotice | None:
     return RestoreNotice.parse(connection.scalar(_READ, {"name": _NOTICE}))
 
 
-def dismiss_restore_notice(connection: Connection, action: OperatorAction) -> bool:
+def dismiss_restore_notice(connection: Connection, record: Record) -> bool:
     """Remove the notice, and return whether there was one. A drill stays a drill."""
     notice = RestoreNotice.parse(connection.scalar(_REMOVE, {"name": _NOTICE}))
     if notice:
-        note(connection, action, _audit_target(notice))
+        record(connection, _audit_target(notice))
     return notice is not None
 
 

@@ -27,7 +27,9 @@ def mark_restored(engine, *, as_drill=False):
     """Do what a restore does after it has loaded a backup of three days ago."""
     made_at = datetime.now(UTC) - timedelta(days=3)
     with engine.begin() as connection:
-        note_restore(connection, made_at, OperatorAction("ann", Action.RESTORE), as_drill=as_drill)
+        note_restore(
+            connection, made_at, OperatorAction("ann", Action.RESTORE).record, as_drill=as_drill
+        )
 
 
 def backup_of(url):
