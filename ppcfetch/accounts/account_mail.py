@@ -19,6 +19,7 @@ from ppcfetch.accounts.undelivered import note_invitation
 from ppcfetch.accounts.users import Account, EmailAddress, Users
 from ppcfetch.errors import MessageNotSent, MessageRefused
 from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.releases import refuse_if_outdated
 from ppcfetch.infrastructure.mail import Mail, MailboxUnavailable, render
 from ppcfetch.tracking.lists.scope import visible_to
 from ppcfetch.words import _, duration
@@ -129,8 +130,9 @@ class AccountMail:
         """Try one mail that is due, with a link to this site; return whether there was one."""
         with translated(), self._engine.begin() as connection:
             job = connection.execute(_TAKE).one_or_none()
-        if job is None:
-            return False
+            if job is None:
+                return False
+            refuse_if_outdated(connection)
         if job.change_id is not None:
             self._send_about_address(job, send, site)
             return True
@@ -158,7 +160,9 @@ class AccountMail:
 
     def work(self, send: Callable[[Mail], None] | None, site: str) -> None:
         """Delete old requests, unconfirmed accounts and expired invitations; send what is due."""
-        self._run(_GIVE_UP, age=GIVE_UP_AFTER)
+        with translated(), self._engine.begin() as connection:
+            refuse_if_outdated(connection)
+            connection.execute(_GIVE_UP, {"age": GIVE_UP_AFTER})
         self._run(_FORGET, age=UNCONFIRMED_KEPT)
         self._changes.forget_old()
         self.send_due(send, site)

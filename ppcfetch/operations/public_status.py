@@ -24,7 +24,7 @@ SELECT clock_timestamp() AS now,
         ORDER BY finished_at DESC LIMIT 1) AS last_done,
     EXISTS (
         SELECT FROM alarms WHERE began_at IS NOT NULL AND ended_at IS NULL
-            AND name NOT IN ('backup_fails', 'certificate_expires')
+            AND name NOT IN ('backup_fails', 'certificate_expires', 'mixed_releases')
     ) AS has_alarm
 """)
 
@@ -36,8 +36,9 @@ SELECT state, count(*) AS checks FROM (
 ) ended GROUP BY state
 """)
 
-_PAUSED_POOLS = text("SELECT pool FROM pauses")
-_PAUSES = text("SELECT DISTINCT coalesce(reason, '') AS reason FROM pauses ORDER BY reason")
+_PAUSES = text("""
+SELECT pool, coalesce(reason, '') AS reason FROM pauses WHERE ends_at IS NULL OR ends_at > now()
+""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +73,7 @@ def read_status(connection: Connection) -> PublicStatus:
     """Return how checks are doing."""
     facts = connection.execute(_FACTS, {"most": MOST}).one()
     problem = read_origin(connection).problem
-    paused = connection.scalars(_PAUSED_POOLS).all()
+    pauses = connection.execute(_PAUSES).all()
     return PublicStatus(
         now=facts.now,
         active=facts.active,
@@ -80,8 +81,8 @@ def read_status(connection: Connection) -> PublicStatus:
         ended={
             FetchState(row.state): row.checks for row in connection.execute(_ENDED, {"most": MOST})
         },
-        pauses=[problem] if problem else connection.scalars(_PAUSES).all(),
-        is_only_bulk_paused=not problem and paused == [Pool.BULK],
+        pauses=[problem] if problem else sorted({pause.reason for pause in pauses}),
+        is_only_bulk_paused=not problem and [pause.pool for pause in pauses] == [Pool.BULK],
         has_alarm=facts.has_alarm,
         verification=last_verification(connection),
         pace=read_pace(connection),

@@ -3,6 +3,9 @@
 import psycopg
 import pytest
 
+from ppcfetch.accounts.account_mail import AccountMail
+from ppcfetch.accounts.users import EmailAddress
+from ppcfetch.errors import ReleaseOutdated
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.engine import maintenance_engine
 from ppcfetch.infrastructure.database.releases import (
@@ -13,6 +16,7 @@ from ppcfetch.infrastructure.database.releases import (
 )
 from ppcfetch.operations.alarms import Alarms
 from ppcfetch.operations.idleness import quiet_alarms
+from ppcfetch.operations.public_status import read_status
 from ppcfetch.operations.running_releases import SITE_CONNECTION
 from ppcfetch.queue.lease import Holder
 from ppcfetch.queue.postgres.sweep import forget_worker, note_worker
@@ -90,6 +94,8 @@ def test_mixed_releases_become_an_alarm_after_a_day(commands):
     assert after("0 hours") == after("23 hours") == []
     [message] = after("1 hour")
     assert "0.9.0 (worker bulk.2 on birch pid 7)" in message
+    with database.engine.connect() as connection:
+        assert not read_status(connection).has_alarm, "checks take no longer"
 
     forget_worker(database.engine, old)
     assert after("0 hours") == []
@@ -124,3 +130,21 @@ def test_a_site_from_before_0_9_0_is_known_by_the_schema_that_it_had(commands, e
 
     assert upgrade.exit_code == 0
     assert "Stop these processes now: 0.9.0 or older (site" in upgrade.stderr
+
+
+def test_an_outdated_site_neither_sends_nor_deletes_mail_about_accounts(commands):
+    database = commands.database
+    queue, sent = AccountMail(database.engine), []
+    queue.request(EmailAddress("ada@mail.example"), is_new=True)
+    database.run("UPDATE account_mail SET created_at = now() - interval '2 days'")
+    queue.request(EmailAddress("eve@mail.example"), is_new=True)
+    database.run(NEEDS_A_LATER_RELEASE)
+
+    for chore in (queue.send_due, queue.work):
+        with pytest.raises(ReleaseOutdated):
+            chore(sent.append, "http://localhost")
+    assert (sent, database.run("SELECT attempts FROM account_mail")) == ([], [(0,), (0,)])
+
+    database.run(NEEDS_0_9)
+    queue.work(sent.append, "http://localhost")
+    assert (len(sent), database.run("SELECT attempts FROM account_mail")) == (1, [])

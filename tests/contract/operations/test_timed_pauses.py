@@ -4,6 +4,7 @@ from datetime import timedelta
 
 from ppcfetch.operations.clock_change import correct_future_times
 from ppcfetch.operations.idleness import idle_chores
+from ppcfetch.operations.public_status import read_status
 from ppcfetch.pool import Pool
 from tests.contract.database_rig import LEASE
 from tests.contract.operations.test_alarms import deliver, problems
@@ -60,3 +61,14 @@ def test_a_wrong_length_pauses_nothing(commands):
             result = commands.run("pause", "bulk", "--for", length)
             assert (result.exit_code, advice in result.stderr) == (2, True), length
     assert commands.database.pauses.pause_of(Pool.BULK) is None
+
+
+def test_visitors_read_of_no_pause_that_is_over_although_no_sweep_has_deleted_it(commands):
+    commands.run("pause", "interactive", "--for", "1h", "--reason", "new disks")
+    commands.run("pause", "bulk", "--for", "2h", "--reason", "a large import")
+    commands.database.passes(HOUR)
+
+    with commands.database.engine.connect() as connection:
+        status = read_status(connection)
+
+    assert (status.pauses, status.is_only_bulk_paused) == (["a large import"], True)
