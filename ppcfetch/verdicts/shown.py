@@ -205,7 +205,7 @@ def _count_shown(counters: Row[Any], first: date, last: date) -> int:
 def _read_names(connection: Connection, keys: Collection[Key]) -> Mapping[Key, str]:
     """Return the names of those accounts that are not called like their domain."""
     ids = [advertiser for _domain, advertiser in keys]
-    names = dict(connection.execute(_NAMES, {"ids": ids}).all()) if ids else {}
+    names: dict[str, str] = dict(connection.execute(_NAMES, {"ids": ids}).all()) if ids else {}
     return {
         (domain, advertiser): plain(names.get(advertiser))
         for domain, advertiser in keys

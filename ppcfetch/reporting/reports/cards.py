@@ -7,7 +7,7 @@ from datetime import date
 from itertools import chain
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.read_ads import format_codes
 from ppcfetch.catalogue.views import StoredAd
@@ -144,7 +144,7 @@ def read_candidates(
     }
 
 
-def _first_keys(rows: Iterable[Row[Any]], most: int) -> dict[str, list[tuple[str, str, str]]]:
+def _first_keys(rows: Iterable[Sequence[Any]], most: int) -> dict[str, list[tuple[str, str, str]]]:
     """Return the keys of each domain's first ads."""
     keys: dict[str, list[tuple[str, str, str]]] = {}
     for key in dict.fromkeys((row[0], row[1], row[2]) for row in rows):

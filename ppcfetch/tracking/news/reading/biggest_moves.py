@@ -11,7 +11,7 @@ from datetime import date
 from typing import Any
 
 import msgspec
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, text
 
 from ppcfetch.days import ACTIVE, LAG, RECENT
 from ppcfetch.domains.domain_name import DomainName
@@ -218,7 +218,10 @@ def read_biggest_moves(  # noqa: PLR0913 - its released arguments stay
 
 
 def _read_owners(
-    connection: Connection, domains: Sequence[str], payers: Sequence[Row[Any]], viewer: int | None
+    connection: Connection,
+    domains: Sequence[str],
+    payers: Sequence[Sequence[Any]],
+    viewer: int | None,
 ) -> list[str]:
     """Return for each domain the accounts whose moves are shown, with spaces between their IDs."""
     days = {(domain, payer): moved for domain, payer, moved in payers if payer != domain}
