@@ -39,7 +39,7 @@ _ACCOUNT = re.compile(
 """The ID of a search leads to the account that paid for the search."""
 _ADDRESS = re.compile(
     rb"""(?P<escape>\\u[0-9a-f]{4}|\\.|%[0-9a-f]{2})
-    | [\w.+-]{1,64}+(?:@|%40)[\w-]+(?:\.[\w-]+)+  # e-mail
+    | [\w.+-]{1,64}+(?:@|%40|&\#0*64;|&\#x40;|\\u0040)[\w-]+(?:\.[\w-]+)+  # e-mail
     | [0-9]{1,3}(?:\.[0-9]{1,3}){3}  # IPv4
     | (?:(?:[0-9a-f]{1,4}(?::|%3a)){7} | (?:[0-9a-f]{1,4}(?::|%3a)){1,6}(?::|%3a) | ::)
       (?:[0-9a-f:]|%3a|\.[0-9])*  # IPv6
@@ -52,6 +52,7 @@ _INVISIBLE = re.compile(
 _ATTRIBUTES = re.compile(rb"""(<\w+)\s(?:"[^"]*"|'[^']*'|[^>])*+""")
 _QUERY = re.compile(rb"""\?[^\s"'<>]+""")
 """Google's captcha has the visitor's address in its URL and in its form, encoded."""
+_COOKIE_VALUE = re.compile(r"(?:^|, )[^\s=;,]+=((?:(?!, )[^;])*)")
 _HARMLESS_HEADER = re.compile(
     "accept(-encoding)?|age|cache-control|connection|content-(encoding|length|type)|date|expires"
     "|location|retry-after|server|transfer-encoding|user-agent|vary|x-same-domain"
@@ -71,6 +72,7 @@ class Redactor:
         if secret:
             self._secrets |= {
                 secret,
+                escaped.replace("/", r"\/").encode(),
                 *map(str.encode, (quote(secret), quote_plus(secret), escaped)),
             }
 
@@ -83,10 +85,10 @@ class Redactor:
                 self.add_secret(secret)
 
     def add_cookie(self, header: str) -> None:
-        """Remove the value of a Set-Cookie header from now on, if it could identify anybody."""
-        value = header.partition(";")[0].partition("=")[2]
-        if len(value) >= _MIN_DISTINCT_LENGTH:
-            self.add_secret(value.encode())
+        """Remove every identifying value of Set-Cookie headers that are joined by commas."""
+        for value in _COOKIE_VALUE.findall(header):
+            if len(value) >= _MIN_DISTINCT_LENGTH:
+                self.add_secret(value.encode())
 
     def body(self, request: Request, body: bytes) -> bytes:
         """Return a response's redacted body. A web page keeps only its words and bare tags."""
