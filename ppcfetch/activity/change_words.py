@@ -18,7 +18,7 @@ from ppcfetch.words import day as format_day
 _DAY = timedelta(days=1)
 
 
-class Remark(NamedTuple):
+class _Remark(NamedTuple):
     """What the two numbers do not say."""
 
     words: str = ""
@@ -63,11 +63,11 @@ def describe_before(numbers: Comparison) -> str:
     return words.format(about if before else _("none")) if before or numbers.ads else ""
 
 
-def remark_on(activity: Activity, numbers: Comparison, today: date) -> Remark:
+def remark_on(activity: Activity, numbers: Comparison, today: date) -> _Remark:
     """Return the one remark that a period's numbers need, which may be empty."""
     day, running = numbers.day, activity.running_on(numbers.day)
     if running is None or numbers.is_outdated:
-        return Remark()
+        return _Remark()
     # Ads that ended just before a period's last day still count on that day.
     later = min(day + RUNNING * _DAY, activity.checked_on)
     if not running or (activity.running_on(later) == 0 and not activity.removals(day, later)):
@@ -79,7 +79,7 @@ def remark_on(activity: Activity, numbers: Comparison, today: date) -> Remark:
     return _explain_peak(activity, numbers, today)._replace(is_provisional=numbers.is_provisional)
 
 
-def _why_none(activity: Activity, numbers: Comparison, today: date) -> Remark:
+def _why_none(activity: Activity, numbers: Comparison, today: date) -> _Remark:
     """Return when the last ads ended, or left the archive, before the end of a period."""
     day = numbers.day
     endings = activity.ended_between(activity.first_day, day)
@@ -90,10 +90,10 @@ def _why_none(activity: Activity, numbers: Comparison, today: date) -> Remark:
         latest = max(removals)
         return _count(_("{} left the archive {}"), {latest: removals[latest]}, today)
     if not shown:
-        return Remark()
+        return _Remark()
     words = _("none since {}").format(day_in_words(last_shown, today))
     is_provisional = (activity.checked_on - last_shown).days < SETTLED
-    return Remark(words, is_provisional, is_news=last_shown >= numbers.first - _DAY)
+    return _Remark(words, is_provisional, is_news=last_shown >= numbers.first - _DAY)
 
 
 def _is_emptied(activity: Activity, last_shown: date, removed: int) -> bool:
@@ -103,22 +103,22 @@ def _is_emptied(activity: Activity, last_shown: date, removed: int) -> bool:
     return is_big_difference(running, running - removed) or any(later[:1])
 
 
-def _explain_peak(activity: Activity, numbers: Comparison, today: date) -> Remark:
+def _explain_peak(activity: Activity, numbers: Comparison, today: date) -> _Remark:
     """Return the ads that began or were replaced, if the chart ends far above its last weeks."""
     day, running = numbers.day, activity.running_on(numbers.day) or 0
     usual = numbers.ads if numbers.is_average else activity.average(day - MONTH * _DAY, day)
     if usual is None or running < usual or not is_big_difference(rounded(usual), running):
-        return Remark()
+        return _Remark()
     began = _without_strays(activity.began_between(day - (WEEK - 1) * _DAY, day))
     ended = _without_strays(activity.just_ended(day))
     new = sum(began.values())
     replaced = min(new, sum(ended.values()))
     if 2 * replaced > new and is_big_difference(running, running - replaced):
-        return Remark(_("{} replaced {}").format(number(replaced), _when(ended, today)))
+        return _Remark(_("{} replaced {}").format(number(replaced), _when(ended, today)))
     is_untold = numbers.is_average or numbers.difference > numbers.direction == 0
     if is_untold and is_big_difference(running, max(running - new, 0)):
         return _count(_("{} began {}"), began, today)._replace(began=new)
-    return Remark()
+    return _Remark()
 
 
 def _without_strays(ads_by_day: Mapping[date, int]) -> Mapping[date, int]:
@@ -128,9 +128,9 @@ def _without_strays(ads_by_day: Mapping[date, int]) -> Mapping[date, int]:
     return {day: ads for day, ads in ads_by_day.items() if min(busy) <= day <= max(busy)}
 
 
-def _count(words: str, ads_by_day: Mapping[date, int], today: date) -> Remark:
+def _count(words: str, ads_by_day: Mapping[date, int], today: date) -> _Remark:
     ads = number(sum(ads_by_day.values()))
-    return Remark(words.format(ads, _when(ads_by_day, today)), is_news=True)
+    return _Remark(words.format(ads, _when(ads_by_day, today)), is_news=True)
 
 
 def _when(ads_by_day: Mapping[date, int], today: date) -> str:

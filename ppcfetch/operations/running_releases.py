@@ -51,7 +51,7 @@ EXISTS (
 
 
 @dataclass(frozen=True, slots=True)
-class RunningProcess:
+class _RunningProcess:
     """A worker, or the sites or transcribers of one machine."""
 
     name: str
@@ -77,11 +77,11 @@ class RunningProcess:
 class RunningReleases:
     """The processes that the database can see, and the oldest release that may use the schema."""
 
-    processes: Sequence[RunningProcess]
+    processes: Sequence[_RunningProcess]
     oldest: Release | None = None
 
     @property
-    def outdated(self) -> list[RunningProcess]:
+    def outdated(self) -> list[_RunningProcess]:
         """The processes that must not use the schema."""
         oldest = self.oldest
         return [process for process in self.processes if oldest and process.is_older_than(oldest)]
@@ -159,22 +159,22 @@ def advice_after_upgrade(running: RunningReleases, before: str | None) -> Iterat
         )
 
 
-def _read_workers(connection: Connection) -> Iterator[RunningProcess]:
+def _read_workers(connection: Connection) -> Iterator[_RunningProcess]:
     for consumer, process in connection.execute(text(_WORKERS)):
         if said := _OF_WORKER.fullmatch(process):
             name = f"worker {consumer} on {said['place']}"
-            yield RunningProcess(name, said["version"], said["revision"])
+            yield _RunningProcess(name, said["version"], said["revision"])
 
 
-def _read_others(connection: Connection) -> Iterator[RunningProcess]:
+def _read_others(connection: Connection) -> Iterator[_RunningProcess]:
     for application, address in connection.execute(text(_CONNECTIONS)):
         if said := _OF_CONNECTION.fullmatch(application):
             kind, place = _KINDS[said["name"]], said["host"] or address
             name = f"{kind} on {place}" if place else kind
-            yield RunningProcess(name, said["version"], said["revision"])
+            yield _RunningProcess(name, said["version"], said["revision"])
 
 
-def _by_release(processes: Sequence[RunningProcess]) -> str:
+def _by_release(processes: Sequence[_RunningProcess]) -> str:
     names = defaultdict(list)
     for process in processes:
         names[process.release].append(process.name)
