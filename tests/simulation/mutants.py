@@ -78,6 +78,69 @@ workers/receiver.py
 * what our name held at the start is old enough (unit/workers/test_receiver.py)
 - -math.inf if is_left else now
 + now
+* an absence before an outage does not count after it (unit/workers/test_deaths.py)
+-             self._deaths.begin_look()
+-             self._look_at = -math.inf
++             self._look_at = -math.inf
+* a failed read is followed by a repair (unit/workers/test_deaths.py)
+- self._leases.needs_repair = True
++ pass
+workers/deaths.py
+* the lease of a dead process ends early (unit/workers/test_deaths.py)
+- self._presence.expire(unexpired)
++ pass
+* a process that has lost its sessions gets a second to return (unit/workers/test_deaths.py)
+- asked - self._since[absence] >= GRACE_SECONDS
++ True
+* a successor does not wait for a second look (unit/workers/test_deaths.py)
+- self._looks == 1
++ False
+* an absence is forgotten when the process is back (unit/workers/test_deaths.py)
+- self._earlier, self._since = self._since, {}
++ self._earlier = self._since
+* a suspect stays with the living worker that claimed it (unit/workers/test_deaths.py)
+- (held.job_id, held.token.consumer) in left
++ held.job_id in dict(left)
+workers/repair.py
+* a repair ends the leases that were dropped (unit/workers/test_deaths.py)
+- ports.presence.expire_dropped(ports.holder, running)
++ pass
+* a repair leaves running jobs alone (unit/workers/test_deaths.py)
+- [held.lease for held in self._leases.all()]
++ []
+* a repair publishes the jobs that have no message (unit/workers/test_deaths.py)
+- publish_due(ports.due, ports.publisher)
++ pass
+* a repair claims each message once (unit/workers/test_deaths.py)
+- delivery.token.message_id not in self._claimed
++ True
+ppcfetch/queue/postgres/presence.py
+* a process with one session left is alive (contract/queue/postgres/test_presence.py)
+-  and key not in self.keys
+* a restart of the database is no evidence of a death (contract/queue/postgres/test_presence.py)
+- return locked_on == self.started_at and not
++ return not
+* a crash of the database is no evidence of a death (contract/queue/postgres/test_presence.py)
+-  and not has_crashed
+* a lease of an earlier release is not judged by a lock (contract/queue/postgres/test_presence.py)
+-  AND process_fence = fence
+* a second crash without progress waits for the lease (contract/queue/postgres/test_presence.py)
+- (starts = 0 OR starts = 1 AND
++ (starts > 1 OR starts = 0 OR starts = 1 AND
+* a recovered job without progress waits for the lease (contract/queue/postgres/test_presence.py)
+- recoveries.request = jobs.request
++ false
+* a heartbeat since an absence keeps the lease (contract/queue/postgres/test_presence.py)
+- USING (id, request, beat_at)
++ USING (id, request)
+* a process drops only its own leases (contract/queue/postgres/test_presence.py)
+-  AND process_key = %(key)s
+* no idle session of a worker is ended within a lease (contract/queue/postgres/test_presence.py)
+- BETWEEN 1 AND %(lease_ms)s
++ BETWEEN 1 AND 0 * %(lease_ms)s
+* no lock is taken behind a pooler (contract/queue/postgres/test_presence.py)
+- if connection.is_pooled:
++ if False:
 workers/heartbeat.py
 * rows get heartbeats (unit/workers/test_leases.py)
 -         self._beat(alive)
