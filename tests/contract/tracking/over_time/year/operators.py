@@ -93,5 +93,7 @@ class Operators(Stage):
     def backup_is_restored(self):
         self.may_restore = False
         self.product.back_up_and_restore()
+        if self.sent:
+            self.sent.author.sign_in()
         for who in self.people.keys() - self.model.disabled:
             self.people[who].sign_in()
