@@ -578,7 +578,7 @@ ppcfetch/verdicts/rule.py
 - self.share and self.is_established and not self.is_newcomer
 + self.share and not (self.follows_established and self.is_newcomer)
 * an account that the first check missed is not suggested (contract/tracking/over_time/test_newcomers.py)
-- or (record.came_later and not record.is_established)
+- or (self.came_later and not self.is_established)
 + or False
 ppcfetch/tracking/lists/roles.py
 * a client's stranger ranks before a rival (contract/reporting/messages/test_layout.py)
