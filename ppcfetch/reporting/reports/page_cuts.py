@@ -22,6 +22,11 @@ from ppcfetch.words import _, number
 _ROWS = ".//*[@class='changes']//li[@data-rests-on]"
 _ADS_AND_OFFERS = "(.//ul[@class='ads' or @class='newest'] | .//td/ul)/li[@data-rests-on]"
 _LASTING_STOP = ".//*[@class='standing'] | .//*[@class='tally']/span[contains(., $words)]"
+_FIGURES_IN_A_SENTENCE = """
+(self::span[parent::*[@class='lead']][not(contains(@data-rests-on, ':'))] | p[@class='standing'])
+[contains(., $words)]
+"""
+_PAID_FOR = _(", paid for by {}").format("")
 _BESIDE_REMARK = "../span[@class='vh' or .=';' or .=','] | following-sibling::span[@class='dim']"
 _QUOTATION = re.compile("“[^”]*”")
 _LATER_CLAUSE = re.compile(r"“[^”]*”|(;(?:“[^”]*”|(?!\.†?\s*$)[^;“])*)")
@@ -107,6 +112,7 @@ def _is_standing(row: HtmlElement, claims: Sequence[ToldClaim]) -> bool:
 def _plan_cut(row: HtmlElement, lost: Sequence[ToldClaim]) -> _Cut:
     """Return what a standing row loses. A move that no clause or line quotes is a later step."""
     subject, rest = _subject_of(row)
+    rest = rest.partition(_PAID_FOR)[0]
     phrases = [claim.phrase for claim in lost if not _says(subject, claim.phrase)]
     others = " ".join((rest.partition(";")[2], *row.xpath("details//text()")))
     has_step = any(claim.kind in ENDINGS or not _says(others, claim.phrase) for claim in lost)
@@ -124,10 +130,12 @@ def _shorten(part: HtmlElement, cut: _Cut) -> None:
     """Remove what a standing row, or its sentence on the first page, says of withdrawn moves."""
 
     def shorten(words: str) -> str:
-        return _LATER_CLAUSE.sub(
+        claims, paid_for, payer = words.partition(_PAID_FOR)
+        kept = _LATER_CLAUSE.sub(
             lambda found: _without_quotations(found[1], cut) if found[1] else found[0],
-            words.replace(cut.later_steps, ""),
+            claims.replace(cut.later_steps, ""),
         )
+        return kept + paid_for + payer
 
     for element in list(part.iter()):
         element.tail = element.tail and shorten(element.tail)
@@ -155,8 +163,10 @@ def _cut_repeats(part: HtmlElement, claim: ToldClaim, claims: Mapping[str, ToldC
 def _cut_fall(part: HtmlElement, *, is_stop: bool) -> None:
     """Remove the arrow and the words that call a domain's figures a fall. The figures stay."""
     remarks = part.find_class("down")
+    remarks += part.xpath(_FIGURES_IN_A_SENTENCE, words=_("down from {}").format(""))
     if is_stop:
-        remarks += part.xpath(_LASTING_STOP, words=_("none since {}").format(""))
+        for path in (_LASTING_STOP, _FIGURES_IN_A_SENTENCE):
+            remarks += part.xpath(path, words=_("none since {}").format(""))
         for cell in part.xpath("td[normalize-space() = $words]", words=_("No running ads")):
             cell.text = number(None)
     punctuation = [beside for remark in remarks for beside in remark.xpath(_BESIDE_REMARK)]

@@ -33,6 +33,10 @@ INSERT INTO events (domain, kind, fetch_id, day, advertiser_id, ads, creative_id
 SELECT domain, kind, fetch_id, day, advertiser_id, ads, creative_ids, is_offer, move
 FROM events WHERE move IS NOT NULL
 """
+_PARTNER = """
+INSERT INTO verdicts (domain, advertiser_id, verdict, set_by)
+VALUES (:domain, :payer, 'partner', :user)
+"""
 SALE, BEDS = "40% Off Sofas", "Beds From £199"
 LAUNCH = (("Oak Furniture", 12, 400, 0), (SALE, 12, 10, 0), (BEDS, 6, 10, 0))
 
@@ -90,6 +94,34 @@ def test_a_withdrawn_stop_is_corrected_as_far_as_each_link_has_told_it(site):
     site.services.lists.remove(5, ADA.id, [DomainName(STOPPED)])
     assert not re.search("Elm|Correction", client.get(whole).text)
     assert corrections_in(ada.get(FORM).text) == []
+
+
+@pytest.mark.parametrize("lasting", [0, 3], ids=["stop", "cutback"])
+def test_sentences_that_tell_a_withdrawn_fall_in_figures_go(site, lasting):
+    ada = store_rival(site, ("Sofas", 20, 400, 18), ("Beds", lasting, 400, 0))
+    # The row is an earlier period's, so the figures lead.
+    site.run("UPDATE events SET day = day - 60 WHERE act IS NOT NULL")
+    link = link_of(ada)
+    told = texts(site.visitor(), link, ".lead, .standing")
+    assert ["down from" in words for words in told] == [True, True]
+
+    site.run("UPDATE events SET is_withdrawn = true WHERE act IS NOT NULL")
+
+    assert not re.search("none since|down from", " ".join(read(site, link)))
+    assert ["too low" in words for words in corrections(site, link)] == [True]
+
+
+def test_a_move_keeps_its_payer_when_its_end_is_withdrawn(site):
+    ada = store_rival(site, ("Oak Furniture", 3, 400, 0), (SALE, 2, 25, 18))
+    site.run("UPDATE advertisers SET name = 'Kite Media'")
+    site.run(_PARTNER, domain=LAUNCHER, payer=LAUNCHERS_PAYER, user=ADA.id)
+    link = link_of(ada)
+
+    withdraw(site, SALE, is_ending=True)
+
+    lead, row = texts(site.visitor(), link, ".lead, .changes p")
+    assert row.endswith(f"“{SALE}”, paid for by Kite Media")
+    assert lead == f"{row}."
 
 
 @pytest.mark.parametrize("look", ["trend down", "dim down", "dim"])
