@@ -63,6 +63,13 @@ class ShownFacts:
     basis: str = ""
     """The sentence that explains the second number beside a count. A page has it once."""
 
+    @property
+    def phrase(self) -> str:
+        """The numbers and their remark, to follow "has" or "had" in a sentence."""
+        is_nil = not self.facts.numbers.ads
+        change = self.change.removeprefix(_(" on average")) if is_nil else self.change
+        return self.count.lower() + change
+
 
 def show_facts(
     facts: Facts, today: date, axis: TimeAxis | None = None, *, is_stop_told: bool = False
@@ -164,8 +171,8 @@ def tell_standout(
     if domain is None or not any(prominence(domain)):
         return None
     shown, name = rivals[domain], isolate(names.get(domain.name) or domain.unicode)
-    sentence = _("{} had {}{}.") if shown.dated else _("{} has {}{}.")
-    return domain, sentence.format(name, shown.count.lower(), shown.change)
+    sentence = _("{} had {}.") if shown.dated else _("{} has {}.")
+    return domain, sentence.format(name, shown.phrase)
 
 
 def _describe_started(facts: Facts, told: int) -> str:
@@ -192,7 +199,7 @@ def _reconcile(facts: Facts) -> str:
     average, began = rounded(numbers.ads), sum(activity.started(period.first, period.last).values())
     if began > average:
         ended = sum(activity.ended_between(period.first, period.last).values())
-        if abs(began - ended) <= _ABOUT * began:
+        if abs(began - ended) <= _ABOUT * began and not numbers.difference:
             return _("About as many ended.")
         peak = max(activity.counts_between(period.first, facts.day), default=began)
         return _("They did not all run at once.") if began > peak else ""

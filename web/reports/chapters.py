@@ -2,10 +2,11 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from datetime import date
 
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reporting.reports.changes import Change, Changes
+from ppcfetch.reporting.reports.changes import Change, ChangeKind, Changes
 from ppcfetch.reporting.reports.competitor_report import CompetitorReport
 from ppcfetch.reporting.reports.mention_rows import is_mention
 
@@ -34,15 +35,17 @@ class _Chapter:
 def chapters_of(
     report: CompetitorReport, ticked_ads: Mapping[DomainName, Sequence[StoredAd]], *, in_form: bool
 ) -> Mapping[DomainName, _Chapter]:
-    """Return a chapter for each rival with rows or figures, those with rows first."""
+    """Return a chapter for each rival with rows or figures, those with news first."""
     told = {one.domain: one for one in report.changes}
     offered = {one.domain: one for one in report.choices} if in_form else {}
     with_ads = [domain for domain, one in report.facts.items() if one.ads]
     rivals = [domain for domain in report.facts if domain != report.brief.client]
     if not report.brief.with_acts:  # The author of such an earlier link has seen only rows.
         rivals = []
+    first = report.brief.period.first
+    with_news = [domain for domain in told if not _has_only_earlier_removal(told[domain], first)]
     chapters = {}
-    for domain in dict.fromkeys((*told, *rivals, *offered)):
+    for domain in dict.fromkeys((*with_news, *rivals, *told, *offered)):
         chapter = _as_told(told.get(domain) or Changes(domain, (), {}, 0))
         if own := offered.get(domain):
             has_further = own.key_of_further not in report.left_out
@@ -51,6 +54,13 @@ def chapters_of(
         if is_told or in_form:
             chapters[domain] = replace(chapter, has_ads=domain in with_ads, is_told=is_told)
     return chapters
+
+
+def _has_only_earlier_removal(changes: Changes, first: date) -> bool:
+    """Return whether a rival's rows only repeat that its ads were removed before the period."""
+    return not changes.more and all(
+        row.kind is ChangeKind.TAKEDOWN and (row.day or first) < first for row in changes.listed
+    )
 
 
 def _as_told(told: Changes) -> _Chapter:

@@ -241,8 +241,8 @@ def _in_figures(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
     own = facts.get(client)
     if own is None or not own.figure:
         return _("There are no figures for your site in this period."), ()
-    sentence = _("Your site had {}{}.") if own.dated else _("Your site has {}{}.")
-    return sentence.format(own.count.lower(), own.change), ()
+    sentence = _("Your site had {}.") if own.dated else _("Your site has {}.")
+    return sentence.format(own.phrase), ()
 
 
 def _describe_rivals_without_rows(
@@ -258,13 +258,14 @@ def _describe_rivals_without_rows(
         if numbers.ads is None or numbers.is_outdated:
             words = _("We have no figures for {} in this period.").format(name)
         elif domain not in changed and _key_of_figures(report) not in report.left_out:
-            change = shown.change if numbers.ads else shown.change.removeprefix(_(" on average"))
-            words = _("{} had {}{}.").format(name, shown.count.lower(), change)
+            words = _("{} had {}.").format(name, shown.phrase)
         elif numbers.ads or shown.facts.ads or shown.facts.unread_ads:
             words = _("{} advertised in this period.").format(name)
         else:
             words = _("We have no ads of {} to show.").format(name)
-        is_quiet = shown.is_steady and domain not in changed and not report.is_unfinished
+        is_quiet = shown.is_steady and not (
+            shown.caveat or domain in changed or report.is_unfinished
+        )
         quiet = _("We saw no major change.") if is_quiet and numbers.ads else ""
         sentences[domain] = f"{words} {quiet}".strip()
     return sentences

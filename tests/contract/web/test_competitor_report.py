@@ -122,6 +122,13 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
     assert not texts(client, link, "a:not(.current a), form, script")
 
 
+def test_a_removal_before_the_period_follows_the_news(site, ada):
+    site.run("UPDATE events SET day = day - 40 WHERE domain = :gone", gone=GONE)
+
+    assert texts(ada, FORM, ".moves h3") == [f"oak {RIVAL}", f"elm {GONE}"]
+    assert "had ads removed" in texts(ada, FORM, ".moves")[-1]
+
+
 def test_a_link_has_only_what_was_ticked_when_it_was_made(site, ada):
     save(ada, SALE, "<i>Watch</i> this")
     save(ada, WIDE, "For us only")

@@ -18,6 +18,7 @@ from tests.contract.web.test_offers import ago, rows_in, texts
 from tests.support.links import store_as_earlier
 from tests.support.routes import store_list
 from tests.support.site import ADA
+from tests.support.wordings import judge_now
 
 CLIENT, LAUNCHER, STOPPED, STALE = "fir.example", "oak.example", "elm.example", "yew.example"
 HIDES_ADS = "The public archive hides some ads, such as age-restricted ones."
@@ -58,6 +59,7 @@ def test_a_page_opens_with_its_year_and_a_mark_leads_to_its_ads(ada):
     address = f"/domains/{LAUNCHER}"
 
     assert texts(ada, address, "h2")[0] == "53 running ads, up from about 28"
+    assert select(ada, address, ".year > p > .basis"), "the legend's line has no room for it"
     cells = texts(ada, address, ".as-table td")
     assert (cells[:3], cells[-3:]) == (["53", "28", "25"], ["28", "28", "0"])
     for domain, ads in ((LAUNCHER, "25 ads"), (STOPPED, "28 ads")):
@@ -66,6 +68,20 @@ def test_a_page_opens_with_its_year_and_a_mark_leads_to_its_ads(ada):
     before = f"{address}?on={archive_day(ago(20))}"
     assert texts(ada, before, "#running b, #running a, .act") == ["28"]
     assert texts(ada, f"{address}?on=2020-01-01", "#running, .levels") == ["No figures"]
+
+
+def test_a_replaced_set_of_ads_is_not_followed_by_no_major_change(site):
+    old, new = batch(LAUNCHER, range(22), 300, 64), batch(LAUNCHER, range(30, 52), 64)
+    fetched(site.engine, *old, *new, domain=LAUNCHER)
+    judge_now(site.engine)
+    store_list(site, CLIENT, LAUNCHER)
+    site.run("UPDATE list_domains SET is_rival = domain <> :client", client=CLIENT)
+    ada, earlier = site.signed_in(), f"{FORM}?from={archive_day(ago(90))}&to={archive_day(ago(64))}"
+
+    [replaced], [steady] = (texts(ada, report, ".standing") for report in (earlier, FORM))
+
+    assert "22 replaced" in replaced
+    assert ["no major change" in words for words in (replaced, steady)] == [False, True]
 
 
 def test_a_page_and_a_report_say_that_ads_can_be_hidden(ada):

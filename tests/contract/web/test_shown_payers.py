@@ -143,14 +143,28 @@ def test_each_of_many_rivals_has_a_sentence_and_two_ads_even_if_none_was_read(si
     assert not texts_in(report, ".newest")
 
 
+def test_an_unread_ad_can_be_unticked_with_its_payers_name(site, ada):
+    store_rival(site, (OWNER, 1, "", 200, 0), (AGENCY, 1, "", 90, 0))
+    assert texts(ada, FORM, ".paid-for") == [f"paid for by {AGENCY}"]
+
+    report = site.visitor().get(link_of(ada, without={f"{SHOP}/{ad(1).creative_id}"}))
+
+    assert "Kite" not in report.text
+    assert texts_in(report, ".unread b") == ["Longest-running:"]
+    assert BeautifulSoup(ada.get(FORM).text, "lxml").select(".unread.left-out [type=checkbox]")
+
+
 def test_new_ads_that_seem_too_many_or_too_few_for_an_average_are_explained(site, ada):
     weekly = ((OWNER, 3, "", first, first - 6) for first in range(200, 10, -7))
     store_rival(site, *weekly)
     store_rival(site, (OWNER, 1, "", 300, 0), (OWNER, 20, "", 93, 0), domain="yew.example")
+    store_rival(site, (OWNER, 1, "", 300, 0), (OWNER, 20, "", 85, 79), domain="elm.example")
 
-    risen, rotating = texts(ada, report_of(90, 64), ".fact")
+    risen, burst, rotating = texts(ada, report_of(90, 64), ".fact")
 
     assert risen == "No new ad began in the period. The period opened with 21 ads."
+    assert burst.startswith("20 text ads began in the period.")
+    assert "as many ended" not in burst, "which would seem to deny its arrow"
     assert rotating == "12 text ads began in the period. About as many ended."
 
 
