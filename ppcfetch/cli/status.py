@@ -122,7 +122,7 @@ def _print_all(services: CommandServices, settings: Settings, *, as_json: bool) 
         click.echo(f"sweep: {chore}", err=True)
     running = services.catalogue.read(read_running_releases)
     if running.problem:
-        click.echo(f"releases: {running.problem}; {running.advice}", err=True)
+        click.echo(f"deploy: {running.problem}; {running.advice}", err=True)
     print_broken_servers(services.examine_servers())
     return bool(alarms)
 

@@ -134,7 +134,7 @@ def _of_pool(pool: PoolOverview) -> Concern | None:
             since=pause.since,
             resume=name,
         )
-    if pool.condition is Condition.STOPPED:
+    if pool.condition is Condition.STOPPED and not site().is_drill:
         return Concern(
             _("The {} pool has stopped: no worker is running.").format(name),
             _("Nothing is lost, and its jobs start as soon as a worker does. Start one with"),

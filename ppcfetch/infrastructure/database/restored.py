@@ -74,13 +74,14 @@ class RestoreNotice:
 
     @property
     def checklist(self) -> tuple[str, ...]:
-        """The changes whose loss lets somebody in, or shows or sends something again."""
+        """The changes whose loss lets somebody in, or shows, sends or spends something again."""
         return (
             _("Disable or delete accounts, and take away roles."),
             _("Change passwords, addresses and second factors."),
             _("Delete API keys and subscriptions."),
             _("Revoke links to reports and feeds."),
             _("Hide names."),
+            _("Cancel jobs."),
         )
 
     @property

@@ -88,6 +88,13 @@ def test_doctor_and_the_console_repeat_the_notice_until_it_is_dismissed(site, co
     assert site.run("SELECT who FROM audit WHERE action LIKE 'dismiss%'") == [(OPERATOR.email,)]
 
 
+def test_the_console_of_a_drill_asks_for_no_worker(site):
+    drill = site.variant(is_drill=True)
+
+    assert "Start one with" in site.signed_in(OPERATOR).get("/ops").text
+    assert "Start one with" not in drill.signed_in(OPERATOR).get("/ops").text
+
+
 def test_a_drill_outlasts_its_notice_and_going_live_brings_that_back(commands):
     mark_restored(commands.database.engine, as_drill=True)
 
@@ -122,7 +129,7 @@ def test_the_backup_of_a_drill_is_restored_for_real(commands, empty_database_url
 
     said = copy.json("restore", "-", content=backup_of(commands.database_url))
 
-    assert (said["drill"], len(said["checklist"])) == (False, 5)
+    assert (said["drill"], len(said["checklist"])) == (False, 6)
     assert "drill" not in copy.findings()
 
 
