@@ -56,8 +56,8 @@ def show(secret: str) -> tuple[str, int]:
     )
     values = {"title": link.page.texts[0], "style": link.style, "logo": logo}
     values["corrections"] = _dated(link.corrections)
-    page = render_template("reports/stored.html", body=Markup(body), **values)  # noqa: S704 - escaped
-    return page, HTTPStatus.OK
+    parts = [Markup(part) for part in body.partition("<main>")]  # noqa: S704 - escaped
+    return render_template("reports/stored.html", parts=parts, **values), HTTPStatus.OK
 
 
 def read_corrections(list_id: int, user_id: int) -> Mapping[int, Sequence[tuple[str, str]]]:
