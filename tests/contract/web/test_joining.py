@@ -55,7 +55,6 @@ def test_an_invitation_ends_after_a_week_and_the_account_can_be_invited_again(si
     first = link_in(invite(site).text)
     passes(site, "7 days")
     site.run("UPDATE users SET created_at = now() - interval '1 year'")
-    site.services.account_mail.work(None, "")
     page = f"/ops/people/{site.services.users.by_email(EmailAddress(EVE)).user.id}"
     operator = site.signed_in(OPERATOR)
 
@@ -63,6 +62,7 @@ def test_an_invitation_ends_after_a_week_and_the_account_can_be_invited_again(si
     assert "Invite again" in operator.get(page).text
     second = link_in(send(operator, page, change="set password", current=PASSWORD).text)
     passes(site, "6 days")
+    site.services.account_mail.work(None, "")
     assert site.visitor().get(second).status_code == 200
     assert send(site.visitor(), "/login", email=EVE, password="invited").status_code == 422
 
