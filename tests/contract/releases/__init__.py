@@ -1,7 +1,7 @@
 """What earlier releases offered and stored still works.
 
 To release, set the version, run `RELEASE=1 REQUIRE_ALL=1 .venv/bin/pytest tests/contract/releases`,
-which needs `faketime`, and commit the three files that it writes. Python names are covered from
+which needs `cc`, and commit the three files that it writes. Python names are covered from
 0.2.0 on.
 
 tests/e2e/rolling_deploy runs the previous release from the commit that added its `.names` file. If

@@ -24,8 +24,7 @@ from tests.e2e.deployment import Deployment
 from tests.e2e.loopback import ask
 from tests.e2e.test_up import up
 from tests.e2e.visitor import Visitor
-from tests.support.programs import require
-from tests.support.servers.clocked import FAKETIME, ClockedPostgres
+from tests.support.servers.clocked import clocked_postgres
 from tests.support.servers.embedded import libpq, short_folder
 from tests.support.servers.mail import mailbox
 from tests.support.site import PASSWORD
@@ -76,10 +75,9 @@ def assert_the_team_and_its_clients_see_everything(site):
 
 
 def test_a_backup_opens_whole_and_the_news_that_was_owed_arrives_once(redis_url, tmp_path):
-    require("Debian's faketime", found=FAKETIME)
     with (
         short_folder() as folder,
-        ClockedPostgres(folder / "postgres", MONDAY) as server,
+        clocked_postgres(folder / "postgres", MONDAY) as server,
         mailbox() as box,
     ):
         restore(server.url, BytesIO(BACKUP))

@@ -19,8 +19,7 @@ from tests.browser.test_brand_alerts import settle
 from tests.contract.releases.test_data import assert_every_row_is_stored, tables
 from tests.e2e.deployment import Deployment
 from tests.e2e.visitor import PASSWORD
-from tests.support.programs import require
-from tests.support.servers.clocked import FAKETIME, ClockedPostgres
+from tests.support.servers.clocked import clocked_postgres
 from tests.support.servers.embedded import Databases, libpq, short_folder, tune
 from tests.support.servers.mail import mailbox
 from tests.support.site import ADDRESS, open_test_site, send
@@ -44,8 +43,7 @@ runpy.run_module("ppcfetch", run_name="__main__")
 
 @pytest.fixture(scope="module")
 def databases():
-    require("Debian's faketime", found=FAKETIME)
-    with short_folder() as folder, ClockedPostgres(folder / "postgres", SOON_AFTER) as server:
+    with short_folder() as folder, clocked_postgres(folder / "postgres", SOON_AFTER) as server:
         tune(server)
         yield Databases(server)
 

@@ -1,12 +1,16 @@
 """Servers whose clock can be set, while all others are right."""
 
 import shlex
+from contextlib import contextmanager
 from dataclasses import replace
+from datetime import datetime
 from pathlib import Path
 
 from ppcfetch.infrastructure.embedded import wheels
 from ppcfetch.infrastructure.embedded.postgres import EmbeddedPostgres
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
+from tests.support.moved_clock import COMPILER, moved_to
+from tests.support.programs import require
 
 FAKETIME = next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1"), None)
 """From Debian's package `faketime`; without it the clock cannot be set."""
@@ -39,20 +43,22 @@ class ClockedValkey(EmbeddedValkey):
         return FAKETIME is not None
 
 
-class ClockedPostgres(EmbeddedPostgres):
-    """PostgreSQL whose clock starts at a given time in UTC, such as "2026-12-25 21:00:00"."""
-
-    def __init__(self, folder, start):
+class _PostgresWithVariables(EmbeddedPostgres):
+    def __init__(self, folder, variables):
         super().__init__(folder, durable=False)
-        self._start_at = start
+        self._assignments = [f"{name}={value}" for name, value in variables.items()]
 
     def _prepare(self):
         launch = super()._prepare()
-        clock = [
-            f"LD_PRELOAD={FAKETIME}",
-            f"FAKETIME=@{self._start_at}",
-            "FAKETIME_DISABLE_SHM=1",
-            "FAKETIME_DONT_FAKE_MONOTONIC=1",
-            "TZ=UTC",
-        ]
-        return replace(launch, command=["/usr/bin/env", *clock, *launch.command])
+        return replace(launch, command=["/usr/bin/env", *self._assignments, *launch.command])
+
+
+@contextmanager
+def clocked_postgres(folder, start):
+    """Run PostgreSQL with a clock that starts at a time in UTC, such as "2026-12-25 21:00:00"."""
+    require("a C compiler for Linux", found=COMPILER)
+    with (
+        moved_to(datetime.fromisoformat(start)) as variables,
+        _PostgresWithVariables(folder, variables) as server,
+    ):
+        yield server
