@@ -55,9 +55,9 @@ def flipped(seed):
 
 
 def assert_every_row_is_stored(connection, content, *, but, empty=(), hidden=""):
-    """`hidden` is a name that an operator has hidden, and that the upgrade erases from links."""
+    """`hidden` is a name that an operator has hidden, and that the upgrade erases in reports."""
     for name, columns, written in tables(content):
-        is_erased = hidden and name == "reports"
+        is_erased = hidden and name in {"reports", "report_choices"}
         rows = [one.replace(hidden, "[…]") for one in written] if is_erased else written
         assert rows or name in empty, name
         if name not in {*but, *ENDED}:

@@ -1,4 +1,4 @@
-"""A backup of 0.8.0 opens with its client links, which gain nothing and lose only a hidden name.
+"""A backup of 0.8.0 opens with its client links, which keep all but a hidden name.
 
 That release restored the backup of `test_reports_data`, with its two links of 0.7.0. Ann made a
 third, with a reworded row and without one of Oakhollow's ads. An operator then hid the name of
@@ -46,7 +46,8 @@ def assert_links_are_whole(site):
     assert words(new, "//h1 | //*[@class='lead']") == ["Beware of […]", "In our own words."]
     assert "Ask […] first." in new.text_content()
     assert len(words(new, "//*[@class='moves']")) == 3
-    assert len(words(new, "//*[@id='changes']//*[@class='ad']")) == 8
+    cards = words(new, "//*[@id='changes']//*[@class='ad']")
+    assert (len(cards), sum(card.startswith("Longest-running") for card in cards)) == (11, 2)
     assert "Truro" not in str(new.xpath("//*[@id='changes']//@alt"))
     for page in (old, new):
         assert "from A$725 to A$474" in page.text_content()
