@@ -9,7 +9,7 @@ from random import Random
 from PIL import Image
 
 from fixtures.emulator.faults import Reply
-from fixtures.emulator.previews.sketch import sketch_of
+from fixtures.emulator.previews.sketch import number_of, sketch_of
 from ppcfetch.archive.content import Words
 from tests.support.archives.emulated import InProcess
 
@@ -24,6 +24,8 @@ CHANCE = 0.005
 """That one of these characters is misread. About every third picture then has a mistake."""
 ON_A_SLOW_DAY = 5
 """How many pictures of a whole market are read on a day on which OCR falls behind."""
+_SCORED_EDITION = 93
+"""A company file of a later edition renumbers a market's pictures, but must change no mistake."""
 
 
 class NumberedPictures(InProcess):
@@ -41,8 +43,12 @@ class NumberedPictures(InProcess):
         """Return the words of a stored picture. The same picture has the same mistakes."""
         with Image.open(BytesIO(picture)) as image:
             number = int.from_bytes(image.convert("L").tobytes())
-        wording = self.calls.archive.wording(sketch_of(number))
-        return read_wording(wording, Random(f"{number} {wording.headline}"))
+        archive, sketch = self.calls.archive, sketch_of(number)
+        before = archive.directory.named[: sketch.company]
+        added = sum(company.edition > _SCORED_EDITION for company in before)
+        seed = number_of(sketch._replace(company=sketch.company - added))
+        wording = archive.wording(sketch)
+        return read_wording(wording, Random(f"{seed} {wording.headline}"))
 
 
 def read_wording(wording, random):
