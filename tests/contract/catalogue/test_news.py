@@ -242,7 +242,7 @@ def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) ->
         f"Somebody else pays: Summit Resale, 1 ad since {weekday}",
         f"New advertiser: Summit Resale, 1 ad since {weekday}",
         f"New advertiser: Owner Ltd (own account), 1 ad since {weekday}",
-        "words.example has a new message: “We Sell Gift Cards”",
+        "words.example has a new message: “We Sell Gift Cards”, paid for by Shoes Ltd",
         "2 new ads",
         "Nothing new",
     ]

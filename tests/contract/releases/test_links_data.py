@@ -47,7 +47,7 @@ def assert_links_are_whole(site):
     assert "Ask […] first." in new.text_content()
     assert len(words(new, "//*[@class='moves']")) == 3
     cards = words(new, "//*[@id='changes']//*[@class='ad']")
-    assert (len(cards), sum(card.startswith("Longest-running") for card in cards)) == (11, 2)
+    assert (len(cards), sum("Longest-running" in card for card in cards)) == (11, 3)
     assert "Truro" not in str(new.xpath("//*[@id='changes']//@alt"))
     for page in (old, new):
         assert "from A$725 to A$474" in page.text_content()

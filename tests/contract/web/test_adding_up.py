@@ -227,7 +227,8 @@ def test_the_newest_event_is_among_the_latest_however_small(site):
 
     news = latest_news(site.visitor(), PAGE)
 
-    assert (len(news), news[0]) == (3, "New advertiser: Dealer 007, 1 ad")
+    assert news[0].startswith("Launch:"), "the biggest comes first"
+    assert (len(news), news[1]) == (3, "New advertiser: Dealer 007, 1 ad")
 
 
 def test_an_advertiser_has_the_same_page_even_if_its_ads_name_no_domain(site):

@@ -288,7 +288,7 @@ def test_many_new_ads_of_a_long_absence_are_counted_on_request(site, days, older
 
 
 @pytest.mark.parametrize(
-    ("planted", "row"), [(MARK_PAYER, "has 5,001 new ads"), (PAYER_ARRIVES, "5,001 ads")]
+    ("planted", "row"), [(MARK_PAYER, "has 5,001 new ads"), (PAYER_ARRIVES, "5,002 new ads on")]
 )
 def test_older_new_ads_of_somebody_else_or_a_new_advertiser_always_count(site, planted, row):
     ada = stay_away(site)
