@@ -12,7 +12,7 @@ from dataclasses import replace
 from sqlalchemy import Connection, text
 
 from ppcfetch.activity.store import read_activity
-from ppcfetch.activity.thresholds import LATE
+from ppcfetch.activity.thresholds import FEW_ADS, LATE
 from ppcfetch.reporting.messages.scope import DOMAINS
 from ppcfetch.tracking.events.kinds import ACTS, Kind
 from ppcfetch.tracking.news.event import Event
@@ -77,7 +77,7 @@ def select_held_arrivals(connection: Connection, rows: Sequence[Event]) -> list[
         row
         for row in rows
         if row.kind is Kind.ADVERTISER_ACTIVE and row.is_at_rival and row.domain not in with_act
-        if is_update(row) and not (is_warning(row) or row.away_since)
+        if row.ads >= FEW_ADS and is_update(row) and not (is_warning(row) or row.away_since)
     ]
     counted = read_activity(connection, {row.domain for row in arrivals}) if arrivals else {}
     return [
