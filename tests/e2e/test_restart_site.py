@@ -50,6 +50,8 @@ def test_every_request_during_a_restart_is_answered(deployment: Deployment) -> N
         finally:
             restarted.set()
 
-        assert all(one.result() for one in visits)
-        site.terminate()
-        site.wait(60)
+        try:
+            assert all(one.result() for one in visits)
+        finally:
+            site.terminate()
+            site.wait(60)
