@@ -28,6 +28,7 @@ PATIENCE = 300.0
 DOMAIN = "ads-250.example"
 SETTINGS = {
     "PPCFETCH_LEASE_SECONDS": "2",
+    "PPCFETCH_STALL_SECONDS": "60",
     "PPCFETCH_SWEEP_SECONDS": "0.5",
     "PPCFETCH_PREVIEWS": "0",  # reading what all the examples say keeps a core busy
 }
@@ -148,11 +149,14 @@ def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
         assert ("server.died", "Valkey") in [(e["event"], e.get("name")) for e in events]
         visitor.refresh(DOMAIN)
         wait_until(
-            lambda: "250 ads" in visitor.get(f"/domains/{DOMAIN}").get_text(),
-            describe="the page has filled",
+            lambda: "Checked just now" in visitor.get(f"/domains/{DOMAIN}").get_text(),
+            describe="the check has ended",
             rest=0.5,
             timeout=PATIENCE,
         )
+        with psycopg.connect(libpq(running.find(folder / "var").database)) as connection:
+            stored = connection.execute("SELECT count(*) FROM ads WHERE domain = %s", [DOMAIN])
+            assert stored.fetchone() == (250,)
         visitor.close()
         below = first.children()
         first.popen.kill()
