@@ -17,6 +17,7 @@ from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.users import User
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind, TotalRange
 from ppcfetch.archive.ad_codes import FORMAT_CODES, PREVIEW_CODES
+from ppcfetch.days import PACIFIC
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason, FetchState
 from ppcfetch.infrastructure.database.driver import driver
@@ -281,13 +282,20 @@ def _password_hash() -> str:
     return Passwords().hash(PASSWORD)
 
 
+def _moved(value: object, now: datetime) -> object:
+    """Move a time to the present. A change of daylight time since must not change its day."""
+    if not isinstance(value, datetime):
+        return value
+    age = NOW - value
+    exact, by_calendar = now - age, now.astimezone(PACIFIC) - age
+    keeps_day = age < timedelta(days=1) or exact.astimezone(PACIFIC).date() == by_calendar.date()
+    return exact if keeps_day else by_calendar
+
+
 def _insert(connection: Connection, table: str, *rows: Mapping[str, object]) -> None:
     """Insert rows, with their times moved to the present."""
-    moved = datetime.now(UTC) - NOW
-    values = [
-        {name: one + moved if isinstance(one, datetime) else one for name, one in row.items()}
-        for row in rows
-    ]
+    now = datetime.now(UTC)
+    values = [{name: _moved(value, now) for name, value in row.items()} for row in rows]
     names, marks = ", ".join(rows[0]), ", ".join(f":{name}" for name in rows[0])
     insert = f"INSERT INTO {table} ({names}) VALUES ({marks}) ON CONFLICT DO NOTHING"  # noqa: S608 - our own names
     connection.execute(text(insert), values)
