@@ -72,6 +72,8 @@ POSTING_TURN = 2 * (POST_DEADLINE + MAIL_DEADLINE)
 MAX_DELIVERIES = 5
 MAX_DEAD_PER_HOUR = 5
 MIN_FREE_BYTES = 2**30
+_CATCHING_UP = timedelta(hours=3)
+"""How long watched domains have for their checks after a pause, before they raise an alarm."""
 _MIXED_RELEASES = "mixed_releases"
 """The one problem that is normal for a while, and becomes an alarm only after a day."""
 
@@ -374,7 +376,10 @@ def _stopped_watches(engine: Engine, every: timedelta | None) -> Problem | None:
         domains, oldest = count_stopped(connection, every, is_for_alarm=True)
     if not domains:
         return None
-    if (pause := PostgresPauses(engine).pause_of(Pool.BULK)) and pause.ends_at:
+    pauses = PostgresPauses(engine)
+    pause = pauses.pause_of(Pool.BULK)
+    is_endless = pause is not None and pause.ends_at is None
+    if not is_endless and pauses.was_paused(Pool.BULK, _CATCHING_UP):
         return None
     return Problem(
         f"watched domains without a check for two intervals: {domains:,}, longest {oldest}; their"

@@ -101,6 +101,12 @@ def test_a_timed_pause_is_told_to_late_watchers_but_is_no_alarm(start):
 
     assert site.alarms(["watches_stopped"]) == {}
     assert "Automatic checks are paused." in site.late()
+    for minutes, alarms in (179, []), (181, ["watches_stopped"]):
+        site.postgres.run(
+            "UPDATE pauses SET paused_at = now() - interval '3 days', ends_at = now() - :ago",
+            ago=minutes * HOUR / 60,
+        )
+        assert list(site.alarms(["watches_stopped"])) == alarms
 
 
 @pytest.mark.proof
