@@ -92,7 +92,7 @@ def list_(*, as_json: bool) -> None:
         with suppress(PpcFetchError):  # The names can be listed without the database.
             workers = read_workers(services.reading, services.inspector).workers
         ages = {one.name: one.heartbeat_age for one in workers}
-        silent = {one.name for one in workers if one.state in {"silent", "gone"}}
+        silent = {worker.name for worker in workers if worker.state in {"silent", "gone"}}
         rows = [
             {
                 "pool": str(one.pool),

@@ -48,11 +48,11 @@ def sum_up_rivals(rivals: Sequence[Facts]) -> str:
 
     Running ads are not added up: ads are often replaced as a month ends, and both sets count.
     """
-    known = [one for one in rivals if one.running_ads is not None and not one.is_outdated]
+    known = [rival for rival in rivals if rival.running_ads is not None and not rival.is_outdated]
     if not known:
         return ""
     days = known[0].period.first, known[0].period.last
-    started = sum(sum(one.activity.started(*days).values()) for one in known)
+    started = sum(sum(rival.activity.started(*days).values()) for rival in known)
     return _("{} had {} in the period.").format(
         plural(len(known), "{} rival", "Together, {} rivals"),
         plural(started, "{} new ad", "{} new ads") if started else _("no new ads"),

@@ -51,7 +51,7 @@ def test_every_request_during_a_restart_is_answered(deployment: Deployment) -> N
             restarted.set()
 
         try:
-            assert all(one.result() for one in visits)
+            assert all(visit.result() for visit in visits)
         finally:
             site.terminate()
             site.wait(60)

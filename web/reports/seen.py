@@ -53,7 +53,7 @@ def _evidence(report: CompetitorReport) -> object:
 def _words(report: CompetitorReport) -> object:
     """Return the rows, marks, ads, offers and uses of the brand that the choices let in."""
     rows = (row for own in report.changes for row in (*own.listed, *own.further))
-    ads = [ad for one in report.facts.values() for ad in (*one.ads, *one.unread_ads)]
+    ads = [ad for facts in report.facts.values() for ad in (*facts.ads, *facts.unread_ads)]
     ads += [one.ad for one in report.examples]
     return (
         [(str(row.line), row.line.evidence, row.sentence) for row in rows],

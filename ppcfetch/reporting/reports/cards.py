@@ -184,9 +184,9 @@ def _distinct(ads: Sequence[StoredAd]) -> Sequence[StoredAd]:
     """
     ranked: dict[object, tuple[bool, bool, StoredAd]] = {}
     openings = set()
-    for one in (same.ads[0] for same in fold_ads(ads)):
-        headline = one.content.words.headline or one.ad.creative_id
+    for stored in (same.ads[0] for same in fold_ads(ads)):
+        headline = stored.content.words.headline or stored.ad.creative_id
         opening = re.split(" [-–|] ", headline)[0]
-        ranked.setdefault(headline_key(headline), ("{" in headline, opening in openings, one))
+        ranked.setdefault(headline_key(headline), ("{" in headline, opening in openings, stored))
         openings.add(opening)
-    return [one for *_rank, one in sorted(ranked.values(), key=lambda one: one[:2])]
+    return [stored for *_rank, stored in sorted(ranked.values(), key=lambda entry: entry[:2])]

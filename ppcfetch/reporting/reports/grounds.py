@@ -55,7 +55,9 @@ def read_fallen(
         holding |= {f"mention:{row.key}" for rival in mentions for row in rival.rows}
     events = _read_events(connection, grounds)
     withdrawn = {
-        f"event:{one.id}" for one in events if not event_holds(one, told_moves.get(str(one.id)))
+        f"event:{event.id}"
+        for event in events
+        if not event_holds(event, told_moves.get(str(event.id)))
     }
     return withdrawn | {one for one in grounds if not (one in holding or one.startswith("event:"))}
 

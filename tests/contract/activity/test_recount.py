@@ -204,7 +204,9 @@ class Reader:
             assert known == sorted(known, reverse=True)
         [table] = page.xpath(f"//{of_class('as-table')}//table")
         months = [read_day(f"1 {one}", last) for one in texts(table, ".//thead//th")[1:]]
-        ends = [min(one.replace(day=monthrange(one.year, one.month)[1]), last) for one in months]
+        ends = [
+            min(month.replace(day=monthrange(month.year, month.month)[1]), last) for month in months
+        ]
         starts = [max(month, last - 364 * DAY) for month in months]
         for name, *cells in (texts(row, "*") for row in table.xpath(".//tbody/tr")):
             if seen := self._seen_of(name):

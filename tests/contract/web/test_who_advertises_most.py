@@ -120,7 +120,7 @@ def test_the_mail_has_each_domain_under_all_its_lists(site, ada):
     first = site.services.lists.get(5, ADA.id).name
     wanted = [first, LAUNCHER, CLIENT, "Birch <Beds>", LAUNCHER, STOPPED, "Not in a list", STALE]
     page = BeautifulSoup(write_html(notice, PLACES), "lxml")
-    assert [one.text.strip() for one in page.select("#running th, #running a")] == wanted
+    assert [cell.text.strip() for cell in page.select("#running th, #running a")] == wanted
     table = write_text(notice, PLACES).partition("59 days ago")[2]
     assert re.search(".*".join(wanted), table, re.DOTALL)
 
