@@ -43,17 +43,20 @@ def run_worker(
         alive_file=alive_file,
     )
     limit_free_memory()
+    system = SystemThreads()
+    stopping = system.signal()
+
+    def stop() -> None:
+        if stopping.is_set():
+            os._exit(EXIT_SECOND_SIGNAL)
+        stopping.set()
+
+    # Before a consumer name is taken, so that a stop during the start frees that name too.
+    on_signals((signal.SIGTERM, signal.SIGINT), stop)
     with (
         opening(settings, pool=pool, threads=threads) as ports,
         repeating("memory", release_memory, RELEASE_EVERY),
     ):
-        worker = WorkerPool(ports, work, SystemThreads())
-
-        def stop() -> None:
-            if worker.stopping.is_set():
-                os._exit(EXIT_SECOND_SIGNAL)
-            worker.stopping.set()
-
-        on_signals((signal.SIGTERM, signal.SIGINT), stop)
+        worker = WorkerPool(ports, work, system, stopping)
         gc.freeze()  # Otherwise every full collection stops all jobs to look through the libraries.
         return worker.run()

@@ -28,7 +28,7 @@ from workers.settler import Settler
 from workers.signals import notify_systemd
 from workers.slots import Slots
 from workers.sweeper import Sweeper
-from workers.threads import Threads
+from workers.threads import Signal, Threads
 
 WAIT_FOR_SLOT_SECONDS = 0.5
 WAIT_FOR_SETTLING_SECONDS = 0.02
@@ -59,9 +59,11 @@ class Work:
 class WorkerPool:
     """One worker process of a pool: a number of threads, each with one leased job."""
 
-    def __init__(self, ports: WorkerPorts, work: Work, threads: Threads) -> None:
+    def __init__(
+        self, ports: WorkerPorts, work: Work, threads: Threads, stopping: Signal | None = None
+    ) -> None:
         """Prepare everything but start nothing; `stopping` may be set by a signal handler."""
-        self.stopping = threads.signal()
+        self.stopping = stopping or threads.signal()
         self.leases = ActiveLeases()
         self._finished = threads.signal()
         self._ports = ports

@@ -53,6 +53,22 @@ def poisoned(*arguments, **options):
 logs.configure(pool="interactive")
 run_worker(load_settings(), pool=Pool.INTERACTIVE, threads=4, opening=poisoned)
 """
+STOPPED_WHILE_STARTING = """
+import signal, sys
+from contextlib import contextmanager
+from ppcfetch.pool import Pool
+from ppcfetch.settings import load_settings
+from ppcfetch.wiring.worker import open_worker
+from workers.main import run_worker
+
+@contextmanager
+def stopped(*arguments, **options):
+    with open_worker(*arguments, **options) as ports:
+        signal.raise_signal(signal.SIGTERM)
+        yield ports
+
+sys.exit(run_worker(load_settings(), pool=Pool.INTERACTIVE, threads=1, opening=stopped))
+"""
 
 
 def begin(deployment, pool="interactive"):
@@ -82,6 +98,17 @@ def test_a_killed_workers_job_goes_on_without_waiting_for_its_lease(deployment, 
 
     pages = [row["page"] for row in deployment.query("SELECT page FROM page_log ORDER BY page")]
     assert pages == list(range(1, len(pages) + 1))
+
+
+@pytest.mark.proof
+def test_a_worker_that_is_stopped_while_it_starts_frees_its_name(deployment):
+    """A name that is still taken would keep all workers from starting after a restore."""
+    deployment.settings |= AN_HOUR
+
+    code = deployment.start("stopped", "-c", STOPPED_WHILE_STARTING).wait()
+
+    (started,) = deployment.start_worker().events("worker.started")
+    assert (code, started["consumer"]) == (0, "interactive.1")
 
 
 @pytest.mark.proof

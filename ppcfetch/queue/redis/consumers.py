@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from datetime import timedelta
 from itertools import count
 from pathlib import Path
+from threading import Lock
 from typing import Any
 from uuid import uuid4
 
@@ -82,14 +83,17 @@ class ConsumerName:
         self._keys = [keys.consumer(holder.consumer)]
         lease_ms = round(lease / timedelta(milliseconds=1))
         self._arguments: list[Argument] = [lock_value(holder.process), lease_ms]
+        self._lock = Lock()
+        self._is_released = False
 
     def keep(self) -> None:
         """Hold the name for another lease, taking it back if its lock has expired.
 
         Raises: NameLost when another process has it: stop, and hand back what is running.
         """
-        if not self.taken():
-            raise NameLost(f"another process uses the consumer name {self.holder.consumer}")
+        with self._lock:  # A heartbeat may still be under way while the process ends.
+            if not self._is_released and not self.taken():
+                raise NameLost(f"another process uses the consumer name {self.holder.consumer}")
 
     def taken(self) -> bool:
         """Take the name or hold it for another lease; False if another process has it."""
@@ -97,6 +101,8 @@ class ConsumerName:
 
     def release(self) -> None:
         """Free the name if it is ours; the last thing that a process does with it."""
+        with self._lock:
+            self._is_released = True
         self._scripts.run("release_name", self._keys, self._arguments[:1])
 
 

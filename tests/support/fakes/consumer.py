@@ -21,9 +21,10 @@ class FakeName:
         self.holder = holder
         self._server = server
         self._lease = lease.total_seconds()
+        self._is_released = False
 
     def keep(self) -> None:
-        if not self.taken():
+        if not self._is_released and not self.taken():
             raise NameLost(f"another process uses the consumer name {self.holder.consumer}")
 
     def taken(self) -> bool:
@@ -35,6 +36,7 @@ class FakeName:
             return True
 
     def release(self) -> None:
+        self._is_released = True
         with self._server.step() as state:
             if self._server.owner(self.holder.consumer) == self.holder.process:
                 del state.names[self.holder.consumer]

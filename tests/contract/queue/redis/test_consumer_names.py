@@ -19,6 +19,15 @@ def test_processes_get_the_lowest_free_names_of_their_pool(rig: Rig) -> None:
     assert names == ["interactive.1", "interactive.2", "interactive.3"]
 
 
+def test_a_late_heartbeat_does_not_take_a_freed_name_back(rig):
+    name = rig.take_name("p1")
+    name.release()
+
+    name.keep()
+
+    assert rig.owner(name.holder.consumer) is None
+
+
 def test_a_restarted_process_gets_the_name_that_the_stopped_one_freed(rig: Rig) -> None:
     first, _ = rig.take_name("p1"), rig.take_name("p2")
     first.release()
