@@ -14,6 +14,7 @@ from sqlalchemy import Connection, Row
 from ppcfetch.days import ACTIVE, LAG
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.rows import as_named_tuples
 from ppcfetch.tracking.lists.scope import clients_of, listed_for, rivals_of
 from ppcfetch.verdicts.accounts import read_records, read_verdicts_and_owners
 from ppcfetch.verdicts.names import Likeness, likeness
@@ -23,6 +24,12 @@ from ppcfetch.words import plain
 
 _MONTH = ACTIVE - timedelta(days=1)
 """From the first of 30 days to the last."""
+_FEW_ACCOUNTS = 50
+"""So many accounts are counted at once. Of more, the small ones are left out first."""
+_SOLE_PAYER = Record(share=1)
+"""The evidence with which an account needs the smallest part."""
+_Parts = Mapping[Key, Mapping[date, Sequence[Part]]]
+_Totals = Mapping[str, Mapping[date, Mapping[tuple[date, date], int]]]
 
 # For each day, the ads that began and that ended on that day or later. The counters of all
 # advertisers together have an empty ID.
@@ -99,7 +106,8 @@ def read_payers_of_period(
     months = range((last - first) // ACTIVE + 1)
     ends = {max(last - month * ACTIVE, min(first + _MONTH, last)) for month in months}
     days = {domain: ends for domain, _advertiser in verdicts}
-    shown = _read_shown(connection, verdicts, days, viewer, clients=clients)
+    parts = _read_large_parts(connection, days, [key for key in verdicts if verdicts[key]])
+    shown = _read_shown(connection, verdicts, parts, viewer, clients=clients)
     return dict.fromkeys(followed, "") | {key: payer.name for key, payer in shown.items()}
 
 
@@ -115,21 +123,29 @@ def read_payers_of_moves(
     for key, day in moves:
         if key in asked and asked[key] is None:
             days.setdefault(key[0], set()).add(day)
-    shown = _read_shown(connection, asked, days, viewer, clients=None)
-    return {key: payer for key, payer in shown.items() if key in asked}
+    unreviewed = {key for key, verdict in asked.items() if verdict is None}
+    if len(unreviewed) <= _FEW_ACCOUNTS:
+        parts = _read_parts(connection, days, unreviewed)
+    else:
+        parts = _read_large_parts(connection, days, asked.keys() - unreviewed)
+    possible = {
+        key: parts[key]
+        for key in unreviewed.intersection(parts)
+        if any(advertises_for_owner(None, _SOLE_PAYER, then) for then in parts[key].values())
+    }
+    return _read_shown(connection, asked, possible, viewer, clients=None)
 
 
 def _read_shown(
     connection: Connection,
     verdicts: Mapping[Key, Verdict | None],
-    days: Mapping[str, Collection[date]],
+    parts: _Parts,
     viewer: int | None,
     *,
     clients: Collection[DomainName] | None,
 ) -> Mapping[Key, ShownPayer]:
-    """Apply the rule on some days of each domain. `clients` are by default the viewer's."""
+    """Apply the rule on the days of the parts. `clients` are by default the viewer's."""
     reviewed = {key: verdict for key, verdict in verdicts.items() if verdict}
-    parts = _read_parts(connection, days, reviewed) if days else {}
     records = read_records(connection, parts)
     reviewed |= {key: own for key, record in records.items() if (own := Account(record).verdict)}
     client_names = set(map(str, clients or ()))
@@ -151,14 +167,22 @@ def _read_shown(
 
 
 def _read_parts(
+    connection: Connection, days: Mapping[str, Collection[date]], keys: Collection[Key]
+) -> _Parts:
+    """Return the parts that some accounts had on their domains' days, from one statement."""
+    found = _read_counters(connection, [*((domain, "") for domain in days), *keys], _since(days))
+    totals = _totals_of([counters for counters in found if not counters.id], days)
+    return _parts_of([counters for counters in found if counters.id], totals)
+
+
+def _read_large_parts(
     connection: Connection, days: Mapping[str, Collection[date]], reviewed: Collection[Key]
-) -> Mapping[Key, Mapping[date, Sequence[Part]]]:
+) -> _Parts:
     """Return the parts that each unreviewed account of some size had on its domain's days."""
-    since = {domain: min(asked) - _MONTH for domain, asked in days.items()}
-    totals = {
-        counters.domain: {day: _totals_on(counters, day) for day in days[counters.domain]}
-        for counters in _read_counters(connection, [(domain, "") for domain in days], since)
-    }
+    if not days:
+        return {}
+    since = _since(days)
+    totals = _totals_of(_read_counters(connection, [(domain, "") for domain in days], since), days)
     least = [
         min(
             (int(LARGE * ads) for then in totals[domain].values() for ads in then.values()),
@@ -168,12 +192,27 @@ def _read_parts(
     ]
     values = {"domains": list(since), "since": list(since.values()), "least": least}
     large = set(map(tuple, connection.execute(_LARGE_ENOUGH, values))).difference(reviewed)
+    return _parts_of(_read_counters(connection, large, since), totals)
+
+
+def _since(days: Mapping[str, Collection[date]]) -> Mapping[str, date]:
+    return {domain: min(asked) - _MONTH for domain, asked in days.items()}
+
+
+def _totals_of(domains: Sequence[Row[Any]], days: Mapping[str, Collection[date]]) -> _Totals:
+    return {
+        counters.domain: {day: _totals_on(counters, day) for day in days[counters.domain]}
+        for counters in domains
+    }
+
+
+def _parts_of(accounts: Sequence[Row[Any]], totals: _Totals) -> _Parts:
     return {
         (counters.domain, counters.id): {
             day: [Part(_count_shown(counters, *span), ads) for span, ads in then.items()]
             for day, then in totals[counters.domain].items()
         }
-        for counters in _read_counters(connection, large, since)
+        for counters in accounts
     }
 
 
@@ -184,7 +223,7 @@ def _read_counters(
         return ()
     domains, ids = map(list, zip(*keys, strict=True))
     values = {"domains": domains, "ids": ids, "since": [since[domain] for domain in domains]}
-    return connection.execute(_COUNTERS, values).all()
+    return as_named_tuples(connection.execute(_COUNTERS, values).all())
 
 
 def _totals_on(counters: Row[Any], day: date) -> Mapping[tuple[date, date], int]:

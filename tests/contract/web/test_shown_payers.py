@@ -8,6 +8,7 @@ from bs4 import BeautifulSoup
 from ppcfetch.days import archive_day
 from ppcfetch.reporting.reports.report import RIVALS
 from ppcfetch.tracking.events.activity import count_queued
+from ppcfetch.verdicts.shown import read_payers_of_moves
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import (
     FORM,
@@ -114,6 +115,20 @@ def test_an_account_counts_while_it_has_a_tenth_of_the_ads(site, ada):
 
     assert "Stoves" in ada.get(report_of(90, 61)).text
     assert "Stoves" not in ada.get(FORM).text
+
+
+@pytest.mark.parametrize("accounts", [50, 51], ids=["counted at once", "sifted first"])
+def test_the_same_moves_are_shown_however_many_accounts_have_moved(site, ada, accounts):
+    store_rival(site, *HANDED_OVER)
+    others = (f"AR{number:020}" for number in range(100, 98 + accounts))
+    keys = [(SHOP, account) for account in (ACCOUNTS[AGENCY], ACCOUNTS[RESELLER], *others)]
+    before, after = archive_day(ago(150)), archive_day(ago(9))
+    moves = [(key, day) for key in keys for day in (before, after)]
+
+    with site.engine.connect() as connection:
+        shown = read_payers_of_moves(connection, moves, dict.fromkeys(keys), None)
+
+    assert shown == {keys[0]: (AGENCY, {after})}
 
 
 def test_a_chapter_has_the_newest_and_the_longest_running_ad_of_its_period(site, ada):
