@@ -125,7 +125,8 @@ def country(code: str) -> str:
 
 def plain(text: str | None, longest: int = MAX_NAME_LENGTH) -> str:
     """Return external text without control characters and direction marks, cut if it is long."""
-    cleaned = unicodedata.normalize("NFC", (text or "")).translate(_STRIP).strip()
+    text = unicodedata.normalize("NFC", text or "")
+    cleaned = (text if text.isprintable() else text.translate(_STRIP)).strip()
     return cleaned if len(cleaned) <= longest else cleaned[: longest - 1] + "…"
 
 

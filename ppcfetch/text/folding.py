@@ -63,6 +63,8 @@ def distance(one: str, other: str) -> int:
 
 
 def _spaced(text: str) -> str:
+    if text.isascii():
+        return _NOT_WORDS.sub(" ", text.lower())
     letters = unicodedata.normalize("NFKD", text.casefold().translate(_LETTERS))
     plain = "".join(letter for letter in letters if not unicodedata.combining(letter))
     composed = unicodedata.normalize("NFC", plain)

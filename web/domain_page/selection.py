@@ -4,8 +4,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, fields, replace
 from datetime import date
 from enum import StrEnum
+from functools import lru_cache
 from typing import Any, TypeVar
-from urllib.parse import parse_qsl, urlsplit
+from urllib.parse import parse_qsl, urlencode, urlsplit, urlunsplit
 
 from flask import url_for
 
@@ -129,9 +130,15 @@ class Selection:
         }
         is_implied = query.shown is _usual(query.period) and any(others.values())
         shown = None if is_implied else query.shown
-        return url_for(
-            "domains.show", domain=query.domain.name, shown=shown, **others, _anchor=anchor
-        )
+        path = url_for("domains.show", domain=query.domain.name)
+        return path + _after_path(anchor, shown=shown, **others)
+
+
+@lru_cache(maxsize=10_000)
+def _after_path(anchor: str | None, **arguments: object) -> str:
+    """Return the query and anchor as `url_for` would. Most pages need the same few dozen."""
+    given = {name: value for name, value in arguments.items() if value is not None}
+    return urlunsplit(("", "", "", urlencode(given, safe="!$'()*,/:;?@"), anchor or ""))
 
 
 _QUERY = frozenset(field.name for field in fields(DomainQuery))

@@ -88,7 +88,9 @@ def read_latest(
     by_id = {one.id: one for one in (*events, *takedowns)}
     # The page lists its advertisers elsewhere, so for every viewer they rank as they do at a rival.
     merged = merge(with_clients(by_id.values(), [page.domain]))
-    rows = [replace(row, is_at_rival=is_rival) for row in merged]
+    rows = [
+        row if row.is_at_rival == is_rival else replace(row, is_at_rival=is_rival) for row in merged
+    ]
     rows.sort(key=lambda row: not is_update(row))
     count = len(rows)
     rows = [one for one in rows if one.kind is not Kind.NEW_ADS or is_warning(one)] or rows

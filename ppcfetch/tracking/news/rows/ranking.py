@@ -3,6 +3,7 @@
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import filterfalse
 from typing import TypeVar
 
@@ -290,13 +291,14 @@ def _together(parts: Sequence[Event]) -> Event:
     first, *others = parts
     if not others:
         return first
-    whole = replace(first, parts=parts, known_at=max(one.known_at for one in parts))
+    whole = partial(replace, first, parts=parts, known_at=max(part.known_at for part in parts))
+    new_ads = sum(part.ads for part in parts if part.kind is Kind.NEW_ADS)
     if first.kind is Kind.ADVERTISER_ACTIVE:
         own = [part for part in others if _is_counted_in(first, part)]
         # The stored number has only active ads, and none if the advertiser has already left again.
         # Every period that has the arrival also has the ads of the arrival's day.
         ads = max(first.ads, sum(part.ads for part in own if part.day == first.day))
-        return replace(whole, ads=ads, later_ads=whole.new_ads - sum(part.ads for part in own))
+        return whole(ads=ads, later_ads=new_ads - sum(part.ads for part in own))
     if any(one.advertiser_id != first.advertiser_id for one in others):
-        return replace(whole, ads=whole.new_ads, advertiser_id=None, verdict=None)
-    return replace(whole, ads=whole.new_ads)
+        return whole(ads=new_ads, advertiser_id=None, verdict=None)
+    return whole(ads=new_ads)
