@@ -110,14 +110,21 @@ def _direction(before: float, after: float) -> int:
 def _lost_by_removal(activity: Activity, numbers: Comparison) -> float:
     """Return how much more the removed ads can add to the second number than to the first."""
     counted_from = numbers.first if numbers.is_average else numbers.day
+    removals = activity.removals(numbers.earlier[0], numbers.day)
 
-    def share_before(day: date, first: date, last: date) -> float:
-        return min(max((day - first) / (last - first + _DAY), 0), 1)
+    def average_part(first: date, last: date) -> float:
+        days = (first + after * _DAY for after in range((last - first).days + 1))
+        parts = [
+            min(count, sum(ads for left_on, ads in removals.items() if day < left_on))
+            for day in days
+            if (count := activity.running_on(day)) is not None
+        ]
+        return fmean(parts) if parts else 0
 
-    return sum(
-        ads * (share_before(day, *numbers.earlier) - share_before(day, counted_from, numbers.day))
-        for day, ads in activity.removals(numbers.earlier[0], numbers.day).items()
-    )
+    if not removals:
+        return 0
+    in_first_number = min(average_part(counted_from, numbers.day), numbers.ads or 0)
+    return average_part(*numbers.earlier) - in_first_number
 
 
 def _do_levels_agree(activity: Activity, numbers: Comparison) -> bool:

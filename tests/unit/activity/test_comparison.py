@@ -1,5 +1,6 @@
 """A period has two numbers from its chart, an arrow only where they earn it, and one remark."""
 
+from dataclasses import replace
 from datetime import date, timedelta
 from random import Random
 
@@ -157,6 +158,18 @@ def test_removed_ads_make_no_fall_in_their_period_or_the_next():
     assert line(shop, JUNE) == f"19 running ads on average (May: 34){left}"
     assert line(shop, JULY) == f"4 running ads on average (June: 19){left}"
     assert line(shop) == "4 running ads (about 4 before)"
+
+
+@pytest.mark.parametrize("day", range(1, 18))
+def test_a_takedown_makes_no_fall_although_the_days_before_it_have_no_count(day):
+    missed_on = date(2026, 7, day)
+    shop = activity_of((48, OLD, missed_on - 7 * DAY))
+    place = (missed_on - shop.first_day).days
+    shop = replace(shop, removed={place: 48}, unseen=dict.fromkeys(range(place - 3, place), 48))
+
+    numbers = compare(shop, JULY.first, JULY.last, is_over=True)
+
+    assert (numbers.before, numbers.direction, numbers.is_fall_by_removal) == (48, 0, True)
 
 
 def test_an_early_removal_hides_no_later_fall():
