@@ -374,12 +374,13 @@ def _release_problem(engine: Engine, applies: Callable[[RunningReleases], bool])
 def _stopped_watches(engine: Engine, every: timedelta | None) -> Problem | None:
     with translated(), engine.connect() as connection:
         domains, oldest = count_stopped(connection, every, is_for_alarm=True)
-    if not domains:
-        return None
+        if not domains:
+            return None
+        is_on = "watches_stopped" in connection.scalars(_CURRENT).all()
     pauses = PostgresPauses(engine)
     pause = pauses.pause_of(Pool.BULK)
     is_endless = pause is not None and pause.ends_at is None
-    if not is_endless and pauses.was_paused(Pool.BULK, _CATCHING_UP):
+    if not (is_on or is_endless) and pauses.was_paused(Pool.BULK, _CATCHING_UP):
         return None
     return Problem(
         f"watched domains without a check for two intervals: {domains:,}, longest {oldest}; their"

@@ -108,6 +108,13 @@ def test_a_timed_pause_is_told_to_late_watchers_but_is_no_alarm(start):
         )
         assert list(site.alarms(["watches_stopped"])) == alarms
 
+    site.postgres.run(
+        "INSERT INTO alarms (name, message, since, began_at)"
+        " VALUES ('watches_stopped', 'late', now(), now())"
+    )
+    site.postgres.run("UPDATE pauses SET ends_at = now() + interval '1 minute'")
+    assert site.alarms(["watches_stopped"]), "a pause ends no alarm that is already on"
+
 
 @pytest.mark.proof
 def test_a_domain_beyond_its_share_does_not_keep_the_alarm_from_telling_the_next_stoppage(start):
