@@ -13,6 +13,7 @@ from datetime import datetime
 from enum import StrEnum
 
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.values import value_class
 
 
 class AdFormat(StrEnum):
@@ -35,7 +36,7 @@ class PreviewKind(StrEnum):
     """A web page of its own, usually an animation, which the archive shows in an iframe."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Preview:
     """Where to look at an ad."""
 
@@ -47,7 +48,7 @@ class Preview:
     height: int | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Ad:
     """One ad on a page of the archive; None means missing or impossible there."""
 

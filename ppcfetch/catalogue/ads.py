@@ -155,7 +155,7 @@ WITH mine AS MATERIALIZED (
 """
 
 # An advertiser with most of the ads is found sooner among all of them.
-_IS_RARE = text("""
+_IS_RARE = planned_once("""
 SELECT held.ads <= least(:few, domains.ads - held.ads)
 FROM domain_advertisers held JOIN domains USING (domain)
 WHERE domain = :domain AND advertiser_id = :advertiser

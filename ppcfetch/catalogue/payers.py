@@ -1,8 +1,8 @@
 """Who pays for the ads of a domain. `ppcfetch.verdicts` says whose accounts they are."""
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from functools import cache
 from typing import Any
 
 from sqlalchemy import Connection, Row, text
@@ -15,6 +15,8 @@ from ppcfetch.days import start_of_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.rows import as_named_tuples
+from ppcfetch.values import replace, value_class
 from ppcfetch.verdicts.accounts import read_accounts, seen_by
 from ppcfetch.verdicts.names import Likeness, likeness
 from ppcfetch.verdicts.rule import Account, Verdict, suggest
@@ -60,6 +62,7 @@ CROSS JOIN LATERAL (
 ) counted
 ORDER BY active DESC, listed.last_shown DESC NULLS LAST, listed.ads DESC, listed.advertiser_id
 """  # noqa: S608 -- our own names
+_parsed = cache(text)
 _ALL_BUT_LATER = "listed.ads - coalesce(sum(started) FILTER (WHERE day > :until), 0)"
 
 _ACTIVE = planned_once(f"""
@@ -70,7 +73,7 @@ WHERE domain = :domain AND last_shown >= {start_of_sql("CAST(:since AS date)")}
 """)  # noqa: S608 -- our own text
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Payer:
     """One of a domain's advertisers."""
 
@@ -160,7 +163,7 @@ def read_payers(  # noqa: PLR0913 - keywords with defaults
     statement = _PAYERS.format(held=held)
     payers = [
         _payer(row, as_of.running.of(row.advertiser_id, ad_format) if as_of.running else 0)
-        for row in connection.execute(text(statement), values)
+        for row in as_named_tuples(connection.execute(_parsed(statement), values).all())
     ]
     return [
         payer for _domain, payer in identify(connection, [(domain, one) for one in payers], viewer)

@@ -2,13 +2,14 @@
 
 from collections.abc import Collection, Mapping
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.ad import Advertiser
+from ppcfetch.infrastructure.database.reading import planned_once
 
-_PROFILES = text("""
+_PROFILES = planned_once("""
 SELECT advertiser_id, name, country, legal_name, verified AS is_verified, political AS is_political
-FROM advertisers WHERE advertiser_id = ANY(:ids)
+FROM advertisers WHERE advertiser_id = ANY(CAST(:ids AS text[]))
 """)
 
 

@@ -26,6 +26,7 @@ from ppcfetch.fetching.permits.forecast import Forecast
 from ppcfetch.fetching.refresh.fetch import Fetch, Freshness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
+from ppcfetch.values import value_class
 from ppcfetch.words import plain
 
 
@@ -107,7 +108,7 @@ class StoredPicture:
     height: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Content:
     """What an ad says and looks like, as far as it was read."""
 
@@ -116,7 +117,7 @@ class Content:
     """Why it could not be read, for people."""
     source: Source | None = None
     """None without words."""
-    words: Words = Words()  # noqa: RUF009 - frozen
+    words: Words = Words()
     picture: StoredPicture | None = None
     look: int | None = None
     """Similar pictures differ in few bits."""
@@ -142,7 +143,7 @@ class Content:
         return False if is_looked_up(placement, self.looked_up) else None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class StoredAd:
     """One ad, with the fetches that first saw it, last saw it, and last saw a change."""
 

@@ -7,7 +7,6 @@ the installed package publicsuffixlist, so the network is never asked.
 import ipaddress
 import re
 import unicodedata
-from dataclasses import dataclass
 from functools import cache
 
 import idna
@@ -15,6 +14,7 @@ from publicsuffixlist import PublicSuffixList
 
 from ppcfetch.domains.link_wrappers import unwrapped
 from ppcfetch.errors import InvalidDomain
+from ppcfetch.values import value_class
 from ppcfetch.words import _, number
 
 MAX_LENGTH = 1024
@@ -37,7 +37,7 @@ _PLAIN = re.compile(rf"{_LABEL}(?:\.{_LABEL})*")
 """Letters, digits and single hyphens: such a name is its own A-label."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class DomainName:
     """A registrable domain as an A-label, such as ``xn--bcher-kva.example``.
 

@@ -14,15 +14,16 @@ from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.views import AdQuery, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.catalogue.words import public_error
+from ppcfetch.infrastructure.database.reading import planned_once
 
 LOOKED_AT = 60
 """Newest ads of the advertiser among which equal and other ones are looked for."""
 
 _EXTRAS = ("display_url", "business", "call_to_action")
 
-_CHECKS = text("SELECT id, finished_at FROM fetches WHERE id = ANY(CAST(:ids AS bigint[]))")
+_CHECKS = planned_once("SELECT id, finished_at FROM fetches WHERE id = ANY(CAST(:ids AS bigint[]))")
 
-_CONTENT = text("""
+_CONTENT = planned_once("""
 SELECT earlier, asked_at, priority, to_transcribe AND picture IS NOT NULL AS lacks_words
 FROM ad_content
 WHERE domain = :domain AND advertiser_id = :advertiser AND creative_id = :creative

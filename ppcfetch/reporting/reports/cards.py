@@ -14,6 +14,7 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import fold_ads, headline_key
 from ppcfetch.days import LAG, start_of
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.rows import as_named_tuples
 from ppcfetch.reporting.reports.period import Period
 from ppcfetch.tracking.news.reading.selection import read_ads_by_key
 from ppcfetch.verdicts.shown import read_payers_of_period
@@ -119,7 +120,8 @@ def read_candidates(
         "end": start_of(period.after),
         "looked_at": _LOOKED_AT,
     }
-    by_start = [row for row in connection.execute(_NEWEST, values) if row.is_read or with_longest]
+    found = as_named_tuples(connection.execute(_NEWEST, values).all())
+    by_start = [row for row in found if row.is_read or with_longest]
     by_length = connection.execute(_LONGEST, values).all() if with_longest else ()
     accounts, days = (
         {(row[0], row[1]) for row in (*by_start, *by_length)},

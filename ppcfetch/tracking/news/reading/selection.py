@@ -5,7 +5,7 @@ a page is cut. `with_details` then reads the rest for those that are shown.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import date, datetime
 from functools import cache
 from itertools import islice
@@ -35,6 +35,7 @@ from ppcfetch.tracking.news.reading.restored_prices import with_restored_prices
 from ppcfetch.tracking.phrases.moves import Move
 from ppcfetch.tracking.phrases.phrase import Phrase
 from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
+from ppcfetch.values import replace
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.verdicts.shown import ShownPayer, read_payers_of_moves
@@ -60,6 +61,11 @@ FROM events
 """
 _EVENTS = f"""
 {_SELECT} WHERE {_OF_DOMAINS} AND kind = ANY(CAST(:kinds AS text[])) AND {{limits}}
+"""
+# Acts are few and have an index of their own, so one plan suits every domain.
+_ONLY_ACTS = f"""
+{_SELECT} WHERE {_OF_DOMAINS} AND {{limits}}
+    AND kind IN ({", ".join(f"'{kind}'" for kind in sorted(ACTS))})
 """
 _BY_ID = planned_once(f"{_SELECT} WHERE id = ANY(CAST(:ids AS bigint[]))")
 # `ranking.merge` tells an arrival's own ads from earlier and later ones, so those are summed apart.
@@ -186,7 +192,7 @@ def read_events(
     limits = _limits_of(span)
     values = {"domains": " ".join(map(str, domains)), "kinds": list(map(str, kinds)), **limits}
     values |= {"viewer": viewer, "counted_from": span.counted_from}
-    template = _SUMMED if summed else _EVENTS
+    template = _SUMMED if summed else _ONLY_ACTS if kinds == ACTS else _EVENTS
     statement = _statement(template, *limits, routine=routine, is_cut=bool(span.counted_from))
     rows = connection.execute(statement, values).all() if values["domains"] else ()
     return _events_in(connection, rows, viewer, summed=summed)
@@ -367,7 +373,7 @@ def _statement(
         within += f" AND ({_UNCOUNTED.format(limits=within)}) IS NOT true"
     if not routine:
         within += f" AND {_NOT_ROUTINE.format(limits=within)}"
-    return text(template.format(limits=within))
+    return (planned_once if template is _ONLY_ACTS else text)(template.format(limits=within))
 
 
 def _event(
