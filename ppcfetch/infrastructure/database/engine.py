@@ -88,6 +88,8 @@ _DISK_FULL = "53100"
 NO_ROOM = "the database has no room"
 """The beginning of the error of a full disk."""
 _READ_ONLY = "25006"
+_POOL_GAVE_UP = "This connection is closed"
+"""SQLAlchemy's only sign that both a connection and its replacement have failed their ping."""
 _UNFIT = {
     "42501": "our user may not do this: {}; ppcfetch db grant lets a login do it",
     "42P01": "the schema does not fit: {}; run: ppcfetch db upgrade",
@@ -218,6 +220,10 @@ def translated() -> Iterator[None]:
     except exc.TimeoutError as error:
         parts = "all connections to the database are busy", longest_wait()
         raise DatabaseUnavailable(": ".join(filter(None, parts))) from error
+    except exc.InvalidRequestError as error:
+        if error.args != (_POOL_GAVE_UP,):
+            raise
+        raise DatabaseUnavailable("the database ends each new connection") from error
     except exc.DBAPIError as error:
         if advice := _UNFIT.get(_sqlstate(error) or ""):
             raise DatabaseUnfit(advice.format(_words(error))) from error

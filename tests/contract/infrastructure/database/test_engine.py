@@ -6,7 +6,7 @@ from pathlib import Path
 
 import psycopg
 import pytest
-from sqlalchemy import Engine, exc, text
+from sqlalchemy import Engine, event, exc, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ConfigurationError, DatabaseFull, DatabaseUnavailable
@@ -303,3 +303,19 @@ def test_a_connection_that_the_server_has_ended_is_replaced_unnoticed(
 
     with translated(), lent(engine) as raw:
         assert raw.execute("SELECT 1").fetchall() == [(1,)]
+
+
+def test_a_server_that_ends_each_new_connection_is_unavailable(make, postgres):
+    engine = make()
+    run(engine, "SELECT 1")
+    engine.dispose()
+
+    def end(connection, _record):
+        postgres.run(f"SELECT pg_terminate_backend({connection.info.backend_pid}, 60000)")
+
+    event.listen(engine, "connect", end)
+    with pytest.raises(DatabaseUnavailable, match="ends each new connection"):
+        run(engine, "SELECT 1")
+
+    event.remove(engine, "connect", end)
+    run(engine, "SELECT 1")
