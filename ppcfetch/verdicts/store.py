@@ -97,12 +97,6 @@ _SAID = planned_once(_OF_DOMAINS)
 _GIVEN = planned_once(f"""
 SELECT domain, advertiser_id, verdict FROM ({_OF_DOMAINS}) seen
 """)
-_GIVEN_TO_SOME = planned_once(f"""
-SELECT domain, advertiser_id, verdict FROM ({_OF_DOMAINS}) seen
-WHERE advertiser_id = ANY(CAST(:ids AS text[]))
-""")
-_FEW_KEYS = 200
-"""For more advertisers, all verdicts of their domains are read."""
 _VERDICTS = {verdict.value: verdict for verdict in Verdict}
 _FLAGGED = planned_once("""
 SELECT DISTINCT domain, advertiser_id FROM verdicts
@@ -127,9 +121,7 @@ def read_given_verdicts(
     """Return the verdicts that count for a person on these advertisers, where there is one."""
     wanted = set(keys)
     values = {"domains": list({domain for domain, _advertiser in wanted}), "viewer": viewer}
-    values["ids"] = list({advertiser for _domain, advertiser in wanted})
-    statement = _GIVEN_TO_SOME if len(wanted) <= _FEW_KEYS else _GIVEN
-    rows = connection.execute(statement, values).all() if wanted else ()
+    rows = connection.execute(_GIVEN, values).all() if wanted else ()
     return {(one, payer): _VERDICTS[said] for one, payer, said in rows if (one, payer) in wanted}
 
 

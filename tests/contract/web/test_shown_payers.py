@@ -9,7 +9,6 @@ from ppcfetch.days import archive_day
 from ppcfetch.reporting.reports.report import RIVALS
 from ppcfetch.tracking.events.activity import count_queued
 from ppcfetch.verdicts.shown import read_payers_of_moves
-from ppcfetch.verdicts.store import read_given_verdicts
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import (
     FORM,
@@ -130,19 +129,6 @@ def test_the_same_moves_are_shown_however_many_accounts_have_moved(site, ada, ac
         shown = read_payers_of_moves(connection, moves, dict.fromkeys(keys), None)
 
     assert shown == {keys[0]: (AGENCY, {after})}
-
-
-@pytest.mark.parametrize("accounts", [200, 201], ids=["by account", "by domain"])
-def test_only_the_verdicts_that_were_asked_for_are_read(site, ada, accounts):
-    store_rival(site, *HANDED_OVER)
-    judge(ada, "partner", ACCOUNTS[AGENCY])
-    judge(ada, "other", ACCOUNTS[RESELLER])
-    [(viewer,)] = site.run("SELECT DISTINCT set_by FROM verdicts")
-    others = (f"AR{number:020}" for number in range(100, 99 + accounts))
-    keys = [(SHOP, account) for account in (ACCOUNTS[AGENCY], *others)]
-
-    with site.engine.connect() as connection:
-        assert read_given_verdicts(connection, keys, viewer) == {keys[0]: "partner"}
 
 
 def test_a_chapter_has_the_newest_and_the_longest_running_ad_of_its_period(site, ada):
