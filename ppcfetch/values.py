@@ -18,7 +18,19 @@ def value_class(cls: type[_Value]) -> type[_Value]:
     """Return the class as a hashable dataclass with slots, which frozen dataclasses can extend."""
     made = dataclass(slots=True, unsafe_hash=True)(cls)
     vars(made)["__dataclass_params__"].frozen = True
+    for name, method in (("__getstate__", _get_state), ("__setstate__", _set_state)):
+        setattr(made, name, method)
     return made
+
+
+def _get_state(value: Any) -> list[object]:
+    """Return what a frozen dataclass pickles, so that processes of two releases can exchange it."""
+    return [getattr(value, column.name) for column in fields(value)]
+
+
+def _set_state(value: Any, state: list[object]) -> None:
+    for column, saved in zip(fields(value), state, strict=False):
+        object.__setattr__(value, column.name, saved)
 
 
 @cache

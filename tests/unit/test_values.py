@@ -1,6 +1,7 @@
 """Value classes compare, hash, copy and extend like frozen dataclasses."""
 
 import dataclasses
+import pickle
 from copy import deepcopy
 
 import pytest
@@ -19,6 +20,12 @@ class DatedPrice(Price):
     year: int = 2026
 
 
+@dataclasses.dataclass(frozen=True, slots=True)
+class FrozenPrice:
+    amount: int
+    currency: str = "EUR"
+
+
 def test_equal_values_are_one_key():
     assert {Price(5), Price(5, "EUR"), deepcopy(Price(5)), Price(6)} == {Price(5), Price(6)}
 
@@ -29,3 +36,14 @@ def test_a_changed_copy_is_that_of_the_standard_library(price):
     assert price.currency == "EUR"
     with pytest.raises(AttributeError, match="colour"):
         replace(Price(5), colour="red")
+
+
+@pytest.mark.parametrize("protocol", range(pickle.HIGHEST_PROTOCOL + 1))
+@pytest.mark.parametrize("price", [Price(5), DatedPrice(5, year=2020)])
+def test_a_value_survives_a_copy_and_a_pickle(price, protocol):
+    assert deepcopy(price) == price
+    assert pickle.loads(pickle.dumps(price, protocol)) == price  # noqa: S301 - our own
+
+
+def test_a_pickle_is_that_of_a_frozen_dataclass_which_earlier_releases_exchange():
+    assert Price(5).__getstate__() == FrozenPrice(5).__getstate__() == [5, "EUR"]
