@@ -3,12 +3,13 @@
 import re
 from datetime import timedelta
 from functools import partial
+from zoneinfo import ZoneInfo
 
 import pytest
 from bs4 import BeautifulSoup
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.days import archive_day, archive_today
+from ppcfetch.days import archive_day, archive_today, today_in
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.tracking.events.activity import count_queued
 from ppcfetch.words import day, day_in_words
@@ -169,6 +170,19 @@ def test_a_past_period_orders_and_scales_by_its_averages(ada):
     assert [len(chart.select(".average")) for chart in select(ada, address, ".levels")][:3] == [
         2
     ] * 3
+
+
+@pytest.mark.parametrize(
+    ("zone", "is_over"), [("Pacific/Pago_Pago", False), ("Pacific/Kiritimati", True)]
+)
+def test_a_period_is_over_once_the_readers_own_date_has_passed_it(ada, site, *, zone, is_over):
+    site.run("UPDATE users SET time_zone = :zone", zone=zone)
+    last = today_in(ZoneInfo("Pacific/Pago_Pago"))  # Kiritimati is 25 hours ahead
+
+    tally = texts(ada, f"/lists/5?from={last - timedelta(40)}&to={last}", ".tally")[0]
+
+    assert tally.startswith("3 running ads")
+    assert ("on average" in tally) is is_over
 
 
 def test_a_page_says_once_what_the_second_number_is(ada):
