@@ -147,6 +147,8 @@ class NewsKind:
     """Whether a client report lists it. No report lists a minor move."""
     size: float = 0.02
     """Stands in for an amount in `news.rows.reach`: 0.2 ranks like a cut of 20% in as many ads."""
+    past: str = ""
+    """Replaces a sentence in the present tense when a past period is told."""
 
 
 _NEW, _ENDED = "new_wordings", "ended_wordings"
@@ -225,6 +227,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         _("{who} now advertises: {what}"),
         _NEW,
         size=0.2,
+        past=_("{who} began to advertise: {what}"),
     ),
     MoveKind.PRICE_RISE: NewsKind(
         Weight.CHANGED,
@@ -256,6 +259,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         _("{who} now says {what}"),
         _NEW,
         size=0.2,
+        past=_("{who} said {what}"),
     ),
     MoveKind.ALSO_ADVERTISED: NewsKind(
         Weight.CHANGED,
@@ -264,6 +268,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         _NEW,
         size=0.2,
         step=_("also advertised {what}"),
+        past=_("{who} also advertised {what}"),
     ),
     MoveKind.OFFER_SPREAD: NewsKind(
         Weight.CHANGED,
@@ -271,9 +276,15 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         _("{who} has at least doubled the share of its ads that say {what}"),
         _NEW,
         size=0.1,
+        past=_("{who} at least doubled the share of its ads that said {what}"),
     ),
     MoveKind.NEW_AMOUNT: NewsKind(
-        Weight.NEW_WORDING, _("New amount"), _("{who} now says {what}"), _NEW, size=0.05
+        Weight.NEW_WORDING,
+        _("New amount"),
+        _("{who} now says {what}"),
+        _NEW,
+        size=0.05,
+        past=_("{who} said {what}"),
     ),
     MoveKind.NEW_PHRASE: NewsKind(
         Weight.NEW_WORDING,
@@ -281,6 +292,7 @@ NEWS: Mapping[Kind | MoveKind, NewsKind] = {
         _("{who} has a new message: {what}"),
         _NEW,
         size=0.08,
+        past=_("{who} had a new message: {what}"),
     ),
     MoveKind.PRICE_RESTORED: NewsKind(
         Weight.NEW_WORDING,

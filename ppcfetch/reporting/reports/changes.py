@@ -12,11 +12,11 @@ from sqlalchemy import Connection
 
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import count_ads
-from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import NEWS
 from ppcfetch.reporting.reports.offers import Offer
-from ppcfetch.reporting.reports.period import DAY, Period
+from ppcfetch.reporting.reports.period import Period
+from ppcfetch.reporting.reports.tense import in_tense_of
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.ranked_news import BiggestEvents, read_ranked_news
@@ -284,9 +284,9 @@ def _is_told(event: Event) -> bool:
 
 
 def _without_later_count(event: Event, period: Period) -> Event:
-    """Return an act whose sentence does not speak of now, if the period is over."""
-    is_past = event.act is not None and period.last < archive_today() - DAY
-    return replace(event, running_ads=None) if is_past else event
+    """Return a row whose sentence does not speak of now, if the period is over."""
+    row = in_tense_of(period, event)
+    return replace(row, running_ads=None) if row.act and row.is_past else row
 
 
 def _with_bare_messages(event: Event) -> Event:

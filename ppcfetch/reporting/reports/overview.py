@@ -14,6 +14,7 @@ from ppcfetch.reporting.reports.offer_steps import OfferInAd, Steps, read_steps
 from ppcfetch.reporting.reports.offers import Offer, OfferState, quote_offers, read_all_offers
 from ppcfetch.reporting.reports.period import Period
 from ppcfetch.reporting.reports.report import COMPARED
+from ppcfetch.reporting.reports.tense import in_tense_of
 from ppcfetch.reporting.reports.trends import Trend, read_trends
 from ppcfetch.tracking.brands.news import read_brand_events
 from ppcfetch.tracking.lists.roles import Roles, read_roles
@@ -147,12 +148,12 @@ def read_overview(
         period=period,
         listed=listed,
         trends={domain: trends.get(domain) for domain in compared[:_SIDE_BY_SIDE]},
-        events=events,
+        events=[in_tense_of(period, row) for row in events],
         warnings=sum(map(is_warning, ranked)),
         page=page,
         pages=pages,
         is_unfinished=is_unfinished(connection, compared),
-        opening=opening,
+        opening=opening and in_tense_of(period, opening),
         further={DomainName(name): more[name] for name in changed},
     )
 

@@ -129,6 +129,8 @@ class Event:
     """The ads that a stranger has started since the arrival, if they share the arrival's row."""
     payer: str = ""
     """The name of an account that has made a move for the owner, if the owner has another name."""
+    is_past: bool = False
+    """Whether the row is told for a period that has ended, so that no sentence may say "now"."""
 
     @property
     def first_day(self) -> date:

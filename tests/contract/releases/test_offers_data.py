@@ -55,9 +55,9 @@ def test_old_links_and_files_have_the_true_change_and_no_unticked_row(site):
 
     whole, unticked = rows_of_links(site)
     [change] = [row for row in whole if "£68" in row]
-    assert "now says “Theo Side Table - £68”" in change, "£71 had ended over a week before"
+    assert "said “Theo Side Table - £68”" in change, "£71 had ended over a week before"
     assert "earlier said “Theo Side Table - £71”" in change
-    assert any("now advertises: “Darcy Sofa Bed - £206”" in row for row in whole)
+    assert any("began to advertise: “Darcy Sofa Bed - £206”" in row for row in whole)
     assert any("30% Off Boots" in row for row in whole)
     assert [row for row in unticked if any(map(row.count, ("£68", "£206", "Boots")))] == []
     [secret] = site.run("SELECT secret FROM reports ORDER BY id")[1]

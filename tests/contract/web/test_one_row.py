@@ -206,6 +206,17 @@ def test_a_report_puts_the_counts_of_a_launch_that_is_over_in_the_past(ada, riva
     assert "10 running ads (about 10 before) 25 text" in texts(ada, FORM, ".timelines")[0]
 
 
+def test_a_past_period_does_not_say_now_of_an_offer_that_has_changed_since(ada, rival):
+    offers = ("Boots From £210", -40, -6, 3), ("Boots From £179", -5, 0, 3)
+    play(rival, *offers, among=10, checks=(-45, -38, -7, 0))
+    past = f"?from={rival.day(-59)}&to={rival.day(-30)}"
+
+    for address in (FORM + past, "/lists/5" + past):
+        [page] = texts(ada, address, "main")
+        assert "Shoes began to advertise: “Boots From £210”" in page
+        assert "now advertises" not in page.lower()
+
+
 def test_a_launch_of_videos_takes_no_offer_of_a_text_ad(rival):
     videos = rival.runs(25, days(-5), AdFormat.VIDEO, by=OAK)
     play(rival, ("40% Off Sandals", -5, 0, 1), among=10)

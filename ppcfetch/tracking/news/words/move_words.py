@@ -11,7 +11,7 @@ from babel.lists import format_list
 from ppcfetch.catalogue.wordings import changes
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import RECORDS_BEGIN, archive_today
-from ppcfetch.news_kinds import NEWS
+from ppcfetch.news_kinds import NEWS, NewsKind
 from ppcfetch.text.prices.terms import AmountRole, OfferKind, Term, changed_terms, read_terms
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.ranking import is_feed, is_minor, is_summary
@@ -43,7 +43,7 @@ def describe_move(event: Event, today: date) -> Line:
     amounts = _amounts(event)
     sentence = _sentence(event)
     if "{now}" in sentence and not amounts:  # Newer rules no longer read an amount there.
-        sentence = NEWS[MoveKind.OFFER_CHANGED].sentence
+        sentence = _in_tense(NEWS[MoveKind.OFFER_CHANGED], event)
     quotation, aside = _split_quotation(event)
     what = quote_move(event) if is_summary(event) else _quoted(quotation)
     if amounts and (size := size_of(event)):
@@ -71,7 +71,11 @@ def _sentence(event: Event) -> str:
         return _("{who} advertised {what}")
     if (move := event.move) and move.kind is MoveKind.NEW_OFFER and move.is_earliest:
         return _("{who} was first seen advertising: {what}")
-    return event.row.sentence
+    return _in_tense(event.row, event)
+
+
+def _in_tense(kind: NewsKind, event: Event) -> str:
+    return kind.past if event.is_past and kind.past else kind.sentence
 
 
 def _has_begun_and_ended(event: Event) -> bool:

@@ -1,0 +1,14 @@
+"""Keep the sentences about a past period from saying "now": an offer may have changed since."""
+
+from ppcfetch.days import archive_today
+from ppcfetch.reporting.reports.period import DAY, Period
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.values import replace
+
+
+def in_tense_of(period: Period, row: Event) -> Event:
+    """Return a detailed row in the past tense, if the period ended before yesterday."""
+    if period.last >= archive_today() - DAY:
+        return row
+    opened = [in_tense_of(period, member) for member in row.opened]
+    return replace(row, is_past=True, opened=opened)
