@@ -11,20 +11,22 @@ import pytest
 from fixtures.emulator.market.shop_script import Shops
 from tests.bench.market.score import Score
 from tests.bench.market.serverless import score_without_servers
+from tests.support.tiers import first_only
 
 SEEDS = range(*map(int, os.environ.get("SEEDS", "0:8").split(":")))
 
 
-def total_of(shops):
+def total_of(shops, seeds=SEEDS):
     total = Score()
-    for seed in SEEDS:
+    for seed in seeds:
         total += score_without_servers(seed, shops)
-    print("", *total.faults, f"{len(SEEDS)} seeds, {shops}: {total}", sep="\n")  # noqa: T201
+    print("", *total.faults, f"{len(seeds)} seeds, {shops}: {total}", sep="\n")  # noqa: T201
     return total
 
 
-def test_no_direction_is_claimed_where_no_price_moves():
-    total = total_of(Shops.QUIET)
+@pytest.mark.parametrize("seed", first_only(SEEDS))
+def test_no_direction_is_claimed_where_no_price_moves(seed):
+    total = total_of(Shops.QUIET, [seed])
 
     assert total.is_honest, str(total)
 
