@@ -163,7 +163,7 @@ workers/heartbeat.py
 * heartbeats continue after SIGTERM (e2e/test_fetches.py::test_a_long_page_is_stored_after_sigterm)
 -     while not finished.is_set():
 +     while not (finished.is_set() or stopping.is_set()):
-* a process with a handler that does not stop ends (seeds)
+* a process with a handler that does not stop ends (unit/workers/test_pool.py)
 -             leave(EXIT_STUCK)
 +             pass
 * a process whose name another one has stops (unit/workers/test_leases.py)
@@ -776,7 +776,7 @@ ppcfetch/activity/change_words.py
 * activity: a replaced set is explained (unit/activity/test_comparison.py)
 - if 2 * replaced > new and
 + if False and
-* activity: one removed ad is not why no ad runs (contract/activity/test_recount.py)
+* activity: one removed ad is not why no ad runs (unit/activity/test_comparison.py)
 - is_big_difference(running, running - removed) or
 + removed > 0 or
 ppcfetch/activity/comparison.py

@@ -172,6 +172,15 @@ def test_a_takedown_makes_no_fall_although_the_days_before_it_have_no_count(day)
     assert (numbers.before, numbers.direction, numbers.is_fall_by_removal) == (48, 0, True)
 
 
+@pytest.mark.parametrize(
+    ("removed", "remark"), [(1, "none since 10 June"), (20, "20 left the archive on 12 June")]
+)
+def test_only_a_big_removal_is_why_no_ad_runs(removed, remark):
+    shop = activity_of((20, OLD, date(2026, 6, 10)), removed=(removed, date(2026, 6, 12)))
+
+    assert line(shop, JUNE).endswith(f"; {remark}")
+
+
 def test_an_early_removal_hides_no_later_fall():
     shop = activity_of((4, OLD, STILL), (20, OLD, JUNE.last), removed=(30, date(2026, 6, 2)))
 

@@ -109,6 +109,16 @@ def test_a_process_that_cannot_end_ends_in_time() -> None:
     assert worker.codes == [EXIT_STUCK]
 
 
+def test_a_process_whose_handler_never_returns_ends_unasked() -> None:
+    """Otherwise the handler would keep its thread from all later jobs."""
+    worker = Worker()
+    worker.stage.archive.page = lambda *_asked, **_way: worker.scheduler.stop_for_ever()
+
+    worker.run(lambda _: bool(worker.codes))
+
+    assert worker.codes == [EXIT_STUCK]
+
+
 def test_a_process_that_ends_because_a_thread_died_gives_no_starts_back() -> None:
     """Otherwise a job that makes threads die would do so forever."""
     worker = Worker()
