@@ -5,7 +5,7 @@ the last few days, so that an agency which has just taken over need not wait for
 """
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import date, timedelta
 from typing import Any, NamedTuple
 
@@ -50,17 +50,28 @@ CROSS JOIN LATERAL (
 """)
 
 # A marketplace has thousands of payers, and few have enough stored ads to have had a real part.
+# Where payers are many, those few must also have shown enough ads between the two days.
 _LARGE_ENOUGH = planned_once("""
 SELECT asked.domain, advertiser_id
-FROM unnest(CAST(:domains AS text[]), CAST(:least AS bigint[]), CAST(:since AS date[]))
-    AS asked (domain, least_ads, since)
+FROM unnest(
+    CAST(:domains AS text[]), CAST(:least AS bigint[]), CAST(:firsts AS date[]),
+    CAST(:lasts AS date[])
+) AS asked (domain, least_ads, first_day, last_day)
+CROSS JOIN LATERAL (SELECT advertisers FROM domains WHERE domain = asked.domain OFFSET 0) whole
 CROSS JOIN LATERAL (
-    SELECT advertiser_id FROM domain_advertisers
-    WHERE domain = asked.domain AND ads >= least_ads AND last_shown >= since - 1
-    UNION
-    (SELECT advertiser_id FROM domain_advertisers WHERE domain = asked.domain
-        ORDER BY ads DESC LIMIT 3)
+    SELECT advertiser_id FROM domain_advertisers held
+    WHERE domain = asked.domain AND ads >= least_ads AND last_shown >= first_day - 1
+        AND (whole.advertisers <= :few OR least_ads <= (
+            SELECT sum(ended - CASE WHEN day > last_day THEN started ELSE 0 END) FROM ad_days
+            WHERE domain = held.domain AND advertiser_id = held.advertiser_id AND day >= first_day
+        ))
+    OFFSET 0
 ) paying
+UNION
+SELECT name, advertiser_id FROM unnest(CAST(:names AS text[])) AS name
+CROSS JOIN LATERAL (
+    SELECT advertiser_id FROM domain_advertisers WHERE domain = name ORDER BY ads DESC LIMIT 3
+) largest
 """)
 
 _CLIENTS = planned_once(f"""
@@ -74,6 +85,15 @@ WHERE domain = ANY(CAST(:domains AS text[]))
 _NAMES = planned_once("""
 SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(CAST(:ids AS text[]))
 """)
+
+
+class _Bound(NamedTuple):
+    """The fewest ads that an account with a real part has shown from one day to another."""
+
+    domain: str
+    least_ads: int
+    first: date
+    last: date
 
 
 class ShownPayer(NamedTuple):
@@ -99,7 +119,7 @@ def read_payers_of_period(
 ) -> Mapping[Key, str]:
     """Return the accounts whose ads are shown for a period, each with its `ShownPayer.name`.
 
-    Verdicts are read for `keys` alone, but any large account of their domains may be returned.
+    Verdicts are read for `keys` alone, but any account with a real part may be returned.
     """
     (first, last), followed = period, {key for key in keys if key[0] == key[1]}
     verdicts, _main = read_verdicts_and_owners(connection, {*keys} - followed, viewer)
@@ -128,12 +148,8 @@ def read_payers_of_moves(
         parts = _read_parts(connection, days, unreviewed)
     else:
         parts = _read_large_parts(connection, days, asked.keys() - unreviewed)
-    possible = {
-        key: parts[key]
-        for key in unreviewed.intersection(parts)
-        if any(advertises_for_owner(None, _SOLE_PAYER, then) for then in parts[key].values())
-    }
-    return _read_shown(connection, asked, possible, viewer, clients=None)
+    parts = {key: parts[key] for key in unreviewed.intersection(parts)}
+    return _read_shown(connection, asked, parts, viewer, clients=None)
 
 
 def _read_shown(
@@ -146,7 +162,12 @@ def _read_shown(
 ) -> Mapping[Key, ShownPayer]:
     """Apply the rule on the days of the parts. `clients` are by default the viewer's."""
     reviewed = {key: verdict for key, verdict in verdicts.items() if verdict}
-    records = read_records(connection, parts)
+    possible = {
+        key
+        for key, by_day in parts.items()
+        if any(advertises_for_owner(None, _SOLE_PAYER, then) for then in by_day.values())
+    }
+    records = read_records(connection, possible)
     reviewed |= {key: own for key, record in records.items() if (own := Account(record).verdict)}
     client_names = set(map(str, clients or ()))
     entered = list({key[0] for key, record in records.items() if record.is_unfamiliar})
@@ -155,7 +176,7 @@ def _read_shown(
     shown: dict[Key, Collection[date] | None] = {
         key: None for key, verdict in reviewed.items() if advertises_for_owner(verdict, Record())
     }
-    for key in parts.keys() - reviewed.keys():
+    for key in possible - reviewed.keys():
         if own_days := {
             day
             for day, then in parts[key].items()
@@ -183,16 +204,28 @@ def _read_large_parts(
         return {}
     since = _since(days)
     totals = _totals_of(_read_counters(connection, [(domain, "") for domain in days], since), days)
-    least = [
-        min(
-            (int(LARGE * ads) for then in totals[domain].values() for ads in then.values()),
-            default=None,
-        )
-        for domain in since
-    ]
-    values = {"domains": list(since), "since": list(since.values()), "least": least}
-    large = set(map(tuple, connection.execute(_LARGE_ENOUGH, values))).difference(reviewed)
+    bounds = [bound for domain in since for bound in _bounds_of(domain, totals[domain])]
+    values = {
+        "names": list(since),
+        "domains": [bound.domain for bound in bounds],
+        "least": [bound.least_ads for bound in bounds],
+        "firsts": [bound.first for bound in bounds],
+        "lasts": [bound.last for bound in bounds],
+        "few": _FEW_ACCOUNTS,
+    }
+    large = set(map(tuple, connection.execute(_LARGE_ENOUGH, values).all())).difference(reviewed)
     return _parts_of(_read_counters(connection, large, since), totals)
+
+
+def _bounds_of(
+    domain: str, totals: Mapping[date, Mapping[tuple[date, date], int]]
+) -> Iterator[_Bound]:
+    """Yield a bound for a domain's months, and one for its short spans, which need fewer ads."""
+    spans = [(*span, ads) for then in totals.values() for span, ads in then.items()]
+    months = [(first, last, ads) for first, last, ads in spans if last - first == _MONTH]
+    for alike in filter(None, (months, set(spans).difference(months))):
+        firsts, lasts, counts = zip(*alike, strict=True)
+        yield _Bound(domain, int(LARGE * min(counts)), min(firsts), max(lasts))
 
 
 def _since(days: Mapping[str, Collection[date]]) -> Mapping[str, date]:

@@ -8,7 +8,7 @@ from bs4 import BeautifulSoup
 from ppcfetch.days import archive_day
 from ppcfetch.reporting.reports.report import RIVALS
 from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.verdicts.shown import read_payers_of_moves
+from ppcfetch.verdicts.shown import read_payers_of_moves, read_payers_of_period
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import (
     FORM,
@@ -129,6 +129,30 @@ def test_the_same_moves_are_shown_however_many_accounts_have_moved(site, ada, ac
         shown = read_payers_of_moves(connection, moves, dict.fromkeys(keys), None)
 
     assert shown == {keys[0]: (AGENCY, {after})}
+
+
+@pytest.mark.parametrize("accounts", [50, 51])
+def test_small_accounts_with_a_real_part_are_found_however_many_accounts_pay(site, accounts):
+    """Three larger accounts have left. One agency had a past month, and one has just begun."""
+    past, newest = f"AR{3:020}", f"AR{4:020}"
+    batches = [*[(40, 400, 300)] * 3, (6, 100, 70), (6, 1, 0)]
+    batches += [(2, 20, 10)] * (accounts - len(batches))
+    payers = [(payer, *days) for payer, (ads, *days) in enumerate(batches) for _ in range(ads)]
+    ads = [
+        ad(number, advertiser_id=f"AR{payer:020}", first_shown=ago(first), last_shown=ago(last))
+        for number, (payer, first, last) in enumerate(payers)
+    ]
+    fetched(site.engine, *ads, domain=SHOP)
+    assert site.run("SELECT advertisers FROM domains") == [(accounts,)]
+
+    with site.engine.connect() as connection:
+
+        def shown(first, last):
+            days = archive_day(ago(first)), archive_day(ago(last))
+            found = read_payers_of_period(connection, [(SHOP, f"AR{9:020}")], days, None)
+            return {payer for _domain, payer in found}
+
+        assert (shown(29, 0), shown(89, 60), shown(89, 0)) == ({newest}, {past}, {past, newest})
 
 
 def test_a_chapter_has_the_newest_and_the_longest_running_ad_of_its_period(site, ada):
