@@ -54,6 +54,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.targets": "ppcfetch.domains.targets",
     "ppcfetch.walk": "ppcfetch.fetching.walk",
     # Modules of divided packages, and renamed modules.
+    "ppcfetch.values": "ppcfetch.retired.values",
     "ppcfetch.fetching.refresh.domain_list": "ppcfetch.domains.domain_list",
     "ppcfetch.fetching.refresh.list_text": "ppcfetch.domains.list_text",
     "ppcfetch.following.attached_alerts": "ppcfetch.tracking.lists.attached_alerts",

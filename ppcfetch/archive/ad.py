@@ -13,7 +13,6 @@ from datetime import datetime
 from enum import StrEnum
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.values import value_class
 
 
 class AdFormat(StrEnum):
@@ -36,7 +35,7 @@ class PreviewKind(StrEnum):
     """A web page of its own, usually an animation, which the archive shows in an iframe."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Preview:
     """Where to look at an ad."""
 
@@ -48,7 +47,7 @@ class Preview:
     height: int | None = None
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Ad:
     """One ad on a page of the archive; None means missing or impossible there."""
 

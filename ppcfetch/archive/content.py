@@ -7,7 +7,6 @@ from typing import Protocol
 from ppcfetch.archive.ad import Preview
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import domain_in
-from ppcfetch.values import value_class
 
 
 class Source(StrEnum):
@@ -19,7 +18,7 @@ class Source(StrEnum):
     """Read from a screenshot, so letters may be wrong."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Words:
     """The words of an ad; None where it has none. All are text of strangers."""
 

@@ -1,6 +1,7 @@
 """Who pays for the ads of a domain. `ppcfetch.verdicts` says whose accounts they are."""
 
 from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import cache
 from typing import Any
@@ -16,7 +17,6 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuples
-from ppcfetch.values import replace, value_class
 from ppcfetch.verdicts.accounts import read_accounts, seen_by
 from ppcfetch.verdicts.names import Likeness, likeness
 from ppcfetch.verdicts.rule import Account, Verdict, suggest
@@ -73,7 +73,7 @@ WHERE domain = :domain AND last_shown >= {start_of_sql("CAST(:since AS date)")}
 """)  # noqa: S608 -- our own text
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Payer:
     """One of a domain's advertisers."""
 

@@ -26,7 +26,6 @@ from ppcfetch.fetching.permits.forecast import Forecast
 from ppcfetch.fetching.refresh.fetch import Fetch, Freshness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
-from ppcfetch.values import value_class
 from ppcfetch.words import plain
 
 
@@ -108,7 +107,7 @@ class StoredPicture:
     height: int
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Content:
     """What an ad says and looks like, as far as it was read."""
 
@@ -143,7 +142,7 @@ class Content:
         return False if is_looked_up(placement, self.looked_up) else None
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class StoredAd:
     """One ad, with the fetches that first saw it, last saw it, and last saw a change."""
 

@@ -7,6 +7,7 @@ the installed package publicsuffixlist, so the network is never asked.
 import ipaddress
 import re
 import unicodedata
+from dataclasses import dataclass
 from functools import cache
 
 import idna
@@ -14,7 +15,6 @@ from publicsuffixlist import PublicSuffixList
 
 from ppcfetch.domains.link_wrappers import unwrapped
 from ppcfetch.errors import InvalidDomain
-from ppcfetch.values import value_class
 from ppcfetch.words import _, number
 
 MAX_LENGTH = 1024
@@ -37,7 +37,7 @@ _PLAIN = re.compile(rf"{_LABEL}(?:\.{_LABEL})*")
 """Letters, digits and single hyphens: such a name is its own A-label."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class DomainName:
     """A registrable domain as an A-label, such as ``xn--bcher-kva.example``.
 

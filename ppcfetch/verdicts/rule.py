@@ -5,11 +5,11 @@ together with the history of paying, and another user's verdict is no more than 
 """
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import NamedTuple
 
-from ppcfetch.values import value_class
 from ppcfetch.verdicts.names import Likeness
 
 YEAR = timedelta(days=330)
@@ -52,7 +52,7 @@ class Evidence(StrEnum):
     """It has the name of another domain that it advertises, which decides nothing."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Said:
     """The verdict of a person."""
 
@@ -63,7 +63,7 @@ class Said:
     """Else it is the viewer's own, or a colleague's."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Record:
     """What the archive shows of an account on a domain. Time alone changes none of it."""
 
@@ -130,7 +130,7 @@ class Record:
         return Evidence.MAIN_PAYER if self.may_be_main and self.early_share * 2 > 1 else None
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Account:
     """An advertiser of a domain, as one viewer sees it."""
 

@@ -1,9 +1,10 @@
 """Keep the sentences about a past period from saying "now": an offer may have changed since."""
 
+from dataclasses import replace
+
 from ppcfetch.days import archive_today
 from ppcfetch.reporting.reports.period import DAY, Period
 from ppcfetch.tracking.news.event import Event
-from ppcfetch.values import replace
 
 
 def in_tense_of(period: Period, row: Event) -> Event:

@@ -1,6 +1,7 @@
 """An event as its readers get it."""
 
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from datetime import date, datetime
 from typing import Protocol
 
@@ -11,7 +12,6 @@ from ppcfetch.news_kinds import NEWS, MoveKind, NewsKind
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.phrases.moves import Move
 from ppcfetch.tracking.phrases.phrase import Phrase
-from ppcfetch.values import value_class
 from ppcfetch.verdicts import Verdict
 
 
@@ -39,7 +39,7 @@ class BrandFinding(Protocol):
         """The page with the evidence."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Event:
     """Something that happened to a domain. `Kind` says what the stored fields mean."""
 

@@ -5,7 +5,7 @@ a page is cut. `with_details` then reads the rest for those that are shown.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date, datetime
 from functools import cache
 from itertools import islice
@@ -35,7 +35,6 @@ from ppcfetch.tracking.news.reading.restored_prices import with_restored_prices
 from ppcfetch.tracking.phrases.moves import Move
 from ppcfetch.tracking.phrases.phrase import Phrase
 from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
-from ppcfetch.values import replace
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.verdicts.shown import ShownPayer, read_payers_of_moves

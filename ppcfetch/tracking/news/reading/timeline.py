@@ -1,7 +1,7 @@
 """One domain's events: the most important recent ones, and all of a period."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date
 
 from sqlalchemy import Connection
@@ -37,7 +37,6 @@ from ppcfetch.tracking.news.rows.ranking import (
     merge,
     with_clients,
 )
-from ppcfetch.values import replace
 
 _SHORT = 3
 """Events under *Latest* on the domain's page."""

@@ -2,6 +2,7 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 from itertools import filterfalse
 from typing import TypeVar
@@ -25,7 +26,6 @@ from ppcfetch.tracking.news.rows.move_rows import (
 )
 from ppcfetch.tracking.news.rows.reach import has_little_reach, reach_of
 from ppcfetch.tracking.phrases.moves import MoveKind
-from ppcfetch.values import replace
 from ppcfetch.verdicts import Verdict
 
 _Key = TypeVar("_Key", bound=Hashable)

@@ -1,16 +1,16 @@
 """An event in words, in parts that pages, notifications and feeds put together."""
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.values import value_class
 from ppcfetch.words import _, isolate
 
 DOUBT_MARK = "\N{DAGGER}"
 DOUBT_NOTE = _("† Unconfirmed: read from a single picture, so a figure may be wrong.")
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Line:
     """An event in words. A sentence begins with `event`, and a row of a table with `label`."""
 

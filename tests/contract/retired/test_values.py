@@ -6,6 +6,8 @@ from copy import deepcopy
 
 import pytest
 
+from ppcfetch.archive.content import Words
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.values import replace, value_class
 
 
@@ -34,8 +36,18 @@ def test_equal_values_are_one_key():
 def test_a_changed_copy_is_that_of_the_standard_library(price):
     assert replace(price, currency="USD") == dataclasses.replace(price, currency="USD")
     assert price.currency == "EUR"
-    with pytest.raises(AttributeError, match="colour"):
-        replace(Price(5), colour="red")
+    with pytest.raises(TypeError, match="colour"):
+        replace(price, colour="red")
+
+
+def test_a_value_of_one_field_can_be_copied():
+    assert replace(DomainName("oak.example"), name="elm.example") == DomainName("elm.example")
+
+
+@pytest.mark.parametrize("value", [Price(5), DomainName("oak.example"), Words()])
+def test_an_assignment_is_refused(value):
+    with pytest.raises(dataclasses.FrozenInstanceError):
+        setattr(value, dataclasses.fields(value)[0].name, "changed")
 
 
 @pytest.mark.parametrize("protocol", range(pickle.HIGHEST_PROTOCOL + 1))
