@@ -3,12 +3,13 @@
 A placement is an ISO code such as ``DE``, or the name of a platform such as ``youtube``.
 """
 
+import re
 from collections.abc import Collection, Mapping
 from datetime import date
 
 from ppcfetch.archive.ad import Query
 from ppcfetch.archive.details import Platform
-from ppcfetch.archive.regions import REGIONS
+from ppcfetch.archive.regions import REGIONS, parse_country
 from ppcfetch.days import start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter
@@ -26,7 +27,7 @@ ALL_COUNTRIES = "*"
 """Stands for every country among the placements that an ad was looked up in."""
 COUNTRY_NAMES: Mapping[str, str] = {code: country(code) for code in sorted(REGIONS, key=country)}
 """The countries that can be looked up, by ISO code, in the order of their names."""
-_CODES = {name.casefold(): code for code, name in COUNTRY_NAMES.items()}
+_SPACED_CODES = re.compile(r"\s*(?:[A-Za-z]{2}\b\s*)*")
 _QUOTED = 40
 
 
@@ -43,12 +44,7 @@ def parse_countries(typed: str) -> tuple[str, ...]:
     """Return the ISO codes of a text such as ``Germany, us``, each once. Raises: InvalidFilter."""
     codes: list[str] = []
     for part in typed.split(","):
-        named = _CODES.get(" ".join(part.casefold().split()))
-        found = [named] if named else part.upper().split()
-        if not all(code in REGIONS for code in found):
-            problem = _("{} is not a country; use names or ISO codes, such as Germany,US,GB.")
-            raise InvalidFilter(problem.format(repr(part.strip()[:_QUOTED])))
-        codes += found
+        codes += map(parse_country, part.split() if _SPACED_CODES.fullmatch(part) else [part])
     return tuple(dict.fromkeys(codes))
 
 

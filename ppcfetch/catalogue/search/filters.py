@@ -6,12 +6,12 @@ from dataclasses import dataclass
 
 from sqlalchemy import Connection
 
-from ppcfetch.archive.regions import REGIONS
+from ppcfetch.archive.regions import parse_country
 from ppcfetch.catalogue.search.names import find_advertisers, find_domains
 from ppcfetch.catalogue.search.query import FILTERS, ArchiveReference, SearchWords
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.errors import InvalidDomain
-from ppcfetch.words import _, country
+from ppcfetch.errors import InvalidDomain, InvalidFilter
+from ppcfetch.words import _
 
 MAX_NAMED = 50
 """Domains or advertisers that a filter may mean."""
@@ -79,5 +79,7 @@ def _advertisers(connection: Connection, named: str) -> Sequence[str]:
 
 
 def _countries(named: str) -> Sequence[str]:
-    wanted = "GB" if named.upper() == "UK" else named.upper()
-    return [code for code in REGIONS if wanted in {code, country(code).upper()}]
+    try:
+        return [parse_country(named)]
+    except InvalidFilter:
+        return []

@@ -242,7 +242,7 @@ def test_a_stranger_is_only_told_to_sign_in(idle):
 
 @pytest.mark.parametrize(
     ("countries", "words"),
-    [("us, UK", "is not a country"), (" ", "Enter 1 to 5"), ("US GB DE FR IT ES", "Enter 1 to 5")],
+    [("us, UX", "is not a country"), (" ", "Enter 1 to 5"), ("US GB DE FR IT ES", "Enter 1 to 5")],
 )
 def test_wrong_countries_cost_nothing(idle, countries, words):
     browser = idle.signed_in()

@@ -2,7 +2,9 @@
 
 import pytest
 
-from ppcfetch.archive.regions import COUNTRIES, REGIONS
+from ppcfetch.archive.placements import COUNTRY_NAMES, parse_countries
+from ppcfetch.archive.regions import COUNTRIES, REGIONS, parse_country
+from ppcfetch.errors import InvalidFilter
 
 
 @pytest.mark.parametrize(
@@ -24,3 +26,38 @@ def test_a_country_has_its_number_and_back(code: str, region: int) -> None:
 
 def test_every_country_of_iso_3166_is_there_and_kosovo() -> None:
     assert len(REGIONS) == 250
+
+
+@pytest.mark.parametrize(
+    ("typed", "code"),
+    [
+        ("UAE", "AE"),
+        ("AUT", "AT"),
+        (" uk ", "GB"),
+        ("U.S.A.", "US"),
+        ("Turkey", "TR"),
+        ("turkiye", "TR"),
+        ("the Netherlands", "NL"),
+        ("Saint Kitts and Nevis", "KN"),
+        ("Cote d'Ivoire", "CI"),
+    ],
+)
+def test_a_country_is_understood_as_people_type_it(typed: str, code: str) -> None:
+    assert parse_country(typed) == code
+
+
+def test_every_name_and_code_that_the_site_shows_means_its_own_country() -> None:
+    for code, name in COUNTRY_NAMES.items():
+        assert parse_country(name) == parse_country(code) == code
+
+
+@pytest.mark.parametrize("typed", ["", "Tu", "EU", "Germny", "Congo", "England", "DE,FR", "276"])
+def test_anything_else_is_refused_by_name(typed: str) -> None:
+    with pytest.raises(InvalidFilter, match=f"'{typed}' is not a country"):
+        parse_country(typed)
+
+
+def test_only_two_letter_codes_need_no_comma_between_them() -> None:
+    assert parse_countries("uk de, South Africa,, GBR") == ("GB", "DE", "ZA")
+    with pytest.raises(InvalidFilter):
+        parse_countries("DE and FR")  # AND is the code of Andorra.

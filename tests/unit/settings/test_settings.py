@@ -94,7 +94,7 @@ def test_all_mistakes_are_named_at_once_without_their_values(
         ("REGISTRATION", "agency.example", "domains such as @agency.example"),
         ("REGISTRATION", "@agency", "domains such as @agency.example"),
         ("READERS", "me", "must be everyone or signed-in"),
-        ("COUNTRIES", "US, UK", "'UK' is not a country; use names or ISO codes"),
+        ("COUNTRIES", "US, UX", "'UX' is not a country; use names or ISO codes"),
         ("LEASE_SECONDS", "-1", "'-1' must be a number, above 0, at most 86400"),
         ("SCHEDULE_HOURS", "never", "'never' must be a number, at least 0"),
         # A value of the wrong setting may contain a password.
