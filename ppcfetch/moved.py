@@ -397,6 +397,12 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "LISTS": 5,
         "MAX_LISTED": 500,
     },
+    "ppcfetch.operations.alarms": {
+        **_now_in("ppcfetch.operations.alarms.queue", "MAX_DEAD_PER_HOUR", "MAX_DELIVERIES"),
+        "STANDSTILL_LEASES": "ppcfetch.operations.alarms.queue",
+        "MIN_FREE_BYTES": "ppcfetch.operations.alarms.storage",
+        "POSTING_TURN": "ppcfetch.operations.alarms.lifecycle",
+    },
     "web.lists.bar": {"PACE_OF": "ppcfetch.tracking.lists.table"},
     "web.lists.changes": _now_in("ppcfetch.retired.list_pages", "request_outdated"),
     "web.lists.table": {

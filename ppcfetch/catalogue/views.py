@@ -116,7 +116,7 @@ class Content:
     """Why it could not be read, for people."""
     source: Source | None = None
     """None without words."""
-    words: Words = Words()
+    words: Words = Words()  # noqa: RUF009 - frozen
     picture: StoredPicture | None = None
     look: int | None = None
     """Similar pictures differ in few bits."""

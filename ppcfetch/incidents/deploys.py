@@ -14,7 +14,7 @@ from ppcfetch.incidents.evidence import (
 )
 from ppcfetch.incidents.naive import NaiveQueue
 from ppcfetch.incidents.rig import Rig
-from ppcfetch.operations.alarms import STANDSTILL_LEASES
+from ppcfetch.operations.alarms.queue import STANDSTILL_LEASES
 from ppcfetch.pool import Pool
 
 DEPLOYS = 5

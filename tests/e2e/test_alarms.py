@@ -6,7 +6,7 @@ import pytest
 from redis import Redis
 
 from ppcfetch.infrastructure.redis.keys import GROUP, Keys
-from ppcfetch.operations.alarms import MAX_DELIVERIES
+from ppcfetch.operations.alarms.queue import MAX_DELIVERIES
 from ppcfetch.pool import Pool
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.stream import FIELD, RedisPublisher, encode

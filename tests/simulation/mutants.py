@@ -584,7 +584,7 @@ ppcfetch/tracking/lists/roles.py
 * a client's stranger ranks before a rival (contract/reporting/messages/test_layout.py)
 - read_rivals(connection, user_id, [*told]) if told else frozenset()
 + frozenset()
-ppcfetch/operations/alarms.py
+ppcfetch/operations/alarms/storage.py
 * an overdue backup is an alarm (contract/cli/test_upkeep.py)
 - read_backup_problem(connection, overdue) if overdue else None
 + None

@@ -18,16 +18,9 @@ from ppcfetch.errors import StreamUnavailable, WaitReason
 from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.infrastructure.database.engine import NO_ROOM, make_engine
 from ppcfetch.infrastructure.redis.keys import GROUP, Keys
-from ppcfetch.operations.alarms import (
-    MAX_DEAD_PER_HOUR,
-    MAX_DELIVERIES,
-    POSTING_TURN,
-    STANDSTILL_LEASES,
-    Alarms,
-    Cause,
-    Problem,
-    causes,
-)
+from ppcfetch.operations.alarms import Alarms, Cause, Problem, causes
+from ppcfetch.operations.alarms.lifecycle import POSTING_TURN
+from ppcfetch.operations.alarms.queue import MAX_DEAD_PER_HOUR, MAX_DELIVERIES, STANDSTILL_LEASES
 from ppcfetch.operations.database_alarm import NAME, DatabaseAlarm
 from ppcfetch.operations.idleness import quiet_alarms
 from ppcfetch.operations.monitoring.alarm_news import Post

@@ -1,0 +1,170 @@
+"""Alarms: problems that last.
+
+To add a cause, write a function that returns a problem or None in its subject's module, and list it
+in `causes`. It runs after every sweep, so keep it cheap, and give it a column in
+`operations.idleness`. Document it in docs/operations.md, and provoke it on real servers in
+tests/contract/operations.
+"""
+
+from collections.abc import Sequence
+from datetime import timedelta
+from functools import partial
+from pathlib import Path
+
+from redis import Redis
+from sqlalchemy import Engine
+
+from ppcfetch.accounts.account_mail import ALARM_AFTER, lasting_failure
+from ppcfetch.archive.advice import Advice, advice_for
+from ppcfetch.archive.pace import Lane, read_pace
+from ppcfetch.archive.postgres.origin import read_origin
+from ppcfetch.archive.postgres.quota import Hold, Quota, read_quota
+from ppcfetch.errors import PpcFetchError, StreamUnavailable, WaitReason
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.infrastructure.database.restored import is_drill
+from ppcfetch.infrastructure.redis.keys import Keys
+from ppcfetch.operations.alarms.archive import (
+    changed_archive,
+    has_no_account,
+    provider_problem,
+    runs_out,
+    silent_archive,
+    wrong_source,
+)
+from ppcfetch.operations.alarms.deployment import expiring_certificate, release_problem
+from ppcfetch.operations.alarms.lifecycle import MIXED_RELEASES, Alarm, Alarms
+from ppcfetch.operations.alarms.people import failing_mail, stopped_watches
+from ppcfetch.operations.alarms.problem import Cause, Problem
+from ppcfetch.operations.alarms.queue import (
+    differing_ledger,
+    dying_jobs,
+    failing_chores,
+    pending_deliveries,
+    stuck_pool,
+)
+from ppcfetch.operations.alarms.storage import (
+    failing_backup,
+    full_disk,
+    large_evidence,
+    refusing_redis,
+)
+from ppcfetch.operations.certificate import SiteCertificate
+from ppcfetch.operations.ledger import Kind, Ledger, read_books
+from ppcfetch.operations.monitoring.alarm_news import (
+    MAIL_DEADLINE,
+    POST_DEADLINE,
+    Post,
+    log_alarm,
+    news_of,
+)
+from ppcfetch.operations.plan import finding_of_plan
+from ppcfetch.operations.planned_waiting import waits_as_planned
+from ppcfetch.operations.running_releases import RunningReleases, read_running_releases
+from ppcfetch.operations.servers import FULL, MAX_MEMORY_USED, REFUSALS, memory_used, require_writes
+from ppcfetch.operations.stream_inspector import RedisInspector
+from ppcfetch.operations.sweeper import failed_chores, sweeper_turn
+from ppcfetch.operations.upkeep import read_backup_problem
+from ppcfetch.operations.verification import last_verification
+from ppcfetch.pool import Pool
+from ppcfetch.queue.lease import Holder
+from ppcfetch.queue.postgres.pauses import PostgresPauses
+from ppcfetch.queue.postgres.sweep import take_turn
+from ppcfetch.queue.redis.stream import live_messages
+from ppcfetch.reporting.evidence.kept import marked_for, read_kept_space
+from ppcfetch.tracking.watches.lateness import count_stopped
+from ppcfetch.words import duration
+
+__all__ = [
+    "Alarm",
+    "Alarms",
+    "Cause",
+    "Problem",
+    "causes",
+    "ALARM_AFTER",
+    "lasting_failure",
+    "Advice",
+    "advice_for",
+    "Lane",
+    "read_pace",
+    "read_origin",
+    "Hold",
+    "Quota",
+    "read_quota",
+    "PpcFetchError",
+    "StreamUnavailable",
+    "WaitReason",
+    "translated",
+    "is_drill",
+    "Kind",
+    "MAIL_DEADLINE",
+    "POST_DEADLINE",
+    "Post",
+    "log_alarm",
+    "news_of",
+    "finding_of_plan",
+    "waits_as_planned",
+    "RunningReleases",
+    "read_running_releases",
+    "FULL",
+    "MAX_MEMORY_USED",
+    "REFUSALS",
+    "memory_used",
+    "require_writes",
+    "failed_chores",
+    "sweeper_turn",
+    "read_backup_problem",
+    "last_verification",
+    "Holder",
+    "PostgresPauses",
+    "take_turn",
+    "live_messages",
+    "marked_for",
+    "read_kept_space",
+    "count_stopped",
+    "duration",
+]
+
+
+def causes(  # noqa: PLR0913 - all but two are named
+    engine: Engine,
+    redis: Redis,
+    *,
+    lease: timedelta,
+    egresses: Sequence[str],
+    folder: Path | None = None,
+    pictures_mb: int = 1024,
+    backup_overdue: timedelta = timedelta(days=2),
+    every: timedelta | None = None,
+    https_address: str | None = None,
+) -> dict[str, Cause]:
+    """Return all causes by the names of their alarms.
+
+    `folder` is that of an embedded database; no other server tells how much room it has left.
+    `every` is the rhythm of watches.
+    """
+    inspector = RedisInspector(redis, Keys())
+    found: dict[str, Cause] = {}
+    for pool in Pool:
+        found[f"pending_{pool}"] = partial(pending_deliveries, engine, redis, pool, lease)
+        found[f"stuck_{pool}"] = partial(stuck_pool, engine, inspector, pool, lease)
+    found["ledger_differs"] = partial(
+        differing_ledger, engine, Ledger(partial(read_books, engine, redis)), lease
+    )
+    found["sweep_fails"] = partial(failing_chores, engine)
+    found["jobs_die"] = partial(dying_jobs, engine)
+    found["mail_fails"] = partial(failing_mail, engine)
+    found["backup_fails"] = partial(failing_backup, engine, backup_overdue, lease)
+    found["redis_away"] = partial(refusing_redis, redis)
+    found["disk_full"] = partial(full_disk, engine, folder)
+    found["evidence_large"] = partial(large_evidence, engine, pictures_mb)
+    found["archive_away"] = partial(silent_archive, engine, inspector, egresses)
+    found["plan_low"] = partial(provider_problem, engine, runs_out)
+    found["provider_refuses"] = partial(provider_problem, engine, has_no_account, lease)
+    found["archive_changed"] = partial(changed_archive, engine)
+    found["wrong_source"] = partial(wrong_source, engine, lease)
+    found[MIXED_RELEASES] = partial(release_problem, engine, lambda running: running.is_mixed)
+    found["outdated_release"] = partial(release_problem, engine, lambda running: running.is_urgent)
+    found["watches_stopped"] = partial(stopped_watches, engine, every)
+    certificate = SiteCertificate(https_address) if https_address else None
+    found["certificate_expires"] = partial(expiring_certificate, engine, certificate, lease)
+    return found
