@@ -14,14 +14,6 @@ from pathlib import Path
 from redis import Redis
 from sqlalchemy import Engine
 
-from ppcfetch.accounts.account_mail import ALARM_AFTER, lasting_failure
-from ppcfetch.archive.advice import Advice, advice_for
-from ppcfetch.archive.pace import Lane, read_pace
-from ppcfetch.archive.postgres.origin import read_origin
-from ppcfetch.archive.postgres.quota import Hold, Quota, read_quota
-from ppcfetch.errors import PpcFetchError, StreamUnavailable, WaitReason
-from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms.archive import (
     changed_archive,
@@ -34,7 +26,7 @@ from ppcfetch.operations.alarms.archive import (
 from ppcfetch.operations.alarms.deployment import expiring_certificate, release_problem
 from ppcfetch.operations.alarms.lifecycle import MIXED_RELEASES, Alarm, Alarms
 from ppcfetch.operations.alarms.people import failing_mail, stopped_watches
-from ppcfetch.operations.alarms.problem import Cause, Problem
+from ppcfetch.operations.alarms.problem import Cause, Problem, hourly_while_well
 from ppcfetch.operations.alarms.queue import (
     differing_ledger,
     dying_jobs,
@@ -49,80 +41,11 @@ from ppcfetch.operations.alarms.storage import (
     refusing_redis,
 )
 from ppcfetch.operations.certificate import SiteCertificate
-from ppcfetch.operations.ledger import Kind, Ledger, read_books
-from ppcfetch.operations.monitoring.alarm_news import (
-    MAIL_DEADLINE,
-    POST_DEADLINE,
-    Post,
-    log_alarm,
-    news_of,
-)
-from ppcfetch.operations.plan import finding_of_plan
-from ppcfetch.operations.planned_waiting import waits_as_planned
-from ppcfetch.operations.running_releases import RunningReleases, read_running_releases
-from ppcfetch.operations.servers import FULL, MAX_MEMORY_USED, REFUSALS, memory_used, require_writes
+from ppcfetch.operations.ledger import Ledger, read_books
 from ppcfetch.operations.stream_inspector import RedisInspector
-from ppcfetch.operations.sweeper import failed_chores, sweeper_turn
-from ppcfetch.operations.upkeep import read_backup_problem
-from ppcfetch.operations.verification import last_verification
 from ppcfetch.pool import Pool
-from ppcfetch.queue.lease import Holder
-from ppcfetch.queue.postgres.pauses import PostgresPauses
-from ppcfetch.queue.postgres.sweep import take_turn
-from ppcfetch.queue.redis.stream import live_messages
-from ppcfetch.reporting.evidence.kept import marked_for, read_kept_space
-from ppcfetch.tracking.watches.lateness import count_stopped
-from ppcfetch.words import duration
 
-__all__ = [
-    "Alarm",
-    "Alarms",
-    "Cause",
-    "Problem",
-    "causes",
-    "ALARM_AFTER",
-    "lasting_failure",
-    "Advice",
-    "advice_for",
-    "Lane",
-    "read_pace",
-    "read_origin",
-    "Hold",
-    "Quota",
-    "read_quota",
-    "PpcFetchError",
-    "StreamUnavailable",
-    "WaitReason",
-    "translated",
-    "is_drill",
-    "Kind",
-    "MAIL_DEADLINE",
-    "POST_DEADLINE",
-    "Post",
-    "log_alarm",
-    "news_of",
-    "finding_of_plan",
-    "waits_as_planned",
-    "RunningReleases",
-    "read_running_releases",
-    "FULL",
-    "MAX_MEMORY_USED",
-    "REFUSALS",
-    "memory_used",
-    "require_writes",
-    "failed_chores",
-    "sweeper_turn",
-    "read_backup_problem",
-    "last_verification",
-    "Holder",
-    "PostgresPauses",
-    "take_turn",
-    "live_messages",
-    "marked_for",
-    "read_kept_space",
-    "count_stopped",
-    "duration",
-]
+__all__ = ["Alarm", "Alarms", "Cause", "Problem", "causes"]
 
 
 def causes(  # noqa: PLR0913 - all but two are named
@@ -156,7 +79,7 @@ def causes(  # noqa: PLR0913 - all but two are named
     found["backup_fails"] = partial(failing_backup, engine, backup_overdue, lease)
     found["redis_away"] = partial(refusing_redis, redis)
     found["disk_full"] = partial(full_disk, engine, folder)
-    found["evidence_large"] = partial(large_evidence, engine, pictures_mb)
+    found["evidence_large"] = hourly_while_well(partial(large_evidence, engine, pictures_mb))
     found["archive_away"] = partial(silent_archive, engine, inspector, egresses)
     found["plan_low"] = partial(provider_problem, engine, runs_out)
     found["provider_refuses"] = partial(provider_problem, engine, has_no_account, lease)

@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import timedelta
+from time import monotonic
 
 
 @dataclass(frozen=True, slots=True)
@@ -16,3 +17,18 @@ class Problem:
 
 Cause = Callable[[], Problem | None]
 """Returns what is wrong, or None. An error means that this cannot be said at the moment."""
+
+
+def hourly_while_well(cause: Cause, clock: Callable[[], float] = monotonic) -> Cause:
+    """Return a cause that rests for an hour whenever the given, costly cause finds no problem."""
+    due_at = clock()
+
+    def look() -> Problem | None:
+        nonlocal due_at
+        if clock() < due_at:
+            return None
+        if (problem := cause()) is None:
+            due_at = clock() + timedelta(hours=1).total_seconds()
+        return problem
+
+    return look

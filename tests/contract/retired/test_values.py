@@ -8,7 +8,7 @@ import pytest
 
 from ppcfetch.archive.content import Words
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.values import replace, value_class
+from ppcfetch.retired.values import replace, value_class
 
 
 @value_class
