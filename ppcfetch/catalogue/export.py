@@ -83,7 +83,7 @@ class Column:
     name: str
     meaning: str
     source: str
-    """An SQL expression."""
+    """An SQL expression over the tables of `_ROWS`: `ads`, `said`, `page` and `payer`."""
     cell: str | None = None
     """The same for a CSV file, if its text could begin like a formula or it is no text."""
 
@@ -103,7 +103,7 @@ def _safe(source: str) -> str:
 
 
 def _detail(name: str) -> str:
-    return f"ads.summary -> '{name}'"
+    return f"page.summary -> '{name}'"
 
 
 def _spaced(names: str) -> str:
@@ -115,10 +115,10 @@ COLUMNS = (
     Column(
         "domain",
         "where the ad leads",
-        f"CASE WHEN {_IS_LISTED} THEN {_DOMAIN} ELSE ads.named_domain END",
+        f"CASE WHEN {_IS_LISTED} THEN {_DOMAIN} ELSE said.named_domain END",
     ),
     Column("advertiser_id", "the archive's ID of the advertiser", "ads.advertiser_id"),
-    Column("advertiser", "its name", "ads.name", "ads.name_cell"),
+    Column("advertiser", "its name", "payer.name", "payer.name_cell"),
     Column("ad_id", "the archive's ID of the ad", "ads.creative_id"),
     Column(
         "format",
@@ -132,33 +132,33 @@ COLUMNS = (
     ),
     Column("last_shown", "last day it was shown, in Pacific time", "CAST(ads.last_shown AS date)"),
     Column("days_shown", "number of days on which it was shown", "ads.days_shown"),
-    Column("headline", "headline of the ad", "ads.headline", _safe("ads.headline")),
-    Column("description", "its other words", "ads.description", _safe("ads.description")),
-    Column("business", "name that the ad shows", "ads.business", _safe("ads.business")),
-    Column("landing_page", "address behind a click", "ads.landing_url", _safe("ads.landing_url")),
-    Column("language", "language of the ad, such as `en`", "ads.language"),
+    Column("headline", "headline of the ad", "said.headline", _safe("said.headline")),
+    Column("description", "its other words", "said.description", _safe("said.description")),
+    Column("business", "name that the ad shows", "said.business", _safe("said.business")),
+    Column("landing_page", "address behind a click", "said.landing_url", _safe("said.landing_url")),
+    Column("language", "language of the ad, such as `en`", "said.language"),
     Column(
         "countries",
         "where it was shown, as far as that was looked up",
-        "array_to_string(ads.countries, ' ')",
+        "array_to_string(said.countries, ' ')",
     ),
-    Column("video", "its ID on YouTube", "ads.video_id", _safe("ads.video_id")),
+    Column("video", "its ID on YouTube", "said.video_id", _safe("said.video_id")),
     Column(
         "domain_source",
         "`archive` if the archive lists the ad under `domain`, `ad` if the ad itself names it",
-        f"CASE WHEN {_IS_LISTED} THEN 'archive' WHEN ads.named_domain IS NOT NULL THEN 'ad' END",
+        f"CASE WHEN {_IS_LISTED} THEN 'archive' WHEN said.named_domain IS NOT NULL THEN 'ad' END",
     ),
     Column(
         "platforms",
         "where it is known to have been shown, such as `search`",
-        "ads.platforms",
-        "array_to_string(ads.platforms, ' ')",
+        "said.platforms",
+        "array_to_string(said.platforms, ' ')",
     ),
     Column(
         "impressions",
         "how often it was shown in each country",
         _detail("impressions"),
-        "ads.summary ->> 'impressions_text'",
+        "page.summary ->> 'impressions_text'",
     ),
     *(
         Column(name, meaning, _detail(name), _spaced(_detail(name)))
@@ -167,15 +167,17 @@ COLUMNS = (
             ("audience_excluded", "by what people were excluded from it"),
         )
     ),
-    Column("topic", "Google's label of what it is about", "ads.summary ->> 'topic'"),
-    Column("legal_name", "the advertiser's legal name", "ads.legal_name", "ads.legal_cell"),
+    Column("topic", "Google's label of what it is about", "page.summary ->> 'topic'"),
+    Column("legal_name", "the advertiser's legal name", "payer.legal_name", "payer.legal_cell"),
     Column(
         "is_verified",
         "whether Google marks the advertiser as verified",
-        "ads.verified",
-        "CAST(ads.verified AS text)",
+        "payer.verified",
+        "CAST(payer.verified AS text)",
     ),
-    Column("display_url", "address that the ad shows", "ads.display_url", _safe("ads.display_url")),
+    Column(
+        "display_url", "address that the ad shows", "said.display_url", _safe("said.display_url")
+    ),
     Column(
         "link",
         "the ad's page on this site",
@@ -208,16 +210,26 @@ WHERE (%(domain)s::text IS NULL AND {_IS_LISTED} OR ads.domain = %(domain)s)
     AND (%(platform)s::text IS NULL OR %(platform)s::text = ANY(said.platforms))
 """
 
+_CSV_CELLS = ", ".join(column.cell or column.source for column in COLUMNS)
+_JSON_FIELDS = ", ".join(f"{column.source} AS {column.name}" for column in COLUMNS)
+
+# Each stored column that `COLUMNS` mentions passes through the sort under its name in quotes.
+_STORED = re.compile(r"\b(?:ads|said|page|payer)\.\w+")
+_SORTED = ", ".join(
+    f'{name} AS "{name}"' for name in dict.fromkeys(_STORED.findall(f"{_CSV_CELLS} {_JSON_FIELDS}"))
+)
+
+
+def _after_sort(expressions: str) -> str:
+    return _STORED.sub(r'"\g<0>"', expressions)
+
+
 # Rows are sorted as they are stored, and only then get days and links: the sort has less to write,
 # and the rest is done while the file is being read. Names are joined before the sort, where
 # PostgreSQL expects advertisers to repeat and so remembers the cells of each.
 _ROWS = f"""
 FROM (
-    SELECT ads.last_shown, ads.first_shown, ads.days_shown, ads.format, ads.domain,
-        ads.advertiser_id, ads.creative_id, said.named_domain, said.headline, said.description,
-        said.business, said.landing_url, said.language, said.countries, said.video_id,
-        said.platforms, said.display_url, page.summary, payer.*
-    FROM ads
+    SELECT {_SORTED} FROM ads
     LEFT JOIN LATERAL (
         SELECT name, {_safe("name")} AS name_cell, legal_name,
             {_safe("legal_name")} AS legal_cell, verified
@@ -237,13 +249,11 @@ FROM ads
 {_MATCHING}
 """.encode()  # noqa: S608 -- our own names
 
-_CSV_CELLS = ", ".join(column.cell or column.source for column in COLUMNS)
-_JSON_FIELDS = ", ".join(f"{column.source} AS {column.name}" for column in COLUMNS)
 _COPY = {
-    FileFormat.CSV: f"COPY (SELECT {_CSV_CELLS} {_ROWS}) TO STDOUT (FORMAT csv)",
+    FileFormat.CSV: f"COPY (SELECT {_after_sort(_CSV_CELLS)} {_ROWS}) TO STDOUT (FORMAT csv)",
     # JSON contains neither of these control characters, so no line is quoted.
     FileFormat.JSONL: f"""
-        COPY (SELECT row_to_json(ad) FROM (SELECT {_JSON_FIELDS} {_ROWS}) ad)
+        COPY (SELECT row_to_json(ad) FROM (SELECT {_after_sort(_JSON_FIELDS)} {_ROWS}) ad)
         TO STDOUT (FORMAT csv, DELIMITER E'\\x01', QUOTE E'\\x02')
     """,  # noqa: S608 -- our own names
 }

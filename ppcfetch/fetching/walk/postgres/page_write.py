@@ -17,14 +17,15 @@ from typing import Any, TypeAlias
 import msgspec
 from sqlalchemy import Connection, Engine
 
-from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview
-from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS, PREVIEW_CODES, PREVIEWS
+from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage
+from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.days import ACTIVE, LAG, LATE, RECENT, archive_day_sql, start_of_sql
 from ppcfetch.errors import LeaseLost
 from ppcfetch.fetching.refresh.fetch import WalkTask
 from ppcfetch.fetching.refresh.postgres.ends import close_fetches
 from ppcfetch.fetching.walk.checkpoint import Checkpoint
-from ppcfetch.fetching.walk.page_changes import Known, PageChanges, StoredAd, changes
+from ppcfetch.fetching.walk.page_changes import Known, PageChanges, changes
+from ppcfetch.fetching.walk.postgres.ad_rows import AD_COLUMNS, AD_UPDATES, make_row, read_row
 from ppcfetch.fetching.walk.postgres.profile_write import store_profile
 from ppcfetch.fetching.walk.run_job import Progress
 from ppcfetch.infrastructure.database.driver import Cursor, Raw, ask, driver
@@ -46,18 +47,15 @@ SELECT least(checked_at, walked_at, now(), (SELECT asked_at FROM fetches WHERE i
 FROM domains WHERE domain = %(domain)s FOR NO KEY UPDATE
 """.encode()  # noqa: S608 -- our own text
 
-_STORED_ADS = b"""
+_STORED_ADS = f"""
 SELECT stored.* FROM json_populate_recordset(NULL::ads, %(rows)s) page
 CROSS JOIN LATERAL (
-    SELECT advertiser_id, creative_id, format, first_shown, last_shown, days_shown,
-        preview_kind, preview_url, preview_width, preview_height,
-        first_fetch_id, last_fetch_id, changed_fetch_id
-    FROM ads
+    SELECT {AD_COLUMNS} FROM ads
     WHERE domain = %(domain)s
         AND advertiser_id = page.advertiser_id AND creative_id = page.creative_id
     OFFSET 0
 ) stored
-"""
+""".encode()  # noqa: S608 -- our own names
 
 _STORED_ADVERTISERS = b"""
 SELECT stored.*, here.ads IS NOT NULL AS is_in_domain
@@ -78,18 +76,10 @@ FROM page_log log JOIN fetches ON fetches.job_id = log.job_id
 WHERE log.job_id = %(job)s AND log.page = %(pages)s + 1 AND log.fence = %(fence)s
 """
 
-_ADD_ADS = b"""
-INSERT INTO ads (
-    domain, advertiser_id, creative_id, format, first_shown, last_shown, days_shown,
-    preview_kind, preview_url, preview_width, preview_height,
-    first_fetch_id, last_fetch_id, changed_fetch_id
-)
-SELECT
-    %(domain)s, advertiser_id, creative_id, format, first_shown, last_shown, days_shown,
-    preview_kind, preview_url, preview_width, preview_height,
-    first_fetch_id, last_fetch_id, changed_fetch_id
-FROM json_populate_recordset(NULL::ads, %(rows)s)
-"""
+_ADD_ADS = f"""
+INSERT INTO ads (domain, {AD_COLUMNS})
+SELECT %(domain)s, {AD_COLUMNS} FROM json_populate_recordset(NULL::ads, %(rows)s)
+""".encode()  # noqa: S608 -- our own names
 
 _RUNNING_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {LAG.days - 1}")
 
@@ -98,16 +88,7 @@ _STORE_ADS = (
     _ADD_ADS
     + f"""
 ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET
-    format = excluded.format,
-    first_shown = excluded.first_shown,
-    last_shown = excluded.last_shown,
-    days_shown = excluded.days_shown,
-    preview_kind = excluded.preview_kind,
-    preview_url = excluded.preview_url,
-    preview_width = excluded.preview_width,
-    preview_height = excluded.preview_height,
-    last_fetch_id = excluded.last_fetch_id,
-    changed_fetch_id = excluded.changed_fetch_id,
+    {AD_UPDATES},
     resumed_after = CASE
         WHEN excluded.last_shown IS NOT DISTINCT FROM ads.last_shown
             OR ads.last_shown >= (SELECT {_RUNNING_FROM} FROM domains WHERE domain = %(domain)s)
@@ -292,7 +273,7 @@ def _lock_and_read(
         return None
     owners = advertisers.fetchall()
     known = Known(
-        ads={(row.advertiser_id, row.creative_id): _stored_ad(row) for row in ads.fetchall()},
+        ads={(row.advertiser_id, row.creative_id): read_row(row) for row in ads.fetchall()},
         names={row.advertiser_id: row.name for row in owners},
         in_domain={row.advertiser_id for row in owners if row.is_in_domain},
     )
@@ -368,7 +349,7 @@ def _store(
     with raw.pipeline():
         # Looking for conflicts costs a search for each row, and new ads have none.
         statement = _ADD_ADS if page.new == len(page.ads) else _STORE_ADS
-        _send(raw, statement, values, map(_row, page.ads))
+        _send(raw, statement, values, map(make_row, page.ads))
         if started:
             _send(raw, _NOTE_PENDING, values, started)
         if names:
@@ -393,37 +374,3 @@ def _progress(lease: Lease, checkpoint: Checkpoint, counts: _Counts) -> Progress
     new, changed, found, barren = counts
     job = lease.job.advanced(checkpoint.to_json(), ended=checkpoint.ended)
     return Progress(job, new=new, changed=changed, found=found, barren=barren)
-
-
-def _stored_ad(row: Any) -> StoredAd:
-    kind = PREVIEWS[row.preview_kind]
-    ad = Ad(
-        advertiser_id=row.advertiser_id,
-        creative_id=row.creative_id,
-        advertiser_name=None,
-        format=FORMATS[row.format],
-        first_shown=row.first_shown,
-        last_shown=row.last_shown,
-        days_shown=row.days_shown,
-        preview=Preview(kind, row.preview_url, row.preview_width, row.preview_height),
-    )
-    return StoredAd(ad, row.first_fetch_id, row.last_fetch_id, row.changed_fetch_id)
-
-
-def _row(stored: StoredAd) -> Mapping[str, Any]:
-    ad, preview = stored.ad, stored.ad.preview
-    return {
-        "advertiser_id": ad.advertiser_id,
-        "creative_id": ad.creative_id,
-        "format": FORMAT_CODES[ad.format],
-        "first_shown": ad.first_shown,
-        "last_shown": ad.last_shown,
-        "days_shown": ad.days_shown,
-        "preview_kind": PREVIEW_CODES[preview.kind],
-        "preview_url": preview.url,
-        "preview_width": preview.width,
-        "preview_height": preview.height,
-        "first_fetch_id": stored.first_fetch_id,
-        "last_fetch_id": stored.last_fetch_id,
-        "changed_fetch_id": stored.changed_fetch_id,
-    }

@@ -1,0 +1,51 @@
+"""The columns of the table `ads` that an archive page writes, and their values."""
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from ppcfetch.archive.ad import Ad, Preview
+from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS, PREVIEW_CODES, PREVIEWS
+from ppcfetch.fetching.walk.page_changes import StoredAd
+
+_COLUMNS: Mapping[str, Callable[[StoredAd], object]] = {
+    "advertiser_id": lambda stored: stored.ad.advertiser_id,
+    "creative_id": lambda stored: stored.ad.creative_id,
+    "format": lambda stored: FORMAT_CODES[stored.ad.format],
+    "first_shown": lambda stored: stored.ad.first_shown,
+    "last_shown": lambda stored: stored.ad.last_shown,
+    "days_shown": lambda stored: stored.ad.days_shown,
+    "preview_kind": lambda stored: PREVIEW_CODES[stored.ad.preview.kind],
+    "preview_url": lambda stored: stored.ad.preview.url,
+    "preview_width": lambda stored: stored.ad.preview.width,
+    "preview_height": lambda stored: stored.ad.preview.height,
+    "first_fetch_id": lambda stored: stored.first_fetch_id,
+    "last_fetch_id": lambda stored: stored.last_fetch_id,
+    "changed_fetch_id": lambda stored: stored.changed_fetch_id,
+}
+_WRITTEN_ONCE = {"advertiser_id", "creative_id", "first_fetch_id"}
+
+AD_COLUMNS = ", ".join(_COLUMNS)
+AD_UPDATES = ", ".join(
+    f"{column} = excluded.{column}" for column in _COLUMNS if column not in _WRITTEN_ONCE
+)
+
+
+def make_row(stored: StoredAd) -> Mapping[str, object]:
+    """Return an ad's value for each of the `AD_COLUMNS`."""
+    return {column: value_of(stored) for column, value_of in _COLUMNS.items()}
+
+
+def read_row(row: Any) -> StoredAd:
+    """Return the ad of a row with the `AD_COLUMNS`."""
+    kind = PREVIEWS[row.preview_kind]
+    ad = Ad(
+        advertiser_id=row.advertiser_id,
+        creative_id=row.creative_id,
+        advertiser_name=None,
+        format=FORMATS[row.format],
+        first_shown=row.first_shown,
+        last_shown=row.last_shown,
+        days_shown=row.days_shown,
+        preview=Preview(kind, row.preview_url, row.preview_width, row.preview_height),
+    )
+    return StoredAd(ad, row.first_fetch_id, row.last_fetch_id, row.changed_fetch_id)
