@@ -79,6 +79,9 @@ def _record(domain: str, file: Path, max_requests: int) -> None:
 
     Advertisers' names and IDs are replaced. Keys, cookies, proxy logins, accounts and IP addresses
     are removed. The exit code is 0 once FILE is written, also if the check has failed.
+
+    With - as FILE, the recording goes to standard output. Use that in a container, whose files
+    vanish with it.
     """
     from ppcfetch.cli.recording import record_check
     from ppcfetch.cli.terminal import print_unknown_settings

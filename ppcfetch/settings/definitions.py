@@ -75,6 +75,8 @@ SHARED = (
 """Site and workers must agree on these."""
 CAUTIOUS_RATE = 0.2
 """Searches a second. No rate is known to be safe; other clients report blocks at higher ones."""
+_COMPOSE_EMULATOR = "http://archive:8100"
+"""The emulator's service in docker-compose.yml."""
 _PROVIDER_RATE = 5.0
 """The most searches a second. As a rule, the hourly limit of the account allows fewer."""
 _PROVIDER_DEFAULTS = {"registration": "closed", "ask_above_pages": 20}
@@ -480,9 +482,16 @@ class Settings(BaseSettings):
         return egress_names(self.ways)
 
     @property
+    def _has_own_emulator(self) -> bool:
+        """Whether searches go to the emulator that `ppcfetch up` or Compose has started."""
+        is_emulator = self.source in {None, EMULATOR.name} and self.says_invented is not False
+        address = self.source_address
+        return address is None or (is_emulator and address == _COMPOSE_EMULATOR)
+
+    @property
     def is_cautious(self) -> bool:
         """Whether the archive may be the real one, and nobody has chosen a rate for it."""
-        may_be_real = self.source_address is not None and not self.says_invented
+        may_be_real = not self._has_own_emulator and not self.says_invented
         return may_be_real and not self.is_billed and self.archive_requests_per_second is None
 
     @property
@@ -490,14 +499,14 @@ class Settings(BaseSettings):
         """The rate limit of each egress; None for no limit, as for the embedded emulator."""
         if self.is_billed:
             return self.archive_requests_per_second or _PROVIDER_RATE
-        if self.archive_requests_per_second is None and self.source_address is not None:
+        if self.archive_requests_per_second is None and not self._has_own_emulator:
             return CAUTIOUS_RATE if self.is_cautious else 1.0
         return self.archive_requests_per_second
 
     @property
     def pictures_per_second(self) -> float | None:
         """The rate limit of previews over each egress; None for no limit, as for requests."""
-        if self.previews_per_second is None and self.source_address is not None:
+        if self.previews_per_second is None and not self._has_own_emulator:
             return 1.0
         return self.previews_per_second
 

@@ -40,6 +40,28 @@ def test_every_variable_is_a_setting_or_a_password() -> None:
     assert named <= SETTINGS | PASSWORDS | {"COMPOSE_PROFILES", "PUBLISHED_PORT"}
 
 
+@pytest.mark.parametrize(
+    ("chosen", "rates"),
+    [
+        ({}, (None, None)),
+        ({"source": "emulator"}, (None, None)),
+        ({"archive_requests_per_second": 2, "previews_per_second": 3}, (2, 3)),
+        ({"source": "google"}, (0.2, 1)),
+        ({"source": "google", "archive_emulated": True}, (0.2, 1)),
+        ({"source": "google", "source_url": "http://archive:8100"}, (0.2, 1)),
+        ({"source": "serpapi"}, (5, 1)),
+        ({"archive_emulated": False}, (0.2, 1)),
+        ({"archive_url": "https://adstransparency.google.com"}, (0.2, 1)),
+        ({"archive_url": "https://gateway.example"}, (0.2, 1)),
+    ],
+)
+def test_only_the_emulator_is_read_without_a_rate_limit(chosen, rates):
+    default = OURS["web"]["environment"]["PPCFETCH_ARCHIVE_URL"].partition(":-")[2].rstrip("}")
+    settings = Settings(**{"archive_url": default, **chosen})
+
+    assert (settings.requests_per_second, settings.pictures_per_second) == rates
+
+
 def test_no_secret_has_a_default() -> None:
     for name in (*PASSWORDS, "PPCFETCH_SECRET_KEY"):
         uses = re.findall(rf"\${{{name}(.*?)}}", COMPOSE)
